@@ -29,6 +29,7 @@ import {
   undelivered,
 } from './error-row.ts';
 import { HTTP_ERRORS } from './http-errors.ts';
+import { LEDGER_ERRORS } from './ledger-errors.ts';
 import { NODE_ERRORS } from './node-errors.ts';
 import { PACKAGE_ERRORS } from './package-errors.ts';
 import { POLICY_ERRORS } from './policy-errors.ts';
@@ -464,12 +465,12 @@ export const ERROR_TABLE = {
     503,
     1,
     'retryable',
-  )<{ node: string; skill: string; found: 'wrong' | 'unproven' }>(
+  )<{ node: string; skill: string; found: 'wrong' | 'unproven' | 'unsigned' }>(
     (d) =>
       d.found === 'wrong'
         ? `node ${d.node} answered ${d.skill} wrongly: done again here, it gives something else. That node is not asked for it again`
-        : `what node ${d.node} answered ${d.skill} is not taken: done again here, it came to nothing that could be compared`,
-    'Another node is asked by itself. An answer that could not be compared accuses nobody: often the skill gives something else each time. docs/operating.md says what to do about a wrong one.',
+        : `what node ${d.node} answered ${d.skill} is not taken: ${d.found === 'unsigned' ? 'it has not signed for it' : 'done again here, it came to nothing that could be compared'}`,
+    'Another node is asked by itself. An answer that could not be compared accuses nobody: often the skill gives something else each time. `skein dispute` lists the wrong ones.',
   ),
   VERIFICATION_UNAVAILABLE: row(
     'run',
@@ -481,6 +482,7 @@ export const ERROR_TABLE = {
     'Replicas met a limit or were lost, and nobody is accused: retry; a skill that comes close to its cpuMs needs more in its manifest.',
   ),
 
+  ...LEDGER_ERRORS,
   ...PACKAGE_ERRORS,
   ...POLICY_ERRORS,
   ...STATE_ERRORS,

@@ -1,6 +1,6 @@
 /** Making failures of the closed table (`error-table.ts`), and getting an error out of whatever was thrown. */
 import { ERROR_TABLE, type ErrorCode, type ErrorDetails, type ErrorRow } from './error-table.ts';
-import type { Failure, SkeinError } from './outcome.ts';
+import type { Failure, Result, SkeinError } from './outcome.ts';
 
 /** Makes an error from its code and its facts. */
 export function skeinError<C extends ErrorCode>(code: C, details: ErrorDetails[C]): SkeinError<C> {
@@ -21,6 +21,12 @@ export class SkeinException extends Error {
     this.name = error.code;
     this.error = error;
   }
+}
+
+/** For a long way on which any step may fail. @throws the error as a `SkeinException` */
+export function valueIn<T>(result: Result<T>): T {
+  if (result.ok) return result.value;
+  throw new SkeinException(result.error);
 }
 
 /** The error inside whatever was thrown: a `SkeinException` keeps its code, the rest is a defect of Skein. */

@@ -7,7 +7,7 @@ export { type Checked, checker, fits, type Mismatch, preview } from './check.ts'
 
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';
-export { errorOf, failure, reasonOf, SkeinException, skeinError } from './errors.ts';
+export { errorOf, failure, reasonOf, SkeinException, skeinError, valueIn } from './errors.ts';
 export type { Blow, FaultHits, ServiceFault, StandingFaults, Toxic } from './faults.ts';
 export {
   type CorrelationId,
@@ -40,6 +40,7 @@ export {
   type PutOptions,
   type RecordedEvent,
 } from './journal.ts';
+export type { LedgerRule } from './ledger-errors.ts';
 export { LIMITS } from './limits.ts';
 export { nearest } from './nearest.ts';
 export {
@@ -119,6 +120,7 @@ export {
   type ExitReason,
   type SandboxExit,
 } from './supervision.ts';
+export type { Price, Terms } from './terms-file.ts';
 export { TokenBucket } from './token-bucket.ts';
 export type { TraceContext } from './trace-context.ts';
 export { SharedAnswers, TurnsByName, turns } from './turns.ts';

@@ -17,3 +17,4 @@ export {
   ManifestSchema,
   VersionSchema,
 } from './skill.ts';
+export { checkTerms, PriceSchema } from './terms-file.ts';

@@ -2,8 +2,7 @@
  * What is looked for among the runs of a node: a row each, in a table that follows the journal. It holds nothing that the journal does not
  * say; one that is missing, damaged or of another journal is made anew.
  */
-import fs from 'node:fs';
-import { DatabaseSync, type StatementSync } from 'node:sqlite';
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import type { RunEvent } from '../actors/index.ts';
 import {
   type CorrelationId,
@@ -17,7 +16,7 @@ import {
   type TenantId,
   type Timers,
 } from '../contracts/index.ts';
-import { hashesIn, type JournalReading, unavailable } from '../store/index.ts';
+import { hashesIn, type JournalReading, openView, unavailable } from '../store/index.ts';
 
 /** One line about a run. */
 export interface RunSummary {
@@ -82,7 +81,6 @@ export interface RunFilter {
   readonly limit: number;
 }
 
-const VERSION = 6;
 const SCHEMA = `
   CREATE TABLE runs (
     run TEXT PRIMARY KEY, correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
@@ -96,11 +94,10 @@ const SCHEMA = `
   CREATE INDEX ends ON runs (state, changed) WHERE state IN ('succeeded', 'failed', '${MOVED}');
   CREATE TABLE spoken (hash TEXT, run TEXT, PRIMARY KEY (hash, run)) STRICT, WITHOUT ROWID;
   CREATE INDEX speakers ON spoken (run);
-  CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT;
-  PRAGMA user_version = ${VERSION};`;
+  CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
+const VIEW = { schema: SCHEMA, version: 6 };
 
 const SUMMARY = `run AS runId, plan, correlation AS correlationId, tenant, node, started AS startedAtMs, state, code, elapsed AS elapsedMs, changed AS changedAtMs`;
-const OWNER_ONLY = 0o600;
 /** Runs that are woken at once. */
 const DUE_MAX = 50;
 /** Events that are taken in at once. */
@@ -121,7 +118,7 @@ export class RunIndex {
   constructor(journal: JournalReading, timers: Pick<Timers, 'immediate'>, file?: string) {
     this.#journal = journal;
     this.#timers = timers;
-    this.#database = openTable(file);
+    this.#database = openView(file, VIEW);
   }
 
   /** Newest first. Failures: those of the journal. */
@@ -279,7 +276,7 @@ export class RunIndex {
         if (!this.#database.isOpen) return unavailable(reasonOf(thrown));
         // A full disk is when people look: the table is made anew in memory.
         this.#database.close();
-        this.#database = openTable(undefined);
+        this.#database = openView(undefined, VIEW);
         this.#statements.clear();
         this.#lookedAt = undefined;
         return this.#catchUp();
@@ -377,7 +374,7 @@ export class RunIndex {
         change(`state = ?, wake = NULL`, event.isPaused ? 'paused' : 'running');
         return;
       case 'run.undoing':
-        change(`state = 'running', wake = NULL`);
+        change(`state = 'running', code = NULL, elapsed = NULL, wake = NULL`);
         return;
       case 'run.retried':
         change(`state = 'running', code = NULL, elapsed = NULL`);
@@ -393,31 +390,5 @@ export class RunIndex {
       }
       default:
     }
-  }
-}
-
-/** Of a larger file an opening does not read the pages. */
-const CHECKED_BYTES = 64 * 1024 * 1024;
-
-/** It costs less to make it anew than to find out what is wrong with it. */
-function openTable(file: string | undefined): DatabaseSync {
-  const open = (): DatabaseSync => {
-    // SQLite would make it as the process makes files; its companions get the mode of the file.
-    if (file !== undefined) fs.closeSync(fs.openSync(file, 'a', OWNER_ONLY));
-    const database = new DatabaseSync(file ?? ':memory:');
-    database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL');
-    const { user_version: version } = database.prepare('PRAGMA user_version').get() ?? {};
-    if (version === 0) database.exec(SCHEMA);
-    else if (version !== VERSION) throw new Error('it is of another version');
-    const { size = 0 } = (file && fs.statSync(file)) || {};
-    const judged = size < CHECKED_BYTES && database.prepare('PRAGMA quick_check(1)').get();
-    if (judged && judged.quick_check !== 'ok') throw new Error('it is damaged');
-    return database;
-  };
-  try {
-    return open();
-  } catch {
-    for (const ending of ['', '-wal', '-shm']) fs.rmSync(`${file}${ending}`, { force: true });
-    return open();
   }
 }

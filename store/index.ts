@@ -23,6 +23,7 @@ export { type JetStreamProbed, probeJetStream } from './jetstream-probe.ts';
 export { type JetStreamStateOptions, openJetStreamState } from './jetstream-state.ts';
 export type { Judgement } from './judgement.ts';
 export { judge } from './judgement.ts';
+export { disputeIdOf, type Entry } from './ledger/books.ts';
 export {
   type Checkpoint,
   cosign,
@@ -30,6 +31,17 @@ export {
   type NoteKey,
   readCheckpoint,
 } from './ledger/checkpoints.ts';
+export { type Claim, ClaimSchema, commitmentOf, isGenuine, signClaim } from './ledger/claims.ts';
+export { type AccountStatement, Ledger } from './ledger/ledger.ts';
+export type { Order } from './ledger/orders.ts';
+export {
+  checkBooks,
+  type Seal,
+  type Settlement,
+  sealOf,
+  settlementOf,
+} from './ledger/settlement.ts';
+export type { Dispute } from './ledger/tables.ts';
 export { TransparencyLog } from './ledger/transparency-log.ts';
 export {
   AgentMemories,
@@ -45,7 +57,6 @@ export { memoryState } from './memory-state.ts';
 export { memoryObjects, type Objects } from './objects.ts';
 export { SealedValues } from './sealed-values.ts';
 export { SharedKeyValue } from './shared-key-value.ts';
-
 export { unavailable } from './sqlite-errors.ts';
 export { openSqliteJournal, type SqliteJournal } from './sqlite-journal.ts';
 export { openSqliteKeyValue, type SqliteKeyValue } from './sqlite-key-value.ts';
@@ -53,3 +64,4 @@ export { openSqliteState } from './sqlite-state.ts';
 export type { BucketWrite } from './state-bucket.ts';
 export { changeOf, StateBucket } from './state-bucket.ts';
 export { openStoppedJournal } from './stopped-journal.ts';
+export { openView } from './view-file.ts';

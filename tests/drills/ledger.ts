@@ -1,0 +1,89 @@
+/**
+ * `npm run drill -- ledger [--orders 1000000] [--seed 1]`: random orders with repeats, disorder and crashes; then kill -9 at every write. Both on
+ * a real journal.
+ */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync, StatementSync } from 'node:sqlite';
+import { parseArgs } from 'node:util';
+import { valueIn } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { checkBooks, openSqliteJournal } from '../../store/index.ts';
+import { LedgerWorld, STORY } from '../support/ledger-world.ts';
+import { randomOrders } from '../support/random-orders.ts';
+
+const text = (value: string) => ({ type: 'string', default: value }) as const;
+const { values } = parseArgs({
+  options: { orders: text('1000000'), seed: text('1'), folder: text(''), 'die-at': text('') },
+});
+
+async function inFolder<T>(folder: string, work: (world: LedgerWorld) => Promise<T>): Promise<T> {
+  const file = join(folder, 'journal.db');
+  const journal = valueIn(await openSqliteJournal({ ...realPorts, file, onDamage: 'fail' }));
+  const world = new LedgerWorld(journal, join(folder, 'accounts.db'));
+  const done = await work(world);
+  await world.ledger.close();
+  await journal.close();
+  return done;
+}
+
+if (values['die-at']) {
+  await inFolder(values.folder, async (world) => {
+    const { writeSync } = fs;
+    let left = Number(values['die-at']);
+    const writes = [
+      [DatabaseSync.prototype, 'exec'],
+      [StatementSync.prototype, 'run'],
+      ...['writeSync', 'fsyncSync', 'fdatasyncSync', 'fsync', 'fdatasync'].map((name) => [
+        fs,
+        name,
+      ]),
+    ] as unknown as [Record<string, (...given: unknown[]) => unknown>, string][];
+    for (const [owner, name] of writes) {
+      const write = owner[name];
+      owner[name] = function (this: unknown, ...given) {
+        if (--left === 0) process.kill(process.pid, 'SIGKILL');
+        return write?.apply(this, given);
+      };
+    }
+    for (const order of STORY) if ((await world.book(order))[0] === 'ok') writeSync(1, '.');
+  });
+  process.exit(0);
+}
+
+using root = fs.mkdtempDisposableSync(join(tmpdir(), 'skein-ledger-'));
+const count = Number(values.orders);
+const answers = await inFolder(root.path, (world) =>
+  randomOrders(world, { count, seed: values.seed }, (done) => {
+    if (done % 100_000 === 0) console.error(`${done} orders`);
+  }),
+);
+for (const [word, times] of Object.entries(answers).sort((a, b) => b[1] - a[1]))
+  console.log(`${String(times).padStart(9)}  ${word}`);
+console.log(`${count} orders, seed ${values.seed}: conserved, none negative, none booked twice,`);
+console.log('none lost, and rebuilt from the entries to the same byte');
+
+const whole = new LedgerWorld();
+const states = [JSON.stringify(await whole.settlement())];
+for (const order of STORY)
+  states.push(JSON.stringify(await whole.book(order).then(() => whole.settlement())));
+let kills = 0;
+for (; ; kills++) {
+  const folder = fs.mkdtempSync(join(root.path, 'killed-'));
+  const args = [import.meta.filename, '--folder', folder, '--die-at', `${kills + 1}`];
+  const { signal, status, stdout } = spawnSync(process.execPath, args);
+  if (status === 0) break;
+  assert.equal(signal, 'SIGKILL');
+  await inFolder(folder, async (world) => {
+    const found = await world.settlement();
+    assert(found.entries >= stdout.length, 'an entry that was acknowledged is lost');
+    assert.equal(JSON.stringify(found), states[found.entries]);
+    await world.book(...STORY);
+    assert.equal(JSON.stringify(await checkBooks(world.lines())), states.at(-1));
+  });
+  if (kills % 25 === 24) console.error(`${kills + 1} kills`);
+}
+console.log(`kill -9 at each of ${kills} write points: none torn, each rebuilt to the same byte`);

@@ -1,0 +1,246 @@
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { checkBooks, commitmentOf, disputeIdOf, type Order } from '../../../store/index.ts';
+import { rootBy } from '../../support/inclusion.ts';
+import {
+  claimBy,
+  deposit,
+  enrol,
+  LedgerWorld,
+  START_MS,
+  STORY,
+  wordFor,
+} from '../../support/ledger-world.ts';
+import { randomOrders } from '../../support/random-orders.ts';
+
+type Said = Parameters<typeof claimBy>[1];
+const hold = (job: string, amount: string): Order => ({
+  kind: 'hold',
+  job,
+  from: 'tenant:a',
+  amount,
+  worker: 'w',
+  forMs: 60_000,
+});
+const settle = (said: Said = {}, node = 'w', key = node): Order => ({
+  kind: 'settle',
+  claim: claimBy(node, { cost: '30', ...said }, key),
+});
+const vote = (node: string, said: Said = {}, salt?: string): Order => ({
+  kind: 'vote',
+  claim: claimBy(node, { role: 'vote', ...said }),
+  salt,
+});
+const draw = (...verifiers: string[]): Order => ({ kind: 'draw', job: 'j1', verifiers, quorum: 2 });
+const commit = (node: string, of = node): Order => ({
+  kind: 'commit',
+  claim: claimBy(node, {
+    role: 'commitment',
+    result: commitmentOf({ job: 'j1', node: of, result: 'h1' }, 'salt'),
+  }),
+});
+const pay = (more: object) =>
+  ({ kind: 'transfer', id: 't', from: 'tenant:a', to: 'treasury', amount: '1', ...more }) as Order;
+
+async function withHold(): Promise<LedgerWorld> {
+  const world = new LedgerWorld();
+  await world.book(
+    enrol('w'),
+    enrol('kin', 'w'),
+    enrol('u'),
+    enrol('v'),
+    enrol('x'),
+    deposit('tenant:a', '100'),
+    hold('j1', '40'),
+  );
+  return world;
+}
+
+async function told(file?: string): Promise<LedgerWorld> {
+  const world = new LedgerWorld(undefined, file);
+  expect(new Set(await world.book(...STORY))).toEqual(new Set(['ok']));
+  return world;
+}
+
+describe('books', () => {
+  it.each<[string, string, ...Order[]]>([
+    [
+      'a bill that was changed',
+      'signature',
+      { kind: 'settle', claim: { ...claimBy('w'), cost: '40' } },
+    ],
+    ['a bill under the key of another', 'signature', settle({}, 'w', 'v')],
+    ['a bill under a key that has ended', 'key-retired', enrol('w', 'w', 'new'), settle()],
+    ['a bill for other books', 'domain', settle({ keeper: 'other' })],
+    ['a vote as a bill', 'domain', settle({ role: 'vote' })],
+    ['a bill of a stranger', 'not-member', settle({}, 'stranger')],
+    ['a bill for the job of another', 'not-assigned', settle({}, 'v')],
+    ['a bill for no job', 'unknown-job', settle({ job: 'j2' })],
+    ['a bill over the hold', 'over-hold', settle({ cost: '41' })],
+    [
+      'a bill that is over it with the votes',
+      'over-hold',
+      draw('u', 'v'),
+      vote('u', { cost: '11' }),
+      vote('v'),
+      settle(),
+    ],
+    ['a bill from the future', 'clock', settle({ atMs: START_MS + 30_001 })],
+    ['a second, higher bill', 'equivocation', settle({ cost: '1' }), settle()],
+    ['a bill after the release', 'closed', { kind: 'release', job: 'j1' }, settle()],
+    ['a release after the bill', 'closed', settle(), { kind: 'release', job: 'j1' }],
+    [
+      'a bill with split votes',
+      'quorum',
+      draw('u', 'v'),
+      vote('u'),
+      vote('v', { result: 'h2' }),
+      settle(),
+    ],
+    [
+      'a bill whose verifier was put out',
+      'quorum',
+      draw('u', 'v'),
+      vote('u'),
+      vote('v'),
+      { kind: 'retire', node: 'v' },
+      settle(),
+    ],
+    [
+      'a bill that the keeper knows better than',
+      'quorum',
+      { kind: 'settle', claim: claimBy('w'), known: 'h2' },
+    ],
+    ['a verifier of the worker’s operator', 'conflict', draw('u', 'kin')],
+    ['a verifier twice', 'conflict', draw('u', 'u')],
+    ['a second draw', 'request-reused', draw('u', 'v'), draw('u', 'x')],
+    ['a vote that nobody asked for', 'not-drawn', draw('u', 'v'), vote('x')],
+    [
+      'a copied commitment',
+      'commitment',
+      draw('u', 'v'),
+      commit('u'),
+      commit('v', 'u'),
+      vote('u', {}, 'salt'),
+      vote('v', {}, 'salt'),
+    ],
+    ['a second hold of the same units', 'funds', hold('j2', '61')],
+    ['an ID with other content', 'request-reused', pay({}), pay({ amount: '2' })],
+    ['the units of another tenant', 'forbidden', pay({ as: 'b' })],
+    ['a deposit by a tenant', 'forbidden', pay({ as: 'a', from: 'outside' })],
+    ['what is held', 'shape', pay({ from: 'held' })],
+    ['a note of two lines', 'shape', pay({ note: 'a\n    treasury  5 units' })],
+    ['more than 64 bits', 'overflow', deposit('treasury', `${2n ** 63n - 100n}`)],
+    ...['0', '-5', '1e2', '05', '5\n', '1.0', 5, null].map((amount): [string, string, Order] => [
+      `the amount ${JSON.stringify(amount)}`,
+      'amount',
+      pay({ amount }),
+    ]),
+  ])('refuse %s, and stay as they were', async (_what, rule, ...orders) => {
+    const world = await withHold();
+    for (const order of orders.slice(0, -1)) expect(await world.book(order)).toEqual(['ok']);
+    const before = await world.settlement();
+    expect(await world.book(...orders.slice(-1))).toEqual([rule]);
+    expect(await world.settlement()).toEqual(before);
+  });
+
+  it('pay once for a bill that comes a thousand times at once', async () => {
+    const world = await withHold();
+    const answers = await world.book(...Array(1_000).fill(settle()));
+    expect(answers).toEqual(['ok', ...Array(999).fill('repeat')]);
+    expect(await world.balances()).toMatchObject({ 'earned:w': '30', 'tenant:a': '70', held: '0' });
+  });
+
+  it('charge once for a late contradiction, and give it back when it is dismissed', async () => {
+    const world = await told();
+    expect(await world.book(...STORY.slice(-1))).toEqual(['repeat']);
+    expect(await world.balances()).toMatchObject({
+      'tenant:a': '95',
+      'earned:w': '0',
+      'stake:w': '30',
+      treasury: '20',
+    });
+    const dismiss = { kind: 'dismiss', dispute: disputeIdOf({ job: 'j1', node: 'w' }) } as const;
+    expect(await world.book(dismiss, dismiss, ...STORY.slice(-1))).toEqual([
+      'ok',
+      'repeat',
+      'repeat',
+    ]);
+    expect(await world.balances()).toMatchObject({
+      'tenant:a': '65',
+      'earned:w': '27',
+      'stake:w': '50',
+      treasury: '3',
+    });
+  });
+
+  it('give back a hold whose time is over', async () => {
+    const world = await withHold();
+    await world.ledger.releaseDue(START_MS + 60_000);
+    world.nowMs += 60_001;
+    expect(await world.book(settle())).toEqual(['expired']);
+    await world.ledger.releaseDue(world.nowMs);
+    expect(await world.balances()).toMatchObject({ 'tenant:a': '100', held: '0' });
+  });
+
+  it('show a tenant no account but its own', async () => {
+    const { ledger } = await withHold();
+    expect(await ledger.statement('tenant:a', 'a')).toMatchObject({ value: { balance: '60' } });
+    expect(wordFor(await ledger.statement('tenant:a', 'b'))).toBe('not-found');
+  });
+
+  it('keep their promises through random orders, repeats and crashes', async () => {
+    const answers = await randomOrders(new LedgerWorld(), { count: 5_000, seed: 'unit' });
+    for (const word of ['ok', 'repeat', 'funds', 'closed', 'quorum', 'crashes'])
+      expect(answers[word], word).toBeGreaterThan(0);
+  });
+
+  it('believe the journal, and no tables that are damaged or of another', async () => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'skein-ledger-'));
+    const file = join(folder.path, 'accounts.db');
+    const world = await told(file);
+    const before = await world.settlement();
+    await world.restart();
+    writeFileSync(file, 'no database');
+    expect(await world.settlement()).toEqual(before);
+    await world.ledger.close();
+    const other = new LedgerWorld(undefined, file);
+    expect(await other.balances()).toEqual({});
+    await other.ledger.close();
+  });
+});
+
+describe('a settlement', () => {
+  it('has the same root in every release: books that are out there have to add up', async () => {
+    expect((await (await told()).settlement()).root).toMatchInlineSnapshot(`"69ee17e8721090651c8cdfa832c819662d884488aa36e1c508f6383a251a3538"`);
+  });
+
+  it('is built again from the file, and from none with a changed byte or a line less', async () => {
+    const world = await told();
+    const lines: string[] = [];
+    for await (const line of world.lines()) lines.push(line);
+    expect(await checkBooks(lines)).toEqual(await world.settlement());
+    const text = lines.join('\n');
+    for (let at = 0; at < text.length; at += 7) {
+      const changed =
+        text.slice(0, at) + String.fromCharCode(text.charCodeAt(at) ^ 1) + text.slice(at + 1);
+      expect(await checkBooks(changed.split('\n')), `byte ${at}`).toBeTypeOf('string');
+    }
+    for (const at of lines.keys())
+      expect(await checkBooks(lines.toSpliced(at, 1))).toBeTypeOf('string');
+  });
+
+  it('proves each balance against its root, and no other', async () => {
+    const world = new LedgerWorld();
+    for (let more = 1; more < 20; more++) {
+      await world.book(deposit(`tenant:${more}`, `${more}`));
+      const { root, accounts } = await world.settlement();
+      for (const [at, { account, balance, proof }] of accounts.entries()) {
+        expect(rootBy(`${account} ${balance}`, at + 1, accounts.length + 1, proof)).toBe(root);
+        expect(rootBy(`${account} ${balance}0`, at + 1, accounts.length + 1, proof)).not.toBe(root);
+      }
+    }
+  });
+});
