@@ -49,6 +49,10 @@ export interface Invocation extends ExecutionRequest {
   readonly tenant: TenantId;
   /** Threads that should not run it, when another can: replicas belong on different ones. */
   readonly avoidThreads?: readonly string[];
+  /** Which replica of a verified step it is, from 0. */
+  readonly replica?: number;
+  /** The chance that a wrong answer of another node has to be caught with. */
+  readonly confidence?: number;
   /** Which nodes may run it; default: this one, while it can. */
   readonly place?: StepPlace;
 }
@@ -63,6 +67,8 @@ export interface Execution {
   readonly thread: string;
   /** Another node did it, and this one, which did it again, came to the same. */
   readonly isAudited?: true;
+  /** Nodes of other operators that did it again, and signed the same. */
+  readonly verifiedBy?: readonly string[];
   readonly exit?: SandboxExit;
 }
 

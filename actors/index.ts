@@ -2,10 +2,19 @@
 
 export { planChunks, readChunk } from './chunks.ts';
 export { comparisonsOf, conditionFault, referencesOf } from './conditions.ts';
-export type { Distrust } from './delegation/audits.ts';
+export { Audits, findOut } from './delegation/audits.ts';
 export { type DelegateArgs, delegateActor } from './delegation/delegate-actor.ts';
 export type { DelegationCounts } from './delegation/delegation.ts';
 export { delegatorActor } from './delegation/delegator-actor.ts';
+export {
+  type Distrust,
+  type Evidence,
+  type JobParts,
+  Jobs,
+  type Question,
+} from './delegation/jobs.ts';
+export { costOf, type Quote, quoteOf } from './delegation/quote.ts';
+export { QuestionSchema } from './delegation/task.ts';
 export { effectsActor, linesActor } from './effects-actor.ts';
 export type { Execution, Invocation } from './execution.ts';
 export { HeldOutputs } from './held-outputs.ts';

@@ -8,6 +8,7 @@ import {
   type Json,
   NO_USAGE,
   type Result,
+  type Step,
   success,
   type Usage,
   type Verify,
@@ -15,6 +16,12 @@ import {
 import { type ActorRef, defineActor, type RefOf } from '../kernel/index.ts';
 import type { Execution, Invocation } from './execution.ts';
 import type { skillPoolActor } from './skill-pool-actor.ts';
+
+/** Of a step that names its replicas. One that names a confidence is checked as it comes from another node. */
+export function replicasOf({ verify }: Pick<Step, 'verify'>): Verify | undefined {
+  const { replicas, quorum } = verify ?? {};
+  return replicas && quorum ? { replicas, quorum } : undefined;
+}
 
 /** A call that was made and is to be checked. */
 export interface Verification {
@@ -61,11 +68,16 @@ export const verifierActor = defineActor({
       let leftMs = allMs;
       const again = { ...invocation, resources, tape: execution.tape };
       const { task = invocation.seed } = invocation;
-      const replay = async (name: string): Promise<readonly Execution[]> => {
+      const replay = async (replica: number): Promise<readonly Execution[]> => {
         const made: Execution[] = [];
         for (let left = AGAIN_MAX; ; left--) {
           const avoidThreads = [execution, ...made].map(({ thread }) => thread);
-          const request = { ...again, avoidThreads, task: `${task}/${name}` };
+          const request = {
+            ...again,
+            avoidThreads,
+            replica,
+            task: `${task}/replay-${replica + 1}`,
+          };
           leftMs -= cpuMs;
           const answer = await ask(state.pool, 'invoke', request, { timeoutMs: 600_000 });
           const last = answer.kind === 'answered' ? answer.value : undefined;
@@ -75,9 +87,7 @@ export const verifierActor = defineActor({
           if (isEnough) return made;
         }
       };
-      const replays = Array.from({ length: verify.replicas - 1 }, (_, at) =>
-        replay(`replay-${at + 1}`),
-      );
+      const replays = Array.from({ length: verify.replicas - 1 }, (_, at) => replay(at));
       const judged = Promise.all(replays).then((all) => {
         const last = all.flatMap((made) => made.at(-1) ?? []);
         const usage = all.flat().reduce((sum, each) => addUsage(sum, each.usage), NO_USAGE);
@@ -89,13 +99,17 @@ export const verifierActor = defineActor({
 });
 
 /** What an execution came to, as one comparable text. An output that a limit may have shaped proves nothing. */
-export const outcomeOf = ({ result, outputHash, limitTouched }: Execution): string => {
+export const outcomeOf = ({
+  result,
+  outputHash,
+  limitTouched,
+}: Pick<Execution, 'result' | 'outputHash' | 'limitTouched'>): string => {
   if (!result.ok) return result.error.code;
   return limitTouched ? 'limit touched' : (outputHash ?? 'no hash');
 };
 
 /** A limit that was met, a thread or a host that was lost: nobody lied, and nothing was shown. */
-export const saysSomething = ({ result, limitTouched }: Execution): boolean =>
+const saysSomething = ({ result, limitTouched }: Execution): boolean =>
   !limitTouched && (result.ok || !result.error.retryable);
 
 /** Whether enough executions came to the same. */

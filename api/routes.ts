@@ -9,6 +9,7 @@ import {
   type Checked,
   checker,
   failure,
+  invariant,
   LIMITS,
   type NodeId,
   type Result,
@@ -31,7 +32,8 @@ import type {
   SkeinNode,
 } from '../runtime/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../sandbox/index.ts';
-import { loadSkillPackage } from '../skills/index.ts';
+import { loadSkillPackage, PromotionSchema } from '../skills/index.ts';
+import type { Order } from '../store/index.ts';
 import type { ControlRun } from './control-client.ts';
 import {
   activityOfGroup,
@@ -189,6 +191,21 @@ const Halt = closed({
   reach: Type.Union([Type.Literal('cluster'), Type.Literal('local')]),
   ...said,
 });
+
+/** Of what each node of a group has for itself. */
+const ofNode = <S extends TSchema>(
+  what: string,
+  schema: S,
+  answer: (node: SkeinNode, body: Static<S>) => Answer,
+): Route =>
+  post(`/v1/nodes/:name/${what}`, schema, {
+    node: (node, { name, body }) => ownName(node, name) ?? answer(node, body),
+    group: nodeNamed,
+  });
+const Id = closed({ id: text(300) });
+const after = Type.Integer({ minimum: 0 });
+/** The books look at the rest. */
+const OperatorOrder = Type.Unsafe<Order>(Type.Object({ kind: Type.Enum(['transfer', 'dismiss']) }));
 
 export const ROUTES: readonly Route[] = [
   get('/v1/status', {
@@ -363,26 +380,33 @@ export const ROUTES: readonly Route[] = [
     node: (node, { name }) => ownName(node, name) ?? success(node.resume()),
     group: ({ operator }, { name }) => operator.resume(name),
   }),
-  post('/v1/nodes/:name/profile', Profile, {
-    node: (node, { name, body: { thread, ...wish } }) =>
-      ownName(node, name) ?? node.profile(thread, wish as ProfileWish),
-    group: nodeNamed,
-  }),
+  ofNode('profile', Profile, (node, { thread, ...wish }) =>
+    node.profile(thread, wish as ProfileWish),
+  ),
   /** A dead letter, once more. */
-  post('/v1/nodes/:name/resend', closed({ letter: Type.Integer({ minimum: 1 }) }), {
-    node: (node, { name, body }) =>
-      ownName(node, name) ?? success({ sent: node.resend(body.letter) }),
-    group: nodeNamed,
-  }),
-  post('/v1/nodes/:name/faults', Faults, {
-    node: (node, { name, body }) => ownName(node, name) ?? node.faults.inject(body),
-    group: nodeNamed,
-  }),
-  post('/v1/nodes/:name/reach', Reach, {
-    node: (node, { name, body }) =>
-      ownName(node, name) ?? node.faults.reach(body.nodes, body.timeoutMs),
-    group: nodeNamed,
-  }),
+  ofNode('resend', closed({ letter: Type.Integer({ minimum: 1 }) }), (node, { letter }) =>
+    success({ sent: node.resend(letter) }),
+  ),
+  ofNode('faults', Faults, ({ faults }, body) => faults.inject(body)),
+  ofNode('reach', Reach, ({ faults }, { nodes, timeoutMs }) => faults.reach(nodes, timeoutMs)),
+
+  ofNode('balances', closed({}), ({ accounts }) => accounts.balances()),
+  ofNode(
+    'statement',
+    closed({ account: text(), as: Type.Optional(text()) }),
+    ({ accounts }, body) => accounts.ledger.statement(body.account, body.as),
+  ),
+  ofNode('order', OperatorOrder, ({ accounts }, order) => accounts.order(order)),
+  ofNode('transferred', Id, ({ accounts }, { id }) => accounts.transferred(id)),
+  ofNode('seal', closed({}), ({ accounts }) => accounts.seal()),
+  ofNode('entries', closed({ after }), ({ accounts }, body) => accounts.ledger.entries(body.after)),
+  ofNode('bills', closed({ keeper: text(64), after }), ({ accounts }, body) =>
+    accounts.bills(body.keeper, body.after),
+  ),
+  ofNode('disputes', closed({}), ({ accounts }) => accounts.disputes()),
+  ofNode('dispute', Id, ({ accounts }, { id }) => accounts.disputeFile(id)),
+  ofNode('promotion', PromotionSchema, (node, promotion) => node.promote(promotion)),
+
   post('/v1/nodes/:name/hold', closed({ forMs: Type.Integer({ minimum: 0, maximum: 60_000 }) }), {
     group: ({ operator }, { name, body }) => operator.hold(name, body.forMs),
   }),
@@ -395,6 +419,20 @@ export const ROUTES: readonly Route[] = [
     },
   }),
 ];
+
+/** What the control socket of a node would answer, of a node in this process. */
+export async function postHere(
+  node: SkeinNode,
+  path: string,
+  body: object,
+): Promise<Result<unknown>> {
+  const route = routeOf('POST', path);
+  invariant(route?.node, 'commands ask for what a node answers');
+  const checked = route.check(body);
+  if (!checked.ok) return failure('ARGUMENT_INVALID', { argument: 'request', ...checked.mismatch });
+  const left = new AbortController().signal;
+  return route.node(node, { ...calledOn(route, path), body, write: () => undefined, left });
+}
 
 /** A failure unless a node is meant by its ID, or as `self`. */
 function ownName({ id }: SkeinNode, name: string): Result<never> | undefined {

@@ -83,7 +83,7 @@ function isLine(line, { name, publicKey, isWitness = false }, said) {
 }
 
 /** @returns the size of the log */
-function checkProof({ proof, witnesses = [] }, payload, { node, log }) {
+export function checkProof({ proof, witnesses = [] }, payload, { node, log }) {
   const [head = '', text = '', signatures = '', ...more] = String(proof).split('\n\n');
   const [version, index = '', ...path] = head.split('\n');
   must(version === 'c2sp.org/tlog-proof@v1', 'its proof is of another form');
@@ -203,11 +203,12 @@ export function describeReceipt({ predicate, logSize, seenBy }, hasRecord) {
     `${run} of "${plan}": ${outcome}`,
     `signed by  ${node.id}`,
     `begun      ${startedAt}`,
-    ...calls.flatMap(({ step, call, skill, outcome: end, by, audited }) => [
+    ...calls.flatMap(({ step, call, skill, outcome: end, by, audited, verifiedBy = [] }) => [
       `call       ${step}[${call}]: ${skill}, ${end}`,
       ...(by === node.id
         ? []
         : [`           by ${by}${audited ? ', and again here: the same' : ''}`]),
+      ...verifiedBy.map((id) => `           and by ${id}: the same`),
     ]),
     ...verified.map(
       ({ step, call, agreeing, replicas, by }) =>

@@ -1,4 +1,5 @@
 /** One node of a simulated cluster: the node that users start, on a machine of virtual time whose threads, disk and network can fail. */
+
 import {
   httpClientOf,
   processesOf,
@@ -37,7 +38,7 @@ import { memoryPackageStore, SkillRegistry } from '../skills/index.ts';
 import { memoryKeyValue } from '../store/index.ts';
 import { type Joined, liveThread } from '../supervisor/index.ts';
 import { NO_TRACING } from '../telemetry/index.ts';
-import { DirectLinks, type PeerSessions } from '../transport/index.ts';
+import { DirectLinks, OWN_OPERATOR, type PeerSessions } from '../transport/index.ts';
 import type { Fact } from './checker.ts';
 import { farBodies } from './far-skills.ts';
 import { SimulatedDelegation } from './simulated-delegation.ts';
@@ -395,7 +396,8 @@ export class SimulatedNode {
         ...{ keySeed: Buffer.alloc(32, 1), life: this.#lifeNumber },
       },
       book: simulatedIdentity(id).book,
-      isListed: () => true,
+
+      operatorOf: () => OWN_OPERATOR,
       // As a connection that nobody takes.
       join: async (system) =>
         this.#world.bus.isDown()

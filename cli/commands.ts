@@ -2,6 +2,7 @@
 import { Argument, Command, Option } from 'commander';
 import { LIMITS } from '../contracts/limits.ts';
 import { VERSION } from '../host/package-file.ts';
+import { addAccounts, addDisputes } from './accounts/commands.ts';
 import { add, does } from './add-command.ts';
 import type { ChaosOptions, ChaosStopOptions } from './chaos.ts';
 import type { ChaosReportOptions } from './chaos-reports.ts';
@@ -41,7 +42,7 @@ import {
 } from './run-commands.ts';
 import { addServing } from './serve-commands.ts';
 import type { ReplayOptions, ShrinkOptions, SimOptions } from './sim.ts';
-import { addActors, addPackages, addSkills } from './skills/commands.ts';
+import { addActors, addPackages, addPromotions, addSkills } from './skills/commands.ts';
 import type { SloOptions } from './slo.ts';
 import type { StatusOptions } from './status.ts';
 import type { TracesOptions } from './trace.ts';
@@ -88,6 +89,8 @@ export async function buildProgram(): Promise<Command> {
   addSimulation(program);
   addReplays(program);
   addReceipts(program);
+  addAccounts(program);
+  addDisputes(program);
   addFailures(program);
   addSchedules(program);
   addMemory(program);
@@ -95,6 +98,7 @@ export async function buildProgram(): Promise<Command> {
   const skills = add(program, 'skills', 'make, test, pack, sign, publish and list skills');
   addSkills(program, skills);
   addPackages(skills);
+  addPromotions(skills);
   addActors(program);
   addRunbooks(program);
   addSimulator(program);

@@ -56,9 +56,9 @@ export interface VerifyOptions extends GlobalOptions {
 /** @returns 1 when the receipt is refused */
 export async function verifyCommand(file: string, options: VerifyOptions): Promise<number> {
   const { run, key, json } = options;
-  const receipt = read(file);
+  const receipt = readJson(file);
   if (!receipt.ok) return reportError(receipt.error, json);
-  const record = run === undefined ? success(undefined) : read(run);
+  const record = run === undefined ? success(undefined) : readJson(run);
   if (!record.ok) return reportError(record.error, json);
   const { describeReceipt, verifyReceipt } = await import('../bin/verify-receipt.mjs');
   try {
@@ -76,7 +76,7 @@ export async function verifyCommand(file: string, options: VerifyOptions): Promi
   }
 }
 
-function read(file: string): Result<unknown> {
+export function readJson(file: string): Result<unknown> {
   try {
     return success(JSON.parse(readFileSync(file, 'utf8')));
   } catch (thrown) {

@@ -99,7 +99,7 @@ const SAID = {
   denied: ['denied ', red],
 } as const;
 
-function showStep({ step, skill, needs, when, calls, elapsedMs, asks }: ForecastStep): void {
+function showStep({ step, skill, needs, when, calls, elapsedMs, asks, quote }: ForecastStep): void {
   const made =
     calls === 0 ? ', is left out' : calls === null || calls === 1 ? '' : `, ${calls} calls`;
   const took = elapsedMs ? `, ${between(elapsedMs, 'wallMs')}` : '';
@@ -107,6 +107,7 @@ function showStep({ step, skill, needs, when, calls, elapsedMs, asks }: Forecast
   printLine();
   printLine(`${bold(step)}  ${skill}${made}${took}${after}`);
   if (when !== null) printLine(`  only if ${folded(printable(when), 10)}`);
+  if (quote) showQuote(quote, calls);
   const allowed = asks.filter(({ verdict, call }) => verdict === 'allowed' && call !== 'run');
   if (allowed.length > 0)
     printLine(
@@ -117,6 +118,19 @@ function showStep({ step, skill, needs, when, calls, elapsedMs, asks }: Forecast
     const [word, paint] = SAID[verdict];
     printLine(`  ${paint(word)} ${folded(printable(`${call}: ${why.join('; ')}`), 10)}`);
   }
+}
+
+function showQuote(quote: NonNullable<ForecastStep['quote']>, calls: number | null): void {
+  const { confidence, auditRatio, verifiers, most, held } = quote;
+  const others =
+    verifiers === 1 ? 'another operator' : `${verifiers} operators, who all have to agree`;
+  const share = `${Number((auditRatio * 100).toFixed(2))} % of what other nodes answer`;
+  const audit = `confidence ${confidence}: ${share} is done again ${verifiers > 0 ? `by ${others}` : 'here'}`;
+  if (confidence > 0) printLine(`  audit   ${folded(audit, 10)}`);
+  const checked = held === most ? '' : `, ${held} with those who verify`;
+  const all = calls !== null && calls > 1 ? `; ${BigInt(held) * BigInt(calls)} for all calls` : '';
+  const price = `up to ${most} units a call on another node${checked}${all}`;
+  if (held !== '0') printLine(`  price   ${folded(price, 10)}`);
 }
 
 const between = ([least, most]: Span, figure: keyof typeof UNITS): string => {

@@ -15,6 +15,7 @@ import {
   type Timers,
 } from '../contracts/index.ts';
 import {
+  isMember,
   isSignedBy,
   keyText,
   type MemberLine,
@@ -23,6 +24,7 @@ import {
   parseMemberList,
   type RefusedPackets,
   writeMemberLine,
+  writeMemberLines,
 } from '../transport/index.ts';
 
 export interface MemberListsOptions {
@@ -64,10 +66,14 @@ export function membersBy(
     // Nobody makes less of another, or another name, by what he calls him.
     if (!known) members.set(line.key, line);
     else if (RANK[line.kind] > RANK[known.kind])
-      members.set(line.key, { ...line, name: known.name });
+      members.set(line.key, {
+        ...line,
+        name: known.name,
+        through: isMember(known) ? known.through : line.through,
+      });
   };
-  for (const line of own) add(line);
-  for (const { key } of own.filter(({ kind }) => kind === 'group')) {
+  for (const line of own) add({ ...line, through: line.kind === 'node' ? undefined : line.name });
+  for (const { key, name: through } of own.filter(({ kind }) => kind === 'group')) {
     const groups = new Set([key]);
     const brought = new Set<string>();
     for (const group of groups) {
@@ -75,7 +81,7 @@ export function membersBy(
         if (brought.size >= SHARE && !brought.has(line.key)) continue;
         brought.add(line.key);
         if (line.kind === 'group') groups.add(line.key);
-        add(line);
+        add({ ...line, through });
       }
     }
   }
@@ -235,7 +241,7 @@ export class MemberLists {
     this.#judging = undefined;
     const members = membersBy(this.#options.own(), (group) => this.#lists.get(group)?.lines);
     this.#groups = new Set(members.flatMap(({ kind, key }) => (kind === 'group' ? [key] : [])));
-    const shown = textOf(members);
+    const shown = writeMemberLines(members).join('\n');
     if (shown !== this.#shown) this.#options.onMembers(members);
     this.#shown = shown;
     for (const known of [...this.#lists.keys(), ...this.#asked]) {

@@ -47,18 +47,21 @@ export const UndoSchema = Type.Object(
   { ...closed, description: 'Done when the run fails later, or is cancelled.' },
 );
 
+const executions = (description: string) =>
+  Type.Optional(Type.Integer({ minimum: 2, maximum: LIMITS.verifyReplicas, description }));
+
 export const VerifySchema = Type.Object(
   {
-    replicas: Type.Integer({
-      minimum: 2,
-      maximum: LIMITS.verifyReplicas,
-      description: 'Executions in all.',
-    }),
-    quorum: Type.Integer({
-      minimum: 2,
-      maximum: LIMITS.verifyReplicas,
-      description: 'How many must agree.',
-    }),
+    replicas: executions('Executions in all.'),
+    quorum: executions('How many must agree.'),
+    confidence: Type.Optional(
+      Type.Number({
+        exclusiveMinimum: 0,
+        maximum: 1,
+        description:
+          'Instead of both: the chance that a wrong answer of another node is caught before it is used.',
+      }),
+    ),
   },
   closed,
 );
@@ -268,6 +271,6 @@ export type StepPlace = Static<typeof StepPlaceSchema>;
 /** How often a call is tried, and with which delays. */
 export type Retry = Static<typeof RetrySchema>;
 /** How many do a step again, and how many have to agree. */
-export type Verify = Static<typeof VerifySchema>;
+export type Verify = Required<Omit<Static<typeof VerifySchema>, 'confidence'>>;
 /** What a run may spend. */
 export type Budget = Static<typeof BudgetSchema>;

@@ -176,6 +176,12 @@ const SETTINGS = {
     file,
     'YAML: whose packages run; default trusted-signers.yaml in the data directory',
   ),
+  terms: setting(
+    'rules',
+    '--terms <file>',
+    file,
+    'YAML: audits, prices, stakes and limits for the calls that nodes do for each other',
+  ),
   requireSigned: setting(
     'rules',
     '--require-signed',

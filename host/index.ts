@@ -60,3 +60,4 @@ export { type RealThreadsOptions, realThreads } from './threads.ts';
 export { realClock, realRandom, realTimers };
 
 export const realPorts: Ports = { clock: realClock, timers: realTimers, random: realRandom };
+export { fingerprintOf } from './fingerprint.ts';

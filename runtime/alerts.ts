@@ -139,7 +139,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
   const lying = wrong.map(({ node: by, skill }) => ({
     name: `${by} answers ${skill} wrongly`,
     summary: `${by} answered ${skill} wrongly: done again on ${node}, it gives something else`,
-    advice: 'skein logs --level error; if it is not the skill, take the node off member-keys',
+    advice: 'skein dispute; if it is not the skill, take the node off member-keys',
   }));
   const broken = {
     name: 'a file of rules is broken',

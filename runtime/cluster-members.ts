@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { MemberLists } from '../cluster/index.ts';
+import { MemberLists, membersBy } from '../cluster/index.ts';
 import {
   BUCKETS,
   failure,
@@ -33,6 +33,7 @@ import {
   SEED_BYTES,
   withoutPassword,
   writeMemberLine,
+  writeMemberLines,
 } from '../transport/index.ts';
 import { readPlace } from './cluster-state.ts';
 import { Door, takeInvitation } from './guests.ts';
@@ -90,7 +91,7 @@ export class ClusterMembers {
     const enlisted = members.enlist(nodes);
     if (!enlisted.ok) return enlisted;
     members.#numbers = numbersIn(members.file);
-    members.#all = members.#own;
+    members.#all = membersBy(members.#own, () => undefined);
     const kept = members.#keepAll();
     return kept.ok ? success(members) : kept;
   }
@@ -305,7 +306,7 @@ export class ClusterMembers {
     const text = listText([
       ALL_HEAD,
       // Those of the own list first.
-      ...this.#all.filter(isMember).slice(0, MEMBERS_MAX).map(writeMemberLine),
+      ...writeMemberLines(this.#all.filter(isMember).slice(0, MEMBERS_MAX)),
       ...Array.from(numbers, ([key, number]) => `# list ${key} ${number}`),
     ]);
     if (text === this.#kept && fs.existsSync(this.file)) return success(undefined);

@@ -14,7 +14,7 @@ import {
   success,
   type TenantId,
 } from '../contracts/index.ts';
-import { grantsFrom } from '../contracts/schemas.ts';
+import { grantsFrom, isHeldHere } from '../contracts/schemas.ts';
 import { loadSkillPackage, type SkillRegistry } from '../skills/index.ts';
 import { certainFault } from './foresight.ts';
 import { checkPlan, inputFault, mergeInput, readPlan } from './plan-file.ts';
@@ -109,6 +109,10 @@ export async function findSkills(
     }
     if (step.verify && manifest.sandbox === false) {
       const reason = `step ${step.id} verifies it by doing it again, which takes the sandbox`;
+      return failure('SKILL_REFUSED', { skill: manifest.name, reason });
+    }
+    if (step.verify?.confidence && !isHeldHere(skill.value)) {
+      const reason = `step ${step.id} asks for a confidence, which takes the skill on this node too`;
       return failure('SKILL_REFUSED', { skill: manifest.name, reason });
     }
     skills.set(step.skill, skill.value);

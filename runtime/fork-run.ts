@@ -74,7 +74,12 @@ export async function forkRun(
   const { record } = past;
   const ids = plan.steps.map(({ id }) => id);
   const changed = stepsChanged(recalled.definition.plan, plan);
-  const place = placeOf(from ?? changed[0] ?? whereItFailed(recalled), { definition, past });
+  const { error } = record.undoing ?? (record.outcome?.ok === false ? record.outcome : {});
+  const revoked: string[] = error?.code === 'ANSWER_REVOKED' ? [Object(error.details).step] : [];
+  const place = placeOf(from ?? changed[0] ?? revoked[0] ?? whereItFailed(recalled), {
+    definition,
+    past,
+  });
   if (!place.ok) return place;
   const { step: first, call: firstCall } = place.value;
   const input = next ? next.input : mergeInput(definition.input, given);
@@ -88,7 +93,7 @@ export async function forkRun(
     (id) => record.steps.get(id)?.state !== 'succeeded' || record.steps.has(undoName(id)),
   );
   // With what waits for one of them, so that all is done in its order.
-  const later = stepsFrom(plan, [first, ...changed, ...writers, ...undone]);
+  const later = stepsFrom(plan, [first, ...revoked, ...changed, ...writers, ...undone]);
   const isKept = (id: string): boolean => !later.has(id);
   /** Of the step that it begins in the middle of, calls that are not done again. Some before that place may have been under way. */
   const isDone = (id: string, call: number): boolean =>

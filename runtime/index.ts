@@ -1,6 +1,8 @@
 /** Runs: the node that carries them out, plans, and `execute`. */
 
 export type { Confirmation, HaltWish } from '../sandbox/index.ts';
+export { type DisputeFile, readDispute, ruleOn } from './accounts/dispute-file.ts';
+export type { Balance, Bill } from './accounts/node-accounts.ts';
 export type { ActorMessage } from './actor-message.ts';
 export type { StandingAlert } from './alerts.ts';
 export { type ClusterPlace, isInCluster, placeOf, readPlace } from './cluster-state.ts';
@@ -35,7 +37,7 @@ export type { NodePorts } from './node-ports.ts';
 export type { RegistryReport } from './node-skills.ts';
 export { onceEach } from './node-traces.ts';
 export { type Cluster, cannotInvite } from './open-cluster.ts';
-export { openRegistry } from './open-registry.ts';
+export { openRegistry, skillsFolderOf } from './open-registry.ts';
 export { type BackedUp, backUp, stoppedNodes } from './operator/backup.ts';
 export { readCeiling } from './operator/ceiling-file.ts';
 export { readClusterFile } from './operator/cluster-file.ts';
@@ -104,6 +106,7 @@ export {
   type Difference,
   differences,
   firstDifference,
+  isCutOff,
   Replay,
   type Replayed,
   tapeFileOf,

@@ -1,9 +1,11 @@
 /** A node's part in the work of the others: what it does for them, and what it has done by them. */
 import {
+  Audits,
   type DelegationCounts,
   type Distrust,
   delegateActor,
   delegatorActor,
+  type Jobs,
 } from '../actors/index.ts';
 import type { MemberReport } from '../cluster/index.ts';
 import {
@@ -29,8 +31,7 @@ export interface DelegationParts {
   readonly takesWork: () => boolean;
   /** Tasks for others at once. Default LIMITS.delegatedTasks. */
   readonly tasksMax?: number;
-  /** Of the calls that others do, how many this node checks. Default 0. */
-  readonly auditPercent?: number | undefined;
+  readonly jobs: Jobs;
 }
 
 export interface DelegationStatus extends DelegationCounts {
@@ -75,17 +76,18 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
     for (const tell of onIdle) tell();
     onIdle = [];
   };
+  const audits = new Audits(parts.jobs, pool, members);
   const delegate = system.spawn(
     delegateActor,
     {
-      ...{ pool, skills, policy, takesWork, onActive },
+      ...{ pool, skills, policy, takesWork, onActive, audits },
       ...(tasksMax === undefined ? {} : { tasksMax }),
     },
     { name: 'delegate' },
   );
   const delegator = system.spawn(
     delegatorActor,
-    { pool, kv, members, capacity, auditPercent: parts.auditPercent ?? 0 },
+    { pool, kv, members, capacity, audits },
     { name: 'delegator' },
   );
   return {

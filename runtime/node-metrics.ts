@@ -6,11 +6,19 @@ import { statfs } from 'node:fs/promises';
 import type { Attributes, Meter, Observable } from '@opentelemetry/api';
 import { type RunEvent, SLOT_WAIT } from '../actors/index.ts';
 import type { Clock, StructuredOutcome, Usage } from '../contracts/index.ts';
+import { LIMITS } from '../contracts/index.ts';
 import { watchEventLoop } from '../host/index.ts';
-import type { SystemCounts } from '../kernel/index.ts';
+import type { ActorRef, SystemCounts } from '../kernel/index.ts';
 import type { Metrics, SpanRecord } from '../telemetry/index.ts';
 import { METRICS, type MetricName } from './metric-table.ts';
+import { poolCounts } from './node-activity.ts';
 import type { NodeCluster } from './node-cluster.ts';
+import { reportOf, threadCounts } from './node-threads.ts';
+import type { NodePolicy } from './policy/node-policy.ts';
+import type { Readiness } from './readiness.ts';
+import type { RunIndex } from './run-index.ts';
+import type { SkeinNode } from './skein-node.ts';
+import type { Stores } from './stores.ts';
 
 const SECONDS = [
   0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300,
@@ -158,5 +166,41 @@ export async function clusterReadings(place: NodeCluster | undefined): Promise<r
     ...Object.entries(refused).map(
       ([reason, count]): Reading => ['skein_refused_packets_total', count, { reason }],
     ),
+  ];
+}
+
+export interface WorkParts {
+  readonly node: Pick<SkeinNode, 'system' | 'facts' | 'halts' | 'threads'>;
+  readonly index: RunIndex;
+  readonly rules: NodePolicy;
+  readonly stores: Stores;
+  readonly pool: ActorRef;
+  readonly supervisor: Parameters<typeof reportOf>[1];
+  readonly readiness: () => Readiness;
+}
+
+/** Of the runs, calls and threads of a node. */
+export async function workReadings(parts: WorkParts): Promise<readonly Reading[]> {
+  const { node, index, rules, stores } = parts;
+  const runs = await index.counts();
+  const approvals = await rules.approvals.list(LIMITS.mailboxCapacity);
+  const waiting = approvals.ok ? approvals.value.filter(({ state }) => state === 'waiting') : [];
+  const pool = await poolCounts(node.system, parts.pool);
+  const threads = await reportOf(node.system, parts.supervisor);
+  return [
+    ['skein_ready', parts.readiness().isReady ? 1 : 0],
+    ['skein_active_runs', node.facts().activeRuns],
+    ['skein_halt_orders', node.halts.status().standing.length],
+    ['skein_journal_writable', stores.journalProblem() === undefined ? 1 : 0],
+    ['skein_approvals_waiting', waiting.length],
+    ['skein_thread_restarts_total', threads?.totalRestarts ?? 0],
+    ...(runs.ok ? runs.value : []).map(
+      ([state, count]): Reading => ['skein_runs', count, { state }],
+    ),
+    ['skein_slots', pool?.busy ?? 0, { state: 'busy' }],
+    ['skein_slots', pool ? pool.slots - pool.busy : 0, { state: 'idle' }],
+    ['skein_waiting_calls', pool?.waiting ?? 0],
+    ['skein_quarantined_skills', pool?.quarantined.length ?? 0],
+    ...readingsOf(await threadCounts(node.system, node.threads)),
   ];
 }

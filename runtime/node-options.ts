@@ -1,5 +1,11 @@
 /** What a node is started with. Every setting has a default that suits one machine. */
-import type { CapabilityGrants, Ceiling, EffectsFile, WhileAway } from '../contracts/index.ts';
+import type {
+  CapabilityGrants,
+  Ceiling,
+  EffectsFile,
+  Terms,
+  WhileAway,
+} from '../contracts/index.ts';
 import type { SandboxSettings } from '../sandbox/index.ts';
 import type { Logging, MetricsOptions } from '../telemetry/index.ts';
 import type { VirtualSettings } from './node-virtual.ts';
@@ -31,10 +37,7 @@ export interface ClusterMembership {
    * Default CONTROL_LEASE_MS, 60,000.
    */
   readonly controlLeaseMs?: number;
-  /**
-   * Of the calls that other nodes do for this one, how many it does again itself, from 0, which is the default, to 100. All that a node
-   * does of a skill are checked until ten in a row were right; who gives a wrong answer is not asked for that skill again.
-   */
+  /** Short for `terms.audit`: the least chance, from 0 to 100, that a wrong answer of another node is caught before it is used. */
   readonly auditPercent?: number;
   /** What sets this node apart for those who choose one: up to 32, as `zone: a`. */
   readonly labels?: Readonly<Record<string, string>>;
@@ -98,10 +101,20 @@ export interface NodeOptions {
   readonly metrics?: MetricsOptions;
   /** Joins the nodes of one name through NATS. Default: the node stays by itself. */
   readonly cluster?: ClusterMembership;
+  /** On which it gives calls to other nodes, and takes theirs. Default: nothing is checked, paid or limited. */
+  readonly terms?: Terms;
   /** The channel of `effects.notify` that is told when something is wrong. Default: nobody is told. */
   readonly alertsTo?: string | undefined;
   /** How the leases and the state of virtual actors are kept. */
   readonly virtual?: VirtualSettings;
   /** Called for each phase of the start. */
   readonly onPhase?: (phase: { readonly name: string; readonly elapsedMs: number }) => void;
+}
+
+/** With `auditPercent` as the least for each risk. */
+export function termsIn({ terms = {}, cluster }: NodeOptions): Terms {
+  const { low = 0, medium = low, high = medium } = terms.audit ?? {};
+  const atLeast = (confidence: number) => Math.max(confidence, (cluster?.auditPercent ?? 0) / 100);
+  const audit = { low: atLeast(low), medium: atLeast(medium), high: atLeast(high) };
+  return cluster?.auditPercent ? { ...terms, audit } : terms;
 }

@@ -9,6 +9,7 @@ import {
   settingOf,
   success,
 } from '../contracts/index.ts';
+import { checkTerms } from '../contracts/schemas.ts';
 import { VERSION } from '../host/index.ts';
 import {
   LOG_FOLDER,
@@ -58,7 +59,10 @@ function wrongFigure(options: NodeOptions): Result<never> | undefined {
     if (found !== undefined && read(String(found)) === undefined)
       return failure('ARGUMENT_INVALID', { argument: name, found: String(found), expected: takes });
   }
-  return undefined;
+  const terms = options.terms && checkTerms(options.terms);
+  return terms?.ok === false
+    ? failure('CONFIG_INVALID', { file: 'terms', ...terms.mismatch })
+    : undefined;
 }
 
 /** What a node that lasts has to say lasts too. */

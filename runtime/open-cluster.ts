@@ -72,8 +72,8 @@ export interface Cluster {
   readonly options: ClusterOptions;
   /** Whose key is whose, among the members. */
   readonly book: KeyBook;
-  /** Whether the list of members has the node now. */
-  readonly isListed: (node: NodeId) => boolean;
+  /** Whose a member is, as the own list calls them; undefined: it is on no list now. */
+  readonly operatorOf: (node: NodeId) => string | undefined;
   /** The links of the main thread. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, PORT_UNAVAILABLE. */
   readonly join: (system: ActorSystem) => Promise<Result<Joined>>;
   /** What its members share. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE. */
@@ -204,7 +204,7 @@ function shareWith(
   return success({
     options,
     book: new KnownKeys(members),
-    isListed: (node) => members.hasNode(node),
+    operatorOf: (node) => members.operatorOf(node),
     join: (system) => joinCluster(system, options, { streams: realStreams }),
     openState: (bucket, by) => openClusterState(shared, bucket, by),
     openPackages: async (by) => {

@@ -147,9 +147,18 @@ function stepFault(step: Step, pointer: string, known: Known): Fault | undefined
     const others = new Set([...known.ids].filter((id) => id !== step.id));
     if (!known.ids.has(need)) return unknownStep(need, `${pointer}/needs/${at}`, others);
   }
-  if (step.verify && step.verify.quorum > step.verify.replicas) {
-    const expected = `at most the ${step.verify.replicas} replicas`;
-    return { pointer: `${pointer}/verify/quorum`, found: String(step.verify.quorum), expected };
+  const { replicas = 0, quorum = 0 } = step.verify ?? {};
+  const said =
+    Object.keys(step.verify ?? {})
+      .sort()
+      .join(' and ') || 'nothing';
+  if (step.verify && said !== 'confidence' && said !== 'quorum and replicas') {
+    const expected = 'either confidence, or replicas and quorum';
+    return { pointer: `${pointer}/verify`, found: said, expected };
+  }
+  if (quorum > replicas) {
+    const expected = `at most the ${replicas} replicas`;
+    return { pointer: `${pointer}/verify/quorum`, found: String(quorum), expected };
   }
   const misplaced = OF_ONE_SKILL.find((name) => step.tools && step[name] !== undefined);
   if (misplaced !== undefined) {

@@ -82,10 +82,7 @@ export async function receiptOf(
   const asked = { verified: verified.filter(isAsked), calls: calls.filter(isAsked), step, log };
   const envelope = signed(statementOf(recording.value, outcome, { ...asked, made }, key), key);
   if (log === undefined) return success(envelope);
-  const logged = TransparencyLog.open({
-    folder: join(dataDir, 'receipts'),
-    key: { ...key, name: log },
-  });
+  const logged = openLog(dataDir, key);
   if (!logged.ok) return logged;
   const entry = hash('sha256', Buffer.from(envelope.payload, 'base64'), 'buffer');
   const proof = logged.value.prove(entry);
@@ -97,6 +94,13 @@ export async function receiptOf(
     ...(seen.length === 0 && witnesses.hasOthers ? { lacks: UNSEEN } : {}),
   });
 }
+
+/** Of all that a node has signed for. Failures: FILE_UNREADABLE, FILE_UNWRITABLE. */
+export const openLog = (dataDir: string, key: NodeKey): Result<TransparencyLog> =>
+  TransparencyLog.open({
+    folder: join(dataDir, 'receipts'),
+    key: { ...key, name: logNameOf(key.id) },
+  });
 
 const placeOf = ({ step, call }: { readonly step: string; readonly call: number }) => ({
   ...{ step, call },
@@ -114,7 +118,9 @@ interface Made {
 /** Who made a call; `audited`: the node of the run has made it again, and it was the same. */
 interface Doer {
   readonly by: string;
+  readonly cpuMs: number;
   readonly audited?: true;
+  readonly verifiedBy?: readonly string[];
 }
 
 interface Verified {
@@ -123,6 +129,8 @@ interface Verified {
   readonly agreeing: number;
   readonly replicas: number;
   readonly by: readonly string[];
+  /** Two of them gave different values. */
+  readonly disagreed?: true;
 }
 
 const nameOf = ({ step, call, attempt }: Pick<RecordedCall, 'step' | 'call' | 'attempt'>) =>
@@ -140,15 +148,26 @@ function doersIn(told: readonly RunEvent[]) {
   const verified: Verified[] = [];
   for (const event of told) {
     if (event.type === 'run.started' || event.type === 'run.resumed') home = event.node;
-    if (event.type === 'attempt.failed') made.set(nameOf(event), { by: nodeOf(event.thread) });
+    if (event.type === 'attempt.failed')
+      made.set(nameOf(event), { by: nodeOf(event.thread), cpuMs: event.usage.cpuMs });
     if (event.type === 'attempt.succeeded') {
-      const { thread, isAudited } = event;
-      made.set(nameOf(event), { by: nodeOf(thread), ...(isAudited ? { audited: true } : {}) });
+      const { thread, usage, isAudited: audited, verifiedBy } = event;
+      made.set(nameOf(event), { by: nodeOf(thread), cpuMs: usage.cpuMs, audited, verifiedBy });
     }
     if (event.type !== 'step.verified') continue;
     const { step, call, agreeing, replicas, executions } = event;
     const by = [...new Set(executions.map(({ thread }) => nodeOf(thread)))];
-    verified.push({ step, call, agreeing, replicas, by });
+    const values = new Set(
+      executions.flatMap(({ outcome }) => /^[0-9a-f]{64}$/.exec(outcome) ?? []),
+    );
+    verified.push({
+      step,
+      call,
+      agreeing,
+      replicas,
+      by,
+      ...(values.size > 1 ? { disagreed: true } : {}),
+    });
   }
   return { verified, made };
 }

@@ -23,6 +23,10 @@ const CUT_OFF: ReadonlySet<string> = new Set([
   ...['RUN_CANCELLED', 'HALTED', 'OVERLOADED', 'EFFECT_UNKNOWN', 'ASK_TIMEOUT', 'DEADLINE_EXPIRED'],
   ...['DELEGATION_REFUSED', 'DELEGATION_FAILED', 'DELEGATION_UNKNOWN', 'POLICY_DENIED'],
 ]);
+/** Whether a call failed of what others did, and not of its code or its own limits. */
+export const isCutOff = (code: string): boolean =>
+  (CUT_OFF.has(code) && !/^SKILL_\w+_EXCEEDED$/.test(code)) ||
+  ['FUNDS_SHORT', 'ANSWER_DOUBTED'].includes(code);
 /** What was just within a limit of processor time then has to be within it now. */
 const PATIENCE = 4;
 

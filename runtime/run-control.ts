@@ -1,5 +1,5 @@
 /** What people do with runs that were begun: they follow, cancel, pause and signal them, and let those go on that failed. */
-import { isPassing, type RunEvent, toolsOf, toUndo } from '../actors/index.ts';
+import { hashOf, isPassing, type RunEvent, toolsOf, toUndo } from '../actors/index.ts';
 import {
   checker,
   type Durability,
@@ -20,7 +20,7 @@ import {
 } from '../contracts/index.ts';
 import type { ActorSystem } from '../kernel/index.ts';
 import type { HaltJudge } from '../sandbox/index.ts';
-import type { Contents, StoredValue } from '../store/index.ts';
+import type { Contents, Dispute, StoredValue } from '../store/index.ts';
 import { findSkills, type PrepareParts, planOf, prepare } from './execute.ts';
 import { type Forked, type ForkRun, forkRun } from './fork-run.ts';
 import { mergeInput, takenBy } from './plan-file.ts';
@@ -174,15 +174,43 @@ export class RunController implements RunControl {
     return success(undefined);
   };
 
+  /** A run that has used a wrong answer fails, though it had succeeded, and takes back what it did. To say it twice changes nothing. */
+  async revoke({
+    id: dispute,
+    task,
+    claim,
+  }: Pick<Dispute, 'id' | 'task' | 'claim'>): Promise<Result<void>> {
+    const { runs, journal, system } = this.#parts;
+    const [id = '', step = '', call] = task.split('/');
+    const found = await this.#find(id);
+    if (!found.ok) return found.error.code === 'RUN_NOT_FOUND' ? success(undefined) : found;
+    const { runId, code, state } = found.value;
+    const recalled =
+      code === 'ANSWER_REVOKED' ? success(undefined) : await recallRun(runId, journal, true);
+    if (!recalled.ok) return recalled;
+    const { record, values } = recalled.value?.past ?? {};
+    const used = values?.get(step)?.get(Number(call));
+    // Replicas may have outvoted it; and a run under way may not have written it down yet.
+    const isUsed = used === undefined ? state === 'running' : hashOf(used) === claim.result;
+    if (!record || record.undoing || !isUsed) return success(undefined);
+    const error = skeinError('ANSWER_REVOKED', { node: claim.node, run: runId, step, dispute });
+    const { ref, done } = runs.known(runId) ?? {};
+    if (!ref) return this.#endWaiting(runId, error, { step });
+    system.tell(ref, 'halt', error);
+    await done;
+    // It may have ended by itself before it heard this.
+    return this.revoke({ id: dispute, task, claim });
+  }
+
   /** Of a run that no actor carries out now. */
-  async #endWaiting(runId: RunId, error: SkeinError): Promise<Result<void>> {
+  async #endWaiting(runId: RunId, error: SkeinError, at?: { step: string }): Promise<Result<void>> {
     const { runs, journal } = this.#parts;
-    const recalled = await recallRun(runId, journal);
+    const recalled = await recallRun(runId, journal, error.code === 'ANSWER_REVOKED');
     const { definition, past } = (recalled.ok && recalled.value) || {};
     const isToUndo =
       definition && past && toUndo(definition.plan, { ...past.record, failed: { error } });
-    if (!isToUndo) return runs.giveUp(runId, error);
-    const noted = await runs.note(runId, { type: 'run.undoing', error });
+    if (!isToUndo) return runs.giveUp(runId, error, at);
+    const noted = await runs.note(runId, { type: 'run.undoing', error, ...at });
     if (noted.ok) runs.resume([runId], true);
     return noted;
   }
@@ -211,7 +239,7 @@ export class RunController implements RunControl {
     if (halted) return { ok: false, error: halted };
     const recalled = await recallRun(runId, this.#parts.journal, true);
     const past = recalled.ok ? recalled.value?.past.record : undefined;
-    if (past?.undoing && !past.failed)
+    if (found.value.code === 'ANSWER_REVOKED' || (past?.undoing && !past.failed))
       return failure('RUN_CONFLICT', { runId, state: 'taken back', wish: 'retry' });
     const wrong = output === undefined ? undefined : await this.#outputFault(runId, output);
     if (wrong) return wrong;

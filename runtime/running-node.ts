@@ -11,7 +11,6 @@ import {
 import type { MemberReport, VirtualActors } from '../cluster/index.ts';
 import {
   invariant,
-  LIMITS,
   type NodeId,
   type Result,
   type RunId,
@@ -23,6 +22,7 @@ import type { ActorRef, ActorSystem, SystemEnd } from '../kernel/index.ts';
 import { loadSkillPackage } from '../skills/index.ts';
 import { Contents } from '../store/index.ts';
 import { supervisor, type ThreadGroup } from '../supervisor/index.ts';
+import { NodeAccounts } from './accounts/node-accounts.ts';
 import { Alerts, lookAround } from './alerts.ts';
 import { failureRules } from './failure-rules.ts';
 import { NodeHalts } from './halt/node-halts.ts';
@@ -39,18 +39,18 @@ import {
   countRuns,
   machineReadings,
   observeNode,
-  type Reading,
-  readingsOf,
+  workReadings,
 } from './node-metrics.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NodePorts } from './node-ports.ts';
-import { reportOf, threadCounts } from './node-threads.ts';
+import { reportOf } from './node-threads.ts';
 import { startTraces, type Trace } from './node-traces.ts';
 import { type NodeVirtual, openNodeVirtual } from './node-virtual.ts';
 import { type Cluster, cannotInvite } from './open-cluster.ts';
 import { backUp } from './operator/backup.ts';
 import { hearApprovals, type NodeApprovals } from './policy/node-approvals.ts';
 import { type NodePolicy, openNodePolicy } from './policy/node-policy.ts';
+import { promote } from './promotions.ts';
 import { answerQuery, isOfCluster, type Query, type QueryAnswers } from './query.ts';
 import { judgeReadiness, type Readiness } from './readiness.ts';
 import { Retention } from './retention.ts';
@@ -99,6 +99,7 @@ export class RunningNode implements SkeinNode {
   readonly #place: NodeCluster | undefined;
   readonly runs: RunControl;
   readonly alerts: Alerts;
+  readonly accounts: NodeAccounts;
   readonly #runs: NodeRuns;
   #schedules: ScheduledRuns | undefined;
   readonly #runsOfAll: RunsOfAll | undefined;
@@ -146,8 +147,8 @@ export class RunningNode implements SkeinNode {
     const poolArgs = { kv, ...this.#effects.poolArgs, ...hosts, slotsPerThread, ...judges };
     this.#pool = system.spawn(skillPoolActor, poolArgs, { name: 'skills' });
     this.#gate = this.#openGate();
+    this.accounts = new NodeAccounts({ system, options, opened, runs: () => own.control });
     this.#place = this.#joins(kv, names.length * slotsPerThread);
-    this.#gate.onDrain(async () => this.#virtual?.actors.yieldAll());
     const pool = this.#place?.delegation.delegator ?? this.#pool;
     const verifier = system.spawn(verifierActor, { pool }, { name: 'verifier' });
     const keeperArgs = { ...hosts, ...this.halts.keeperArgs, policy: this.#rules.refs };
@@ -173,7 +174,7 @@ export class RunningNode implements SkeinNode {
       failureRules: failureRules(options.dataDir, system.log),
       ceilingOf: (tenant) => this.#effects.tenants.ceilingOf(tenant),
     });
-    this.#simulated = { ...known, rules: this.#rules, runs: this.#index };
+    this.#simulated = { ...known, rules: this.#rules, runs: this.#index, options };
     const mine = { ...known, halted, runs: this.#runs, durability: this.#durability };
     const own = {
       ...{ control: new RunController(mine), query: this.#answer },
@@ -266,12 +267,14 @@ export class RunningNode implements SkeinNode {
     if (!prepared.ok) return prepared;
     phase(`threads ${this.#main.names.join(', ')}`);
     await this.#rules.begin();
+    await this.accounts.open();
     const joined = await this.#place?.join();
     if (joined?.ok === false) return joined;
     if (this.#place) phase('its place in the cluster');
     const virtual = this.#openVirtual();
     if (!virtual.ok) return virtual;
     this.#virtual = virtual.value;
+    this.#gate.onDrain(() => virtual.value.actors.yieldAll());
     await this.halts.open({
       ...{ pool: this.#pool, keepers: this.#keepers, place: this.#place, runs: this.#runs },
       ...{ effects: this.#effects.poolArgs.effects, virtual: virtual.value.actors },
@@ -299,7 +302,7 @@ export class RunningNode implements SkeinNode {
       ...{ dataDir: this.#options.dataDir, journal, keyValue, runs: this.#index },
       ...{ log: this.system.log, clock: this.#ports.clock, timers: this.#ports.timers },
     });
-    return this.#goOn();
+    return this.#goOn().finally(() => void this.accounts.sweep());
   }
 
   /** With runs that earlier lives of the node have left. */
@@ -358,6 +361,8 @@ export class RunningNode implements SkeinNode {
     this.#opened.skills.registry.remove(name, version);
   readonly yank: SkeinNode['yank'] = (name, version, reason) =>
     this.#opened.skills.yank(name, version, reason);
+  readonly promote: SkeinNode['promote'] = (promotion) =>
+    promote(promotion, { system: this.system, options: this.#options, opened: this.#opened });
   readonly registry: SkeinNode['registry'] = () => this.#opened.skills.report();
   readonly skills: SkeinNode['skills'] = () => this.#opened.skills.registry.list();
 
@@ -473,6 +478,7 @@ export class RunningNode implements SkeinNode {
     await this.halts.close();
     await this.#homes?.close();
     await this.system.shutdown({ drainMs: DRAIN_MS * 2 });
+    await this.accounts.close();
     await skills.close();
     await this.#place?.leave();
     await metrics?.close();
@@ -489,13 +495,13 @@ export class RunningNode implements SkeinNode {
   #joins(kv: ActorRef, capacity: number): NodeCluster | undefined {
     const { cluster, skills, logging } = this.#opened;
     if (!cluster) return undefined;
-    const { policy, cluster: { labels = {}, auditPercent } = {} } = this.#options;
+    const { policy, cluster: { labels = {} } = {} } = this.#options;
     const { system, group } = this.#main;
     const place = new NodeCluster(cluster, {
       ...{ system, group, pool: this.#pool, kv, registry: skills.registry, policy, logging },
       ...{ threads: this.#ports.threads, timers: this.#ports.timers, capacity },
       tasksMax: this.#ports.tasksMax,
-      ...{ labels, auditPercent },
+      ...{ labels, jobs: this.accounts.jobs },
       activeRuns: () => this.#gate.active,
       onChange: () => {
         this.#virtual?.actors.reconsider();
@@ -570,31 +576,9 @@ export class RunningNode implements SkeinNode {
     const { dataDir } = this.#options;
     const machine = machineReadings(dataDir === 'memory' ? undefined : dataDir);
     const cluster = () => clusterReadings(this.#place);
-    const parts = [this.#workReadings, cluster, machine];
+    const own = { node: this, index: this.#index, rules: this.#rules, pool: this.#pool };
+    const all = { ...this.#opened, ...this.#main, ...own, readiness: () => this.#readiness() };
+    const parts = [() => workReadings(all), cluster, machine];
     observeNode(metrics.meter, async () => (await Promise.all(parts.map((read) => read()))).flat());
   }
-
-  readonly #workReadings = async (): Promise<readonly Reading[]> => {
-    const runs = await this.#index.counts();
-    const approvals = await this.#rules.approvals.list(LIMITS.mailboxCapacity);
-    const waiting = approvals.ok ? approvals.value.filter(({ state }) => state === 'waiting') : [];
-    const pool = await poolCounts(this.system, this.#pool);
-    const threads = await reportOf(this.system, this.#main.supervisor);
-    return [
-      ['skein_ready', this.#readiness().isReady ? 1 : 0],
-      ['skein_active_runs', this.#gate.active],
-      ['skein_halt_orders', this.halts.status().standing.length],
-      ['skein_journal_writable', this.#opened.stores.journalProblem() === undefined ? 1 : 0],
-      ['skein_approvals_waiting', waiting.length],
-      ['skein_thread_restarts_total', threads?.totalRestarts ?? 0],
-      ...(runs.ok ? runs.value : []).map(
-        ([state, count]): Reading => ['skein_runs', count, { state }],
-      ),
-      ['skein_slots', pool?.busy ?? 0, { state: 'busy' }],
-      ['skein_slots', pool ? pool.slots - pool.busy : 0, { state: 'idle' }],
-      ['skein_waiting_calls', pool?.waiting ?? 0],
-      ['skein_quarantined_skills', pool?.quarantined.length ?? 0],
-      ...readingsOf(await threadCounts(this.system, this.threads)),
-    ];
-  };
 }

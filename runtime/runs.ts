@@ -37,6 +37,7 @@ import {
   type TenantId,
   type TimerHandle,
   type TraceContext,
+  valueIn,
   whyFailed,
   within,
 } from '../contracts/index.ts';
@@ -567,14 +568,14 @@ export class NodeRuns {
   }
 
   /** Ends a run that nobody carries out now: what it did stays on the record. Failures: those of the journal. */
-  async giveUp(runId: RunId, error: SkeinError): Promise<Result<void>> {
+  async giveUp(runId: RunId, error: SkeinError, at: { step?: string } = {}): Promise<Result<void>> {
     const { journal, system } = this.#parts;
     const events = await readRun(journal, runId);
     const record = events.ok ? recordOf(events.value) : undefined;
     const { attempts = 0, usage = NO_USAGE, workedMs: elapsedMs = 0, started } = record ?? {};
     const correlationId = started?.correlationId ?? newCorrelationId(system.random);
     const facts = { runId, correlationId, attempts, usage, elapsedMs };
-    const outcome: StructuredOutcome = { ok: false, error, ...facts };
+    const outcome: StructuredOutcome = { ok: false, error, ...at, ...facts };
     const completed = { type: 'run.completed', body: { outcome } as unknown as Json };
     const written = await journal.append(runStream(runId), [completed]);
     if (!written.ok) return written;
@@ -592,9 +593,4 @@ type Parked = Extract<RunEnd, { readonly kind: 'parked' }>;
 
 function refuseFor(error: SkeinError | undefined): void {
   if (error) throw new SkeinException(error);
-}
-
-function valueIn<T>(result: Result<T>): T {
-  if (result.ok) return result.value;
-  throw new SkeinException(result.error);
 }

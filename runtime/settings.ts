@@ -8,8 +8,10 @@ import {
   schemasOf,
   success,
 } from '../contracts/index.ts';
+import { checkTerms } from '../contracts/schemas.ts';
 import type { ClusterMembership, EffectSettings, NodeOptions } from './node-options.ts';
 import { readCeiling } from './operator/ceiling-file.ts';
+import { readConfig } from './operator/config-file.ts';
 import { readEffects } from './operator/effects-file.ts';
 import { isPolicyFile, readPolicyFile } from './policy/policy-file.ts';
 import { readSchedules } from './schedules.ts';
@@ -29,6 +31,11 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
   if (!policy.ok) return policy;
   const effects = await effectsOf(settings);
   if (!effects.ok) return effects;
+  const terms =
+    settings.terms === undefined
+      ? success(undefined)
+      : await readConfig(settings.terms, checkTerms);
+  if (!terms.ok) return terms;
   const { alertsTo } = settings;
   const channels = Object.keys(effects.value?.notify ?? {});
   if (alertsTo !== undefined && !channels.includes(alertsTo)) {
@@ -42,6 +49,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
   return success({
     ...policy.value,
     effects: effects.value,
+    terms: terms.value,
     alertsTo,
     signersFile: settings.signers,
     requireSigned: settings.requireSigned,

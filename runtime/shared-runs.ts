@@ -521,7 +521,9 @@ const digestWith = (digest: string, { type, body }: JournalEvent): string => {
 
 /** Whether a run is over, by the last that its events say of that; undefined: nothing. */
 const isOverBy = ({ events }: Pick<Frame, 'events'>): boolean | undefined => {
-  const said = events.findLast(({ type }) => type === 'run.completed' || type === 'run.retried');
+  const said = events.findLast(({ type }) =>
+    ['run.completed', 'run.retried', 'run.undoing'].includes(type),
+  );
   return said && said.type === 'run.completed';
 };
 

@@ -5,6 +5,8 @@ import {
   dependenciesOf,
   isOnce,
   itemsOf,
+  type Quote,
+  quoteOf,
   type RunDefinition,
   readsFiles,
   referencesIn,
@@ -27,6 +29,7 @@ import {
 import { addressRefusal, principalOf } from '../sandbox/index.ts';
 import type { JournalReading } from '../store/index.ts';
 import { type ExecuteRequest, type PrepareParts, prepare } from './execute.ts';
+import { type NodeOptions, termsIn } from './node-options.ts';
 import { explainCall } from './policy/explain.ts';
 import type { NodePolicy } from './policy/node-policy.ts';
 import type { RunIndex } from './run-index.ts';
@@ -55,6 +58,8 @@ export interface ForecastStep {
   /** Null: there is nothing to go by. */
   readonly elapsedMs: Span | null;
   readonly asks: readonly ForecastCall[];
+  /** Of each call that another node does, where it is checked or paid. */
+  readonly quote?: Quote;
 }
 
 type Figure = 'wallMs' | 'cpuMs' | 'attempts' | 'egressBytes' | 'tokens' | 'cost';
@@ -80,6 +85,7 @@ export interface SimulateParts extends PrepareParts {
   readonly rules: Pick<NodePolicy, 'inForce'>;
   readonly journal: JournalReading;
   readonly runs: RunIndex;
+  readonly options: NodeOptions;
 }
 
 /** With so many before it, the next run lies between the least and the most of them 95 times in 100. */
@@ -114,6 +120,7 @@ export async function simulate(
       when: step.when ?? null,
       calls: calls.ok ? calls.value : null,
       elapsedMs: spanOf(times),
+      ...quoted(step, skill, prepared.value, parts.options),
       asks: [
         ...fails,
         ...asksOf(skill, prepared.value, { ...parts, tenant: request.tenant }, step.input),
@@ -136,6 +143,20 @@ export async function simulate(
     risks: risksOf(plan),
     short: shortOf(plan.budget ?? {}, expected),
   });
+}
+
+function quoted(
+  { verify }: Step,
+  skill: SkillPackage,
+  { terms }: Pick<RunDefinition, 'terms'>,
+  options: NodeOptions,
+): Pick<ForecastStep, 'quote'> {
+  const contract = contractOf(skill.manifest, terms);
+  if (!contract.ok) return {};
+  const quote = quoteOf({ skill, ...contract.value, ...verify }, termsIn(options));
+  // Each replica is a call that is paid for.
+  const held = `${BigInt(quote.held) * BigInt(verify?.replicas ?? 1)}`;
+  return quote.confidence > 0 || held !== '0' ? { quote: { ...quote, held } } : {};
 }
 
 /** Those that came to their end. */

@@ -16,9 +16,10 @@ import type {
   StructuredOutcome,
 } from '../contracts/index.ts';
 import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
-import type { PublishOptions } from '../skills/index.ts';
+import type { Generation, Promotion, PublishOptions } from '../skills/index.ts';
 import type { AgentMemories } from '../store/index.ts';
 import type { DrainReport, NodeFacts, SupervisorReport, ThreadGroup } from '../supervisor/index.ts';
+import type { NodeAccounts } from './accounts/node-accounts.ts';
 import type { Alerts } from './alerts.ts';
 import type { ExecuteRequest } from './execute.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
@@ -91,6 +92,8 @@ export interface SkeinNode {
   readonly runs: RunControl;
   /** What is wrong with the node, or with its cluster, for people. */
   readonly alerts: Pick<Alerts, 'list' | 'test' | 'hear'>;
+  /** The books in which it pays other nodes, and its disputes with them. */
+  readonly accounts: Omit<NodeAccounts, 'jobs' | 'open' | 'sweep' | 'close'>;
   /** What people break on purpose. */
   readonly faults: Pick<NodeFaults, 'inject' | 'reach'>;
   /** What agents remember, of all tenants. */
@@ -116,6 +119,8 @@ export interface SkeinNode {
     version: string,
     reason: string | undefined,
   ) => Promise<Result<void>>;
+  /** Lets the name of a skill stand for a version. Failures: VERSION_REFUSED, REGISTRY_DAMAGED, FILE_UNWRITABLE. */
+  readonly promote: (promotion: Promotion) => Result<Generation>;
   /** Every skill that the node holds or was offered: where it came from, who signed it, whether it would run. */
   readonly registry: () => RegistryReport;
   /**

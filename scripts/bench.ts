@@ -43,6 +43,7 @@ const FOLDERS = [
   'runs',
   'api',
   'agents',
+  'accounts',
 ] as const;
 const SINGLE = ['journal'] as const;
 const FILE_LIMIT_MS = 20 * 60_000;

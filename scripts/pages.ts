@@ -101,7 +101,12 @@ ${tables.join('\n\n')}
 }
 
 /** Pages that show files as they are: between `<!-- file PATH -->` and `<!-- /file -->`. */
-export const PAGES_WITH_FILES = ['docs/agents.md', 'README.md', 'docs/recipes.md'] as const;
+export const PAGES_WITH_FILES = [
+  'docs/agents.md',
+  'README.md',
+  'docs/accounts.md',
+  'docs/recipes.md',
+] as const;
 
 export const withFiles = (page: string, read: (file: string) => string): string =>
   page.replace(/<!-- file (\S+) -->[\s\S]*?<!-- \/file -->/g, (_, file: string) => {

@@ -2,7 +2,8 @@
 export { loadBuiltIns } from './built-ins.ts';
 export { declaredExports, globalsIn } from './bundle.ts';
 export { SkillCatalog } from './catalog.ts';
-
+export { type Comparison, compareVersions, type Sample } from './fitness.ts';
+export { type Generation, Lineages, type Promotion, PromotionSchema } from './lineage.ts';
 export {
   encodePackage,
   fileHashOf,

@@ -10,11 +10,14 @@ import { checker, failure, type Result, reasonOf, success } from '../contracts/i
 import { checkManifest } from '../contracts/schemas.ts';
 import { makeFolder } from '../host/index.ts';
 import type { HeldSkill } from './held-skill.ts';
+import { Lineages } from './lineage.ts';
 import { PublicationSchema } from './package-file.ts';
 import { packageOf } from './skill-package.ts';
 
 /** Where a registry keeps its packages. */
 export interface PackageStore {
+  /** Of a store that lasts. */
+  readonly lineages?: Lineages;
   /** Failures: FILE_UNREADABLE, REGISTRY_DAMAGED. */
   readonly load: () => Promise<Result<readonly HeldSkill[]>>;
   /** Durable when it settles with success. A version that is there already is replaced. */
@@ -78,6 +81,7 @@ export function folderPackageStore(folder: string): PackageStore {
     }
   };
   return {
+    lineages: new Lineages(folder),
     changes,
     load: async () => {
       known.clear();

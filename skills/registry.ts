@@ -3,7 +3,7 @@
  * What it accepted once it has after every start; whether that still runs is asked anew each time, since keys come and go.
  */
 import { hash } from 'node:crypto';
-import { compare } from 'semver';
+import { compare, satisfies, valid } from 'semver';
 import {
   type Failure,
   failure,
@@ -13,6 +13,7 @@ import {
 } from '../contracts/index.ts';
 import { SkillCatalog } from './catalog.ts';
 import { type HeldSkill, merged, signedOf } from './held-skill.ts';
+import type { Promotion } from './lineage.ts';
 import type { SignedPackage } from './package-file.ts';
 import type { PackageStore } from './package-store.ts';
 import { judgePublication, type PublishOptions } from './publication.ts';
@@ -46,6 +47,8 @@ export interface RegistryEntry {
   readonly refused: string | null;
   /** Whether it runs behind the wall, as all do but those that an operator has named. */
   readonly isSandboxed: boolean;
+  /** Its name stands for it. */
+  readonly isPromoted?: true;
 }
 
 const NOBODY: RegistryTrust = { signers: () => [], wallMs: () => 0 };
@@ -313,8 +316,29 @@ export class SkillRegistry {
     return withoutSandbox(skill, `that takes ${line} in ${file}${named}`);
   }
 
+  get lineages(): PackageStore['lineages'] {
+    return this.#store.lineages;
+  }
+
+  /** A name, or a range that has it, stands for the version that was promoted; else for the highest. */
   find(wanted: string): Result<SkillPackage> {
-    return this.#catalog.find(wanted);
+    const [name = '', range] = wanted.split('@');
+    const lineage = valid(range) ? undefined : this.lineages?.of(name);
+    if (lineage?.ok === false) return lineage;
+    const promoted = lineage?.value.at(-1)?.said;
+    if (!promoted || (range && !satisfies(promoted.version, range)))
+      return this.#catalog.find(wanted);
+    const skill = this.offered(promoted);
+    const reason = `${promoted.version} is promoted, and is yanked or gone: \`skein skills rollback ${name}\`, or promote another`;
+    return skill ? success(skill) : failure('SKILL_REFUSED', { skill: name, reason });
+  }
+
+  /** That very package, unless it is yanked. */
+  offered({ name, version, contentHash }: Promotion): SkillPackage | undefined {
+    const { skill } = this.#held.get(contentHash) ?? {};
+    return skill && idOf(skill) === `${name}@${version}` && !this.#yanked(skill)
+      ? skill
+      : undefined;
   }
 
   list(): readonly SkillPackage[] {
@@ -327,7 +351,11 @@ export class SkillRegistry {
       const held = this.#held.get(skill.contentHash);
       const signed = held && signedOf(held);
       const judged = signed && this.judge(signed);
+      const lineage = this.lineages?.of(name);
+      const isPromoted =
+        lineage?.ok && lineage.value.at(-1)?.said.contentHash === skill.contentHash;
       return {
+        ...(isPromoted ? { isPromoted } : {}),
         ...{ name, version, description, contentHash: skill.contentHash },
         origin: held?.isBuiltIn ? 'built-in' : held?.published ? 'published' : 'added',
         signer: judged?.ok ? judged.value.name : null,

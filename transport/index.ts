@@ -14,11 +14,13 @@ export {
   MEMBERS_MAX,
   MemberKeys,
   type MemberLine,
+  OWN_OPERATOR,
   openMemberList,
   parseMemberList,
   readMemberFile,
   readMemberLine,
   writeMemberLine,
+  writeMemberLines,
 } from './member-keys.ts';
 export { memoryPorts } from './memory-port.ts';
 export { connectNats, type NatsBus } from './nats-bus.ts';

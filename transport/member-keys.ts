@@ -28,7 +28,20 @@ export interface MemberLine {
   readonly name: string;
   /** Of an invitation: when it ends. */
   readonly untilMs?: number;
+  /** The name of the group on the own list through which it came; none for what the own list has as a node. */
+  readonly through?: string;
 }
+
+/** Of the nodes that the own list names one by one. No group can have this name. */
+export const OWN_OPERATOR = 'this/group';
+const THROUGH = '# through ';
+
+/** Lines under headings that say through whom they came. To a reader that does not know those they are comments. */
+export const writeMemberLines = (lines: readonly MemberLine[]): readonly string[] =>
+  lines.flatMap((line, at) => [
+    ...(line.through === lines[at - 1]?.through ? [] : [THROUGH + (line.through ?? OWN_OPERATOR)]),
+    writeMemberLine(line),
+  ]);
 
 const LINE = /^(?:(node|group) (\S+) (\S+)|(invited) (\S+) (\S+) (\S+))$/;
 
@@ -58,11 +71,13 @@ export interface MemberList {
 export function parseMemberList(text: string): MemberList {
   const lines: MemberLine[] = [];
   const wrong: { at: number; text: string }[] = [];
+  let heading: Pick<MemberLine, 'through'> = {};
   for (const [at, each] of text.split('\n').entries()) {
     const said = each.trim();
+    if (said.startsWith(THROUGH)) heading = { through: said.slice(THROUGH.length) };
     if (said === '' || said.startsWith('#')) continue;
     const line = readMemberLine(said);
-    if (line) lines.push(line);
+    if (line) lines.push({ ...line, ...heading });
     else wrong.push({ at: at + 1, text: said });
   }
   return { lines, wrong };
@@ -97,8 +112,9 @@ export const wrongLine = (file: string, { at, text }: MemberList['wrong'][number
 export class MemberKeys {
   readonly #file: string;
   #seen = '';
-  #keys: ReadonlySet<string> = new Set();
-  #nodes: ReadonlySet<NodeId> | undefined;
+  /** Each with its operator. */
+  #keys: ReadonlyMap<string, string> = new Map();
+  #nodes: ReadonlyMap<NodeId, string> | undefined;
 
   constructor(file: string) {
     this.#file = file;
@@ -109,26 +125,31 @@ export class MemberKeys {
     return this.#now().has(key);
   }
 
-  hasNode(node: NodeId): boolean {
+  /** All whom a guest lets in count as that guest: nobody makes more operators of himself. Undefined: it is no member. */
+  operatorOf(node: NodeId): string | undefined {
     const keys = this.#now();
-    this.#nodes ??= new Set([...keys].map((key) => nodeIdOf(Buffer.from(key, 'base64url'))));
-    return this.#nodes.has(node);
+    this.#nodes ??= new Map(
+      [...keys].map(([key, by]) => [nodeIdOf(Buffer.from(key, 'base64url')), by]),
+    );
+    return this.#nodes.get(node);
   }
 
-  #now(): ReadonlySet<string> {
+  #now(): ReadonlyMap<string, string> {
     try {
       const { ino, size, mtimeMs } = fs.statSync(this.#file);
       const seen = `${ino} ${size} ${mtimeMs}`;
       if (seen !== this.#seen) {
         const { lines } = parseMemberList(readMemberFile(this.#file));
-        this.#keys = new Set(lines.filter(isMember).map((line) => line.key));
+        this.#keys = new Map(
+          lines.filter(isMember).map(({ key, through = OWN_OPERATOR }) => [key, through]),
+        );
         this.#seen = seen;
         this.#nodes = undefined;
       }
     } catch {
       if (fs.existsSync(this.#file)) return this.#keys;
       this.#seen = '';
-      this.#keys = new Set();
+      this.#keys = new Map();
       this.#nodes = undefined;
     }
     return this.#keys;

@@ -1,94 +1,269 @@
 /**
- * Whether other nodes do what they are given: some of their calls are done again here, from what they say they were told, and compared. A node is judged for each
- * skill by itself: who writes one that gives something else on each machine makes nobody a liar in what others have written.
+ * Whether other nodes answer rightly: some of their calls are done again from what they say they were told, and compared. All chance is drawn when the
+ * signed answer is there. Verifiers can spare this node the work, and cannot accuse anybody: where one objects or is silent it does the call itself.
  */
-import type { NodeId, Random } from '../../contracts/index.ts';
-import type { Execution } from '../execution.ts';
-import { outcomeOf, saysSomething } from '../verifier-actor.ts';
-import type { SkillName } from './task.ts';
+import type { MemberReport } from '../../cluster/index.ts';
+import {
+  failure,
+  type NodeId,
+  type Result,
+  success,
+  TokenBucket,
+  type TraceContext,
+} from '../../contracts/index.ts';
+import type { ActorRef, RefOf } from '../../kernel/index.ts';
+import { type Execution, failedExecution } from '../execution.ts';
+import { ATTEMPT_MS } from '../run/attempt.ts';
+import { revealsSecret } from '../run/judged.ts';
+import type { skillPoolActor } from '../skill-pool-actor.ts';
+import { outcomeOf, PATIENCE } from '../verifier-actor.ts';
+import { delegateOf } from './delegate-ref.ts';
+import type { Job, Jobs, Question, SignedAnswer } from './jobs.ts';
+import { hasLabels } from './place.ts';
+import { keepNewest } from './rate-limits.ts';
 
-/** So many right answers in a row it takes before a node is only checked by samples. */
-const RIGHT_MIN = 10;
-/** A check that says nothing is made again; and to accuse somebody takes two that say the same. */
-const TRIES_MAX = 4;
-/** Of each kind; the oldest are forgotten. */
-const KEPT_MAX = 10_000;
-
-/** What a check has found. `unproven`: nobody is accused, and the answer is not taken. */
-export type Finding = 'right' | 'wrong' | 'unproven';
-
-/** A node that answered a skill wrongly. */
-export interface Distrust {
-  readonly node: NodeId;
-  readonly skill: string;
+/** How the verifiers of one job are reached. */
+export interface Verifiers {
+  readonly holdsSkill: (node: NodeId) => Promise<boolean>;
+  /** It is told the tape, and not the result. Undefined: it says nothing that counts. */
+  readonly ask: (node: NodeId, question: Question) => Promise<SignedAnswer | undefined>;
+  readonly trace: TraceContext | undefined;
 }
 
+/** An answer that was used though this node has not done its call; the worker's is the first, then those of its verifiers. */
+interface Taken {
+  readonly job: Job;
+  readonly answers: readonly [SignedAnswer, ...SignedAnswer[]];
+  readonly length: number;
+}
+
+/** So many answers are all checked of a node that was caught, here or elsewhere. */
+const SUSPECT_CALLS = 100;
+/** Of one operator. A warning accuses nobody, but makes work. */
+const WARNINGS = { burst: 10, perSecond: 10 / 3_600 };
+/** What is kept to look back on: answers, and characters of their JSON. */
+const TAKEN = { count: 10_000, length: 16 * 1024 * 1024 };
+
+/** What one node knows of the honesty of the others. */
 export class Audits {
-  readonly #percent: number;
-  readonly #random: Random;
+  readonly jobs: Jobs;
+  /** Answers that were checked, at once or later. */
+  checked = 0;
+  readonly #pool: RefOf<typeof skillPoolActor>;
+  readonly #members: () => readonly MemberReport[];
+  /** By node and package; only what this node has done itself counts. */
   readonly #rightInARow = new Map<string, number>();
-  readonly #wrong = new Map<string, Distrust>();
+  readonly #suspectFor = new Map<string, number>();
+  readonly #warnings = new Map<string, TokenBucket>();
+  readonly #taken = new Set<Taken>();
+  #takenLength = 0;
+  #lookingBack: Promise<void> = Promise.resolve();
 
-  /** `percent` of the calls are checked of a node that has shown itself; 0: none of anybody. */
-  constructor(percent: number, random: Random) {
-    this.#percent = percent;
-    this.#random = random;
+  constructor(jobs: Jobs, pool: ActorRef, members: () => readonly MemberReport[]) {
+    this.jobs = jobs;
+    this.#pool = pool as RefOf<typeof skillPoolActor>;
+    this.#members = members;
   }
 
-  /** They get no more calls of that skill from this node, for as long as it runs. */
-  get wrong(): readonly Distrust[] {
-    return [...this.#wrong.values()];
+  /** Takes the answer or not, and ends its job. Failure: ANSWER_DOUBTED. */
+  async judge(job: Job, work: SignedAnswer, verifiers: Verifiers): Promise<Result<Execution>> {
+    const { system, terms } = this.jobs.parts;
+    const { auditRatio, confidence } = job.quote;
+    const { claim, execution } = work;
+    // Who says that it met a limit is never accused, so it is never believed either.
+    const isDoubtful = (answer: SignedAnswer) =>
+      confidence > 0 && (answer.execution.limitTouched || this.#isOnProbation(answer));
+    const isDue = isDoubtful(work) || system.random.next() < auditRatio;
+    if (!isDue) return this.#take(job, [work]);
+    this.checked++;
+    const votes = isDoubtful(work) ? [] : await this.#votesOn(job, work, verifiers);
+    const answers = [work, ...votes] as const;
+    const isAgreed =
+      votes.length === Math.max(1, job.quote.verifiers) &&
+      answers.every((each) => each.claim.result === claim.result && !isDoubtful(each));
+    const isKnownAnswer = system.random.next() < (terms.knownAnswerRatio ?? 0.2);
+    if (isAgreed && !isKnownAnswer) return this.#take(job, answers);
+
+    const { known, wrong } = await this.#doAgain(job, answers, verifiers.trace);
+    for (const each of answers) this.#count(each, each.claim.result === known);
+    const isRight = known === claim.result;
+    if (isRight || wrong.includes(work)) await this.jobs.close(job, answers, known);
+    else await this.jobs.release(job, 'the answer could not be compared', known);
+    for (const each of wrong) await this.#convict(job, each, { known, isLate: false });
+    if (isRight) return success({ ...execution, isAudited: true, ...agreeing(answers) });
+    const found = wrong.includes(work) ? 'wrong' : 'unproven';
+    const skill = job.invocation.skill.manifest.name;
+    return failure('ANSWER_DOUBTED', { node: claim.node, skill, found });
   }
 
-  isTrusted(node: NodeId, skill: SkillName): boolean {
-    return !this.#wrong.has(keyOf(node, skill));
+  /** Another node says that it has caught this one. */
+  warned(by: NodeId, node: unknown): void {
+    const { system, operatorOf } = this.jobs.parts;
+    const [operator, nowMs] = [operatorOf(by), system.clock.monotonicMs()];
+    if (!operator || typeof node !== 'string' || !operatorOf(node as NodeId)) return;
+    const bucket = this.#warnings.get(operator) ?? new TokenBucket(WARNINGS, nowMs);
+    keepNewest(this.#warnings, operator, bucket);
+    if (!this.#suspectFor.get(node) && bucket.take(nowMs)) this.#suspect(node);
   }
 
-  /** Decided when the answer is there: who gives it cannot know. */
-  isDue(node: NodeId, skill: SkillName): boolean {
-    const isNew = (this.#rightInARow.get(keyOf(node, skill)) ?? 0) < RIGHT_MIN;
-    return this.#percent > 0 && (isNew || this.#random.next() * 100 < this.#percent);
-  }
-
-  async check(
-    node: NodeId,
-    skill: SkillName,
-    { outputHash, limitTouched }: Execution,
-    doAgain: () => Promise<Execution>,
-  ): Promise<Finding> {
-    const key = keyOf(node, skill);
-    const others = new Set<string>();
-    for (let tries = 0; tries < TRIES_MAX; tries++) {
-      const own = await doAgain();
-      if (!saysSomething(own)) continue;
-      const outcome = outcomeOf(own);
-      if (outcome === outputHash) {
-        keep(this.#rightInARow, key, (this.#rightInARow.get(key) ?? 0) + 1);
-        return 'right';
-      }
-      if (others.has(outcome)) {
-        if (limitTouched) return 'unproven';
-        keep(this.#wrong, key, { node, skill: `${skill.name}@${skill.version}` });
-        this.forget(node);
-        return 'wrong';
-      }
-      others.add(outcome);
-    }
-    return 'unproven';
-  }
-
-  /** It has to show itself anew, in all skills: it answered wrongly, or lives another life. */
+  /** It lives another life, and has to show itself anew. */
   forget(node: NodeId): void {
+    this.jobs.forget(node);
     for (const key of this.#rightInARow.keys())
       if (key.startsWith(`${node} `)) this.#rightInARow.delete(key);
   }
+
+  #isOnProbation(answer: SignedAnswer): boolean {
+    const { probationCalls = 10 } = this.jobs.parts.terms;
+    const isNew = (this.#rightInARow.get(keyOf(answer)) ?? 0) < probationCalls;
+    return isNew || Boolean(this.#suspectFor.get(answer.claim.node));
+  }
+
+  #count(answer: SignedAnswer, isRight: boolean): void {
+    const [key, { node }] = [keyOf(answer), answer.claim];
+    keepNewest(this.#rightInARow, key, isRight ? (this.#rightInARow.get(key) ?? 0) + 1 : 0);
+    const left = this.#suspectFor.get(node);
+    if (left && isRight) this.#suspectFor.set(node, left - 1);
+  }
+
+  async #take(job: Job, answers: Taken['answers']): Promise<Result<Execution>> {
+    const [{ execution, question }] = answers;
+    const closed = this.jobs.close(job, answers);
+    if (job.quote.confidence > 0) {
+      const length = JSON.stringify([question, execution.result]).length * answers.length;
+      this.#taken.add({ job, answers, length });
+      this.#takenLength += length;
+      for (const oldest of this.#taken) {
+        if (this.#taken.size <= TAKEN.count && this.#takenLength <= TAKEN.length) break;
+        this.#drop(oldest);
+      }
+    }
+    await closed;
+    return success({ ...execution, ...agreeing(answers) });
+  }
+
+  #drop(taken: Taken): void {
+    if (this.#taken.delete(taken)) this.#takenLength -= taken.length;
+  }
+
+  /** Each operator has the same chance, however many nodes it has. None are asked where there are too few. */
+  async #votesOn(job: Job, { claim, question }: SignedAnswer, verifiers: Verifiers) {
+    const { system, operatorOf } = this.jobs.parts;
+    const { quote, invocation } = job;
+    if (quote.verifiers === 0 || question.tape.effects.some(revealsSecret)) return [];
+    const fit = this.#members()
+      .filter(({ status, facts }) => status === 'alive' && facts.state === 'ready')
+      .filter((member) => member.node !== system.node && hasLabels(member, invocation.place));
+    const byOperator = Map.groupBy(fit, ({ node }) => operatorOf(node));
+    byOperator.delete(operatorOf(claim.node as NodeId));
+    const pick = <T>(all: T[]) => all.splice(Math.floor(system.random.next() * all.length), 1);
+    const [left, drawn] = [[...byOperator.values()], [] as NodeId[]];
+    while (drawn.length < quote.verifiers) {
+      if (drawn.length + left.length < quote.verifiers) return [];
+      for (const { node } of pick(left).flatMap(pick)) {
+        const isAble = await verifiers.holdsSkill(node);
+        if (isAble && !(await this.jobs.refusalOf(node, invocation.skill))) drawn.push(node);
+      }
+    }
+    const votes = await Promise.all(drawn.map((node) => verifiers.ask(node, question)));
+    return votes.filter((vote) => vote !== undefined);
+  }
+
+  async #doAgain({ invocation }: Job, answers: Taken['answers'], trace?: TraceContext) {
+    const { system } = this.jobs.parts;
+    const { skill, tenant, seed, startWallMs, attempt, task = seed } = invocation;
+    // Not under the name of its run, whose end would end it.
+    const call = { skill, tenant, seed, startWallMs, attempt, task: `audit-${task}` };
+    const options = { timeoutMs: ATTEMPT_MS, ...(trace ? { trace } : {}) };
+    const results = answers.map(({ claim }) => claim.result);
+    const { known, wrong } = await findOut(answers[0].question, results, async (question) => {
+      const made = await system.ask(this.#pool, 'invoke', { ...call, ...question }, options);
+      if (made.kind === 'answered') return made.value;
+      return failedExecution({ ok: false, error: made.error }, call, '');
+    });
+    const isWrong = ({ claim, execution }: SignedAnswer) =>
+      wrong.includes(claim.result) && !execution.limitTouched;
+    return { known, wrong: answers.filter(isWrong) };
+  }
+
+  async #convict(
+    job: Job,
+    answer: SignedAnswer,
+    { known = '', isLate }: { readonly known: string | undefined; readonly isLate: boolean },
+  ): Promise<void> {
+    const { system } = this.jobs.parts;
+    const { node: caught } = answer.claim;
+    const isNews = !this.#suspectFor.get(caught);
+    this.#suspect(caught);
+    for (const { node } of isNews ? this.#members() : [])
+      if (node !== caught && node !== system.node)
+        void system.ask(delegateOf(system, node), 'warn', caught);
+    await this.jobs.convict(job, answer, { known, isLate });
+  }
+
+  /** What was taken on its word is done again, the newest first and one at a time. */
+  #suspect(node: string): void {
+    keepNewest(this.#suspectFor, node, SUSPECT_CALLS);
+    const isOnItsWord = ({ answers }: Taken) => answers.some(({ claim }) => claim.node === node);
+    for (const taken of [...this.#taken].filter(isOnItsWord).reverse()) {
+      this.#drop(taken);
+      this.#lookingBack = this.#lookingBack.then(async () => {
+        this.checked++;
+        const { known, wrong } = await this.#doAgain(taken.job, taken.answers);
+        for (const each of wrong) await this.#convict(taken.job, each, { known, isLate: true });
+      });
+    }
+  }
 }
 
-const keyOf = (node: NodeId, { contentHash }: SkillName): string => `${node} ${contentHash}`;
+const keyOf = ({ claim, question }: SignedAnswer): string => `${claim.node} ${question.package}`;
 
-function keep<T>(all: Map<string, T>, key: string, value: T): void {
-  all.delete(key);
-  all.set(key, value);
-  const [oldest] = all.keys();
-  if (oldest !== undefined && all.size > KEPT_MAX) all.delete(oldest);
+function agreeing([work, ...votes]: Taken['answers']): Pick<Execution, 'verifiedBy'> {
+  const same = votes.filter(({ claim }) => claim.result === work.claim.result);
+  return same.length > 0 ? { verifiedBy: same.map(({ claim }) => claim.node) } : {};
+}
+
+type Made = Pick<Execution, 'result' | 'outputHash' | 'limitTouched'>;
+
+/** A check that says nothing is made again. */
+const TRIES_MAX = 4;
+/** What a skill fails of by itself. A halt, a policy or a limit of this node says nothing of another. */
+const OF_THE_SKILL = [
+  'SKILL_THREW',
+  'TAPE_DIVERGED',
+  'SKILL_INPUT_INVALID',
+  'SKILL_OUTPUT_INVALID',
+];
+
+/**
+ * Does a call again, and says what it gives and which of the results are wrong for sure. To accuse somebody takes two executions that agree, and none
+ * that does not.
+ */
+export async function findOut(
+  { package: _, ...asked }: Question,
+  results: readonly string[],
+  execute: (question: Omit<Question, 'package'>) => Promise<Made>,
+): Promise<{ readonly known?: string; readonly wrong: readonly string[] }> {
+  const { resources, grants, tape } = asked;
+  const patient = { ...asked, resources: { ...resources, cpuMs: resources.cpuMs * PATIENCE } };
+  const heard = tape.effects.flatMap(({ answer }) =>
+    answer?.ok === false ? answer.error.code : [],
+  );
+  const counts = ({ result, limitTouched }: Made): boolean =>
+    !limitTouched && (result.ok || [...OF_THE_SKILL, ...heard].includes(result.error.code));
+  let before: string | undefined;
+  for (let tries = 0; tries < TRIES_MAX; tries++) {
+    const own = await execute(patient);
+    if (!counts(own)) continue;
+    const known = outcomeOf(own);
+    if (results.every((result) => result === known)) return { known, wrong: [] };
+    if (before === known) {
+      // Whether a skill may log is on no tape, and another operator may forbid it.
+      const mute = await execute({ ...patient, grants: { ...grants, log: false } });
+      return { known, wrong: results.filter((each) => each !== known && each !== outcomeOf(mute)) };
+    }
+    if (before !== undefined) break;
+    before = known;
+  }
+  return { wrong: [] };
 }

@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import {
   type Ceiling,
+  type Failure,
   failure,
   LIMITS,
   type NodeId,
@@ -16,6 +17,7 @@ import { type ActorContext, type ActorRef, defineActor, type RefOf } from '../..
 import { type Execution, failedExecution } from '../execution.ts';
 import { contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
+import type { Audits } from './audits.ts';
 import {
   checkOffer,
   type Offer,
@@ -38,6 +40,7 @@ export interface HeldSkills {
 export interface DelegateArgs {
   readonly pool: ActorRef;
   readonly skills: HeldSkills;
+  readonly audits: Audits;
   /** This node's ceiling over what others have done here. */
   readonly policy: Ceiling | undefined;
   /** False while the node drains. */
@@ -97,27 +100,19 @@ export const delegateActor = defineActor({
     perform: (state, came: unknown, ctx) => {
       const task = readTask(came);
       if (typeof task === 'string') return ctx.replyLater(Promise.reject(new Error(task)));
-      // Stored data is had of the node that asks, which keeps its own rules for it: not of this one, nor of a third.
-      if (task.kv.node !== ctx.askedFrom || (task.purse && task.purse.node !== ctx.askedFrom)) {
-        const denied = refuse(ctx.system.node, 'it names a store that is not its own');
-        const answer = answerOf(failedExecution(denied, task.request, ''), task);
-        return ctx.replyLater(Promise.resolve(answer));
-      }
-      const key = keyOf(task);
-      const known = task.request.tape ? undefined : state.answers.get(key);
-      if (known) {
-        state.reserved.delete(task.task);
-        return ctx.replyLater(known);
-      }
-      const began = begin(state, task, ctx);
-      if (!began.ok) {
-        state.refused++;
-        return ctx.replyLater(
-          Promise.resolve(answerOf(failedExecution(began, task.request, ''), task)),
-        );
-      }
-      if (!task.request.tape) remember(state, key, began.value);
-      return ctx.replyLater(began.value);
+      const { askedFrom: keeper } = ctx;
+      const answer = perform(state, task, ctx).then((execution) => {
+        if (!task.job || !keeper) return execution;
+        return { execution, claim: state.audits.jobs.sign(keeper, task, JSON.parse(execution)) };
+      });
+      return ctx.replyLater(answer);
+    },
+
+    card: ({ audits }, day: unknown, ctx): unknown => audits.jobs.cardFor(ctx.askedFrom, day),
+
+    /** The node that asks has caught another with a wrong answer. */
+    warn: ({ audits }, node: unknown, { askedFrom }) => {
+      if (askedFrom) audits.warned(askedFrom, node);
     },
 
     ended: (state, task: Active) => {
@@ -145,9 +140,30 @@ function judgeOffer(state: DelegateState, offered: unknown, ctx: ActorContext): 
   }
   if (state.active.size + state.reserved.size >= (state.tasksMax ?? LIMITS.delegatedTasks))
     return refuse(node, `it does ${state.active.size} tasks for others`);
+  const tooMuch = ctx.askedFrom && state.audits.jobs.refusalTo(ctx.askedFrom);
+  if (tooMuch) return refuse(node, tooMuch);
   state.reserved.delete(offer.task);
   state.reserved.set(offer.task, nowMs + RESERVED_MS);
   return success(null);
+}
+
+function perform(state: DelegateState, task: Task, ctx: ActorContext): Promise<string> {
+  const failed = (why: Failure) =>
+    Promise.resolve(answerOf(failedExecution(why, task.request, ''), task));
+  // Stored data is had of the node that asks, which keeps its own rules for it: not of this one, nor of a third.
+  if (task.kv.node !== ctx.askedFrom || (task.purse && task.purse.node !== ctx.askedFrom))
+    return failed(refuse(ctx.system.node, 'it names a store that is not its own'));
+  const key = keyOf(task);
+  const known = task.request.tape ? undefined : state.answers.get(key);
+  // Each signature takes an offer: those are what is limited.
+  if (known && (state.reserved.delete(task.task) || !task.job)) return known;
+  const began = begin(state, task, ctx);
+  if (!began.ok) {
+    state.refused++;
+    return failed(began);
+  }
+  if (!task.request.tape) remember(state, key, began.value);
+  return began.value;
 }
 
 function begin(state: DelegateState, task: Task, ctx: ActorContext): Result<Promise<string>> {

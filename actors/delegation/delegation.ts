@@ -5,6 +5,7 @@
  */
 import { type Span, SpanStatusCode, trace } from '@opentelemetry/api';
 import {
+  ERROR_TABLE,
   failure,
   type NodeId,
   type Result,
@@ -12,6 +13,7 @@ import {
   type StepPlace,
   skeinError,
   type TraceContext,
+  within,
 } from '../../contracts/index.ts';
 import {
   type ActorRef,
@@ -25,18 +27,13 @@ import {
 import { type Execution, failedExecution, type Invocation } from '../execution.ts';
 import { announce } from '../reach.ts';
 import { hashOf, isOnce } from '../run/attempt.ts';
+import type { Audits, Verifiers } from './audits.ts';
 import { delegateOf } from './delegate-ref.ts';
+import { type Job, termsOf } from './jobs.ts';
 import type { Losses } from './losses.ts';
 import type { PeerSkills } from './peer-skills.ts';
 import { purseGate } from './purse-gate.ts';
-import {
-  readExecution,
-  type SkillName,
-  skillNameOf,
-  TASK_BYTES_MAX,
-  type Task,
-  taskMessage,
-} from './task.ts';
+import { readExecution, skillNameOf, TASK_BYTES_MAX, type Task, taskMessage } from './task.ts';
 
 /** What became of calls that were given to other nodes. */
 export interface DelegationCounts {
@@ -57,20 +54,21 @@ export interface DelegationCounts {
 export interface DelegationWorld {
   readonly system: ActorSystem;
   readonly kv: ActorRef;
+  /** A store that denies everything. */
+  readonly noKv: () => ActorRef;
   readonly peers: PeerSkills;
   readonly losses: Losses;
-  readonly counts: DelegationCounts;
+  readonly counts: Omit<DelegationCounts, 'checked'>;
   /** Does it on this node. */
   readonly here: () => Promise<Execution>;
-  /** Who is not, for a skill, is not asked for it. */
-  readonly isTrusted: (node: NodeId, skill: SkillName) => boolean;
-  /** What another node did, unless there is reason to doubt it. Failure: ANSWER_DOUBTED. */
-  readonly audited: (node: NodeId, execution: Execution) => Promise<Result<Execution>>;
+  readonly audits: Audits;
 }
 
 const OFFER_MS = 2_000;
 /** On top of the limits: what the pool there adds to them, hops, queues. */
 const GRACE_MS = 100_000;
+/** A verifier that takes longer is not waited for: this node does the call itself. */
+const VOTE_GRACE_MS = 5_000;
 const NODES_MAX = 8;
 
 export async function delegate(
@@ -98,11 +96,8 @@ async function give(
   parent: TraceContext | undefined,
   world: DelegationWorld,
 ): Promise<Execution> {
-  const { system, counts, peers } = world;
-  const trusted = nodes.filter((node) => world.isTrusted(node, task.skill));
-  const why = nodes
-    .filter((node) => !trusted.includes(node))
-    .map((node) => `${node} answered it wrongly before`);
+  const { system, counts, peers, audits } = world;
+  const why: string[] = [];
   let lost: SkeinError | undefined;
   if (Buffer.byteLength(JSON.stringify(task.request)) > TASK_BYTES_MAX) {
     if (nodes.includes(system.node)) return world.here();
@@ -113,33 +108,33 @@ async function give(
       '',
     );
   }
-  for (const node of trusted.slice(0, NODES_MAX)) {
+  let asked = 0;
+  for (const node of nodes) {
     if (node === system.node) return world.here();
+    if (++asked > NODES_MAX) continue;
     if (!(await peers.holds(node, task.skill))) {
       why.push(`${node} does not hold it`);
       continue;
     }
-    const refusal = await offer(task, node, parent, world);
-    if (refusal) {
-      counts.refused++;
-      why.push(`${node}: ${refusal.message}`);
+    // Where one has lied another may: it is a call that is worth it.
+    const closely = lost?.code === 'ANSWER_DOUBTED' ? { confidence: 1 } : {};
+    const job = await audits.jobs.open(node, { ...invocation, ...closely });
+    if (!job.ok) {
+      // What the books refuse for one node they refuse for all.
+      if (job.error.code !== 'DELEGATION_REFUSED')
+        return nodes.includes(system.node) ? world.here() : failedExecution(job, invocation, '');
+      asked--;
+      why.push(
+        `${node} is not asked: ${(job.error as SkeinError<'DELEGATION_REFUSED'>).details.reason}`,
+      );
       continue;
     }
-    counts.accepted++;
-    // What it does there nobody here sees.
-    const told = await announce(invocation.reach, system);
-    if (!told.ok) return failedExecution(told, invocation, '');
-    const answer = await performed(task, node, invocation, parent, world);
-    if (answer.kind === 'answered') {
-      const execution = answer.value;
-      if (!execution.result.ok && execution.result.error.code === 'DELEGATION_REFUSED') {
-        // It no longer had room, or drains since it accepted: nothing was begun.
-        counts.refused++;
-        why.push(`${node}: ${execution.result.error.message}`);
-        continue;
-      }
-      counts.completed++;
-      return execution;
+    const answer = await giveTo(node, { task, invocation, job: job.value, parent }, world);
+    if (answer.kind === 'answered') return answer.value;
+    if (answer.kind === 'refused') {
+      counts.refused++;
+      why.push(`${node}: ${answer.error.message}`);
+      continue;
     }
     lost = answer.error;
     why.push(`${node}: ${answer.error.message}`);
@@ -149,7 +144,7 @@ async function give(
     }
   }
   counts.failed++;
-  const reason = why.length > 0 ? why.join('; ') : nobodyFits(invocation.place);
+  const reason = why.length > 0 ? why.slice(0, NODES_MAX).join('; ') : nobodyFits(invocation.place);
   // That it may be done is worth more to know than who else did not take it.
   const failed: Result<never> = lost
     ? { ok: false, error: lost }
@@ -166,6 +161,8 @@ function taskOf(invocation: Invocation, kv: ActorRef): Task {
     kv: ___,
     reach: ____,
     purse: _____,
+    replica: _replica,
+    confidence: _confidence,
     ...request
   } = invocation;
   const { task = invocation.seed } = invocation;
@@ -201,34 +198,85 @@ async function offer(
   if (answer.kind !== 'answered') return answer.error;
   const judged = answer.value as Result<null> | null;
   if (judged?.ok) return undefined;
-  return (
-    judged?.error ?? skeinError('DELEGATION_REFUSED', { node, reason: 'an answer that is none' })
-  );
+  const { reason } = Object(judged?.error?.details);
+  const said = typeof reason === 'string' ? reason.slice(0, 300) : 'an answer that is none';
+  return skeinError('DELEGATION_REFUSED', { node, reason: said });
 }
 
-/** What another node did, as far as this one takes it. */
-async function performed(
-  task: Task,
+interface Giving {
+  readonly task: Task;
+  readonly invocation: Invocation;
+  readonly job: Job | undefined;
+  readonly parent: TraceContext | undefined;
+}
+
+/** What another node did, as far as this one takes it. `refused`: nothing was begun. Its job has ended either way. */
+async function giveTo(
   node: NodeId,
-  invocation: Invocation,
-  parent: TraceContext | undefined,
+  giving: Giving,
   world: DelegationWorld,
-): Promise<AskResult<Execution>> {
-  const { counts, system } = world;
+): Promise<AskResult<Execution> | { readonly kind: 'refused'; readonly error: SkeinError }> {
+  const { counts, system, audits } = world;
+  const { invocation, job, parent } = giving;
+  const task = job ? { ...giving.task, job: termsOf(job, 'work') } : giving.task;
   const facts = { node, skill: task.skill.name, task: task.task };
+  const unpaid = async <const T>({ code }: SkeinError, answer: T): Promise<T> => {
+    await audits.jobs.release(job, Object.hasOwn(ERROR_TABLE, code) ? code : 'it has failed');
+    return answer;
+  };
+  const refusal = await offer(task, node, parent, world);
+  if (refusal) return unpaid(refusal, { kind: 'refused', error: refusal });
+  counts.accepted++;
+  // What it does there nobody here sees.
+  const told = await announce(invocation.reach, system);
+  if (!told.ok) return unpaid(told.error, answered(failedExecution(told, invocation, '')));
   const answer = await perform(task, node, parent, world);
   if (answer.kind !== 'answered') {
     counts.lost++;
     const { message: reason } = answer.error;
     system.log.warn('a node was lost with a call that it did for this one', { ...facts, reason });
-    return answer;
+    return unpaid(answer.error, answer);
   }
-  const execution = await world.audited(node, checkedExecution(answer.value, node, invocation));
-  if (execution.ok) return answered(execution.value);
-  counts.doubted++;
-  const { message: reason } = execution.error;
+  const { execution: said, claim } = job ? Object(answer.value) : { execution: answer.value };
+  const execution = checkedExecution(said, node, invocation);
+  const { result } = execution;
+  // It no longer had room, or drains since it accepted.
+  if (!result.ok && result.error.code === 'DELEGATION_REFUSED')
+    return unpaid(result.error, { kind: 'refused', error: result.error });
+  if (!result.ok || !job) {
+    counts.completed++;
+    return result.ok ? answered(execution) : unpaid(result.error, answered(execution));
+  }
+  const work = audits.jobs.signed(node, task, execution, claim);
+  const taken = work
+    ? await audits.judge(job, work, verifiersOf(job, giving, world))
+    : failure('ANSWER_DOUBTED', { node, skill: task.skill.name, found: 'unsigned' });
+  counts[taken.ok ? 'completed' : 'doubted']++;
+  if (taken.ok) return answered(taken.value);
+  const { message: reason } = taken.error;
   system.log.error('what a node did for this one is not taken', { ...facts, reason });
-  return unknown(execution.error);
+  return work ? unknown(taken.error) : unpaid(taken.error, unknown(taken.error));
+}
+
+function verifiersOf(job: Job, { task: given, parent }: Giving, world: DelegationWorld): Verifiers {
+  const { system, peers, audits } = world;
+  const { skill, tenant } = given;
+  const ask: Verifiers['ask'] = async (node, { tape, resources }) => {
+    // All that it needs is on the tape: it gets neither stored data nor a budget.
+    const task: Task = {
+      ...{ task: job.id, skill, tenant, kv: world.noKv(), job: termsOf(job, 'vote') },
+      request: { ...given.request, tape },
+    };
+    const isTooLarge = Buffer.byteLength(JSON.stringify(task.request)) > TASK_BYTES_MAX;
+    if (isTooLarge || (await offer(task, node, parent, world))) return undefined;
+    const asked = perform(task, node, parent, world);
+    const answer = await within(system.timers, resources.cpuMs + VOTE_GRACE_MS, asked);
+    if (answer === 'late' || answer.kind !== 'answered') return undefined;
+    const { execution: said, claim } = Object(answer.value);
+    const execution = checkedExecution(said, node, job.invocation);
+    return execution.result.ok ? audits.jobs.signed(node, task, execution, claim) : undefined;
+  };
+  return { ask, holdsSkill: (node) => peers.holds(node, skill), trace: parent };
 }
 
 async function perform(

@@ -3,20 +3,25 @@
  * lacks the skill, has more to do than it can, or was told to.
  */
 import type { MemberReport } from '../../cluster/index.ts';
-import { failure, LIMITS, type NodeId, type Result, success } from '../../contracts/index.ts';
+import { LIMITS, type NodeId } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
-import { type ActorContext, type ActorRef, defineActor, type RefOf } from '../../kernel/index.ts';
+import {
+  type ActorContext,
+  type ActorRef,
+  type ActorSystem,
+  defineActor,
+  type RefOf,
+} from '../../kernel/index.ts';
 import { keyValueSpace } from '../../sandbox/index.ts';
 import { type Execution, failedExecution, type Invocation } from '../execution.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
-import { PATIENCE } from '../verifier-actor.ts';
-import { Audits, type Distrust } from './audits.ts';
+import type { Audits } from './audits.ts';
 import { type DelegationCounts, delegate } from './delegation.ts';
+import type { Distrust } from './jobs.ts';
 import { kvGate } from './kv-gate.ts';
 import { Losses } from './losses.ts';
 import { PeerSkills } from './peer-skills.ts';
-import { nodesFor } from './place.ts';
-import { skillNameOf } from './task.ts';
+import { nodesFor, nodesForReplica } from './place.ts';
 
 export interface DelegatorArgs {
   readonly pool: ActorRef;
@@ -25,22 +30,22 @@ export interface DelegatorArgs {
   readonly members: () => readonly MemberReport[];
   /** Calls that this node does at once. */
   readonly capacity: number;
-  /** Of the calls that others do, how many are done again here and compared. Default 0. */
-  readonly auditPercent?: number;
+  readonly audits: Audits;
 }
 
 interface DelegatorState extends DelegatorArgs {
   readonly losses: Losses;
   readonly peers: PeerSkills;
-  readonly audits: Audits;
-  readonly counts: DelegationCounts;
+  readonly counts: Omit<DelegationCounts, 'checked'>;
   /** Calls under way here, each an object of this thread: no message of another node can name one. */
   readonly activeHere: Set<object>;
   /** By space of the key-value store. */
   readonly gates: Map<string, ActorRef>;
+  firstCallMs?: number;
 }
 
 const ASK_MS = 600_000;
+const HEARING_MS = 3_000;
 const NO_SPACE = '';
 
 /** Gives calls to other nodes. */
@@ -50,11 +55,7 @@ export const delegatorActor = defineActor({
     ...args,
     losses: new Losses(),
     peers: new PeerSkills(ctx.system, args.members),
-    audits: new Audits(args.auditPercent ?? 0, ctx.system.random),
-    counts: {
-      ...{ offered: 0, accepted: 0, refused: 0, completed: 0, lost: 0, failed: 0 },
-      ...{ checked: 0, doubted: 0 },
-    },
+    counts: { offered: 0, accepted: 0, refused: 0, completed: 0, lost: 0, failed: 0, doubted: 0 },
     activeHere: new Set(),
     gates: new Map(),
   }),
@@ -62,42 +63,29 @@ export const delegatorActor = defineActor({
     invoke: (state, invocation: Invocation, ctx) => {
       const { system, self, trace } = ctx;
       const { ask } = ctx.detached();
-      const { skill, place, task = invocation.seed, avoidThreads = [] } = invocation;
+      state.firstCallMs ??= system.clock.monotonicMs();
       const { peers, losses, counts, audits } = state;
-      const doHere = async (wanted: Invocation): Promise<Execution> => {
+      const here = async (): Promise<Execution> => {
         const active = {};
         state.activeHere.add(active);
         const pool = state.pool as RefOf<typeof skillPoolActor>;
-        const answer = await ask(pool, 'invoke', wanted, { timeoutMs: ASK_MS });
+        const answer = await ask(pool, 'invoke', invocation, { timeoutMs: ASK_MS });
         system.tell(self, 'endedHere', active);
         if (answer.kind === 'answered') return answer.value;
-        return failedExecution({ ok: false, error: answer.error }, wanted, '');
+        return failedExecution({ ok: false, error: answer.error }, invocation, '');
       };
-      const here = () => doHere(invocation);
-      const nodes = nodesFor({
-        self: system.node,
-        members: state.members(),
-        task,
-        place,
-        canRunHere: isHeldHere(skill),
-        isBusyHere: state.activeHere.size >= state.capacity,
-        avoid: avoidThreads.filter((thread) => thread.includes('/')).map(nodeOf),
-      });
+      const nodes = nodesOf(state, invocation, system.node);
       if (nodes[0] === system.node) return ctx.replyLater(here());
-      const audited = (node: NodeId, execution: Execution) =>
-        auditOf(node, execution, { audits, counts, invocation, doHere });
-      const kv = gateTo(state, keyValueSpace(invocation.tenant, skill.manifest.name), ctx);
+      const kv = gateTo(
+        state,
+        keyValueSpace(invocation.tenant, invocation.skill.manifest.name),
+        ctx,
+      );
+      const noKv = () => gateTo(state, NO_SPACE, ctx);
+      const world = { system, kv, noKv, peers, losses, counts, here, audits };
+      const give = (to: readonly NodeId[]) => delegate(invocation, to, trace, world);
       return ctx.replyLater(
-        delegate(invocation, nodes, trace, {
-          system,
-          kv,
-          peers,
-          losses,
-          counts,
-          here,
-          audited,
-          isTrusted: (node, wanted) => audits.isTrusted(node, wanted),
-        }),
+        nodes.length > 0 ? give(nodes) : nodesSoon(state, invocation, system).then(give),
       );
     },
 
@@ -121,40 +109,41 @@ export const delegatorActor = defineActor({
 
     counts: ({ counts, audits }): DelegationCounts & { readonly wrong: readonly Distrust[] } => ({
       ...counts,
-      wrong: audits.wrong,
+      checked: audits.checked,
+      wrong: audits.jobs.barred,
     }),
   },
   mailbox: { capacity: LIMITS.waitingCalls },
 });
 
-interface Auditing {
-  readonly audits: Audits;
-  readonly counts: DelegationCounts;
-  readonly invocation: Invocation;
-  readonly doHere: (wanted: Invocation) => Promise<Execution>;
+/** A node goes on with its runs before it has heard all the others. */
+async function nodesSoon(
+  state: DelegatorState,
+  invocation: Invocation,
+  { node, clock, timers }: ActorSystem,
+) {
+  let nodes: readonly NodeId[] = [];
+  while (nodes.length === 0 && clock.monotonicMs() < (state.firstCallMs ?? 0) + HEARING_MS) {
+    await new Promise<void>((due) => void timers.after(100, due));
+    nodes = nodesOf(state, invocation, node);
+  }
+  return nodes;
 }
 
-/** What another node gave, unless this one, which does it again, comes to something else. Failure: ANSWER_DOUBTED. */
-async function auditOf(
-  node: NodeId,
-  execution: Execution,
-  { audits, counts, invocation, doHere }: Auditing,
-): Promise<Result<Execution>> {
-  const { skill, resources, tape, task = invocation.seed } = invocation;
-  // Who verifies a step compares by itself.
-  const isComparable = !tape && isHeldHere(skill) && skill.manifest.sandbox !== false;
-  const named = skillNameOf(skill);
-  const isLeft = !execution.result.ok || !isComparable || !audits.isDue(node, named);
-  if (isLeft) return success(execution);
-  counts.checked++;
-  const { purse: _, reach: __, ...rest } = invocation;
-  const again = {
-    ...{ ...rest, tape: execution.tape, task: `${task}/audit` },
-    resources: { ...resources, cpuMs: resources.cpuMs * PATIENCE },
-  };
-  const found = await audits.check(node, named, execution, () => doHere(again));
-  if (found === 'right') return success({ ...execution, isAudited: true });
-  return failure('ANSWER_DOUBTED', { node, skill: skill.manifest.name, found });
+function nodesOf(state: DelegatorState, invocation: Invocation, self: NodeId): readonly NodeId[] {
+  const { skill, place, seed, task = seed, avoidThreads = [], replica } = invocation;
+  const canRunHere = isHeldHere(skill);
+  const nodes = nodesFor({
+    ...{ self, members: state.members(), task, place, canRunHere },
+    isBusyHere: state.activeHere.size >= state.capacity,
+    avoid: avoidThreads.filter((thread) => thread.includes('/')).map(nodeOf),
+  });
+  if (replica === undefined || nodes[0] === self) return nodes;
+  const { key, operatorOf } = state.audits.jobs.parts;
+  const [first = ''] = avoidThreads;
+  const worker = first.includes('/') ? nodeOf(first) : self;
+  const lot = Buffer.from(key.sign(Buffer.from(`skein lot 1\0${seed}`))).toString('base64');
+  return nodesForReplica(nodes, { self, canRunHere, worker, replica, lot, operatorOf });
 }
 
 /** The space of one skill and tenant, for other nodes. It has one gate, so that they know it again; too many share one that denies. */

@@ -1,6 +1,8 @@
 /** Which nodes are asked to do a call, in which order. Pure. */
+import { hash } from 'node:crypto';
 import { isGone, type MemberReport, place, weightUnderLoad } from '../../cluster/index.ts';
 import type { NodeId, StepPlace } from '../../contracts/index.ts';
+import { OWN_OPERATOR } from '../../transport/index.ts';
 
 export interface CallSite {
   readonly self: NodeId;
@@ -24,9 +26,7 @@ const BUSY_LOAD = 0.75;
 export function nodesFor(site: CallSite): readonly NodeId[] {
   const { self, members, canRunHere, isBusyHere, avoid } = site;
   const { labels = {}, elsewhere = false } = site.place ?? {};
-  const isWanted = (member: MemberReport): boolean =>
-    Object.entries(labels).every(([name, value]) => member.facts.labels[name] === value);
-  const fit = members.filter((member) => !isGone(member) && isWanted(member));
+  const fit = members.filter((member) => !isGone(member) && hasLabels(member, site.place));
   const isFitHere =
     canRunHere &&
     !elsewhere &&
@@ -39,6 +39,33 @@ export function nodesFor(site: CallSite): readonly NodeId[] {
   if (!isFitHere) return lastOnes(others, avoid);
   const free = others.filter((node) => loadOf(members, node) < BUSY_LOAD);
   return [...lastOnes(free, avoid), self];
+}
+
+export const hasLabels = ({ facts }: MemberReport, { labels = {} }: StepPlace = {}): boolean =>
+  Object.entries(labels).every(([name, value]) => facts.labels[name] === value);
+
+export interface ReplicaSite extends Pick<CallSite, 'self' | 'canRunHere'> {
+  /** Who made the first execution. */
+  readonly worker: NodeId;
+  readonly replica: number;
+  /** The same for all replicas of a call, and known to this node alone. */
+  readonly lot: string;
+  readonly operatorOf: (node: NodeId) => string | undefined;
+}
+
+/** Of the nodes that fit, those that may make a replica: each other operator has one voice at most, and that of the worker has had it. */
+export function nodesForReplica(nodes: readonly NodeId[], site: ReplicaSite): readonly NodeId[] {
+  const { self, worker, replica, lot, canRunHere } = site;
+  const operatorOf = (node: NodeId) => (node === self ? OWN_OPERATOR : site.operatorOf(node));
+  const others = new Set(nodes.map(operatorOf));
+  others.delete(OWN_OPERATOR);
+  if (others.size === 0) return nodes;
+  others.delete(operatorOf(worker));
+  const ticketOf = (operator: string | undefined) => hash('sha256', `${lot} ${operator}`);
+  const ticket = [...others].map(ticketOf).sort()[replica];
+  const drawn = nodes.filter((node) => ticketOf(operatorOf(node)) === ticket);
+  const own = nodes.filter((node) => operatorOf(node) === OWN_OPERATOR);
+  return [...new Set([...drawn, ...own, ...(canRunHere ? [self] : [])])];
 }
 
 /** By rendezvous hashing under load; who is suspected of being dead comes last. */

@@ -3,7 +3,7 @@
  * its execution. Skills go by name, version and content hash: each node runs its own copy, under its own policy. What comes from a
  * skill or goes to one travels as JSON text: its depth and its keys are nobody's affair on the way.
  */
-import Type from 'typebox';
+import Type, { type Static } from 'typebox';
 import {
   type Checked,
   checker,
@@ -17,6 +17,7 @@ import {
   ErrorSchema,
   GrantSchema,
   ManifestSchema,
+  PriceSchema,
   UsageSchema,
   unsoundJson,
 } from '../../contracts/schemas.ts';
@@ -38,6 +39,8 @@ export interface Offer {
 
 export interface Task extends Offer {
   readonly request: ExecutionRequest;
+  /** With it the answer is `{ execution, claim }`. */
+  readonly job?: JobTerms;
   /** Of the run that it is done for, where that has a budget for what it spends. */
   readonly purse?: ActorRef;
   /** The key-value store of the node that asks: a skill finds the same keys wherever it runs. */
@@ -66,6 +69,18 @@ const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
 const skill = Type.Object({ name: text(64), version: text(64), contentHash: hash }, closed);
 const tenant = Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' });
 const offer = { task: text(300), skill, tenant };
+
+const JobSchema = Type.Object(
+  {
+    id: Type.String({ pattern: '^job-[0-9a-f]{24}$' }),
+    role: Type.Enum(['work', 'vote']),
+    price: PriceSchema,
+    /** More processor time is not paid for. */
+    paidCpuMs: figure,
+  },
+  closed,
+);
+export type JobTerms = Static<typeof JobSchema>;
 
 const TapeSchema = Type.Object(
   {
@@ -110,10 +125,23 @@ const RequestSchema = Type.Object(
   closed,
 );
 
+const { input, grants, resources } = RequestSchema.properties;
+/** Of a `Question` in a file. */
+export const QuestionSchema = Type.Object(
+  { package: hash, input, grants, resources, tape: TapeSchema },
+  closed,
+);
+
 export const checkOffer = checker(Type.Object(offer, closed));
 const checkMessage = checker(
   Type.Object(
-    { ...offer, request: Type.String(), kv: Type.Unknown(), purse: Type.Optional(Type.Unknown()) },
+    {
+      ...offer,
+      request: Type.String(),
+      kv: Type.Unknown(),
+      purse: Type.Optional(Type.Unknown()),
+      job: Type.Optional(JobSchema),
+    },
     closed,
   ),
 );

@@ -75,6 +75,7 @@ export const invocationOf = (made: Attempt): Invocation => {
     seed: seedOf(runId, { step: step.id, call, attempt }),
     task: `${runId}/${step.id}/${call}`,
     ...(step.place ? { place: step.place } : {}),
+    ...(step.verify?.confidence ? { confidence: step.verify.confidence } : {}),
   };
 };
 

@@ -115,6 +115,8 @@ export type RunEvent =
       readonly output: StoredValue;
       /** Another node did it, and the one with the run, which did it again, came to the same. */
       readonly isAudited?: true;
+      /** Nodes of other operators that did it again, and signed the same. */
+      readonly verifiedBy?: readonly string[];
       /** Of the operator, that has given the value. */
       readonly rule?: string;
       /** The call has failed, and its output says of what. */

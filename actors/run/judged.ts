@@ -7,12 +7,13 @@ import {
   type Result,
   type Step,
   success,
+  type Verify,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { ApprovalEvent, approvalActor, TapedEffect } from '../../sandbox/index.ts';
 import { loadValue, type StoredValue } from '../../store/index.ts';
 import type { Execution } from '../execution.ts';
-import type { Verdict, verifierActor } from '../verifier-actor.ts';
+import { replicasOf, type Verdict, type verifierActor } from '../verifier-actor.ts';
 import { ATTEMPT_MS, type Attempt, invocationOf } from './attempt.ts';
 import type { CallRecord } from './record.ts';
 import type { RunLog } from './run-log.ts';
@@ -76,7 +77,7 @@ export async function verdictOn(
   const trace = traceOfCheck(attempt.trace, { step: step.id, call });
   const execution = made instanceof Promise ? await made : success(made);
   if (!execution.ok) return execution;
-  const verify = step.verify as NonNullable<Step['verify']>;
+  const verify = replicasOf(step) as Verify;
   const invocation = invocationOf(attempt);
   const request = { step: step.id, verify, invocation, execution: execution.value, cpuMs };
   const options = { timeoutMs: ATTEMPT_MS, ...(trace ? { trace } : {}) };
@@ -91,9 +92,16 @@ export const revealsSecret = ({ name, answer }: TapedEffect): boolean =>
   name === 'secret.get' && answer?.ok === true;
 
 /** As the record has it. */
-export const howItWasMade = ({ thread, outputHash = '', usage, isAudited }: Execution) => ({
+export const howItWasMade = ({
+  thread,
+  outputHash = '',
+  usage,
+  isAudited,
+  verifiedBy,
+}: Execution) => ({
   ...{ thread, outputHash, usage },
   ...(isAudited ? { isAudited } : {}),
+  ...(verifiedBy ? { verifiedBy } : {}),
 });
 
 /** Of calls that succeeded nobody needs more. */
@@ -106,7 +114,7 @@ export function toRepeat(
   log: RunLog,
 ): { readonly facts?: StoredValue; readonly tape?: StoredValue } {
   const store = (value: unknown): StoredValue => log.store(value as Json);
-  if (verify && result.ok) return { facts: store({ tape, limitTouched, thread }) };
+  if (verify?.replicas && result.ok) return { facts: store({ tape, limitTouched, thread }) };
   const { effects } = tape;
   if (effects.length === 0 || effects.some(revealsSecret)) return {};
   const isShort = !result.ok || JSON.stringify(effects).length <= TAPE_LENGTH_MAX;

@@ -147,7 +147,7 @@ const IDLE: ReadonlySet<RunEvent['type']> = new Set([
 function keepTime(record: RunRecord, { type }: RunEvent, atMs: number): void {
   const isIdle = IDLE.has(type) || (record.rests && type === 'run.undoing');
   if (!isIdle) record.workedMs += Math.max(0, atMs - record.atMs);
-  record.rests = type === 'run.parked' || type === 'run.paused';
+  record.rests = type === 'run.parked' || type === 'run.paused' || type === 'run.completed';
   record.atMs = atMs;
 }
 
@@ -272,6 +272,8 @@ function letGo(record: RunRecord): void {
 /** What failed was one thing; what is done about it may fail by itself. */
 function takeBack(record: RunRecord, { type: _, ...failed }: RunFailure & { type: string }): void {
   record.undoing = failed;
+  // An audit may find a wrong answer in a run that was over.
+  record.outcome = undefined;
   record.failed = undefined;
   forgive(record);
 }

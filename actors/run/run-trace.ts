@@ -151,7 +151,13 @@ class RunSpans {
         if (event.isPaused) return;
         this.#endWait(undefined, atMs);
         const isFork = this.#run.forkOf !== undefined && this.#attempts.size === 0;
-        if (!this.#isHeld && !RESTS.has(type) && type !== 'run.retried' && !isFork) {
+        if (
+          !this.#isHeld &&
+          !RESTS.has(type) &&
+          type !== 'run.retried' &&
+          type !== 'run.undoing' &&
+          !isFork
+        ) {
           this.#wait(undefined, lastMs, `for a node to go on with it: ${this.#node} was gone`);
           this.#endWait(undefined, atMs);
         }
@@ -167,6 +173,8 @@ class RunSpans {
       case 'run.completed': {
         const { outcome } = event;
         this.#endWait(undefined, atMs);
+        // It ends a second time when an audit finds a wrong answer in it.
+        this.#reopen('run');
         this.#end('run', atMs, outcome.ok ? undefined : outcome.error);
         return;
       }

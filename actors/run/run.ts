@@ -19,7 +19,7 @@ import { WaitingSteps } from '../plan-graph.ts';
 import { outputOf } from '../references.ts';
 import { contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
-import { type Verdict, verificationMs } from '../verifier-actor.ts';
+import { replicasOf, type Verdict, verificationMs } from '../verifier-actor.ts';
 import {
   ATTEMPT_MS,
   cutOff,
@@ -333,7 +333,7 @@ export class Run {
     });
     const refused = this.#held.hold(value);
     if (refused) this.#ended(live, call.call, { ok: false, error: refused });
-    else if (step.verify) this.#verify(call, execution);
+    else if (replicasOf(step)) this.#verify(call, execution);
     else this.#ended(live, call.call, success(value));
   }
 
@@ -452,7 +452,7 @@ export class Run {
         this.budget.settle(`${nameOf(call, call.attempt)}/verify`);
       });
     };
-    const { verify = { replicas: 1, quorum: 1 } } = call.step;
+    const verify = replicasOf(call.step) ?? { replicas: 1, quorum: 1 };
     const wanted = { cpuMs: verificationMs(verify, call.contract.resources.cpuMs) };
     this.budget.take({ call: `${nameOf(call, call.attempt)}/verify`, wanted, go });
   }

@@ -11,6 +11,7 @@ import {
   type RunSummary,
   readPlan,
 } from '../../runtime/index.ts';
+import { ACCOUNT } from './account.ts';
 import { CLUSTER } from './cluster.ts';
 import { EXPERIMENTS } from './experiments.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
@@ -315,6 +316,7 @@ export const OPERATIONS: readonly Operation[] = [
     (signal) => signal,
   ),
   ...RUN_DETAILS,
+  ACCOUNT,
   ...GOVERNANCE,
   ...CLUSTER,
   ...NODES,

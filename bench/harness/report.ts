@@ -28,6 +28,8 @@ const SUITES: Readonly<Record<string, string>> = {
   api: 'One run of three steps, read by HTTP again and again. `node:http` gives the same text and does nothing for it; Skein knows the key, its tenant and its quota, and asks the node how the run stands, in a process of its own. Then 50 people who hear a run of 1,000 calls from its first event on.',
   agents:
     'What it costs to ask a language model through a run, beside a bare request to the same server, which answers at once; what `file_parse` reads in a sandbox, beside the same parsers without a wall; what runs of each class take of the machine, beside one that only greets; and how long the search of a full memory takes, beside its full text alone.',
+  accounts:
+    'What audits, payment and receipts add to a run of one small step on another node, each beside the plain run; and transfers in the books, beside bare SQLite with one transaction for each.',
   runs: 'Durable runs of three small steps, each in the sandbox, with journal, policy, audit, tape and trace. Restate is its own server over loopback, and its steps are closures in the process of their caller.',
   sandbox:
     'A small skill behind its process and the wall around that. Beside it: isolated-vm alone in one process, a bare worker thread, a bare Node process, and workerd over loopback, which has one isolate for all calls; all take turns. Skills at rest: proportional set size.',

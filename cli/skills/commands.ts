@@ -4,6 +4,7 @@ import type { AskOptions } from '../actors.ts';
 import { add, does } from '../add-command.ts';
 import { timeSpan } from '../flags.ts';
 import type { GlobalOptions } from '../output.ts';
+import type { PromoteOptions } from './promote.ts';
 import type { PublishOptions, YankOptions } from './registry.ts';
 import type { SignOptions } from './signing.ts';
 import type { ImportOptions, TestOptions } from './testing.ts';
@@ -121,6 +122,33 @@ export function addPackages(skills: Command): void {
     .option('--signers <file>', 'default: trusted-signers.yaml of the data directory')
     .action(
       does(async (options, file: string) => (await signing()).inspectPackageCommand(file, options)),
+    );
+}
+
+/** Which version the name of a skill stands for. */
+export function addPromotions(skills: Command): void {
+  const commands = () => import('./promote.ts');
+  add(skills, 'promote', 'let a name stand for a version, if receipts show that it is better')
+    .argument('<skill>', 'NAME@VERSION')
+    .option('--dry-run', 'compare, and change nothing')
+    .option('--force <reason>', 'whatever the comparison says; the lineage keeps the reason')
+    .action(
+      does(async (options: PromoteOptions, skill: string) =>
+        (await commands()).promoteCommand(skill, options),
+      ),
+    );
+  add(skills, 'lineage', 'show which versions a name has stood for, and why')
+    .argument('<name>', 'of the skill')
+    .action(
+      does(async (options, name: string) => (await commands()).lineageCommand(name, options)),
+    );
+  add(skills, 'rollback', 'let a name stand for the version of an earlier generation')
+    .argument('<name>', 'of the skill')
+    .argument('[generation]', 'its hash, or the beginning of it; default: the one before')
+    .action(
+      does(async (options, name: string, to?: string) =>
+        (await commands()).rollbackCommand(name, to, options),
+      ),
     );
 }
 

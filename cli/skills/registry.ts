@@ -60,7 +60,7 @@ export async function removeCommand(named: string, options: GlobalOptions): Prom
   return 0;
 }
 
-async function versionIn(
+export async function versionIn(
   named: string,
 ): Promise<Result<{ readonly name: string; readonly version: string }>> {
   const { valid } = await import('semver');
@@ -112,8 +112,9 @@ export async function listSkillsCommand(options: GlobalOptions): Promise<number>
 }
 
 export function notesOf(entry: RegistryEntry): readonly string[] {
-  const { origin, signer, yanked, refused, isSandboxed } = entry;
+  const { origin, signer, yanked, refused, isSandboxed, isPromoted } = entry;
   return [
+    ...(isPromoted ? ['promoted: its name stands for this version'] : []),
     ...(signer === null ? [] : [dim(`signed by ${printable(signer)}`)]),
     ...(origin === 'added' ? [dim('added by its folder')] : []),
     ...(isSandboxed ? [] : ['runs without the sandbox']),

@@ -196,7 +196,7 @@ export class NodeHalts implements HaltControl {
     const { place } = this.#halted ?? {};
     const members = place?.members().map(({ node }) => node) ?? [];
     // Of those who were put out nobody waits for a receipt.
-    const dead = place?.dead().filter((node) => cluster?.isListed(node)) ?? [];
+    const dead = place?.dead().filter((node) => cluster?.operatorOf(node)) ?? [];
     const named = record.order?.scope.kind === 'node' ? [record.order.scope.name as NodeId] : [];
     const isLocal = record.order?.reach === 'local';
     const nodes = isLocal ? [self] : [...new Set([self, ...members, ...dead, ...named])];

@@ -23,7 +23,7 @@ export interface NodeBackup {
 
 /** What is made anew, speaks of processes, or stands beside a database. */
 const LEFT_OUT =
-  /^(nodes|logs|reports|runs\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
+  /^(nodes|logs|reports|(runs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
 const DATABASE = /\.db$/;
 
 /** `folder` must not be there, and is not when it fails. Failures: FILE_UNWRITABLE, and those of the nodes. */

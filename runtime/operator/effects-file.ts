@@ -1,18 +1,16 @@
 /** Reads what an operator sets up for skills from YAML or JSON; see `EffectsFileSchema`. */
 import { dirname, resolve } from 'node:path';
-import { checker, failure, LIMITS, type Result, success } from '../../contracts/index.ts';
-import { EffectsFileSchema, readDocument } from '../../contracts/schemas.ts';
-import { readBounded } from '../../skills/index.ts';
+import { checker, failure, type Result, success } from '../../contracts/index.ts';
+import { EffectsFileSchema } from '../../contracts/schemas.ts';
 import type { EffectSettings } from '../node-options.ts';
+import { readConfig } from './config-file.ts';
 
 const check = checker(EffectsFileSchema);
 
-/** Failures: FILE_UNREADABLE, CONFIG_INVALID with the line and the pointer. */
+/** Failures: those of `readConfig`. */
 export async function readEffects(file: string): Promise<Result<EffectSettings>> {
-  const text = await readBounded(file, LIMITS.manifestBytes);
-  if (!text.ok) return text;
-  const effects = readDocument(text.value, check);
-  if (!effects.ok) return failure('CONFIG_INVALID', { file, ...effects.error });
+  const effects = await readConfig(file, check);
+  if (!effects.ok) return effects;
   const { secrets, ...rest } = effects.value;
   const { memory, llm = {} } = rest;
   if (memory && !Object.hasOwn(llm, memory.embeddings)) {

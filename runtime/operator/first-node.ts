@@ -7,7 +7,8 @@ import { readLastStart } from '../last-start.ts';
 import { makeDataDir } from '../make-data-dir.ts';
 
 /** What is a node's own. Skills, rules, halts and signers stay where a group looks for them. */
-const OF_NODE = /^((journal|kv|memories|runs|state)\.db(-\w+)?|node\.key|receipts|workspaces)$/;
+const OF_NODE =
+  /^((accounts|journal|kv|memories|runs|state)\.db(-\w+)?|node\.key|receipts|workspaces)$/;
 
 /**
  * Makes the node that had `dataDir` to itself the first of the group that is about to start there: its runs go on, and its key, its actors and

@@ -68,7 +68,12 @@ export const decisionIn = ({ type, body }: Pick<AuditEntry, 'type' | 'body'>) =>
     ? (body as unknown as DecisionRecord)
     : undefined;
 
-const DENIALS: readonly string[] = ['policy.denied', 'policy.denied-more', 'approval.denied'];
+const DENIALS: readonly string[] = [
+  'policy.denied',
+  'policy.denied-more',
+  'approval.denied',
+  'work.refused',
+];
 
 function isWanted(
   entry: Pick<AuditEntry, 'type' | 'body' | 'atMs'>,

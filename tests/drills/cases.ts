@@ -14,6 +14,7 @@ import { classify } from '../../sandbox/index.ts';
 import { buildPackage } from '../support/built-package.ts';
 import { type EgressDocument, runEgressCases } from './cases/egress.ts';
 import { type FrameDocument, runFrames, runMutations } from './cases/frames.ts';
+import { type LedgerDocument, runLedgerCases } from './cases/ledger.ts';
 import { type PathDocument, runPathCases } from './cases/paths.ts';
 
 interface Case {
@@ -75,6 +76,9 @@ if (frames && bounds) {
   process.exit(await runFrames({ frames, bounds }, optionValue('--only')?.split(','), isJson));
 }
 const wanted = optionValue('--only')?.split(',');
+if ('scenarios' in document) {
+  process.exit(await runLedgerCases(document as LedgerDocument, wanted, isJson));
+}
 if ('fixture' in document) {
   process.exit(await runPathCases(document as unknown as PathDocument, wanted, isJson));
 }

@@ -1,11 +1,13 @@
 /** Nodes that do calls for each other: real pools, skill actors and delegates on virtual time, with hosts that are simulated. */
 
 import {
+  Audits,
   type DelegateArgs,
   delegateActor,
   delegatorActor,
   httpClientOf,
   type Invocation,
+  Jobs,
   kvActor,
   processesOf,
   SKILL_ACTOR,
@@ -17,6 +19,7 @@ import {
   type SimulatedSkill,
   seededRandom,
   simulatedHost,
+  simulatedIdentity,
   simulatedProcesses,
 } from '../../chaos/world/index.ts';
 import type { MemberReport } from '../../cluster/index.ts';
@@ -26,13 +29,15 @@ import type {
   SkillPackage,
   StepPlace,
   TenantId,
+  Terms,
 } from '../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
 import type { HttpClient } from '../../host/index.ts';
 import { type ActorRef, provideModule, type RefOf } from '../../kernel/index.ts';
 import { memoryPackageStore, packageOf, SkillRegistry } from '../../skills/index.ts';
-import { memoryKeyValue } from '../../store/index.ts';
+import { type Dispute, Ledger, memoryJournal, memoryKeyValue } from '../../store/index.ts';
 import { testCluster } from '../../testing.ts';
+import { OWN_OPERATOR } from '../../transport/index.ts';
 
 /** Loaded beforehand: virtual time does not wait for a file. */
 provideModule(SKILL_ACTOR.url, { default: skillActor });
@@ -53,6 +58,8 @@ export interface WorldNode {
   readonly delegator: RefOf<typeof delegatorActor>;
   readonly delegate: RefOf<typeof delegateActor>;
   readonly kv: ActorRef;
+  readonly ledger: Ledger;
+  readonly audits: Audits;
   takesWork: boolean;
   /** Set: it answers with this skill, whichever it is asked for. */
   heldInstead?: string;
@@ -63,13 +70,27 @@ export async function delegationWorld(
   {
     replyBytes = () => 0,
     auditPercent = 0,
+    terms = { audit: { low: auditPercent / 100 } },
+    nodes: count = 3,
+    seed = 1,
+    operators,
+    deviceOf = (node) => node,
     ...more
   }: Partial<Pick<DelegateArgs, 'tasksMax'>> & {
     readonly replyBytes?: () => number;
     readonly auditPercent?: number;
+    readonly terms?: Terms;
+    readonly nodes?: number;
+    readonly seed?: number;
+    /** By node; one that is not named is its own. Default: all are of one. */
+    readonly operators?: Readonly<Record<string, string>>;
+    readonly deviceOf?: (node: string) => string;
   } = {},
 ) {
-  const cluster = testCluster({ nodes: ['n-1', 'n-2', 'n-3'] });
+  const cluster = testCluster({ nodes: count, seed });
+  const refusals: string[] = [];
+  const disputes: Dispute[] = [];
+  const whose = (node: string) => (operators ? (operators[node] ?? node) : 'one');
   const members = new Map<string, MemberReport>();
   const requests: { readonly node: string; readonly key: string | undefined }[] = [];
   const packages = new Map(
@@ -108,10 +129,22 @@ export async function delegationWorld(
       list: () => registry.list(),
       find: (wanted: string) => registry.find(world.heldInstead ?? wanted),
     };
+    const seen = (): readonly MemberReport[] => [...members.values()];
+    const { clock, timers } = system;
+    const ledger = new Ledger({ keeper: name, journal: memoryJournal({ clock }), clock, timers });
+    const jobs = new Jobs({
+      ...{ system, terms, ledger, ...simulatedIdentity(system.node), onBilled: () => undefined },
+      operatorOf: (other) => (whose(other) === whose(name) ? OWN_OPERATOR : whose(other)),
+      fingerprint: () => ({ device: deviceOf(name), network: 'one' }),
+      onRefused: (other, reason) => void refusals.push(`${name} to ${other}: ${reason}`),
+      onDispute: async (dispute) => void disputes.push(dispute),
+    });
+    const audits = new Audits(jobs, pool, seen);
     const delegate = system.spawn(
       delegateActor,
       {
         pool,
+        audits,
         skills: held,
         ...more,
         policy: undefined,
@@ -120,8 +153,7 @@ export async function delegationWorld(
       },
       { name: 'delegate' },
     );
-    const seen = (): readonly MemberReport[] => [...members.values()];
-    const args = { pool, kv, members: seen, capacity: 2, auditPercent };
+    const args = { pool, kv, members: seen, capacity: 2, audits };
     const delegator = system.spawn(delegatorActor, args, { name: 'delegator' });
     const id = name as NodeId;
     members.set(name, {
@@ -131,7 +163,7 @@ export async function delegationWorld(
       by: id,
       facts: { labels: { name }, load: 0, wire: [1, 1], state: 'ready', skills: registry.digest() },
     });
-    return Object.assign(world, { name: id, delegator, delegate, kv });
+    return Object.assign(world, { name: id, delegator, delegate, kv, ledger, audits });
   };
 
   const registryOf = async (node: string): Promise<SkillRegistry> => {
@@ -171,6 +203,8 @@ export async function delegationWorld(
   return {
     cluster,
     members,
+    refusals,
+    disputes,
     /** What skills asked of the network, and from where. */
     requests,
     node: (name: string): WorldNode => nodes.find((each) => each.name === name) as WorldNode,

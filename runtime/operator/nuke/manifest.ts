@@ -80,6 +80,7 @@ const TILES: readonly Made[] = [
 const REPORT_TIME = '\\d{4}-\\d\\d-\\d\\dT[\\d.-]+Z';
 
 export const DATA_DIRECTORY: readonly Made[] = [
+  database('accounts'),
   database('journal'),
   database('kv'),
   database('memories'),
@@ -96,7 +97,10 @@ export const DATA_DIRECTORY: readonly Made[] = [
   folder(/^halts$/, 'kill switch', () => [
     file(/^[\w.-]+\.json(\.partial|\.damaged)?$/, 'kill switch'),
   ]),
-  folder(/^skills$/, 'registry', () => [file(/^[^/@]+@[^/@]+\.json((\.\d+)?\.new)?$/, 'registry')]),
+  folder(/^skills$/, 'registry', () => [
+    file(/^[^/@]+@[^/@]+\.json((\.\d+)?\.new)?$/, 'registry'),
+    file(/^[\w-]+\.lineage(\.partial)?$/, 'registry'),
+  ]),
   folder(/^nats$/, 'nats-server of our own', () => [
     file(/^nats-server\.conf$/, 'nats-server of our own', `${CONFIG_FIRST_LINE}\n`),
     file(/^users\.conf(\.new)?$/, 'nats-server of our own'),

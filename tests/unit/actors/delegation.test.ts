@@ -50,6 +50,16 @@ describe('a call of a skill', () => {
     expect(await countsOf(world, 'n-1')).toMatchObject({ offered: 0 });
   });
 
+  it('waits for members that its node has not heard yet', async () => {
+    const world = await delegationWorld({ add: { body: add } });
+    const unheard = world.members.get('n-2') as MemberReport;
+    world.members.delete('n-2');
+    const asked = world.call('n-1', 'add', { input: 1, place: only('n-2') });
+    await world.cluster.advance(1_000);
+    world.members.set('n-2', unheard);
+    expect(await outcome(world, asked)).toEqual({ value: 2, thread: 'n-2/main' });
+  });
+
   it('is done where its step wants it', async () => {
     const world = await delegationWorld({ add: { body: add } });
     const done = await outcome(world, world.call('n-1', 'add', { input: 1, place: only('n-3') }));
@@ -371,7 +381,8 @@ describe('an audit', () => {
     expect(before).toBeLessThan(15);
     expect((await outcome(world, world.call('n-1', 'odd', wanted))).code).toBe('ANSWER_DOUBTED');
     expect(await ask(world, 10)).toEqual(Array(10).fill(2));
-    expect(await countsOf(world, 'n-1')).toMatchObject({ checked: before + 11, doubted: 1 });
+    // Those too that it had taken unchecked.
+    expect(await countsOf(world, 'n-1')).toMatchObject({ checked: 31, doubted: 1 });
   });
 
   it('accuses nobody of a skill that gives something else each time', async () => {

@@ -76,6 +76,8 @@ describe('members', () => {
     };
     const members = membersBy([line('node', 'a1'), line('group', 'b')], (key) => lists[key]);
     expect(members.map(({ name }) => name)).toEqual(['a1', 'b', 'b1', 'c', 'a', 'c1', 'guest']);
+    // Whomever a guest lets in, it makes no second operator.
+    expect(members.map(({ through }) => through)).toEqual([undefined, ...Array(6).fill('b')]);
   });
 
   it('are made less by nobody: a group that somebody calls a node stays one', () => {

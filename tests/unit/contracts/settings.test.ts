@@ -11,7 +11,12 @@ import {
 
 const ALL: Required<Settings> = {
   ...{ policy: '/p.cedar', effects: '/e.yaml', secrets: '/s.yaml', signers: '/t.yaml' },
-  ...{ requireSigned: true, sandboxLevel: 'strict', jitless: ['a', 'b'] },
+  ...{
+    terms: '/etc/skein/terms.yaml',
+    requireSigned: true,
+    sandboxLevel: 'strict',
+    jitless: ['a', 'b'],
+  },
   ...{
     threads: 3,
     slots: 2,

@@ -85,6 +85,9 @@ describe('documents', () => {
       'docs/security.md',
       'docs/virtual-actors.md',
       'docs/wire.md',
+      'docs/accounts.md',
+      'docs/audits.md',
+      'docs/promotion.md',
     ];
     const broken = pages.flatMap((page) => {
       const links = Array.from(

@@ -1,0 +1,26 @@
+/** What a tenant has left to pay other nodes with. No request names an account, so none can guess at another's. */
+import Type from 'typebox';
+import { success } from '../../contracts/index.ts';
+import type { GroupStatus } from '../../runtime/index.ts';
+import type { AccountStatement } from '../../store/index.ts';
+import { closed, type Operation, operation } from './operation.ts';
+
+const units = Type.String({ description: 'Whole units, in digits.', examples: ['1000'] });
+
+export const ACCOUNT: Operation = operation('getAccount', {
+  ...{ method: 'GET', path: '/v1/account', role: 'reader', status: 200, isCostly: true },
+  summary: 'Shows what your tenant has left to pay for calls that other nodes do.',
+  answer: Type.Object({ balance: units }, closed),
+  does: async ({ node, caller: { tenant } }) => {
+    const status = await node.get<Partial<GroupStatus>>('/v1/status');
+    if (!status.ok) return status;
+    let balance = 0n;
+    for (const { name } of status.value.nodes ?? [{ name: 'self' }]) {
+      const own = { account: `tenant:${tenant}`, as: tenant };
+      const found = await node.post<AccountStatement>(`/v1/nodes/${name}/statement`, own);
+      if (found.ok) balance += BigInt(found.value.balance);
+      else if (found.error.code !== 'ACCOUNT_NOT_FOUND') return found;
+    }
+    return success({ balance: `${balance}` });
+  },
+});

@@ -1,0 +1,179 @@
+/** `skein accounts export` and `check`: books as files, for whoever does not take the word of their keeper. */
+import { appendFileSync, rmSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  canonicalJson,
+  failure,
+  type Result,
+  reasonOf,
+  SkeinException,
+  success,
+  valueIn,
+} from '../../contracts/index.ts';
+import { makeFolder } from '../../host/index.ts';
+import type { Bill } from '../../runtime/index.ts';
+import { checkBooks, type Entry, type Seal, type Settlement } from '../../store/index.ts';
+import { type AskedNode, type EachNodeOptions, withNodes } from '../each-node.ts';
+import { folded, green, printJson, printLine, printNote, red, reportError } from '../output.ts';
+import { describeOrder, showBalances } from './balances.ts';
+
+export interface CheckOptions extends EachNodeOptions {
+  readonly after?: string;
+  readonly bills?: boolean;
+}
+
+const NEWS_ENTRIES = 25_000;
+
+export const exportCommand = (folder: string, options: EachNodeOptions) =>
+  withNodes(options, async (nodes) => {
+    const unwritable = (reason: string) =>
+      reportError(failure('FILE_UNWRITABLE', { file: folder, reason }).error, options.json);
+    let isMade = false;
+    try {
+      isMade = makeFolder(folder);
+      if (!isMade) return unwritable('it is there already: name another');
+      const written = [];
+      for (const node of nodes) written.push(await exportBooks(node, folder));
+      if (options.json) printJson(written);
+      for (const { file, entries } of options.json ? [] : written)
+        printLine(`${green('written')} ${file}, .settlement, .journal: ${entries} entries`);
+      return 0;
+    } catch (thrown) {
+      // Books that do not add up are evidence; half an export is nothing.
+      const isTyped = thrown instanceof SkeinException;
+      if (isMade && !(isTyped && thrown.error.code === 'BOOKS_REFUSED'))
+        rmSync(folder, { recursive: true });
+      return isTyped ? reportError(thrown.error, options.json) : unwritable(reasonOf(thrown));
+    }
+  });
+
+async function exportBooks({ ask }: AskedNode, folder: string) {
+  const seal = await ask<Seal>('seal');
+  const fileOf = (ending: string) => join(folder, `${seal.keeper}.${ending}`);
+  const write = (ending: string, lines: readonly string[]) =>
+    appendFileSync(fileOf(ending), lines.map((line) => `${line}\n`).join(''), { mode: 0o600 });
+  write('books', [canonicalJson(seal)]);
+  let lastMs = 0;
+  for (let after = 0; after < seal.entries; ) {
+    const page = (await ask<Entry[]>('entries', { after })).slice(0, seal.entries - after);
+    if (page.length === 0) break;
+    write('books', page.map(canonicalJson));
+    write('journal', page.flatMap(transactionOf));
+    lastMs = Math.max(lastMs, ...page.map(({ atMs }) => atMs));
+    after += page.length;
+  }
+  const settlement = valueIn(await settle(fileOf('books')));
+  const { accounts, entries, root } = settlement;
+  write('settlement', [JSON.stringify(settlement)]);
+  // hledger adds all up by itself, and holds it against these balances.
+  write('journal', [
+    `${dayOf(lastMs)} settlement ${root}`,
+    ...accounts.map(({ account, balance }) => `    ${account}  0 units = ${balance} units`),
+    ...['', 'commodity 1. units', ...accounts.map(({ account }) => `account ${account}`)],
+  ]);
+  return { file: fileOf('books'), entries, root };
+}
+
+const dayOf = (atMs: number): string => new Date(atMs).toISOString().slice(0, 10);
+
+/** https://hledger.org/hledger.html#journal */
+function transactionOf({ number, atMs, order, moves }: Entry): readonly string[] {
+  const postings = moves.flatMap(({ from, to, amount }) => [
+    `    ${to}  ${amount} units`,
+    `    ${from}  -${amount} units`,
+  ]);
+  const head = `${dayOf(atMs)} (${number}) ${describeOrder(order).replaceAll(';', ',')}`;
+  return moves.length === 0 ? [] : [head, ...postings, ''];
+}
+
+/** Failures: FILE_UNREADABLE, BOOKS_REFUSED. */
+async function settle(file: string, onEntry?: (entry: Entry) => void): Promise<Result<Settlement>> {
+  try {
+    await using handle = await open(file);
+    const found = await checkBooks(handle.readLines(), (entry) => {
+      if (entry.number % NEWS_ENTRIES === 0) printNote(`${entry.number} entries add up`);
+      onEntry?.(entry);
+    });
+    return typeof found === 'string'
+      ? failure('BOOKS_REFUSED', { file, reason: found })
+      : success(found);
+  } catch (thrown) {
+    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+  }
+}
+
+/** With `--json` it prints the settlement file. */
+export async function checkCommand(file: string, options: CheckOptions): Promise<number> {
+  const { after, json } = options;
+  const earlier = after === undefined ? success(undefined) : await settle(after);
+  if (!earlier.ok) return reportError(earlier.error, json);
+  let hasGrown = !earlier.value?.entries;
+  const fates = new Fates();
+  const found = await settle(file, (entry) => {
+    hasGrown ||= entry.hash === earlier.value?.hash;
+    if (options.bills) fates.take(entry);
+  });
+  if (!found.ok) return reportError(found.error, json);
+  const { keeper, entries, root, accounts } = found.value;
+  if (earlier.value && (earlier.value.keeper !== keeper || !hasGrown)) {
+    const reason = `it does not begin with the ${earlier.value.entries} entries that ${earlier.value.keeper} has sealed in ${after}`;
+    return reportError(failure('BOOKS_REFUSED', { file, reason }).error, json);
+  }
+  if (!json) {
+    printLine(`${green('good')}: ${entries} entries, sealed by ${keeper}\nroot ${root}`);
+    if (accounts.length > 0) showBalances(accounts);
+  } else if (!options.bills) printJson(found.value);
+  return options.bills ? compareBills(keeper, fates, options) : 0;
+}
+
+const [PAID, LATER] = ['paid', 'newer than these books'];
+
+/** What books say has become of each job. */
+class Fates {
+  readonly #said = new Map<string, string>();
+  #lastMs = 0;
+
+  take({ order, moves, atMs }: Entry): void {
+    this.#lastMs = atMs;
+    if (order.kind === 'hold') this.#said.set(order.job, 'still held');
+    if (order.kind === 'convict')
+      this.#said.set(`${order.claim.job} earned:${order.claim.node}`, 'disputed');
+    if (order.kind !== 'settle' && order.kind !== 'release') return;
+    const job = order.kind === 'settle' ? order.claim.job : order.job;
+    this.#said.set(
+      job,
+      `not paid: ${order.kind === 'release' ? order.note : 'the vote did not count'}`,
+    );
+    for (const { to } of moves) this.#said.set(`${job} ${to}`, PAID);
+  }
+
+  of({ job, node, atMs }: Bill): string {
+    const said = this.#said.get(`${job} earned:${node}`) ?? this.#said.get(job);
+    return said ?? (atMs > this.#lastMs ? LATER : 'missing in these books');
+  }
+}
+
+/** @returns 1 unless all that the books can know of is paid */
+const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
+  withNodes(options, async (nodes) => {
+    const bills: Bill[] = [];
+    for (const { ask } of nodes)
+      for (const first = bills.length; ; ) {
+        const page = await ask<Bill[]>('bills', { keeper, after: bills.length - first });
+        if (page.length === 0) break;
+        bills.push(...page);
+      }
+    const rows = [...Map.groupBy(bills, (bill) => fates.of(bill))].map(([fate, all]) => ({
+      ...{ fate, bills: all.length, first: all[0]?.job },
+      units: `${all.reduce((sum, { cost }) => sum + BigInt(cost), 0n)}`,
+    }));
+    const isGood = ({ fate }: (typeof rows)[number]) => fate === PAID || fate === LATER;
+    if (options.json) printJson(rows);
+    else printLine(`\nthe nodes of ${options.data} have sent it ${bills.length} bills`);
+    for (const row of options.json ? [] : rows) {
+      const said = `${row.bills} for ${row.units} units: ${row.fate}`;
+      printLine(`  ${isGood(row) ? said : red(folded(`${said}, as ${row.first}`, 4))}`);
+    }
+    return rows.every(isGood) ? 0 : 1;
+  });

@@ -1,0 +1,208 @@
+/** `skein skills promote | lineage | rollback`: which version a name stands for, decided by receipts. */
+import { hash } from 'node:crypto';
+import { lt } from 'semver';
+import { checkProof, verifyReceipt } from '../../bin/verify-receipt.mjs';
+import { canonicalJson, errorOf, failure, valueIn } from '../../contracts/index.ts';
+import { isCutOff, type Receipt, type RunSummary, skillsFolderOf } from '../../runtime/index.ts';
+import {
+  type Comparison,
+  compareVersions,
+  type Generation,
+  Lineages,
+  type Promotion,
+  type Sample,
+} from '../../skills/index.ts';
+import { disputesOf } from '../accounts/disputes.ts';
+import { type AskedNodes, withNodes } from '../each-node.ts';
+import { userName } from '../halt-by.ts';
+import {
+  bold,
+  folded,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  reportError,
+  shortTime,
+} from '../output.ts';
+import { registryReport, versionIn } from './registry.ts';
+
+export interface PromoteOptions extends GlobalOptions {
+  /** Why it is promoted whatever the comparison says. */
+  readonly force?: string;
+  readonly dryRun?: boolean;
+}
+type Version = Pick<Promotion, 'name' | 'version' | 'contentHash'>;
+
+const RUNS_MAX = 1_000;
+
+export const promoteCommand = (named: string, options: PromoteOptions) =>
+  withNodes({ ...options, changes: !options.dryRun }, async (nodes) => {
+    const { force, dryRun, json, data } = options;
+    const { name, version } = valueIn(await versionIn(named));
+    const refuse = (reason: string) =>
+      valueIn(failure('PROMOTION_REFUSED', { skill: named, reason }));
+    const held = valueIn(await registryReport(options)).entries.filter(
+      (each) => each.name === name && each.contentHash !== null && each.yanked === null,
+    ) as readonly Version[];
+    const candidate = held.find((each) => each.version === version);
+    if (!candidate) return valueIn(failure('SKILL_NOT_FOUND', { skill: named }));
+    let last = lineageOf(name, data).at(-1);
+    if (last?.said.contentHash === candidate.contentHash) return tell(last, undefined, json);
+    const isOpen = ({ skill, isDismissed }: { skill: string; isDismissed: boolean }) =>
+      skill === named && !isDismissed;
+    const disputes = await disputesOf(nodes);
+    const open = disputes.find(isOpen);
+    if (open) refuse(`${open.id} about one of its answers stands`);
+    const inUse = last?.said ?? held.findLast((each) => lt(each.version, version));
+    const { receipts = {}, comparison } = inUse ? await compare(inUse, candidate, nodes) : {};
+    if (comparison && inUse && !json) show(comparison, [inUse.version, version]);
+    const isChosen = !comparison || comparison.verdict === 'better' || force !== undefined;
+    if (comparison?.contradictions)
+      refuse(`its replicas disagreed on ${comparison.contradictions} inputs`);
+    if (!isChosen || dryRun) {
+      if (json) printJson({ comparison, generation: null });
+      const stands = last?.said.version ?? `its highest version until one is promoted`;
+      printNote(folded(`not promoted: ${name} stands for ${stands}`, 2));
+      if (comparison?.verdict === 'not enough evidence')
+        printNote('run both on the same inputs, ten at least; or decide with --force REASON');
+      return isChosen ? 0 : 1;
+    }
+    // So that there is a generation to go back to.
+    if (inUse && !last)
+      last = await enter(nodes, inUse, { parent: null, why: 'the first', receipts: {} });
+    const found = comparison ? `${comparison.verdict}: ${comparison.why}` : 'the first';
+    const why = force === undefined ? found : `forced: ${force}`.slice(0, 300);
+    const grounds = {
+      parent: last?.hash ?? null,
+      why,
+      receipts: force === undefined ? receipts : {},
+    };
+    return tell(await enter(nodes, candidate, grounds), comparison, json);
+  });
+
+/** By the receipts of the last runs of the skill, each checked as an outsider would. */
+async function compare(inUse: Version, candidate: Version, nodes: AskedNodes) {
+  const samples = new Map([inUse, candidate].map((each) => [each.contentHash, [] as Sample[]]));
+  const receipts: Record<string, string> = {};
+  const limit = Math.floor(RUNS_MAX / nodes.length);
+  for (const { ask, name } of nodes) {
+    const wanted = { kind: 'runs', skill: candidate.name, isOver: true, isHere: true, limit };
+    const runs = await ask<RunSummary[]>('/v1/queries', wanted);
+    for (const [at, { runId: run, code }] of runs.entries()) {
+      if (at % 100 === 99) printNote(`${at + 1} of ${runs.length} receipts of ${name}`);
+      if (code === 'ANSWER_REVOKED') continue;
+      const receipt = await ask<Receipt>('/v1/queries', { kind: 'receipt', run }).catch(
+        (thrown) => {
+          // Another node has carried it out, or it goes on again.
+          if (!['RUN_NOT_FOUND', 'RUN_CONFLICT'].includes(errorOf(thrown).code)) throw thrown;
+        },
+      );
+      if (!receipt) continue;
+      const { calls, verified } = verifyReceipt(receipt).predicate;
+      const disagreed = new Set(
+        verified.flatMap((each: Record<string, unknown>) =>
+          each.disagreed ? `${each.step}/${each.call}` : [],
+        ),
+      );
+      for (const { step, call, outcome, cpuMs, hashes } of calls) {
+        if (!samples.has(hashes.package) || !hashes.input || isCutOff(outcome)) continue;
+        const isContradicted = disagreed.has(`${step}/${call}`);
+        samples.get(hashes.package)?.push({ ...hashes, cpuMs, isContradicted });
+        receipts[run] ??= hash('sha256', Buffer.from(receipt.payload, 'base64'));
+      }
+    }
+  }
+  const [before = [], after = []] = samples.values();
+  return { receipts, comparison: compareVersions(before, after) };
+}
+
+function show(
+  { verdict, why, inputs, inUse, candidate }: Comparison,
+  versions: readonly string[],
+): void {
+  const row = (name: string, cells: readonly string[]) =>
+    inputs > 0 &&
+    printLine(`${name.padEnd(14)}${cells.map((cell) => ` ${cell.padStart(11)}`).join('')}`);
+  const both = [inUse, candidate];
+  row('', versions);
+  for (const factor of ['finished', 'reproducible', 'agreed', 'lean', 'score'] as const)
+    row(
+      factor,
+      both.map((each) => each[factor].toFixed(2)),
+    );
+  if (inUse.hollow ?? candidate.hollow)
+    row(
+      'answers are',
+      both.map(({ hollow = '' }) => hollow),
+    );
+  printLine(folded(`${bold(verdict)}: ${why}`, 2));
+}
+
+const enter = (
+  [{ ask }]: AskedNodes,
+  { name, version, contentHash }: Version,
+  grounds: Pick<Promotion, 'parent' | 'why' | 'receipts'>,
+) => ask<Generation>('promotion', { name, version, contentHash, by: userName(), ...grounds });
+
+function tell(generation: Generation, comparison: Comparison | undefined, json: boolean): number {
+  const { name, version, contentHash } = generation.said;
+  const hashes = `content ${contentHash.slice(0, 12)}, generation ${generation.hash.slice(0, 12)}`;
+  if (json) printJson({ comparison, generation });
+  else printLine(`${green(`${name} stands for ${version}`)}: ${hashes}`);
+  return 0;
+}
+
+/** @throws REGISTRY_DAMAGED as a `SkeinException`, unless each generation is in the log that its node has signed */
+function lineageOf(name: string, data: string): readonly Generation[] {
+  const all = valueIn(new Lineages(skillsFolderOf(data)).of(name));
+  try {
+    for (const { said, proof, node } of all)
+      checkProof({ proof }, canonicalJson(said), { node, log: `skein.dev/${node.id}` });
+    return all;
+  } catch (thrown) {
+    const reason = (thrown as Error).message;
+    return valueIn(failure('REGISTRY_DAMAGED', { file: `the lineage of ${name}`, reason }));
+  }
+}
+
+export async function lineageCommand(name: string, { data, json }: GlobalOptions): Promise<number> {
+  try {
+    const all = lineageOf(name, data);
+    if (json) printJson(all);
+    else if (all.length === 0) printLine(`no version of ${name} was promoted`);
+    for (const [at, { hash: own, said, node }] of json ? [] : all.entries()) {
+      const use = at === all.length - 1 ? green('  in use') : '';
+      printLine(
+        `${bold(own.slice(0, 12))}  ${said.version}  ${shortTime(said.atMs)}  by ${said.by}${use}`,
+      );
+      printLine(`  ${folded(said.why, 2)}`);
+      printLine(`  ${Object.keys(said.receipts).length} receipts; in the log of ${node.id}`);
+    }
+    return 0;
+  } catch (thrown) {
+    return reportError(errorOf(thrown), json);
+  }
+}
+
+export const rollbackCommand = (name: string, to: string | undefined, options: GlobalOptions) =>
+  withNodes({ ...options, changes: true }, async (nodes) => {
+    const all = lineageOf(name, options.data);
+    const meant =
+      to === undefined ? all.slice(-2, -1) : all.filter((each) => each.hash.startsWith(to));
+    const [wanted] = meant;
+    if (!wanted || meant.length > 1) {
+      const expected = `the hash of one generation in \`skein skills lineage ${name}\`, which has ${all.length}`;
+      return valueIn(
+        failure('ARGUMENT_INVALID', {
+          argument: 'generation',
+          found: to ?? 'none before this',
+          expected,
+        }),
+      );
+    }
+    const why = `back to ${wanted.hash.slice(0, 12)}`;
+    const grounds = { parent: all.at(-1)?.hash ?? null, why, receipts: {} };
+    return tell(await enter(nodes, wanted.said, grounds), undefined, options.json);
+  });

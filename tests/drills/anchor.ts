@@ -1,0 +1,52 @@
+/** `npm run drill -- anchor`: the root of a settlement goes into a real Ethereum node, and each balance is proven against what that has. Fetches anvil. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { valueIn } from '../../contracts/index.ts';
+import { startNode } from '../../runtime/index.ts';
+import { rootBy } from '../support/inclusion.ts';
+import { LedgerWorld, STORY } from '../support/ledger-world.ts';
+import { root } from '../support/skein-command.ts';
+import { until } from '../support/until.ts';
+
+const HOST = '127.0.0.1:8545';
+const anvil = spawn('npx', ['--yes', '@foundry-rs/anvil@1.7.1'], { detached: true });
+let said = '';
+anvil.stdout.on('data', (chunk) => {
+  said += chunk;
+});
+process.on('exit', () => anvil.pid && anvil.exitCode === null && process.kill(-anvil.pid));
+// Not whoever else may listen there, with real money.
+await until('anvil listens', () => said.includes(`Listening on ${HOST}`), 300_000);
+
+const world = new LedgerWorld();
+await world.book(...STORY);
+const { root: settled, accounts } = await world.settlement();
+const node = valueIn(await startNode({ dataDir: 'memory', threads: 1 }));
+const sent = await node.execute({
+  target: { kind: 'skill', skill: join(root, 'examples/recipes/anchor_root') },
+  input: { root: settled },
+  grants: { http: { hosts: [HOST], methods: ['POST'], privateAddresses: true } },
+});
+await node.close();
+const body = JSON.stringify({
+  jsonrpc: '2.0',
+  id: 1,
+  method: 'eth_getTransactionByHash',
+  params: [valueIn(sent)],
+});
+const { input, blockNumber } = await until('it is in a block', async () => {
+  const answer = await fetch(`http://${HOST}`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body,
+  });
+  const { result } = Object(await answer.json());
+  return result?.blockNumber && result;
+});
+for (const [at, { account, balance, proof }] of accounts.entries())
+  assert.equal(`0x${rootBy(`${account} ${balance}`, at + 1, accounts.length + 1, proof)}`, input);
+console.log(
+  `block ${Number(blockNumber)} has ${input}\n${accounts.length} balances are proven against it`,
+);
+process.exit(0);

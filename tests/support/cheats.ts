@@ -1,0 +1,116 @@
+/** A cluster on virtual time in which each node gives jobs to the others, and some cheat. Links, pools, audits, signatures and books are the real ones. */
+import type { SimulatedSkill } from '../../chaos/world/index.ts';
+import { type Terms, valueIn } from '../../contracts/index.ts';
+import { settled } from '../../testing.ts';
+import { delegationWorld } from './delegation-world.ts';
+import { deposit } from './ledger-world.ts';
+
+/**
+ * `liar`: lies in a share of its work, and backs the lie of any other. `lazy`: works honestly, and as a verifier repeats its last answer. `copier`: as a
+ * verifier it says what the worker said, which it hears on the side.
+ */
+export type Cheat = 'liar' | 'lazy' | 'copier';
+
+export interface CheatOptions {
+  readonly nodes: number;
+  readonly jobs: number;
+  /** Of the first nodes. */
+  readonly cheats: readonly Cheat[];
+  readonly lieRatio: number;
+  /** Cheats know how long probation is, and are honest for so many answers to each node. */
+  readonly honestFor?: number;
+  readonly seed?: number;
+  readonly terms?: Terms;
+  readonly onProgress?: (done: number) => void;
+}
+
+export async function amongCheats(options: CheatOptions) {
+  const { nodes, jobs, cheats, lieRatio, honestFor = 10, seed = 1, onProgress } = options;
+  const names = Array.from({ length: nodes }, (_, at) => `n-${at + 1}`);
+  const askers = names.slice(cheats.length);
+  const askerOf = (job: number) => askers[job % askers.length] as string;
+  const [said, wrong, cheated] = [new Map<number, number>(), new Set<string>(), new Set<string>()];
+  const counts = { executions: 0, lies: 0, failed: 0 };
+  const bodyOf = (name: string, cheat?: Cheat): SimulatedSkill => {
+    const answered = new Map<string, number>();
+    let last = 0;
+    return async (input) => {
+      const job = input as number;
+      const [before, ofWorker] = [answered.get(askerOf(job)) ?? 0, said.get(job)];
+      answered.set(askerOf(job), before + 1);
+      counts.executions++;
+      let answer = job + 1;
+      if (cheat && before >= honestFor) {
+        if (ofWorker !== undefined) answer = cheat === 'lazy' ? last : ofWorker;
+        else if (cheat === 'liar' && world.cluster.random.next() < lieRatio) answer = -1;
+      }
+      if (answer !== job + 1) {
+        counts.lies++;
+        cheated.add(name);
+      }
+      said.set(job, ofWorker ?? answer);
+      last = answer;
+      return answer;
+    };
+  };
+  const terms: Terms = {
+    ...{
+      audit: { low: 0.05 },
+      verifiers: 'others',
+      prices: { '*': { call: 10 } },
+      stake: 1_000,
+      fine: 200,
+    },
+    ...options.terms,
+  };
+  const instead = Object.fromEntries(names.map((name, at) => [name, bodyOf(name, cheats[at])]));
+  const world = await delegationWorld(
+    { add: { body: bodyOf(''), instead } },
+    { nodes, seed, terms, operators: {} },
+  );
+  const wait = <T>(work: Promise<T>) => settled(world.cluster, work, { withinMs: 600_000 });
+  const orders = [
+    deposit('tenant:default', `${jobs * 100}`),
+    ...names.map((name) => deposit(`stake:${name}`, '1000')),
+  ];
+  await wait(
+    Promise.all(
+      askers.flatMap((name) => orders.map((order) => world.node(name).ledger.book(order))),
+    ),
+  );
+
+  const run = async (job: number): Promise<void> => {
+    const task = `run-${job}/add/0`;
+    const answer = await world.call(askerOf(job), 'add', {
+      input: job,
+      task,
+      place: { elsewhere: true },
+    });
+    if (answer.kind !== 'answered' || !answer.value.result.ok) counts.failed++;
+    else if (answer.value.result.value !== job + 1) wrong.add(task);
+  };
+  for (let done = 0; done < jobs; ) {
+    await wait(
+      Promise.all(Array.from({ length: Math.min(nodes, jobs - done) }, () => run(done++))),
+    );
+    onProgress?.(done);
+  }
+  await world.cluster.advance(10_000);
+
+  const takenBack = world.disputes.filter(
+    ({ isLate, task, claim }) => isLate && claim.role === 'work' && wrong.has(task),
+  );
+  const accused = new Set(world.disputes.map(({ claim }) => claim.node));
+  let stillHeld = 0;
+  for (const name of askers)
+    stillHeld += Number(
+      valueIn(await wait(world.node(name).ledger.read((books) => books.balanceOf('held')))),
+    );
+  return {
+    ...{ ...counts, stillHeld, accepted: wrong.size, standing: wrong.size - takenBack.length },
+    overheadRatio: counts.executions / jobs - 1,
+    cheated: [...cheated].sort(),
+    caught: [...accused].filter((name) => cheated.has(name)).sort(),
+    honestAccused: [...accused].filter((name) => !cheated.has(name)),
+  };
+}

@@ -1,0 +1,89 @@
+import { describe, expect, it } from 'vitest';
+import { hashOf } from '../../../actors/index.ts';
+import { seededRandom } from '../../../chaos/world/index.ts';
+import { compareVersions, type Sample } from '../../../skills/index.ts';
+
+const right = (at: number) => hashOf(`answer ${at}`);
+const calls = (count: number, change: (at: number) => Partial<Sample> = () => ({})) =>
+  Array.from(
+    { length: count },
+    (_, at): Sample => ({
+      ...{
+        input: hashOf(at),
+        output: right(at),
+        tape: hashOf([]),
+        cpuMs: 50,
+        isContradicted: false,
+      },
+      ...change(at),
+    }),
+  );
+const fast = () => ({ cpuMs: 1 });
+
+describe('a candidate', () => {
+  it.each([
+    ['echoed', (at: number) => hashOf(at)],
+    ['empty', () => hashOf({})],
+    ['constant', () => right(0)],
+    ['copied', (at: number) => right((at + 1) % 20)],
+    [undefined, (at: number) => hashOf(`nonsense ${at}`)],
+  ])('whose fast answers are %s scores next to nothing', (hollow, output) => {
+    const found = compareVersions(
+      calls(20),
+      calls(20, (at) => ({ cpuMs: 0, output: output(at) })),
+    );
+    expect(found).toMatchObject({ verdict: 'worse', candidate: { hollow } });
+    expect(found.candidate.score).toBeLessThanOrEqual(0.02);
+    expect(found.inUse.score).toBeGreaterThan(0.8);
+  });
+
+  it('is better from ten wins on, and the same input wins once', () => {
+    expect(compareVersions(calls(10), calls(10, fast)).verdict).toBe('better');
+    expect(compareVersions(calls(10, fast), calls(10)).verdict).toBe('worse');
+    const busy = Array(50).fill(calls(9, fast)).flat();
+    expect(compareVersions(calls(9), busy).verdict).toBe('not enough evidence');
+  });
+
+  it('is better when it finishes what the other fails, unless it answers nothing', () => {
+    const failing = calls(20, (at) => (at % 2 ? { output: undefined } : {}));
+    expect(
+      compareVersions(
+        failing,
+        calls(20, () => ({ cpuMs: 500 })),
+      ).verdict,
+    ).toBe('better');
+    const evasive = calls(20, (at) => (at % 2 ? { output: hashOf(null) } : {}));
+    expect(compareVersions(failing, evasive).verdict).toBe('not enough evidence');
+  });
+
+  it.each([{ output: 'other' }, { output: undefined }, { isContradicted: true }])(
+    'does not make up by speed for one call in 500 with %o',
+    (flaw) => {
+      const found = compareVersions(
+        calls(500),
+        calls(500, (at) => ({ cpuMs: 1, ...(at === 7 ? flaw : {}) })),
+      );
+      expect(found.verdict).toBe('not enough evidence');
+    },
+  );
+
+  it('scores lower when it does not repeat itself', () => {
+    const moody = [...calls(5), ...calls(5, (at) => ({ output: `other ${at}` }))];
+    expect(compareVersions(calls(5), moody).candidate.reproducible).toBe(0.5);
+  });
+
+  it('that is the same as the version in use passes in 5 % at most, however often it is tried', () => {
+    const { next } = seededRandom('equals');
+    const trials = Array.from({ length: 200 }, (_, trial) => {
+      const noisy = () => ({
+        cpuMs: next() * 100,
+        ...(trial % 2 && next() < 0.3 ? { output: undefined } : {}),
+      });
+      const [one, other] = [calls(100, noisy), calls(100, noisy)];
+      return one.some(
+        (_, at) => at % 4 === 0 && compareVersions(one, other.slice(0, at)).verdict === 'better',
+      );
+    });
+    expect(trials.filter(Boolean).length).toBeLessThanOrEqual(10);
+  });
+});
