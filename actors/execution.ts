@@ -41,6 +41,8 @@ export interface ExecutionRequest {
   readonly reach?: { readonly run: ActorRef } & OfAttempt;
   /** Answers host calls from the tape: a re-execution. */
   readonly tape?: EffectTape;
+  /** As of a `RunRequest`. */
+  readonly isAudit?: true;
 }
 
 /** One call that is to be made. */

@@ -400,8 +400,8 @@ export const ROUTES: readonly Route[] = [
   ofNode('transferred', Id, ({ accounts }, { id }) => accounts.transferred(id)),
   ofNode('seal', closed({}), ({ accounts }) => accounts.seal()),
   ofNode('entries', closed({ after }), ({ accounts }, body) => accounts.ledger.entries(body.after)),
-  ofNode('bills', closed({ keeper: text(64), after }), ({ accounts }, body) =>
-    accounts.bills(body.keeper, body.after),
+  ofNode('bills', closed({ daysAgo: after, after }), ({ accounts }, body) =>
+    accounts.bills.page(body),
   ),
   ofNode('disputes', closed({}), ({ accounts }) => accounts.disputes()),
   ofNode('dispute', Id, ({ accounts }, { id }) => accounts.disputeFile(id)),

@@ -1,9 +1,10 @@
 /** For commands that have many questions to each node of a data directory. Where none runs, they are started for that long. */
+import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { ControlClient } from '../api/control-client.ts';
 import { errorOf, failure, type Result, success, valueIn } from '../contracts/index.ts';
 import { unlessBusy } from './ask-node.ts';
-import { type GlobalOptions, reportError } from './output.ts';
+import { type GlobalOptions, printNote, reportError } from './output.ts';
 import { clientOf, hungOn, whatRuns } from './running.ts';
 
 export interface AskedNode {
@@ -37,6 +38,9 @@ export async function withNodes(
       const expected = names?.join(', ') ?? 'none: this directory has one node';
       return failure('ARGUMENT_INVALID', { argument: '--node', found: only, expected });
     }
+    for (const name of names && !only ? readdirSync(join(data, 'nodes')) : [])
+      if (!names?.includes(name) && existsSync(join(data, 'nodes', name, 'accounts.db')))
+        printNote(`${name} has left the group; its books: --data ${join(data, 'nodes', name)}`);
     const folders = (only ? [only] : names)?.map((name) => join(data, 'nodes', name)) ?? [data];
     if (!running) return started(folders, changes, done);
     const clients = folders.map((folder) => [folder, new ControlClient(folder)] as const);

@@ -285,6 +285,8 @@ function nextLines({ run, steps, waits, signals }: RunReport): readonly string[]
   const undone = steps.filter(({ step }) => step.startsWith('undo:'));
   if (undone.length > 0 && undone.every((step) => step.state === 'succeeded'))
     return ['', dim(`skein fork ${runId} --from ${steps[0]?.step}   does it anew`)];
+  if (code === 'ANSWER_REVOKED')
+    return ['', dim(`skein fork ${runId}   does it anew from the wrong answer on`)];
   if (code === 'UNDO_FAILED')
     return ['', dim(`skein runs retry ${runId}   goes on taking back what it did`)];
   if (code === 'EFFECT_UNKNOWN')

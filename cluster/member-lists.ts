@@ -15,7 +15,7 @@ import {
   type Timers,
 } from '../contracts/index.ts';
 import {
-  isMember,
+  CONTESTED,
   isSignedBy,
   keyText,
   type MemberLine,
@@ -61,16 +61,14 @@ export function membersBy(
   listOf: (group: string) => readonly MemberLine[] | undefined,
 ): readonly MemberLine[] {
   const members = new Map<string, MemberLine>();
+  const named = new Map(own.map(({ key, kind }) => [key, kind]));
   const add = (line: MemberLine): void => {
-    const known = members.get(line.key);
-    // Nobody makes less of another, or another name, by what he calls him.
-    if (!known) members.set(line.key, line);
-    else if (RANK[line.kind] > RANK[known.kind])
-      members.set(line.key, {
-        ...line,
-        name: known.name,
-        through: isMember(known) ? known.through : line.through,
-      });
+    const known = members.get(line.key) ?? line;
+    // Nobody makes less of another, or another name, by what he calls him; nor makes him his own.
+    const higher = RANK[line.kind] > RANK[known.kind] ? line : known;
+    const through =
+      named.has(line.key) || known.through === line.through ? known.through : CONTESTED;
+    members.set(line.key, { ...higher, name: known.name, through });
   };
   for (const line of own) add({ ...line, through: line.kind === 'node' ? undefined : line.name });
   for (const { key, name: through } of own.filter(({ kind }) => kind === 'group')) {
@@ -80,7 +78,7 @@ export function membersBy(
       for (const line of listOf(group) ?? []) {
         if (brought.size >= SHARE && !brought.has(line.key)) continue;
         brought.add(line.key);
-        if (line.kind === 'group') groups.add(line.key);
+        if (line.kind === 'group' && named.get(line.key) !== 'group') groups.add(line.key);
         add({ ...line, through });
       }
     }

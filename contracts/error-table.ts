@@ -453,7 +453,7 @@ export const ERROR_TABLE = {
     'retryable',
   )<{ skill: string; reason: string }>(
     (d) => `no node does ${d.skill}: ${d.reason}`,
-    '`skein status` shows who is ready: another node has to be, hold the skill and have the labels of the step.',
+    '`skein status` shows who is ready: another node has to be, hold the skill and have the labels of the step. `skein audit --denied` shows whom stakes, limits or disputes keep out.',
   ),
   DELEGATION_UNKNOWN: runFault<{ skill: string; node: string; reason: string }>(
     (d) =>
@@ -470,7 +470,7 @@ export const ERROR_TABLE = {
       d.found === 'wrong'
         ? `node ${d.node} answered ${d.skill} wrongly: done again here, it gives something else. That node is not asked for it again`
         : `what node ${d.node} answered ${d.skill} is not taken: ${d.found === 'unsigned' ? 'it has not signed for it' : 'done again here, it came to nothing that could be compared'}`,
-    'Another node is asked by itself. An answer that could not be compared accuses nobody: often the skill gives something else each time. `skein dispute` lists the wrong ones.',
+    '`skein dispute` lists the answers that were shown to be wrong. One that is not there accuses nobody: often the skill gives something else each time.',
   ),
   VERIFICATION_UNAVAILABLE: row(
     'run',

@@ -41,7 +41,7 @@ export const LEDGER_ERRORS = {
   ),
   BOOKS_REFUSED: runFault<{ file: string; reason: string }>(
     (d) => `${d.file} does not add up: ${d.reason}`,
-    'Settle nothing by these books. Keep the file, and ask whoever keeps them for a new export.',
+    'If these are the `.books` files that you meant, settle nothing by them, and keep them as evidence. A journal of your own has to come from a backup.',
   ),
   DISPUTE_NOT_FOUND: missing<{ id: string }>(
     (d) => `there is no dispute about ${d.id}`,
@@ -54,6 +54,10 @@ export const LEDGER_ERRORS = {
   PROMOTION_REFUSED: runFault<{ skill: string; reason: string }>(
     (d) => `${d.skill} is not promoted: ${d.reason}`,
     'No contradiction may be open. Mend the skill in a new version; `skein dispute` lists and dismisses disputes.',
+  ),
+  LINEAGE_BROKEN: runFault<{ skill: string; reason: string }>(
+    (d) => `nobody knows which version ${d.skill} stands for: ${d.reason}`,
+    'NAME@VERSION still runs. Roll back or promote another version. Take a damaged file from a backup: without it the name stands for the highest version, even one that was refused.',
   ),
   ANSWER_REVOKED: runFault<{ node: string; run: string; step: string; dispute: string }>(
     (d) =>

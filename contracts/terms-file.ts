@@ -1,5 +1,5 @@
 /** The file of `--terms`: on which terms a node gives calls to other nodes, and takes theirs. */
-import Type, { type Static } from 'typebox';
+import Type, { type Static, type TSchema } from 'typebox';
 import { checker } from './check.ts';
 
 const closed = { additionalProperties: false } as const;
@@ -7,6 +7,10 @@ const ratio = (maximum: number, description: string) =>
   Type.Optional(Type.Number({ minimum: 0, maximum, description }));
 const units = (description: string) =>
   Type.Optional(Type.Integer({ minimum: 0, maximum: 1e12, description }));
+const bySkill = <S extends TSchema>(each: S) =>
+  Type.Optional(
+    Type.Record(Type.String({ pattern: '^(\\*|[a-z][a-z0-9_-]{0,63})$' }), each, closed),
+  );
 const calls = Type.Optional(Type.Integer({ minimum: 1, maximum: 1e9 }));
 
 /** What a call earns the node that does it, in whole units. */
@@ -38,12 +42,10 @@ const TermsSchema = Type.Object(
     liarRatio: ratio(0.5, 'Of the other operators, how many may lie together; default 0.1.'),
     knownAnswerRatio: ratio(1, 'Of what verifiers check, how much is done here too; default 0.2.'),
     probationCalls: Type.Optional(Type.Integer({ minimum: 1, maximum: 100_000 })),
-    prices: Type.Optional(
-      Type.Record(Type.String({ pattern: '^(\\*|[a-z][a-z0-9_-]{0,63})$' }), PriceSchema, closed),
-    ),
+    prices: bySkill(PriceSchema),
     feeBasisPoints: Type.Optional(Type.Integer({ minimum: 0, maximum: 10_000 })),
     stake: units('What a node of another operator has to have at stake to get calls.'),
-    fine: units('What each wrong answer costs.'),
+    fines: bySkill(Type.Integer({ minimum: 0, maximum: 1e12 })),
     givePerMinute: Type.Optional(
       Type.Object({ key: calls, operator: calls, device: calls, network: calls }, closed),
     ),

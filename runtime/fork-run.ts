@@ -60,13 +60,15 @@ export interface ForkParts {
   readonly skills: Readonly<Record<string, StoredValue>>;
   /** The plan that it is to follow instead of its own, prepared with the input. */
   readonly next?: Prepared | undefined;
+  /** They have used an answer that an audit found wrong: nothing of them is taken over. */
+  readonly wrongSteps: readonly string[];
 }
 
 /** Writes its record as far as it is known; whoever goes on with runs does the rest. Failures: ARGUMENT_INVALID, INPUT_INVALID, EFFECT_REPEATED. */
 export async function forkRun(
   recalled: Recalled,
   { by, from, input: given, mayRepeat = false }: ForkRun,
-  { system, journal, contents, skills: mended, next }: ForkParts,
+  { system, journal, contents, skills: mended, next, wrongSteps }: ForkParts,
 ): Promise<Result<Forked>> {
   const { past } = recalled;
   const definition = { ...recalled.definition, ...next };
@@ -74,14 +76,12 @@ export async function forkRun(
   const { record } = past;
   const ids = plan.steps.map(({ id }) => id);
   const changed = stepsChanged(recalled.definition.plan, plan);
-  const { error } = record.undoing ?? (record.outcome?.ok === false ? record.outcome : {});
-  const revoked: string[] = error?.code === 'ANSWER_REVOKED' ? [Object(error.details).step] : [];
-  const place = placeOf(from ?? changed[0] ?? revoked[0] ?? whereItFailed(recalled), {
-    definition,
-    past,
-  });
+  const revoked = ids.filter((id) => wrongSteps.includes(id));
+  const wanted = from ?? changed[0] ?? revoked[0] ?? whereItFailed(recalled);
+  const place = placeOf(wanted, { definition, past });
   if (!place.ok) return place;
-  const { step: first, call: firstCall } = place.value;
+  const { step: first } = place.value;
+  const firstCall = stepsFrom(plan, revoked).has(first) ? 0 : place.value.call;
   const input = next ? next.input : mergeInput(definition.input, given);
   const wrong = inputFault(plan, input, given);
   if (wrong) return failure('INPUT_INVALID', { of: `plan ${plan.plan}`, ...wrong });
@@ -163,7 +163,9 @@ function stepsFrom({ steps }: Plan, first: readonly string[]): ReadonlySet<strin
 }
 
 function whereItFailed({ definition, past }: Recalled): string | undefined {
-  const { step, item } = past.record.failed ?? {};
+  const { failed, outcome } = past.record;
+  const { step, item } =
+    failed ?? (outcome?.ok === false && outcome.error.code === 'ANSWER_REVOKED' ? outcome : {});
   const hasTools = definition.plan.steps.some(({ id, tools }) => id === step && tools);
   return hasTools && item !== undefined ? `${step}/${item}` : step;
 }

@@ -1,8 +1,9 @@
 /** Runs: the node that carries them out, plans, and `execute`. */
 
 export type { Confirmation, HaltWish } from '../sandbox/index.ts';
+export { BILL_DAYS, type Bill } from './accounts/bills.ts';
 export { type DisputeFile, readDispute, ruleOn } from './accounts/dispute-file.ts';
-export type { Balance, Bill } from './accounts/node-accounts.ts';
+export type { Balance } from './accounts/node-accounts.ts';
 export type { ActorMessage } from './actor-message.ts';
 export type { StandingAlert } from './alerts.ts';
 export { type ClusterPlace, isInCluster, placeOf, readPlace } from './cluster-state.ts';

@@ -70,6 +70,7 @@ export interface RunControlParts extends PrepareParts {
   /** What the kill switch lets run; default: all. */
   readonly halted?: HaltJudge;
   readonly runs: NodeRuns;
+  readonly accounts: { readonly wrongStepsOf: (run: RunId) => Promise<Result<readonly string[]>> };
   readonly system: ActorSystem;
   readonly journal: Journal;
   readonly contents: Contents;
@@ -269,7 +270,14 @@ export class RunController implements RunControl {
     const { plan, folder } = next.value ?? recalled.value.definition;
     const skills = how.skills || next.value ? await this.#skillsOf(plan, folder) : success({});
     if (!skills.ok) return skills;
-    const parts = { ...this.#parts, skills: skills.value, next: next.value };
+    const wrong = await this.#parts.accounts.wrongStepsOf(runId);
+    if (!wrong.ok) return wrong;
+    const parts = {
+      ...this.#parts,
+      skills: skills.value,
+      next: next.value,
+      wrongSteps: wrong.value,
+    };
     const forked = await forkRun(recalled.value, how, parts);
     if (forked.ok) runs.resume([forked.value.runId]);
     return forked;

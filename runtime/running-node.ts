@@ -177,8 +177,8 @@ export class RunningNode implements SkeinNode {
     this.#simulated = { ...known, rules: this.#rules, runs: this.#index, options };
     const mine = { ...known, halted, runs: this.#runs, durability: this.#durability };
     const own = {
-      ...{ control: new RunController(mine), query: this.#answer },
-      approvals: this.#rules.approvals,
+      control: new RunController({ ...mine, accounts: this.accounts }),
+      ...{ query: this.#answer, approvals: this.#rules.approvals },
       keepsRuns: () => this.#gate.work === 'ready',
     };
     this.#runsOfAll = cluster && new RunsOfAll({ ...own, system, members });

@@ -119,7 +119,7 @@ export interface SkeinNode {
     version: string,
     reason: string | undefined,
   ) => Promise<Result<void>>;
-  /** Lets the name of a skill stand for a version. Failures: VERSION_REFUSED, REGISTRY_DAMAGED, FILE_UNWRITABLE. */
+  /** Lets the name of a skill stand for a version. Failures: VERSION_REFUSED, LINEAGE_BROKEN, FILE_UNWRITABLE. */
   readonly promote: (promotion: Promotion) => Result<Generation>;
   /** Every skill that the node holds or was offered: where it came from, who signed it, whether it would run. */
   readonly registry: () => RegistryReport;

@@ -214,9 +214,9 @@ export class HostedRun {
       this.refuse(permitted);
       return undefined;
     }
-    const log =
-      this.request.grants.log === true && (await guardedStart('log', this.#hostCalls.gate)).ok;
-    return { log };
+    const { grants, isAudit } = this.request;
+    if (grants.log !== true) return { log: false };
+    return { log: isAudit ?? (await guardedStart('log', this.#hostCalls.gate)).ok };
   }
 
   #watch(seat: HostSeat, resources: ResourceContract): void {
@@ -276,7 +276,14 @@ export class HostedRun {
       case 'log':
         return this.#receiveLog(frame);
       case 'waits':
-        if (frame.answered === this.#told && !this.#player) this.#waits();
+        if (frame.answered !== this.#told) return undefined;
+        if (!this.#player) this.#waits();
+        else if (this.request.isAudit)
+          this.#diverged({
+            at: this.#made,
+            found: 'a wait for an answer',
+            expected: 'the end of the run',
+          });
         return undefined;
       case 'done':
         this.#receiveDone(frame);

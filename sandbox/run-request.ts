@@ -65,6 +65,8 @@ export interface RunRequest {
   readonly task?: string;
   /** Answers the host calls instead of `effects`: a replay touches nothing and writes no log line. */
   readonly tape?: EffectTape;
+  /** The tape is of a call that gave a value under another node's policy: it has every answer that is waited for, and grants alone say whether it may log. */
+  readonly isAudit?: true;
   readonly effects: HostEffects;
   /** Settles before the first host call is served; a failure is the answer of all. */
   readonly beforeCalls?: () => Promise<Result<null>>;

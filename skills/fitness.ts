@@ -10,6 +10,8 @@ export interface Sample {
   readonly input: string;
   readonly output?: string | undefined;
   readonly tape?: string | undefined;
+  /** Of the grants and ceilings of its run: under tighter ones any version fails. */
+  readonly policy?: string;
   readonly cpuMs: number;
   /** A replica came to something else. */
   readonly isContradicted: boolean;
@@ -52,7 +54,7 @@ const ODDS = 40;
 const isShown = (wins: number, losses: number): boolean =>
   wins * Math.log(1.5) + losses * Math.log(0.5) >= Math.log(ODDS);
 
-/** Answers count first. Processor time counts only for a candidate that has lost on no input, and where both gave the same. */
+/** No candidate is better that loses on one input. Then answers count, and last processor time, where both gave the same. */
 export function compareVersions(inUse: Calls, candidate: Calls): Comparison {
   const [before, after] = [byInput(inUse), byInput(candidate)];
   const pairs = [...after].flatMap(([input, own]): Pair[] => {
@@ -80,29 +82,47 @@ export function compareVersions(inUse: Calls, candidate: Calls): Comparison {
   const answers = `it does better on ${wins} ${of}, and worse on ${losses}`;
   const time = `it is leaner on ${leaner} ${of}, and heavier on ${heavier}`;
   const otherwise = `it answers ${different} ${of} otherwise`;
-  if (pairs.length === 0) return say('not enough evidence', 'no input was given to both');
+  if (pairs.length === 0)
+    return say(
+      'not enough evidence',
+      'no input was given to both under the same grants and ceilings',
+    );
   if (isShown(losses, wins)) return say('worse', different > 0 ? otherwise : answers);
   if (different > 0) return say('not enough evidence', otherwise);
   if (contradictions > 0) return say('not enough evidence', 'its replicas contradict each other');
+  if (losses > 0) return say('not enough evidence', answers);
+  if (fresh.fitness.hollow)
+    return say('not enough evidence', `its answers are ${fresh.fitness.hollow}`);
+  if (old.fitness.finished === 0)
+    return say('not enough evidence', 'the version in use gave no answer to compare with');
   if (isShown(wins, losses)) return say('better', answers);
-  if (losses === 0 && isShown(leaner, heavier)) return say('better', time);
+  if (isShown(leaner, heavier)) return say('better', time);
   if (wins === 0 && isShown(heavier, leaner)) return say('worse', time);
-  return say('not enough evidence', wins + losses > 0 ? answers : time);
+  return say('not enough evidence', wins > 0 ? answers : time);
 }
 
 function rate(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean) {
   const hollow = hollowOf(pairs, isWrong);
+  // One wrong answer, and speed earns nothing.
+  const leanWeight = pairs.some(isWrong) ? 0 : 0.2;
   const rows = pairs.map((pair) => {
     const [own, other] = pair;
     const finished = answered(own).length / own.length;
-    const reproducible = differs([own, own]) ? 0.5 : 1;
+    const reproducible = isReproducible(own) ? 1 : 0.5;
     const agreed = isWrong(pair) || isContradicted(own) ? 0 : 1;
     const lean = (cpuMsOf(other) + 1) / (cpuMsOf(own) + cpuMsOf(other) + 2);
     // To answer nothing where the other fails is no gain.
     const isEvasive =
       answered(other).length === 0 && own.some((call) => isEcho(call) || isEmpty(call));
     const quality = finished * reproducible * agreed * (hollow || isEvasive ? 0.01 : 1);
-    return { finished, reproducible, agreed, lean, quality, score: quality * (0.8 + 0.2 * lean) };
+    return {
+      finished,
+      reproducible,
+      agreed,
+      lean,
+      quality,
+      score: quality * (0.8 + leanWeight * lean),
+    };
   });
   const mean = (factor: keyof (typeof rows)[number]): number =>
     rows.reduce((sum, row) => sum + row[factor], 0) / Math.max(1, rows.length);
@@ -119,31 +139,30 @@ function hollowOf(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean): Fit
   const isMost = (so: number): boolean => answers.length >= 3 && so >= answers.length * 0.9;
   if (isMost(count(answers, isEcho))) return 'echoed';
   if (isMost(count(answers, isEmpty))) return 'empty';
-  if (answers.length >= 3 && new Set(answers.map(({ output }) => output)).size === 1)
-    return 'constant';
-  const theirs = new Set(pairs.flatMap(([, other]) => answered(other).map(({ output }) => output)));
+  if (answers.length >= 3 && outputsOf(answers).size === 1) return 'constant';
+  const theirs = outputsOf(pairs.flatMap(([, other]) => other));
   const isCopy = (pair: Pair) => isWrong(pair) && pair[0].some(({ output }) => theirs.has(output));
   return isMost(count(pairs, isCopy)) ? 'copied' : undefined;
 }
 
-/** Calls that were told different things from outside may well answer differently; one that asked for nothing has no such excuse. */
+/** Whatever each was told from outside: else a version would excuse any answer by asking for something. */
 function differs([own, other]: Pair): boolean {
-  const theirs = new Map(answered(other).map(({ tape, output }) => [tape, output]));
-  const [any] = theirs.values();
-  return answered(own).some(
-    ({ tape = '', output }) =>
-      (theirs.get(tape) ?? (EMPTY.has(tape) ? any : null) ?? output) !== output,
-  );
+  const theirs = outputsOf(other);
+  return theirs.size > 0 && answered(own).some(({ output }) => !theirs.has(output));
 }
 
+const isReproducible = (calls: Calls): boolean =>
+  [...Map.groupBy(calls, ({ tape }) => tape).values()].every((same) => outputsOf(same).size <= 1);
+
 function isLeaner([own, other]: Pair): boolean {
-  const theirs = new Set(answered(other).map(({ output }) => output));
+  const theirs = outputsOf(other);
   const isSame = own.every(({ output }) => theirs.has(output));
   return isSame && cpuMsOf(own) * LEANER.ratio + LEANER.ms < cpuMsOf(other);
 }
 
-const byInput = (calls: Calls) => Map.groupBy(calls, ({ input }) => input);
+const byInput = (calls: Calls) => Map.groupBy(calls, ({ input, policy }) => `${input} ${policy}`);
 const answered = (calls: Calls): Calls => calls.filter(({ output }) => output !== undefined);
+const outputsOf = (calls: Calls) => new Set(answered(calls).map(({ output }) => output));
 const isContradicted = (calls: Calls): boolean => calls.some((call) => call.isContradicted);
 const isEcho = ({ input, output }: Sample): boolean => input === output;
 const isEmpty = ({ output = '' }: Sample): boolean => EMPTY.has(output);

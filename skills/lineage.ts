@@ -49,7 +49,7 @@ export class Lineages {
     this.#folder = folder;
   }
 
-  /** Oldest first; the last is in use. Failure: REGISTRY_DAMAGED. */
+  /** Oldest first; the last is in use. Failure: LINEAGE_BROKEN. */
   of(name: string): Result<readonly Generation[]> {
     const file = join(this.#folder, `${name}.lineage`);
     try {
@@ -59,11 +59,14 @@ export class Lineages {
       if (known?.stamp === stamp) return success(known.all);
       const all: unknown = JSON.parse(readFileSync(file, 'utf8'));
       if (!isLineage(all) || !all.every(followsFrom))
-        return failure('REGISTRY_DAMAGED', { file, reason: 'its hashes do not fit each other' });
+        return failure('LINEAGE_BROKEN', {
+          skill: name,
+          reason: `the hashes in ${file} do not fit`,
+        });
       this.#read.set(name, { stamp, all });
       return success(all);
     } catch (thrown) {
-      return failure('REGISTRY_DAMAGED', { file, reason: reasonOf(thrown) });
+      return failure('LINEAGE_BROKEN', { skill: name, reason: `${file}: ${reasonOf(thrown)}` });
     }
   }
 

@@ -329,8 +329,8 @@ export class SkillRegistry {
     if (!promoted || (range && !satisfies(promoted.version, range)))
       return this.#catalog.find(wanted);
     const skill = this.offered(promoted);
-    const reason = `${promoted.version} is promoted, and is yanked or gone: \`skein skills rollback ${name}\`, or promote another`;
-    return skill ? success(skill) : failure('SKILL_REFUSED', { skill: name, reason });
+    const reason = `${promoted.version} is promoted, and is yanked or gone`;
+    return skill ? success(skill) : failure('LINEAGE_BROKEN', { skill: name, reason });
   }
 
   /** That very package, unless it is yanked. */

@@ -31,7 +31,14 @@ export {
   type NoteKey,
   readCheckpoint,
 } from './ledger/checkpoints.ts';
-export { type Claim, ClaimSchema, commitmentOf, isGenuine, signClaim } from './ledger/claims.ts';
+export {
+  CLAIM_SKEW_MS,
+  type Claim,
+  ClaimSchema,
+  commitmentOf,
+  isGenuine,
+  signClaim,
+} from './ledger/claims.ts';
 export { type AccountStatement, Ledger } from './ledger/ledger.ts';
 export type { Order } from './ledger/orders.ts';
 export {

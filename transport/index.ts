@@ -10,6 +10,7 @@ export { type Identity, type KeyBook, KnownKeys, knownKeysOf } from './known-key
 export { Link } from './link.ts';
 
 export {
+  CONTESTED,
   isMember,
   MEMBERS_MAX,
   MemberKeys,

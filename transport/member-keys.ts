@@ -34,6 +34,8 @@ export interface MemberLine {
 
 /** Of the nodes that the own list names one by one. No group can have this name. */
 export const OWN_OPERATOR = 'this/group';
+/** Of a node that two guests have on their lists: nobody can say whom it is independent of. */
+export const CONTESTED = 'several/groups';
 const THROUGH = '# through ';
 
 /** Lines under headings that say through whom they came. To a reader that does not know those they are comments. */

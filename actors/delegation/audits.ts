@@ -12,6 +12,7 @@ import {
   type TraceContext,
 } from '../../contracts/index.ts';
 import type { ActorRef, RefOf } from '../../kernel/index.ts';
+import { CONTESTED } from '../../transport/index.ts';
 import { type Execution, failedExecution } from '../execution.ts';
 import { ATTEMPT_MS } from '../run/attempt.ts';
 import { revealsSecret } from '../run/judged.ts';
@@ -37,12 +38,18 @@ interface Taken {
   readonly length: number;
 }
 
+/** Who has done a call again, and got the same. */
+type Checks = Pick<Execution, 'isAudited' | 'verifiedBy'>;
+
 /** So many answers are all checked of a node that was caught, here or elsewhere. */
 const SUSPECT_CALLS = 100;
 /** Of one operator. A warning accuses nobody, but makes work. */
 const WARNINGS = { burst: 10, perSecond: 10 / 3_600 };
 /** What is kept to look back on: answers, and characters of their JSON. */
 const TAKEN = { count: 10_000, length: 16 * 1024 * 1024 };
+
+/** A look back that comes to nothing, in a halt or under load, is tried again. */
+const AGAIN = { times: 5, firstMs: 60_000 };
 
 /** What one node knows of the honesty of the others. */
 export class Audits {
@@ -66,13 +73,13 @@ export class Audits {
   }
 
   /** Takes the answer or not, and ends its job. Failure: ANSWER_DOUBTED. */
-  async judge(job: Job, work: SignedAnswer, verifiers: Verifiers): Promise<Result<Execution>> {
+  async judge(job: Job, work: SignedAnswer, verifiers: Verifiers): Promise<Result<Checks>> {
     const { system, terms } = this.jobs.parts;
     const { auditRatio, confidence } = job.quote;
-    const { claim, execution } = work;
+    const { claim } = work;
     // Who says that it met a limit is never accused, so it is never believed either.
     const isDoubtful = (answer: SignedAnswer) =>
-      confidence > 0 && (answer.execution.limitTouched || this.#isOnProbation(answer));
+      confidence > 0 && (answer.claim.limitTouched || this.#isOnProbation(answer));
     const isDue = isDoubtful(work) || system.random.next() < auditRatio;
     if (!isDue) return this.#take(job, [work]);
     this.checked++;
@@ -90,7 +97,8 @@ export class Audits {
     if (isRight || wrong.includes(work)) await this.jobs.close(job, answers, known);
     else await this.jobs.release(job, 'the answer could not be compared', known);
     for (const each of wrong) await this.#convict(job, each, { known, isLate: false });
-    if (isRight) return success({ ...execution, isAudited: true, ...agreeing(answers) });
+    if (isRight) return success({ isAudited: true, ...agreeing(answers) });
+    this.#suspect(claim.node);
     const found = wrong.includes(work) ? 'wrong' : 'unproven';
     const skill = job.invocation.skill.manifest.name;
     return failure('ANSWER_DOUBTED', { node: claim.node, skill, found });
@@ -126,11 +134,10 @@ export class Audits {
     if (left && isRight) this.#suspectFor.set(node, left - 1);
   }
 
-  async #take(job: Job, answers: Taken['answers']): Promise<Result<Execution>> {
-    const [{ execution, question }] = answers;
+  async #take(job: Job, answers: Taken['answers']): Promise<Result<Checks>> {
     const closed = this.jobs.close(job, answers);
     if (job.quote.confidence > 0) {
-      const length = JSON.stringify([question, execution.result]).length * answers.length;
+      const length = JSON.stringify(answers).length;
       this.#taken.add({ job, answers, length });
       this.#takenLength += length;
       for (const oldest of this.#taken) {
@@ -139,7 +146,7 @@ export class Audits {
       }
     }
     await closed;
-    return success({ ...execution, ...agreeing(answers) });
+    return success(agreeing(answers));
   }
 
   #drop(taken: Taken): void {
@@ -155,7 +162,9 @@ export class Audits {
       .filter(({ status, facts }) => status === 'alive' && facts.state === 'ready')
       .filter((member) => member.node !== system.node && hasLabels(member, invocation.place));
     const byOperator = Map.groupBy(fit, ({ node }) => operatorOf(node));
-    byOperator.delete(operatorOf(claim.node as NodeId));
+    const ofWorker = operatorOf(claim.node as NodeId);
+    if (ofWorker === CONTESTED) return [];
+    for (const operator of [ofWorker, CONTESTED]) byOperator.delete(operator);
     const pick = <T>(all: T[]) => all.splice(Math.floor(system.random.next() * all.length), 1);
     const [left, drawn] = [[...byOperator.values()], [] as NodeId[]];
     while (drawn.length < quote.verifiers) {
@@ -181,8 +190,8 @@ export class Audits {
       if (made.kind === 'answered') return made.value;
       return failedExecution({ ok: false, error: made.error }, call, '');
     });
-    const isWrong = ({ claim, execution }: SignedAnswer) =>
-      wrong.includes(claim.result) && !execution.limitTouched;
+    const isWrong = ({ claim }: SignedAnswer) =>
+      wrong.includes(claim.result) && !claim.limitTouched;
     return { known, wrong: answers.filter(isWrong) };
   }
 
@@ -193,7 +202,7 @@ export class Audits {
   ): Promise<void> {
     const { system } = this.jobs.parts;
     const { node: caught } = answer.claim;
-    const isNews = !this.#suspectFor.get(caught);
+    const isNews = !this.jobs.isBarred(caught, job.invocation.skill);
     this.#suspect(caught);
     for (const { node } of isNews ? this.#members() : [])
       if (node !== caught && node !== system.node)
@@ -207,18 +216,31 @@ export class Audits {
     const isOnItsWord = ({ answers }: Taken) => answers.some(({ claim }) => claim.node === node);
     for (const taken of [...this.#taken].filter(isOnItsWord).reverse()) {
       this.#drop(taken);
-      this.#lookingBack = this.#lookingBack.then(async () => {
-        this.checked++;
-        const { known, wrong } = await this.#doAgain(taken.job, taken.answers);
-        for (const each of wrong) await this.#convict(taken.job, each, { known, isLate: true });
-      });
+      this.#lookBack(taken, 0);
     }
+  }
+
+  #lookBack(taken: Taken, tries: number): void {
+    const { timers, log } = this.jobs.parts.system;
+    const { job, answers } = taken;
+    this.#lookingBack = this.#lookingBack.then(async () => {
+      if (tries === 0) this.checked++;
+      const { known, wrong } = await this.#doAgain(job, answers);
+      for (const each of wrong) await this.#convict(job, each, { known, isLate: true });
+      if (known !== undefined) return;
+      if (tries < AGAIN.times)
+        timers.after(AGAIN.firstMs * 2 ** tries, () => this.#lookBack(taken, tries + 1));
+      else
+        log.error('an answer of a suspect was used, and cannot be checked', {
+          task: job.invocation.task,
+        });
+    });
   }
 }
 
 const keyOf = ({ claim, question }: SignedAnswer): string => `${claim.node} ${question.package}`;
 
-function agreeing([work, ...votes]: Taken['answers']): Pick<Execution, 'verifiedBy'> {
+function agreeing([work, ...votes]: Taken['answers']): Checks {
   const same = votes.filter(({ claim }) => claim.result === work.claim.result);
   return same.length > 0 ? { verifiedBy: same.map(({ claim }) => claim.node) } : {};
 }
@@ -242,10 +264,14 @@ const OF_THE_SKILL = [
 export async function findOut(
   { package: _, ...asked }: Question,
   results: readonly string[],
-  execute: (question: Omit<Question, 'package'>) => Promise<Made>,
+  execute: (question: Omit<Question, 'package'> & { readonly isAudit: true }) => Promise<Made>,
 ): Promise<{ readonly known?: string; readonly wrong: readonly string[] }> {
   const { resources, grants, tape } = asked;
-  const patient = { ...asked, resources: { ...resources, cpuMs: resources.cpuMs * PATIENCE } };
+  const patient = {
+    ...asked,
+    isAudit: true as const,
+    resources: { ...resources, cpuMs: resources.cpuMs * PATIENCE },
+  };
   const heard = tape.effects.flatMap(({ answer }) =>
     answer?.ok === false ? answer.error.code : [],
   );
@@ -259,8 +285,9 @@ export async function findOut(
     if (results.every((result) => result === known)) return { known, wrong: [] };
     if (before === known) {
       // Whether a skill may log is on no tape, and another operator may forbid it.
-      const mute = await execute({ ...patient, grants: { ...grants, log: false } });
-      return { known, wrong: results.filter((each) => each !== known && each !== outcomeOf(mute)) };
+      const mute = outcomeOf(await execute({ ...patient, grants: { ...grants, log: false } }));
+      const wrong = results.filter((each) => each !== known && each !== mute);
+      return { known: results[0] === mute ? mute : known, wrong };
     }
     if (before !== undefined) break;
     before = known;

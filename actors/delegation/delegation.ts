@@ -69,6 +69,8 @@ const OFFER_MS = 2_000;
 const GRACE_MS = 100_000;
 /** A verifier that takes longer is not waited for: this node does the call itself. */
 const VOTE_GRACE_MS = 5_000;
+/** What its own books and audits alone can find. */
+const OF_THIS_NODE = ['ANSWER_DOUBTED', 'ANSWER_REVOKED', 'FUNDS_SHORT'];
 const NODES_MAX = 8;
 
 export async function delegate(
@@ -252,7 +254,7 @@ async function giveTo(
     ? await audits.judge(job, work, verifiersOf(job, giving, world))
     : failure('ANSWER_DOUBTED', { node, skill: task.skill.name, found: 'unsigned' });
   counts[taken.ok ? 'completed' : 'doubted']++;
-  if (taken.ok) return answered(taken.value);
+  if (taken.ok) return answered({ ...execution, ...taken.value });
   const { message: reason } = taken.error;
   system.log.error('what a node did for this one is not taken', { ...facts, reason });
   return work ? unknown(taken.error) : unpaid(taken.error, unknown(taken.error));
@@ -331,6 +333,8 @@ function checkedExecution(answer: unknown, node: NodeId, invocation: Invocation)
   const { result, outputHash } = execution;
   if (result.ok && outputHash !== hashOf(result.value))
     return refuse(`${node} answered with an output that has another hash than it says`);
+  if (!result.ok && OF_THIS_NODE.includes(result.error.code))
+    return refuse(`${node} answered with ${result.error.code}, which is not for it to say`);
   const { seed, startWallMs } = invocation.tape ?? invocation;
   if (
     execution.tape.seed !== seed ||

@@ -7,6 +7,7 @@ import Type, { type Static } from 'typebox';
 import {
   failure,
   fits,
+  type Json,
   type NodeId,
   type Result,
   success,
@@ -14,10 +15,12 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import {
+  CLAIM_SKEW_MS,
   type Claim,
   ClaimSchema,
   type Dispute,
   disputeIdOf,
+  type Entry,
   isGenuine,
   type Ledger,
   type Order,
@@ -27,7 +30,7 @@ import { type Identity, keyText, OWN_OPERATOR, parseKeyText } from '../../transp
 import type { Execution, Invocation } from '../execution.ts';
 import { hashOf } from '../run/attempt.ts';
 import { delegateOf } from './delegate-ref.ts';
-import { costOf, type Quote, quoteOf } from './quote.ts';
+import { costOf, forSkill, type Quote, quoteOf } from './quote.ts';
 import { RateLimits } from './rate-limits.ts';
 import type { JobTerms, SkillName, Task } from './task.ts';
 
@@ -59,7 +62,7 @@ export type Question = Pick<Invocation, 'input' | 'grants' | 'resources'> &
 export interface SignedAnswer {
   readonly claim: Claim;
   readonly question: Question;
-  readonly execution: Execution;
+  readonly value: Json;
 }
 
 /** What it takes to judge an answer again. */
@@ -80,6 +83,7 @@ type Card = Static<typeof CardSchema>;
 const [isCard, isClaim] = [fits(CardSchema), fits(ClaimSchema)];
 
 const CARD_MS = 2_000;
+const AGAIN_MS = 1_000;
 const DAY_MS = 86_400_000;
 /** Longer than a call and its audit may take. */
 const HOLD_MS = 3_600_000;
@@ -90,6 +94,7 @@ export class Jobs {
   readonly #giving: RateLimits<'key' | 'operator' | 'device' | 'network'>;
   readonly #taking: RateLimits<'key' | 'operator'>;
   readonly #cards = new Map<NodeId, Card & { readonly stamp: string }>();
+  readonly #owed: Order[] = [];
   /** By node and package: who writes a skill that differs between machines makes nobody a liar in the skills of others. */
   #barred = new Map<string, Distrust>();
 
@@ -121,6 +126,10 @@ export class Jobs {
     this.#barred.set(`${claim.node} ${content}`, { node: claim.node as NodeId, skill });
   }
 
+  isBarred(node: string, { contentHash }: Pick<SkillName, 'contentHash'>): boolean {
+    return this.#barred.has(`${node} ${contentHash}`);
+  }
+
   forget(node: NodeId): void {
     this.#cards.delete(node);
   }
@@ -146,8 +155,7 @@ export class Jobs {
 
   /** Why a node gets no call now, as a worker or as a verifier. That is on the record. */
   async refusalOf(node: NodeId, skill: Pick<SkillName, 'contentHash'>, isJob = true) {
-    const isBarred = this.#barred.has(`${node} ${skill.contentHash}`);
-    const reason = isBarred
+    const reason = this.isBarred(node, skill)
       ? 'it answered this skill wrongly before'
       : await this.#admit(node, isJob);
     if (reason) this.parts.onRefused(node, reason);
@@ -192,12 +200,14 @@ export class Jobs {
   /** Undefined: the node has not signed for this very answer to this very task, at the price that was offered. */
   signed(node: NodeId, task: Task, execution: Execution, claim: unknown): SignedAnswer | undefined {
     const { book, system, onRefused } = this.parts;
-    if (task.job && isClaim(claim)) {
-      const { key, signature: _, atMs: __, ...said } = claim;
+    if (task.job && execution.result.ok && isClaim(claim)) {
+      const { key, signature: _, atMs, ...said } = claim;
       const question = questionOf(task, execution);
       const due = { ...claimOf(task.job, question, execution), keeper: system.node, node };
       const isOwn = isGenuine(claim) && book.accepts(node, Buffer.from(key, 'base64url'));
-      if (isOwn && hashOf(said) === hashOf(due)) return { claim, question, execution };
+      const isInTime = atMs <= system.clock.wallMs() + CLAIM_SKEW_MS;
+      if (isOwn && isInTime && hashOf(said) === hashOf(due))
+        return { claim, question, value: execution.result.value };
     }
     onRefused(node, 'it has not signed what it answered');
     return undefined;
@@ -234,16 +244,15 @@ export class Jobs {
 
   /** Bars the node and charges it, once. */
   async convict(job: Job, answer: SignedAnswer, found: Pick<Dispute, 'known' | 'isLate'>) {
-    const { terms, ledger, system, onDispute } = this.parts;
+    const { terms, system, onDispute } = this.parts;
     const { skill, seed, task = seed } = job.invocation;
-    const { name, version, webAssembly } = skill.manifest;
+    const { name, version } = skill.manifest;
     const { claim } = answer;
-    // Processors may differ in what WebAssembly gives.
-    const fine = `${webAssembly ? 0 : (terms.fine ?? 0)}`;
+    const fine = `${forSkill(terms.fines, name) ?? 0}`;
     const about = { skill: `${name}@${version}`, package: skill.contentHash, task };
     const facts = { ...found, ...about, claim, fine };
     this.#bar(facts);
-    const booked = await ledger.book({ kind: 'convict', ...facts });
+    const booked = await this.#owe({ kind: 'convict', ...facts });
     const [id, atMs] = [disputeIdOf(claim), system.clock.wallMs()];
     const told = { peer: claim.node, dispute: id, skill: about.skill, task };
     const unbooked = booked.ok ? {} : { notBooked: booked.error.message };
@@ -255,9 +264,22 @@ export class Jobs {
   /** A job that costs nothing is in no books. */
   async #book({ quote }: Job, node: string, order: Order): Promise<Result<unknown>> {
     if (quote.held === '0') return success(null);
-    const booked = await this.parts.ledger.book(order);
-    if (!booked.ok) this.parts.onRefused(node, booked.error.message);
+    const { ledger, onRefused } = this.parts;
+    const booked = await (order.kind === 'hold' ? ledger.book(order) : this.#owe(order));
+    if (!booked.ok) onRefused(node, booked.error.message);
     return booked;
+  }
+
+  /** What was done is booked when the journal takes something again, in its order. No new job is held meanwhile, so there is only so much of it. */
+  async #owe(order: Order): Promise<Result<Entry | null>> {
+    const { ledger, system } = this.parts;
+    const booked = this.#owed.length === 0 ? await ledger.book(order) : undefined;
+    if (booked && (booked.ok || booked.error.code !== 'JOURNAL_UNAVAILABLE')) return booked;
+    if (this.#owed.push(order) === 1)
+      system.timers.after(AGAIN_MS, () => {
+        for (const each of this.#owed.splice(0)) void this.#owe(each);
+      });
+    return success(null);
   }
 
   // --- the node that works
@@ -302,5 +324,6 @@ function questionOf({ skill, request }: Task, execution: Execution): Question {
 
 function claimOf({ id, role, price, paidCpuMs }: JobTerms, question: Question, made: Execution) {
   const cost = `${costOf(price, Math.min(made.usage.cpuMs, paidCpuMs))}`;
-  return { role, job: id, question: hashOf(question), result: made.outputHash ?? '', cost };
+  const said = { role, job: id, question: hashOf(question), result: made.outputHash ?? '', cost };
+  return made.limitTouched ? { ...said, limitTouched: true as const } : said;
 }

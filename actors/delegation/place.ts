@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { isGone, type MemberReport, place, weightUnderLoad } from '../../cluster/index.ts';
 import type { NodeId, StepPlace } from '../../contracts/index.ts';
-import { OWN_OPERATOR } from '../../transport/index.ts';
+import { CONTESTED, OWN_OPERATOR } from '../../transport/index.ts';
 
 export interface CallSite {
   readonly self: NodeId;
@@ -60,7 +60,8 @@ export function nodesForReplica(nodes: readonly NodeId[], site: ReplicaSite): re
   const others = new Set(nodes.map(operatorOf));
   others.delete(OWN_OPERATOR);
   if (others.size === 0) return nodes;
-  others.delete(operatorOf(worker));
+  if (operatorOf(worker) === CONTESTED) others.clear();
+  for (const operator of [operatorOf(worker), CONTESTED]) others.delete(operator);
   const ticketOf = (operator: string | undefined) => hash('sha256', `${lot} ${operator}`);
   const ticket = [...others].map(ticketOf).sort()[replica];
   const drawn = nodes.filter((node) => ticketOf(operatorOf(node)) === ticket);

@@ -27,12 +27,12 @@ export function quoteOf(
   }: Pick<Invocation, 'skill' | 'resources' | 'confidence'>,
   terms: Terms,
 ): Quote {
-  const { audit: { low = 0, medium = low, high = medium } = {}, prices = {} } = terms;
+  const { audit: { low = 0, medium = low, high = medium } = {} } = terms;
   const { name, sandbox } = skill.manifest;
   const byRisk = isOnce(skill) ? high : reachesOut(skill) ? medium : low;
   const confidence = isHeldHere(skill) && sandbox !== false ? Math.max(asked, byRisk) : 0;
   const checks = checksFor(confidence, terms);
-  const price = prices[Object.hasOwn(prices, name) ? name : '*'] ?? {};
+  const price = forSkill(terms.prices, name) ?? {};
   const most = costOf(price, resources.cpuMs);
   const held = most * BigInt(1 + checks.verifiers);
   return { confidence, ...checks, price, most: `${most}`, held: `${held}` };
@@ -54,3 +54,7 @@ function checksFor(confidence: number, { verifiers: who, liarRatio = 0.1 }: Term
 /** Whole units, rounded up once for each call: 3 ms at 500 a second cost 2. */
 export const costOf = ({ call = 0, cpuSecond = 0 }: Price, cpuMs: number): bigint =>
   BigInt(call) + (BigInt(cpuSecond) * BigInt(Math.ceil(cpuMs)) + 999n) / 1_000n;
+
+/** What terms say of a skill by its name, else of all. */
+export const forSkill = <T>(said: Readonly<Record<string, T>> | undefined, name: string) =>
+  said?.[Object.hasOwn(said, name) ? name : '*'];

@@ -138,6 +138,14 @@ class RunSpans {
 
   #ofRun(event: RunEvent, atMs: number): void {
     const { type, atMs: lastMs } = this.#last;
+    if (
+      type === 'run.completed' &&
+      (event.type === 'run.completed' || event.type === 'run.undoing')
+    ) {
+      this.#wait(undefined, lastMs, 'until an audit found a wrong answer in it');
+      this.#endWait(undefined, atMs);
+      this.#reopen('run');
+    }
     switch (event.type) {
       case 'run.paused':
         this.#isHeld = true;
@@ -173,8 +181,6 @@ class RunSpans {
       case 'run.completed': {
         const { outcome } = event;
         this.#endWait(undefined, atMs);
-        // It ends a second time when an audit finds a wrong answer in it.
-        this.#reopen('run');
         this.#end('run', atMs, outcome.ok ? undefined : outcome.error);
         return;
       }

@@ -104,9 +104,15 @@ async function sharesOf({ from, to, amount }: Move, id: string, nodes: AskedNode
       );
   const asked = nodes.map(async (node) => {
     const [before] = await node.ask<Entry[]>('transferred', { id });
-    const own = (await node.ask<Balance[]>('balances')).find(({ account }) => account === from);
+    const balances = await node.ask<Balance[]>('balances');
+    const own = balances.find(({ account }) => account === from);
     const has = BigInt(from === 'outside' ? amount : (own?.balance ?? 0));
-    return { node, done: before?.moves[0], has };
+    return {
+      node,
+      done: before?.moves[0],
+      has,
+      isKnown: balances.some(({ account }) => account === to),
+    };
   });
   const all = await Promise.all(asked);
   const done = all.flatMap((each) => each.done ?? []);
@@ -119,6 +125,7 @@ async function sharesOf({ from, to, amount }: Move, id: string, nodes: AskedNode
   const keeper = nodes.map(({ name }) => name).join(', ');
   if (has < left)
     valueIn(failure('FUNDS_SHORT', { keeper, account: from, has: `${has}`, needs: `${left}` }));
+  if (!all.some(({ isKnown }) => isKnown)) printNote(`${to} is a new account`);
   return open.flatMap((each, at) => {
     let share = left / BigInt(open.length - at);
     if (share > each.has) share = each.has;

@@ -11,8 +11,8 @@ import {
   success,
   valueIn,
 } from '../../contracts/index.ts';
-import { makeFolder } from '../../host/index.ts';
-import type { Bill } from '../../runtime/index.ts';
+import { makeFolder, realPorts } from '../../host/index.ts';
+import { BILL_DAYS, type Bill } from '../../runtime/index.ts';
 import { checkBooks, type Entry, type Seal, type Settlement } from '../../store/index.ts';
 import { type AskedNode, type EachNodeOptions, withNodes } from '../each-node.ts';
 import { folded, green, printJson, printLine, printNote, red, reportError } from '../output.ts';
@@ -127,15 +127,19 @@ export async function checkCommand(file: string, options: CheckOptions): Promise
   return options.bills ? compareBills(keeper, fates, options) : 0;
 }
 
+const LATER_MS = 86_400_000;
 const [PAID, LATER] = ['paid', 'newer than these books'];
 
 /** What books say has become of each job. */
 class Fates {
   readonly #said = new Map<string, string>();
+  /** What the keeper has taken out of the accounts of nodes by hand, as for a payout. */
+  readonly taken: Entry['moves'][number][] = [];
   #lastMs = 0;
 
   take({ order, moves, atMs }: Entry): void {
     this.#lastMs = atMs;
+    if (order.kind === 'transfer' && /^(earned|stake):/.test(order.from)) this.taken.push(...moves);
     if (order.kind === 'hold') this.#said.set(order.job, 'still held');
     if (order.kind === 'convict')
       this.#said.set(`${order.claim.job} earned:${order.claim.node}`, 'disputed');
@@ -146,34 +150,50 @@ class Fates {
       `not paid: ${order.kind === 'release' ? order.note : 'the vote did not count'}`,
     );
     for (const { to } of moves) this.#said.set(`${job} ${to}`, PAID);
+    if (order.kind === 'settle' && order.feeBasisPoints)
+      this.#said.set(
+        `${job} earned:${order.claim.node}`,
+        `${PAID}, less a fee of ${order.feeBasisPoints / 100} %`,
+      );
   }
 
   of({ job, node, atMs }: Bill): string {
     const said = this.#said.get(`${job} earned:${node}`) ?? this.#said.get(job);
-    return said ?? (atMs > this.#lastMs ? LATER : 'missing in these books');
+    // A keeper who leaves jobs out can date its entries back, too.
+    const sinceMs = Math.max(this.#lastMs, realPorts.clock.wallMs() - LATER_MS);
+    return said ?? (atMs > sinceMs ? LATER : 'missing in these books');
   }
 }
 
-/** @returns 1 unless all that the books can know of is paid */
+/** @returns 1 unless there are bills, all that the books can know of are paid, and nothing of it went to another */
 const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
   withNodes(options, async (nodes) => {
     const bills: Bill[] = [];
     for (const { ask } of nodes)
-      for (const first = bills.length; ; ) {
-        const page = await ask<Bill[]>('bills', { keeper, after: bills.length - first });
-        if (page.length === 0) break;
-        bills.push(...page);
+      for (let [daysAgo, after] = [BILL_DAYS - 1, 0]; daysAgo >= 0; ) {
+        const page = await ask<Bill[]>('bills', { daysAgo, after });
+        bills.push(...page.filter((bill) => bill.keeper === keeper));
+        [daysAgo, after] = page.length > 0 ? [daysAgo, after + page.length] : [daysAgo - 1, 0];
       }
     const rows = [...Map.groupBy(bills, (bill) => fates.of(bill))].map(([fate, all]) => ({
       ...{ fate, bills: all.length, first: all[0]?.job },
       units: `${all.reduce((sum, { cost }) => sum + BigInt(cost), 0n)}`,
     }));
-    const isGood = ({ fate }: (typeof rows)[number]) => fate === PAID || fate === LATER;
+    const isGood = ({ fate }: (typeof rows)[number]) => fate.startsWith(PAID) || fate === LATER;
     if (options.json) printJson(rows);
     else printLine(`\nthe nodes of ${options.data} have sent it ${bills.length} bills`);
     for (const row of options.json ? [] : rows) {
       const said = `${row.bills} for ${row.units} units: ${row.fate}`;
       printLine(`  ${isGood(row) ? said : red(folded(`${said}, as ${row.first}`, 4))}`);
     }
-    return rows.every(isGood) ? 0 : 1;
+    const own = new Set(bills.map(({ node }) => node));
+    const taken = fates.taken.filter(({ from }) => own.has(from.replace(/^\w+:/, '')));
+    for (const { from, to, amount } of taken)
+      printNote(
+        `  ${amount} of ${from} ${to === 'outside' ? 'are said to be paid out' : `went to ${to}`}`,
+      );
+    const isKept = taken.every(
+      ({ to }) => to === 'outside' || own.has(to.replace(/^(earned|stake):/, '')),
+    );
+    return rows.length > 0 && rows.every(isGood) && isKept ? 0 : 1;
   });

@@ -144,7 +144,7 @@ export function addPromotions(skills: Command): void {
     );
   add(skills, 'rollback', 'let a name stand for the version of an earlier generation')
     .argument('<name>', 'of the skill')
-    .argument('[generation]', 'its hash, or the beginning of it; default: the one before')
+    .argument('[generation]', 'its version, or the beginning of its hash; default: the one before')
     .action(
       does(async (options, name: string, to?: string) =>
         (await commands()).rollbackCommand(name, to, options),

@@ -1,6 +1,5 @@
 /** `skein skills promote | lineage | rollback`: which version a name stands for, decided by receipts. */
 import { hash } from 'node:crypto';
-import { lt } from 'semver';
 import { checkProof, verifyReceipt } from '../../bin/verify-receipt.mjs';
 import { canonicalJson, errorOf, failure, valueIn } from '../../contracts/index.ts';
 import { isCutOff, type Receipt, type RunSummary, skillsFolderOf } from '../../runtime/index.ts';
@@ -26,6 +25,7 @@ import {
   reportError,
   shortTime,
 } from '../output.ts';
+import { nodesOf } from '../running.ts';
 import { registryReport, versionIn } from './registry.ts';
 
 export interface PromoteOptions extends GlobalOptions {
@@ -43,6 +43,14 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
     const { name, version } = valueIn(await versionIn(named));
     const refuse = (reason: string) =>
       valueIn(failure('PROMOTION_REFUSED', { skill: named, reason }));
+    if (force?.trim() === '')
+      valueIn(
+        failure('ARGUMENT_INVALID', {
+          argument: '--force',
+          found: 'nothing',
+          expected: 'a reason',
+        }),
+      );
     const held = valueIn(await registryReport(options)).entries.filter(
       (each) => each.name === name && each.contentHash !== null && each.yanked === null,
     ) as readonly Version[];
@@ -55,8 +63,8 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
     const disputes = await disputesOf(nodes);
     const open = disputes.find(isOpen);
     if (open) refuse(`${open.id} about one of its answers stands`);
-    const inUse = last?.said ?? held.findLast((each) => lt(each.version, version));
-    const { receipts = {}, comparison } = inUse ? await compare(inUse, candidate, nodes) : {};
+    const inUse = last?.said ?? held.findLast((each) => each !== candidate);
+    const { receipts = {}, comparison } = inUse ? await compare(inUse, candidate, nodes, data) : {};
     if (comparison && inUse && !json) show(comparison, [inUse.version, version]);
     const isChosen = !comparison || comparison.verdict === 'better' || force !== undefined;
     if (comparison?.contradictions)
@@ -66,7 +74,11 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
       const stands = last?.said.version ?? `its highest version until one is promoted`;
       printNote(folded(`not promoted: ${name} stands for ${stands}`, 2));
       if (comparison?.verdict === 'not enough evidence')
-        printNote('run both on the same inputs, ten at least; or decide with --force REASON');
+        printNote(
+          comparison.inputs < 10
+            ? 'run both on the same inputs, ten at least; or decide with --force REASON'
+            : 'more inputs may show more; or decide with --force REASON',
+        );
       return isChosen ? 0 : 1;
     }
     // So that there is a generation to go back to.
@@ -83,7 +95,8 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
   });
 
 /** By the receipts of the last runs of the skill, each checked as an outsider would. */
-async function compare(inUse: Version, candidate: Version, nodes: AskedNodes) {
+async function compare(inUse: Version, candidate: Version, nodes: AskedNodes, data: string) {
+  const own = (await nodesOf(data)).map(({ node }) => node);
   const samples = new Map([inUse, candidate].map((each) => [each.contentHash, [] as Sample[]]));
   const receipts: Record<string, string> = {};
   const limit = Math.floor(RUNS_MAX / nodes.length);
@@ -100,16 +113,23 @@ async function compare(inUse: Version, candidate: Version, nodes: AskedNodes) {
         },
       );
       if (!receipt) continue;
-      const { calls, verified } = verifyReceipt(receipt).predicate;
+      const {
+        calls,
+        verified,
+        node: signer,
+        hashes: { policy },
+      } = verifyReceipt(receipt).predicate;
       const disagreed = new Set(
         verified.flatMap((each: Record<string, unknown>) =>
           each.disagreed ? `${each.step}/${each.call}` : [],
         ),
       );
-      for (const { step, call, outcome, cpuMs, hashes } of calls) {
+      for (const { step, call, outcome, cpuMs, hashes, by } of calls) {
+        // Nobody checks what another operator says of failures and time.
+        if (by !== signer.id && !own.includes(by)) continue;
         if (!samples.has(hashes.package) || !hashes.input || isCutOff(outcome)) continue;
         const isContradicted = disagreed.has(`${step}/${call}`);
-        samples.get(hashes.package)?.push({ ...hashes, cpuMs, isContradicted });
+        samples.get(hashes.package)?.push({ ...hashes, policy, cpuMs, isContradicted });
         receipts[run] ??= hash('sha256', Buffer.from(receipt.payload, 'base64'));
       }
     }
@@ -154,7 +174,7 @@ function tell(generation: Generation, comparison: Comparison | undefined, json: 
   return 0;
 }
 
-/** @throws REGISTRY_DAMAGED as a `SkeinException`, unless each generation is in the log that its node has signed */
+/** @throws LINEAGE_BROKEN as a `SkeinException`, unless each generation is in the log that its node has signed */
 function lineageOf(name: string, data: string): readonly Generation[] {
   const all = valueIn(new Lineages(skillsFolderOf(data)).of(name));
   try {
@@ -163,7 +183,7 @@ function lineageOf(name: string, data: string): readonly Generation[] {
     return all;
   } catch (thrown) {
     const reason = (thrown as Error).message;
-    return valueIn(failure('REGISTRY_DAMAGED', { file: `the lineage of ${name}`, reason }));
+    return valueIn(failure('LINEAGE_BROKEN', { skill: name, reason }));
   }
 }
 
@@ -189,10 +209,14 @@ export async function lineageCommand(name: string, { data, json }: GlobalOptions
 export const rollbackCommand = (name: string, to: string | undefined, options: GlobalOptions) =>
   withNodes({ ...options, changes: true }, async (nodes) => {
     const all = lineageOf(name, options.data);
+    // Before the version in use first came: a second rollback goes further back, and not forth again.
+    const since = all.findIndex(({ said }) => said.contentHash === all.at(-1)?.said.contentHash);
     const meant =
-      to === undefined ? all.slice(-2, -1) : all.filter((each) => each.hash.startsWith(to));
+      to === undefined
+        ? all.slice(0, since).slice(-1)
+        : all.filter(({ hash: own, said }) => own.startsWith(to) || said.version === to);
     const [wanted] = meant;
-    if (!wanted || meant.length > 1) {
+    if (!wanted || meant.some(({ said }) => said.contentHash !== wanted.said.contentHash)) {
       const expected = `the hash of one generation in \`skein skills lineage ${name}\`, which has ${all.length}`;
       return valueIn(
         failure('ARGUMENT_INVALID', {

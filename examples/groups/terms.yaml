@@ -6,6 +6,6 @@ prices:
   file_parse: { call: 50, cpuSecond: 100 }
 feeBasisPoints: 1000 # a tenth of what a worker earns goes to the treasury
 stake: 1000 # what a node of another operator needs to get calls
-fine: 200 # for each wrong answer
+fines: { hello: 200 } # for each wrong answer, of skills that you know to repeat themselves
 givePerMinute: { key: 6000, operator: 30000 }
 takePerMinute: { key: 6000, operator: 30000 }

@@ -60,17 +60,17 @@ const check = checker(
 /** Of a call that was told a secret nothing is kept. */
 export async function keepEvidence(
   id: string,
-  { question, execution: { result }, skill: { manifest, source } }: Evidence,
+  { question, value: answer, skill: { manifest, source } }: Evidence,
   journal: Journal,
   clock: Clock,
 ): Promise<void> {
   const isSecret =
     manifest.capabilities?.secret?.reveal && question.tape.effects.some(revealsSecret);
-  if (isSecret || !result.ok) return;
+  if (isSecret) return;
   // The package by itself: many disputes have the same one.
   const parts = [
     { manifest, source },
-    { question, answer: result.value },
+    { question, answer },
   ];
   const kept = parts.map((part) => new Contents(journal, clock).store(part as unknown as Json));
   await Promise.all(kept.map(({ written }) => written));
@@ -102,6 +102,7 @@ export function readDispute(given: unknown): DisputeFile | string {
   const { claim, question, answer, manifest, source } = file;
   const isSigned = isGenuine(claim) && nodeIdOf(Buffer.from(claim.key, 'base64url')) === claim.node;
   if (!isSigned) return `${claim.node} did not sign the claim`;
+  if (claim.limitTouched) return `${claim.node} has said that it met a limit`;
   if (hashOf(question) !== claim.question) return `${claim.node} was asked something else`;
   if (hashOf(answer) !== claim.result) return `${claim.node} answered something else`;
   if (packageOf(manifest, source).contentHash !== question.package) return 'the skill is another';

@@ -3,25 +3,19 @@ import { join } from 'node:path';
 import { type Evidence, Jobs } from '../../actors/index.ts';
 import {
   failure,
-  type Json,
   type NodeId,
   type Result,
   success,
   type TimerHandle,
 } from '../../contracts/index.ts';
 import { fingerprintOf } from '../../host/index.ts';
-import {
-  type Claim,
-  type Dispute,
-  type Entry,
-  Ledger,
-  type Seal,
-  sealOf,
-} from '../../store/index.ts';
+import { type Dispute, type Entry, Ledger, type Seal, sealOf } from '../../store/index.ts';
+import { OWN_OPERATOR } from '../../transport/index.ts';
 import { auditTo } from '../audit.ts';
 import { termsIn } from '../node-options.ts';
 import { type PromotionParts, revokePromotion } from '../promotions.ts';
 import type { RunController } from '../run-control.ts';
+import { Bills } from './bills.ts';
 import { type DisputeFile, disputeFileOf, keepEvidence } from './dispute-file.ts';
 import { Refusals } from './refusals.ts';
 
@@ -42,11 +36,12 @@ const SWEEP_MS = 60_000;
 /** Methods fail as the journal does. */
 export class NodeAccounts {
   readonly ledger: Ledger;
+  readonly bills: Bills;
   readonly jobs: Jobs;
   readonly #parts: AccountParts;
   readonly #refusals: Refusals;
   /** Late disputes whose runs may not know it yet. */
-  readonly #unrevoked = new Set<Dispute>();
+  readonly #unrevoked = new Map<string, Dispute>();
   #sweeper: TimerHandle | undefined;
   #isClosed = false;
 
@@ -58,14 +53,14 @@ export class NodeAccounts {
     const file = options.dataDir === 'memory' ? undefined : join(options.dataDir, 'accounts.db');
     this.#parts = parts;
     this.#refusals = new Refusals(auditTo(journal, log), timers);
+    this.bills = new Bills(journal, clock);
     this.ledger = new Ledger({ keeper, journal, clock, timers, file });
     this.jobs = new Jobs({
       ...{ system, terms: termsIn(options), ledger: this.ledger, fingerprint: fingerprintOf },
       ...{ key: secret.key, book: cluster?.book ?? { accepts: () => false } },
       operatorOf: (node) => cluster?.operatorOf(node),
       onRefused: (node, reason) => this.#refusals.count(node, reason),
-      onBilled: ({ keeper: by, job, cost, atMs }) =>
-        void journal.append(`bills/${by}`, [{ type: 'billed', body: { job, cost, atMs } }]),
+      onBilled: (claim) => void this.bills.keep(claim),
       onDispute: (dispute, evidence) => this.#disputed(dispute, evidence),
     });
   }
@@ -79,7 +74,8 @@ export class NodeAccounts {
     const standing = await this.jobs.recall();
     if (!standing.ok)
       return this.#parts.system.log.error('the books cannot be read', { error: standing.error });
-    for (const dispute of standing.value) if (dispute.isLate) this.#unrevoked.add(dispute);
+    for (const dispute of standing.value)
+      if (dispute.isLate) this.#unrevoked.set(dispute.id, dispute);
   }
 
   /** Makes up for what a crash or a full disk has left undone, now and from now on. */
@@ -87,7 +83,7 @@ export class NodeAccounts {
     const { clock, timers } = this.#parts.system;
     if (this.#parts.options.resumesRuns === false) return;
     const { prices, audit } = this.jobs.parts.terms;
-    for (const dispute of this.#unrevoked) await this.#revoke(dispute);
+    for (const dispute of this.#unrevoked.values()) await this.#revoke(dispute);
     if (prices) await this.ledger.releaseDue(clock.wallMs());
     if (!this.#isClosed && (prices || audit))
       this.#sweeper = timers.after(SWEEP_MS, () => void this.sweep());
@@ -103,18 +99,29 @@ export class NodeAccounts {
   balances(): Promise<Result<readonly Balance[]>> {
     const operatorOf = (account: string) =>
       this.jobs.parts.operatorOf(account.replace(/^(earned|stake):/, '') as NodeId);
-    return this.ledger.read(({ tables }) =>
-      tables
-        .all('account')
-        .map(([account, { balance }]) => ({ account, balance, operator: operatorOf(account) })),
-    );
+    return this.ledger.read(({ tables }) => {
+      const all = new Map(
+        tables.all('account').map(([account, { balance }]) => [account, balance]),
+      );
+      // So that the operator sees who lacks a stake, and under which name it is deposited.
+      for (const [node, { operator }] of this.jobs.parts.terms.stake ? tables.all('party') : [])
+        if (operator !== OWN_OPERATOR && !all.has(`stake:${node}`)) all.set(`stake:${node}`, '0');
+      return [...all].map(([account, balance]) => ({
+        account,
+        balance,
+        operator: operatorOf(account),
+      }));
+    });
   }
 
   /** Books what the operator orders. Answers as `Ledger.book`. */
   async order(order: Parameters<Ledger['book']>[0]): Promise<Result<Entry | null>> {
     const booked = await this.ledger.book(order);
     if (!booked.ok) this.#refusals.count(this.#parts.system.node, booked.error.message);
-    else if (order.kind === 'dismiss') await this.jobs.recall();
+    else if (order.kind === 'dismiss') {
+      this.#unrevoked.delete(order.dispute);
+      await this.jobs.recall();
+    }
     return booked;
   }
 
@@ -129,17 +136,18 @@ export class NodeAccounts {
     return this.ledger.read((books) => sealOf(books, this.#parts.opened.secret.key));
   }
 
-  /** What this node has asked another to pay, a page after so many. */
-  async bills(keeper: string, after: number): Promise<Result<readonly Bill[]>> {
-    const { system, opened } = this.#parts;
-    const range = { afterStreamSequence: after };
-    const page = await opened.stores.journal.read(`bills/${keeper}`, range);
-    const billOf = (body: Json) => ({ ...(body as Bill), node: system.node });
-    return page.ok ? success(page.value.map(({ body }) => billOf(body))) : page;
-  }
-
   disputes(): Promise<Result<readonly Dispute[]>> {
     return this.ledger.read(({ tables }) => tables.all('dispute').map(([, dispute]) => dispute));
+  }
+
+  /** The steps of a run that have used a wrong answer. */
+  async wrongStepsOf(run: string): Promise<Result<readonly string[]>> {
+    const all = this.jobs.barred.length > 0 ? await this.disputes() : success([]);
+    if (!all.ok) return all;
+    const used = all.value.filter(
+      ({ isLate, isDismissed, task }) => isLate && !isDismissed && task.startsWith(`${run}/`),
+    );
+    return success(used.flatMap(({ task }) => task.split('/')[1] ?? []));
   }
 
   /** Failures: DISPUTE_NOT_FOUND, TAPE_MISSING. */
@@ -161,12 +169,9 @@ export class NodeAccounts {
     if (this.#isClosed || dispute.claim.role !== 'work') return;
     const ofRun = await this.#parts.runs().revoke(dispute);
     const revoked = ofRun.ok ? revokePromotion(dispute, this.#parts) : ofRun;
-    if (revoked.ok) return void this.#unrevoked.delete(dispute);
-    this.#unrevoked.add(dispute);
+    if (revoked.ok) return void this.#unrevoked.delete(dispute.id);
+    this.#unrevoked.set(dispute.id, dispute);
     const facts = { dispute: dispute.id, reason: revoked.error.message };
     this.#parts.system.log.error('what followed from a wrong answer is not taken back yet', facts);
   }
 }
-
-/** What a node has asked to be paid for a job. */
-export type Bill = Pick<Claim, 'job' | 'node' | 'cost' | 'atMs'>;

@@ -12,6 +12,7 @@ import {
 import type { SlowConsumerCount } from '../../transport/index.ts';
 import { keepLastStart, readLastStart } from '../last-start.ts';
 import { NATS_AWAY } from '../readiness.ts';
+import { nodeOptionsOf } from '../settings.ts';
 import { type ClusterPlan, readClusterFile } from './cluster-file.ts';
 import type { RunningGroup, WantedNode } from './start-group.ts';
 
@@ -122,6 +123,11 @@ export class GroupOperator {
     try {
       const settings = await this.#settingsFor(request);
       if (!settings.ok) return settings;
+      // A file that was changed in its place is broken for the way back, too.
+      for (const node of settings.value) {
+        const readable = await nodeOptionsOf(node.settings);
+        if (!readable.ok) return readable;
+      }
       const { supervisor, ports } = this.#group;
       const cutOff = supervisor.nodes().find(({ facts }) => facts?.troubles.includes(NATS_AWAY));
       if (cutOff) {

@@ -15,7 +15,8 @@ import {
   SkeinException,
   success,
 } from '../../contracts/index.ts';
-import { type Claim, commitmentOf, isGenuine } from './claims.ts';
+import { nodeIdOf } from '../../transport/index.ts';
+import { CLAIM_SKEW_MS, type Claim, commitmentOf, isGenuine } from './claims.ts';
 import { HELD, type Order, type OrderOf, OUTSIDE, readOrder, refused, TREASURY } from './orders.ts';
 import type { Job, Move, Rows, Tables } from './tables.ts';
 
@@ -30,8 +31,7 @@ export interface Entry {
   readonly hash: string;
 }
 
-/** How far the clock of another node may be ahead. */
-const SKEW_MS = 30_000;
+const NODE_ID = /^n-[a-z2-7]{16}$/;
 /** All accounts together fit into 64 bits with a sign, for whoever imports them. */
 const UNITS_MAX = 2n ** 63n - 1n;
 const RECENT_ENTRIES = 20;
@@ -158,6 +158,9 @@ export class Books {
   }
 
   #enrol({ node, key, operator }: OrderOf<'enrol'>): readonly Move[] {
+    // Else a keeper could sign in the name of any node. Only a party that a program has named can change its key.
+    const isOwn = !NODE_ID.test(node) || nodeIdOf(Buffer.from(key, 'base64url')) === node;
+    must(isOwn, 'signature', `the key is not that of ${node}`);
     const before = this.tables.get('party', node);
     const isRotated = before !== undefined && before.key !== key;
     const former = isRotated ? { key: before.key, untilMs: this.#atMs } : before?.former;
@@ -199,7 +202,7 @@ export class Books {
     must(this.#atMs <= untilMs, 'expired', `the time for ${id} is over`);
     // The clock of the keeper may have been set back since the hold.
     const aheadMs = atMs - Math.max(this.#atMs, job.atMs);
-    must(aheadMs <= SKEW_MS, 'clock', `the clock of ${node} is ${aheadMs} ms ahead`);
+    must(aheadMs <= CLAIM_SKEW_MS, 'clock', `the clock of ${node} is ${aheadMs} ms ahead`);
     return job;
   }
 
@@ -275,6 +278,7 @@ export class Books {
   #convict({ kind: _, ...order }: OrderOf<'convict'>): readonly Move[] {
     const { job, node, result, role } = order.claim;
     must(role !== 'commitment', 'domain', 'a commitment is no result');
+    must(!order.claim.limitTouched, 'quorum', 'a limit may have shaped the result');
     must(order.known !== result, 'quorum', `the keeper got the same result as ${node}`);
     must(!this.tables.get('open', job), 'conflict', `the hold of ${job} has to end first`);
     const [earned, stake] = [`earned:${node}`, `stake:${node}`];

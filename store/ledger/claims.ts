@@ -15,6 +15,9 @@ export const AmountSchema = Type.String({
 });
 export const KeySchema = Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' });
 
+/** How far the clock of who signs may be ahead. */
+export const CLAIM_SKEW_MS = 30_000;
+
 /** A claim as it comes from another node, or from a file. */
 export const ClaimSchema = Type.Object(
   {
@@ -27,6 +30,8 @@ export const ClaimSchema = Type.Object(
     /** Hashes: of all that decides the result, and of the result. */
     question: NameSchema,
     result: NameSchema,
+    /** The node has met a limit, perhaps a lower one of its own: elsewhere the call may give something else. */
+    limitTouched: Type.Optional(Type.Literal(true)),
     cost: AmountSchema,
     atMs: Type.Integer({ minimum: 0, maximum: 8e15 }),
     key: KeySchema,

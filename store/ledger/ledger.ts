@@ -17,7 +17,7 @@ import {
 import { unavailable } from '../sqlite-errors.ts';
 import { Books, type Entry } from './books.ts';
 import type { Order } from './orders.ts';
-import { Tables } from './tables.ts';
+import { Tables, TablesDamaged } from './tables.ts';
 
 export interface LedgerParts {
   /** The node whose books they are. */
@@ -119,7 +119,11 @@ export class Ledger {
       await this.#pause();
       const batch = this.#waiting.splice(0, AT_ONCE);
       try {
-        await this.#answer(batch, this.#books ?? (await this.#open()));
+        await this.#answer(batch).catch((thrown) => {
+          if (!(thrown instanceof TablesDamaged)) throw thrown;
+          this.#drop();
+          return this.#answer(batch);
+        });
       } catch (thrown) {
         // Only the journal knows what is booked now.
         this.#drop();
@@ -131,7 +135,8 @@ export class Ledger {
     this.#working = undefined;
   }
 
-  async #answer(batch: readonly Waiting[], books: Books): Promise<void> {
+  async #answer(batch: readonly Waiting[]): Promise<void> {
+    const books = this.#books ?? (await this.#open());
     for (const { isOrder, work, resolve } of batch) if (!isOrder) resolve(work(books));
     const expectedStreamSequence = books.head.count;
     const orders = batch.filter(({ isOrder }) => isOrder);

@@ -1,5 +1,6 @@
 /** What the entries of the books add up to, in a database that holds nothing which they do not say. */
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
+import { crc32 } from 'node:zlib';
 import { openView } from '../view-file.ts';
 import type { OrderOf } from './orders.ts';
 
@@ -44,9 +45,13 @@ export interface Rows {
   readonly dispute: Dispute;
 }
 
+/** They are empty now, to be filled from the journal again. */
+export class TablesDamaged extends Error {}
+
 const VIEW = {
-  version: 1,
-  schema: 'CREATE TABLE rows (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID',
+  version: 2,
+  schema:
+    'CREATE TABLE rows (name TEXT PRIMARY KEY, value TEXT NOT NULL, crc INTEGER NOT NULL) STRICT, WITHOUT ROWID',
 };
 
 /** Changes are seen at once, and last from `commit` on. Methods throw what SQLite threw. */
@@ -60,9 +65,9 @@ export class Tables {
     const database = openView(file, VIEW);
     this.#database = database;
     this.#sql = {
-      get: database.prepare('SELECT value FROM rows WHERE name = ?'),
+      get: database.prepare('SELECT * FROM rows WHERE name = ?'),
       all: database.prepare('SELECT * FROM rows WHERE name >= ? AND name < ? ORDER BY name'),
-      put: database.prepare('INSERT OR REPLACE INTO rows VALUES (?, ?)'),
+      put: database.prepare('INSERT OR REPLACE INTO rows VALUES (?, ?, ?)'),
       delete: database.prepare('DELETE FROM rows WHERE name = ?'),
     };
   }
@@ -71,7 +76,7 @@ export class Tables {
     const name = `${table} ${key}`;
     if (this.#changed.has(name)) return this.#changed.get(name) as Rows[T] | undefined;
     const row = this.#sql.get.get(name);
-    return row && JSON.parse(row.value as string);
+    return row && this.#read(row);
   }
 
   /** Undefined deletes the row. */
@@ -81,16 +86,25 @@ export class Tables {
 
   /** Those that are committed, in the order of their keys. */
   all<T extends keyof Rows>(table: T): readonly (readonly [string, Rows[T]])[] {
-    const rows = this.#sql.all.all(`${table} `, `${table}!`) as { name: string; value: string }[];
-    return rows.map(({ name, value }) => [name.slice(table.length + 1), JSON.parse(value)]);
+    const rows = this.#sql.all.all(`${table} `, `${table}!`);
+    return rows.map((row) => [`${row.name}`.slice(table.length + 1), this.#read(row)]);
+  }
+
+  /** SQLite does not notice a changed digit, and an entry that was judged by one would never add up again. */
+  #read({ name, value, crc }: Readonly<Record<string, unknown>>) {
+    if (crc === crc32(`${name}${value}`)) return JSON.parse(`${value}`);
+    this.clear();
+    throw new TablesDamaged(`the row "${name}" of the accounts is damaged`);
   }
 
   commit(): void {
     if (this.#changed.size === 0) return;
     this.#database.exec('BEGIN');
-    for (const [name, row] of this.#changed)
+    for (const [name, row] of this.#changed) {
+      const value = JSON.stringify(row);
       if (row === undefined) this.#sql.delete.run(name);
-      else this.#sql.put.run(name, JSON.stringify(row));
+      else this.#sql.put.run(name, value, crc32(name + value));
+    }
     this.#database.exec('COMMIT');
     this.#changed.clear();
   }

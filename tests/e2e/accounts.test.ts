@@ -43,7 +43,7 @@ withNats.it(
       probationCalls: 1,
       prices: { '*': { call: 10 } },
       stake: 100,
-      fine: 30,
+      fines: { '*': 30 },
     });
     const start = (...more: string[]) =>
       startSkeinUp(at('keeper'), ['--cluster', 'paid', '--threads', '1', ...more]);
@@ -72,12 +72,15 @@ withNats.it(
     const [stake, earned] = [`stake:${eve.id}`, `earned:${eve.id}`];
 
     expect((await ask(`run ${plan('Ada')}`)).error.message).toContain(`${stake} has 0`);
+    expect(await ask('accounts')).toEqual([{ account: stake, balance: '0', operator: 'eve' }]);
     await ask(`accounts deposit ${stake} 200`);
     expect((await ask(`run ${plan('Ada')}`)).error.code).toBe('FUNDS_SHORT');
     expect(await ask('audit --denied')).toMatchObject({ type: 'work.refused' });
     await ask('accounts deposit tenant:default 100');
     expect((await ask(`run ${plan('Ada')}`)).value).toEqual({ greeting: 'Hello, Ada!' });
-    const plain = await ask(`run ${plan('Eve')}`);
+    const [greet] = JSON.parse(readFileSync(plan('Eve'), 'utf8')).steps;
+    const steps = [greet, { ...greet, id: 'again', needs: ['greet'] }];
+    const plain = await ask(`run ${write('twice.json', { plan: 'twice', steps })}`);
     const undone = await ask(
       `run ${plan('Eve', { undo: { skill: 'hello', input: { name: 'Ada' } } })}`,
     );
@@ -106,6 +109,10 @@ withNats.it(
         return report.run.code === 'ANSWER_REVOKED' && report;
       });
     await revoked(plain.runId);
+    await until('all lies are found', async () => (await ask('dispute')).length === 4);
+    expect(await client.post(`/v1/runs/${plain.runId}/fork`, { by: 'ada' })).toMatchObject({
+      value: { kept: [] },
+    });
     expect((await revoked(undone.runId)).steps.at(-1)).toMatchObject({
       step: 'undo:greet',
       state: 'succeeded',
@@ -115,8 +122,8 @@ withNats.it(
     const charged = {
       'tenant:default': '90',
       [earned]: '10',
-      [stake]: '110',
-      treasury: '90',
+      [stake]: '80',
+      treasury: '120',
       held: '0',
     };
     expect(await balances()).toMatchObject(charged);
@@ -158,7 +165,7 @@ withNats.it(
     await eve.close();
     expect(await commandsOn('eve')(`accounts check ${later} --bills`)).toMatchObject([
       { fate: 'paid', bills: 1 },
-      { fate: 'disputed', bills: 3 },
+      { fate: 'disputed', bills: 4 },
     ]);
 
     await ask(`dispute dismiss ${eve.id}`);
@@ -174,7 +181,17 @@ withNats.it(
   'the nodes of a group share a transfer, and book it once',
   async () => {
     const ask = commandsOn('group');
-    const { up, ended } = await startSkeinUp(at('group'), ['--nodes', '2', '--threads', '1']);
+    const { up, ended } = await startSkeinUp(at('group'), [
+      '--nodes',
+      '2',
+      '--threads',
+      '1',
+      '--terms',
+      write('group.json', {}),
+    ]);
+    write('group.json', { steak: 1 });
+    expect(JSON.stringify(await ask('redeploy'))).toContain('CONFIG_INVALID');
+    write('group.json', {});
     await ask('accounts deposit tenant:a 10 --id first --node n2');
     expect((await ask('accounts deposit tenant:a 100 --id first')).booked).toEqual({ n1: '90' });
     expect((await ask('accounts deposit tenant:a 100 --id first')).booked).toEqual({});
@@ -226,6 +243,8 @@ it('a name stands for the version that receipts show to be better, and for any e
       { 'index.js': `export default ${source};` },
     ),
   );
+  await ask(`skills add ${made[0]}`);
+  await ask('skills promote double@1.0.0');
   await ask(`skills add ${made.join(' ')}`);
   expect((await ask('skills promote double@1.1.0')).comparison.verdict).toBe('not enough evidence');
   const forEach = { items: Array.from({ length: 24 }, (_, n) => n + 1) };
@@ -250,7 +269,7 @@ it('a name stands for the version that receipts show to be better, and for any e
   expect(back.generation.said.contentHash).toBe(generation.said.contentHash);
   const file = at('versions/skills/double.lineage');
   writeFileSync(file, readFileSync(file, 'utf8').replace('the first', 'the best'));
-  expect((await ask('skills lineage double')).error.code).toBe('REGISTRY_DAMAGED');
+  expect((await ask('skills lineage double')).error.code).toBe('LINEAGE_BROKEN');
   up.kill('SIGINT');
   await ended;
 }, 400_000);

@@ -140,6 +140,7 @@ const GATES: readonly Rule[] = [
         'hands the call of another node to the pool, under this node’s policy',
       'actors/skill-pool-actor.ts': 'hands the call to a skill actor',
       'actors/module/module-turn.ts': 'a turn of a packaged actor, as a call of the pool',
+      'actors/delegation/audits.ts': 'what another node did, from its tape, through the same pool',
       'actors/verifier-actor.ts': 're-execution from the tape, through the same pool',
     },
   },
@@ -160,6 +161,7 @@ const GATES: readonly Rule[] = [
       'runtime/operator/doctor/node-checks.ts':
         'starts one host to see that it can, and leases it to nobody',
       'cli/authoring/testing/behind-the-wall.ts': 'an author’s examples on the author’s machine',
+      'cli/accounts/disputes.ts': 'a disputed call, from its tape: no host call of it is served',
       'cli/replay.ts': 'recorded calls, from their tapes: no host call of them is served',
     },
   },
@@ -169,6 +171,7 @@ const GATES: readonly Rule[] = [
     allowed: {
       'actors/skill-actor.ts': 'for one skill of one tenant',
       'cli/authoring/testing/behind-the-wall.ts': 'for the examples of one skill',
+      'runtime/accounts/dispute-file.ts': 'for one disputed call',
       'runtime/replay.ts': 'for recorded calls of one skill',
     },
   },

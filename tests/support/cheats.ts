@@ -59,7 +59,7 @@ export async function amongCheats(options: CheatOptions) {
       verifiers: 'others',
       prices: { '*': { call: 10 } },
       stake: 1_000,
-      fine: 200,
+      fines: { '*': 200 },
     },
     ...options.terms,
   };

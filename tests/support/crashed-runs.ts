@@ -231,7 +231,8 @@ export function startLife(
   const runs = new NodeRuns({
     ...{ ...parts, gate, pool, verifier: pool, approvals: pool, failureRules },
   });
-  const control = new RunController({ ...parts, runs, durability: 'fsynced' });
+  const accounts = { wrongStepsOf: async () => ({ ok: true, value: [] }) as const };
+  const control = new RunController({ ...parts, runs, accounts, durability: 'fsynced' });
   return { runs, control, isAlive: () => left > 0 };
 }
 

@@ -17,6 +17,7 @@ import {
   failureRulesGate,
   journalGate,
   keyValueGate,
+  lineageGate,
   memberKeysGate,
   memoriesGate,
   natsConfigGate,
@@ -25,6 +26,7 @@ import {
   signersGate,
   skillsGate,
   tenantsGate,
+  termsGate,
 } from './stored.ts';
 
 export type { GateReport, GateWorld } from './gate.ts';
@@ -39,6 +41,8 @@ const GATES: readonly Gate[] = [
   signersGate,
   failureRulesGate,
   tenantsGate,
+  termsGate,
+  lineageGate,
   nodeKeyGate,
   memberKeysGate,
   natsConfigGate,

@@ -1,10 +1,12 @@
 /** Gates for what lies in the data directory. */
-import { stat } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ERROR_TABLE, LIMITS, type Result, type SkeinError } from '../../../contracts/index.ts';
+import { checkTerms } from '../../../contracts/schemas.ts';
 import { findProgram, realProcesses } from '../../../host/index.ts';
 import {
   folderPackageStore,
+  Lineages,
   readBounded,
   readTrustedSigners,
   SkillRegistry,
@@ -18,12 +20,14 @@ import {
 import { CONFIG_FILE, nodeKeyOf, openMemberList } from '../../../transport/index.ts';
 import { FAILURE_RULES_FILE, readFailureRules } from '../../failure-rules.ts';
 import { OWN_LIST } from '../../invitation.ts';
+import { readLastStart } from '../../last-start.ts';
 import { inspectNodeKey } from '../../node-key-file.ts';
 import { SIGNERS_FILE, skillsFolderOf } from '../../open-registry.ts';
 import { fileStamp, isPolicyFile, POLICY_FILE, readPolicyFile } from '../../policy/policy-file.ts';
 import { placeBefore } from '../../way-in.ts';
 import { readCeiling } from '../ceiling-file.ts';
 import { readClusterFile } from '../cluster-file.ts';
+import { readConfig } from '../config-file.ts';
 import { readTenants, TENANTS_FILE } from '../tenants-file.ts';
 import { fail, type Gate, type GateResult, type GateWorld, pass, skip } from './gate.ts';
 
@@ -200,6 +204,29 @@ export const tenantsGate: Gate = {
       return skip(`there is no ${TENANTS_FILE}: tenants have no quotas`);
     const read = readTenants(dataDir);
     return read.ok ? pass(`${Object.keys(read.value).length} tenants`) : failed(read.error);
+  },
+};
+
+export const termsGate: Gate = {
+  id: 'terms',
+  look: async ({ dataDir }) => {
+    const last = readLastStart(dataDir);
+    const file = last.ok ? last.value?.terms : undefined;
+    if (file === undefined) return skip('none were named with --terms');
+    const read = await readConfig(file, checkTerms);
+    return read.ok ? pass(`${file} can be read`) : failed(read.error);
+  },
+};
+
+export const lineageGate: Gate = {
+  id: 'lineage',
+  look: async ({ dataDir }) => {
+    const folder = skillsFolderOf(dataDir);
+    const files = await readdir(folder).catch(() => []);
+    const names = files.flatMap((file) => /^(.+)\.lineage$/.exec(file)?.[1] ?? []);
+    if (names.length === 0) return skip('no version was promoted');
+    const damaged = names.map((name) => new Lineages(folder).of(name)).find((read) => !read.ok);
+    return damaged ? failed(damaged.error) : pass(`${names.length} skills have one`);
   },
 };
 

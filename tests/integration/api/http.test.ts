@@ -258,6 +258,13 @@ it('is not asked by the name of somebody else, and not beyond this machine witho
   expect(await startHttpServer(open)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
 });
 
+it('a tenant sees its own balance alone', async () => {
+  const deposit = { id: 'first', from: 'outside', to: 'tenant:ada', amount: '70' };
+  valueIn(await node.accounts.order({ kind: 'transfer', ...deposit }));
+  expect((await ask('/v1/account', { key: looker })).answer).toEqual({ balance: '70' });
+  expect((await ask('/v1/account', { key: eve })).answer).toEqual({ balance: '0' });
+});
+
 it('a key opens nothing once it is over or revoked', async () => {
   const forMs = { expiresAtMs: realPorts.clock.wallMs() - 1 };
   const old = valueIn(keys.create({ name: 'old', tenant: 'ada', role: 'reader', ...forMs }));

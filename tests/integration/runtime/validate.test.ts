@@ -124,6 +124,15 @@ withNats.describe('the gates of a data directory', () => {
     ['journal', (data) => rm(join(data, 'journal.db-head'))],
     ['key-value', (data) => truncate(join(data, 'kv.db'), 5_000)],
     ['skills', (data) => flip(join(data, 'skills/own@1.0.0.json'), '=> 1')],
+    [
+      'terms',
+      (data) =>
+        writeFile(
+          join(data, 'last-start.json'),
+          JSON.stringify({ terms: join(data, 'none.yaml') }),
+        ),
+    ],
+    ['lineage', (data) => writeFile(join(data, 'skills/a.lineage'), '[{')],
     ['signers', (data) => writeFile(join(data, 'trusted-signers.yaml'), 'signers: [{ name: x }]')],
     ['node-key', (data) => chmod(join(data, 'node.key'), 0o644)],
     ['node-key', (data) => truncate(join(data, 'node.key'), 20)],

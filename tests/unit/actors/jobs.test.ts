@@ -5,7 +5,7 @@ import type { SimulatedSkill } from '../../../chaos/world/index.ts';
 import { failure, type NodeId, success, type Terms, valueIn } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { packageOf } from '../../../skills/index.ts';
-import { type Claim, signClaim } from '../../../store/index.ts';
+import { type Claim, signClaim, unavailable } from '../../../store/index.ts';
 import { settled } from '../../../testing.ts';
 import { amongCheats } from '../../support/cheats.ts';
 import { delegationWorld, only } from '../../support/delegation-world.ts';
@@ -102,6 +102,19 @@ describe('a job', () => {
     expect(await has('tenant:default', 'earned:n-2', 'treasury', 'held')).toEqual([990, 9, 1, 0]);
   });
 
+  it('that ends while the disk is full is paid when there is room', async () => {
+    const { ask, has, node, cluster } = await market({ prices });
+    const { ledger } = node('n-1');
+    const book = ledger.book.bind(ledger);
+    ledger.book = async (order) =>
+      ['enrol', 'hold'].includes(order.kind) ? book(order) : unavailable('full');
+    expect(await ask(1)).toBe(2);
+    await cluster.advance(10_000);
+    ledger.book = book;
+    await cluster.advance(2_000);
+    expect(await has('earned:n-2', 'held')).toEqual([10, 0]);
+  });
+
   it('is not begun for a tenant that cannot pay, nor by a node without its stake', async () => {
     const { ask, put, refusals } = await market({ prices: { add: { call: 600 } }, stake: 50 });
     expect(await ask(1)).toBe('DELEGATION_FAILED');
@@ -115,6 +128,8 @@ describe('a job', () => {
 
   it.each<Partial<Claim>>([
     { cost: '9999' },
+    { atMs: 8e15 },
+    { limitTouched: true },
     { job: 'job-0' },
     { keeper: 'n-3' },
     { role: 'vote' },
@@ -226,13 +241,16 @@ describe('verifiers', () => {
 
 describe('a contradiction', () => {
   it('that another node finds lets this one look back, and is charged once', async () => {
-    const terms = { prices, audit: { low: 1e-9 }, probationCalls: 1, fine: 30 };
+    const terms = { prices, audit: { low: 1e-9 }, probationCalls: 1, fines: { '*': 30 } };
     const { ask, has, put, disputes, cluster, node } = await market(terms, {}, ['n-2']);
     void node('n-3').ledger.book(deposit('tenant:default', '10'));
     await put('stake:n-2', '100');
     expect([await ask(1), await ask(13), await ask(2)]).toEqual([2, 0, 3]);
+    // Who warns of himself first is still news when he is caught.
+    node('n-3').audits.warned(node('n-2').name, 'n-2');
     expect(await ask(13, {}, 'n-3')).toBe('ANSWER_DOUBTED');
     await cluster.advance(5_000);
+    expect(disputes).toHaveLength(2);
     node('n-1').audits.warned(node('n-3').name, 'n-2');
     await cluster.advance(5_000);
     expect(disputes.filter(({ isLate }) => isLate)).toMatchObject([{ task: 'run-1/add/0' }]);
@@ -247,6 +265,16 @@ describe('a contradiction', () => {
     node('n-1').audits.warned(node('n-3').name, 'n-2');
     expect(await ask(3)).toBe(4);
     expect(disputes).toEqual([]);
+  });
+
+  it('is found at once in a tape that lacks an answer', async () => {
+    const world = await delegationWorld({ get: { body: (_, { call }) => call('kv.get', 'a') } });
+    const tape = { seed: 's', startWallMs: 0, effects: [{ seq: 1, name: 'kv.get', args: ['a'] }] };
+    const asked = world.call('n-1', 'get', { tape, isAudit: true });
+    const made = await settled(world.cluster, asked, { withinMs: 1_000 });
+    expect(made).toMatchObject({
+      value: { limitTouched: false, result: { error: { code: 'TAPE_DIVERGED' } } },
+    });
   });
 
   it('is none where this node refuses the skill, or the other has not let it log', async () => {
@@ -268,7 +296,7 @@ describe('a contradiction', () => {
       limitTouched: false,
       outputHash: `${grants.log}`,
     }));
-    expect(found).toEqual({ known: 'true', wrong: ['lie'] });
+    expect(found).toEqual({ known: 'false', wrong: ['lie'] });
   });
 
   it('finds liars and lazy verifiers among eight nodes, and nobody else', async () => {

@@ -80,6 +80,19 @@ describe('members', () => {
     expect(members.map(({ through }) => through)).toEqual([undefined, ...Array(6).fill('b')]);
   });
 
+  it('are made his own by no guest who lists them', () => {
+    const lists: Record<string, readonly MemberLine[]> = {
+      [textOf('m')]: [line('group', 'b'), line('node', 'b2'), line('node', 'a1')],
+      [textOf('b')]: [line('node', 'b1'), line('node', 'b2')],
+    };
+    const members = membersBy(
+      [line('node', 'a1'), line('group', 'm'), line('group', 'b')],
+      (key) => lists[key],
+    );
+    const whose = Object.fromEntries(members.map(({ name, through }) => [name, through]));
+    expect(whose).toEqual({ a1: undefined, m: 'm', b: 'b', b1: 'b', b2: 'several/groups' });
+  });
+
   it('are made less by nobody: a group that somebody calls a node stays one', () => {
     const lists: Record<string, readonly MemberLine[]> = {
       [textOf('m')]: [line('node', 'b'), line('node', 'ticket')],

@@ -56,16 +56,27 @@ describe('a candidate', () => {
     expect(compareVersions(failing, evasive).verdict).toBe('not enough evidence');
   });
 
-  it.each([{ output: 'other' }, { output: undefined }, { isContradicted: true }])(
-    'does not make up by speed for one call in 500 with %o',
-    (flaw) => {
-      const found = compareVersions(
-        calls(500),
-        calls(500, (at) => ({ cpuMs: 1, ...(at === 7 ? flaw : {}) })),
-      );
-      expect(found.verdict).toBe('not enough evidence');
-    },
-  );
+  it.each([
+    { output: 'other' },
+    { output: 'other', tape: 'another' },
+    { output: undefined },
+    { isContradicted: true },
+  ])('does not make up by speed for one call in 500 with %o', (flaw) => {
+    const found = compareVersions(
+      calls(500),
+      calls(500, (at) => ({ cpuMs: 1, ...(at === 7 ? flaw : {}) })),
+    );
+    expect(found.verdict).toBe('not enough evidence');
+  });
+
+  it('gains nothing from a ceiling that only the other had, and makes up for no new failure', () => {
+    const tight = calls(30, (at) => (at > 0 ? { output: undefined, policy: 'tight' } : {}));
+    expect(compareVersions(tight, calls(30)).inputs).toBe(1);
+    const [few, most] = [(at: number) => at > 5, (at: number) => at === 0].map((fails) =>
+      calls(60, (at) => (fails(at) ? { output: undefined } : {})),
+    );
+    expect(compareVersions(few ?? [], most ?? []).verdict).toBe('not enough evidence');
+  });
 
   it('scores lower when it does not repeat itself', () => {
     const moody = [...calls(5), ...calls(5, (at) => ({ output: `other ${at}` }))];

@@ -1,6 +1,7 @@
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { checkBooks, commitmentOf, disputeIdOf, type Order } from '../../../store/index.ts';
 import { rootBy } from '../../support/inclusion.ts';
@@ -73,6 +74,7 @@ describe('books', () => {
     ],
     ['a bill under the key of another', 'signature', settle({}, 'w', 'v')],
     ['a bill under a key that has ended', 'key-retired', enrol('w', 'w', 'new'), settle()],
+    ['another key for a node, whose ID is its key', 'signature', enrol('n-abcdefghijklmnop')],
     ['a bill for other books', 'domain', settle({ keeper: 'other' })],
     ['a vote as a bill', 'domain', settle({ role: 'vote' })],
     ['a bill of a stranger', 'not-member', settle({}, 'stranger')],
@@ -205,6 +207,10 @@ describe('books', () => {
     await world.restart();
     writeFileSync(file, 'no database');
     expect(await world.settlement()).toEqual(before);
+    await world.restart();
+    using tables = new DatabaseSync(file);
+    tables.exec(`UPDATE rows SET value = replace(value, '"95"', '"99"')`);
+    expect(await world.book(pay({ amount: '99' }))).toEqual(['funds']);
     await world.ledger.close();
     const other = new LedgerWorld(undefined, file);
     expect(await other.balances()).toEqual({});
@@ -214,7 +220,9 @@ describe('books', () => {
 
 describe('a settlement', () => {
   it('has the same root in every release: books that are out there have to add up', async () => {
-    expect((await (await told()).settlement()).root).toMatchInlineSnapshot(`"69ee17e8721090651c8cdfa832c819662d884488aa36e1c508f6383a251a3538"`);
+    expect((await (await told()).settlement()).root).toMatchInlineSnapshot(
+      `"69ee17e8721090651c8cdfa832c819662d884488aa36e1c508f6383a251a3538"`,
+    );
   });
 
   it('is built again from the file, and from none with a changed byte or a line less', async () => {
