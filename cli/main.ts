@@ -6,11 +6,15 @@ import { dropNo } from './flags.ts';
 
 /** Never rejects. The exit code is set on the process: 0 done, 1 failed outcome, 2 bad usage or input, 3 no node reached. */
 export async function main(args: readonly string[]): Promise<void> {
-  outliveReaders();
+  let command = '';
+  outliveReaders(() => STAYING.includes(command));
   dropNo(process.env);
   const isJson = args.includes('--json') || process.env.SKEIN_JSON !== undefined;
   try {
     const program = await buildProgram();
+    program.hook('preSubcommand', (_program, chosen) => {
+      command = chosen.name();
+    });
     if (args[0] === 'complete') (await import('./completion.ts')).addComplete(program);
     await program.parseAsync([...args], { from: 'user' });
   } catch (thrown) {
@@ -37,6 +41,8 @@ async function exitCodeOf(thrown: unknown, isJson: boolean): Promise<number> {
   return reportError(isFolderGone ? skeinError('FILE_UNREADABLE', gone) : errorOf(thrown), isJson);
 }
 
+/** What they print is no answer: they work on when the file that it goes to is full. */
+const STAYING = ['up', 'node', 'serve'];
 const NOBODY_READS: ReadonlySet<string | undefined> = new Set(['EPIPE', 'ERR_STREAM_DESTROYED']);
 
 /** Settles when whoever reads has taken all: a process that ends takes along what a pipe had no room for. */
@@ -46,10 +52,10 @@ const written = async (): Promise<void> => {
 };
 
 /** Who reads may leave first, as in `skein doctor | head -3`: the command goes on to its end, and what it started is put away. */
-function outliveReaders(): void {
+function outliveReaders(isStaying: () => boolean): void {
   for (const stream of [process.stdout, process.stderr])
     stream.on('error', (error: NodeJS.ErrnoException) => {
-      if (NOBODY_READS.has(error.code)) return;
+      if (NOBODY_READS.has(error.code) || isStaying()) return;
       writeSync(process.stderr.fd, `error: the output cannot be written: ${error.message}\n`);
       process.exit(1);
     });

@@ -30,7 +30,7 @@ const KEPT = 'info';
 
 /** A log of JSON lines, or of plain ones for a terminal. */
 export function createLog({ level, format, folder, clock, bindings, sink }: LogOptions): Log {
-  const stderr = sink ?? destination({ fd: 2, sync: true });
+  const stderr = sink ?? standardError();
   const shown = format === 'json' ? stderr : plainLines(stderr);
   const kept = folder === undefined ? undefined : logFiles(folder, clock);
   const isKeptOnly = kept !== undefined && ORDER.indexOf(level) > ORDER.indexOf(KEPT);
@@ -55,6 +55,21 @@ export function createLog({ level, format, folder, clock, bindings, sink }: LogO
     (message: string, fields: Readonly<Record<string, unknown>> = {}): void =>
       logger[name](fields, message);
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
+}
+
+/** A line that a full disk does not take is lost: it neither ends the node nor waits in its memory. */
+function standardError(): DestinationStream {
+  const open = (): DestinationStream =>
+    destination({ fd: 2, sync: true }).on('error', () => {
+      stream = undefined;
+    });
+  let stream: DestinationStream | undefined;
+  return {
+    write: (line) => {
+      stream ??= open();
+      stream.write(line);
+    },
+  };
 }
 
 const SAID_FIRST = ['level', 'time', 'message'];

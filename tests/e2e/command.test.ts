@@ -1,8 +1,8 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { dataDir, finished, skein, startSkein } from '../support/skein-command.ts';
+import { dataDir, finished, root, skein, startSkein } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 
 const data = dataDir();
@@ -24,6 +24,19 @@ describe('skein demo --once', () => {
       outcome.spans.every((span: { traceId: string }) => span.traceId === outcome.correlationId),
     ).toBe(true);
   });
+});
+
+it('a node works on when the file that it prints to is full', async () => {
+  const [folder, full] = [join(data.path, 'mute'), openSync('/dev/full', 'w')];
+  const args = [join(root, 'bin/skein.js'), '--data', folder, 'up', '--threads', '1'];
+  using up = spawn(process.execPath, args, { stdio: ['ignore', full, full] });
+  const isUp = async () => (await skein(['status'], folder)).code === 0;
+  await until('it is ready, or has ended', async () => up.exitCode !== null || isUp(), 100_000);
+  // A run that fails is logged.
+  await skein(['run', 'hello', '--input', '{}'], folder);
+  expect(await isUp()).toBe(true);
+  up.kill('SIGINT');
+  await finished(up);
 });
 
 describe('skein run', () => {
