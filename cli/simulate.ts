@@ -125,7 +125,7 @@ function showQuote(quote: NonNullable<ForecastStep['quote']>, calls: number | nu
   const others =
     verifiers === 1 ? 'another operator' : `${verifiers} operators, who all have to agree`;
   const share = `${Number((auditRatio * 100).toFixed(2))} % of what other nodes answer`;
-  const audit = `confidence ${confidence}: ${share} is done again ${verifiers > 0 ? `by ${others}` : 'here'}`;
+  const audit = `confidence ${confidence}: ${share} is done again ${verifiers > 0 ? `by ${others} (here, where there are too few)` : 'here'}`;
   if (confidence > 0) printLine(`  audit   ${folded(audit, 10)}`);
   const checked = held === most ? '' : `, ${held} with those who verify`;
   const all = calls !== null && calls > 1 ? `; ${BigInt(held) * BigInt(calls)} for all calls` : '';

@@ -79,7 +79,7 @@ export function compareVersions(inUse: Calls, candidate: Calls): Comparison {
   };
   const say = (verdict: Comparison['verdict'], why: string) => ({ verdict, why, ...facts });
   const of = `of ${pairs.length} inputs`;
-  const answers = `it does better on ${wins} ${of}, and worse on ${losses}`;
+  const answers = `its answers are better on ${wins} ${of}, and worse on ${losses}`;
   const time = `it is leaner on ${leaner} ${of}, and heavier on ${heavier}`;
   const otherwise = `it answers ${different} ${of} otherwise`;
   if (pairs.length === 0)
@@ -90,6 +90,15 @@ export function compareVersions(inUse: Calls, candidate: Calls): Comparison {
   if (isShown(losses, wins)) return say('worse', different > 0 ? otherwise : answers);
   if (different > 0) return say('not enough evidence', otherwise);
   if (contradictions > 0) return say('not enough evidence', 'its replicas contradict each other');
+  const unmatched = count(
+    [...after],
+    ([input, own]) => !before.has(input) && answered(own).length === 0,
+  );
+  if (unmatched > 0)
+    return say(
+      'not enough evidence',
+      `it fails on ${unmatched} inputs that the other was not given`,
+    );
   if (losses > 0) return say('not enough evidence', answers);
   if (fresh.fitness.hollow)
     return say('not enough evidence', `its answers are ${fresh.fitness.hollow}`);

@@ -221,7 +221,7 @@ async function giveTo(
   const { counts, system, audits } = world;
   const { invocation, job, parent } = giving;
   const task = job ? { ...giving.task, job: termsOf(job, 'work') } : giving.task;
-  const facts = { node, skill: task.skill.name, task: task.task };
+  const facts = { peer: node, skill: task.skill.name, task: task.task };
   const unpaid = async <const T>({ code }: SkeinError, answer: T): Promise<T> => {
     await audits.jobs.release(job, Object.hasOwn(ERROR_TABLE, code) ? code : 'it has failed');
     return answer;

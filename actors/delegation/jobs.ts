@@ -275,7 +275,7 @@ export class Jobs {
     const { ledger, system } = this.parts;
     const booked = this.#owed.length === 0 ? await ledger.book(order) : undefined;
     if (booked && (booked.ok || booked.error.code !== 'JOURNAL_UNAVAILABLE')) return booked;
-    if (this.#owed.push(order) === 1)
+    if (!ledger.isClosed && this.#owed.push(order) === 1)
       system.timers.after(AGAIN_MS, () => {
         for (const each of this.#owed.splice(0)) void this.#owe(each);
       });

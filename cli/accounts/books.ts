@@ -121,7 +121,9 @@ export async function checkCommand(file: string, options: CheckOptions): Promise
     return reportError(failure('BOOKS_REFUSED', { file, reason }).error, json);
   }
   if (!json) {
-    printLine(`${green('good')}: ${entries} entries, sealed by ${keeper}\nroot ${root}`);
+    printLine(
+      `${green('the books add up')}: ${entries} entries, sealed by ${keeper}\nroot ${root}`,
+    );
     if (accounts.length > 0) showBalances(accounts);
   } else if (!options.bills) printJson(found.value);
   return options.bills ? compareBills(keeper, fates, options) : 0;
@@ -176,7 +178,7 @@ const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
         [daysAgo, after] = page.length > 0 ? [daysAgo, after + page.length] : [daysAgo - 1, 0];
       }
     const rows = [...Map.groupBy(bills, (bill) => fates.of(bill))].map(([fate, all]) => ({
-      ...{ fate, bills: all.length, first: all[0]?.job },
+      ...{ fate, bills: all.length, jobs: all.map(({ job }) => job) },
       units: `${all.reduce((sum, { cost }) => sum + BigInt(cost), 0n)}`,
     }));
     const isGood = ({ fate }: (typeof rows)[number]) => fate.startsWith(PAID) || fate === LATER;
@@ -184,7 +186,7 @@ const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
     else printLine(`\nthe nodes of ${options.data} have sent it ${bills.length} bills`);
     for (const row of options.json ? [] : rows) {
       const said = `${row.bills} for ${row.units} units: ${row.fate}`;
-      printLine(`  ${isGood(row) ? said : red(folded(`${said}, as ${row.first}`, 4))}`);
+      printLine(`  ${isGood(row) ? said : red(folded(`${said}; --json names the jobs`, 4))}`);
     }
     const own = new Set(bills.map(({ node }) => node));
     const taken = fates.taken.filter(({ from }) => own.has(from.replace(/^\w+:/, '')));

@@ -104,7 +104,7 @@ async function compare(inUse: Version, candidate: Version, nodes: AskedNodes, da
     const wanted = { kind: 'runs', skill: candidate.name, isOver: true, isHere: true, limit };
     const runs = await ask<RunSummary[]>('/v1/queries', wanted);
     for (const [at, { runId: run, code }] of runs.entries()) {
-      if (at % 100 === 99) printNote(`${at + 1} of ${runs.length} receipts of ${name}`);
+      if (at % 100 === 99) printNote(`reading receipt ${at + 1} of ${runs.length} (${name})`);
       if (code === 'ANSWER_REVOKED') continue;
       const receipt = await ask<Receipt>('/v1/queries', { kind: 'receipt', run }).catch(
         (thrown) => {
@@ -221,7 +221,7 @@ export const rollbackCommand = (name: string, to: string | undefined, options: G
       return valueIn(
         failure('ARGUMENT_INVALID', {
           argument: 'generation',
-          found: to ?? 'none before this',
+          found: to ?? 'no version before the one in use',
           expected,
         }),
       );

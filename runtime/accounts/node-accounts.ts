@@ -67,6 +67,14 @@ export class NodeAccounts {
 
   /** Before the first call is given away. A node whose books cannot be read does all else. */
   async open(): Promise<void> {
+    const { prices, fines } = this.jobs.parts.terms;
+    for (const skill of Object.keys({ ...prices, ...fines }).filter((name) => name !== '*')) {
+      const found = this.#parts.opened.skills.registry.find(skill);
+      if (!found.ok)
+        this.#parts.system.log.warn('the terms name a skill that this node lacks', {
+          reason: found.error.message,
+        });
+    }
     const first = await this.ledger.entries(0, 1);
     if (first.ok && first.value.length === 0) return;
     // Nobody waits for what an earlier life has given away.

@@ -220,8 +220,10 @@ export class Books {
   #vote(order: OrderOf<'commit'> | OrderOf<'vote'>): readonly Move[] {
     const { job: id, node, result, cost } = order.claim;
     const job = this.#claimed(order.claim, order.kind === 'vote' ? 'vote' : 'commitment');
-    const isApart = this.#member(node).operator !== this.tables.get('party', job.worker)?.operator;
-    must(isApart, 'conflict', `${node} and the worker have the same operator`);
+    const others = [job.worker, ...(job.drawn?.verifiers ?? []).filter((each) => each !== node)];
+    const { operator } = this.#member(node);
+    const isApart = others.every((each) => this.tables.get('party', each)?.operator !== operator);
+    must(isApart, 'conflict', `the operator of ${node} has its voice in ${id} already`);
     must(job.drawn?.verifiers.includes(node), 'not-drawn', `${node} was not drawn for ${id}`);
     const { commitments, votes } = job;
     if (order.kind === 'commit') {

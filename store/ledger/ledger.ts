@@ -58,6 +58,10 @@ export class Ledger {
     this.#parts = parts;
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   /** Answers as `Books.book`. After a failure of the journal nobody knows whether it was booked: to order it again is safe. */
   book(order: Order): Promise<Result<Entry | null>> {
     return this.#inTurn(true, (books) => books.book(order, Math.floor(this.#parts.clock.wallMs())));
@@ -93,7 +97,7 @@ export class Ledger {
   async releaseDue(atMs: number): Promise<void> {
     const open = await this.read(({ tables }) => tables.all('open'));
     const due = (open.ok ? open.value : []).filter(([, { untilMs }]) => untilMs < atMs);
-    const note = 'nobody waits for it any more';
+    const note = 'its keeper ended, or its time was over, before it was settled';
     await Promise.all(due.map(([job]) => this.book({ kind: 'release', job, note })));
   }
 

@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 import { valueIn } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { checkBooks, openSqliteJournal } from '../../store/index.ts';
-import { LedgerWorld, STORY } from '../support/ledger-world.ts';
+import { claimBy, deposit, enrol, LedgerWorld, STORY } from '../support/ledger-world.ts';
 import { randomOrders } from '../support/random-orders.ts';
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;
@@ -65,6 +65,22 @@ for (const [word, times] of Object.entries(answers).sort((a, b) => b[1] - a[1]))
   console.log(`${String(times).padStart(9)}  ${word}`);
 console.log(`${count} orders, seed ${values.seed}: conserved, none negative, none booked twice,`);
 console.log('none lost, and rebuilt from the entries to the same byte');
+
+await inFolder(fs.mkdtempSync(join(root.path, 'pairs-')), async (world) => {
+  const jobs = Array.from({ length: 10_000 }, (_, at) => `j${at}`);
+  const hold = { kind: 'hold', from: 'tenant:a', amount: '2', worker: 'w', forMs: 1 } as const;
+  await world.book(
+    enrol('w'),
+    deposit('tenant:a', '20000'),
+    ...jobs.map((job) => ({ ...hold, job })),
+  );
+  const bills = jobs.map(
+    (job) => ({ kind: 'settle', claim: claimBy('w', { job, cost: '1' }) }) as const,
+  );
+  await world.book(...bills.flatMap((bill) => [bill, bill]));
+  assert.equal((await world.balances())['earned:w'], '10000');
+  console.log('10000 bills, each twice at once: each paid once');
+});
 
 const whole = new LedgerWorld();
 const states = [JSON.stringify(await whole.settlement())];

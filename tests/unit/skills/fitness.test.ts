@@ -78,6 +78,11 @@ describe('a candidate', () => {
     expect(compareVersions(few ?? [], most ?? []).verdict).toBe('not enough evidence');
   });
 
+  it('is not better while it fails on inputs that the other has never had', () => {
+    const brittle = calls(50, (at) => (at < 15 ? fast() : { output: undefined }));
+    expect(compareVersions(calls(15), brittle).verdict).toBe('not enough evidence');
+  });
+
   it('scores lower when it does not repeat itself', () => {
     const moody = [...calls(5), ...calls(5, (at) => ({ output: `other ${at}` }))];
     expect(compareVersions(calls(5), moody).candidate.reproducible).toBe(0.5);

@@ -116,6 +116,13 @@ describe('books', () => {
       { kind: 'settle', claim: claimBy('w'), known: 'h2' },
     ],
     ['a verifier of the worker’s operator', 'conflict', draw('u', 'kin')],
+    [
+      'two verifiers that have become one operator',
+      'conflict',
+      draw('u', 'v'),
+      enrol('v', 'u'),
+      vote('v'),
+    ],
     ['a verifier twice', 'conflict', draw('u', 'u')],
     ['a second draw', 'request-reused', draw('u', 'v'), draw('u', 'x')],
     ['a vote that nobody asked for', 'not-drawn', draw('u', 'v'), vote('x')],
