@@ -31,8 +31,10 @@ import { RUN_IS_OVER, type RunReport, type RunRequest } from './run-request.ts';
 import { withoutMap } from './thrown-error.ts';
 import { exitOfDeath } from './violations.ts';
 
-/** Most calls are over by then. */
+/** Of processor time: most calls are over by then. */
 const LONG_MS = 10_000;
+/** To ask the kernel costs more than a short call does. */
+const LOOK_EVERY_MS = 1_000;
 /** Kept of what the process writes to stderr: V8's last words. */
 const STDERR_BYTES = 4_096;
 /** Read of it before the process is taken to flood. */
@@ -221,18 +223,25 @@ export class HostProcess {
     });
   }
 
-  /** Who computes for long lets everybody else have the processor first; the next call begins as any other. */
+  /**
+   * Who has had the processor for long lets everybody else have it first; the next call begins as any other. Time that only passes counts for
+   * nothing: on a busy machine a call would be given less for having had little.
+   */
   #giveWay(): void {
-    const { yieldProcessor } = this.#handle;
-    if (!yieldProcessor) return;
+    const { yieldProcessor, processorTimes } = this.#handle;
+    if (!yieldProcessor || !processorTimes) return;
     if (this.#givesWay) yieldProcessor(0);
     this.#givesWay = false;
     this.#long?.cancel();
-    this.#long = this.#options.timers.after(LONG_MS, () => {
-      if (this.#current?.isComputing !== true) return this.#giveWay();
-      this.#givesWay = true;
-      yieldProcessor(HOST_PRIORITY);
-    });
+    const look = (firstRanMs?: number): void => {
+      this.#long = this.#options.timers.after(LOOK_EVERY_MS, () => {
+        const { ranMs } = processorTimes() ?? {};
+        this.#givesWay = ranMs !== undefined && ranMs - (firstRanMs ?? ranMs) >= LONG_MS;
+        if (this.#givesWay) yieldProcessor(HOST_PRIORITY);
+        else look(firstRanMs ?? ranMs);
+      });
+    };
+    look();
   }
 
   #refuse({ tenant, skill, input, resources }: RunRequest): Result<never> | undefined {

@@ -50,12 +50,14 @@ describe('one call after the other', () => {
   test('finds the world as the first did', async () => {
     const host = await world.lease();
     const hashes = new Set<string | undefined>();
+    // What a first formatter of dates costs is the machine's affair.
+    const resources = { cpuMs: 20_000, wallMs: 60_000 };
     for (let call = 0; call < 40; call++) {
-      const report = await host.run(runRequest(TRACES, { input: call }));
-      expect(report.result.ok).toBe(true);
+      const report = await host.run(runRequest(TRACES, { resources, input: call }));
+      expect(report.result).toEqual({ ok: true, value: expect.anything() });
       hashes.add(report.outputHash);
     }
-    const alone = await world.attack(TRACES, { input: 99 });
+    const alone = await world.attack(TRACES, { resources, input: 99 });
     expect([...hashes]).toEqual([alone.outputHash]);
     host.dispose();
   });

@@ -2,20 +2,25 @@
 
 import { describe, expect, test } from 'vitest';
 import { type SimulatedTime, simulatedTime } from '../../../chaos/world/index.ts';
-import { failure, type Result, type TenantId } from '../../../contracts/index.ts';
+import {
+  failure,
+  type ProcessHandle,
+  type Result,
+  type TenantId,
+} from '../../../contracts/index.ts';
 import { encodeFrame } from '../../../sandbox/frame-codec.ts';
 import { HostProcess } from '../../../sandbox/host-process.ts';
 import type { RunReport } from '../../../sandbox/index.ts';
 import { type AttackOptions, runRequest } from '../../support/sandbox.ts';
 import { playedProcesses, READY } from '../../support/sandbox-fakes.ts';
 
-async function startRun(options: AttackOptions = {}) {
+async function startRun(options: AttackOptions = {}, machine: Partial<ProcessHandle> = {}) {
   const time: SimulatedTime = simulatedTime();
   const { processes, hosts } = playedProcesses();
   const { clock, timers } = time;
   const spec = { file: 'node', args: [], env: {} };
   const host = new HostProcess({
-    processes,
+    processes: { start: (wanted) => ({ ...processes.start(wanted), ...machine }) },
     clock,
     timers,
     spec,
@@ -365,6 +370,29 @@ describe('a host', () => {
     const stranger = await lease.run(runRequest('x', { tenant: 'victim' }));
     expect(stranger.result).toMatchObject({ error: { code: 'SANDBOX_UNAVAILABLE' } });
     expect(played.received).toHaveLength(2);
+  });
+
+  test('yields the processor when it has had it for long, and not for having waited for it', async () => {
+    const times = { ranMs: 50_000, delayedMs: 0 };
+    const yielded: number[] = [];
+    const { time, played, report, lease } = await startRun(
+      { resources: { cpuMs: 60_000 } },
+      { processorTimes: () => ({ ...times }), yieldProcessor: (nice) => void yielded.push(nice) },
+    );
+    const compute = async (seconds: number, { shareRatio }: { shareRatio: number }) => {
+      for (let second = 0; second < seconds; second++) {
+        times.ranMs += 1_000 * shareRatio;
+        await time.advance(1_000);
+      }
+    };
+    await compute(40, { shareRatio: 0.1 });
+    expect(yielded).toEqual([]);
+    await compute(8, { shareRatio: 1 });
+    expect(yielded).toEqual([10]);
+    played.say(done());
+    await report;
+    void lease.run(runRequest('source'));
+    expect(yielded).toEqual([10, 0]);
   });
 
   test('that never gets ready is killed', async () => {
