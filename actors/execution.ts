@@ -14,7 +14,7 @@ import {
 } from '../contracts/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
 import type { EffectTape, RunEntry, Withheld } from '../sandbox/index.ts';
-import type { OfAttempt } from './run/events.ts';
+import type { OfAttempt, PeerAnswered } from './run/events.ts';
 
 export interface ExecutionRequest {
   readonly input: Json;
@@ -71,6 +71,8 @@ export interface Execution {
   readonly isAudited?: true;
   /** Nodes of other operators that did it again, and signed the same. */
   readonly verifiedBy?: readonly string[];
+  /** Another cluster did it. */
+  readonly peer?: PeerAnswered;
   readonly exit?: SandboxExit;
 }
 

@@ -30,8 +30,10 @@ export {
   type Scope,
   stepOf,
 } from './references.ts';
+export type { Origin } from './resources.ts';
 export { type CallContract, type ContractTerms, contractOf, resourcesOf } from './resources.ts';
 export { hashOf, isOnce, isOwnHalt, reachesOut, seedOf } from './run/attempt.ts';
+export type { PeerAnswered } from './run/events.ts';
 export {
   isPassing,
   type Passing,
@@ -45,6 +47,7 @@ export {
   isOfCalls,
   mistakeInRules,
 } from './run/failure-rules.ts';
+export type { Forward, Heard, Peers } from './run/forwarding.ts';
 export { revealsSecret, tellApprovals } from './run/judged.ts';
 export { type RunRecord, recordOf, waitsIn } from './run/record.ts';
 export { runActor } from './run/run-actor.ts';

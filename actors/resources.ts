@@ -27,6 +27,17 @@ export interface ContractTerms {
   /** What whoever runs the call lets it have; or it says nothing, and the operator's policy decides about what is asked for. */
   readonly grants: CapabilityGrants | 'to-policy';
   readonly ceilings: readonly Ceiling[];
+  /** Of a run that is done for a peer. */
+  readonly origin?: Origin;
+}
+
+/** Where a run comes from that is done for a peer. */
+export interface Origin {
+  /** Keys of the clusters that it has come through; the last has asked for it. */
+  readonly via: readonly string[];
+  /** Of its trace there, and of the attempt that it is done for. */
+  readonly correlationId?: string;
+  readonly spanId?: string;
 }
 
 /** Failure: CAPABILITY_DENIED when a ceiling does not list the skill. */

@@ -105,6 +105,7 @@ const Run = closed({
   labels: Type.Optional(PlanSchema.properties.labels),
   profile: Type.Optional(CeilingSchema),
   tenant: Type.Optional(text(64)),
+  origin: Type.Optional(Type.Object({})),
 });
 const By = closed({ by: text(HALT_TEXT_MAX) });
 const Signal = closed({

@@ -118,6 +118,22 @@ export function checkProof({ proof, witnesses = [] }, payload, { node, log }) {
   return Number(size);
 }
 
+/** What another cluster did it has signed for itself. */
+function checkPeers({ run: own, calls }) {
+  for (const { step, call, hashes, peer } of calls) {
+    if (peer === undefined) continue;
+    const { run, node, plan } = peer;
+    const { input, output } = hashes;
+    const said = { task: `${own}/${step}/${call}`, run, node, plan, input, output };
+    const claim = Buffer.from(`skein peer answer 1\n${canonical(said)}`);
+    const [key, signature] = [peer.key, peer.signature].map((text) => bytesOf(text, 'base64url'));
+    must(
+      verify(null, claim, keyOf(key), signature),
+      `peer ${peer.name} did not sign ${step}[${call}]`,
+    );
+  }
+}
+
 /** What a record says otherwise than the receipt: first what can be named, then all the rest. */
 function checkRecord(record, { hashes, calls, run }) {
   must(record.runId === run, `the record is that of ${record.runId}`);
@@ -127,7 +143,8 @@ function checkRecord(record, { hashes, calls, run }) {
     policy: record.terms,
   }))
     must(hashes[name] === hashOf(value), `the ${name} of the record is another`);
-  for (const { source, manifest, contentHash } of record.skills) {
+  for (const { source, manifest, contentHash, peer } of record.skills) {
+    if (peer !== undefined) continue;
     const content = sha256(canonical(manifest), '\0', source).toString('hex');
     must(content === contentHash, `the skill ${manifest.name} of the record is another`);
   }
@@ -191,6 +208,7 @@ function check(receipt, { key: wanted, record }) {
   must(isSigned && isNamed, `${node.id} did not sign this`);
   must((proof === undefined) === (predicate.log === undefined), 'the proof of its log is missing');
   const logSize = proof === undefined ? 0 : checkProof(receipt, payload, predicate);
+  checkPeers(predicate);
   if (record !== undefined) checkRecord(record, predicate);
   const seenBy = (receipt.witnesses ?? []).map((each) => nodeIdOf(bytesOf(each, 'base64url')));
   return { predicate, logSize, seenBy };
@@ -198,16 +216,23 @@ function check(receipt, { key: wanted, record }) {
 
 /** In lines for people. */
 export function describeReceipt({ predicate, logSize, seenBy }, hasRecord) {
-  const { run, plan, outcome, startedAt, node, calls, verified } = predicate;
+  const { run, plan, outcome, startedAt, node, calls, verified, forwardedBy = [] } = predicate;
   return [
     `${run} of "${plan}": ${outcome}`,
     `signed by  ${node.id}`,
+    ...forwardedBy.toReversed().map((key) => `for peer   ${key}`),
     `begun      ${startedAt}`,
-    ...calls.flatMap(({ step, call, skill, outcome: end, by, audited, verifiedBy = [] }) => [
+    ...calls.flatMap(({ step, call, skill, outcome: end, by, audited, verifiedBy = [], peer }) => [
       `call       ${step}[${call}]: ${skill}, ${end}`,
       ...(by === node.id
         ? []
         : [`           by ${by}${audited ? ', and again here: the same' : ''}`]),
+      ...(peer
+        ? [
+            `           as ${peer.run} of peer ${peer.name}, signed by its key`,
+            `           ${peer.key}`,
+          ]
+        : []),
       ...verifiedBy.map((id) => `           and by ${id}: the same`),
     ]),
     ...verified.map(

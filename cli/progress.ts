@@ -28,10 +28,15 @@ export function progressPrinter(
     return call === 0 ? step : `${step}[${call}]${made.skill ? ` ${made.skill}` : ''}`;
   };
 
+  const waits = new Map<string, string>();
   return (event) => {
-    const turn = turnOf(event);
-    if (turn !== undefined) return say(turn);
+    const turn = waitOfPeer(event, waits) ?? turnOf(event);
+    if (turn !== undefined) return turn === '' ? undefined : say(turn);
     switch (event.type) {
+      case 'peer.event': {
+        const said = (calls.get(event.step)?.total ?? 1) <= FEW_CALLS && saidByPeer(event);
+        return said ? say(`${placeOf(event)}: ${event.peer} ${said}`) : undefined;
+      }
       case 'run.started':
         say(`${event.runId} of "${printable(event.plan)}" on ${event.node}`);
         return say(`correlation ID ${event.correlationId}`);
@@ -51,9 +56,10 @@ export function progressPrinter(
         count.done++;
         if (event.hasFailed) return say(`${placeOf(event)}: the run goes on without it`);
         // Nobody was called: the run has waited.
-        if (event.thread === '') return;
+        const by = event.peer?.name ?? event.thread;
+        if (by === '') return;
         if (count.total <= FEW_CALLS) {
-          const where = `on ${event.thread}, ${milliseconds(event.usage.wallMs)}, ${gaveOf(event, count.total)}`;
+          const where = `on ${by}, ${milliseconds(event.usage.wallMs)}, ${gaveOf(event, count.total)}`;
           return say(`${placeOf(event)}: attempt ${event.attempt} ok ${where}`);
         }
         if (count.done % Math.ceil(count.total / 10) === 0)
@@ -66,14 +72,6 @@ export function progressPrinter(
         const more = fields === undefined ? '' : ` ${dim(JSON.stringify(fields))}`;
         return say(`${placeOf(event)}: ${paint(level)} ${printable(message)}${more}`);
       }
-      case 'step.waiting': {
-        const until = new Date(event.expiresAtMs).toISOString().slice(11, 19);
-        return say(
-          `${event.step}: ${event.action} is of ${event.risk} risk and waits for approval ${event.approval} until ${until}Z`,
-        );
-      }
-      case 'step.resumed':
-        return say(`${event.step}: ${event.approval} is approved`);
       case 'step.verified': {
         if ((calls.get(event.step)?.total ?? 1) > FEW_CALLS) return;
         const threads = event.executions
@@ -96,6 +94,30 @@ export function progressPrinter(
         );
     }
   };
+}
+
+/** `waits`: why each step waits for its peer, which is said once. Empty: nothing is to be said. */
+function waitOfPeer(event: RunEvent, waits: Map<string, string>): string | undefined {
+  // Each look at a peer is a life of the run.
+  if (event.type === 'run.resumed' && waits.size > 0) return '';
+  if (event.type === 'peer.reached')
+    return waits.delete(event.step) ? `${event.step}: ${event.peer} goes on` : '';
+  if (event.type !== 'step.paused' || event.wait.kind !== 'peer') return undefined;
+  const { peer, reason } = event.wait;
+  if (waits.get(event.step) === reason) return '';
+  waits.set(event.step, reason);
+  return `${event.step}: waits for peer ${peer}: ${printable(reason)}`;
+}
+
+/** Of a plan its steps; of a single call what went wrong. */
+function saidByPeer({ run, event }: Extract<RunEvent, { type: 'peer.event' }>): string | undefined {
+  const { type, attempt, code } = event;
+  const step = printable(event.step ?? '');
+  if (type === 'run.started') return `has begun ${run}`;
+  if (type === 'run.retried') return `goes on with ${run}`;
+  if (type === 'attempt.failed') return `says: ${step}, attempt ${attempt} ${red(code ?? '')}`;
+  if (type === 'step.waiting') return `says: ${step} waits for people there`;
+  return type === 'step.succeeded' && step !== 'call' ? `says: ${step} is done` : undefined;
 }
 
 const WORDS = 60;
@@ -138,6 +160,12 @@ function turnOf(event: RunEvent): string | undefined {
       const what = wait.kind === 'signal' ? ` for the signal ${wait.name}` : '';
       return `${event.step}: waits${what}${until}`;
     }
+    case 'step.waiting': {
+      const until = new Date(event.expiresAtMs).toISOString().slice(11, 19);
+      return `${event.step}: ${event.action} is of ${event.risk} risk and waits for approval ${event.approval} until ${until}Z`;
+    }
+    case 'step.resumed':
+      return `${event.step}: ${event.approval} is approved`;
     case 'run.signalled':
       return `${printable(event.by)} sent the signal ${event.name}`;
     case 'run.moved':

@@ -243,6 +243,8 @@ export function waitText(
 ): string {
   if (wait.kind === 'nats')
     return 'for NATS, which is away: what may change something outside begins when it is back';
+  if (wait.kind === 'peer')
+    return `for peer ${wait.peer} since ${shortTime(wait.sinceMs)}: ${printable(wait.reason)}`;
   if (wait.kind === 'signal' && signals.includes(wait.name))
     return `no more for signal ${wait.name}: it is here, and is taken when the run goes on`;
   const until = wait.untilMs === null ? '' : ` until ${shortTime(wait.untilMs)}`;
@@ -309,6 +311,7 @@ function nextLines({ run, steps, waits, signals }: RunReport): readonly string[]
   const lines = waits.flatMap((wait) => {
     if (wait.kind === 'signal' && signals.includes(wait.name)) return [];
     if (wait.kind === 'signal') return `skein runs signal ${runId} ${wait.name} JSON   sends it`;
+    if (wait.kind === 'peer') return 'skein peers   says who answers now';
     return wait.kind === 'approval' ? `skein approvals show ${wait.approval}   says for what` : [];
   });
   lines.push(...[next[state] ?? []].flat());

@@ -4,6 +4,7 @@ import { add, does } from './add-command.ts';
 import type { AuthorityOptions } from './authority.ts';
 import { timeSpan, wholeNumber } from './flags.ts';
 import type { GlobalOptions } from './output.ts';
+import type { AddPeerOptions, InitPeersOptions } from './peers.ts';
 import type { CreateKeyOptions, ServeOptions } from './serve.ts';
 
 export function addServing(program: Command): void {
@@ -43,6 +44,32 @@ export function addServing(program: Command): void {
     does(async (options: GlobalOptions) => (await commands()).tenantsCommand(options)),
   );
   addKeys(program);
+  addPeers(program);
+}
+
+function addPeers(program: Command): void {
+  const commands = () => import('./peers.ts');
+  const peers = add(program, 'peers', 'other clusters that this one works with').action(
+    does(async (options: GlobalOptions) => (await commands()).peersCommand(options)),
+  );
+  add(peers, 'init', 'make the key by which peers know this cluster, and print it')
+    .argument('<name>', 'what its card calls it')
+    .option('--offer <skills...>', 'that peers may have run here; default: none')
+    .option('--gateway <url>', 'a NATS through which peers reach it, beside its door')
+    .action(
+      does(async (options: InitPeersOptions, name: string) =>
+        (await commands()).initPeersCommand(name, options),
+      ),
+    );
+  add(peers, 'add', 'name another cluster as a peer, by its key')
+    .argument('<name>', 'what plans call it: small letters, digits and -')
+    .argument('<key>', 'as `skein peers` shows it there')
+    .option('--url <url>', 'its door or its gateway; default: no work goes to it')
+    .action(
+      does(async (options: AddPeerOptions, name: string, key: string) =>
+        (await commands()).addPeerCommand([name, key], options),
+      ),
+    );
 }
 
 function addKeys(program: Command): void {

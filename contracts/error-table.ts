@@ -28,6 +28,7 @@ import {
   supervision,
   undelivered,
 } from './error-row.ts';
+import { FEDERATION_ERRORS } from './federation-errors.ts';
 import { HTTP_ERRORS } from './http-errors.ts';
 import { LEDGER_ERRORS } from './ledger-errors.ts';
 import { NODE_ERRORS } from './node-errors.ts';
@@ -482,6 +483,7 @@ export const ERROR_TABLE = {
     'Replicas met a limit or were lost, and nobody is accused: retry; a skill that comes close to its cpuMs needs more in its manifest.',
   ),
 
+  ...FEDERATION_ERRORS,
   ...LEDGER_ERRORS,
   ...PACKAGE_ERRORS,
   ...POLICY_ERRORS,

@@ -105,11 +105,24 @@ const labels = (description: string) =>
       ...{ maxProperties: LABELS_MAX, description },
     }),
   );
+/** What an operator calls another cluster. */
+export const PEER_NAME = '[a-z][a-z0-9-]{0,31}';
+const peer = Type.String({
+  ...{ pattern: `^${PEER_NAME}$`, takes: 'the name of a peer in peers.yaml' },
+  description: 'Another cluster does it.',
+});
 export const StepPlaceSchema = Type.Object(
   {
     labels: labels('Only nodes that have all of these labels.'),
     elsewhere: Type.Optional(
       Type.Boolean({ description: 'On another node than the one that carries out the run.' }),
+    ),
+    peer: Type.Optional(peer),
+    plan: Type.Optional(
+      Type.Unsafe<object>({
+        type: 'object',
+        description: 'What the peer runs for the step. Skein writes it, of a plan that goes there.',
+      }),
     ),
   },
   closed,
@@ -258,6 +271,7 @@ export const PlanSchema = Type.Object(
       }),
     ),
     budget: Type.Optional(BudgetSchema),
+    place: Type.Optional(Type.Object({ peer }, closed)),
   },
   { ...closed, $id: 'https://skein.dev/schemas/plan.json', title: 'Skein plan' },
 );

@@ -8,7 +8,7 @@ export { EffectsFileSchema } from './effects-file.ts';
 export { BlowSchema, StandingFaultsSchema } from './faults.ts';
 export { type MemoryVerb, memoryFault } from './memory.ts';
 export { ErrorSchema, OutcomeSchema, UsageSchema } from './outcome-schema.ts';
-export { PlanSchema, RetrySchema, StepSchema } from './plan.ts';
+export { BudgetSchema, PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './plan.ts';
 export { type SchedulesFile, SchedulesFileSchema } from './schedules-file.ts';
 export {
   DEFAULT_RESOURCES,

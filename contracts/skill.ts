@@ -264,6 +264,8 @@ export interface SkillPackage {
   readonly contentHash: string;
   /** Of one that is run from a folder and that no registry has: stands for the folder. */
   readonly folder?: string;
+  /** Another cluster has it, and nothing is known of it here but its name. */
+  readonly peer?: string;
 }
 
 /** Whose stored data a skill reaches: that of its name, which a registry gives to one; a folder has its own, whatever it calls itself. */

@@ -5,6 +5,7 @@
 import { lookup } from 'node:dns/promises';
 import { type ClientRequest, request as plainRequest, type RequestOptions } from 'node:http';
 import { request as secureRequest } from 'node:https';
+import { isIP } from 'node:net';
 import type { SkeinError } from '../contracts/index.ts';
 
 export interface HttpSend {
@@ -14,6 +15,8 @@ export interface HttpSend {
   readonly hostname: string;
   readonly hostHeader: string;
   readonly secure: boolean;
+  /** PEM: who vouches for the certificate. Default: the authorities of Node. */
+  readonly ca?: string;
   readonly path: string;
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
@@ -139,7 +142,9 @@ function open(request: HttpSend): ClientRequest {
     // The address is numeric: were it ever not, no name would be looked up behind the guard's back.
     lookup: (_name, _options, done) => done(new Error('not a checked address'), '', 0),
   };
-  return secure ? secureRequest({ ...options, servername: hostname }) : plainRequest(options);
+  if (!secure) return plainRequest(options);
+  // No address may be the name of a server: its certificate is held to the address that was dialled.
+  return secureRequest({ ...options, servername: isIP(hostname) ? '' : hostname, ca: request.ca });
 }
 
 const flat = (headers: NodeJS.Dict<string | string[]>): Record<string, string> =>

@@ -1,9 +1,16 @@
 /** What a program asks for, and what it comes to: the plan that was checked, its skills, and what they may have. */
 import { dirname, isAbsolute, resolve } from 'node:path';
-import { ambiguousTool, type RunDefinition, skillsOf, undoName } from '../actors/index.ts';
+import {
+  ambiguousTool,
+  type Origin,
+  type RunDefinition,
+  skillsOf,
+  undoName,
+} from '../actors/index.ts';
 import {
   type CapabilityGrants,
   type Ceiling,
+  DEFAULT_TENANT,
   failure,
   type Json,
   type Plan,
@@ -16,6 +23,8 @@ import {
 } from '../contracts/index.ts';
 import { grantsFrom, isHeldHere } from '../contracts/schemas.ts';
 import { loadSkillPackage, type SkillRegistry } from '../skills/index.ts';
+import type { Forwarder } from './federation/forwarder.ts';
+import { standInFor, withPeers } from './federation/placement.ts';
 import { certainFault } from './foresight.ts';
 import { checkPlan, inputFault, mergeInput, readPlan } from './plan-file.ts';
 import { withSubPlans } from './sub-plans.ts';
@@ -38,6 +47,8 @@ export interface ExecuteRequest {
   readonly labels?: Readonly<Record<string, string>>;
   /** The caller's own ceiling, under that of the node. */
   readonly profile?: Ceiling;
+  /** Of a run that is done for a peer. */
+  readonly origin?: Origin;
 }
 
 /** What a request is prepared by. */
@@ -49,6 +60,8 @@ export interface PrepareParts {
   readonly hasPolicyFile?: () => boolean;
   /** Looks on other nodes for a skill that the registry lacks. Failure: SKILL_NOT_FOUND. */
   readonly findElsewhere?: ((wanted: string) => Promise<Result<SkillPackage>>) | undefined;
+  /** Other clusters. Default: there are none. */
+  readonly peers?: Pick<Forwarder, 'all' | 'find'> | undefined;
 }
 
 export type Prepared = Pick<RunDefinition, 'plan' | 'input' | 'skills' | 'terms' | 'folder'>;
@@ -59,11 +72,14 @@ export async function prepare(
   parts: PrepareParts,
 ): Promise<Result<Prepared>> {
   const { policy, hasPolicyFile } = parts;
-  const { target, profile, grants } = request;
+  const { target, profile, grants, origin, tenant = DEFAULT_TENANT } = request;
   const read = soundPlanOf(request);
   if (!read.ok) return read;
   const folder = baseOf(target);
-  const whole = await withSubPlans(read.value, folder);
+  const flat = await withSubPlans(read.value, folder);
+  if (!flat.ok) return flat;
+  const peers = parts.peers?.all() ?? success([]);
+  const whole = peers.ok ? withPeers(flat.value, peers.value, tenant) : peers;
   if (!whole.ok) return whole;
   const labels = { ...whole.value.labels, ...request.labels };
   const plan = { ...whole.value, ...(Object.keys(labels).length > 0 ? { labels } : {}) };
@@ -76,16 +92,15 @@ export async function prepare(
     hasPolicyFile?.() === true && plan.grants === undefined && grants === undefined;
   const ceilings = [policy, profile].filter((ceiling) => ceiling !== undefined);
   const given = isLeftToPolicy ? 'to-policy' : { ...grantsFrom(plan.grants), ...grants };
-  return success({
-    ...{ plan, input, folder, skills: skills.value, terms: { grants: given, ceilings } },
-  });
+  const terms = { grants: given, ceilings, ...(origin ? { origin } : {}) } as const;
+  return success({ plan, input, folder, skills: skills.value, terms });
 }
 
 /** The skills of a plan as they are now, by the names that it has for them. Failures: DELEGATION_FAILED, SKILL_REFUSED, SKILL_NOT_FOUND. */
 export async function findSkills(
   plan: Plan,
   folder: string,
-  { registry, findElsewhere }: PrepareParts,
+  { registry, findElsewhere, peers }: PrepareParts,
 ): Promise<Result<ReadonlyMap<string, SkillPackage>>> {
   const skills = new Map<string, SkillPackage>();
   const steps = plan.steps.flatMap(({ undo, ...step }) => [
@@ -93,6 +108,14 @@ export async function findSkills(
     ...(undo ? [{ id: undoName(step.id), skill: undo.skill }] : []),
   ]);
   for (const step of steps as Plan['steps']) {
+    const standIn = standInFor(step.skill);
+    if (standIn?.peer !== undefined) {
+      const { peer } = standIn;
+      const known = peers?.find(peer) ?? failure('PEER_UNKNOWN', { peer, reason: 'there is none' });
+      if (!known.ok) return known;
+      skills.set(step.skill, standIn);
+      continue;
+    }
     if (step.place && !findElsewhere) {
       const reason = `step ${step.id} has a place, and this node is in no cluster`;
       return failure('DELEGATION_FAILED', { skill: step.skill, reason });

@@ -9,6 +9,32 @@ export type { StandingAlert } from './alerts.ts';
 export { type ClusterPlace, isInCluster, placeOf, readPlace } from './cluster-state.ts';
 export { checkTarget, type ExecuteRequest } from './execute.ts';
 export { rulesInForce } from './failure-rules.ts';
+export {
+  bodiesOf,
+  checkQuestion,
+  claimOf,
+  EVENTS_MAX,
+  HOPS_MAX,
+  PEER_BODY_BYTES,
+  PEER_PATH,
+  type PeerAnswer,
+  type PeerNews,
+  type PeerQuestion,
+  peerSubject,
+} from './federation/messages.ts';
+export { askPeer } from './federation/peer-line.ts';
+export {
+  type Federation,
+  type FederationNow,
+  PEER_KEY_FILE,
+  PEERS_FILE,
+  type Peer,
+  parsePeers,
+  readFederation,
+  tenantOf,
+  watchFederation,
+} from './federation/peers-file.ts';
+export { nameIn, skillsIn } from './federation/placement.ts';
 export type { Forked, ForkRun } from './fork-run.ts';
 export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts';
 export { invite } from './invitation.ts';

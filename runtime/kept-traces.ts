@@ -102,17 +102,24 @@ const packed = (spans: readonly SpanRecord[]): Json =>
  */
 export async function traceIn(
   journal: JournalReading,
-  runs: Pick<RunIndex, 'find'>,
+  runs: Pick<RunIndex, 'find' | 'correlated'>,
   id: string,
   nowMs?: number,
 ): Promise<readonly SpanRecord[]> {
   const run = await runs.find(id);
   const known = run.ok ? run.value : undefined;
-  const events = known ? await readRun(journal, known.runId) : undefined;
-  const record = events?.ok ? events.value : [];
+  const all = known && (await runs.correlated(known.correlationId));
+  const told: (readonly SpanRecord[])[] = [];
+  // The one that was asked for comes first.
+  const others = all?.ok ? all.value.map((each) => each.run) : [];
+  for (const each of new Set(known ? [known.runId, ...others] : [])) {
+    const events = await readRun(journal, each);
+    const record = events.ok ? events.value : [];
+    told.push(spansOfRun(record, nowMs ?? record.at(-1)?.atMs ?? 0));
+  }
   const kept = await journal.read(traceStream((known?.correlationId ?? id) as CorrelationId));
   return [
-    ...spansOfRun(record, nowMs ?? record.at(-1)?.atMs ?? 0),
+    ...told.flat(),
     ...(kept.ok
       ? kept.value.flatMap(({ type, body }) => (type === SPANS ? unpacked(body) : []))
       : []),

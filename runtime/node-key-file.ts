@@ -35,11 +35,11 @@ export function openNodeKey(dataDir: string | 'memory', random: Random): Result<
 }
 
 /** The key of a node that has not begun yet, or of a group; made where there is none. Failures: NODE_KEY_UNUSABLE, FILE_UNWRITABLE. */
-export function keySeedOf(dataDir: string, random: Random): Result<Uint8Array> {
-  const found = inspectNodeKey(dataDir);
+export function keySeedOf(dataDir: string, random: Random, name = KEY_FILE): Result<Uint8Array> {
+  const found = inspectNodeKey(dataDir, name);
   if (!found.ok) return found;
   if (found.value) return success(found.value.seed);
-  const written = write(join(dataDir, KEY_FILE), { seed: newSeed(random), life: 0 });
+  const written = write(join(dataDir, name), { seed: newSeed(random), life: 0 });
   return written.ok ? success(written.value.seed) : written;
 }
 
@@ -54,8 +54,8 @@ function write(file: string, secret: NodeSecret): Result<NodeSecret> {
 }
 
 /** Reads the key without beginning a life; undefined: there is none. Failure: NODE_KEY_UNUSABLE. */
-export function inspectNodeKey(dataDir: string): Result<NodeSecret | undefined> {
-  const file = join(dataDir, KEY_FILE);
+export function inspectNodeKey(dataDir: string, name = KEY_FILE): Result<NodeSecret | undefined> {
+  const file = join(dataDir, name);
   try {
     const found = read(file);
     if (typeof found === 'string') return failure('NODE_KEY_UNUSABLE', { file, reason: found });

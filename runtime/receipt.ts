@@ -1,7 +1,7 @@
 /** The receipt of a run: what it did, in hashes, signed by the node that did it. Whoever has the data can check it, and nobody learns the data from it. */
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
-import { hashOf, type RunEvent } from '../actors/index.ts';
+import { hashOf, type PeerAnswered, type RunEvent } from '../actors/index.ts';
 import {
   canonicalJson,
   failure,
@@ -120,6 +120,7 @@ interface Doer {
   readonly by: string;
   readonly cpuMs: number;
   readonly audited?: true;
+  readonly peer?: PeerAnswered;
   readonly verifiedBy?: readonly string[];
 }
 
@@ -151,8 +152,9 @@ function doersIn(told: readonly RunEvent[]) {
     if (event.type === 'attempt.failed')
       made.set(nameOf(event), { by: nodeOf(event.thread), cpuMs: event.usage.cpuMs });
     if (event.type === 'attempt.succeeded') {
-      const { thread, usage, isAudited: audited, verifiedBy } = event;
-      made.set(nameOf(event), { by: nodeOf(thread), cpuMs: usage.cpuMs, audited, verifiedBy });
+      const { thread, usage, isAudited: audited, verifiedBy, peer } = event;
+      const by = peer?.node ?? nodeOf(thread);
+      made.set(nameOf(event), { by, cpuMs: usage.cpuMs, audited, verifiedBy, peer });
     }
     if (event.type !== 'step.verified') continue;
     const { step, call, agreeing, replicas, executions } = event;
@@ -201,6 +203,7 @@ function statementOf(
       hashes: { plan: hashOf(plan), input: hashOf(input), policy: hashOf(terms), record },
       calls: calls.map((call) => ({ ...callOf(call, recording), ...made.get(nameOf(call)) })),
       verified,
+      ...(terms.origin ? { forwardedBy: terms.origin.via } : {}),
       ...(log === undefined ? {} : { log }),
     },
   };
@@ -215,9 +218,10 @@ const withoutInputs = ({ calls, waited = [], ...rest }: RunRecording): object =>
 
 function callOf(call: RecordedCall, { skills }: RunRecording): object {
   const { attempt, skill, input, result, effects } = call;
-  const { manifest, contentHash } = skills[skill] ?? {};
+  const { manifest, contentHash, peer } = skills[skill] ?? {};
+  const named = peer ? `${peer}:${manifest?.name}` : `${manifest?.name}@${manifest?.version}`;
   return {
-    ...{ ...placeOf(call), attempt, skill: `${manifest?.name}@${manifest?.version}` },
+    ...{ ...placeOf(call), attempt, skill: named },
     outcome: result.ok ? 'OK' : result.error.code,
     hashes: {
       package: contentHash,

@@ -83,8 +83,9 @@ export class Replay {
 
 /** What is missing for a replay. Failures: TAPE_MISSING, and why its input is not known. */
 export function whyNot({ skills }: RunRecording, { effects, input, skill, result }: RecordedCall) {
-  const { manifest } = skills[skill] as SkillPackage;
+  const { manifest, peer } = skills[skill] as SkillPackage;
   const said = (reason: string) => failure('TAPE_MISSING', { skill: manifest.name, reason });
+  if (peer !== undefined) return said(`peer ${peer} has made the call, and has its record`);
   if (manifest.sandbox === false) return said('it runs without the sandbox, and has no tape');
   if (!effects && !result.ok && CUT_OFF.has(result.error.code))
     return said('it ended in the middle, and nobody knows what it had heard by then');

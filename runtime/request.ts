@@ -3,6 +3,7 @@ import { trace } from '@opentelemetry/api';
 import Type from 'typebox';
 import {
   type CapabilityGrants,
+  type CorrelationId,
   checker,
   failure,
   isRunId,
@@ -20,6 +21,12 @@ import type { ExecuteRequest } from './execute.ts';
 
 const closed = { additionalProperties: false } as const;
 const word = Type.String({ minLength: 1, maxLength: 4_096 });
+const hex = (length: number) => Type.Optional(Type.String({ pattern: `^[0-9a-f]{${length}}$` }));
+const OriginSchema = Type.Object(
+  { via: Type.Array(word, { maxItems: 100 }), correlationId: hex(32), spanId: hex(16) },
+  closed,
+);
+const checkOrigin = checker(Type.Object({ origin: OriginSchema }));
 const RequestSchema = Type.Object(
   {
     target: Type.Union([
@@ -39,6 +46,7 @@ const RequestSchema = Type.Object(
     grants: Type.Optional(GrantSchema),
     labels: Type.Optional(PlanSchema.properties.labels),
     profile: Type.Optional(CeilingSchema),
+    origin: Type.Optional(OriginSchema),
   },
   closed,
 );
@@ -66,7 +74,11 @@ function grantsGiven(grants: Parameters<typeof grantsFrom>[0] & object): Capabil
 }
 
 /** The correlation ID of a run that begins, and the context that all that is done for it belongs under, where it is traced. */
-export function beginTrace({ clock, random }: Pick<ActorSystem, 'clock' | 'random'>, runId: RunId) {
+export function beginTrace(
+  { clock, random }: Pick<ActorSystem, 'clock' | 'random'>,
+  runId: RunId,
+  request?: unknown,
+) {
   const span = trace.getTracer('skein').startSpan('run', {
     root: true,
     startTime: clock.wallMs(),
@@ -74,8 +86,20 @@ export function beginTrace({ clock, random }: Pick<ActorSystem, 'clock' | 'rando
   });
   const context = traceOf(span);
   const isTraced = !/^0+$/.test(context.correlationId);
-  const correlationId = isTraced ? context.correlationId : newCorrelationId(random);
-  return { span, correlationId, context: isTraced ? context : undefined };
+  const own = isTraced ? context.correlationId : newCorrelationId(random);
+  const correlationId = correlationIdIn(request) ?? own;
+  return { span, correlationId, context: isTraced ? { ...context, correlationId } : undefined };
+}
+
+/** That of the peer for which it is done. */
+function correlationIdIn(request: unknown): CorrelationId | undefined {
+  try {
+    const checked = Object(request).origin && checkOrigin(request);
+    const id = checked?.ok ? checked.value.origin.correlationId : undefined;
+    return /[^0]/.test(id ?? '') ? (id as CorrelationId) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** What was asked for may be anything: whatever is wrong with it, `readRequest` says. */

@@ -155,6 +155,12 @@ export class RunIndex {
     return this.#ask(() => this.#sql(select).get(named) as unknown as RunSummary | undefined);
   }
 
+  /** Those of one trace: several, where a peer has given them. */
+  async correlated(correlationId: string): Promise<Result<readonly { readonly run: RunId }[]>> {
+    const select = `SELECT run FROM runs WHERE correlation = ? AND state <> '${MOVED}' ORDER BY started DESC LIMIT 100`;
+    return this.#ask(() => this.#sql(select).all(correlationId) as unknown as { run: RunId }[]);
+  }
+
   /** Runs that wait no longer, so many at once, and when the next does. */
   async due(
     nowMs: number,

@@ -183,8 +183,8 @@ function leftOf(
 
 /** With the version that the run has, whatever there is now. */
 function versionOf(wanted: string, { skills }: Pick<RunDefinition, 'skills'>): string {
-  const { name, version } = skills.get(wanted)?.manifest ?? {};
-  return name === undefined ? wanted : `${name}@${version}`;
+  const skill = skills.get(wanted);
+  return !skill || skill.peer ? wanted : `${skill.manifest.name}@${skill.manifest.version}`;
 }
 
 function reportStep(

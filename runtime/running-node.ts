@@ -25,6 +25,7 @@ import { supervisor, type ThreadGroup } from '../supervisor/index.ts';
 import { NodeAccounts } from './accounts/node-accounts.ts';
 import { Alerts, lookAround } from './alerts.ts';
 import { failureRules } from './failure-rules.ts';
+import { Forwarder } from './federation/forwarder.ts';
 import { NodeHalts } from './halt/node-halts.ts';
 import { KeptTraces, traceIn } from './kept-traces.ts';
 import type { OpenedNode } from './node.ts';
@@ -58,7 +59,7 @@ import { type RunControl, RunController } from './run-control.ts';
 import { loadOf, RunGate } from './run-gate.ts';
 import { RunHomes } from './run-homes.ts';
 import { RunIndex } from './run-index.ts';
-import { NodeRuns } from './runs.ts';
+import { NodeRuns, type NodeRunsParts } from './runs.ts';
 import { RunsOfAll } from './runs-of-all.ts';
 import { keeperSpec, keeperStatus, keepersGiveUp } from './sandbox-keepers.ts';
 import { ScheduledRuns } from './schedules.ts';
@@ -101,6 +102,7 @@ export class RunningNode implements SkeinNode {
   readonly alerts: Alerts;
   readonly accounts: NodeAccounts;
   readonly #runs: NodeRuns;
+  readonly #peers: Forwarder;
   #schedules: ScheduledRuns | undefined;
   readonly #runsOfAll: RunsOfAll | undefined;
   readonly #witnesses: Witnesses;
@@ -158,22 +160,15 @@ export class RunningNode implements SkeinNode {
     this.#index = new RunIndex(journal, ports.timers, file);
     const contents = new Contents(journal, ports.clock);
     [this.trace, this.#traces] = this.#openTraces(members);
+    const judged = { halted, permit: this.#rules.permitForward };
+    this.#peers = new Forwarder({ ...ports, ...options, ...judged, journal, log: system.log });
     const known = {
       ...{ system, registry: skills.registry, journal, contents, policy, index: this.#index },
       hasPolicyFile: () => this.#rules.hasFile,
       findElsewhere: this.#place?.delegation.find,
+      peers: this.#peers,
     };
-    this.#runs = new NodeRuns({
-      ...{ ...known, pool, verifier, halted },
-      ...{ gate: this.#gate, counter: metrics && countRuns(metrics, ports.clock) },
-      ...{ approvals: this.#rules.refs.approvals, effects: this.#effects.poolArgs.effects },
-      shared: () => this.#homes?.shared(),
-      knowsOthers: () => !this.#homes || this.#homes.shared() !== undefined,
-      giveUpCalls: (run) => keepersGiveUp(system, this.#keepers, names, run),
-      ...{ resumes: options.resumesRuns ?? true, traces: this.#traces },
-      failureRules: failureRules(options.dataDir, system.log),
-      ceilingOf: (tenant) => this.#effects.tenants.ceilingOf(tenant),
-    });
+    this.#runs = this.#openRuns({ ...known, pool, verifier, halted });
     this.#simulated = { ...known, rules: this.#rules, runs: this.#index, options };
     const mine = { ...known, halted, runs: this.#runs, durability: this.#durability };
     const own = {
@@ -209,6 +204,22 @@ export class RunningNode implements SkeinNode {
 
   get #durability(): 'memory' | 'fsynced' {
     return this.#options.dataDir === 'memory' ? 'memory' : 'fsynced';
+  }
+
+  #openRuns(known: Omit<NodeRunsParts, 'gate'>): NodeRuns {
+    const { system, names } = this.#main;
+    const [{ metrics }, options, ports] = [this.#opened, this.#options, this.#ports];
+    return new NodeRuns({
+      ...known,
+      ...{ gate: this.#gate, counter: metrics && countRuns(metrics, ports.clock) },
+      ...{ approvals: this.#rules.refs.approvals, effects: this.#effects.poolArgs.effects },
+      shared: () => this.#homes?.shared(),
+      knowsOthers: () => !this.#homes || this.#homes.shared() !== undefined,
+      giveUpCalls: (run) => keepersGiveUp(system, this.#keepers, names, run),
+      ...{ resumes: options.resumesRuns ?? true, traces: this.#traces },
+      failureRules: failureRules(options.dataDir, system.log),
+      ceilingOf: (tenant) => this.#effects.tenants.ceilingOf(tenant),
+    });
   }
 
   #openGate(): RunGate {
@@ -472,6 +483,7 @@ export class RunningNode implements SkeinNode {
     this.alerts.close();
     this.#rules.close();
     await this.#runs.close(CALLS_MS);
+    this.#peers.close();
     await this.#traces.settle();
     await this.#endExport();
     await this.#virtual?.close();

@@ -45,9 +45,11 @@ import type { ActorRef, ActorSystem, RefOf } from '../kernel/index.ts';
 import type { ApprovalEvent, approvalActor, HaltJudge } from '../sandbox/index.ts';
 import type { Contents } from '../store/index.ts';
 import { type ExecuteRequest, type Prepared, type PrepareParts, prepare } from './execute.ts';
+import type { Forwarder } from './federation/forwarder.ts';
 import { settleDamage } from './journal-health.ts';
 import type { KeptTraces } from './kept-traces.ts';
 import type { RunCounter } from './node-metrics.ts';
+import { runOf } from './policy/node-approvals.ts';
 import { type Past, readRun, recallRun, storeDefinition } from './recall-run.ts';
 import { beginTrace, begunBefore, readRequest, runIdIn } from './request.ts';
 import type { RunGate } from './run-gate.ts';
@@ -56,6 +58,7 @@ import type { SharedRuns } from './shared-runs.ts';
 
 export interface NodeRunsParts extends PrepareParts, RunParts {
   readonly system: ActorSystem;
+  readonly peers?: Forwarder | undefined;
   readonly journal: Journal;
   readonly contents: Contents;
   /** Told of the end of each run, so that nothing of it stays. */
@@ -147,7 +150,7 @@ export class NodeRuns {
     const { system } = this.#parts;
     const startMs = system.clock.monotonicMs();
     const runId = runIdIn(request) ?? newRunId(system.random);
-    const { span, correlationId, context } = beginTrace(system, runId);
+    const { span, correlationId, context } = beginTrace(system, runId, request);
     const ids = { runId, correlationId };
     left?.addEventListener('abort', () => this.unheard(runId, onEvent));
     const begun = this.#begin(request, ids, context, onEvent);
@@ -161,7 +164,7 @@ export class NodeRuns {
     if (!ended.ok && !isOnRecord && !GOES_ON.has(ended.error.code)) {
       // Of what has no record a trace has this alone.
       span.setStatus({ code: SpanStatusCode.ERROR, message: ended.error.message }).end();
-      this.#logFailure(ended);
+      this.#failed(ended);
     }
     return ended;
   }
@@ -184,7 +187,7 @@ export class NodeRuns {
     const book = approvals as RefOf<typeof approvalActor>;
     const shown = await system.ask(book, 'show', approval);
     const facts = shown.kind === 'answered' && shown.value.ok ? shown.value.value : undefined;
-    const found = facts && (await index.find(facts.correlationId));
+    const found = facts && (await index.find(runOf(facts)));
     if (!found?.ok || !found.value) return;
     const { runId } = found.value;
     const happened = event as unknown as Json;
@@ -287,9 +290,9 @@ export class NodeRuns {
   #approvalsMoved(events: readonly { readonly type: string; readonly body: Json }[]): void {
     if (!events.some(({ type }) => type === 'run.approval')) return;
     const started = events.findLast(({ type }) => type === 'run.started');
-    const { correlationId } = Object(started?.body) as { readonly correlationId?: string };
+    const { correlationId, runId } = Object(started?.body) as Ids;
     const book = this.#parts.approvals as RefOf<typeof approvalActor>;
-    if (correlationId !== undefined) this.#parts.system.tell(book, 'moved', correlationId);
+    if (started) this.#parts.system.tell(book, 'moved', { correlationId, runId });
   }
 
   async #begin(
@@ -347,9 +350,9 @@ export class NodeRuns {
       onEvent: (event, place) => this.heard(runId, event, place),
     });
     const stored = past ? {} : { stored: storeDefinition(definition, log) };
-    const { failureRules, ceilingOf } = this.#parts;
+    const { failureRules, ceilingOf, peers } = this.#parts;
     const given = { ...stored, log, pool, verifier, approvals, past, context };
-    const args = { ...definition, ...given, failureRules, ceilingOf };
+    const args = { ...definition, ...given, failureRules, ceilingOf, peers };
     run.lives++;
     const name = run.lives === 1 ? runId : `${runId}.${run.lives}`;
     let ref: RefOf<typeof runActor>;
@@ -455,7 +458,7 @@ export class NodeRuns {
     const { runId, tenant } = run;
     this.#forget(runId);
     counter?.outcome(outcome);
-    if (!outcome.ok) this.#logFailure(outcome);
+    if (!outcome.ok) this.#failed(outcome);
     if (effects) system.tell(effects, 'runEnded', { tenant, run: runId, hasFailed: !outcome.ok });
     void this.#shareEnd(runId);
     run.outcome.resolve(outcome);
@@ -473,10 +476,11 @@ export class NodeRuns {
       );
   }
 
-  #logFailure(outcome: Extract<StructuredOutcome, { readonly ok: false }>): void {
+  #failed(outcome: Extract<StructuredOutcome, { readonly ok: false }>): void {
     const { runId: run, correlationId, step, error } = outcome;
     const facts = { run, correlationId, ...(step === undefined ? {} : { step }), code: error.code };
     this.#parts.system.log.warn('a run failed', { ...facts, error: whyFailed(outcome) });
+    void this.#parts.peers?.withdraw(run);
   }
 
   /** Whoever waits is told; its record has no end, so it goes on with the next start of its node. */
@@ -582,7 +586,7 @@ export class NodeRuns {
     const run = this.#runs.get(runId);
     if (run) this.#over(run, outcome);
     else {
-      this.#logFailure(outcome);
+      this.#failed(outcome);
       await this.#shareEnd(runId);
     }
     return success(undefined);

@@ -90,6 +90,7 @@ export interface SimulateParts extends PrepareParts {
 
 /** With so many before it, the next run lies between the least and the most of them 95 times in 100. */
 const RUNS = 39;
+const UP_TO_PEERS = 'peers.yaml and the policy decide, here and there';
 
 /** Failures: those of a run that would not begin. */
 export async function simulate(
@@ -115,7 +116,7 @@ export async function simulate(
     );
     return {
       step: step.id,
-      skill: `${skill.manifest.name}@${skill.manifest.version}`,
+      skill: skill.peer ? step.skill : `${skill.manifest.name}@${skill.manifest.version}`,
       needs: dependenciesOf(step),
       when: step.when ?? null,
       calls: calls.ok ? calls.value : null,
@@ -152,7 +153,7 @@ function quoted(
   options: NodeOptions,
 ): Pick<ForecastStep, 'quote'> {
   const contract = contractOf(skill.manifest, terms);
-  if (!contract.ok) return {};
+  if (!contract.ok || skill.peer) return {};
   const quote = quoteOf({ skill, ...contract.value, ...verify }, termsIn(options));
   // Each replica is a call that is paid for.
   const held = `${BigInt(quote.held) * BigInt(verify?.replicas ?? 1)}`;
@@ -269,6 +270,8 @@ function asksOf(
   /** Of its input what the plan says. */
   given?: unknown,
 ): readonly ForecastCall[] {
+  if (skill.peer)
+    return [{ call: `peer.forward ${skill.peer}`, verdict: 'depends', why: [UP_TO_PEERS] }];
   const contract = contractOf(skill.manifest, terms);
   if (!contract.ok) return [{ call: 'run', verdict: 'denied', why: [contract.error.message] }];
   const principal = principalOf(skill, tenant);

@@ -13,13 +13,15 @@ import {
   success,
 } from '../contracts/index.ts';
 import { readBounded } from '../skills/index.ts';
+import { stepOfPlan } from './federation/placement.ts';
 import { checkPlan, inputFault, mergeInput, moduleFault, readPlan } from './plan-file.ts';
 
 const FILE = /\.(ya?ml|json)$/;
 /** Gives what it is given. */
 const GIVES = 'json_transform';
 /** Say it in the steps of the other plan, which know what they do. */
-const OF_STEPS = ['forEach', 'retry', 'verify', 'place', 'timeoutMs', 'budget', 'undo'] as const;
+const OF_CALLS = ['retry', 'verify', 'timeoutMs', 'undo'] as const;
+const OF_STEPS = ['forEach', ...OF_CALLS, 'place', 'budget'] as const;
 
 /** Whether a step names a plan instead of a skill. */
 export const isPlanFile = (skill: string): boolean => FILE.test(skill);
@@ -43,7 +45,9 @@ export async function withSubPlans(
       steps.push(step);
       continue;
     }
-    const misplaced = OF_STEPS.find((name) => step[name] !== undefined);
+    // A plan that goes to a peer is one call here.
+    const peer = step.place?.peer;
+    const misplaced = (peer === undefined ? OF_STEPS : OF_CALLS).find((name) => step[name]);
     if (misplaced !== undefined) {
       const expected = `${misplaced} in the steps of ${step.skill}`;
       return refuse(`/steps/${at}/${misplaced}`, `${misplaced} for a whole plan`, expected);
@@ -65,7 +69,9 @@ export async function withSubPlans(
     }
     const whole = await withSubPlans(read.value, dirname(file), [...within, file]);
     if (!whole.ok) return whole;
-    steps.push(...partsOf(step, whole.value, relative(folder, dirname(file))));
+    const taker = peer ?? whole.value.place?.peer;
+    if (taker !== undefined) steps.push(stepOfPlan(step, taker, whole.value));
+    else steps.push(...partsOf(step, whole.value, relative(folder, dirname(file))));
     if (steps.length > LIMITS.planSteps) break;
   }
   return checkPlan({ ...plan, steps });
@@ -88,8 +94,9 @@ function partsOf(outer: Step, { steps, input, output }: Plan, place: string): re
   const toolOf = (tool: NonNullable<Step['tools']>[number]) =>
     typeof tool === 'string' ? skillOf(tool) : { ...tool, skill: skillOf(tool.skill) };
   const parts = steps.map(
-    ({ when: own, undo, tools, ...step }): Step => ({
+    ({ when: own, undo, tools, place: where, ...step }): Step => ({
       ...(inTemplate(step, names) as Step),
+      ...(where ? { place: where } : {}),
       ...{ id: named(step.id), skill: skillOf(step.skill), ...asked(own) },
       ...(tools ? { tools: (inTemplate(tools, names) as typeof tools).map(toolOf) } : {}),
       needs: [names.input, ...(step.needs ?? []).map(named)],

@@ -36,7 +36,7 @@ interface ExportParts {
   readonly dataDir: string | 'memory';
   readonly journal: Journal;
   readonly keyValue: KeyValue;
-  readonly runs: Pick<RunIndex, 'find'>;
+  readonly runs: Pick<RunIndex, 'find' | 'correlated'>;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Log;
@@ -191,7 +191,9 @@ function tracesOf(
     // A run that has failed and was let go on ends more than once.
     const before = await journal.read(stream, { limit: streamSequence - 1 });
     const sentMs = before.ok ? before.value.findLast(({ type }) => type === TRACE_ENDED)?.atMs : 0;
-    return withGaps(all).filter(({ endMs }) => endMs > (sentMs ?? 0));
+    const isNew = ({ endMs, attributes }: SpanRecord): boolean =>
+      endMs > (sentMs ?? 0) && !attributes['skein.open'];
+    return withGaps(all).filter(isNew);
   };
   return {
     name: 'traces',

@@ -54,7 +54,8 @@ export function withGaps(spans: readonly SpanRecord[]): readonly SpanRecord[] {
   const [name = '', attribute = ''] = why;
   for (const span of spans) {
     const { parentSpanId: spanId, startMs, endMs, thread } = span;
-    if (spanId === null || known.has(spanId)) continue;
+    // What a run is done for is with the peer that has asked for it.
+    if (spanId === null || known.has(spanId) || span.name === 'run') continue;
     const gap = gaps.get(spanId);
     const under = attempts.findLast((each) => each.startMs <= startMs && startMs <= each.endMs);
     gaps.set(spanId, {

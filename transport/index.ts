@@ -56,6 +56,14 @@ export {
   SEED_BYTES,
   SIGNATURE_BYTES,
 } from './node-key.ts';
+export {
+  type Envelope,
+  newEnvelope,
+  openEnvelope,
+  type PeerKey,
+  peerKeyOf,
+  senderOf,
+} from './peer-envelope.ts';
 export { PeerSessions } from './peer-sessions.ts';
 export { ENDED_THERE, type PeerStatus } from './peer-sessions-options.ts';
 export {

@@ -168,10 +168,8 @@ const effectsOf = ({ manifest: { effects, sandbox } }: SkillPackage) =>
   effects ?? (sandbox === false ? 'once' : undefined);
 
 /** For the record. */
-export const packageOf = ({ manifest: { name, version } }: SkillPackage) => ({
-  skill: name,
-  version,
-});
+export const packageOf = ({ manifest: { name, version }, peer }: SkillPackage) =>
+  peer === undefined ? { skill: name, version } : { skill: `${peer}:${name}` };
 
 /** Whether it is never to be repeated. */
 export const isOnce = (skill: SkillPackage): boolean => effectsOf(skill) === 'once';
@@ -223,6 +221,7 @@ export const whyFailedAt = (
 export const startOf = (made: Attempt): RunEvent => ({
   ...{ type: 'attempt.started', ...placeOf(made), startWallMs: made.startWallMs },
   ...(announces(made.skill) ? { announces: true } : {}),
+  ...(made.skill.peer === undefined ? {} : { peer: made.skill.peer }),
   ...(readsFiles(made.step) ? { inputHash: hashOf(made.input) } : {}),
 });
 

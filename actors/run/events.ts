@@ -46,9 +46,26 @@ export interface RunStarted {
   readonly packages: readonly StoredValue[];
   /** Of the span that everything done for it belongs under. */
   readonly context?: TraceContext;
+  /** Of the attempt of a peer that it is done for. */
+  readonly parentSpanId?: string;
   /** What was done there before a step is taken over from it. */
   readonly forkOf?: { readonly run: RunId; readonly from: string; readonly by: string };
 }
+
+/** What has happened in the run of a peer, as far as it says. */
+export interface PeerEvent {
+  readonly type: string;
+  readonly step?: string;
+  readonly call?: number;
+  readonly attempt?: number;
+  /** Of what has failed. */
+  readonly code?: string;
+}
+
+/** A peer has signed that its `run`, on its `node`, made the output of the input by the plan with that hash. */
+export type PeerAnswered = Readonly<
+  Record<'name' | 'key' | 'run' | 'node' | 'plan' | 'signature', string>
+>;
 
 /** How a run ended; its value may stand by itself. */
 export type RecordedOutcome =
@@ -87,6 +104,8 @@ export type RunEvent =
       readonly type: 'attempt.started';
       readonly startWallMs: number;
       readonly announces?: true;
+      /** That it goes to. */
+      readonly peer?: string;
       /** SHA-256, hex, of an input that has a piece of a file in it, which may be another when somebody looks again. */
       readonly inputHash?: string;
     } & OfAttempt)
@@ -117,6 +136,7 @@ export type RunEvent =
       readonly isAudited?: true;
       /** Nodes of other operators that did it again, and signed the same. */
       readonly verifiedBy?: readonly string[];
+      readonly peer?: PeerAnswered;
       /** Of the operator, that has given the value. */
       readonly rule?: string;
       /** The call has failed, and its output says of what. */
@@ -138,6 +158,16 @@ export type RunEvent =
   | ({ readonly type: 'step.resumed'; readonly approval: string } & OfCall)
   /** It waits for a moment, or for a signal. */
   | ({ readonly type: 'step.paused'; readonly wait: Wait } & OfCall)
+  /** Of the `run` that a peer makes of a call; `position`: among the events of that, from 1, without a gap. */
+  | ({
+      readonly type: 'peer.event';
+      readonly peer: string;
+      readonly run: string;
+      readonly position: number;
+      readonly event: PeerEvent;
+    } & OfCall)
+  /** The call waits for its peer no longer. */
+  | ({ readonly type: 'peer.reached'; readonly peer: string } & OfCall)
   /** Somebody has sent it one. */
   | {
       readonly type: 'run.signalled';

@@ -98,10 +98,12 @@ export const howItWasMade = ({
   usage,
   isAudited,
   verifiedBy,
+  peer,
 }: Execution) => ({
   ...{ thread, outputHash, usage },
   ...(isAudited ? { isAudited } : {}),
   ...(verifiedBy ? { verifiedBy } : {}),
+  ...(peer ? { peer } : {}),
 });
 
 /** Of calls that succeeded nobody needs more. */

@@ -19,6 +19,8 @@ import { callsSoFar, faultOfTurn, givenTo, toldOf } from './turns.ts';
 /** A call that is under way, or waits. */
 export interface LiveCall extends Attempt {
   readonly live: LiveStep;
+  /** Its skill, as the plan names it. */
+  readonly wanted: string;
 }
 
 export class LiveStep {

@@ -39,6 +39,8 @@ export interface CallRecord {
   readonly waitsFor?: Wait;
   /** Of the last attempt that failed. */
   readonly error?: SkeinError;
+  /** A peer makes it, as one run for all attempts. `heard`: events of that; `isOver`: the last was its end. */
+  readonly forwarded?: { readonly peer: string; readonly heard: number; readonly isOver: boolean };
 }
 
 /** What was spent on a run, or on a step of it. */
@@ -162,7 +164,9 @@ export function take(record: RunRecord, event: RunEvent, atMs: number): void {
       return;
     }
     case 'attempt.started': {
-      const { attempt, startWallMs, announces } = event;
+      const { attempt, startWallMs, announces, peer } = event;
+      if (peer !== undefined && !callIn(record, event)?.forwarded)
+        change(record, event, { forwarded: { peer, heard: 0, isOver: false } });
       spend(record, event.step, { attempts: 1, usage: NO_USAGE });
       const hasReached = announces !== true;
       return change(record, event, { attempt, startWallMs, hasReached, state: 'running' });
@@ -191,8 +195,15 @@ export function take(record: RunRecord, event: RunEvent, atMs: number): void {
       const waitsFor = { kind: 'approval', approval, untilMs: expiresAtMs } as const;
       return change(record, event, { state: 'waiting', waitsFor });
     }
-    case 'step.paused':
-      return change(record, event, { attempt: 1, state: 'waiting', waitsFor: event.wait });
+    case 'step.paused': {
+      const attempt = callIn(record, event)?.attempt || 1;
+      return change(record, event, { attempt, state: 'waiting', waitsFor: event.wait });
+    }
+    case 'peer.event': {
+      const { peer, position: heard } = event;
+      const forwarded = { peer, heard, isOver: event.event.type === 'run.completed' };
+      return change(record, event, { forwarded });
+    }
     case 'run.signalled':
       record.signals.set(event.name, [...(record.signals.get(event.name) ?? []), event.value]);
       return;
@@ -202,11 +213,20 @@ export function take(record: RunRecord, event: RunEvent, atMs: number): void {
       return;
     }
     case 'step.resumed':
+    case 'peer.reached':
       return change(record, event, { state: 'running' });
     case 'step.verified':
       spend(record, event.step, event);
       if (event.output) change(record, event, { state: 'done', output: event.output });
       return;
+    default:
+      return takeTurn(record, event, atMs);
+  }
+}
+
+/** What happens to steps, and to the run as a whole. */
+function takeTurn(record: RunRecord, event: RunEvent, atMs: number): void {
+  switch (event.type) {
     case 'step.succeeded':
       return endStep(record, event.step, 'succeeded', atMs);
     case 'step.failed': {

@@ -16,6 +16,7 @@ import type { ActorRef } from '../../kernel/index.ts';
 import type { ContractTerms } from '../resources.ts';
 import type { RunStarted } from './events.ts';
 import type { FailureRule } from './failure-rules.ts';
+import type { Peers } from './forwarding.ts';
 import type { RunRecord } from './record.ts';
 import type { RunLog } from './run-log.ts';
 
@@ -40,6 +41,8 @@ export interface RunParts {
   readonly approvals?: ActorRef | undefined;
   /** What the operator says about failures, as it is now. */
   readonly failureRules?: (() => readonly FailureRule[]) | undefined;
+  /** Other clusters; without them a call that is to go to one fails. */
+  readonly peers?: Peers | undefined;
   /** What a tenant may have at most, as it is now. */
   readonly ceilingOf?: ((tenant: TenantId) => Ceiling) | undefined;
 }
@@ -93,5 +96,6 @@ export function startOf(args: RunArgs, node: NodeId): RunStarted {
     skills: [...new Set([...skills.values()].map(({ manifest }) => manifest.name))],
     ...(stored ?? { definition: { value: null }, packages: [] }),
     ...(context ? { context } : {}),
+    ...(args.terms.origin?.spanId ? { parentSpanId: args.terms.origin.spanId } : {}),
   };
 }

@@ -111,6 +111,28 @@ export class RunBudget {
     else this.#queue.push(taking);
   }
 
+  /** Takes all that is left, for a call of which nobody knows what it needs; others that need some wait for its end. */
+  takeAll(call: string, go: (granted: Result<Budget>) => void): void {
+    const limitOf = (name: Unit): number =>
+      Math.min(this.#left(name).limit, this.#left(name, stepOf(call)).limit);
+    const bounded = (['cpuMs', 'egressBytes', 'tokens', 'cost'] as const).filter(
+      (name) => limitOf(name) < Number.POSITIVE_INFINITY,
+    );
+    const wanted = Object.fromEntries(bounded.map((name) => [name, limitOf(name)]));
+    const give = (granted: Result<Granted>): void => {
+      if (!granted.ok) return go(granted);
+      const { short: _, ...left } = granted.value;
+      // The attempt that goes there is the first of them.
+      const attempts = Math.min(
+        this.#left('attempts').left,
+        this.#left('attempts', stepOf(call)).left,
+      );
+      const more = Object.entries({ attempts: attempts + 1, wallMs: this.callLeftMs });
+      go(success({ ...left, ...Object.fromEntries(more.filter(([, most]) => most < Infinity)) }));
+    };
+    this.take({ call, wanted, go: give });
+  }
+
   /** Of a call that goes on. */
   giveBack(call: string, taken: Cost, used: Cost): void {
     const held = this.#held.get(call);

@@ -4,12 +4,7 @@
  * an attempt, in whichever life of the run, belongs under the same one.
  */
 import { hash } from 'node:crypto';
-import type {
-  CorrelationId,
-  RecordedEvent,
-  SkeinError,
-  TraceContext,
-} from '../../contracts/index.ts';
+import type { RecordedEvent, SkeinError, TraceContext } from '../../contracts/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import type { RunEvent, RunStarted } from './events.ts';
 import type { Wait } from './waits.ts';
@@ -25,11 +20,12 @@ const attemptKey = ({ step, call }: Place, attempt: number): string =>
   `attempt/${step}/${call}/${attempt}`;
 const checkKey = ({ step, call }: Place): string => `check/${step}/${call}`;
 
-const spanId = (correlationId: CorrelationId, key: string): string =>
-  hash('sha256', `${correlationId}/${key}`).slice(0, 16);
+/** Several runs of peers may belong to one trace. */
+const spanId = (run: Pick<TraceContext, 'correlationId'> & { spanId?: string }, key: string) =>
+  hash('sha256', `${run.correlationId}/${run.spanId}/${key}`).slice(0, 16);
 
 const under = (run: TraceContext | undefined, key: string): TraceContext | undefined =>
-  run && { ...run, spanId: spanId(run.correlationId, key) };
+  run && { ...run, spanId: spanId(run, key) };
 
 /** What the messages of an attempt say that they are caused by. `run`: the context of its run. */
 export const traceOfAttempt = (
@@ -87,6 +83,7 @@ class RunSpans {
         this.#attempt(event, event.attempt, atMs);
         break;
       case 'attempt.failed':
+        this.#endWait(event, atMs);
         this.#attempted(event, atMs, event.error);
         if (event.retryInMs) this.#wait(event, atMs, waitOf(event));
         break;
@@ -106,9 +103,12 @@ class RunSpans {
         this.#wait(event, atMs, `for people, who decide on ${event.approval}`);
         break;
       case 'step.paused':
-        this.#wait(event, atMs, reasonOf(event.wait));
+        // Each look at a peer begins the same wait anew.
+        if (this.#spans.get(waitKey(event))?.attributes['skein.wait'] !== reasonOf(event.wait))
+          this.#wait(event, atMs, reasonOf(event.wait));
         break;
       case 'step.resumed':
+      case 'peer.reached':
         this.#endWait(event, atMs);
         break;
       case 'step.succeeded':
@@ -220,6 +220,7 @@ class RunSpans {
       return;
     }
     const { thread } = event;
+    if ('peer' in event && event.peer) span.thread = `${event.peer.name}/${event.peer.run}`;
     if (thread !== '') span.thread = thread.includes('/') ? thread : `${this.#node}/${thread}`;
     span.attributes['skein.cpu_ms'] = event.usage.cpuMs;
     this.#end(key, atMs, error);
@@ -252,19 +253,26 @@ class RunSpans {
     startMs: number,
     { name, attributes = {} }: { readonly name: string; readonly attributes?: Attributes },
   ): void {
-    const { correlationId: traceId } = this.#run;
+    const { correlationId: traceId, parentSpanId = null } = this.#run;
     this.#open.add(key);
     this.#spans.set(key, {
       ...{ traceId, spanId: this.#idOf(key), name, startMs, endMs: startMs },
       thread: `${this.#node}/main`,
-      ...{ parentSpanId: key === 'run' ? null : this.#idOf(parent), attributes, error: null },
+      ...{
+        parentSpanId: key === 'run' ? parentSpanId : this.#idOf(parent),
+        attributes,
+        error: null,
+      },
     });
   }
 
   #idOf(key: string): string {
     const { context, correlationId } = this.#run;
     if (key === 'run' && context) return context.spanId;
-    return spanId(correlationId, key.startsWith('wait/') ? `${key}/${this.#waits}` : key);
+    return spanId(
+      context ?? { correlationId },
+      key.startsWith('wait/') ? `${key}/${this.#waits}` : key,
+    );
   }
 
   #end(key: string, atMs: number, error?: { readonly message: string; readonly code?: string }) {
@@ -292,6 +300,7 @@ const waitKey = (place: Place | undefined): string =>
 const reasonOf = (wait: Wait): string => {
   if (wait.kind === 'signal') return `for the signal ${wait.name}`;
   if (wait.kind === 'approval') return `for people, who decide on ${wait.approval}`;
+  if (wait.kind === 'peer') return `for peer ${wait.peer}: ${wait.reason}`;
   return `until ${new Date(wait.untilMs).toISOString()}`;
 };
 

@@ -19,7 +19,7 @@ import { WaitingSteps } from '../plan-graph.ts';
 import { outputOf } from '../references.ts';
 import { contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
-import { replicasOf, type Verdict, verificationMs } from '../verifier-actor.ts';
+import { replicasOf } from '../verifier-actor.ts';
 import {
   ATTEMPT_MS,
   cutOff,
@@ -41,7 +41,8 @@ import {
   whyFailedAt,
 } from './attempt.ts';
 import type { RecordedOutcome, RunEvent } from './events.ts';
-import { decisionOn, howItWasMade, pastExecution, toRepeat, verdictOn } from './judged.ts';
+import { Forwarding } from './forwarding.ts';
+import { decisionOn, howItWasMade, toRepeat } from './judged.ts';
 import { type LiveCall, LiveStep } from './live-step.ts';
 import {
   type CallRecord,
@@ -56,16 +57,18 @@ import { type Granted, RunBudget } from './run-budget.ts';
 import type { RunLog } from './run-log.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items.ts';
 import { endOf, findsOut, isVain, outputOfStep, toUndo } from './undo.ts';
+import { verifyCall } from './verifying.ts';
 import { earliest, type Wait, waitOf } from './waits.ts';
 
 /** How often a call that waits for people is looked at while the run does other things. */
 const LOOK_EVERY_MS = 500;
 /** For less a run stays where it is. */
 const SHORT_MS = 2_000;
+const NO_TERMS = { grants: {}, ceilings: [] };
 
 /** One life of a run. It decides in turns; what a turn decides is written down before anything follows from it. */
 export class Run {
-  readonly #args: RunArgs;
+  readonly args: RunArgs;
   readonly #ctx: ActorContext;
   readonly #record: RunRecord;
   readonly log: RunLog;
@@ -74,6 +77,7 @@ export class Run {
   readonly #waiting: WaitingSteps;
   readonly #live = new Set<LiveStep>();
   readonly #held: OutputsOfRun;
+  readonly #forwarding = new Forwarding(this);
   readonly #finished = Promise.withResolvers<RunEnd>();
   #events: RunEvent[] = [];
   #begun: LiveCall[] = [];
@@ -91,13 +95,21 @@ export class Run {
 
   constructor(args: RunArgs, ctx: ActorContext) {
     const { plan, past } = args;
-    this.#args = args;
+    this.args = args;
     this.log = args.log;
     this.#ctx = ctx;
     this.#held = new OutputsOfRun(heldOutputsOf(ctx.system));
     this.#record = past?.record ?? this.#started();
     this.budget = new RunBudget(plan, this.#record, ctx.clock);
     this.#waiting = new WaitingSteps(plan.steps);
+  }
+
+  get system() {
+    return this.#ctx.system;
+  }
+
+  get nowMs(): number {
+    return this.#ctx.clock.wallMs();
   }
 
   /** Handles a message: what it decides is written down at its end, and what follows from that begins afterwards. */
@@ -123,6 +135,7 @@ export class Run {
 
   rest(): void {
     this.#isResting = true;
+    this.#forwarding.leave();
   }
 
   pause(by: string, why?: { readonly spent: SkeinError }): void {
@@ -138,7 +151,7 @@ export class Run {
   }
 
   begin(): Promise<RunEnd> {
-    const { plan, past } = this.#args;
+    const { plan, past } = this.args;
     this.turn(() => {
       if (past) this.emit({ type: 'run.resumed', node: this.#ctx.system.node });
       this.#ctx.after('time', this.budget.leftMs, 'halt', this.budget.outOfTime());
@@ -151,7 +164,7 @@ export class Run {
 
   /** A step that was done in an earlier life of the run. */
   #recall(step: Step): void {
-    const { record, values } = this.#args.past ?? {};
+    const { record, values } = this.args.past ?? {};
     const { state, calls = 0 } = record?.steps.get(step.id) ?? {};
     if (state !== 'succeeded') return;
     const output = outputOfStep(step, calls, values?.get(step.id));
@@ -173,14 +186,14 @@ export class Run {
   }
 
   #open(step: Step): void {
-    const { skills, input } = this.#args;
+    const { skills, input } = this.args;
     const scope = { input, steps: this.#outputs };
     const live = new LiveStep(step, skills, scope, this.#ctx.clock);
     this.#live.add(live);
     const items = itemsOf(step, scope);
     if (!items.ok || !items.value || !readsFiles(step)) return this.#opened(live, items);
     const files = chunksOf(step, items.value, () => this.#stopped());
-    this.#after(files, (read) => this.#opened(live, read));
+    this.after(files, (read) => this.#opened(live, read));
   }
 
   #opened(live: LiveStep, items: Result<readonly Item[] | undefined>): void {
@@ -207,7 +220,7 @@ export class Run {
     const { step, items } = live;
     const before = this.recordOf(step.id, index);
     if (before?.state === 'done') {
-      const value = this.#args.past?.values.get(step.id)?.get(index) ?? null;
+      const value = this.args.past?.values.get(step.id)?.get(index) ?? null;
       const error = this.#held.hold(value);
       return live.end(index, error ? { ok: false, error } : success(value));
     }
@@ -215,41 +228,43 @@ export class Run {
     if (error) return live.end(index, { ok: false, error });
     const item = items?.[index];
     if (items && readsFiles(step))
-      this.#after(readItem(item as Item), (read) =>
-        read.ok ? this.#callWith(live, index, read.value) : this.#ended(live, index, read),
+      this.after(readItem(item as Item), (read) =>
+        read.ok ? this.#callWith(live, index, read.value) : this.ended(live, index, read),
       );
     else this.#callWith(live, index, item as Json);
   }
 
   #callWith(live: LiveStep, index: number, item: Json): void {
     const { step } = live;
-    const { runId, tenant, skills } = this.#args;
+    const { runId, tenant, skills } = this.args;
     const wanted = live.givenTo(index, item);
-    if (!wanted.ok) return this.#ended(live, index, wanted);
+    if (!wanted.ok) return this.ended(live, index, wanted);
     const { input, skill: name } = wanted.value;
     const skill = skills.get(name) as SkillPackage;
-    const contract = contractOf(skill.manifest, termsNow(this.#args));
-    if (!contract.ok) return this.#ended(live, index, contract);
+    // What a skill may have at a peer is not said here.
+    const contract = contractOf(skill.manifest, skill.peer ? NO_TERMS : termsNow(this.args));
+    if (!contract.ok) return this.ended(live, index, contract);
     const before = this.recordOf(step.id, index);
-    const wait = waitOf(skill, input, this.#ctx.clock.wallMs());
-    if (wait?.ok === false) return this.#ended(live, index, wait);
+    const wait = skill.peer ? undefined : waitOf(skill, input, this.nowMs);
+    if (wait?.ok === false) return this.ended(live, index, wait);
     const call: LiveCall = {
       ...{ live, runId, tenant, step, skill, contract: contract.value, call: index },
-      ...{ input, trace: this.#args.context, attempt: before?.attempt ?? 0 },
+      ...{ input, wanted: name, trace: this.args.context, attempt: before?.attempt ?? 0 },
       startWallMs: before?.startWallMs ?? 0,
     };
-    if (wait) this.#pause(call, before?.waitsFor ?? wait.value, !before?.waitsFor);
+    if (wait) this.waitFor(call, before?.waitsFor ?? wait.value, !before?.waitsFor);
     else if (before) this.#resume(call, before);
     else this.#attempt(call);
   }
 
   /** Goes on with a call where its node left it. */
   #resume(call: LiveCall, before: CallRecord): void {
+    if (call.skill.peer && before.state !== 'retrying') return this.#forwarding.goOn(call);
     switch (before.state) {
       case 'waiting':
         return this.look(call);
       case 'checking':
-        return this.#verify(call);
+        return verifyCall(this, call);
       case 'running':
         return this.#failed(call, cutOff(call), before.hasReached !== false);
       default:
@@ -257,11 +272,11 @@ export class Run {
     }
   }
 
-  #ended(live: LiveStep, index: number, result: Result<Json>): void {
+  ended(live: LiveStep, index: number, result: Result<Json>): void {
     const told = result.ok ? undefined : live.toldOf(index, result.error);
     const { attempt } = this.recordOf(live.step.id, index) ?? {};
     const place = { step: live.step, call: index };
-    if (told) this.emit(given({ ...place, ...told }, attempt, this.#args.log.store(told.value)));
+    if (told) this.emit(given({ ...place, ...told }, attempt, this.args.log.store(told.value)));
     live.end(index, told ? success(told.value) : result);
     this.#fill(live);
   }
@@ -280,7 +295,8 @@ export class Run {
 
   /** Takes from the budget what an attempt may cost, and writes it down; the skill is called after that. */
   #attempt(call: LiveCall): void {
-    const wanted = { attempts: 1, cpuMs: call.contract.resources.cpuMs };
+    const { cpuMs } = call.contract.resources;
+    const wanted = call.skill.peer ? { attempts: 1 } : { attempts: 1, cpuMs };
     const go = (granted: Result<Granted>): void => this.#begin(call, granted);
     if (!this.#isResting) this.budget.take({ call: nameOf(call, call.attempt + 1), wanted, go });
   }
@@ -289,20 +305,31 @@ export class Run {
     // The next life of the run begins it.
     if (this.#isResting) return;
     const error = this.#stopped() ?? (granted.ok ? undefined : granted.error);
-    if (error) return this.#short(before, error);
-    const call = nextAttempt(before, granted, this.#ctx.clock.wallMs());
+    if (error) return this.short(before, error);
+    const call = nextAttempt(before, granted, this.nowMs);
     this.emit(startOfAttempt(call));
-    this.#begun.push(call);
+    if (call.skill.peer) this.#forwarding.goOn(call);
+    else this.#begun.push(call);
+  }
+
+  /** Settles when what this turn decides is on the record, and known to whoever would go on with the run. @returns why a call may not be made */
+  async beforeEffect(call: LiveCall): Promise<SkeinError | undefined> {
+    // The turn ends first.
+    await undefined;
+    const lost = await this.#written;
+    const isShared = !lost && reachesOut(call.skill);
+    const refused = isShared ? await sharedFirst(call, this.log, this.#ctx.clock) : lost;
+    return refused ?? this.#ending();
   }
 
   /** Nothing more is begun for a call: its run fails, or stands still until somebody gives it more. */
-  #short({ live, call }: LiveCall, error: SkeinError): void {
+  short({ live, call }: LiveCall, error: SkeinError): void {
     const isPause = error.code === 'BUDGET_EXCEEDED' && this.budget.isAsked;
-    if (!isPause) this.#ended(live, call, { ok: false, error });
+    if (!isPause) this.ended(live, call, { ok: false, error });
     else if (!this.#isResting) this.pause('its budget', { spent: error });
   }
 
-  #answered(call: LiveCall, answer: Execution | SkeinError): void {
+  answered(call: LiveCall, answer: Execution | SkeinError): void {
     this.#judge(call, answer);
     this.budget.settle(nameOf(call, call.attempt));
   }
@@ -313,28 +340,28 @@ export class Run {
       if (result.ok) return this.#succeeded(call, answer, result.value);
       if (isOwnHalt(result.error)) return this.interrupt(result.error);
       const isHeld = result.error.code === 'APPROVAL_REQUIRED' && !isOnce(call.skill);
-      if (isHeld && this.#args.approvals) return this.#wait(call, answer, result.error);
+      if (isHeld && this.args.approvals) return this.#wait(call, answer, result.error);
       // Who is lost tells nothing of what was done: the record does.
       const { hasReached = true } = this.recordOf(call.step.id, call.call) ?? {};
       return this.#failed(call, answer, hasReached || answer.usage.hostCalls > 0);
     }
     // Its beginning is not on the record, so it was not begun.
     this.#record.attempts--;
-    this.#ended(call.live, call.call, { ok: false, error: answer });
+    this.ended(call.live, call.call, { ok: false, error: answer });
   }
 
   #succeeded(call: LiveCall, execution: Execution, value: Json): void {
     const { step, skill, attempt, live } = call;
-    const output = this.#args.log.store(value);
+    const output = this.args.log.store(value);
     this.emit({
       ...{ type: 'attempt.succeeded', step: step.id, call: call.call, attempt },
       ...{ ...packageOf(skill), ...howItWasMade(execution), output },
-      ...toRepeat(execution, step, this.#args.log),
+      ...toRepeat(execution, step, this.args.log),
     });
     const refused = this.#held.hold(value);
-    if (refused) this.#ended(live, call.call, { ok: false, error: refused });
-    else if (replicasOf(step)) this.#verify(call, execution);
-    else this.#ended(live, call.call, success(value));
+    if (refused) this.ended(live, call.call, { ok: false, error: refused });
+    else if (replicasOf(step)) verifyCall(this, call, execution);
+    else this.ended(live, call.call, success(value));
   }
 
   /** `hasReachedOutside`: it may have changed something there. */
@@ -344,15 +371,15 @@ export class Run {
     if (result.ok) return;
     const error = whyFailedAt(result.error, call, this.budget, hasReachedOutside);
     const before = this.recordOf(step.id, call.call) ?? {};
-    const terms = { system: this.#ctx.system, args: this.#args, budget: this.budget };
+    const terms = { system: this.#ctx.system, args: this.args, budget: this.budget };
     const { retryInMs, pausedBy, instead, ...by } = whatNext(call, error, before, terms);
     const place = { step: step.id, call: call.call, attempt, ...packageOf(skill), thread };
-    const tape = toRepeat(execution, step, this.#args.log);
+    const tape = toRepeat(execution, step, this.args.log);
     this.emit({ type: 'attempt.failed', ...place, usage, error, retryInMs, ...tape, ...by });
     // The call is made again when the run goes on.
     if (pausedBy) return this.#isResting ? undefined : this.pause(pausedBy, { spent: error });
-    if (instead !== undefined) return this.#given(call, this.#args.log.store(instead), by);
-    if (retryInMs === null) return this.#ended(live, call.call, { ok: false, error });
+    if (instead !== undefined) return this.#given(call, this.args.log.store(instead), by);
+    if (retryInMs === null) return this.ended(live, call.call, { ok: false, error });
     this.#pending++;
     this.#retries++;
     const again = (): void => {
@@ -365,23 +392,25 @@ export class Run {
   // --- waiting
 
   /** A call that nobody answers but the clock, or whoever sends a signal. */
-  #pause(call: LiveCall, wait: Wait, isNew: boolean): void {
+  waitFor(call: LiveCall, wait: Wait, isNew: boolean): void {
     const { step, call: index } = call;
     if (isNew) this.emit({ type: 'step.paused', step: step.id, call: index, wait });
-    const leftMs = (wait.untilMs ?? Number.POSITIVE_INFINITY) - this.#ctx.clock.wallMs();
+    const leftMs = (wait.untilMs ?? Number.POSITIVE_INFINITY) - this.nowMs;
     const [signal] = wait.kind === 'signal' ? (this.#record.signals.get(wait.name) ?? []) : [];
     if (signal || (leftMs <= 0 && wait.kind === 'time')) {
       this.#given(call, signal ?? { value: null });
+    } else if (leftMs <= 0 && wait.kind === 'peer') {
+      this.#forwarding.goOn(call);
     } else if (leftMs <= 0) {
       const name = wait.kind === 'signal' ? wait.name : '';
       const missed = failure('SIGNAL_MISSED', { step: step.id, signal: name });
-      this.#ended(call.live, index, missed);
+      this.ended(call.live, index, missed);
     } else if (leftMs < SHORT_MS) {
       this.#pending++;
-      const again = (): void => this.#pause(call, wait, false);
+      const again = (): void => this.waitFor(call, wait, false);
       this.#ctx.after(`wait ${step.id}/${index}`, leftMs, 'settled', again);
     } else {
-      this.#paused.add(() => this.#pause(call, wait, false));
+      this.#paused.add(() => this.waitFor(call, wait, false));
       const lookInMs = Math.min(leftMs, ATTEMPT_MS);
       this.#ctx.after(`wait ${step.id}/${index}`, lookInMs, 'lookAgain');
     }
@@ -391,7 +420,7 @@ export class Run {
   #given({ step, skill, live, call, attempt }: LiveCall, output: StoredValue, by = {}): void {
     const place = { step, call, skill: skill.manifest.name };
     this.emit({ ...given(place, attempt, output), ...by });
-    this.#after(this.#args.log.load(output), (value) => this.#ended(live, call, value));
+    this.after(this.args.log.load(output), (value) => this.ended(live, call, value));
   }
 
   /** A moment may have come, or a signal. */
@@ -415,8 +444,8 @@ export class Run {
 
   look(call: LiveCall): void {
     const approval = this.#approvalOf(call);
-    const decision = decisionOn(approval, this.#args.approvals, this.#ctx.system);
-    this.#after(decision, (decided) => this.#decided(call, decided));
+    const decision = decisionOn(approval, this.args.approvals, this.#ctx.system);
+    this.after(decision, (decided) => this.#decided(call, decided));
   }
 
   #approvalOf({ step, call }: LiveCall): string {
@@ -427,7 +456,7 @@ export class Run {
   #decided(call: LiveCall, decision: Result<'go' | 'wait'>): void {
     const { step, call: index, live } = call;
     const stopped = this.#stopped();
-    if (stopped) return this.#ended(live, index, { ok: false, error: stopped });
+    if (stopped) return this.ended(live, index, { ok: false, error: stopped });
     if (!decision.ok)
       return this.#failed(call, failedWith(decision.error, invocationOf(call)), false);
     if (decision.value === 'wait')
@@ -438,43 +467,11 @@ export class Run {
     this.#begun.push(call);
   }
 
-  // --- verification
-
-  /** Without an execution: that of an earlier life of the run. */
-  #verify(call: LiveCall, execution?: Execution): void {
-    const { log, verifier } = this.#args;
-    const made = execution ?? pastExecution(this.recordOf(call.step.id, call.call), log);
-    const go = (granted: Result<Granted>): void => {
-      if (!granted.ok) return this.#short(call, granted.error);
-      const parts = { verifier, system: this.#ctx.system, cpuMs: granted.value.cpuMs ?? 0 };
-      this.#after(verdictOn(call, made, parts), (judged) => {
-        this.#verified(call, judged);
-        this.budget.settle(`${nameOf(call, call.attempt)}/verify`);
-      });
-    };
-    const verify = replicasOf(call.step) ?? { replicas: 1, quorum: 1 };
-    const wanted = { cpuMs: verificationMs(verify, call.contract.resources.cpuMs) };
-    this.budget.take({ call: `${nameOf(call, call.attempt)}/verify`, wanted, go });
-  }
-
-  #verified(call: LiveCall, verdict: Result<Verdict>): void {
-    const { step, skill, live, call: index } = call;
-    if (!verdict.ok) return this.#ended(live, index, verdict);
-    const { result, agreeing, executions, usage } = verdict.value;
-    const { replicas = 0 } = step.verify ?? {};
-    const output = result.ok ? { output: this.#args.log.store(result.value) } : {};
-    this.emit({
-      ...{ type: 'step.verified', step: step.id, call: index, skill: skill.manifest.name },
-      ...{ agreeing, replicas, executions, usage, ...output },
-    });
-    this.#ended(live, index, result);
-  }
-
   // --- bounds
 
   /** Why nothing new may begin. */
   #stopped(isNew = false): SkeinError | undefined {
-    const isLast = isNew && findsOut(this.#args.plan, this.#record);
+    const isLast = isNew && findsOut(this.args.plan, this.#record);
     const isStopped = isLast || (this.#record.failed ?? this.#outcome);
     return isStopped && skeinError('RUN_CANCELLED', { reason: 'another step failed' });
   }
@@ -487,9 +484,9 @@ export class Run {
   // --- writing it down
 
   #started(): RunRecord {
-    const started = startOf(this.#args, this.#ctx.system.node);
+    const started = startOf(this.args, this.#ctx.system.node);
     this.#events.push(started);
-    return newRecord(started, this.#ctx.clock.wallMs());
+    return newRecord(started, this.nowMs);
   }
 
   recordOf(step: string, call: number): CallRecord | undefined {
@@ -497,12 +494,12 @@ export class Run {
   }
 
   emit(event: RunEvent): void {
-    take(this.#record, event, this.#ctx.clock.wallMs());
+    take(this.#record, event, this.nowMs);
     this.#events.push(event);
   }
 
   /** Acts on what `work` gives, in a turn of its own. */
-  #after<T>(work: Promise<T>, act: (value: T) => void): void {
+  after<T>(work: Promise<T>, act: (value: T) => void): void {
     this.#pending++;
     const next = work.then(
       (value) => () => act(value),
@@ -525,14 +522,14 @@ export class Run {
     const [events, begun] = [this.#events, this.#begun];
     this.#events = [];
     this.#begun = [];
-    const { log, pool } = this.#args;
+    const { log, pool } = this.args;
     const [system, outcome] = [this.#ctx.system, this.#outcome];
     if (events.length > 0) this.#written = log.append(events);
     const written = this.#written;
     if (outcome) {
       const isOver = this.#record.outcome !== undefined;
       const end: RunEnd = isOver ? { kind: 'over', outcome } : { kind: 'undo' };
-      void sharedAtEnd(written, this.#args).then((lost) => this.#finish(end, lost));
+      void sharedAtEnd(written, this.args).then((lost) => this.#finish(end, lost));
       return this.#ctx.stop();
     }
     for (const call of begun) {
@@ -542,11 +539,8 @@ export class Run {
       const invocation = { ...invocationOf(call), ...spends, ...reach };
       const { callLeftMs } = this.budget;
       const answer = async (): Promise<Execution | SkeinError> =>
-        (await written) ??
-        (reachesOut(call.skill) ? await sharedFirst(call, log, system.clock) : undefined) ??
-        this.#ending() ??
-        execute(call, invocation, { system, pool }, callLeftMs);
-      this.#after(answer(), (execution) => this.#answered(call, execution));
+        (await this.beforeEffect(call)) ?? execute(call, invocation, { system, pool }, callLeftMs);
+      this.after(answer(), (execution) => this.answered(call, execution));
     }
     if (!mayPark) return;
     const stands = { isPaused: this.#record.paused !== undefined, isRested: this.#isResting };
@@ -558,25 +552,26 @@ export class Run {
   end(failed: RunFailure | undefined): void {
     if (this.#outcome || isVain(this.#record, failed)) return;
     this.#record.failed ??= failed;
-    const { runId, pool } = this.#args;
+    const { runId, pool } = this.args;
     if (this.#live.size > 0) this.#ctx.tell(pool as RefOf<typeof skillPoolActor>, 'giveUp', runId);
     const { step } = this.#record.failed ?? {};
     const because = step === undefined ? 'the run ended' : `step ${step} failed`;
     for (const id of this.#waiting.ids) this.emit({ type: 'step.skipped', step: id, because });
     const outcome = this.#result();
     this.#outcome = outcome;
-    const undoing = toUndo(this.#args.plan, this.#record);
+    const undoing = toUndo(this.args.plan, this.#record);
     if (undoing) return this.emit({ type: 'run.undoing', ...undoing });
     const recorded: RecordedOutcome = outcome.ok
-      ? { ...outcome, value: this.#args.log.store(outcome.value as Json) }
+      ? { ...outcome, value: this.args.log.store(outcome.value as Json) }
       : outcome;
     this.emit({ type: 'run.completed', outcome: recorded });
   }
 
   #finish(end: RunEnd, lost: SkeinError | undefined): void {
     this.#held.giveBack();
+    this.#forwarding.leave();
     if (!lost) this.#finished.resolve(end);
-    else if (this.#args.log.isBegun) this.#finished.resolve({ kind: 'cut', error: lost });
+    else if (this.args.log.isBegun) this.#finished.resolve({ kind: 'cut', error: lost });
     else {
       const outcome = { ok: false, error: lost, ...this.#facts() } as const;
       this.#finished.resolve({ kind: 'over', outcome });
@@ -584,7 +579,7 @@ export class Run {
   }
 
   #facts(): OutcomeFacts {
-    const { runId, correlationId } = this.#args;
+    const { runId, correlationId } = this.args;
     const { attempts, usage } = this.#record;
     return { runId, correlationId, attempts, usage, elapsedMs: Math.max(0, this.budget.workedMs) };
   }
@@ -593,7 +588,7 @@ export class Run {
     const failed = endOf(this.#record);
     const facts = this.#facts();
     if (failed) return { ok: false, ...failed, ...facts };
-    const output = outputOf(this.#args.plan, { ...this.#args, steps: this.#outputs });
+    const output = outputOf(this.args.plan, { ...this.args, steps: this.#outputs });
     return output.ok ? { ...output, ...facts } : { ...output, ...facts };
   }
 }

@@ -25,8 +25,9 @@ const isDone = ({ state }: CallRecord): boolean => state === 'done';
 const isUnsure = ({ state, hasReached }: CallRecord): boolean =>
   state === 'failed' && hasReached !== false;
 /** It may have done something outside, and will say so when it is made again. */
-const isOpen = ({ state, hasReached }: CallRecord): boolean =>
-  (state === 'running' || state === 'retrying') && hasReached !== false;
+const isOpen = ({ state, hasReached, forwarded }: CallRecord): boolean =>
+  (state === 'running' || state === 'retrying' || (state === 'waiting' && Boolean(forwarded))) &&
+  hasReached !== false;
 
 const stepsWith = (
   { steps }: Pick<Plan, 'steps'>,

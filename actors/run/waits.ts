@@ -12,6 +12,15 @@ import {
 export type Wait =
   | { readonly kind: 'approval'; readonly approval: string; readonly untilMs: number }
   | { readonly kind: 'time'; readonly untilMs: number }
+  /** It is asked again at `untilMs`. `isAway`: it does not answer; else its own run waits. */
+  | {
+      readonly kind: 'peer';
+      readonly peer: string;
+      readonly reason: string;
+      readonly isAway: boolean;
+      readonly sinceMs: number;
+      readonly untilMs: number;
+    }
   | {
       readonly kind: 'signal';
       readonly name: string;

@@ -23,6 +23,7 @@ import {
   TurnsByName,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
+import { PEER_BODY_BYTES, PEER_PATH } from '../../runtime/index.ts';
 import {
   CONSOLE_HEADERS,
   type ConsoleFile,
@@ -39,6 +40,8 @@ import { EventData, openAiError } from './models.ts';
 import { openApi } from './openapi.ts';
 import type { Asked, Operation } from './operation.ts';
 import { INPUT_BYTES, OPERATIONS } from './operations.ts';
+import { CARD_PATH } from './peer-card.ts';
+import { PeerDoor } from './peer-door.ts';
 import { detailOf } from './run-views.ts';
 import { Quotas } from './tenants.ts';
 
@@ -116,7 +119,9 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   const quotas = new Quotas(options.dataDir, options.ports, options.onTrouble);
   // Whatever is wrong there is told now; others may look at their runs all the same.
   quotas.termsOf('');
-  const door: Door = { ...options, node, quotas, events, crowd, costly: new TurnsByName() };
+  const { onTrouble = () => undefined } = options;
+  const peers = new PeerDoor({ ...options, node, quotas, onTrouble });
+  const door: Door = { ...options, node, quotas, events, crowd, peers, costly: new TurnsByName() };
   const serve = (request: IncomingMessage, response: ServerResponse): void => {
     answer(request, response, door).catch((thrown: unknown) =>
       sendProblem(response, errorOf(thrown)),
@@ -138,6 +143,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     server.listen(port, host, () => resolve(undefined));
   });
   if (listening) return failure('PORT_UNAVAILABLE', { host, port, reason: listening.message });
+  peers.open();
   const { port: own } = server.address() as AddressInfo;
   const name = host.includes(':') ? `[${host}]` : host;
   return success({
@@ -147,7 +153,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
         if (server instanceof TlsServer) server.setSecureContext(contextOf(renewed));
         Object.assign(door, { tls: renewed });
       }),
-    close: () => closed(server),
+    close: () => peers.close().then(() => closed(server)),
   });
 }
 
@@ -175,6 +181,7 @@ interface Door extends HttpServerOptions {
   readonly quotas: Quotas;
   readonly events: EventStreams;
   readonly crowd: Crowd;
+  readonly peers: PeerDoor;
   /** Each tenant has one of them at a time. */
   readonly costly: TurnsByName;
 }
@@ -190,6 +197,8 @@ async function answer(
   const stranger = strangerIn(headers, door);
   if (stranger) return problem(stranger);
   if (url?.pathname === '/v1/health' && /^(GET|HEAD)$/.test(method)) return health(response, door);
+  if (url?.pathname === PEER_PATH && method === 'POST') return peer(request, response, door);
+  if (url?.pathname === CARD_PATH && method === 'GET') return card(request, response, door);
   // The page itself holds nothing: whoever looks brings their key.
   const file = method === 'GET' && url ? await consoleFile(url.pathname) : undefined;
   if (file) return sendFile(response, file, /\bgzip\b/.test(`${headers['accept-encoding']}`));
@@ -253,6 +262,29 @@ async function answer(
   const isWelcome = (): boolean => callerIn(headers, door).ok;
   const { run, version } = result.value as { run: string; version: number | null };
   await door.events.send(response, run, { version, told, isWelcome });
+}
+
+/** Nothing of its body is read before its head has shown whose it is. */
+async function peer(request: IncomingMessage, response: ServerResponse, { peers, crowd }: Door) {
+  const knock = peers.admit((request.headers.authorization ?? '').replace(/^Skein-Peer /, ''));
+  if (!knock.ok) return sendProblem(response, knock.error);
+  const { caller } = knock.value;
+  const check = (value: unknown) => ({ ok: true, value }) as const;
+  const bound = crowd.bound(caller, response, PEER_BODY_BYTES + 2);
+  const body =
+    crowd.enter(caller, response) ?? (await readChecked(request, { method: 'POST', check }, bound));
+  if (!body.ok) return sendProblem(response, body.error);
+  const left = new AbortController();
+  response.once('close', () => left.abort(GONE));
+  const way = { left: left.signal, bytesMax: PEER_BODY_BYTES - 2 };
+  send(response, 200, await peers.answer(knock.value, body.value, way));
+}
+
+/** Anybody may ask for it, so the node is asked for one at a time. */
+async function card({ headers }: IncomingMessage, response: ServerResponse, door: Door) {
+  const url = `${door.tls ? 'https' : 'http'}://${headers.host}${PEER_PATH}`;
+  const made = await door.costly.take(CARD_PATH, () => door.peers.card(url));
+  return made.ok ? send(response, 200, made.value) : sendProblem(response, made.error);
 }
 
 /** As fast as it is read. */

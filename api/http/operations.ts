@@ -146,7 +146,7 @@ function refuseSkills(
   { steps, run }: RunReport,
   allowed: readonly string[] | undefined,
 ): Failure | undefined {
-  const names = steps.map(({ skill }) => skill.replace(/@.*/, ''));
+  const names = steps.map(({ skill }) => skill.replace(/^.*:|@.*/g, ''));
   const refused = allowed && names.find((name) => !allowed.includes(name));
   if (refused === undefined) return undefined;
   const reason = `tenant ${run.tenant} does not list it`;

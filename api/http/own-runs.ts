@@ -62,6 +62,7 @@ interface Begin extends Door {
   readonly idempotencyKey: string | undefined;
   /** Instead of what `body` names: the door itself vouches for it. */
   readonly target?: ControlRun['target'];
+  readonly origin?: ControlRun['origin'];
   readonly left: AbortSignal;
   /** Hears all that happens in it, for as long as somebody waits. */
   readonly onEvent?: (event: RunEvent) => void;
@@ -104,7 +105,7 @@ async function beginOnce(
   key: string,
   target: ControlRun['target'],
 ): Promise<Result<RunId>> {
-  const runId = `run-${digest(`${asked.caller.tenant}\n${key}`)}` as RunId;
+  const runId = runIdFor(asked.caller, key);
   const text = checkedCanonicalJson(asked.body, 'body');
   if (!text.ok) return text;
   const request = digest(text.value);
@@ -135,11 +136,15 @@ async function sameRun(
   return failure('IDEMPOTENCY_KEY_REUSED', { key: asked.idempotencyKey?.slice(0, 100) ?? '' });
 }
 
+/** Of the run that is begun by an idempotency key. */
+export const runIdFor = ({ tenant }: Caller, key: string): RunId =>
+  `run-${digest(`${tenant}\n${key}`)}` as RunId;
+
 const digest = (text: string): string => hash('sha256', text).slice(0, 16);
 
 /** Settles as soon as the run has begun: it goes on by itself. */
 const begin = (
-  { caller, node, body, quotas, left, onEvent }: Begin,
+  { caller, node, body, quotas, left, onEvent, origin }: Begin,
   { labels, ...wish }: Pick<ControlRun, 'target'> & Pick<RunWish, 'labels'> & { runId?: RunId },
 ): Promise<Result<RunId>> =>
   quotas.admit({ tenant: caller.tenant, node }, async (profile) => {
@@ -152,6 +157,7 @@ const begin = (
         tenant: caller.tenant,
         labels: { ...body.labels, ...labels, [KEY_LABEL]: caller.id },
       },
+      ...(origin ? { origin } : {}),
       ...(body.input === undefined ? {} : { input: body.input as Json }),
     };
     const hear = (event: RunEvent): void => {

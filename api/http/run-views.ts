@@ -63,8 +63,10 @@ export const RunSchema = object({
   ),
   waitsFor: Type.Array(
     object({
-      kind: Type.String({ description: 'approval, time, signal or nats' }),
-      name: orNull(Type.String({ description: 'Of the signal, or the ID of the approval.' })),
+      kind: Type.String({ description: 'approval, time, signal, peer or nats' }),
+      name: orNull(
+        Type.String({ description: 'Of the signal or the peer, or the ID of the approval.' }),
+      ),
       question: Type.Optional(
         Type.String({ description: 'What whoever sends the signal is asked.' }),
       ),
@@ -136,9 +138,14 @@ export const REQUEST_LABEL = 'skein/request';
 /** Who has begun it: the ID of a key. */
 export const KEY_LABEL = 'skein/key';
 
+function nameIn(wait: RunReport['waits'][number]): string | null {
+  if (wait.kind === 'peer') return wait.peer;
+  return 'name' in wait ? wait.name : 'approval' in wait ? wait.approval : null;
+}
+
 const waitOf = (wait: RunReport['waits'][number]) => ({
   kind: wait.kind,
-  name: 'name' in wait ? wait.name : 'approval' in wait ? wait.approval : null,
+  name: nameIn(wait),
   ...('question' in wait && wait.question ? { question: wait.question } : {}),
   until: wait.untilMs === null ? null : at(wait.untilMs),
 });
@@ -193,6 +200,8 @@ const TOLD = {
   'attempt.started': ['step', 'call', 'attempt'],
   'attempt.succeeded': ['step', 'call', 'attempt', 'skill'],
   'attempt.failed': ['step', 'call', 'attempt', 'skill', 'retryInMs', 'rule'],
+  'peer.event': ['step', 'call', 'peer', 'run', 'position', 'event'],
+  'peer.reached': ['step', 'call', 'peer'],
   'skill.logged': ['step', 'call', 'level', 'message', 'fields'],
   'model.streamed': ['step', 'call', 'text', 'at'],
 } as const;

@@ -91,7 +91,7 @@ function lineOf(entry: AuditEntry): string {
   const times = count > 1 ? ` ${count} times` : '';
   const tier = risk === 'low' ? '' : ` ${risk} risk`;
   const approved = approval === undefined ? '' : ` approval ${approval}`;
-  const who = `${name}@${version} of ${tenant}${by}${tier}${approved}${times}`;
+  const who = `${version ? `${name}@${version}` : name} of ${tenant}${by}${tier}${approved}${times}`;
   return [
     `${at}  ${end}  ${printable(what)}`,
     `${' '.repeat(16)}${printable(who)}`,

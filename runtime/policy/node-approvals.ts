@@ -54,11 +54,15 @@ export async function hearApprovals({
   readonly journal: Journal;
 }): Promise<void> {
   const known = await approvalsOf(system, approvals).list(LIST_MAX);
-  for (const { state, correlationId } of known.ok ? known.value : []) {
+  for (const { state, ...facts } of known.ok ? known.value : []) {
     if (state !== 'waiting' && state !== 'approved') continue;
-    const run = await index.find(correlationId);
+    const run = await index.find(runOf(facts));
     const events = run.ok && run.value ? await readRun(journal, run.value.runId) : undefined;
     const record = events?.ok ? recordOf(events.value) : undefined;
     if (record) await tellApprovals(record.approvals, { approvals, journal, system });
   }
 }
+
+/** What the run that has asked is found by. Those of one peer may share their correlation ID. */
+export const runOf = ({ askedBy, correlationId }: { askedBy?: string; correlationId: string }) =>
+  askedBy?.startsWith('run-') ? (askedBy.split('/')[0] as string) : correlationId;

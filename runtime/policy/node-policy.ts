@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Meter } from '@opentelemetry/api';
-import type { SkillPoolArgs } from '../../actors/index.ts';
+import type { Forward, SkillPoolArgs } from '../../actors/index.ts';
 import type { Journal, Json, Result, SkeinError, TimerHandle } from '../../contracts/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
 import {
@@ -192,6 +192,13 @@ export class NodePolicy {
     const options = { policyGeneration: this.#generation, toldOf: on };
     return judgePerson(this.#system, this.refs, request, options);
   }
+
+  /** Whether a call of a skill may go to a peer, which is on the audit log from now on. Failure: POLICY_DENIED. */
+  readonly permitForward = (skill: string, { peer, tenant, trace }: Forward) => {
+    const what = { action: 'peer.forward', resource: { type: 'Peer', id: peer }, attributes: {} };
+    const options = { policyGeneration: this.#generation, toldOf: trace.correlationId };
+    return judgePerson(this.#system, this.refs, { ...what, by: skill, tenant }, options);
+  };
 
   /** Looks at the file. What is the same as at the look before is read, and in force when this settles. */
   async look(): Promise<void> {

@@ -49,6 +49,7 @@ export const ACTIONS: Readonly<Record<string, ActionRow>> = {
     ...row('Operation', { role: 'String', key: 'String' }),
     principal: 'Person',
   },
+  'peer.forward': row('Peer', {}),
   'http.request': row('Host', HTTP, EFFECT),
   'fs.read': row('Path', PATH),
   'fs.list': row('Path', PATH),

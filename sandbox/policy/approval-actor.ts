@@ -13,8 +13,8 @@ export const approvalActor = defineActor({
     claim: (book, action: ActionFacts, ctx: ActorContext) => ctx.replyLater(book.claim(action)),
     take: (book, events: readonly ApprovalEvent[], ctx: ActorContext) =>
       ctx.replyLater(book.take(events)),
-    moved: (book, correlationId: string, ctx: ActorContext) =>
-      ctx.replyLater(book.moved(correlationId)),
+    moved: (book, run: Parameters<ApprovalBook['moved']>[0], ctx: ActorContext) =>
+      ctx.replyLater(book.moved(run)),
     vote: (book, vote: Vote, ctx: ActorContext) => ctx.replyLater(book.vote(vote)),
     list: (
       book,

@@ -124,10 +124,14 @@ export class ApprovalBook {
   }
 
   /** A run goes on elsewhere, with what was asked for and said here: nobody is to decide about it here any more. */
-  moved(correlationId: string): Promise<Result<null>> {
+  moved({
+    correlationId,
+    runId,
+  }: Record<'correlationId' | 'runId', string>): Promise<Result<null>> {
     return this.#next(async () => {
       for (const { facts, usedBy } of [...this.#approvals.values()]) {
         if (facts.correlationId !== correlationId || usedBy !== undefined) continue;
+        if (facts.askedBy?.startsWith(`${runId}/`) === false) continue;
         const { approval } = facts;
         const written = await this.#write({ type: 'approval.moved', body: { approval } }, false);
         if (!written.ok) return written;

@@ -26,6 +26,7 @@ export const ownPolicies = ({ log }: CapabilityGrants): readonly NamedPolicy[] =
   permit('skein.run', 'action == Action::"run"'),
   permit('skein.faults', 'action == Action::"fault.inject"'),
   permit('skein.api', 'action == Action::"api.call"'),
+  permit('skein.peers', 'action == Action::"peer.forward"'),
   ...(log ? [permit('skein.log', 'action == Action::"log"')] : []),
 ];
 

@@ -87,6 +87,7 @@ export const DATA_DIRECTORY: readonly Made[] = [
   database('runs'),
   database('state'),
   file(/^node\.key(\.partial)?$/, 'node key'),
+  file(/^peer\.key(\.partial)?$/, 'peers'),
   file(/^cluster\.json(\..+)?$/, 'cluster'),
   file(/^\.gitignore$/, 'data directory', IGNORE_TEXT),
   file(/^member-keys(\.partial)?$/, 'members', OWN_HEAD),

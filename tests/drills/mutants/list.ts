@@ -134,7 +134,7 @@ const ACTORS: readonly Mutant[] = [
   {
     name: 'a run is done before its events are kept',
     file: 'actors/run/run.ts',
-    from: 'void sharedAtEnd(written, this.#args).then((lost) => this.#finish(end, lost));',
+    from: 'void sharedAtEnd(written, this.args).then((lost) => this.#finish(end, lost));',
     to: 'this.#finish(end, undefined);',
   },
   {
@@ -172,8 +172,8 @@ const ACTORS: readonly Mutant[] = [
   {
     name: 'what reaches outside is begun before the cluster knows of it',
     file: 'actors/run/run.ts',
-    from: '(reachesOut(call.skill) ? await sharedFirst(call, log, system.clock) : undefined) ??',
-    to: '',
+    from: 'const isShared = !lost && reachesOut(call.skill);',
+    to: 'const isShared = false;',
     profile: 'gone-nodes',
   },
   {

@@ -88,6 +88,7 @@ describe('documents', () => {
       'docs/accounts.md',
       'docs/audits.md',
       'docs/promotion.md',
+      'docs/federation.md',
     ];
     const broken = pages.flatMap((page) => {
       const links = Array.from(

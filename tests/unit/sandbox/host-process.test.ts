@@ -373,7 +373,7 @@ describe('a host', () => {
   });
 
   test('yields the processor when it has had it for long, and not for having waited for it', async () => {
-    const times = { ranMs: 50_000, delayedMs: 0 };
+    const times = { ranMs: 50_000, delayedMs: 0, isStopped: false };
     const yielded: number[] = [];
     const { time, played, report, lease } = await startRun(
       { resources: { cpuMs: 60_000 } },

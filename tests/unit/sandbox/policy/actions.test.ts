@@ -8,7 +8,7 @@ import { ACTIONS } from '../../../../sandbox/policy/actions.ts';
 const TYPES = { String: 'string', Long: 'number', Bool: 'boolean', Strings: 'object' } as const;
 
 it('has a row for every call, for running and logging, and for what people do', () => {
-  const others = ['run', 'log', 'fault.inject', 'api.call'];
+  const others = ['run', 'log', 'fault.inject', 'api.call', 'peer.forward'];
   expect(Object.keys(ACTIONS).sort()).toEqual([...CALL_NAMES, ...others].sort());
 });
 

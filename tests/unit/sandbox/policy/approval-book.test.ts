@@ -197,7 +197,7 @@ describe('an approval', () => {
   it('goes with its run to another node: nobody decides about it here any more', async () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'ada');
-    await world.book.moved('c'.repeat(32));
+    await world.book.moved({ correlationId: 'c'.repeat(32), runId: 'run-1' });
     expect(await world.book.show(id)).toMatchObject({ error: { code: 'APPROVAL_NOT_FOUND' } });
     expect(await world.book.claim(action(['k', 1]))).toMatchObject({ ok: false });
     world.book = world.open();

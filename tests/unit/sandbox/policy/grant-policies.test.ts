@@ -30,6 +30,7 @@ describe('grants', () => {
       'skein.run',
       'skein.faults',
       'skein.api',
+      'skein.peers',
       'skein.log',
     ]);
   });

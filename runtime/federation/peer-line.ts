@@ -1,0 +1,136 @@
+/** Asks a peer one question, by HTTP or through a NATS. Nothing on the way is believed but what opens with the keys of the two. */
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { type Log, type Ports, reasonOf } from '../../contracts/index.ts';
+import type { HttpClient } from '../../host/index.ts';
+import { dialNats, newEnvelope, withoutPassword } from '../../transport/index.ts';
+import {
+  bodiesOf,
+  checkAnswer,
+  PEER_BODY_BYTES,
+  PEER_PATH,
+  type PeerAnswer,
+  type PeerQuestion,
+  peerSubject,
+} from './messages.ts';
+import type { Federation, Peer } from './peers-file.ts';
+
+/** What it takes to reach peers. */
+export interface LinePorts extends Pick<Ports, 'clock' | 'random'> {
+  readonly http: HttpClient;
+  readonly log: Log;
+}
+
+/** No answer of the peer. `isFinal`: whoever is at its address says that to ask again will not help. */
+export interface Silence {
+  readonly silence: string;
+  readonly isFinal?: true;
+}
+
+/** For the way there and back, and for a busy peer. */
+const ANSWER_MS = 15_000;
+
+interface Letter {
+  readonly url: URL;
+  readonly key: string;
+  readonly head: string;
+  readonly body: string;
+  readonly caFile: string | undefined;
+  readonly timeoutMs: number;
+  readonly left: AbortSignal;
+}
+type Carried = { readonly status: number; readonly body: string } | Silence;
+
+/** Never rejects. */
+export async function askPeer(
+  { key, folder }: Federation,
+  peer: Peer,
+  question: PeerQuestion,
+  { left, ...ports }: LinePorts & { readonly left: AbortSignal },
+): Promise<PeerAnswer | Silence> {
+  const { random, clock } = ports;
+  const envelope = newEnvelope(key, peer.key, { random, atMs: clock.wallMs() });
+  if (!envelope) return { silence: 'its `key` in peers.yaml is none', isFinal: true };
+  if (peer.url === undefined) return { silence: 'it has no `url` in peers.yaml', isFinal: true };
+  const bodies = bodiesOf(envelope, random);
+  const letter: Letter = {
+    ...{ url: new URL(peer.url), key: peer.key, left },
+    ...{ head: envelope.head, body: bodies.seal('question', question) },
+    caFile: peer.ca === undefined ? undefined : resolve(folder, peer.ca),
+    timeoutMs: ANSWER_MS + ('holdMs' in question ? question.holdMs : 0),
+  };
+  if (letter.body.length > PEER_BODY_BYTES) return tooLarge(PEER_BODY_BYTES);
+  const carry = letter.url.protocol.startsWith('http') ? byHttp : byNats;
+  const carried = await carry(letter, ports).catch((thrown) => ({ silence: reasonOf(thrown) }));
+  const at = withoutPassword(peer.url).replace(/\/$/, '');
+  if ('silence' in carried) return { ...carried, silence: `${at}: ${carried.silence}` };
+  if (carried.status !== 200) return refusedBy(at, carried);
+  const answer = checkAnswer(bodies.open('answer', carried.body));
+  return answer.ok ? answer.value : { silence: `${at}: what answers there has not its key` };
+}
+
+/** Anybody on the way may have said it. */
+function refusedBy(at: string, { status, body }: Exclude<Carried, Silence>): Silence {
+  const [, detail = `it answers with status ${status}`] =
+    /"detail":"([^"]{1,300})/.exec(body) ?? [];
+  const isFinal = status >= 300 && status < 500 && status !== 408 && status !== 429;
+  return { silence: `${at}: ${detail}`, ...(isFinal ? { isFinal } : {}) };
+}
+
+const tooLarge = (bytes: number): Silence => ({
+  silence: `a message that way has ${Math.floor((bytes * 3) / 4)} bytes at most`,
+  isFinal: true,
+});
+
+async function byHttp(letter: Letter, { http }: LinePorts): Promise<Carried> {
+  const { url, head, body, caFile, timeoutMs, left: signal } = letter;
+  const [hostname, secure] = [url.hostname.replace(/^\[|\]$/g, ''), url.protocol === 'https:'];
+  let silence = 'it has no address';
+  for (const address of await http.resolve(hostname)) {
+    const reply = await http.send({
+      ...{ address, hostname, secure, port: Number(url.port || (secure ? 443 : 80)) },
+      ...{ method: 'POST', hostHeader: url.host, timeoutMs, signal, maxBytes: PEER_BODY_BYTES },
+      path: `${url.pathname.replace(/\/$/, '')}${PEER_PATH}`,
+      headers: { authorization: `Skein-Peer ${head}`, 'content-type': 'application/json' },
+      body: `"${body}"`,
+      ...(caFile === undefined ? {} : { ca: readFileSync(caFile, 'utf8') }),
+    });
+    if (reply.kind === 'answered') return reply;
+    if (reply.kind === 'too-large') return tooLarge(PEER_BODY_BYTES);
+    if (reply.kind !== 'failed') return { silence: `no answer within ${timeoutMs / 1_000} s` };
+    silence = WHY[reply.reason] ?? reply.reason;
+    if (/CERT|SIGNATURE/.test(reply.reason))
+      return { silence: `its certificate is not trusted (${silence}); \`ca\` names who vouches` };
+  }
+  return { silence };
+}
+
+const WHY: Readonly<Record<string, string>> = {
+  ECONNREFUSED: 'nobody listens there',
+  ECONNRESET: 'the connection was cut',
+  EPROTO: 'it speaks no TLS',
+};
+
+/** A connection for each question, as by HTTP: nothing is kept open to a stranger's server. */
+async function byNats(letter: Letter, { log }: LinePorts): Promise<Carried> {
+  const { url, key, head, body, caFile, timeoutMs: timeout, left } = letter;
+  const access = { url: url.href.replace(/\/$/, ''), ...(caFile === undefined ? {} : { caFile }) };
+  const nats = await dialNats({ ...access, name: 'skein peer', log, isSecond: true });
+  if (!nats.ok) return { silence: nats.error.message };
+  const { connection, close } = nats.value;
+  const leave = (): void => void close();
+  left.addEventListener('abort', leave);
+  try {
+    const [message, bytesMax] = [`${head} ${body}`, connection.info?.max_payload ?? 0];
+    if (message.length > bytesMax) return tooLarge(bytesMax);
+    if (left.aborted) return { silence: 'given up' };
+    const said = (await connection.request(peerSubject(key), message, { timeout })).string();
+    return { status: Number(said.slice(0, 3)), body: said.slice(4) };
+  } catch (thrown) {
+    const reason = reasonOf(thrown);
+    return { silence: /no responders/.test(reason) ? 'nobody with its key listens there' : reason };
+  } finally {
+    left.removeEventListener('abort', leave);
+    await close();
+  }
+}

@@ -1,0 +1,430 @@
+/** Clusters hand work to each other: it is done once, ends as it would at home, and outlives either side. */
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { type AgentCard, verifyAgentCardSignature } from '@a2a-js/sdk';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { RunEvent } from '../../../actors/index.ts';
+import { verifyReceipt } from '../../../bin/verify-receipt.mjs';
+import { makeAuthority } from '../../../cli/authority.ts';
+import { type RunEventView, SkeinClient } from '../../../client.ts';
+import { type Json, type TenantId, valueIn } from '../../../contracts/index.ts';
+import { workIn } from '../../../telemetry/work.ts';
+import { peerKeyOf } from '../../../transport/index.ts';
+import { startTestNats } from '../../support/nats.ts';
+import { heardIn, type PeerCluster, startPeerCluster } from '../../support/peer-clusters.ts';
+import { handlerOf } from '../../support/sandbox.ts';
+import { skillFolders } from '../../support/skill-folder.ts';
+import { until } from '../../support/until.ts';
+import { withNats } from '../../support/with-nats.ts';
+
+/** A service that says which idempotency keys it has seen, fails while it is told to, and holds answers back. */
+const service = { keys: [] as string[], failures: 0, held: Promise.resolve(), host: '' };
+const server = createServer(async (request, response) => {
+  service.keys.push(`${request.url} ${request.headers['idempotency-key']}`);
+  await service.held;
+  response.writeHead(service.failures-- > 0 ? 503 : 200).end('{}');
+});
+function hold(): () => void {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  service.held = promise;
+  return resolve;
+}
+const post = (path: string) => ({ url: `http://${service.host}${path}`, method: 'POST' });
+
+const folders = skillFolders();
+const skill = (name: string, body: string, more: object = {}) =>
+  folders.make(
+    { name, input: true, output: true, resources: { cpuMs: 10_000, wallMs: 60_000 }, ...more },
+    { 'index.js': handlerOf(body) },
+  );
+const skillFoldersOfAll = [
+  skill('double', 'if (input.n < 0) throw new Error("below zero"); return 2 * input.n;'),
+  skill('note', 'await ctx.kv.set(input.key, 1); return input.key;', {
+    capabilities: { kv: true },
+  }),
+];
+const offers = ['double', 'note', 'hello', 'sleep', 'http_call', 'json_transform'];
+
+let home: PeerCluster;
+let mill: PeerCluster;
+const atHome = (peer: object = {}, more: object = {}) =>
+  home.says({ peers: { mill: { key: mill.key.text, url: mill.url, ...peer } }, ...more });
+const atMill = (peer: object = {}, more: object = {}) =>
+  mill.says({ offers, peers: { home: { key: home.key.text, ...peer } }, ...more });
+
+beforeAll(async () => {
+  await new Promise<void>((listens) => server.listen(0, '127.0.0.1', listens));
+  service.host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const policy = `permit (principal, action == Action::"http.request", resource == Host::"${service.host}");
+    @risk("medium") permit (principal, action == Action::"kv.set", resource);
+    forbid (principal == Skill::"json_transform", action == Action::"peer.forward", resource);`;
+  const http = { hosts: [service.host], methods: ['POST'], privateAddresses: true };
+  const tenants = JSON.stringify({ tenants: { '*': { grants: { http, kv: true } } } });
+  const ada = { name: 'ada', publicKey: peerKeyOf(new Uint8Array(32)).text };
+  const approvers = JSON.stringify({ approvers: [ada] });
+  const files = { 'policy.cedar': policy, 'tenants.yaml': tenants, 'approvers.yaml': approvers };
+  const wish = { skillFolders: skillFoldersOfAll, files };
+  [home, mill] = await Promise.all([
+    startPeerCluster('home', wish),
+    startPeerCluster('mill', wish),
+  ]);
+});
+beforeEach(() => {
+  Object.assign(service, { keys: [], failures: 0, held: Promise.resolve() });
+  atHome();
+  atMill();
+});
+afterAll(async () => {
+  await Promise.all([home.close(), mill.close()]);
+  server.close();
+  folders.remove();
+});
+
+const runIdIn = async (events: readonly RunEvent[]) =>
+  (await until('it has begun', () => events.find((each) => each.type === 'run.started'))).runId;
+const runThere = async (events: readonly RunEvent[]) =>
+  (await until('the peer has begun', () => events.find((each) => each.type === 'peer.event'))).run;
+const stateThere = async (run: string) => valueIn(await mill.node.query({ kind: 'run', run })).run;
+/** All that the record at home has of a run, once it is over. */
+async function followed(runId: string) {
+  const events: RunEvent[] = [];
+  const outcome = await until('it is over', async () => {
+    events.length = 0;
+    const heard = await home.node.runs.follow(runId, (event) => events.push(event));
+    return heard.ok && heard.value;
+  });
+  return { events, outcome };
+}
+const isInOrder = (events: readonly RunEvent[]): boolean =>
+  heardIn(events).every((each, at) => each.startsWith(`${at + 1} `));
+
+const TWICE = {
+  input: { n: 1 },
+  steps: [
+    { id: 'a', skill: 'double', input: { n: '${input.n}' } },
+    { id: 'b', skill: 'double', input: { n: '${steps.a}' } },
+  ],
+};
+
+describe('work goes to a peer', () => {
+  it('as a step, and its events are heard at home in order', async () => {
+    const run = home.run(
+      { steps: [{ ...TWICE.steps[0], place: { peer: 'mill' } }, TWICE.steps[1]] },
+      { n: 3 },
+    );
+    expect(await run).toMatchObject({ ok: true, value: 12, attempts: 2 });
+    expect(heardIn(run.events)).toEqual([
+      ...['1 run.started', '2 step.started', '3 attempt.started', '4 attempt.succeeded'],
+      ...['5 step.succeeded', '6 run.completed'],
+    ]);
+    expect(await stateThere(await runThere(run.events))).toMatchObject({
+      ...{ tenant: 'peer.home', correlationId: (await run).correlationId },
+    });
+  });
+
+  it('as a whole plan, as a plan in a plan, and by the name of its skill', async () => {
+    expect(await home.run({ ...TWICE, place: { peer: 'mill' } })).toMatchObject({
+      value: 4,
+      attempts: 1,
+    });
+    writeFileSync(join(home.dataDir, 'twice.yaml'), JSON.stringify({ plan: 'twice', ...TWICE }));
+    const each = { forEach: { items: [1, 2] }, input: { n: '${item}' }, place: { peer: 'mill' } };
+    const steps = [{ id: 'all', skill: './twice.yaml', ...each }];
+    expect(await home.run({ steps })).toMatchObject({ value: [4, 8], attempts: 2 });
+    expect(await home.run('mill:double@^1', { n: 4 })).toMatchObject({ value: 8 });
+  });
+
+  it('by a rule, for the tenants that the peer is for', async () => {
+    const peers = async (run: ReturnType<PeerCluster['run']>) => {
+      expect(await run).toMatchObject({ value: 4 });
+      return run.events.filter((each) => each.type === 'attempt.started' && each.peer).length;
+    };
+    atHome({ forward: { skills: ['double'] } });
+    expect(await peers(home.run(TWICE))).toBe(2);
+    expect(await peers(home.run(TWICE, {}, { tenant: 'acme' as TenantId }))).toBe(0);
+    atHome({ forward: { plans: ['test'] } });
+    expect(await peers(home.run(TWICE))).toBe(1);
+  });
+
+  it.each<[string, Json]>([
+    ['double', { n: -1 }],
+    ['hello', { nam: 'Ada' }],
+    ['http_call', { url: 'https://example.com/' }],
+  ])('and %s fails there of what it fails of at home', async (name, input) => {
+    const [here, there] = [await home.run(name, input), await home.run(`mill:${name}`, input)];
+    if (here.ok || there.ok) throw new Error('it was to fail');
+    expect(there.error.code).toBe(here.error.code);
+    expect(there.error.message).toMatch(/^at peer mill: /);
+  });
+
+  it('and is tried again there, under one idempotency key, also when somebody says so later', async () => {
+    service.failures = 3;
+    const retry = { attempts: 2, minMs: 0 };
+    const run = home.run({
+      steps: [{ id: 'a', skill: 'mill:http_call', input: post('/a'), retry }],
+    });
+    expect(await run).toMatchObject({ error: { code: 'HTTP_STATUS' }, attempts: 1 });
+    expect(service.keys).toHaveLength(2);
+    const { runId } = await run;
+    valueIn(await home.node.runs.retry(runId, { by: 'ada' }));
+    const { events, outcome } = await followed(runId);
+    expect(outcome).toMatchObject({ ok: true });
+    expect([service.keys.length, new Set(service.keys).size]).toEqual([4, 1]);
+    expect(isInOrder(events)).toBe(true);
+  });
+
+  it('and is taken back there', async () => {
+    const undo = { skill: 'http_call', input: post('/cancel') };
+    const run = home.run({
+      steps: [
+        { id: 'a', skill: 'http_call', input: post('/book'), undo, place: { peer: 'mill' } },
+        { id: 'b', skill: 'double', input: { n: -1 }, needs: ['a'] },
+      ],
+    });
+    expect(await run).toMatchObject({ error: { code: 'SKILL_THREW' } });
+    expect(service.keys.map((each) => each.split(' ')[0])).toEqual(['/book', '/cancel']);
+    expect(heardIn(run.events).filter((each) => each.endsWith('run.started'))).toHaveLength(2);
+  });
+
+  it('with no more than is left of the budget, and what it used counts', async () => {
+    const steps = [{ id: 'a', skill: 'mill:http_call', input: post('/a') }];
+    const short = await home.run({ steps, budget: { egressBytes: 0 } });
+    expect([short.ok || short.error.code, service.keys]).toEqual(['BUDGET_EXCEEDED', []]);
+    const run = home.run({ steps, budget: { egressBytes: 5_000, cpuMs: 9_000 } });
+    expect((await run).usage.egressBytes).toBeGreaterThan(0);
+    const there = await mill.node.query({ kind: 'run', run: await runThere(run.events) });
+    expect(valueIn(there).budget).toEqual({ egressBytes: 5_000, cpuMs: 9_000 });
+  });
+
+  it('where people decide about each call by itself, though all have one correlation ID', async () => {
+    const forEach = { items: ['x', 'y'] };
+    const run = home.run({
+      steps: [{ id: 'a', skill: 'mill:note', forEach, input: { key: '${item}' } }],
+    });
+    const asked = await until('both wait', async () => {
+      const all = valueIn(await mill.node.approvals.list(10));
+      return all.length === 2 && all;
+    });
+    for (const { approval, askedBy = '' } of asked) {
+      const events: RunEvent[] = [];
+      const left = new AbortController();
+      void mill.node.runs.follow(
+        askedBy.split('/')[0] ?? '',
+        (each) => events.push(each),
+        left.signal,
+      );
+      await until('its run knows', () =>
+        events.some((each) => each.type === 'run.approval' && each.approval === approval),
+      );
+      left.abort();
+    }
+    const runId = await runIdIn(run.events);
+    await until('it needs no process', () => run.events.some(({ type }) => type === 'run.parked'));
+    valueIn(await home.node.runs.cancel(runId, 'ada'));
+    for (const { askedBy = '' } of asked)
+      await until(
+        'it is cancelled there',
+        async () => (await stateThere(askedBy.split('/')[0] ?? '')).code === 'RUN_CANCELLED',
+      );
+  });
+
+  it('and a client follows it at home', async () => {
+    const wish = { name: 'shop', tenant: 'default', role: 'runner', expiresAtMs: null } as const;
+    const client = new SkeinClient({ url: home.url, key: valueIn(home.keys.create(wish)) });
+    const { id } = await client.run({ skill: 'mill:double', input: { n: 2 } });
+    const events: RunEventView[] = [];
+    for await (const event of client.events(id)) events.push(event);
+    expect(events.findLast(({ type }) => type === 'peer.event')).toMatchObject({
+      ...{ peer: 'mill', position: 6, event: { type: 'run.completed' } },
+    });
+    expect(await client.output(id)).toBe(4);
+  });
+});
+
+describe('a run that was forwarded', () => {
+  const slow = () => home.run('mill:http_call', post('/slow'));
+  const isAsked = () => until('the service is asked', () => service.keys.length > 0);
+
+  it('goes on when its own node comes back, as the same attempt', async () => {
+    const release = hold();
+    const run = slow();
+    await Promise.all([runThere(run.events), isAsked()]);
+    for (let life = 0; life < 4; life++) {
+      await home.stop();
+      await home.start();
+    }
+    release();
+    const { events, outcome } = await followed(await runIdIn(run.events));
+    expect(outcome).toMatchObject({ ok: true, attempts: 1 });
+    expect([isInOrder(events), heardIn(events).length, service.keys.length]).toEqual([true, 6, 1]);
+  });
+
+  it('waits for a peer that is away, and says so', async () => {
+    await mill.stop();
+    const run = home.run('mill:double', { n: 5 });
+    const runId = await runIdIn(run.events);
+    const waits = await until('it waits', async () => {
+      const report = await home.node.query({ kind: 'run', run: runId });
+      return report.ok && report.value.waits[0];
+    });
+    expect(waits).toMatchObject({ kind: 'peer', peer: 'mill', isAway: true });
+    await mill.start();
+    expect(await run).toMatchObject({ value: 10, attempts: 1 });
+  });
+
+  it('gives up after its patience, and finds the same run when it is tried again', async () => {
+    const release = hold();
+    const run = slow();
+    await Promise.all([runThere(run.events), isAsked()]);
+    const runId = await runIdIn(run.events);
+    atHome({ url: 'http://127.0.0.1:1', patience: '1ms' });
+    valueIn(await home.node.runs.pause(runId, 'ada'));
+    await until('it goes on', async () => (await home.node.runs.goOn(runId)).ok);
+    expect((await followed(runId)).outcome).toMatchObject({ error: { code: 'FORWARD_UNKNOWN' } });
+    release();
+    atHome();
+    valueIn(await home.node.runs.retry(runId, { by: 'ada' }));
+    expect((await followed(runId)).outcome).toMatchObject({ ok: true });
+    expect(service.keys).toHaveLength(1);
+  });
+
+  it('is cancelled there too, and goes on there when it is wanted again', async () => {
+    const release = hold();
+    const run = slow();
+    const [there] = await Promise.all([runThere(run.events), isAsked()]);
+    const runId = await runIdIn(run.events);
+    valueIn(await home.node.runs.cancel(runId, 'ada'));
+    await until('it ends there', async () => (await stateThere(there)).code === 'RUN_CANCELLED');
+    release();
+    valueIn(await home.node.runs.retry(runId, { by: 'ada' }));
+    expect((await followed(runId)).outcome).toMatchObject({ ok: true });
+    expect(new Set(service.keys).size).toBe(1);
+  });
+
+  it('has one trace on both sides, and receipts that name both', async () => {
+    const run = home.run({
+      steps: [
+        { id: 'a', skill: 'mill:double', forEach: { items: [1, 2] }, input: { n: '${item}' } },
+      ],
+    });
+    const { runId, correlationId } = await run;
+    const [here, there] = await Promise.all([
+      home.node.trace(correlationId),
+      mill.node.trace(correlationId),
+    ]);
+    const ofRuns = [...here, ...there].filter(({ name }) => /^(run|step|attempt)\b/.test(name));
+    expect(new Set(ofRuns.map(({ spanId }) => spanId)).size).toBe(4 + 2 * 3);
+    const parents = there.filter(({ name }) => name === 'run').map((span) => span.parentSpanId);
+    const attempts = here.filter(({ name }) => name === 'attempt 1').map((span) => span.spanId);
+    expect([parents.sort(), attempts.length]).toEqual([attempts.sort(), 2]);
+    expect(workIn(there).filter(({ label }) => label === 'call (double@1.0.0)')).toHaveLength(2);
+
+    const { predicate } = verifyReceipt(
+      valueIn(await home.node.query({ kind: 'receipt', run: runId })),
+    );
+    expect(predicate.calls[0]).toMatchObject({ by: mill.node.id, peer: { key: mill.key.text } });
+    const its = await mill.node.query({ kind: 'receipt', run: predicate.calls[0].peer.run });
+    expect(verifyReceipt(valueIn(its)).predicate.forwardedBy).toEqual([home.key.text]);
+  });
+});
+
+describe('nothing is done', () => {
+  const refusal = async (run: ReturnType<PeerCluster['run']>) => {
+    const before = (await mill.runs()).length;
+    const outcome = await run;
+    expect((await mill.runs()).length).toBe(before);
+    return outcome.ok ? 'done' : `${outcome.error.code}: ${outcome.error.message}`;
+  };
+  const double = (more = {}) => refusal(home.run('mill:double', { n: 1 }, more));
+
+  it('that the operator at home keeps there', async () => {
+    expect(await double({ tenant: 'acme' })).toMatch(/^CAPABILITY_DENIED.*`tenants` in peers.yaml/);
+    expect(await double({ profile: { name: 'mine', skills: ['hello'] } })).toMatch(
+      /mine does not list/,
+    );
+    const whole = home.run(
+      { ...TWICE, place: { peer: 'mill' } },
+      {},
+      { profile: { name: 'mine', skills: ['plan'] } },
+    );
+    expect(await refusal(whole)).toMatch(/skill double.*mine does not list/);
+    expect(await refusal(home.run('mill:json_transform', { value: 1, ops: [] }))).toMatch(
+      /^POLICY_DENIED/,
+    );
+    atHome({ skills: ['hello'] });
+    expect(await double()).toMatch(/^CAPABILITY_DENIED.*peers.yaml does not list/);
+    expect(await refusal(home.run('mil:double'))).toMatch(/^PEER_UNKNOWN/);
+  });
+
+  it('that the peer does not offer, or not to this cluster', async () => {
+    atMill({}, { offers: ['hello'] });
+    expect(await double()).toMatch(/^FORWARD_REFUSED.*does not offer double/);
+    atMill({}, { peers: {} });
+    expect(await double()).toMatch(/^FORWARD_REFUSED.*does not know theirs/);
+  });
+
+  it.each<[object, RegExp]>([
+    [{ skill: 'mill:double', verify: { replicas: 2, quorum: 2 } }, /`verify` of a peer/],
+    [{ skill: './double', place: { peer: 'mill' } }, /name of a skill that it offers/],
+    [{ skill: 'mill:signal', input: { name: 'go' } }, /a signal for a peer/],
+    [{ skill: 'double', place: { peer: 'mill', elsewhere: true } }, /nodes beside a peer/],
+  ])('of a step that cannot go: %j', async (step, why) => {
+    expect(await refusal(home.run({ steps: [{ id: 'a', ...step }] }))).toMatch(why);
+  });
+
+  it('twice where rules send it round in a circle', async () => {
+    atHome({}, { offers });
+    atMill({ url: home.url, tenants: ['peer.home'], forward: { skills: ['double'] } });
+    const outcome = await home.run('mill:double', { n: 1 });
+    expect(outcome).toMatchObject({ error: { message: expect.stringContaining('in a circle') } });
+  });
+});
+
+describe('a peer is reached', () => {
+  it('by what was sound while peers.yaml is broken', async () => {
+    expect(await home.run('mill:double', { n: 1 })).toMatchObject({ value: 2 });
+    for (const { dataDir } of [home, mill]) writeFileSync(join(dataDir, 'peers.yaml'), 'peers: [');
+    expect(await home.run('mill:double', { n: 2 })).toMatchObject({ value: 4 });
+  });
+
+  it('by TLS, with an authority of its own', async () => {
+    const made = makeAuthority([], Date.now());
+    const tls = { cert: made['server.pem'], key: made['server.key'] };
+    const far = await startPeerCluster('far', { tls });
+    far.says({ offers, peers: { home: { key: home.key.text } } });
+    const peer = { key: far.key.text, url: far.url, patience: '1ms' };
+    atHome(peer);
+    const doubted = await home.run('mill:hello', { name: 'Ada' });
+    expect(doubted).toMatchObject({ error: { message: expect.stringContaining('not trusted') } });
+    writeFileSync(join(home.dataDir, 'ca.pem'), made['ca.pem']);
+    atHome({ ...peer, ca: 'ca.pem', patience: '1m' });
+    expect(await home.run('mill:hello', { name: 'Ada' })).toMatchObject({ ok: true });
+    await far.close();
+  });
+
+  withNats.it('through a NATS, which takes no more than it says', async () => {
+    const nats = await startTestNats();
+    atMill({}, { gateway: nats.url });
+    atHome({ url: nats.url });
+    expect(await home.run('mill:double', { n: 21 })).toMatchObject({ value: 42 });
+    const large = await home.run('mill:double', { n: 1, more: 'x'.repeat(9_000_000) });
+    expect(large).toMatchObject({ error: { code: 'FORWARD_REFUSED' } });
+    await nats.close();
+  });
+});
+
+it('has a card that a client of A2A reads, and finds signed by its key', async () => {
+  const card = (await (await fetch(`${mill.url}/.well-known/agent-card.json`)).json()) as AgentCard;
+  expect(card.skills.map(({ id }) => id).sort()).toEqual(offers.toSorted());
+  const check = verifyAgentCardSignature(async () => ({
+    kty: 'OKP',
+    crv: 'Ed25519',
+    x: mill.key.text,
+  }));
+  await check(card);
+  const quiet = vi.spyOn(console, 'debug').mockImplementation(() => undefined);
+  await expect(check({ ...card, name: 'another' })).rejects.toThrow('No valid signatures');
+  quiet.mockRestore();
+});

@@ -1,0 +1,125 @@
+/** Clusters of one node each, with their doors, that are peers of each other; and a gateway between them that may do anything. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import type { RunEvent } from '../../actors/index.ts';
+import { ApiKeys, type HttpTls, startHttpServer } from '../../api/http/index.ts';
+import { startControlServer } from '../../api/index.ts';
+import { type Json, valueIn } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import {
+  type ExecuteRequest,
+  keySeedOf,
+  PEER_KEY_FILE,
+  PEERS_FILE,
+  startNode,
+} from '../../runtime/index.ts';
+import { writeFileDurably } from '../../store/index.ts';
+import { peerKeyOf } from '../../transport/index.ts';
+
+export type PeerCluster = Awaited<ReturnType<typeof startPeerCluster>>;
+
+interface Wish {
+  readonly skillFolders?: readonly string[];
+  /** In its data directory, by their names. */
+  readonly files?: Readonly<Record<string, string>>;
+  readonly tls?: HttpTls;
+}
+
+export async function startPeerCluster(name: string, { skillFolders, files, tls }: Wish = {}) {
+  const dataDir = mkdtempSync(join(tmpdir(), `skein-${name}-`));
+  for (const [file, content] of Object.entries(files ?? {}))
+    writeFileSync(join(dataDir, file), content);
+  const key = peerKeyOf(valueIn(keySeedOf(dataDir, realPorts.random, PEER_KEY_FILE)));
+  const log = { level: 'silent', format: 'json' } as const;
+  const begin = async () => {
+    const node = valueIn(await startNode({ dataDir, threads: 1, log, skillFolders }));
+    return { node, control: valueIn(await startControlServer(node, dataDir)) };
+  };
+  let life: Awaited<ReturnType<typeof begin>> | undefined = await begin();
+  let { node } = life;
+  const keys = new ApiKeys(dataDir, realPorts);
+  const place = { dataDir, host: '127.0.0.1', port: 0, ...(tls ? { tls } : {}) };
+  const door = valueIn(
+    await startHttpServer({ ...place, keys, ports: realPorts, version: '1.0.0' }),
+  );
+  const stop = async (): Promise<void> => {
+    await life?.node.close();
+    await life?.control.close();
+    life = undefined;
+  };
+  return {
+    ...{ name, dataDir, key, keys, url: door.url, stop },
+    get node() {
+      return node;
+    },
+    start: async (): Promise<void> => {
+      life = await begin();
+      ({ node } = life);
+    },
+    /** Writes its `peers.yaml`. */
+    says: (file: object): void =>
+      writeFileDurably(join(dataDir, PEERS_FILE), JSON.stringify({ name, ...file })),
+    /** A plan, or the name of a skill. `events` grows while it runs. */
+    run: (what: string | object, input: Json = {}, more: Partial<ExecuteRequest> = {}) => {
+      const events: RunEvent[] = [];
+      const target =
+        typeof what === 'string'
+          ? ({ kind: 'skill', skill: what } as const)
+          : ({ kind: 'plan', plan: { plan: 'test', ...what }, folder: dataDir } as const);
+      const outcome = node.execute({ target, input, ...more }, (event) => events.push(event));
+      return Object.assign(outcome, { events });
+    },
+    runs: async () => valueIn(await node.query({ kind: 'runs', limit: 1_000 })),
+    close: async (): Promise<void> => {
+      await door.close();
+      await stop();
+      rmSync(dataDir, { recursive: true, force: true });
+    },
+  };
+}
+
+/** A question, as whoever carries it sees it. */
+export interface Passing {
+  readonly head: string;
+  readonly body: string;
+}
+export interface Passed {
+  readonly status: number;
+  readonly body: string;
+}
+
+/** To the door at `url`. */
+export async function pass(url: string, { head, body }: Passing): Promise<Passed> {
+  const headers = { authorization: `Skein-Peer ${head}` };
+  const answer = await fetch(`${url}/v1/peer`, { method: 'POST', headers, body });
+  return { status: answer.status, body: await answer.text() };
+}
+
+/** `carry` answers each question; undefined cuts the connection. */
+export async function startGateway(carry: (question: Passing) => Promise<Passed | undefined>) {
+  const read = async (request: IncomingMessage): Promise<Passing> => ({
+    head: request.headers.authorization?.replace('Skein-Peer ', '') ?? '',
+    body: await text(request),
+  });
+  const server = createServer(async (request, response) => {
+    const answer = await read(request).then(carry, () => undefined);
+    if (answer) response.writeHead(answer.status).end(answer.body);
+    else response.destroy();
+  });
+  await new Promise<void>((listens) => server.listen(0, '127.0.0.1', listens));
+  const close = (): void => {
+    server.close();
+    server.closeAllConnections();
+  };
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close };
+}
+
+/** What was heard of peers, as `position type`. */
+export const heardIn = (events: readonly RunEvent[]): readonly string[] =>
+  events.flatMap((each) =>
+    each.type === 'peer.event' ? `${each.position} ${each.event.type}` : [],
+  );
