@@ -411,7 +411,9 @@ export const ROUTES: readonly Route[] = [
   post('/v1/nodes/:name/hold', closed({ forMs: Type.Integer({ minimum: 0, maximum: 60_000 }) }), {
     group: ({ operator }, { name, body }) => operator.hold(name, body.forMs),
   }),
-  post('/v1/leave', closed({}), { group: ({ operator }) => operator.leave() }),
+  post('/v1/leave', closed({ release: Type.Optional(text(4_096)) }), {
+    group: ({ operator }, { body }) => operator.leave(body.release),
+  }),
   post('/v1/redeploy', Redeploy, {
     isLines: true,
     group: async ({ operator }, { body, write }) => {

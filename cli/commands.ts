@@ -30,6 +30,7 @@ import type { GlobalOptions } from './output.ts';
 import type { PlanOptions } from './plan.ts';
 import { addApprovals, addPolicy } from './policy/commands.ts';
 import type { ProfileOptions } from './profile.ts';
+import type { SelfVerifyOptions, UpgradeOptions } from './releases.ts';
 import type { RunOptions } from './run.ts';
 import {
   addFailures,
@@ -85,6 +86,7 @@ export async function buildProgram(): Promise<Command> {
   addNodes(program);
   addServing(program);
   addCare(program);
+  addReleases(program);
   addRuns(program);
   addSimulation(program);
   addReplays(program);
@@ -200,6 +202,35 @@ function addCare(program: Command): void {
     .action(
       does(async (options: GlobalOptions, folder: string) =>
         (await import('./backup.ts')).backupCommand(folder, options),
+      ),
+    );
+}
+
+function addReleases(program: Command): void {
+  const commands = () => import('./releases.ts');
+  add(
+    add(program, 'self', 'this installation of Skein'),
+    'verify',
+    'whether it is as it was signed',
+  )
+    .argument('[release]', 'the folder of one that is not installed yet; default: this one')
+    .option('--key <key>', 'that has to have signed it; default: that of this installation')
+    .action(
+      does(async (options: SelfVerifyOptions, release?: string) =>
+        (await commands()).selfVerifyCommand(release, options),
+      ),
+    );
+  add(program, 'upgrade', 'check and install a release, and move the group to it while it works')
+    .argument('[release]', 'its folder')
+    .option('--back', 'to the release that was used before')
+    .addOption(
+      new Option('--timeout <time>', 'for each drain, and for each start')
+        .default(60_000, '60s')
+        .argParser(timeSpan),
+    )
+    .action(
+      does(async (options: UpgradeOptions, release?: string) =>
+        (await commands()).upgradeCommand(release, options),
       ),
     );
 }

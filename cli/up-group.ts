@@ -69,10 +69,19 @@ export async function upGroupCommand(
   if (isLeft) {
     printNote('another supervisor takes over; the nodes work on');
     await group.value.leave();
+    const release = await operator.left;
+    if (release !== undefined) become(release);
     return 0;
   }
   await group.value.stop();
   return code;
+}
+
+/** The same command of another release, in this process: whoever has started it, a terminal or systemd, sees none end. */
+function become(release: string): void {
+  const { execPath, execArgv, argv, env } = process;
+  const args = [execPath, ...execArgv, join(release, 'bin/skein.js'), ...argv.slice(2)];
+  process.execve?.(execPath, args, env);
 }
 
 const LEAVE_MS = 20_000;

@@ -1,7 +1,15 @@
 /** Errors of nodes and of the programs that they need. */
-import { cannotStart, nodeAway, row } from './error-row.ts';
+import { cannotStart, nodeAway, row, runFault } from './error-row.ts';
 
 export const NODE_ERRORS = {
+  RELEASE_REFUSED: runFault<{ reason: string }>(
+    (d) => `the release is refused: ${d.reason}`,
+    'Run nothing of it. Fetch it again, and compare the key with that of whoever publishes it; `install.mjs` of a release installs it.',
+  ),
+  UPGRADE_FAILED: runFault<{ reason: string }>(
+    (d) => `the upgrade has failed: ${d.reason}`,
+    '`skein status` shows how the nodes stand, and `skein logs` why. The same command tries again.',
+  ),
   NODE_UNREACHABLE: nodeAway<{ endpoint: string; reason: string }>(
     (d) => `no node answers at ${d.endpoint}: ${d.reason}`,
     'Start one with `skein up`, or point --data at the data directory of a running node.',

@@ -2,6 +2,7 @@
  * Folders for sockets of this process, below the folder for temporary files. Each carries the ID of its process in its name, so that
  * what a killed process has left is known, and removed by the next that makes one.
  */
+import { readFileSync } from 'node:fs';
 import { lstat, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -42,8 +43,17 @@ async function removeOwn(folder: string): Promise<void> {
 /** Whether a process of that ID is there, of whichever user. */
 export function isProcessAlive(pid: number): boolean {
   try {
-    return process.kill(pid, 0);
+    return process.kill(pid, 0) && !isZombie(pid);
   } catch (thrown) {
     return (thrown as NodeJS.ErrnoException).code !== 'ESRCH';
+  }
+}
+
+/** It has ended, and its parent does not ask how: a supervisor that has become another release knows its children no more. */
+function isZombie(pid: number): boolean {
+  try {
+    return /^State:\sZ.*^Threads:\s1$/ms.test(readFileSync(`/proc/${pid}/status`, 'latin1'));
+  } catch {
+    return false;
   }
 }

@@ -160,7 +160,7 @@ async function writeBuiltIns(dist) {
 const BUILT = join(ROOT, '.built');
 const KEPT = 10;
 /** Folders without sources of the package. */
-const OTHERS = /^(\.|node_modules|dist|docs|tests|bench|examples|profiles)/;
+const OTHERS = /^(\.|node_modules|dist|release|docs|tests|bench|examples|profiles)/;
 
 /** The folder with the files of the sources as they are now. */
 export async function bundledSources() {

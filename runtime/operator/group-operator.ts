@@ -1,5 +1,7 @@
 /** What an operator asks of a running group: how it is, to drain one of its nodes, to replace all. One rollout at a time. */
+
 import { failure, type Mismatch, type Result, success } from '../../contracts/index.ts';
+import { packageFile } from '../../host/index.ts';
 import {
   type DrainReport,
   type GroupNode,
@@ -27,6 +29,8 @@ export interface GroupStatus {
   readonly dataDir: string;
   /** Of the supervisor. */
   readonly pid: number;
+  /** Of the supervisor, and of each node that it starts. Undefined: the nodes answer without one. */
+  readonly release?: { readonly version: string; readonly folder: string };
   readonly uptimeMs: number;
   readonly isRedeploying: boolean;
   readonly nodes: readonly GroupNode[];
@@ -52,7 +56,7 @@ export class GroupOperator {
   readonly #group: RunningGroup;
   readonly #version: string;
   readonly #bornMs: number;
-  readonly #left = Promise.withResolvers<void>();
+  readonly #left = Promise.withResolvers<string | undefined>();
   #isRedeploying = false;
 
   /** `version`: of this build, for the version ranges in files of groups. */
@@ -62,8 +66,8 @@ export class GroupOperator {
     this.#bornMs = group.ports.clock.monotonicMs();
   }
 
-  /** Settles when another supervisor wants to have the nodes. */
-  get left(): Promise<void> {
+  /** Settles when another supervisor wants to have the nodes; with the folder of a release, when this process is to become it. */
+  get left(): Promise<string | undefined> {
     return this.#left.promise;
   }
 
@@ -75,6 +79,7 @@ export class GroupOperator {
     const { cluster, nats, dataDir, ports, supervisor } = this.#group;
     return {
       cluster,
+      release: { version: this.#version, folder: packageFile('') },
       nats,
       isNatsAnswering: this.#group.isNatsAnswering(),
       slowConsumers: this.#group.slowConsumers(),
@@ -107,9 +112,9 @@ export class GroupOperator {
   }
 
   /** For the next supervisor: this one goes and lets the nodes work on. Failure: OVERLOADED while nodes are replaced. */
-  leave(): Result<void> {
+  leave(release?: string): Result<void> {
     if (this.#isRedeploying) return busy();
-    this.#left.resolve();
+    this.#left.resolve(release);
     return success(undefined);
   }
 

@@ -1,0 +1,251 @@
+#!/usr/bin/env node
+/**
+ * Installs a release of Skein after it has checked it, and checks what is installed: node install.mjs RELEASE --into FOLDER --key KEY
+ * It needs Node, npm and tar, and nothing of Skein. What it reads: https://github.com/secure-systems-lab/dsse, https://in-toto.io
+ *
+ *     FOLDER/releases/1.2.3/   the package, what it depends on, and the signed statement about them
+ *     FOLDER/current           a link to the one that is used; `previous` to the one before
+ *     FOLDER/bin/skein         the command
+ *     FOLDER/trusted-key       whose releases are taken
+ */
+import { spawnSync } from 'node:child_process';
+import { createHash, createPublicKey, verify } from 'node:crypto';
+import fs from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+
+export const STATEMENT = 'release.json';
+export const PREDICATE = 'https://skein.dev/release/v1';
+export const PAYLOAD_TYPE = 'application/vnd.in-toto+json';
+const LOCK = 'package-lock.json';
+const VERSION = /^\d{1,9}\.\d{1,9}\.\d{1,9}$/;
+const MIN_MAJOR = 24;
+
+/** Something is not as it was signed, or is not to be installed. */
+export class Refused extends Error {}
+const must = (isSo, otherwise) => {
+  if (!isSo) throw new Refused(otherwise);
+};
+
+export const sha256 = (bytes) => createHash('sha256').update(bytes).digest('hex');
+
+/** Nothing else is opened: a pipe in its place would be waited for. */
+function read(file) {
+  must(fs.statSync(file, { throwIfNoEntry: false })?.isFile(), `${file} is missing`);
+  return fs.readFileSync(file);
+}
+
+/** @returns what the statement in a folder says, if that key has signed it */
+function statementIn(folder, key) {
+  must(/^[\w-]{43}$/.test(key), `${key} is no key: one has 43 letters, digits, - and _`);
+  const file = join(folder, STATEMENT);
+  const text = read(file).toString();
+  let said;
+  try {
+    const { payloadType, payload, signatures } = JSON.parse(text);
+    const [bytes, sig] = [payload, signatures[0].sig].map((each) => Buffer.from(each, 'base64'));
+    const head = `DSSEv1 ${PAYLOAD_TYPE.length} ${payloadType} ${bytes.length} `;
+    const jwk = { kty: 'OKP', crv: 'Ed25519', x: key };
+    const signed = Buffer.concat([Buffer.from(head), bytes]);
+    const isSigned = verify(null, signed, createPublicKey({ key: jwk, format: 'jwk' }), sig);
+    const isNamed = signatures[0].keyid === sha256(Buffer.from(key, 'base64url'));
+    must(isSigned || isNamed, `it is signed by another key than ${key}`);
+    must(isSigned, `${file} has been changed since it was signed`);
+    said = JSON.parse(bytes.toString());
+  } catch (thrown) {
+    throw thrown instanceof Refused ? thrown : new Refused(`${file} is no signed statement`);
+  }
+  const isRelease = said.predicateType === PREDICATE && VERSION.test(said.predicate.version);
+  must(isRelease, 'what is signed is no release of Skein');
+  return { ...said.predicate, subject: said.subject, text };
+}
+
+/**
+ * Checks the files of a release against its statement.
+ * @param given `key`: that has to have signed it; `notOlderThan`: a version
+ * @returns the statement, with the files as they were checked: nobody reads them a second time
+ */
+export function checkRelease(folder, { key, notOlderThan }) {
+  const statement = statementIn(folder, key);
+  const { version, subject } = statement;
+  const isOlder = notOlderThan !== undefined && compared(version, notOlderThan) < 0;
+  must(!isOlder, `${version} is older than ${notOlderThan}, which is installed`);
+  const files = new Map();
+  for (const { name, digest } of subject) {
+    files.set(name, read(join(folder, name)));
+    must(sha256(files.get(name)) === digest.sha256, `${name} has been changed since it was signed`);
+  }
+  return { ...statement, files };
+}
+
+const compared = (one, other) => one.localeCompare(other, 'en', { numeric: true });
+
+/** Of an unpacked release: a hash for each file of its own, and one for each package that it depends on. */
+export function contentsOf(folder) {
+  const parts = new Map();
+  const walk = (path) => {
+    for (const entry of fs.readdirSync(join(folder, path), { withFileTypes: true })) {
+      const name = `${path}${entry.name}`;
+      // npm's own, and nothing loads them.
+      if (name === STATEMENT || /(^|\/)node_modules\/\.(bin|package-lock\.json)$/.test(name))
+        continue;
+      if (entry.isDirectory()) walk(`${name}/`);
+      else {
+        const [part = name] = /^(.*\/)?node_modules\/(@[^/]+\/)?[^/]+/.exec(name) ?? [];
+        const hash = entry.isFile() ? sha256(fs.readFileSync(join(folder, name))) : 'no file';
+        if (!parts.has(part)) parts.set(part, []);
+        parts.get(part).push(`${hash}  ${name}\n`);
+      }
+    }
+  };
+  walk('');
+  const hashes = [...parts].map(([part, lines]) => [part, sha256(lines.sort().join(''))]);
+  return Object.fromEntries(hashes.sort(([one], [other]) => (one < other ? -1 : 1)));
+}
+
+/** @returns its statement, and the packages for this kind of machine that the one it was made on had not: npm has held them to the lock file */
+export function checkInstalled(folder, key) {
+  const statement = statementIn(folder, key);
+  const [signed, found] = [statement.contents, contentsOf(folder)];
+  must(signed[LOCK] === found[LOCK], `${join(folder, LOCK)} has been changed`);
+  const { packages } = JSON.parse(read(join(folder, LOCK)).toString());
+  const isOfOneKind = (part) => packages[part]?.optional && packages[part].cpu !== undefined;
+  const unchecked = Object.keys(found).filter((part) => !signed[part] && isOfOneKind(part));
+  const wrong = [...new Set([...Object.keys(signed), ...Object.keys(found)])].flatMap((part) => {
+    if (found[part] === undefined) return packages[part]?.optional ? [] : `${part} is missing`;
+    if (found[part] === signed[part] || unchecked.includes(part)) return [];
+    return signed[part] ? `${part} has been changed` : `${part} does not belong to it`;
+  });
+  const more = wrong.length > 3 ? `, and ${wrong.length - 3} more` : '';
+  must(wrong.length === 0, `in ${folder}: ${wrong.slice(0, 3).join(', ')}${more}`);
+  return { ...statement, unchecked };
+}
+
+function run(cwd, file, ...args) {
+  const { status, stderr, error } = spawnSync(file, args, { cwd, encoding: 'utf8' });
+  if (status !== 0)
+    throw new Error(`${file} ${args[0]} failed: ${error?.message ?? stderr.trim()}`);
+}
+
+/** Into an empty folder. No code of any package runs, and npm takes none but those whose hashes the lock file has. */
+export function unpack(folder, { tarball, lock }) {
+  fs.writeFileSync(join(folder, 'package.tgz'), tarball);
+  run(folder, 'tar', '-xzf', 'package.tgz', '--strip-components=1', '--no-same-owner');
+  fs.rmSync(join(folder, 'package.tgz'));
+  fs.writeFileSync(join(folder, LOCK), lock);
+  run(folder, 'npm', 'ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund');
+}
+
+/** What stands in a folder that releases are installed into. `current`, `previous`: versions. */
+export function installation(into) {
+  const linked = (name) =>
+    fs.existsSync(join(into, name)) ? basename(fs.readlinkSync(join(into, name))) : undefined;
+  const file = join(into, 'trusted-key');
+  const key = fs.existsSync(file) ? read(file).toString().trim() : undefined;
+  return { key, current: linked('current'), previous: linked('previous') };
+}
+
+/**
+ * Puts a release beside those that are there, whole or not at all. What is used stays as it is.
+ * @param given `key`: for the first; it is kept, and holds for all later ones
+ * @returns its statement, and its `folder`
+ */
+export function install(release, { into, key: given, isOlderWanted = false }) {
+  const { key = given, current } = installation(into);
+  must(key !== undefined, 'the first release takes --key: that of whoever signs the releases');
+  must((given ?? key) === key, `${into} takes releases of another key, ${key}`);
+  const checked = checkRelease(release, { key, notOlderThan: isOlderWanted ? undefined : current });
+  const { version, files, text } = checked;
+  const folder = join(into, 'releases', version);
+  if (fs.existsSync(folder)) {
+    const isSame = checkInstalled(folder, key).text === text;
+    must(isSame, `another release with the number ${version} is installed`);
+    return { ...checked, folder };
+  }
+  fs.mkdirSync(join(into, 'releases'), { recursive: true });
+  const work = fs.mkdtempSync(`${folder}.partial-`);
+  try {
+    unpack(work, { tarball: files.get(`skein-${version}.tgz`), lock: files.get(LOCK) });
+    fs.writeFileSync(join(work, STATEMENT), text);
+    checkInstalled(work, key);
+    fs.chmodSync(work, 0o755);
+    if (current === undefined) fs.writeFileSync(join(into, 'trusted-key'), `${key}\n`);
+    fs.renameSync(work, folder);
+  } finally {
+    fs.rmSync(work, { recursive: true, force: true });
+  }
+  return { ...checked, folder };
+}
+
+/** From now on the command is of that version, which is installed. */
+export function use(into, version) {
+  const link = (name, target) => {
+    const next = join(into, `${name}.next`);
+    fs.rmSync(next, { force: true });
+    fs.symlinkSync(target, next);
+    fs.renameSync(next, join(into, name));
+  };
+  const { current } = installation(into);
+  if (current !== undefined && current !== version) link('previous', `releases/${current}`);
+  link('current', `releases/${version}`);
+  fs.mkdirSync(join(into, 'bin'), { recursive: true });
+  link('bin/skein', '../current/bin/skein.js');
+}
+
+/** In lines for people. */
+export const describeRelease = ({ version, commit, isTested, unchecked = [] }) => [
+  `release  ${version}, of commit ${commit.slice(0, 12)}`,
+  `tests    ${isTested ? 'the full tier has passed' : 'NOT RUN for this release'}`,
+  ...unchecked.map((part) => `not compared, since it is for this kind of machine: ${part}`),
+];
+
+const USAGE = `node install.mjs RELEASE --into FOLDER --key KEY
+node install.mjs --check --into FOLDER [--key KEY]
+
+RELEASE  the folder with ${STATEMENT} and the files that it names
+--into   where releases are kept; the command is FOLDER/bin/skein
+--key    of whoever signs the releases; needed the first time
+--older  takes a release that is older than the one in use
+--check  compares what is installed with what was signed`;
+
+function main() {
+  const [text, flag] = [{ type: 'string' }, { type: 'boolean' }];
+  const { values, positionals } = parseArgs({
+    options: { into: text, key: text, older: flag, check: flag, help: flag },
+    allowPositionals: true,
+  });
+  const [release] = positionals;
+  if (values.help || !values.into || (release === undefined) !== Boolean(values.check)) {
+    console.log(USAGE);
+    return values.help ? 0 : 2;
+  }
+  const into = resolve(values.into);
+  if (values.check) {
+    const key = values.key ?? installation(into).key;
+    must(fs.existsSync(join(into, 'current')) && key, `nothing is installed in ${into}`);
+    console.log(
+      ['good', ...describeRelease(checkInstalled(join(into, 'current'), key))].join('\n'),
+    );
+    return 0;
+  }
+  if (Number.parseInt(process.versions.node, 10) < MIN_MAJOR)
+    throw new Error(`skein needs Node ${MIN_MAJOR} or newer; this is ${process.version}`);
+  console.error('checks the release, and fetches the packages that it depends on');
+  const installed = install(release, { into, key: values.key, isOlderWanted: values.older });
+  use(into, installed.version);
+  const command = `command  ${join(into, 'bin/skein')}`;
+  console.log(['installed', ...describeRelease(installed), command].join('\n'));
+  return 0;
+}
+
+const [, program] = process.argv;
+const isProgram = fs.existsSync(program ?? '') && pathToFileURL(fs.realpathSync(program)).href;
+if (isProgram === import.meta.url) {
+  try {
+    process.exitCode = main();
+  } catch (thrown) {
+    console.error(`${thrown instanceof Refused ? 'refused' : 'failed'}: ${thrown.message}`);
+    process.exitCode = thrown instanceof Refused ? 1 : 2;
+  }
+}

@@ -1,0 +1,121 @@
+/** The installer, as people run it, on small packages that are signed as Skein is: what is changed, older or of another key is not installed. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { billOfMaterials, writeRelease } from '../../../scripts/release-files.ts';
+import { keyText, nodeKeyOf } from '../../../transport/index.ts';
+import { root, skein } from '../../support/skein-command.ts';
+
+const folder = fs.mkdtempSync(join(tmpdir(), 'skein-releases-'));
+afterAll(() => fs.rmSync(folder, { recursive: true, force: true }));
+const [ours, theirs] = [1, 2].map((fill) => nodeKeyOf(new Uint8Array(32).fill(fill)));
+if (!ours || !theirs) throw new Error('no keys');
+const KEY = keyText(ours.publicKey);
+const into = join(folder, 'opt');
+let made = 0;
+const fresh = (): string => join(folder, `${++made}`);
+
+function release(version: string, { key = ours, says = version } = {}): string {
+  const [source, out] = [fresh(), fresh()];
+  fs.mkdirSync(join(source, 'package/bin'), { recursive: true });
+  const manifest = { name: 'skein', version, scripts: { preinstall: `touch ${folder}/ran` } };
+  fs.writeFileSync(join(source, 'package/package.json'), JSON.stringify(manifest));
+  fs.writeFileSync(join(source, 'package/bin/skein.js'), `console.log('${says}')`);
+  const lock = { name: 'skein', version, lockfileVersion: 3, packages: { '': manifest } };
+  const files = new Map([
+    [`skein-${version}.tgz`, execFileSync('tar', ['-cz', 'package'], { cwd: source })],
+    ['package-lock.json', Buffer.from(JSON.stringify(lock))],
+    ['status.md', Buffer.from('# Status')],
+  ]);
+  if (key) writeRelease(out, { version, commit: 'c'.repeat(40), files }, { key, isTested: false });
+  return out;
+}
+function installer(...args: string[]) {
+  const all = [join(root, 'bin/install.mjs'), '--into', into, ...args];
+  const { status, stdout, stderr } = spawnSync(process.execPath, all, { encoding: 'utf8' });
+  return `${status} ${stdout}${stderr}`;
+}
+const inUse = (): string => `${execFileSync(process.execPath, [join(into, 'bin/skein')])}`.trim();
+
+let next: string;
+beforeAll(() => {
+  const first = release('1.9.0');
+  expect(installer(first)).toMatch(/^1 .*takes --key/s);
+  expect(installer(first, `--key=${KEY}`)).toMatch(/^0 installed.*NOT RUN/s);
+  next = release('1.10.0');
+});
+
+const changed = (name: string, change: (bytes: Buffer) => Buffer | string | undefined) => () => {
+  const copy = fresh();
+  fs.cpSync(next, copy, { recursive: true });
+  const bytes = change(fs.readFileSync(join(copy, name)));
+  if (bytes === undefined) fs.rmSync(join(copy, name));
+  else fs.writeFileSync(join(copy, name), bytes);
+  return copy;
+};
+const longer = (bytes: Buffer): Buffer => Buffer.concat([bytes, Buffer.of(0)]);
+const withOtherVersion = (bytes: Buffer): string => {
+  const envelope = JSON.parse(bytes.toString());
+  return JSON.stringify({
+    ...envelope,
+    payload: btoa(atob(envelope.payload).replaceAll('1.10', '1.11')),
+  });
+};
+
+it.each<[string, () => string, RegExp]>([
+  ['a package that was changed', changed('skein-1.10.0.tgz', longer), /tgz has been changed/],
+  ['other dependencies', changed('package-lock.json', longer), /lock.json has been changed/],
+  ['other checksums', changed('SHA256SUMS', longer), /SUMS has been changed/],
+  ['a file that is missing', changed('status.md', () => undefined), /status.md is missing/],
+  [
+    'a statement that was changed',
+    changed('release.json', withOtherVersion),
+    /json has been changed/,
+  ],
+  ['a statement that is none', changed('release.json', () => 'null'), /no signed statement/],
+  ['that of another key', () => release('2.0.0', { key: theirs }), /another key/],
+  ['an older one', () => release('1.8.9'), /older than 1.9.0/],
+  ['another under the same number', () => release('1.9.0', { says: 'mine' }), /another release/],
+])('refuses %s, and leaves all as it is', (_, make, why) => {
+  const said = installer(make());
+  expect(said).toMatch(/^1 .*refused: /s);
+  expect(said).toMatch(why);
+  expect([inUse(), fs.readdirSync(join(into, 'releases'))]).toEqual(['1.9.0', ['1.9.0']]);
+});
+
+it('is not talked into another key', () => {
+  const said = installer(release('2.0.0', { key: theirs }), `--key=${keyText(theirs.publicKey)}`);
+  expect(said).toMatch(/^1 .*takes releases of another key/s);
+});
+
+it('is asked the same by skein self verify', async () => {
+  const verify = (at: string) => skein(['self', 'verify', at, `--key=${KEY}`, '--json'], fresh());
+  expect(JSON.parse((await verify(next)).stdout)).toMatchObject({ version: '1.10.0', key: KEY });
+  const older = await verify(release('0.0.1'));
+  expect([older.code, JSON.parse(older.stdout).error.code]).toEqual([1, 'RELEASE_REFUSED']);
+});
+
+it('installs the next beside the last, runs no code of it, and finds what is changed later', () => {
+  expect(installer(next)).toMatch(/^0 installed/);
+  expect([inUse(), fs.readlinkSync(join(into, 'previous'))]).toEqual(['1.10.0', 'releases/1.9.0']);
+  expect(fs.existsSync(join(folder, 'ran'))).toBe(false);
+  expect(installer('--check')).toMatch(/^0 good/);
+  fs.mkdirSync(join(into, 'current/node_modules/pino'), { recursive: true });
+  fs.writeFileSync(join(into, 'current/node_modules/pino/index.js'), '');
+  fs.appendFileSync(join(into, 'current/bin/skein.js'), ';');
+  fs.rmSync(join(into, 'current/package.json'));
+  expect(installer('--check')).toMatch(
+    /^1 .*skein.js has been changed, package.json is missing, node_modules\/pino does not belong/,
+  );
+});
+
+it('lists in the bill of materials what is installed or bundled, and no tool', () => {
+  const lock = JSON.parse(fs.readFileSync(join(root, 'package-lock.json'), 'utf8'));
+  const bundled = `preact ${lock.packages['node_modules/preact'].version}, MIT`;
+  const { components } = JSON.parse(billOfMaterials(lock, bundled));
+  const names = components.map(({ name }: { name: string }) => name);
+  expect(names).toEqual(expect.arrayContaining(['isolated-vm', '@nats-io/jetstream', 'preact']));
+  expect(names).not.toContain('vitest');
+});
