@@ -49,6 +49,7 @@ export {
 } from './run/failure-rules.ts';
 export type { Forward, Heard, Peers } from './run/forwarding.ts';
 export { revealsSecret, tellApprovals } from './run/judged.ts';
+export type { CallRecord } from './run/record.ts';
 export { type RunRecord, recordOf, waitsIn } from './run/record.ts';
 export { runActor } from './run/run-actor.ts';
 export type { RunArgs, RunDefinition, RunEnd, RunParts } from './run/run-args.ts';

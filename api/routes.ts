@@ -114,6 +114,7 @@ const Signal = closed({
   value: Type.Optional(Type.Unknown()),
 });
 const Retry = closed({
+  budget: PlanSchema.properties.budget,
   by: text(HALT_TEXT_MAX),
   output: Type.Optional(Type.Unknown()),
   skills: Type.Optional(Type.Boolean()),

@@ -197,6 +197,15 @@ function addCare(program: Command): void {
         (await import('./profile.ts')).profileCommand(node, options),
       ),
     );
+  add(
+    add(program, 'cohort', 'a cluster that grows step by step'),
+    'status',
+    'who is let in, and what has really run',
+  ).action(
+    does(async (options: GlobalOptions) =>
+      (await import('./cohort.ts')).cohortStatusCommand(options),
+    ),
+  );
   add(program, 'backup', 'copy the data directory into a new folder, while it is in use')
     .argument('<folder>', 'it is made, and is a data directory to start from')
     .action(

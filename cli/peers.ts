@@ -100,6 +100,7 @@ export async function initPeersCommand(name: string, options: InitPeersOptions):
   if (json) printJson({ name, key: key.text });
   else {
     printLine(key.text);
+    if (offers) printNote(`it offers ${offers.join(', ')} now, and nothing else`);
     printNote('this is the key of this cluster. It is no secret: its peers are told it with');
     printNote('  skein peers add NAME KEY --url URL');
   }

@@ -173,7 +173,7 @@ async function moveTo(
   for (const untilMs = clock.monotonicMs() + timeoutMs; ; ) {
     const now = await status();
     const isThere = now.ok && now.value.release?.folder === release;
-    const isSettled = isThere && now.value.nodes.every(({ state }) => !UNSETTLED.has(state));
+    const isSettled = isThere && now.value.nodes.every(isSettledNode);
     if (isSettled || (isThere && clock.monotonicMs() > untilMs)) {
       timeline.note('supervisor', { detail: `${now.value.release?.version}, the nodes work on` });
       break;
@@ -191,4 +191,6 @@ async function moveTo(
   return done.ok ? success(undefined) : done;
 }
 
-const UNSETTLED: ReadonlySet<string> = new Set(['starting', 'joining']);
+/** A nats-server that the supervisor runs begins anew with it, and no node is replaced while that is away. */
+const isSettledNode = ({ state, facts }: GroupStatus['nodes'][number]): boolean =>
+  !['starting', 'joining'].includes(state) && !facts?.troubles.some((each) => /NATS/.test(each));

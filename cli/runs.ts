@@ -282,7 +282,7 @@ function spentLines({ run, budget, used, attempts, left }: RunReport): readonly 
 }
 
 /** What a person may want next. */
-function nextLines({ run, steps, waits, signals }: RunReport): readonly string[] {
+function nextLines({ run, steps, waits, signals, failed }: RunReport): readonly string[] {
   const { state, runId, code } = run;
   const undone = steps.filter(({ step }) => step.startsWith('undo:'));
   if (undone.length > 0 && undone.every((step) => step.state === 'succeeded'))
@@ -301,8 +301,12 @@ function nextLines({ run, steps, waits, signals }: RunReport): readonly string[]
   const next: Partial<Record<RunState, string | readonly string[]>> = {
     failed: [
       `skein runs retry ${runId}   goes on from there`,
-      `skein runs retry ${runId} --new-skills   with mended skills`,
-      `skein replay ${runId}   repeats it here, asking nobody`,
+      ...(failed?.skill.includes(':')
+        ? [`skein fork ${runId}   begins it anew, with what the peer has now`]
+        : [
+            `skein runs retry ${runId} --new-skills   with mended skills`,
+            `skein replay ${runId}   repeats it here, asking nobody`,
+          ]),
     ],
     paused: [`skein runs resume ${runId}   lets it go on`, `skein runs cancel ${runId}   ends it`],
     interrupted: 'skein up   goes on with it',

@@ -14,6 +14,7 @@ import {
   startNodeGroup,
 } from '../runtime/index.ts';
 import type { GroupEvent } from '../supervisor/index.ts';
+import { watchCohorts } from './cohort.ts';
 import { settingsAmong } from './flags.ts';
 import { openFrontDoor } from './front-door.ts';
 import { TERM_DRAIN_MS } from './local-node.ts';
@@ -225,7 +226,9 @@ async function serve(
       printNote(
         `${group.takenOver.join(', ')} worked on meanwhile, with the settings of their start: skein redeploy gives them those of now`,
       );
+    const endWatch = watchCohorts(options.data);
     await interrupted;
+    endWatch();
   } else if (down[0]?.error) code = reportError(down[0].error, options.json);
   door?.close();
   await control.value.close();

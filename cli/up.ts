@@ -8,6 +8,7 @@ import {
   skeinError,
 } from '../contracts/index.ts';
 import { isInCluster, type LastStart, lastingOf, readLastStart } from '../runtime/index.ts';
+import { watchCohorts } from './cohort.ts';
 import { settingsAmong } from './flags.ts';
 import { openFrontDoor } from './front-door.ts';
 import { startLocalNode } from './local-node.ts';
@@ -131,7 +132,9 @@ export async function upCommand(given: UpOptions): Promise<number> {
     if (door?.url) printLine(`programs ask it at ${door.url}, and people look at it there`);
     printLine(`node ${node.id} is ready; data in ${options.data}. Ctrl-C ends it.`);
   }
+  const endWatch = watchCohorts(options.data);
   await node.ended;
+  endWatch();
   door?.close();
   await control.value.close();
   await node.close();

@@ -1,6 +1,6 @@
 /** Nodes that know of each other, and who of them owns what. */
 
-export { MemberLists, membersBy, readSigned, signed } from './member-lists.ts';
+export { isTellable, MemberLists, membersBy, readSigned, signed } from './member-lists.ts';
 export { epochOf, Gossip, gossipSubject } from './membership/gossip.ts';
 export type { GossipReport } from './membership/gossip-control.ts';
 export { liveGossip } from './membership/gossip-life.ts';

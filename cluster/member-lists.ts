@@ -6,6 +6,7 @@
 import {
   type Clock,
   type Json,
+  LIMITS,
   type Log,
   type Result,
   type SharedState,
@@ -71,14 +72,17 @@ export function membersBy(
     members.set(line.key, { ...higher, name: known.name, through });
   };
   for (const line of own) add({ ...line, through: line.kind === 'node' ? undefined : line.name });
-  for (const { key, name: through } of own.filter(({ kind }) => kind === 'group')) {
-    const groups = new Set([key]);
+  for (const { key, name: through, seats: first } of own.filter(({ kind }) => kind === 'group')) {
+    const groups = new Map([[key, first]]);
     const brought = new Set<string>();
-    for (const group of groups) {
-      for (const line of listOf(group) ?? []) {
+    for (const [group, seats] of groups) {
+      const list = listOf(group) ?? [];
+      const nodes = () => list.filter(({ kind }) => kind === 'node').slice(0, seats);
+      for (const line of seats === undefined ? list : nodes()) {
         if (brought.size >= SHARE && !brought.has(line.key)) continue;
         brought.add(line.key);
-        if (line.kind === 'group' && named.get(line.key) !== 'group') groups.add(line.key);
+        const isNew = named.get(line.key) !== 'group' && !groups.has(line.key);
+        if (line.kind === 'group' && isNew) groups.set(line.key, line.seats);
         add({ ...line, through });
       }
     }
@@ -86,7 +90,8 @@ export function membersBy(
   return [...members.values()];
 }
 
-const SHARE = 2_000;
+/** A thousand guests, each with its node, and who has let them in. */
+const SHARE = 2_500;
 const RANK = { invited: 0, node: 1, group: 2 } as const;
 
 interface SignedList {
@@ -116,7 +121,15 @@ const signList = (signer: Signer, { number, lines }: SignedList): Json => {
   return signed(signer, placeOf(keyText(signer.key.publicKey)), { number, text });
 };
 
-const textOf = (lines: readonly MemberLine[]): string => lines.map(writeMemberLine).join('\n');
+/** What a guest with seats is called is known where it was let in alone: so a thousand fit. */
+const textOf = (lines: readonly MemberLine[]): string =>
+  lines.map((line) => writeMemberLine(line.seats ? { ...line, name: 'guest' } : line)).join('\n');
+
+/** Whether the others can be told such a list: it is one value of the shared state. */
+export const isTellable = (lines: readonly MemberLine[]): boolean =>
+  JSON.stringify(textOf(lines)).length + SIGNED_BYTES <= LIMITS.stateValueBytes;
+/** Beside its text. */
+const SIGNED_BYTES = 200;
 const placeOf = (key: string): string => `${PREFIX}${key}`;
 
 /** @returns undefined for what `by` did not sign for this place of this cluster */

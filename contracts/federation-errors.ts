@@ -2,9 +2,9 @@
 import { badInput, row, runFault } from './error-row.ts';
 
 export const FEDERATION_ERRORS = {
-  PEER_UNKNOWN: badInput<{ peer: string; reason: string }>(
-    (d) => `nothing can go to peer ${d.peer}: ${d.reason}`,
-    '`skein peers` lists the peers, and `skein peers add NAME KEY --url URL` adds one.',
+  FORWARD_BARRED: badInput<{ peer: string; reason: string }>(
+    (d) => `it cannot go to peer ${d.peer}: ${d.reason}`,
+    '`peers.yaml` in the data directory says what may go where. `skein peers` lists the peers, and `skein peers add NAME KEY --url URL` adds one.',
   ),
   PEER_KEY_REFUSED: row(
     'input',
@@ -25,6 +25,6 @@ export const FEDERATION_ERRORS = {
   ),
   FORWARD_UNKNOWN: runFault<{ peer: string; reason: string }>(
     (d) => `nobody knows what peer ${d.peer} has done: ${d.reason}`,
-    'It may be done there, or under way. `skein runs retry ID` asks for the same run again, and begins no second one.',
+    'It may have been done there. `skein peers` shows whether it answers; `skein runs retry ID` asks for the same run again, and begins no second one.',
   ),
 } as const;

@@ -57,7 +57,7 @@ export const NODE_ERRORS = {
   ),
   INVITATION_REFUSED: cannotStart<{ reason: string }>(
     (d) => `the invitation to the cluster cannot be used: ${d.reason}`,
-    'Ask for a new one: `skein invite NAME` on a node or group of the cluster; it works once and for a day.',
+    'An invitation works once and for a day, and one that was turned away is not used up. `skein invite NAME` on a node or group of the cluster makes a new one.',
   ),
   NODE_START_FAILED: row(
     'node',

@@ -330,6 +330,12 @@ const SETTINGS = {
     'join a cluster by what `skein invite` printed there; it names the cluster and its NATS',
     { isSecret: true },
   ),
+  shareDevice: setting(
+    'cluster',
+    '--share-device',
+    yes,
+    'with --join: tell whoever invited salted hashes of this machine and its network, if they ask',
+  ),
   recoverJournal: setting(
     'start',
     '--recover-journal',

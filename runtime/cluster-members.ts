@@ -14,6 +14,7 @@ import {
   type TimerHandle,
   within,
 } from '../contracts/index.ts';
+import { fingerprintOf } from '../host/index.ts';
 import { openJetStreamState, writeFileDurably } from '../store/index.ts';
 import {
   dialNats,
@@ -36,10 +37,24 @@ import {
   writeMemberLines,
 } from '../transport/index.ts';
 import { readPlace } from './cluster-state.ts';
+import {
+  type Applicant,
+  afterApplicant,
+  judgeApplicant,
+  keepSeen,
+  readCohorts,
+} from './cohorts.ts';
 import { Door, takeInvitation } from './guests.ts';
-import { changeList, type Invitation, invite, OWN_HEAD, OWN_LIST } from './invitation.ts';
+import {
+  ALL_MEMBERS,
+  changeList,
+  type Invitation,
+  invite,
+  memberListsOf,
+  OWN_HEAD,
+  OWN_LIST,
+} from './invitation.ts';
 
-export const ALL_MEMBERS = 'members';
 export const ALL_HEAD =
   '# Everybody who is let into the cluster. Skein writes this; what you want to change is in member-keys.';
 const LOOK_MS = 500;
@@ -77,6 +92,8 @@ export class ClusterMembers {
   #looker: TimerHandle | undefined;
   #onChange: (allowed: readonly MemberLine[]) => void = () => undefined;
   #toldAllowed = '';
+  /** Refusals that were counted: a guest asks several times. */
+  readonly #toldOf = new Set<string>();
 
   /** `nodes`: those of the group, which are on its list. Failures: FILE_UNREADABLE, FILE_UNWRITABLE, CONFIG_INVALID. */
   static open(
@@ -214,15 +231,22 @@ export class ClusterMembers {
 
   /** Uses an invitation. @returns the secret of the cluster. Failures: INVITATION_REFUSED, NATS_FAILED, FILE_UNWRITABLE. */
   async join(
-    { by, from, seed, name, cluster }: Invitation,
+    { by, from, seed, name, cluster, asks }: Invitation,
     access: NatsAccess,
+    { nodes, sharesDevice }: { readonly nodes: number; readonly sharesDevice: boolean },
   ): Promise<Result<string>> {
+    if (asks === 'device' && !sharesDevice) {
+      const reason = `cluster ${cluster} limits nodes by machine and network, and wants salted hashes of both; nothing was sent, and --share-device agrees`;
+      return failure('INVITATION_REFUSED', { reason });
+    }
+    const place = asks === 'device' ? fingerprintOf(`${cluster} ${by}`) : undefined;
+    const told = asks && { seats: nodes, place };
     const { keySeed, ports, log } = this.#options;
     const invitation = parseKeyText(seed) ?? new Uint8Array(SEED_BYTES);
     const guest = { keySeed: invitation, name: 'guest', log, isSecond: true };
     const nats = await dialNats({ ...access, ...guest });
     if (!nats.ok) return isStranger(nats.error) ? notTaken(access) : nats;
-    const invited = { cluster, invitation, by, keySeed, name, nats: nats.value, ports };
+    const invited = { cluster, invitation, by, keySeed, name, told, nats: nats.value, ports };
     const joined = await takeInvitation(invited);
     await nats.value.close();
     if (!joined.ok) return joined;
@@ -242,12 +266,36 @@ export class ClusterMembers {
     return join(this.#options.dataDir, OWN_LIST);
   }
 
+  /** Undefined: there is room, or there are no cohorts. The invitation of who is refused stays as it is. */
+  #refusalOf(invitation: MemberLine, applicant: Applicant): string | undefined {
+    const { dataDir, log } = this.#options;
+    const cohorts = readCohorts(dataDir);
+    if (!cohorts.ok) log.error('nobody is let in', { reason: cohorts.error.message });
+    if (!cohorts.ok) return TO_MEND;
+    if (!cohorts.value) return undefined;
+    // Who was let in a moment ago counts.
+    const { own } = memberListsOf(dataDir);
+    const refusal = judgeApplicant(applicant, cohorts.value, { own, all: this.#all });
+    const told = `${invitation.key} ${refusal?.rule}`;
+    if (refusal && this.#toldOf.has(told)) return refusal.reason;
+    if (refusal) log.warn('a guest is refused', { name: invitation.name, ...refusal });
+    if (this.#toldOf.size > MEMBERS_MAX) this.#toldOf.clear();
+    this.#toldOf.add(told);
+    const kept = keepSeen(dataDir, afterApplicant(cohorts.value.seen, applicant, { refusal, own }));
+    return refusal?.reason ?? (kept.ok ? undefined : TO_MEND);
+  }
+
   /** The invitation is used up: its line is now that of the guest. */
-  #letIn(invitation: MemberLine, guest: MemberLine): boolean {
+  #letIn(invitation: MemberLine, applicant: Applicant): boolean | string {
     const { log } = this.#options;
-    const { name, key } = guest;
+    const [{ name }, { key, seats }] = [invitation, applicant];
+    if (seats !== undefined && this.#own.some((line) => line.key === key))
+      return 'this directory is on the list already; its line there says how many nodes it may have';
+    const refusal = this.#refusalOf(invitation, applicant);
+    if (refusal !== undefined) return refusal;
+    const guest = writeMemberLine({ kind: 'group', key, name, seats });
     const changed = changeList(this.#ownFile, (lines) =>
-      lines.map((line) => (line.includes(invitation.key) ? writeMemberLine(guest) : line)),
+      lines.map((line) => (line.includes(invitation.key) ? guest : line)),
     );
     if (!changed.ok) log.error('a guest cannot be put on the list', { error: changed.error });
     else log.info('an invitation was used: a group is let into the cluster', { name, key });
@@ -329,6 +377,7 @@ export class ClusterMembers {
   }
 }
 
+const TO_MEND = 'the operator of the cluster has something to mend';
 const UNREADABLE = 'unreadable';
 const listText = (lines: readonly string[]): string => `${lines.join('\n')}\n`;
 

@@ -111,7 +111,8 @@ export async function findSkills(
     const standIn = standInFor(step.skill);
     if (standIn?.peer !== undefined) {
       const { peer } = standIn;
-      const known = peers?.find(peer) ?? failure('PEER_UNKNOWN', { peer, reason: 'there is none' });
+      const known =
+        peers?.find(peer) ?? failure('FORWARD_BARRED', { peer, reason: 'there is none' });
       if (!known.ok) return known;
       skills.set(step.skill, standIn);
       continue;

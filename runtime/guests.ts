@@ -30,12 +30,15 @@ import {
   welcomeSubject,
   writeMemberLine,
 } from '../transport/index.ts';
+import type { Applicant } from './cohorts.ts';
 
 const JOIN_MS = 20_000;
 const ASK_MS = 250;
 /** For so long whoever used an invitation may ask again for an answer that he did not hear. */
 const USED_MS = 60_000;
 const USED = 'used';
+/** Before the reason. */
+const REFUSED = 'refused ';
 /** Whatever an invitation is used for: nothing longer is read. */
 const CLAIM_BYTES_MAX = 2_048;
 /** Guests ask four times a second; what comes faster in all is not read. */
@@ -50,6 +53,8 @@ export interface Invited {
   /** Of the guest's own key. */
   readonly keySeed: Uint8Array;
   readonly name: string;
+  /** What a cluster with cohorts asks for. */
+  readonly told?: Omit<Applicant, 'key'> | undefined;
   readonly nats: Nats;
   readonly ports: Ports;
 }
@@ -61,7 +66,10 @@ export async function takeInvitation(invited: Invited): Promise<Result<string>> 
   const ticket = keyText(key.publicKey);
   const exchange = exchangeFor(keySeed, ticket);
   const guest = keyText(nodeKeyOf(keySeed).publicKey);
-  const text = `${writeMemberLine({ kind: 'group', key: guest, name })} ${keyText(exchange.public)}`;
+  const { seats, place } = invited.told ?? {};
+  const line = writeMemberLine({ kind: 'group', key: guest, name, seats });
+  const where = place ? [place.device, place.network] : [];
+  const text = [line, ...where, keyText(exchange.public)].join(' ');
   const claim = JSON.stringify(signed({ cluster, key }, placeOf(ticket), { number: 1, text }));
   const subject = invitedSubject(cluster, nodeIdOf(Buffer.from(by, 'base64url')), ticket);
   const answer = Promise.withResolvers<Result<string>>();
@@ -71,6 +79,7 @@ export async function takeInvitation(invited: Invited): Promise<Result<string>> 
     callback: (_error, { data }) => {
       const said = readSigned(cluster, by, placeOf(ticket), jsonIn(data));
       if (said?.text === USED) return refuse('somebody else has used it');
+      if (said?.text.startsWith(REFUSED)) return refuse(said.text.slice(REFUSED.length));
       const secret = said && readWelcome(said.text, exchange, ports.random);
       if (secret !== undefined) answer.resolve(success(secret));
     },
@@ -98,8 +107,8 @@ export interface DoorOptions {
   /** The list of the group, with its invitations. */
   readonly own: () => readonly MemberLine[];
   readonly secret: () => string | undefined;
-  /** Puts the guest on the list in the place of the invitation. @returns whether he is there */
-  readonly letIn: (invitation: MemberLine, guest: MemberLine) => boolean;
+  /** Puts the guest on the list in the place of the invitation. @returns whether he is there, or why he will not be */
+  readonly letIn: (invitation: MemberLine, guest: Applicant) => boolean | string;
 }
 
 /** Where guests of a group say that they come. */
@@ -146,29 +155,31 @@ export class Door {
     const nowMs = clock.wallMs();
     if (!line || (line.untilMs ?? 0) <= nowMs) return undefined;
     const said = readSigned(cluster, ticket, placeOf(ticket), jsonIn(data));
-    const cut = said?.text.lastIndexOf(' ') ?? -1;
-    const guest = readMemberLine(said?.text.slice(0, cut) ?? '');
-    if (!said || guest?.kind !== 'group') return undefined;
+    const [, its = '', device, network = '', half = ''] = CLAIM.exec(said?.text ?? '') ?? [];
+    const guest = readMemberLine(its);
+    if (!guest) return undefined;
     const answer = (text: string): Json =>
       signed({ cluster, key: nodeKeyOf(keySeed) }, placeOf(ticket), { number: 1, text });
     const before = this.#used.get(ticket);
     if (before && before.guest !== guest.key) return answer(USED);
     const exchange = exchangeFor(keySeed, ticket);
     const told = secret();
-    const welcome =
-      told === undefined
-        ? undefined
-        : writeWelcome(told, exchange, said.text.slice(cut + 1), random);
+    const welcome = told === undefined ? undefined : writeWelcome(told, exchange, half, random);
     if (welcome === undefined) return undefined;
     // Bound to him before he is told anything.
     if (!before) {
-      if (!letIn(line, { ...guest, name: line.name })) return undefined;
+      const place = device === undefined ? undefined : { device, network };
+      const isIn = letIn(line, { key: guest.key, seats: guest.seats, place });
+      if (isIn !== true) return isIn === false ? undefined : answer(`${REFUSED}${isIn}`);
       const untilMs = Math.min(nowMs + USED_MS, line.untilMs ?? 0);
       this.#used.set(ticket, { guest: guest.key, line: { ...line, untilMs } });
     }
     return answer(welcome);
   }
 }
+
+/** The line of the guest; its device and network, if it tells them; its half of the exchange. */
+const CLAIM = /^(group \S+ \S+(?: \d+)?)(?: ([\w-]{43}) ([\w-]{43}))? (\S+)$/;
 
 const placeOf = (ticket: string): string => `invitation ${ticket}`;
 

@@ -7,6 +7,16 @@ export type { Balance } from './accounts/node-accounts.ts';
 export type { ActorMessage } from './actor-message.ts';
 export type { StandingAlert } from './alerts.ts';
 export { type ClusterPlace, isInCluster, placeOf, readPlace } from './cluster-state.ts';
+export {
+  afterLook,
+  COHORTS_FILE,
+  keepSeen,
+  LOOK_EVERY_MS,
+  openCohort,
+  readCohorts,
+  seatsTaken,
+  type Watch,
+} from './cohorts.ts';
 export { checkTarget, type ExecuteRequest } from './execute.ts';
 export { rulesInForce } from './failure-rules.ts';
 export {
@@ -37,7 +47,7 @@ export {
 export { nameIn, skillsIn } from './federation/placement.ts';
 export type { Forked, ForkRun } from './fork-run.ts';
 export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts';
-export { invite } from './invitation.ts';
+export { invite, memberListsOf } from './invitation.ts';
 export { watchJournal } from './journal-health.ts';
 export {
   groupDirOf,

@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
+import { isTellable } from '../cluster/index.ts';
 import {
   checker,
   failure,
@@ -19,13 +20,16 @@ import {
 import { writeFileDurably } from '../store/index.ts';
 import {
   keyText,
+  type MemberLine,
   newSeed,
   nodeKeyOf,
   parseKeyText,
+  parseMemberList,
   readMemberFile,
   readMemberLine,
   writeMemberLine,
 } from '../transport/index.ts';
+import { asksForDevice, readCohorts } from './cohorts.ts';
 
 const PREFIX = 'skein-invitation-';
 const key = Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' });
@@ -42,6 +46,8 @@ const InvitationSchema = Type.Object(
     seed: key,
     /** What the guest is called there. */
     name: Type.String({ minLength: 1, maxLength: 64 }),
+    /** Where the cluster has cohorts: what the guest has to tell, its number of nodes or its device as well. */
+    asks: Type.Optional(Type.Enum(['nodes', 'device'])),
   },
   { additionalProperties: false },
 );
@@ -78,12 +84,25 @@ export function readInvitation(given: string): Result<Invitation> {
   }
 }
 
+export const ALL_MEMBERS = 'members';
 export const OWN_LIST = 'member-keys';
 export const OWN_HEAD = `# Whom this group lets into its cluster; docs/operating.md has more. A line counts as soon as it is here.
 #   node KEY NAME     one node
 #   group KEY NAME    a group of nodes: those on its own list come with it
 # \`skein invite NAME\` writes such a line for whoever uses the invitation.`;
 const INVITED_MS = 24 * 60 * 60 * 1_000;
+
+/** The list of a data directory, and who that adds up to, as the files say it now; what cannot be read is empty. */
+export function memberListsOf(dataDir: string): Record<'own' | 'all', readonly MemberLine[]> {
+  const linesOf = (name: string): readonly MemberLine[] => {
+    try {
+      return parseMemberList(readMemberFile(join(dataDir, name))).lines;
+    } catch {
+      return [];
+    }
+  };
+  return { own: linesOf(OWN_LIST), all: linesOf(ALL_MEMBERS) };
+}
 
 export interface InviteOptions {
   readonly dataDir: string;
@@ -96,7 +115,7 @@ export interface InviteOptions {
   readonly ports: Ports;
 }
 
-/** Writes the line of an invitation into the list of a group. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE. */
+/** Writes the line of an invitation into the list of a group. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE, INVITATION_REFUSED, and those of `readCohorts`. */
 export function invite({ dataDir, cluster, by, nats, name, ports }: InviteOptions): Result<string> {
   if (!isSafeName(name)) {
     const expected = 'a name for who comes: up to 64 letters, digits and "._-"';
@@ -107,6 +126,14 @@ export function invite({ dataDir, cluster, by, nats, name, ports }: InviteOption
   const nowMs = ports.clock.wallMs();
   const line = writeMemberLine({ kind: 'invited', key, name, untilMs: nowMs + INVITED_MS });
   const isOver = (text: string): boolean => (readMemberLine(text)?.untilMs ?? nowMs) < nowMs;
+  const cohorts = readCohorts(dataDir);
+  if (!cohorts.ok) return cohorts;
+  const asks = cohorts.value && (asksForDevice(cohorts.value.file) ? 'device' : 'nodes');
+  const standing = memberListsOf(dataDir).own.filter((each) => (each.untilMs ?? nowMs) >= nowMs);
+  if (!isTellable([...standing, ...parseMemberList(line).lines])) {
+    const reason = `${OWN_LIST} has no room for one more: let those be used that are out, or take lines away`;
+    return failure('INVITATION_REFUSED', { reason });
+  }
   const added = changeList(join(dataDir, OWN_LIST), (lines) => [
     ...lines.filter((each) => !isOver(each)),
     line,
@@ -117,7 +144,7 @@ export function invite({ dataDir, cluster, by, nats, name, ports }: InviteOption
       .replace(/[^A-Za-z0-9-]+/g, '-')
       .replace(/^-+/, '')
       .slice(0, 64) || 'first';
-  return success(writeInvitation({ cluster, nats, by, from, seed: keyText(seed), name }));
+  return success(writeInvitation({ cluster, nats, by, from, seed: keyText(seed), name, asks }));
 }
 
 /** Failure: FILE_UNWRITABLE. */

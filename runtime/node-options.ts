@@ -17,6 +17,8 @@ export interface ClusterMembership {
   readonly name?: string;
   /** An invitation, as a member of the cluster gave it (`SkeinNode.invite`). Default: the node begins a cluster, or is a member already. */
   readonly join?: string;
+  /** Whoever has invited may be told salted hashes of this machine and its network. Default: no. */
+  readonly sharesDevice?: boolean;
   /** Default: that of the invitation, else a nats-server of this node's own, on a free loopback port. */
   readonly natsUrl?: string;
   /** A `.creds` file or one with the seed of an nkey. Default: the key of the node, which a server of Skein's own takes. */

@@ -154,9 +154,9 @@ export async function openCluster(
   const remove = async (): Promise<void> => {
     if (isShort) await rm(folder, { recursive: true, force: true });
   };
-  const { name, natsUrl, join: invitation } = cluster;
+  const { name, natsUrl, join: invitation, sharesDevice } = cluster;
   const way = await openWayIn({
-    ...{ dataDir: folder, keySeed, nodes: [nodeLine(keySeed)], ...nats },
+    ...{ dataDir: folder, keySeed, nodes: [nodeLine(keySeed)], sharesDevice, ...nats },
     ...{ cluster: name, natsUrl, join: invitation, replicas: virtual?.replicas, log },
   });
   if (!way.ok) {

@@ -7,13 +7,16 @@ import {
   checker,
   failure,
   isRunId,
+  type Log,
   newCorrelationId,
   plainCopy,
   type Result,
   type RunId,
   type SkeinError,
+  type StructuredOutcome,
   skeinError,
   success,
+  whyFailed,
 } from '../contracts/index.ts';
 import { CeilingSchema, GrantSchema, grantsFrom, PlanSchema } from '../contracts/schemas.ts';
 import { type ActorSystem, traceOf } from '../kernel/index.ts';
@@ -115,3 +118,10 @@ export function runIdIn(request: unknown): RunId | undefined {
 /** Whoever chose that ID has asked for the run before, or somebody else has it. */
 export const begunBefore = (runId: RunId): SkeinError =>
   skeinError('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
+
+/** Tells operators of a run that has failed. */
+export function logFailure(log: Log, outcome: Extract<StructuredOutcome, { ok: false }>): void {
+  const { runId: run, correlationId, step, error } = outcome;
+  const facts = { run, correlationId, ...(step === undefined ? {} : { step }), code: error.code };
+  log.warn('a run failed', { ...facts, error: whyFailed(outcome) });
+}

@@ -1,6 +1,7 @@
 /** What people do with runs that were begun: they follow, cancel, pause and signal them, and let those go on that failed. */
 import { hashOf, isPassing, type RunEvent, toolsOf, toUndo } from '../actors/index.ts';
 import {
+  type Budget,
   checker,
   type Durability,
   errorOf,
@@ -64,6 +65,8 @@ export interface RetryRun {
   readonly output?: Json;
   /** With its skills as they are now. Default: as they were when the run began. */
   readonly skills?: boolean;
+  /** From now on. Default: what it had, once more. */
+  readonly budget?: Budget;
 }
 
 export interface RunControlParts extends PrepareParts {
@@ -232,7 +235,7 @@ export class RunController implements RunControl {
     return found.ok ? success(undefined) : found;
   };
 
-  readonly retry: RunControl['retry'] = async (id, { by, output, skills: wantsNew = false }) => {
+  readonly retry: RunControl['retry'] = async (id, { output, skills: wantsNew, ...said }) => {
     const found = await this.#find(id, ['failed'], 'retry');
     if (!found.ok) return found;
     const { runId, tenant } = found.value;
@@ -242,13 +245,26 @@ export class RunController implements RunControl {
     const past = recalled.ok ? recalled.value?.past.record : undefined;
     if (found.value.code === 'ANSWER_REVOKED' || (past?.undoing && !past.failed))
       return failure('RUN_CONFLICT', { runId, state: 'taken back', wish: 'retry' });
+    const called = past?.steps.get(past.failed?.step ?? '')?.called.values() ?? [];
+    if (wantsNew && [...called].some(({ forwarded }) => forwarded?.heard)) {
+      const said = {
+        found: 'a step that has failed at a peer',
+        expected: '`skein fork`, for that',
+      };
+      return failure('ARGUMENT_INVALID', { argument: 'new skills', ...said });
+    }
     const wrong = output === undefined ? undefined : await this.#outputFault(runId, output);
     if (wrong) return wrong;
     const skills = wantsNew ? await this.#skillsNow(runId) : success(undefined);
     if (!skills.ok) return skills;
     const kept = output === undefined ? success(undefined) : await this.#keep(output);
     if (!kept.ok) return kept;
-    const event = { type: 'run.retried', by, output: kept.value, skills: skills.value } as const;
+    const event = {
+      type: 'run.retried',
+      ...said,
+      output: kept.value,
+      skills: skills.value,
+    } as const;
     const noted = await this.#parts.runs.note(runId, event);
     if (noted.ok) this.#parts.runs.resume([runId]);
     return noted;

@@ -139,7 +139,7 @@ async function reportOf(
   const { record } = past;
   const { attempts, usage: used, outcome } = record;
   const inputs = new CallInputs(recalled.value);
-  const { budget } = record.started;
+  const { budget = record.started.budget } = record;
   const report: Made = {
     ...{ run, budget, used, attempts, left: leftOf(record, run), input: definition.input },
     error: outcome?.ok === false ? whyFailed(outcome) : (record.paused?.spent?.message ?? null),
@@ -163,7 +163,7 @@ async function reportOf(
 
 /** Since the run began, or was last told to go on. */
 function leftOf(
-  { started: { budget }, attempts, usage, forgiven, workedMs }: RunRecord,
+  { started, budget = started.budget, attempts, usage, forgiven, workedMs }: RunRecord,
   { elapsedMs }: RunSummary,
 ): Readonly<Record<string, number>> {
   const spent: Readonly<Record<string, number>> = {

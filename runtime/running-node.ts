@@ -319,6 +319,7 @@ export class RunningNode implements SkeinNode {
   /** With runs that earlier lives of the node have left. */
   async #goOn(): Promise<Result<void>> {
     if (this.#options.resumesRuns === false) return success(undefined);
+    void this.#peers.withdrawAll(this.#index);
     const { damage: reason } = this.#opened;
     // Where a journal lost its end nobody knows what such a run has done.
     const damage = reason && skeinError('RUN_INTERRUPTED', { runId: 'the run', reason });

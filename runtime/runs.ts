@@ -38,7 +38,6 @@ import {
   type TimerHandle,
   type TraceContext,
   valueIn,
-  whyFailed,
   within,
 } from '../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../kernel/index.ts';
@@ -51,7 +50,7 @@ import type { KeptTraces } from './kept-traces.ts';
 import type { RunCounter } from './node-metrics.ts';
 import { runOf } from './policy/node-approvals.ts';
 import { type Past, readRun, recallRun, storeDefinition } from './recall-run.ts';
-import { beginTrace, begunBefore, readRequest, runIdIn } from './request.ts';
+import { beginTrace, begunBefore, logFailure, readRequest, runIdIn } from './request.ts';
 import type { RunGate } from './run-gate.ts';
 import type { RunIndex, RunSummary } from './run-index.ts';
 import type { SharedRuns } from './shared-runs.ts';
@@ -164,7 +163,7 @@ export class NodeRuns {
     if (!ended.ok && !isOnRecord && !GOES_ON.has(ended.error.code)) {
       // Of what has no record a trace has this alone.
       span.setStatus({ code: SpanStatusCode.ERROR, message: ended.error.message }).end();
-      this.#failed(ended);
+      logFailure(system.log, ended);
     }
     return ended;
   }
@@ -379,6 +378,8 @@ export class NodeRuns {
     if (context) this.#parts.traces?.add(context.correlationId, end?.kind === 'over');
     const isQuiet = end?.kind === 'over' ? end.outcome.ok : end?.kind === 'parked';
     if (!isQuiet) this.#parts.giveUpCalls?.(runId);
+    if (end?.kind === 'over' && [...definition.skills.values()].some(({ peer }) => peer))
+      void peers?.withdraw(runId);
     if (answer.kind !== 'answered') this.#interrupted(run, answer.error.message);
     else if (answer.value.kind === 'over') this.#over(run, answer.value.outcome);
     else if (answer.value.kind === 'parked') this.#park(run, answer.value);
@@ -458,7 +459,7 @@ export class NodeRuns {
     const { runId, tenant } = run;
     this.#forget(runId);
     counter?.outcome(outcome);
-    if (!outcome.ok) this.#failed(outcome);
+    if (!outcome.ok) logFailure(system.log, outcome);
     if (effects) system.tell(effects, 'runEnded', { tenant, run: runId, hasFailed: !outcome.ok });
     void this.#shareEnd(runId);
     run.outcome.resolve(outcome);
@@ -474,13 +475,6 @@ export class NodeRuns {
         SHARED_MS,
         told.then(() => shared?.()?.end(runId)),
       );
-  }
-
-  #failed(outcome: Extract<StructuredOutcome, { readonly ok: false }>): void {
-    const { runId: run, correlationId, step, error } = outcome;
-    const facts = { run, correlationId, ...(step === undefined ? {} : { step }), code: error.code };
-    this.#parts.system.log.warn('a run failed', { ...facts, error: whyFailed(outcome) });
-    void this.#parts.peers?.withdraw(run);
   }
 
   /** Whoever waits is told; its record has no end, so it goes on with the next start of its node. */
@@ -583,10 +577,11 @@ export class NodeRuns {
     const completed = { type: 'run.completed', body: { outcome } as unknown as Json };
     const written = await journal.append(runStream(runId), [completed]);
     if (!written.ok) return written;
+    void this.#parts.peers?.withdraw(runId);
     const run = this.#runs.get(runId);
     if (run) this.#over(run, outcome);
     else {
-      this.#failed(outcome);
+      logFailure(system.log, outcome);
       await this.#shareEnd(runId);
     }
     return success(undefined);

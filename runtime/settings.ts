@@ -77,6 +77,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
 export const membershipOf = (settings: Settings): ClusterMembership => ({
   name: settings.cluster,
   join: settings.join,
+  sharesDevice: settings.shareDevice,
   natsUrl: settings.nats,
   natsCredsFile: settings.natsCreds,
   natsCaFile: settings.natsCa,

@@ -20,8 +20,8 @@ const FILE = /\.(ya?ml|json)$/;
 /** Gives what it is given. */
 const GIVES = 'json_transform';
 /** Say it in the steps of the other plan, which know what they do. */
-const OF_CALLS = ['retry', 'verify', 'timeoutMs', 'undo'] as const;
-const OF_STEPS = ['forEach', ...OF_CALLS, 'place', 'budget'] as const;
+const OF_CALLS = ['retry', 'verify', 'timeoutMs'] as const;
+const OF_STEPS = ['forEach', ...OF_CALLS, 'place', 'budget', 'undo'] as const;
 
 /** Whether a step names a plan instead of a skill. */
 export const isPlanFile = (skill: string): boolean => FILE.test(skill);
@@ -70,6 +70,11 @@ export async function withSubPlans(
     const whole = await withSubPlans(read.value, dirname(file), [...within, file]);
     if (!whole.ok) return whole;
     const taker = peer ?? whole.value.place?.peer;
+    // Its run there is over when the step is: nothing of it is taken back later.
+    if (taker !== undefined && !step.undo && whole.value.steps.some(({ undo }) => undo)) {
+      const expected = 'an `undo` at this step, or a `place` at each step of that plan';
+      return refuse(`/steps/${at}`, `${step.skill}, which has \`undo\`, for a peer`, expected);
+    }
     if (taker !== undefined) steps.push(stepOfPlan(step, taker, whole.value));
     else steps.push(...partsOf(step, whole.value, relative(folder, dirname(file))));
     if (steps.length > LIMITS.planSteps) break;

@@ -11,9 +11,9 @@ import {
   type NatsServer,
   nodeKeyOf,
 } from '../transport/index.ts';
-import { ALL_MEMBERS, ClusterMembers } from './cluster-members.ts';
+import { ClusterMembers } from './cluster-members.ts';
 import { type ClusterPlace, keepPlace, PLACE_FILE, placeOf, readPlace } from './cluster-state.ts';
-import { type Invitation, OWN_LIST, readInvitation, ticketOf } from './invitation.ts';
+import { ALL_MEMBERS, type Invitation, OWN_LIST, readInvitation, ticketOf } from './invitation.ts';
 import { nodeDirsIn } from './last-start.ts';
 import { ownServer } from './operator/own-nats.ts';
 
@@ -28,6 +28,8 @@ export interface WayInOptions {
   readonly natsCredsFile?: string;
   readonly natsCaFile?: string;
   readonly replicas?: number;
+  /** Whoever invites may be told salted hashes of this machine and its network. */
+  readonly sharesDevice?: boolean;
   /** The secret of the key of the group, or of the node that is by itself. */
   readonly keySeed: Uint8Array;
   /** Those that come in by this way. */
@@ -98,7 +100,8 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
     caFile: place.natsCa,
   };
   const isKnown = place.nats !== undefined && place.nats === before.value?.nats;
-  const entering = { dataDir, access, invitation: invitation.value, isKnown };
+  const guest = { nodes: nodes.length, sharesDevice: options.sharesDevice ?? false };
+  const entering = { dataDir, access, invitation: invitation.value, isKnown, guest };
   const entered = await enter(members, place, entering);
   if (!entered.ok) {
     await close();
@@ -147,13 +150,14 @@ interface Entering {
   readonly invitation: Invitation | undefined;
   /** It has been there before: whoever runs the NATS may only begin a little later. */
   readonly isKnown: boolean;
+  readonly guest: Parameters<ClusterMembers['join']>[2];
 }
 
 /** The place is kept once it is one. */
 async function enter(
   members: ClusterMembers,
   place: ClusterPlace,
-  { dataDir, access, invitation, isKnown }: Entering,
+  { dataDir, access, invitation, isKnown, guest }: Entering,
 ): Promise<Result<void>> {
   const ticket = invitation && ticketOf(invitation);
   if (!invitation || ticket === undefined || ticket === place.invitation) {
@@ -165,7 +169,7 @@ async function enter(
     return failure('INVITATION_REFUSED', {
       reason: `halt orders stand in ${dataDir} and would halt the whole cluster (${brought.join(', ')}): skein halt --release all --data ${dataDir}`,
     });
-  const joined = await members.join(invitation, access);
+  const joined = await members.join(invitation, access, guest);
   if (!joined.ok) return joined;
   const kept = keepPlace(dataDir, { ...place, secret: joined.value, invitation: ticket });
   return kept.ok ? members.follow(access, false) : kept;

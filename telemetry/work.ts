@@ -234,6 +234,7 @@ function partsIn(run: SpanRecord, spans: readonly SpanRecord[]): Children {
 type Activity = readonly [Stretch['kind'], string];
 
 function blankOf({ attributes }: SpanRecord, isFull: boolean): Activity {
+  if (attributes['skein.peer']) return ['computing', `at peer ${attributes['skein.peer']}`];
   if (attributes['skein.open']) return ['computing', 'in a call that is not over yet'];
   return isFull
     ? ['computing', 'in calls for whose details the trace has no room']

@@ -3,6 +3,7 @@
  *
  *     node KEY n1
  *     group KEY machine-2                              its own list counts too
+ *     group KEY volunteer 2                            of its list two nodes count, and nobody else
  *     invited KEY machine-3 2026-12-18T10:00:00.000Z   the first to use the invitation takes its place, until then
  */
 import fs from 'node:fs';
@@ -26,6 +27,8 @@ export interface MemberLine {
   /** As `keyText` writes it. */
   readonly key: string;
   readonly name: string;
+  /** Of a group: so many of its nodes count, and nobody whom it lets in. Default: all. */
+  readonly seats?: number;
   /** Of an invitation: when it ends. */
   readonly untilMs?: number;
   /** The name of the group on the own list through which it came; none for what the own list has as a node. */
@@ -45,23 +48,27 @@ export const writeMemberLines = (lines: readonly MemberLine[]): readonly string[
     writeMemberLine(line),
   ]);
 
-const LINE = /^(?:(node|group) (\S+) (\S+)|(invited) (\S+) (\S+) (\S+))$/;
+const LINE = /^(node|group|invited) (\S+) (\S+)(?: (\S+))?$/;
 
 /** @returns undefined for what is no line of a list */
 export function readMemberLine(text: string): MemberLine | undefined {
-  const parts = LINE.exec(text.trim().replace(/\s+/g, ' '));
-  if (!parts) return undefined;
-  const [, , key = parts[5] ?? '', name = parts[6] ?? ''] = parts;
-  const kind = (parts[1] ?? parts[4]) as MemberLine['kind'];
+  const [, said, key = '', name = '', more] = LINE.exec(text.trim().replace(/\s+/g, ' ')) ?? [];
+  const kind = said as MemberLine['kind'];
   if (!parseKeyText(key) || !isSafeName(name)) return undefined;
-  if (kind !== 'invited') return { kind, key, name };
-  const untilMs = Date.parse(parts[7] ?? '');
+  if (kind !== 'invited' && more === undefined) return { kind, key, name };
+  if (kind !== 'invited')
+    return kind === 'group' && /^[1-9]\d{0,3}$/.test(more ?? '')
+      ? { kind, key, name, seats: Number(more) }
+      : undefined;
+  const untilMs = Date.parse(more ?? '');
   return Number.isNaN(untilMs) ? undefined : { kind, key, name, untilMs };
 }
 
 /** The text of one line of the list. */
-export const writeMemberLine = ({ kind, key, name, untilMs }: MemberLine): string =>
-  `${kind} ${key} ${name}${untilMs === undefined ? '' : ` ${new Date(untilMs).toISOString()}`}`;
+export const writeMemberLine = ({ kind, key, name, seats, untilMs }: MemberLine): string =>
+  [kind, key, name, untilMs === undefined ? (seats ?? []) : new Date(untilMs).toISOString()]
+    .flat()
+    .join(' ');
 
 export interface MemberList {
   readonly lines: readonly MemberLine[];

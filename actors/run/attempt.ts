@@ -218,10 +218,10 @@ export const whyFailedAt = (
 ): SkeinError => unknownIfOnce(ofBudget(error, call, budget), call.skill, hasReachedOutside);
 
 /** What is written down before it is made. */
-export const startOf = (made: Attempt): RunEvent => ({
+export const startOf = (made: Attempt, { short: _, ...budget }: Granted = {}): RunEvent => ({
   ...{ type: 'attempt.started', ...placeOf(made), startWallMs: made.startWallMs },
   ...(announces(made.skill) ? { announces: true } : {}),
-  ...(made.skill.peer === undefined ? {} : { peer: made.skill.peer }),
+  ...(made.skill.peer === undefined ? {} : { peer: made.skill.peer, budget }),
   ...(readsFiles(made.step) ? { inputHash: hashOf(made.input) } : {}),
 });
 
@@ -301,7 +301,8 @@ export function whatNext(
   const { id: rule, ask, value } = found;
   if (retryInMs !== null) return { retryInMs, rule };
   // What may have been done, and may be done once only, is not done again by whoever lets the run go on.
-  if (ask && !isOnce(skill)) return { retryInMs: 0, rule, pausedBy: `rule ${rule}` };
+  if (ask && !isOnce(skill) && !(skill.peer && error.code === 'EFFECT_UNKNOWN'))
+    return { retryInMs: 0, rule, pausedBy: `rule ${rule}` };
   return value === undefined ? { retryInMs, rule } : { retryInMs, rule, instead: value as Json };
 }
 
@@ -313,6 +314,8 @@ export function retryDelayMs(
   { random }: ActorSystem,
   rule?: FailureRule,
 ): number | null {
+  // It was tried there as often as it may be: only the peer knows whether it may be done again.
+  if (skill.peer) return null;
   const wanted = rule?.retry ?? step.retry ?? ONCE;
   const { attempts, minMs = 100, maxMs = 5_000, jitterRatio = 0.2 } = wanted;
   const isRetryable = error.retryable || rule?.retry !== undefined;

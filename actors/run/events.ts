@@ -14,6 +14,7 @@ import type {
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RunFailure } from './record.ts';
+import type { Cost } from './run-budget.ts';
 import type { Wait } from './waits.ts';
 
 /** One call of a step: a step with `forEach` has several, from 0. */
@@ -94,6 +95,8 @@ export type RunEvent =
       readonly by: string;
       /** For what failed: it was done after all, with this value. */
       readonly output?: StoredValue;
+      /** Instead of that of its plan: what a peer has left for it by now. */
+      readonly budget?: Budget;
       /** Instead of those that it had, as the plan names them. */
       readonly skills?: Readonly<Record<string, StoredValue>>;
     }
@@ -104,8 +107,9 @@ export type RunEvent =
       readonly type: 'attempt.started';
       readonly startWallMs: number;
       readonly announces?: true;
-      /** That it goes to. */
+      /** That it goes to, and what it may spend there. */
       readonly peer?: string;
+      readonly budget?: Cost;
       /** SHA-256, hex, of an input that has a piece of a file in it, which may be another when somebody looks again. */
       readonly inputHash?: string;
     } & OfAttempt)

@@ -15,7 +15,7 @@ import {
   type TraceContext,
   type Usage,
 } from '../../contracts/index.ts';
-import { failedWith, hashOf, invocationOf, nameOf } from './attempt.ts';
+import { failedWith, hashOf, invocationOf } from './attempt.ts';
 import type { PeerAnswered, PeerEvent } from './events.ts';
 import type { LiveCall } from './live-step.ts';
 import type { Run } from './run.ts';
@@ -74,25 +74,9 @@ const HEARD_MAX = 50_000;
 export class Forwarding {
   readonly #run: Run;
   readonly #left = new AbortController();
-  /** By attempt: what it may spend there is kept from the others until it is over. */
-  readonly #budgets = new Map<string, Budget>();
 
   constructor(run: Run) {
     this.#run = run;
-  }
-
-  /** Begins a call that is on the record, or goes on with it. */
-  goOn(call: LiveCall): void {
-    const run = this.#run;
-    const name = nameOf(call, call.attempt);
-    if (this.#left.signal.aborted) return;
-    const budget = this.#budgets.get(name);
-    if (budget) return this.#ask(call, budget);
-    run.budget.takeAll(name, (granted) => {
-      if (!granted.ok) return run.short(call, granted.error);
-      this.#budgets.set(name, granted.value);
-      this.goOn(call);
-    });
   }
 
   /** Nobody listens in this life of the run any more. The peers go on. */
@@ -100,13 +84,17 @@ export class Forwarding {
     this.#left.abort();
   }
 
-  #ask(call: LiveCall, budget: Budget): void {
+  /** Begins a call that is on the record, or goes on with it. */
+  goOn(call: LiveCall): void {
+    if (this.#left.signal.aborted) return;
     const run = this.#run;
     const { runId, correlationId, tenant, terms, peers } = run.args;
     const place = { step: call.step.id, call: call.call };
     const { forwarded, state } = run.recordOf(place.step, place.call) ?? {};
     const { spanId = correlationId.slice(-16) } =
       traceOfAttempt(call.trace, place, call.attempt) ?? {};
+    const { callLeftMs: wallMs } = run.budget;
+    const budget = { ...forwarded?.budget, ...(wallMs < Infinity ? { wallMs } : {}) };
     const forward: Forward = {
       ...{ peer: call.skill.peer ?? '', task: `${runId}/${place.step}/${place.call}`, tenant },
       ...{ ceilings: termsNow(run.args).ceilings, via: terms.origin?.via ?? [] },
@@ -116,7 +104,7 @@ export class Forwarding {
     const ask = async (): Promise<Result<Heard> | SkeinError> =>
       (await run.beforeEffect(call)) ??
       (await peers?.forward(forward, this.#left.signal)) ??
-      skeinError('PEER_UNKNOWN', { peer: forward.peer, reason: 'this node has no peers' });
+      skeinError('FORWARD_BARRED', { peer: forward.peer, reason: 'this node has no peers' });
     run.after(ask(), (heard) => {
       // The next life of the run asks the same.
       if (this.#left.signal.aborted) return;
@@ -162,7 +150,9 @@ export class Forwarding {
     const { nowMs } = this.#run;
     const before = this.#waitOf(call);
     const sinceMs = before?.isAway === why.isAway ? before.sinceMs : nowMs;
-    const inMs = Math.max(LOOK_MS_MIN, Math.min((nowMs - sinceMs) / 4, mostMs, LOOK_MS_MAX));
+    const usualMs = Math.min((nowMs - sinceMs) / 4, LOOK_MS_MAX);
+    // No peer has itself looked at all the time, by saying that it is about to go on.
+    const inMs = Math.max(LOOK_MS_MIN, usualMs / 10, Math.min(usualMs, mostMs));
     const times = { sinceMs, untilMs: Math.ceil(nowMs + inMs) };
     this.#run.waitFor(call, { kind: 'peer', peer: call.skill.peer ?? '', ...why, ...times }, true);
   }

@@ -4,6 +4,7 @@
  */
 import {
   addUsage,
+  type Budget,
   NO_USAGE,
   type RecordedEvent,
   type SkeinError,
@@ -11,6 +12,7 @@ import {
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RecordedOutcome, RunEvent, RunStarted } from './events.ts';
+import type { Cost } from './run-budget.ts';
 import type { Wait } from './waits.ts';
 
 /** One call of a step. */
@@ -39,8 +41,19 @@ export interface CallRecord {
   readonly waitsFor?: Wait;
   /** Of the last attempt that failed. */
   readonly error?: SkeinError;
-  /** A peer makes it, as one run for all attempts. `heard`: events of that; `isOver`: the last was its end. */
-  readonly forwarded?: { readonly peer: string; readonly heard: number; readonly isOver: boolean };
+  readonly forwarded?: Forwarded;
+}
+
+/** Of a call that a peer makes, as one run for all its attempts. */
+export interface Forwarded {
+  readonly peer: string;
+  /** What the last attempt may spend there. */
+  readonly budget: Cost;
+  /** Events of that run. `isOver`: the last was its end. */
+  readonly heard: number;
+  readonly isOver: boolean;
+  /** The last attempt stands for one of the peer's; those after it count by themselves. */
+  readonly hasAttempted: boolean;
 }
 
 /** What was spent on a run, or on a step of it. */
@@ -87,6 +100,8 @@ export interface RunRecord {
   readonly approvals: Map<string, readonly StoredValue[]>;
   /** That came instead of those that it had, as the plan names them. */
   skills: Readonly<Record<string, StoredValue>>;
+  /** That came instead of that of its plan. */
+  budget?: Budget;
   /** What it had used when somebody last said that it is to go on: its budget counts from there. */
   forgiven: Spent & { readonly workedMs: number };
   /** Of its last event. */
@@ -164,9 +179,10 @@ export function take(record: RunRecord, event: RunEvent, atMs: number): void {
       return;
     }
     case 'attempt.started': {
-      const { attempt, startWallMs, announces, peer } = event;
-      if (peer !== undefined && !callIn(record, event)?.forwarded)
-        change(record, event, { forwarded: { peer, heard: 0, isOver: false } });
+      const { attempt, startWallMs, announces, peer, budget = {} } = event;
+      const before = callIn(record, event)?.forwarded ?? { heard: 0, isOver: false };
+      if (peer !== undefined)
+        change(record, event, { forwarded: { ...before, peer, budget, hasAttempted: false } });
       spend(record, event.step, { attempts: 1, usage: NO_USAGE });
       const hasReached = announces !== true;
       return change(record, event, { attempt, startWallMs, hasReached, state: 'running' });
@@ -199,11 +215,8 @@ export function take(record: RunRecord, event: RunEvent, atMs: number): void {
       const attempt = callIn(record, event)?.attempt || 1;
       return change(record, event, { attempt, state: 'waiting', waitsFor: event.wait });
     }
-    case 'peer.event': {
-      const { peer, position: heard } = event;
-      const forwarded = { peer, heard, isOver: event.event.type === 'run.completed' };
-      return change(record, event, { forwarded });
-    }
+    case 'peer.event':
+      return hear(record, event);
     case 'run.signalled':
       record.signals.set(event.name, [...(record.signals.get(event.name) ?? []), event.value]);
       return;
@@ -244,12 +257,23 @@ function takeTurn(record: RunRecord, event: RunEvent, atMs: number): void {
     case 'run.retried':
       record.skills = { ...record.skills, ...event.skills };
       record.paused = undefined;
+      record.budget = event.budget ?? record.budget;
       return retry(record, event.output);
     case 'run.completed':
       record.outcome = event.outcome;
       return;
     default:
   }
+}
+
+function hear(record: RunRecord, told: Extract<RunEvent, { type: 'peer.event' }>): void {
+  const before = callIn(record, told)?.forwarded;
+  if (!before) return;
+  const isAttempt = told.event.type === 'attempt.started';
+  if (isAttempt && before.hasAttempted) spend(record, told.step, { attempts: 1, usage: NO_USAGE });
+  const now = { heard: told.position, isOver: told.event.type === 'run.completed' };
+  const hasAttempted = before.hasAttempted || isAttempt;
+  change(record, told, { forwarded: { ...before, ...now, hasAttempted } });
 }
 
 function spend(

@@ -63,12 +63,17 @@ export class RunBudget {
   #queue: Taking[] = [];
 
   constructor({ budget = {}, steps }: Plan, record: RunRecord, clock: Clock) {
-    this.#budget = budget;
+    this.#budget = record.budget ?? budget;
     this.#steps = new Map(steps.map(({ id, budget: own = {} }) => [id, own]));
     this.#record = record;
     this.#clock = clock;
     this.#startMs = clock.monotonicMs();
     this.#workedMs = record.workedMs;
+    // Peers have worked on since an earlier life of the run.
+    for (const [step, { called }] of record.steps)
+      for (const [call, { state, attempt, forwarded }] of called)
+        if (forwarded && (state === 'running' || state === 'waiting'))
+          this.#hold(`${step}/${call}/${attempt}`, forwarded.budget);
   }
 
   /** Of all its lives, without the time in which nobody did anything for it. */
@@ -111,26 +116,25 @@ export class RunBudget {
     else this.#queue.push(taking);
   }
 
-  /** Takes all that is left, for a call of which nobody knows what it needs; others that need some wait for its end. */
-  takeAll(call: string, go: (granted: Result<Budget>) => void): void {
-    const limitOf = (name: Unit): number =>
-      Math.min(this.#left(name).limit, this.#left(name, stepOf(call)).limit);
-    const bounded = (['cpuMs', 'egressBytes', 'tokens', 'cost'] as const).filter(
-      (name) => limitOf(name) < Number.POSITIVE_INFINITY,
-    );
-    const wanted = Object.fromEntries(bounded.map((name) => [name, limitOf(name)]));
-    const give = (granted: Result<Granted>): void => {
-      if (!granted.ok) return go(granted);
-      const { short: _, ...left } = granted.value;
-      // The attempt that goes there is the first of them.
-      const attempts = Math.min(
-        this.#left('attempts').left,
-        this.#left('attempts', stepOf(call)).left,
-      );
-      const more = Object.entries({ attempts: attempts + 1, wallMs: this.callLeftMs });
-      go(success({ ...left, ...Object.fromEntries(more.filter(([, most]) => most < Infinity)) }));
+  /** Takes all that is left, for an attempt of which nobody knows what it needs; others that need some wait for its end. */
+  takeAll({ call, go }: Omit<Taking, 'wanted'>): void {
+    const limits = (Object.keys(UNITS) as Unit[]).map((name) => {
+      return [
+        name,
+        Math.min(this.#left(name).limit, this.#left(name, stepOf(call)).limit),
+      ] as const;
+    });
+    const wanted = Object.fromEntries(limits.filter(([, limit]) => limit < Infinity));
+    const hold = (granted: Result<Granted>): void => {
+      if (granted.ok) this.#hold(call, granted.value);
+      go(granted);
     };
-    this.take({ call, wanted, go: give });
+    this.take({ call, wanted, go: hold });
+  }
+
+  /** The first of its attempts is on the record. */
+  #hold(call: string, { short: _, attempts = 1, ...cost }: Granted): void {
+    this.#held.set(call, { open: { ...none(), ...cost, attempts: attempts - 1 }, spent: none() });
   }
 
   /** Of a call that goes on. */

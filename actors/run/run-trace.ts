@@ -81,6 +81,10 @@ class RunSpans {
       case 'attempt.started':
         this.#endWait(event, atMs);
         this.#attempt(event, event.attempt, atMs);
+        this.#atPeer(event, event.peer);
+        break;
+      case 'peer.event':
+        this.#atPeer(event, `${event.peer}, in ${event.run}`);
         break;
       case 'attempt.failed':
         this.#endWait(event, atMs);
@@ -195,6 +199,12 @@ class RunSpans {
     const attributes = { 'skein.step': step, 'skein.call': call, 'skein.attempt': attempt };
     const name = `attempt ${attempt}`;
     this.#begin(attemptKey(place, attempt), stepKey(step), atMs, { name, attributes });
+  }
+
+  #atPeer(place: Place, peer: string | undefined): void {
+    const attempt = this.#attempts.get(`${place.step}/${place.call}`) ?? 0;
+    const span = this.#spans.get(attemptKey(place, attempt));
+    if (span && peer !== undefined) span.attributes['skein.peer'] = peer;
   }
 
   /** A step that only waits is told to have had an attempt, which never began. */

@@ -295,10 +295,12 @@ export class Run {
 
   /** Takes from the budget what an attempt may cost, and writes it down; the skill is called after that. */
   #attempt(call: LiveCall): void {
-    const { cpuMs } = call.contract.resources;
-    const wanted = call.skill.peer ? { attempts: 1 } : { attempts: 1, cpuMs };
+    if (this.#isResting) return;
     const go = (granted: Result<Granted>): void => this.#begin(call, granted);
-    if (!this.#isResting) this.budget.take({ call: nameOf(call, call.attempt + 1), wanted, go });
+    const taking = { call: nameOf(call, call.attempt + 1), go };
+    const wanted = { attempts: 1, cpuMs: call.contract.resources.cpuMs };
+    if (call.skill.peer) this.budget.takeAll(taking);
+    else this.budget.take({ ...taking, wanted });
   }
 
   #begin(before: LiveCall, granted: Result<Granted>): void {
@@ -307,7 +309,7 @@ export class Run {
     const error = this.#stopped() ?? (granted.ok ? undefined : granted.error);
     if (error) return this.short(before, error);
     const call = nextAttempt(before, granted, this.nowMs);
-    this.emit(startOfAttempt(call));
+    this.emit(startOfAttempt(call, granted.ok ? granted.value : {}));
     if (call.skill.peer) this.#forwarding.goOn(call);
     else this.#begun.push(call);
   }

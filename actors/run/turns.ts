@@ -185,6 +185,7 @@ const NOT_TOLD: ReadonlySet<string> = new Set([
 ]);
 const TOLD: ReadonlySet<string> = new Set([
   'FILE_UNREADABLE',
+  ...['FORWARD_BARRED', 'FORWARD_REFUSED', 'FORWARD_FAILED'],
   'INPUT_INVALID',
   'SKILL_NOT_FOUND',
   'SIGNAL_MISSED',

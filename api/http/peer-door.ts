@@ -2,6 +2,7 @@
 import {
   checkedCanonicalJson,
   errorOf,
+  type Failure,
   failure,
   type Result,
   type SkeinError,
@@ -43,8 +44,9 @@ interface PeerDoorParts extends Pick<Asked, 'node' | 'quotas' | 'dataDir'> {
 /** A peer whose question has not been read yet. */
 export type Knock = Omit<Visit, 'left'> & { readonly envelope: Envelope };
 
-/** A question that is older, or newer, is not followed: whoever has seen one can send it again. */
+/** A question that is older, or newer, is not followed. */
 const SKEW_MS = 300_000;
+const SEEN_MAX = 100_000;
 const LOOK_AGAIN_MS = 1_000;
 /** Of one peer, and of all, that wait for their answer at a gateway. */
 const OPEN_MAX = 1_000;
@@ -58,6 +60,8 @@ export class PeerDoor {
   #gateway: { readonly place: string; readonly nats: Nats } | undefined;
   #looker: TimerHandle | undefined;
   #toldOf = '';
+  /** Heads, with their times. */
+  readonly #seen = new Map<string, number>();
   readonly #open = new Map<string, { count: number; bytes: number }>();
 
   constructor(parts: PeerDoorParts) {
@@ -93,6 +97,8 @@ export class PeerDoor {
       const reason = 'who is asked has another key than who asks thinks, or does not know theirs';
       return failure('PEER_KEY_REFUSED', { reason });
     }
+    const stale = this.#refuseStale(envelope);
+    if (stale) return stale;
     const tenant = tenantOf(peer) as TenantId;
     const caller = { id: peer.key.slice(0, 8), name: tenant, role: 'runner', tenant } as const;
     return success({ ...this.#parts, federation, peer, envelope, caller });
@@ -110,8 +116,8 @@ export class PeerDoor {
     );
     const sealed = bodies.seal('answer', done.ok ? done : refusalOf(done.error));
     if (sealed.length <= bytesMax) return sealed;
-    const reason = `its answer has more than the ${Math.floor((bytesMax * 3) / 4)} bytes that this way takes`;
-    return bodies.seal('answer', refusalOf(skeinError('FORWARD_REFUSED', { peer: '', reason })));
+    const reason = `it has done the work, and its answer has more than the ${Math.floor((bytesMax * 3) / 4)} bytes that this way takes`;
+    return bodies.seal('answer', refusalOf(skeinError('FORWARD_UNKNOWN', { peer: '', reason })));
   }
 
   async close(): Promise<void> {
@@ -120,12 +126,23 @@ export class PeerDoor {
     await this.#gateway?.nats.close();
   }
 
-  async #follow(visit: Visit & Knock, said: unknown): Promise<Result<unknown>> {
-    const offMs = Math.abs(realPorts.clock.wallMs() - visit.envelope.atMs);
-    if (offMs > SKEW_MS) {
-      const reason = `the clocks of the two differ by ${Math.round(offMs / 1_000)} s`;
-      return failure('FORWARD_REFUSED', { peer: '', reason });
+  /** Whoever has seen a head can send it again: each counts once, and for a while. */
+  #refuseStale({ head, atMs }: Envelope): Failure | undefined {
+    const nowMs = realPorts.clock.wallMs();
+    if (Math.abs(nowMs - atMs) > SKEW_MS) {
+      const reason = `the clocks of the two differ by ${Math.round(Math.abs(nowMs - atMs) / 1_000)} s`;
+      return failure('PEER_KEY_REFUSED', { reason });
     }
+    if (this.#seen.has(head)) return failure('NODE_AWAY', { reason: 'the question came twice' });
+    for (const [oldest, sinceMs] of this.#seen) {
+      if (this.#seen.size < SEEN_MAX && nowMs - sinceMs <= SKEW_MS) break;
+      this.#seen.delete(oldest);
+    }
+    this.#seen.set(head, atMs);
+    return undefined;
+  }
+
+  async #follow(visit: Visit & Knock, said: unknown): Promise<Result<unknown>> {
     // Whoever has seen the head may have put anything behind it.
     if (said === null) return failure('NODE_AWAY', { reason: 'the question came damaged' });
     const sound = refuseMany(said) ?? checkedCanonicalJson(said, 'question');
@@ -206,7 +223,7 @@ function refusalOf(error: SkeinError): PeerAnswer {
   const { code, details } = error;
   // Who asks has a name of its own for this cluster.
   const { reason = '' } = details as { readonly reason?: string };
-  const isOwn = code === 'FORWARD_REFUSED' || code === 'NODE_AWAY';
+  const isOwn = code.startsWith('FORWARD_') || code === 'NODE_AWAY';
   const message = isOwn ? reason.slice(0, 4_000) : toldOf(error);
   return { ok: false, code, message, retryable: error.retryable || PASSING.test(code) };
 }

@@ -1,6 +1,7 @@
 /** The runs that a cluster does for a peer. It is a tenant like any who comes in by the door, with no more skills than are offered. */
 import { hashOf, type RunEvent } from '../../actors/index.ts';
 import {
+  type Budget,
   failure,
   type Json,
   type Plan,
@@ -23,6 +24,7 @@ import {
   type Peer,
   type PeerNews,
   type PeerQuestion,
+  type RunRecording,
   type RunReport,
   skillsIn,
 } from '../../runtime/index.ts';
@@ -51,10 +53,11 @@ const keyOf = ({ peer }: Visit, task: string): string => `${peer.key} ${task}`;
 /** Begins the run unless it is there, and tells what has happened in it since. Failures: those of a run that does not begin, RUN_NOT_FOUND. */
 export async function forwardRun(visit: Visit, question: Forward): Promise<Result<PeerNews>> {
   const { task, work, again, after } = question;
+  const { whenSpent: _, ...budget } = question.budget;
   const runId = runIdFor(visit.caller, keyOf(visit, task));
   let found = await ownRun(visit, runId);
   if (!found.ok && found.error.code === 'RUN_NOT_FOUND' && work) {
-    const begun = await begin(visit, task, work);
+    const begun = await begin(visit, task, { ...work, budget });
     // Its question may have come twice at once, with another budget.
     const isThere = begun.ok || begun.error.code === 'IDEMPOTENCY_KEY_REUSED';
     found = isThere ? await ownRun(visit, runId) : begun;
@@ -63,12 +66,12 @@ export async function forwardRun(visit: Visit, question: Forward): Promise<Resul
   let heard = await hear(visit, found.value, question);
   // Only who has heard this failure says so: a question that is repeated later finds more events than it knows of.
   if (again && heard.ok && heard.value.outcome?.ok === false && heard.value.count === after) {
-    const retried = await steer(visit, runId, 'retry');
+    const retried = await retry(visit, runId, budget);
     if (!retried.ok) return retried;
     heard = await hear(visit, found.value, question);
   }
   if (!heard.ok) return heard;
-  const { count: _, ...news } = heard.value;
+  const { count: __, ...news } = heard.value;
   return success(news);
 }
 
@@ -76,18 +79,28 @@ export async function forwardRun(visit: Visit, question: Forward): Promise<Resul
 export async function cancelRun(visit: Visit, task: string): Promise<Result<unknown>> {
   const found = await ownRun(visit, runIdFor(visit.caller, keyOf(visit, task)));
   if (!found.ok || found.value.run.elapsedMs !== null) return found.ok ? success(null) : found;
-  return steer(visit, found.value.run.runId, 'cancel');
+  const { runId } = found.value.run;
+  const permitted = await permit(visit, 'cancelRun', runId);
+  const order = { by: nameOf(visit.caller) };
+  return permitted.ok ? visit.node.post(`/v1/runs/${runId}/cancel`, order) : permitted;
 }
 
-async function steer(visit: Visit, runId: RunId, wish: 'cancel' | 'retry') {
+/** Under what is offered and allowed by now. */
+async function retry(visit: Visit, run: RunId, budget: Budget): Promise<Result<unknown>> {
   const { caller, node, quotas } = visit;
-  const permitted = await permit(visit, `${wish}Run`, runId);
-  if (!permitted.ok) return permitted;
-  const post = () => node.post<unknown>(`/v1/runs/${runId}/${wish}`, { by: nameOf(caller) });
-  if (wish === 'cancel') return post();
-  const found = await ownRun(visit, runId);
-  const skills = found.ok ? found.value.steps.map(({ skill }) => skill.replace(/^.*:/, '')) : [];
-  return refuseSkills(visit, skills) ?? quotas.admit({ tenant: caller.tenant, node }, post);
+  const recorded = await node.post<RunRecording>('/v1/queries', { kind: 'recording', run });
+  if (!recorded.ok) return recorded;
+  // Rules may have sent some of it on.
+  const { plan } = recorded.value;
+  const skills = skillsIn((plan.steps[0]?.place?.plan as Plan | undefined) ?? plan).map((skill) =>
+    skill.replace(/^.*:/, ''),
+  );
+  const permitted = refuseSkills(visit, skills) ?? (await permit(visit, 'retryRun', run));
+  const post = () => node.post(`/v1/runs/${run}/retry`, { by: nameOf(caller), budget });
+  const done = permitted.ok ? await quotas.admit({ tenant: caller.tenant, node }, post) : permitted;
+  const isTakenBack = !done.ok && Object(done.error.details).state === 'taken back';
+  const reason = 'it has taken back what it did; `skein fork ID` begins it anew';
+  return isTakenBack ? refusal(visit, reason) : done;
 }
 
 const refusal = ({ peer }: Visit, reason: string) =>
@@ -99,14 +112,14 @@ function refuseSkills(visit: Visit, skills: readonly string[]) {
   return other === undefined ? undefined : refusal(visit, `it does not offer ${other}`);
 }
 
-async function begin(visit: Visit, task: string, work: NonNullable<Forward['work']>) {
+async function begin(visit: Visit, task: string, work: Forward['work'] & { budget: Budget }) {
   const { federation, peer, node, caller } = visit;
   const via = [...work.via, peer.key];
   if (via.includes(federation.key.text))
     return refusal(visit, 'the work has been there before: rules send it round in a circle');
   if (via.length > HOPS_MAX) return refusal(visit, `it has passed more than ${HOPS_MAX} clusters`);
   const { plan: title, input, steps, output } = work.plan as Plan;
-  const { whenSpent: _, ...budget } = work.budget;
+  const { budget } = work;
   // Nothing is granted by a peer: what skills may have here the policy says.
   const read = checkPlan(JSON.parse(JSON.stringify({ plan: title, input, steps, output, budget })));
   if (!read.ok) return read;
@@ -175,8 +188,13 @@ function outcomeOf(
   outcome: StructuredOutcome,
   { visit, report, task, all }: { visit: Visit; report: RunReport; task: string; all: RunEvent[] },
 ): PeerNews['outcome'] {
-  // What it had used when it failed before was told then.
-  const before = all.slice(0, -1).findLast((event) => event.type === 'run.completed');
+  const isWithdrawn = (ended: { ok: true } | { ok: false; error: SkeinError }): boolean =>
+    !ended.ok &&
+    ended.error.code === 'RUN_CANCELLED' &&
+    ended.error.message.includes(nameOf(visit.caller));
+  // What it had used when it failed before was counted then.
+  const ends = all.slice(0, -1).filter((event) => event.type === 'run.completed');
+  const before = ends.findLast((event) => !isWithdrawn(event.outcome));
   const used = (name: keyof Usage): number =>
     Math.max(0, (outcome.usage[name] ?? 0) - (before?.outcome.usage[name] ?? 0));
   const usage = {
@@ -184,9 +202,9 @@ function outcomeOf(
     ...{ tokens: used('tokens'), cost: used('cost') },
   };
   if (!outcome.ok) {
-    const { code, message } = outcome.error;
-    const isWithdrawn = code === 'RUN_CANCELLED' && message.includes(nameOf(visit.caller));
-    return { ok: false, usage, code, message: toldOf(outcome.error), isWithdrawn };
+    const { code } = outcome.error;
+    const message = toldOf(outcome.error);
+    return { ok: false, usage, code, message, isWithdrawn: isWithdrawn(outcome) };
   }
   const label = (name: string): string =>
     report.labels.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
@@ -198,5 +216,6 @@ function outcomeOf(
   return { ok: true, usage, value, node, signature: Buffer.from(signed).toString('base64url') };
 }
 
-/** As anybody outside is told of an error. */
-export const toldOf = (error: SkeinError): string => detailOf(error).slice(0, 4_000);
+/** As anybody outside is told of an error, but for advice that is for the operator here. */
+export const toldOf = (error: SkeinError): string =>
+  detailOf(error) === error.message ? error.message.slice(0, 4_000) : 'its operator sees why';

@@ -1,5 +1,12 @@
 /** The side of a cluster that gives work to its peers: what may leave, and what is believed of an answer. */
-import { type Forward, type Heard, hashOf, type Peers, recordOf } from '../../actors/index.ts';
+import {
+  type CallRecord,
+  type Forward,
+  type Heard,
+  hashOf,
+  type Peers,
+  recordOf,
+} from '../../actors/index.ts';
 import {
   checkedCanonicalJson,
   ERROR_TABLE,
@@ -20,6 +27,7 @@ import {
 import type { HaltJudge } from '../../sandbox/index.ts';
 import { isSignedBy } from '../../transport/index.ts';
 import { readRun } from '../recall-run.ts';
+import type { RunIndex } from '../run-index.ts';
 import { checkNews, claimOf, HOLD_MS, type PeerNews, type PeerQuestion } from './messages.ts';
 import { askPeer, type LinePorts } from './peer-line.ts';
 import {
@@ -40,6 +48,8 @@ export interface ForwarderParts extends LinePorts {
   readonly permit: (skill: string, forward: Forward) => Promise<Result<unknown>>;
 }
 
+/** Of the runs that failed last. */
+const WITHDRAWN_MAX = 200;
 const PATIENCE = '1h';
 /** A peer that answers at once with nothing is not asked as fast as it can answer. */
 const ASK_EVERY_MS = 100;
@@ -65,7 +75,7 @@ export class Forwarder implements Peers {
     return federation.ok ? success(federation.value?.peers ?? []) : federation;
   };
 
-  /** Failures: PEER_UNKNOWN, and those of `readFederation`. */
+  /** Failures: FORWARD_BARRED, and those of `readFederation`. */
   readonly find = (name: string): Result<{ federation: Federation; peer: Peer }> => {
     const read = this.#federation();
     if (!read.ok) return read;
@@ -73,7 +83,7 @@ export class Forwarder implements Peers {
     const peer = federation?.peers.find((each) => each.name === name);
     if (federation && peer?.url !== undefined) return success({ federation, peer });
     const reason = peer ? 'it has no `url` in peers.yaml' : 'peers.yaml does not name it';
-    return failure('PEER_UNKNOWN', { peer: name, reason });
+    return failure('FORWARD_BARRED', { peer: name, reason });
   };
 
   async forward(forward: Forward, left: AbortSignal): Promise<Result<Heard>> {
@@ -84,19 +94,19 @@ export class Forwarder implements Peers {
     const plan = planOf(forward);
     const refused = await this.#refuse(forward, peer, plan);
     if (refused) return refused;
-    const work = { plan, input: call.input, budget, ...trace, via: [...via] };
+    const work = { plan, input: call.input, ...trace, via: [...via] };
     const question: PeerQuestion = {
-      ...{ wish: 'forward', task, after, again, holdMs: isLook ? 0 : HOLD_MS },
+      ...{ wish: 'forward', task, after, again, budget, holdMs: isLook ? 0 : HOLD_MS },
       ...(after === 0 ? { work } : {}),
     };
     const answer = await askPeer(federation, peer, question, { ...this.#parts, left });
     const patienceMs = timeSpan.read(peer.patience ?? PATIENCE) ?? 0;
     const away = (reason: string) => success({ kind: 'away', reason, patienceMs } as const);
     if ('silence' in answer) {
-      // What a peer has begun is not given up on the word of whoever stands between.
-      const isRefused = answer.isFinal && after === 0 && !isLook;
-      const facts = { peer: peer.name, reason: answer.silence };
-      return isRefused ? failure('FORWARD_REFUSED', facts) : away(answer.silence);
+      const facts = { peer: peer.name, reason: answer.silence.slice(0, 1_000).toWellFormed() };
+      // Whoever stands between may have said it: that ends no run that is known, and proves nothing.
+      if (!answer.isFinal || after > 0) return away(facts.reason);
+      return failure(answer.isUnsent ? 'FORWARD_REFUSED' : 'FORWARD_UNKNOWN', facts);
     }
     if (!answer.ok && answer.retryable) return away(said(answer));
     if (!answer.ok) return { ok: false, error: refusalOf(peer, answer, after) };
@@ -106,12 +116,21 @@ export class Forwarder implements Peers {
     return heardIn(news.value, { forward, peer, plan });
   }
 
-  /** A run has failed, or was cancelled: what peers still do for it ends, if they can be told within some minutes. */
+  /** A run is over: what peers still do for it ends, if they can be told within some minutes. */
   async withdraw(runId: RunId): Promise<void> {
     const peers = this.all();
     if (!peers.ok || peers.value.length === 0) return;
     const open = await this.#openCalls(runId);
     await Promise.all(open.map((call) => this.#cancel(runId, call)));
+  }
+
+  /** After a start: an earlier life of the node may not have reached them. */
+  async withdrawAll(runs: Pick<RunIndex, 'search'>): Promise<void> {
+    const peers = this.all();
+    if (!peers.ok || peers.value.length === 0) return;
+    const failed = await runs.search({ state: 'failed', limit: WITHDRAWN_MAX });
+    for (const { runId } of failed.ok ? failed.value : [])
+      for (const call of await this.#openCalls(runId)) void this.#cancel(runId, call);
   }
 
   close(): void {
@@ -123,8 +142,8 @@ export class Forwarder implements Peers {
     const events = await readRun(this.#parts.journal, runId);
     const record = events.ok ? recordOf(events.value) : undefined;
     return [...((record?.outcome && record.steps) ?? [])].flatMap(([step, { called }]) =>
-      [...called].flatMap(([call, { state, forwarded }]) =>
-        forwarded && (state === 'running' || state === 'waiting')
+      [...called].flatMap(([call, { forwarded, ...made }]) =>
+        forwarded && !forwarded.isOver && (forwarded.heard > 0 || mayHaveLeft(made))
           ? [{ task: `${runId}/${step}/${call}`, peer: forwarded.peer }]
           : [],
       ),
@@ -142,6 +161,8 @@ export class Forwarder implements Peers {
       const { federation, peer: asked } = found.value;
       const answer = await askPeer(federation, asked, { wish: 'cancel', task }, ports);
       if ('ok' in answer && answer.ok) return;
+      // No question that could begin it is on its way any more.
+      if ('code' in answer && answer.code === 'RUN_NOT_FOUND' && waitMs >= HOLD_MS) return;
     }
     this.#parts.log.warn('a peer has not said that it ends its part of a run', { run, peer });
   }
@@ -149,14 +170,14 @@ export class Forwarder implements Peers {
   /** Asked before each question: what an operator forbids meanwhile counts. */
   async #refuse(forward: Forward, peer: Peer, plan: Plan): Promise<Failure | undefined> {
     const { tenant, ceilings, after, again } = forward;
-    const denied = (capability: string, reason: string) =>
-      failure('CAPABILITY_DENIED', { capability, reason });
-    if (!serves(peer, tenant))
-      return denied(`peer ${peer.name}`, `its \`tenants\` in peers.yaml lack ${tenant}`);
-    const lists = [{ name: `peer ${peer.name} in peers.yaml`, skills: peer.skills }, ...ceilings];
+    const barred = (reason: string) => failure('FORWARD_BARRED', { peer: peer.name, reason });
+    if (!serves(peer, tenant)) return barred(`its \`tenants\` in peers.yaml lack ${tenant}`);
     for (const skill of new Set(skillsIn(plan).map(nameIn))) {
-      const lacking = lists.find(({ skills }) => skills?.includes(skill) === false);
-      if (lacking) return denied(`skill ${skill}`, `${lacking.name} does not list it`);
+      if (peer.skills?.includes(skill) === false)
+        return barred(`its \`skills\` in peers.yaml lack ${skill}`);
+      const lacking = ceilings.find(({ skills }) => skills?.includes(skill) === false);
+      const reason = `${lacking?.name} does not list it`;
+      if (lacking) return failure('CAPABILITY_DENIED', { capability: `skill ${skill}`, reason });
       const halt = this.#parts.halted({ tenant, skill });
       if (halt) return { ok: false, error: halt };
       const permitted = after === 0 || again ? await this.#parts.permit(skill, forward) : undefined;
@@ -178,6 +199,10 @@ export class Forwarder implements Peers {
     });
   }
 }
+
+/** Unless its one question was refused, here or there. */
+const mayHaveLeft = ({ state, error, waitsFor }: Partial<CallRecord>): boolean =>
+  state !== 'failed' || error?.code === 'FORWARD_UNKNOWN' || waitsFor !== undefined;
 
 /** A single call is a plan of one step. It is tried again there, so that services see the same idempotency key. */
 function planOf({ call: { step, wanted } }: Forward): Plan {
@@ -231,7 +256,8 @@ const OF_WORK =
 
 function ofWork({ name: peer }: Peer, { code, message }: Said): SkeinError | undefined {
   if (!OF_WORK.test(code) || !Object.hasOwn(ERROR_TABLE, code)) return undefined;
-  const told = `at peer ${peer}: ${message.toWellFormed()}`;
+  const whose = code === 'CAPABILITY_DENIED' ? ', whose policy alone grants anything there' : '';
+  const told = `at peer ${peer}${whose}: ${message.toWellFormed()}`;
   return { code: code as ErrorCode, message: told, retryable: false, details: { peer } } as never;
 }
 
@@ -240,9 +266,10 @@ function refusalOf(peer: Peer, answer: Said, after: number): SkeinError {
     const reason = 'it had begun the run, and has it no more';
     return skeinError('FORWARD_UNKNOWN', { peer: peer.name, reason });
   }
-  const isOwn = answer.code === 'FORWARD_REFUSED';
+  const isOwn = answer.code.startsWith('FORWARD_');
   const reason = isOwn ? answer.message.toWellFormed() : said(answer);
-  return ofWork(peer, answer) ?? skeinError('FORWARD_REFUSED', { peer: peer.name, reason });
+  const code = answer.code === 'FORWARD_UNKNOWN' ? 'FORWARD_UNKNOWN' : 'FORWARD_REFUSED';
+  return ofWork(peer, answer) ?? skeinError(code, { peer: peer.name, reason });
 }
 
 const unbelievable = ({ name: peer }: Peer, why: string): Failure =>

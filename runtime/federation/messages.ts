@@ -38,11 +38,13 @@ const QuestionSchema = Type.Union([
     after: count,
     /** The last of them was a failure, and the run is to go on from there. */
     again: Type.Boolean(),
+    /** What the run may spend, when it begins or goes on. */
+    budget: BudgetSchema,
     holdMs: Type.Integer({ minimum: 0, maximum: HOLD_MS }),
     /** Until an event is heard. Without it no run is begun: one that was forgotten is not done twice. */
     work: Type.Optional(
       Type.Object({
-        ...{ plan: Type.Object({}), input: Type.Unknown(), budget: BudgetSchema },
+        ...{ plan: Type.Object({}), input: Type.Unknown() },
         ...{ correlationId: hex(32), spanId: hex(16) },
         /** Keys of the clusters that it came through before the one that asks. */
         via: Type.Array(Type.String({ pattern: '^[\\w-]{43}$' }), { maxItems: 100 }),

@@ -1,5 +1,5 @@
 /** Asks a peer one question, by HTTP or through a NATS. Nothing on the way is believed but what opens with the keys of the two. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Log, type Ports, reasonOf } from '../../contracts/index.ts';
 import type { HttpClient } from '../../host/index.ts';
@@ -21,10 +21,13 @@ export interface LinePorts extends Pick<Ports, 'clock' | 'random'> {
   readonly log: Log;
 }
 
-/** No answer of the peer. `isFinal`: whoever is at its address says that to ask again will not help. */
+/** No answer of the peer. */
 export interface Silence {
   readonly silence: string;
+  /** To ask again will not help, if whoever is at its address is believed. */
   readonly isFinal?: true;
+  /** The question has not left. */
+  readonly isUnsent?: true;
 }
 
 /** For the way there and back, and for a busy peer. */
@@ -50,8 +53,8 @@ export async function askPeer(
 ): Promise<PeerAnswer | Silence> {
   const { random, clock } = ports;
   const envelope = newEnvelope(key, peer.key, { random, atMs: clock.wallMs() });
-  if (!envelope) return { silence: 'its `key` in peers.yaml is none', isFinal: true };
-  if (peer.url === undefined) return { silence: 'it has no `url` in peers.yaml', isFinal: true };
+  if (!envelope) return unsent('its `key` in peers.yaml is none');
+  if (peer.url === undefined) return unsent('it has no `url` in peers.yaml');
   const bodies = bodiesOf(envelope, random);
   const letter: Letter = {
     ...{ url: new URL(peer.url), key: peer.key, left },
@@ -60,6 +63,8 @@ export async function askPeer(
     timeoutMs: ANSWER_MS + ('holdMs' in question ? question.holdMs : 0),
   };
   if (letter.body.length > PEER_BODY_BYTES) return tooLarge(PEER_BODY_BYTES);
+  if (letter.caFile !== undefined && !existsSync(letter.caFile))
+    return unsent(`its \`ca\` in peers.yaml, ${letter.caFile}, is not there`);
   const carry = letter.url.protocol.startsWith('http') ? byHttp : byNats;
   const carried = await carry(letter, ports).catch((thrown) => ({ silence: reasonOf(thrown) }));
   const at = withoutPassword(peer.url).replace(/\/$/, '');
@@ -77,10 +82,9 @@ function refusedBy(at: string, { status, body }: Exclude<Carried, Silence>): Sil
   return { silence: `${at}: ${detail}`, ...(isFinal ? { isFinal } : {}) };
 }
 
-const tooLarge = (bytes: number): Silence => ({
-  silence: `a message that way has ${Math.floor((bytes * 3) / 4)} bytes at most`,
-  isFinal: true,
-});
+const unsent = (silence: string): Silence => ({ silence, isFinal: true, isUnsent: true });
+const tooLarge = (bytes: number): Silence =>
+  unsent(`a message that way has ${Math.floor((bytes * 3) / 4)} bytes at most`);
 
 async function byHttp(letter: Letter, { http }: LinePorts): Promise<Carried> {
   const { url, head, body, caFile, timeoutMs, left: signal } = letter;
@@ -90,13 +94,13 @@ async function byHttp(letter: Letter, { http }: LinePorts): Promise<Carried> {
     const reply = await http.send({
       ...{ address, hostname, secure, port: Number(url.port || (secure ? 443 : 80)) },
       ...{ method: 'POST', hostHeader: url.host, timeoutMs, signal, maxBytes: PEER_BODY_BYTES },
-      path: `${url.pathname.replace(/\/$/, '')}${PEER_PATH}`,
+      path: `${url.pathname.replace(/(\/v1\/peer)?\/?$/, '')}${PEER_PATH}`,
       headers: { authorization: `Skein-Peer ${head}`, 'content-type': 'application/json' },
       body: `"${body}"`,
       ...(caFile === undefined ? {} : { ca: readFileSync(caFile, 'utf8') }),
     });
     if (reply.kind === 'answered') return reply;
-    if (reply.kind === 'too-large') return tooLarge(PEER_BODY_BYTES);
+    if (reply.kind === 'too-large') return { silence: 'its answer is too large' };
     if (reply.kind !== 'failed') return { silence: `no answer within ${timeoutMs / 1_000} s` };
     silence = WHY[reply.reason] ?? reply.reason;
     if (/CERT|SIGNATURE/.test(reply.reason))

@@ -78,6 +78,8 @@ function faultOf(step: Step): { found: string; expected: string } | undefined {
   if (!named) return plan && wrong('a plan in `place`', 'a `peer` beside it');
   if (peer !== undefined && peer !== named.peer)
     return wrong(`the peers ${peer} and ${named.peer}`, 'one of them');
+  if (plan && named.skill !== PLAN)
+    return wrong(`a plan for ${step.skill}`, `${named.peer}:${PLAN}`);
   if (verify) return wrong('`verify` of a peer', 'none: nobody here can do again what a peer did');
   if (tools)
     return wrong('`tools` of a peer', 'the whole plan to go there, with `place` at its top');

@@ -14,6 +14,7 @@ import {
   startGateway,
   startPeerCluster,
 } from '../support/peer-clusters.ts';
+import { until } from '../support/until.ts';
 
 const { random } = realPorts;
 let home: PeerCluster;
@@ -51,6 +52,19 @@ describe('a gateway', () => {
       expect(seen).not.toContain(secret);
   });
 
+  it('that passes a question on and says it was refused is not believed, and the run is cancelled', async () => {
+    let isFirst = true;
+    await between(async (question) => {
+      const answer = await pass(mill.url, question);
+      const status = isFirst ? 401 : answer.status;
+      isFirst = false;
+      return { ...answer, status };
+    });
+    const outcome = await home.run('mill:sleep', { for: '1h' });
+    expect(outcome).toMatchObject({ error: { code: 'FORWARD_UNKNOWN' } });
+    await until('it ends there', async () => (await mill.runs())[0]?.code === 'RUN_CANCELLED');
+  });
+
   it('that loses, repeats, changes and swaps has each event heard once, in order, of one run', async () => {
     const past: { question: Passing; answer: Passed }[] = [];
     const tricks: ((question: Passing) => Promise<Passed | undefined>)[] = [
@@ -60,7 +74,7 @@ describe('a gateway', () => {
       async () => past[0]?.answer,
       async (question) => ({ status: 200, body: flipped((await pass(mill.url, question)).body) }),
       async ({ body }) => ({ status: 200, body }),
-      async () => ({ status: 401, body: '' }),
+      async () => ({ status: 503, body: `"detail":"${'x'.repeat(299)}😀` }),
     ];
     await between(async (question) => {
       for (const before of past) void pass(mill.url, before.question);
@@ -93,9 +107,16 @@ async function ask(question: unknown, { from = home.key, atMs = Date.now() } = {
 }
 let tasks = 0;
 const forward = (steps: object[], { plan = {}, ...more }: Record<string, unknown> = {}) => ({
-  ...{ wish: 'forward', task: `task ${++tasks}`, after: 0, again: false, holdMs: 5_000 },
+  ...{
+    wish: 'forward',
+    task: `task ${++tasks}`,
+    after: 0,
+    again: false,
+    budget: {},
+    holdMs: 5_000,
+  },
   work: {
-    ...{ plan: { plan: 'p', steps, ...(plan as object) }, input: {}, budget: {}, via: [] },
+    ...{ plan: { plan: 'p', steps, ...(plan as object) }, input: {}, via: [] },
     ...{ correlationId: 'a'.repeat(32), spanId: 'b'.repeat(16), ...more },
   },
 });
@@ -116,7 +137,13 @@ describe('who asks', () => {
 
   it('with a question of some minutes ago has nothing begun', async () => {
     const answer = await ask(forward([HELLO]), { atMs: Date.now() - 400_000 });
-    expect(answer).toMatchObject({ ok: false, message: expect.stringContaining('clocks') });
+    expect(answer).toBe(401);
+  });
+
+  it('with the head of a question that was asked is not listened to', async () => {
+    const { head = '' } = newEnvelope(home.key, mill.key.text, { random, atMs: Date.now() }) ?? {};
+    const statusOf = async () => (await pass(mill.url, { head, body: '""' })).status;
+    expect([await statusOf(), await statusOf()]).toEqual([200, 503]);
   });
 
   it.each<[string, object[], Record<string, unknown>?]>([
@@ -169,7 +196,8 @@ describe('who answers', () => {
     between(async ({ head, body }) => {
       const envelope = openEnvelope(mill.key, head);
       const bodies = envelope && bodiesOf(envelope, random);
-      const value = say(Object(bodies?.open('question', body)));
+      const question = Object(bodies?.open('question', body));
+      const value = question.wish === 'forward' ? say(question) : null;
       return { status: 200, body: bodies?.seal('answer', { ok: true, value }) ?? '' };
     });
   const signed = ({ task, work }: Record<string, Json>, value: unknown, output = value) => {

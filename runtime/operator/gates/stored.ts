@@ -18,7 +18,9 @@ import {
   inspectState,
 } from '../../../store/index.ts';
 import { CONFIG_FILE, nodeKeyOf, openMemberList } from '../../../transport/index.ts';
+import { COHORTS_FILE, readCohorts } from '../../cohorts.ts';
 import { FAILURE_RULES_FILE, readFailureRules } from '../../failure-rules.ts';
+import { readFederation } from '../../federation/peers-file.ts';
 import { OWN_LIST } from '../../invitation.ts';
 import { readLastStart } from '../../last-start.ts';
 import { inspectNodeKey } from '../../node-key-file.ts';
@@ -215,6 +217,24 @@ export const termsGate: Gate = {
     if (file === undefined) return skip('none were named with --terms');
     const read = await readConfig(file, checkTerms);
     return read.ok ? pass(`${file} can be read`) : failed(read.error);
+  },
+};
+
+export const peersGate: Gate = {
+  id: 'peers',
+  look: async ({ dataDir }) => {
+    const read = readFederation(dataDir);
+    if (!read.ok) return failed(read.error);
+    return read.value ? pass(`${read.value.peers.length} are named`) : skip('there are none');
+  },
+};
+
+export const cohortsGate: Gate = {
+  id: 'cohorts',
+  look: async ({ dataDir }) => {
+    const read = readCohorts(dataDir);
+    if (!read.ok) return failed(read.error);
+    return read.value ? pass(`${COHORTS_FILE} can be read`) : skip('there are none');
   },
 };
 

@@ -92,6 +92,7 @@ export const DATA_DIRECTORY: readonly Made[] = [
   file(/^\.gitignore$/, 'data directory', IGNORE_TEXT),
   file(/^member-keys(\.partial)?$/, 'members', OWN_HEAD),
   file(/^members(\.partial)?$/, 'members', ALL_HEAD),
+  file(/^cohorts\.json(\.partial)?$/, 'cohorts'),
   file(/^last-start\.json(\.partial)?$/, 'last start'),
   file(/^failure-rules\.sound\.yaml(\.partial)?$/, 'failure rules'),
   file(/^supervisor\.pid$/, 'node group'),

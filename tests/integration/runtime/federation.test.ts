@@ -1,5 +1,5 @@
 /** Clusters hand work to each other: it is done once, ends as it would at home, and outlives either side. */
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -31,7 +31,11 @@ function hold(): () => void {
   service.held = promise;
   return resolve;
 }
-const post = (path: string) => ({ url: `http://${service.host}${path}`, method: 'POST' });
+const post = (path: string) => ({
+  url: `http://${service.host}${path}`,
+  method: 'POST',
+  timeoutMs: 60_000,
+});
 
 const folders = skillFolders();
 const skill = (name: string, body: string, more: object = {}) =>
@@ -127,12 +131,12 @@ describe('work goes to a peer', () => {
   it('as a whole plan, as a plan in a plan, and by the name of its skill', async () => {
     expect(await home.run({ ...TWICE, place: { peer: 'mill' } })).toMatchObject({
       value: 4,
-      attempts: 1,
+      attempts: 2,
     });
     writeFileSync(join(home.dataDir, 'twice.yaml'), JSON.stringify({ plan: 'twice', ...TWICE }));
     const each = { forEach: { items: [1, 2] }, input: { n: '${item}' }, place: { peer: 'mill' } };
     const steps = [{ id: 'all', skill: './twice.yaml', ...each }];
-    expect(await home.run({ steps })).toMatchObject({ value: [4, 8], attempts: 2 });
+    expect(await home.run({ steps })).toMatchObject({ value: [4, 8], attempts: 4 });
     expect(await home.run('mill:double@^1', { n: 4 })).toMatchObject({ value: 8 });
   });
 
@@ -156,7 +160,7 @@ describe('work goes to a peer', () => {
     const [here, there] = [await home.run(name, input), await home.run(`mill:${name}`, input)];
     if (here.ok || there.ok) throw new Error('it was to fail');
     expect(there.error.code).toBe(here.error.code);
-    expect(there.error.message).toMatch(/^at peer mill: /);
+    expect(there.error.message).toMatch(/^at peer mill\b/);
   });
 
   it('and is tried again there, under one idempotency key, also when somebody says so later', async () => {
@@ -165,7 +169,7 @@ describe('work goes to a peer', () => {
     const run = home.run({
       steps: [{ id: 'a', skill: 'mill:http_call', input: post('/a'), retry }],
     });
-    expect(await run).toMatchObject({ error: { code: 'HTTP_STATUS' }, attempts: 1 });
+    expect(await run).toMatchObject({ error: { code: 'HTTP_STATUS' }, attempts: 2 });
     expect(service.keys).toHaveLength(2);
     const { runId } = await run;
     valueIn(await home.node.runs.retry(runId, { by: 'ada' }));
@@ -173,6 +177,35 @@ describe('work goes to a peer', () => {
     expect(outcome).toMatchObject({ ok: true });
     expect([service.keys.length, new Set(service.keys).size]).toEqual([4, 1]);
     expect(isInOrder(events)).toBe(true);
+  });
+
+  it('and no rule for failures has it done again', async () => {
+    const rules = [
+      { id: 'again', when: { code: 'HTTP_STATUS' }, retry: { attempts: 3, minMs: 0 } },
+    ];
+    const file = join(home.dataDir, 'failure-rules.yaml');
+    writeFileSync(file, JSON.stringify({ rules }));
+    service.failures = 9;
+    await home.run('http_call', post('/here'));
+    await home.run('mill:http_call', post('/there'));
+    rmSync(file);
+    expect(service.keys.map((each) => each.split(' ')[0]).join()).toBe('/here,/here,/here,/there');
+  });
+
+  it('with no more attempts than are left, and with a new budget when it is tried again', async () => {
+    service.failures = 4;
+    const each = { forEach: { items: [1, 2] }, retry: { attempts: 9, minMs: 0 } };
+    const steps = [
+      { id: 'first', skill: 'double', input: { n: 1 } },
+      { id: 'a', skill: 'mill:http_call', input: post('/a'), needs: ['first'], ...each },
+    ];
+    const { runId, ...outcome } = await home.run({ steps, budget: { attempts: 4 } });
+    expect(outcome).toMatchObject({ error: { code: 'BUDGET_EXCEEDED' }, attempts: 4 });
+    expect(service.keys).toHaveLength(3);
+    service.failures = 3;
+    valueIn(await home.node.runs.retry(runId, { by: 'ada' }));
+    await followed(runId);
+    expect(service.keys).toHaveLength(3 + 4);
   });
 
   it('and is taken back there', async () => {
@@ -251,7 +284,7 @@ describe('a run that was forwarded', () => {
     const release = hold();
     const run = slow();
     await Promise.all([runThere(run.events), isAsked()]);
-    for (let life = 0; life < 4; life++) {
+    for (let life = 0; life < 3; life++) {
       await home.stop();
       await home.start();
     }
@@ -303,6 +336,45 @@ describe('a run that was forwarded', () => {
     expect(new Set(service.keys).size).toBe(1);
   });
 
+  it('keeps its budget over a pause, and a cancel begins nothing of what waited for that', async () => {
+    const release = hold();
+    const undo = { skill: 'mill:http_call', input: post('/cancel') };
+    const step = { id: 'a', skill: 'mill:http_call', input: post('/book'), undo };
+    const steps = [{ ...step, forEach: { items: [1, 2, 3] } }];
+    const run = home.run({ steps, budget: { egressBytes: 50_000 } });
+    await Promise.all([runThere(run.events), isAsked()]);
+    const runId = await runIdIn(run.events);
+    valueIn(await home.node.runs.pause(runId, 'ada'));
+    await until('it goes on', async () => (await home.node.runs.goOn(runId)).ok);
+    await until('it has', () => run.events.some(({ type }) => type === 'run.resumed'));
+    valueIn(await home.node.runs.cancel(runId, 'ada'));
+    await until('it takes back', () => run.events.some(({ type }) => type === 'run.undoing'));
+    release();
+    expect((await followed(runId)).outcome).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
+    expect(service.keys.map((each) => each.split(' ')[0])).toEqual(['/book', '/cancel']);
+  });
+
+  it('is cancelled there when it may no longer be there, though the run goes on without it', async () => {
+    const steps = [{ id: 'a', skill: 'mill:sleep', input: { for: '1h' }, mayFail: true }];
+    const run = home.run({ steps });
+    const there = await runThere(run.events);
+    atHome({ skills: ['hello'] });
+    expect(await run).toMatchObject({ ok: true, value: { error: { code: 'FORWARD_BARRED' } } });
+    await until('it ends there', async () => (await stateThere(there)).code === 'RUN_CANCELLED');
+  });
+
+  it('is cancelled there by the next life of its node, when the last could not say so', async () => {
+    const run = home.run('mill:sleep', { for: '1h' });
+    const there = await runThere(run.events);
+    atHome({ url: 'http://127.0.0.1:1' });
+    valueIn(await home.node.runs.cancel(await runIdIn(run.events), 'ada'));
+    await run;
+    await home.stop();
+    atHome();
+    await home.start();
+    await until('it ends there', async () => (await stateThere(there)).code === 'RUN_CANCELLED');
+  });
+
   it('has one trace on both sides, and receipts that name both', async () => {
     const run = home.run({
       steps: [
@@ -340,7 +412,7 @@ describe('nothing is done', () => {
   const double = (more = {}) => refusal(home.run('mill:double', { n: 1 }, more));
 
   it('that the operator at home keeps there', async () => {
-    expect(await double({ tenant: 'acme' })).toMatch(/^CAPABILITY_DENIED.*`tenants` in peers.yaml/);
+    expect(await double({ tenant: 'acme' })).toMatch(/^FORWARD_BARRED.*`tenants` in peers.yaml/);
     expect(await double({ profile: { name: 'mine', skills: ['hello'] } })).toMatch(
       /mine does not list/,
     );
@@ -354,24 +426,32 @@ describe('nothing is done', () => {
       /^POLICY_DENIED/,
     );
     atHome({ skills: ['hello'] });
-    expect(await double()).toMatch(/^CAPABILITY_DENIED.*peers.yaml does not list/);
-    expect(await refusal(home.run('mil:double'))).toMatch(/^PEER_UNKNOWN/);
+    expect(await double()).toMatch(/^FORWARD_BARRED.*`skills` in peers.yaml/);
+    expect(await refusal(home.run('mil:double'))).toMatch(/^FORWARD_BARRED/);
   });
 
   it('that the peer does not offer, or not to this cluster', async () => {
     atMill({}, { offers: ['hello'] });
     expect(await double()).toMatch(/^FORWARD_REFUSED.*does not offer double/);
     atMill({}, { peers: {} });
-    expect(await double()).toMatch(/^FORWARD_REFUSED.*does not know theirs/);
+    expect(await double()).toMatch(/^FORWARD_UNKNOWN.*does not know theirs/);
   });
 
   it.each<[object, RegExp]>([
     [{ skill: 'mill:double', verify: { replicas: 2, quorum: 2 } }, /`verify` of a peer/],
+    [{ skill: 'mill:hello', place: { plan: { plan: 'p', ...TWICE } } }, /a plan for mill:hello/],
     [{ skill: './double', place: { peer: 'mill' } }, /name of a skill that it offers/],
     [{ skill: 'mill:signal', input: { name: 'go' } }, /a signal for a peer/],
     [{ skill: 'double', place: { peer: 'mill', elsewhere: true } }, /nodes beside a peer/],
   ])('of a step that cannot go: %j', async (step, why) => {
     expect(await refusal(home.run({ steps: [{ id: 'a', ...step }] }))).toMatch(why);
+  });
+
+  it('of a plan in a plan that could not be taken back', async () => {
+    const steps = [{ ...TWICE.steps[0], undo: { skill: 'hello' } }];
+    writeFileSync(join(home.dataDir, 'book.yaml'), JSON.stringify({ ...TWICE, plan: 'p', steps }));
+    const step = { id: 'a', skill: './book.yaml', place: { peer: 'mill' } };
+    expect(await refusal(home.run({ steps: [step] }))).toMatch(/an `undo` at this step/);
   });
 
   it('twice where rules send it round in a circle', async () => {

@@ -132,6 +132,8 @@ withNats.describe('the gates of a data directory', () => {
           JSON.stringify({ terms: join(data, 'none.yaml') }),
         ),
     ],
+    ['peers', (data) => writeFile(join(data, 'peers.yaml'), 'name: keyless')],
+    ['cohorts', (data) => writeFile(join(data, 'cohorts.yaml'), 'cohorts: []')],
     ['lineage', (data) => writeFile(join(data, 'skills/a.lineage'), '[{')],
     ['signers', (data) => writeFile(join(data, 'trusted-signers.yaml'), 'signers: [{ name: x }]')],
     ['node-key', (data) => chmod(join(data, 'node.key'), 0o644)],

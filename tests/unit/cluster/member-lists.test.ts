@@ -80,6 +80,21 @@ describe('members', () => {
     expect(members.map(({ through }) => through)).toEqual([undefined, ...Array(6).fill('b')]);
   });
 
+  it('are of a guest with seats so many nodes, and nobody whom it lets in', () => {
+    const guest = { ...line('group', 'g'), seats: 2 };
+    const nodes = ['g1', 'g2', 'g3'].map((name) => line('node', name));
+    const lists: Record<string, readonly MemberLine[]> = {
+      [textOf('host')]: [guest, line('group', 'friend')],
+      [textOf('friend')]: [line('group', 'g')],
+      [textOf('g')]: [line('group', 'x'), line('invited', 'y', 1e12), ...nodes],
+      [textOf('x')]: [line('node', 'x1')],
+    };
+    const namesBy = (own: MemberLine) =>
+      membersBy([own], (key) => lists[key]).map(({ name }) => name);
+    expect(namesBy(guest)).toEqual(['g', 'g1', 'g2']);
+    expect(namesBy(line('group', 'host'))).toEqual(['host', 'g', 'friend', 'g1', 'g2']);
+  });
+
   it('are made his own by no guest who lists them', () => {
     const lists: Record<string, readonly MemberLine[]> = {
       [textOf('m')]: [line('group', 'b'), line('node', 'b2'), line('node', 'a1')],
@@ -141,7 +156,7 @@ describe('groups of one cluster', () => {
       [textOf('b')]: [line('node', 'b1')],
     };
     const members = membersBy([line('group', 'm'), line('group', 'b')], (key) => lists[key]);
-    expect(members).toHaveLength(2_003);
+    expect(members).toHaveLength(2_503);
     expect(members.map(({ name }) => name)).toContain('b1');
   });
 

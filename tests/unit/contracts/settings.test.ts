@@ -35,7 +35,7 @@ const ALL: Required<Settings> = {
     cluster: 'shop',
     nats: 'nats://u:hidden@h:4222',
   },
-  ...{ natsCreds: '/c.creds', natsCa: '/ca.pem', join: 'skein-invitation' },
+  ...{ natsCreds: '/c.creds', natsCa: '/ca.pem', join: 'skein-invitation', shareDevice: true },
   ...{
     schedules: '/schedules.yaml',
     keepRuns: 7 * 86_400_000,

@@ -89,6 +89,8 @@ describe('documents', () => {
       'docs/audits.md',
       'docs/promotion.md',
       'docs/federation.md',
+      'docs/admission.md',
+      'docs/releases.md',
     ];
     const broken = pages.flatMap((page) => {
       const links = Array.from(

@@ -22,8 +22,8 @@ const isQuickWay = (file: string, target: string): boolean => {
   return door.includes(`'./${path.relative(floorRoom(target), target)}'`);
 };
 const floorRoom = (file: string): string => file.split('/')[0] ?? '';
-/** Files of no room: what authors write against, types alone, and what outsiders check receipts with, which imports nothing of ours. */
-const OF_NO_ROOM = new Set(['skill.ts', 'bin/verify-receipt.mjs']);
+/** Files of no room: what authors write against, types alone, and what outsiders check receipts and releases with, which imports nothing of ours. */
+const OF_NO_ROOM = new Set(['skill.ts', 'bin/verify-receipt.mjs', 'bin/install.mjs']);
 
 const floorOf = (file: string): number => ROOMS.findIndex((room) => file.startsWith(`${room}/`));
 

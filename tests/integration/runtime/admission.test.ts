@@ -1,0 +1,69 @@
+/** Guests come to a cluster with cohorts, through its NATS: they are let in or told why not, and counted. */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect } from 'vitest';
+import { valueIn } from '../../../contracts/index.ts';
+import { type SkeinNode, startNode } from '../../../runtime/index.ts';
+import { dataDir, skein, startSkeinUp } from '../../support/skein-command.ts';
+import { until } from '../../support/until.ts';
+import { withNats } from '../../support/with-nats.ts';
+
+const folder = dataDir();
+const guests: SkeinNode[] = [];
+afterAll(async () => {
+  await Promise.all(guests.map((guest) => guest.close()));
+  folder.remove();
+});
+
+withNats.it(
+  'lets in as many as the open cohort and their device may have, and more when it has kept its levels',
+  async () => {
+    const data = join(folder.path, 'host');
+    mkdirSync(data);
+    const cohorts = [
+      { name: 'canary', nodes: 2, aliveMin: 2 },
+      { name: 'open', nodes: 4 },
+    ];
+    const terms = { cohorts, keptFor: '1ms', runsMin: 1, nodesPerDevice: 2 };
+    writeFileSync(join(data, 'cohorts.yaml'), JSON.stringify(terms));
+    const host = await startSkeinUp(data, ['--nodes', '1', '--threads', '1']);
+    const invite = async (name: string) => (await skein(['invite', name], data)).stdout.trim();
+    const status = async () =>
+      JSON.parse((await skein(['cohort', 'status', '--json'], data)).stdout);
+    const come = async (name: string, invitation: string, sharesDevice = true): Promise<string> => {
+      const log = { level: 'silent', format: 'json' } as const;
+      const cluster = { join: invitation, sharesDevice };
+      const started = await startNode({
+        dataDir: join(folder.path, name),
+        threads: 1,
+        log,
+        cluster,
+      });
+      if (started.ok) guests.push(started.value);
+      return started.ok ? 'in' : started.error.message;
+    };
+    const [ada, bob, eve] = [await invite('ada'), await invite('bob'), await invite('eve')];
+
+    expect(await come('ada', ada, false)).toMatch(/nothing was sent.*--share-device/);
+    expect(await come('ada', ada)).toBe('in');
+    expect(await come('bob', bob)).toMatch(/canary has room for 0 .* open is not open yet/);
+    const ofGuest = valueIn(guests[0]?.invite('friend') ?? (undefined as never));
+    expect(await come('friend', ofGuest)).toMatch(/cannot be used/);
+    expect(await status()).toMatchObject({ taken: 2, guests: 1, refused: { size: 1 } });
+
+    const isOpen = async (): Promise<boolean> => {
+      await skein(['run', 'hello', '--input', '{"name":"Ada"}'], data);
+      return (await status()).open.name === 'open';
+    };
+    await until('the next cohort opens', isOpen, 180_000);
+    expect(await come('bob', bob)).toBe('in');
+    expect(await come('eve', eve)).toMatch(/one device may have 2 nodes/);
+    expect(readFileSync(join(data, 'member-keys'), 'utf8')).toMatch(/^group \S+ bob 1$/m);
+    const { stdout } = await skein(['cohort', 'status'], data);
+    expect(stdout).toMatch(/canary has kept its levels[\s\S]*3 of 4 [\s\S]*1 by size, 1 by device/);
+    await Promise.all(guests.splice(0).map((guest) => guest.close()));
+    host.up.kill('SIGINT');
+    await host.ended;
+  },
+  300_000,
+);
