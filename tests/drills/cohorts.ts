@@ -1,6 +1,6 @@
 /**
  * `npm run drill -- cohorts`: a cluster grows to a thousand nodes on virtual time, after seven days of a hundred that do each other's jobs; then 20 real nodes
- * join one, and the next is refused. `--simulated` and `--real` do one of the two. Ends with 1 when a count is not as it has to be.
+ * join one, and the next is refused. `--simulated` and `--real` do one of the two; with `--idle` the links live through the time between jobs too. Ends with 1 when a count is not as it has to be.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ import { recordingLog } from '../support/systems.ts';
 import { until } from '../support/until.ts';
 
 const { values } = parseArgs({
-  options: { simulated: { type: 'boolean' }, real: { type: 'boolean' } },
+  options: { simulated: { type: 'boolean' }, real: { type: 'boolean' }, idle: { type: 'boolean' } },
 });
 const say = (line: string, isSo = true): void => {
   if (!isSo) process.exitCode = 1;
@@ -82,7 +82,7 @@ function simulatedGuests(file: cohorts.Cohorts) {
 }
 
 async function simulated(): Promise<void> {
-  say('SIMULATED, on virtual time');
+  say('SIMULATED: lists, links and pools on virtual time, no whole nodes');
   const steps = [
     { name: 'canary', nodes: 100 },
     { name: 'open', nodes: 1_000 },
@@ -112,7 +112,8 @@ async function simulated(): Promise<void> {
       const code = result.ok ? 'OK' : result.error.code;
       ends[code] = (ends[code] ?? 0) + 1;
     }
-    await world.cluster.advance(cohorts.LOOK_EVERY_MS);
+    // Links that only say that they are there would take an hour for a week.
+    if (values.idle) await world.cluster.advance(cohorts.LOOK_EVERY_MS);
     seen = cohorts.afterLook(file, seen, { nowMs, alive: 100, ends });
     if (seen.watch?.sinceMs === nowMs) ends = {};
     if (nowMs % DAY_MS === 0) process.stderr.write(`  day ${nowMs / DAY_MS}\n`);
