@@ -8,6 +8,7 @@ import type { ChaosOptions, ChaosStopOptions } from './chaos.ts';
 import type { ChaosReportOptions } from './chaos-reports.ts';
 import type { DemoOptions } from './demo/demo-options.ts';
 import type { DevOptions } from './dev.ts';
+import type { DiagnoseOptions } from './diagnose.ts';
 import type { DoctorCommandOptions } from './doctor.ts';
 import type { DrillOptions } from './drill.ts';
 import {
@@ -47,6 +48,7 @@ import { addActors, addPackages, addPromotions, addSkills } from './skills/comma
 import type { SloOptions } from './slo.ts';
 import type { StatusOptions } from './status.ts';
 import type { TracesOptions } from './trace.ts';
+import type { ReportOptions } from './transparency-report.ts';
 import type { UpOptions } from './up.ts';
 import type { ValidateOptions } from './validate.ts';
 
@@ -535,6 +537,21 @@ function addChecks(program: Command): void {
     .action(
       does(async (options: ValidateOptions) =>
         (await import('./validate.ts')).validateCommand(options),
+      ),
+    );
+  add(program, 'diagnose', 'print what somebody needs who is to help: no input, name or secret')
+    .option('--send <url>', 'and post it there, signed, if you agree')
+    .option('--yes', 'without asking')
+    .action(
+      does(async (options: DiagnoseOptions) =>
+        (await import('./diagnose.ts')).diagnoseCommand(options),
+      ),
+    );
+  add(program, 'report', 'a transparency report, from runs, audit log and accounts, as Markdown')
+    .option('--since <time>', 'a span (90d) or a time (2027-01-31T12:00); default: 30d', timeSince)
+    .action(
+      does(async (options: ReportOptions) =>
+        (await import('./transparency-report.ts')).reportCommand(options),
       ),
     );
   add(program, 'nuke', 'remove what Skein made in the data directory, and nothing else')

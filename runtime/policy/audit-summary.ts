@@ -27,6 +27,8 @@ export interface AuditSummary {
   readonly policiesRefused: number;
   readonly approvals: Readonly<Record<string, number>>;
   readonly approvedBy: Readonly<Record<string, number>>;
+  /** Records that are neither of the policy nor of approvals, by their type: halts, faults, work that was refused. */
+  readonly others: Readonly<Record<string, number>>;
   /** Most denials first. */
   readonly skills: readonly SkillAudit[];
   /** Denials of floods that have no record of their own, by nobody's name. */
@@ -93,6 +95,7 @@ export function addSummaries(all: readonly AuditSummary[]): AuditSummary {
     policiesRefused: sum((each) => each.policiesRefused),
     approvals: counts((each) => each.approvals),
     approvedBy: counts((each) => each.approvedBy),
+    others: counts((each) => each.others),
     skills: [...skills.values()].sort((a, b) => b.denied - a.denied),
     uncounted: sum((each) => each.uncounted),
   };
@@ -108,6 +111,7 @@ class Tally {
   readonly #policies: { atMs: number; hash: string }[] = [];
   readonly #approvals: Record<string, number> = {};
   readonly #approvedBy: Record<string, number> = {};
+  readonly #others: Record<string, number> = {};
   readonly #skills = new Map<string, SkillAudit>();
 
   add(entry: AuditEntry): void {
@@ -119,7 +123,7 @@ class Tally {
     if (family === 'approval') {
       count(this.#approvals, what, 1);
       if (what === 'approved') count(this.#approvedBy, String(facts.by), 1);
-    }
+    } else if (family !== 'policy') count(this.#others, entry.type, 1);
     if (entry.type === 'policy.refused') this.#policiesRefused++;
     if (entry.type === 'policy.denied-more') this.#uncounted += Number(facts.count);
     if (entry.type === 'policy.loaded') this.#loaded(entry.atMs, String(facts.hash));
@@ -157,7 +161,7 @@ class Tally {
       lastHash: this.lastHash,
       policies: this.#policies,
       policiesRefused: this.#policiesRefused,
-      ...{ approvals: this.#approvals, approvedBy: this.#approvedBy },
+      ...{ approvals: this.#approvals, approvedBy: this.#approvedBy, others: this.#others },
       skills: [...this.#skills.values()].sort((a, b) => b.denied - a.denied),
       uncounted: this.#uncounted,
     };

@@ -1,6 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import type { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
+import { buildProgram } from '../../../cli/commands.ts';
 import { ERROR_TABLE } from '../../../contracts/index.ts';
 import {
   errorsPage,
@@ -42,6 +44,20 @@ describe('documents', () => {
       return tests.length === 0 || tests.some((file) => !existsSync(`${root}${file}`));
     });
     expect(broken).toEqual([]);
+  });
+
+  it('names for each rule of docs/rules.md a test, and only settings that a command has', async () => {
+    const flagsOf = (command: Command): readonly string[] => [
+      ...command.options.map(({ long = '' }) => long),
+      ...command.commands.flatMap(flagsOf),
+    ];
+    const known = flagsOf(await buildProgram());
+    const rules = Array.from(read('docs/rules.md').matchAll(/^\| [A-Z`[].* \| (.*) \|$/gm));
+    expect(rules.length).toBeGreaterThan(25);
+    for (const [rule, held = ''] of rules) {
+      expect(held, rule).toMatch(/\(\.\.\/tests\/.*\.test\.ts\)/);
+      for (const [flag] of held.matchAll(/--[\w-]+/g)) expect(known, rule).toContain(flag);
+    }
   });
 
   it('names in docs/wire.md the versions of the wire that are spoken', () => {
@@ -90,6 +106,7 @@ describe('documents', () => {
       'docs/promotion.md',
       'docs/federation.md',
       'docs/admission.md',
+      'docs/rules.md',
       'docs/releases.md',
     ];
     const broken = pages.flatMap((page) => {

@@ -3,7 +3,7 @@ import { type AuditSummary, addSummaries } from '../../../runtime/index.ts';
 
 const summary = (more: Partial<AuditSummary>): AuditSummary => ({
   ...{ fromMs: null, untilMs: null, records: 0, lastHash: null, policies: [], policiesRefused: 0 },
-  ...{ approvals: {}, approvedBy: {}, skills: [], uncounted: 0, ...more },
+  ...{ approvals: {}, approvedBy: {}, others: {}, skills: [], uncounted: 0, ...more },
 });
 const skill = (name: string, denied: number): AuditSummary['skills'][number] => ({
   ...{ skill: name, tenant: 'default', permitted: 1, denied },

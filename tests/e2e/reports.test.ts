@@ -1,0 +1,80 @@
+/** What an operator tells others of a node: it has the counts of what happened there, and nothing of what was given to it. */
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { preAuthentication } from '../../skills/index.ts';
+import { isSignedBy } from '../../transport/index.ts';
+import { handlerOf } from '../support/sandbox.ts';
+import { dataDir, skein, startSkeinUp, type Up } from '../support/skein-command.ts';
+import { skillFolders } from '../support/skill-folder.ts';
+
+const CANARY = 'canary7f3a';
+const [folder, skills] = [dataDir(), skillFolders()];
+const data = join(folder.path, CANARY);
+let node: Up;
+const received: string[] = [];
+const helper = createServer(async (request, response) => {
+  received.push(await text(request));
+  response.end();
+});
+
+beforeAll(async () => {
+  await new Promise<void>((listens) => helper.listen(0, '127.0.0.1', listens));
+  node = await startSkeinUp(data, ['--threads', '1']);
+  const loud = skills.make(
+    { name: CANARY, input: true, output: true },
+    { 'index.js': handlerOf('ctx.log.error(input.name); throw new Error(input.name);') },
+  );
+  const input = ['--input', JSON.stringify({ name: CANARY }), '--tenant', CANARY];
+  writeFileSync(join(data, 'peers.yaml'), `${CANARY}: [`);
+  await skein(['run', 'hello', ...input], data);
+  writeFileSync(join(data, 'peers.yaml'), 'name: sound');
+  await skein(['peers', 'init', CANARY], data);
+  for (const target of ['hello', loud]) await skein(['run', target, '--yes', ...input], data);
+  await skein(['run', 'http_call', '--input', `{"url":"https://${CANARY}.example/"}`], data);
+  await skein(['accounts', 'deposit', `tenant:${CANARY}`, '700'], data);
+  await skein(['halt', '--all', '--reason', CANARY, '--by', CANARY], data);
+});
+afterAll(async () => {
+  node.up.kill('SIGINT');
+  await node.ended;
+  helper.close();
+  folder.remove();
+  skills.remove();
+});
+
+it('fills a transparency report from runs, audit and accounts', async () => {
+  const { stdout, code } = await skein(['report'], data);
+  expect(code).toBe(0);
+  for (const line of ['ended: 3', 'with SKILL_THREW: 1', 'halt.ordered: 1', 'tenant: 700'])
+    expect(stdout).toContain(`- ${line}\n`);
+  expect(stdout).toMatch(/^ {4}[0-9a-f]{64}$/m);
+  expect(stdout).not.toContain(CANARY);
+});
+
+it('sends diagnostics with a yes alone: those that it shows, signed, and nothing that was given to the node', async () => {
+  const send = [
+    'diagnose',
+    '--send',
+    `http://127.0.0.1:${(helper.address() as AddressInfo).port}/in`,
+  ];
+  expect([(await skein(send, data)).code, received]).toEqual([1, []]);
+  const { stdout, code } = await skein([...send, '--yes'], data);
+  const { payload, payloadType, signatures } = JSON.parse(received[0] ?? '');
+  const [shown, bytes] = [JSON.parse(stdout), Buffer.from(payload, 'base64')];
+  expect([code, JSON.parse(bytes.toString())]).toEqual([0, shown]);
+  const [key, sig] = [
+    Buffer.from(shown.key, 'base64url'),
+    Buffer.from(signatures[0].sig, 'base64'),
+  ];
+  expect(isSignedBy(key, preAuthentication(payloadType, bytes), sig)).toBe(true);
+  expect(shown).toMatchObject({
+    ...{ nodes: [{ halts: 1 }], runsOfLastDay: { OK: 1, SKILL_THREW: 1 } },
+    warningsOfLastDay: { 'a run failed: SKILL_THREW': 1, 'of a skill or an actor': 1 },
+  });
+  expect((await skein(['logs'], data)).stdout).toContain(CANARY);
+  expect(stdout).not.toContain(CANARY);
+});
