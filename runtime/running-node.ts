@@ -22,6 +22,7 @@ import type { ActorRef, ActorSystem, SystemEnd } from '../kernel/index.ts';
 import { loadSkillPackage } from '../skills/index.ts';
 import { Contents } from '../store/index.ts';
 import { supervisor, type ThreadGroup } from '../supervisor/index.ts';
+import { OWN_OPERATOR } from '../transport/index.ts';
 import { NodeAccounts } from './accounts/node-accounts.ts';
 import { Alerts, lookAround } from './alerts.ts';
 import { failureRules } from './failure-rules.ts';
@@ -175,6 +176,7 @@ export class RunningNode implements SkeinNode {
       control: new RunController({ ...mine, accounts: this.accounts }),
       ...{ query: this.#answer, approvals: this.#rules.approvals },
       keepsRuns: () => this.#gate.work === 'ready',
+      isOwn: (node: NodeId) => cluster?.operatorOf(node) === OWN_OPERATOR,
     };
     this.#runsOfAll = cluster && new RunsOfAll({ ...own, system, members });
     this.#witnesses = new Witnesses({ system, members, ...ports, ...secret, ...options });

@@ -35,6 +35,8 @@ interface Own {
   readonly approvals: NodeApprovals;
   /** False once it drains: what it had is for others. */
   readonly keepsRuns: () => boolean;
+  /** Whether a node is one of this operator's own. */
+  readonly isOwn: (node: NodeId) => boolean;
 }
 
 const RUNS = 'runs';
@@ -135,7 +137,10 @@ const runsActor = defineActor({
       const steer = own.control[order.wish] as (
         ...args: readonly Json[]
       ) => Promise<Result<unknown>>;
-      return ctx.replyLater(ifSound(checks.steer(order), () => steer(...order.args)));
+      const { askedFrom } = ctx;
+      const isStranger = askedFrom !== undefined && order.wish === 'fork' && !own.isOwn(askedFrom);
+      const follow = () => (isStranger ? refuseFork(own, order.args) : steer(...order.args));
+      return ctx.replyLater(ifSound(checks.steer(order), follow));
     },
     /** What has happened in a run after so many events, as soon as there is more; with its outcome when it is over. */
     hear: (own, request: { readonly run: string; readonly told: number }, ctx) =>
@@ -148,6 +153,13 @@ const runsActor = defineActor({
       ctx.replyLater(ifSound(checks.vote(vote), () => own.approvals.vote(vote))),
   },
 });
+
+/** A fork is a new run here, by any plan: it may read files, and is paid by the tenant. Failures: RUN_NOT_FOUND, ARGUMENT_INVALID. */
+async function refuseFork({ query }: Own, [id]: readonly Json[]): Promise<Result<unknown>> {
+  const found = await query({ kind: 'run', run: String(id) });
+  const said = { found: 'one of another group', expected: 'the command to be given there' };
+  return found.ok ? failure('ARGUMENT_INVALID', { argument: 'run to fork', ...said }) : found;
+}
 
 async function ifSound<T>(
   checked: Checked<unknown>,

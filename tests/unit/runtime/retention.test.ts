@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/world/index.ts';
-import type { JournalEvent, Json } from '../../../contracts/index.ts';
+import { AUDIT_STREAM, type JournalEvent, type Json } from '../../../contracts/index.ts';
 import { type KeepSettings, Retention } from '../../../runtime/retention.ts';
 import { RunIndex } from '../../../runtime/run-index.ts';
 import { Contents, memoryJournal } from '../../../store/index.ts';
@@ -45,6 +45,7 @@ it('forgets runs when they have been over for long enough, the failed later', as
   await run('good', 1, 'succeeded');
   await run('bad', 1, 'failed');
   await run('living', 1);
+  valueIn(await journal.append(AUDIT_STREAM, [{ type: 'halt.ordered', body: null }]));
   await keeper.tidy();
   expect(await there()).toEqual(['bad', 'good', 'living']);
   await time.advance(2 * HOUR_MS);
@@ -55,7 +56,8 @@ it('forgets runs when they have been over for long enough, the failed later', as
   expect(await there()).toEqual(['living']);
   for (const stream of ['run/good', 'trace/good'])
     expect(valueIn(await journal.read(stream))).toEqual([]);
-  expect(valueIn(await journal.read('trace/living'))).toHaveLength(1);
+  for (const stream of ['trace/living', AUDIT_STREAM])
+    expect(valueIn(await journal.read(stream))).toHaveLength(1);
   keeper.close();
 });
 

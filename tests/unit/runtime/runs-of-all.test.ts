@@ -1,4 +1,4 @@
-/** A node that took a run for lost, and thinks that it goes on here, is no reason not to let it go on where it has failed. */
+/** Which node does what is wished of a run, and for whom. */
 import { expect, it } from 'vitest';
 import { failure, type RunId, success } from '../../../contracts/index.ts';
 import { RunsOfAll, type RunsOfAllParts } from '../../../runtime/runs-of-all.ts';
@@ -39,4 +39,22 @@ it('a run is tried again by the node that has the newest record of it', async ()
   });
   const retried = await settled(cluster, (asked as RunsOfAll).retry(runId, { by: 'ada' }));
   expect([retried.ok, tried]).toEqual([true, ['n-1', 'n-2']]);
+});
+
+it('a run is forked for nodes of its own operator alone', async () => {
+  const names = ['n-1', 'n-2', 'n-3'];
+  const cluster = testCluster({ nodes: names, seed: 1 });
+  const missing = async () => failure('RUN_NOT_FOUND', { runId });
+  const [own, , stranger] = names.map((name) => {
+    const answer = name === 'n-2' ? async () => success({ runId }) : missing;
+    return new RunsOfAll({
+      system: cluster.node(name).system,
+      members: () => names.map((node) => ({ node, status: 'alive' })),
+      ...{ query: answer, control: { fork: answer }, isOwn: (node: string) => node === 'n-1' },
+    } as unknown as RunsOfAllParts);
+  });
+  const forkBy = (asker?: RunsOfAll) =>
+    settled(cluster, (asker as RunsOfAll).fork(runId, { by: 'ada' }));
+  expect(await forkBy(own)).toMatchObject({ ok: true });
+  expect(await forkBy(stranger)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
 });
