@@ -4,14 +4,14 @@
  * It needs Node, npm and tar, and nothing of Skein. What it reads: https://github.com/secure-systems-lab/dsse, https://in-toto.io
  *
  *     FOLDER/releases/1.2.3/   the package, what it depends on, and the signed statement about them
- *     FOLDER/current           a link to the one that is used; `previous` to the one before
+ *     FOLDER/current           a link to the one that is used
  *     FOLDER/bin/skein         the command
  *     FOLDER/trusted-key       whose releases are taken
  */
 import { spawnSync } from 'node:child_process';
 import { createHash, createPublicKey, verify } from 'node:crypto';
 import fs from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 
@@ -20,6 +20,7 @@ export const PREDICATE = 'https://skein.dev/release/v1';
 export const PAYLOAD_TYPE = 'application/vnd.in-toto+json';
 const LOCK = 'package-lock.json';
 const VERSION = /^\d{1,9}\.\d{1,9}\.\d{1,9}$/;
+const COMMAND = '../current/bin/skein.js';
 const MIN_MAJOR = 24;
 
 /** Something is not as it was signed, or is not to be installed. */
@@ -70,7 +71,7 @@ export function checkRelease(folder, { key, notOlderThan }) {
   const statement = statementIn(folder, key);
   const { version, subject } = statement;
   const isOlder = notOlderThan !== undefined && compared(version, notOlderThan) < 0;
-  must(!isOlder, `${version} is older than ${notOlderThan}, which is installed`);
+  must(!isOlder, `${version} is older than ${notOlderThan}, which is in use`);
   const files = new Map();
   for (const { name, digest } of subject) {
     files.set(name, read(join(folder, name)));
@@ -79,7 +80,8 @@ export function checkRelease(folder, { key, notOlderThan }) {
   return { ...statement, files };
 }
 
-const compared = (one, other) => one.localeCompare(other, 'en', { numeric: true });
+/** Of two versions: below 0 when the first is older. */
+export const compared = (one, other) => one.localeCompare(other, 'en', { numeric: true });
 
 /** Of an unpacked release: a hash for each file of its own, and one for each package that it depends on. */
 export function contentsOf(folder) {
@@ -137,13 +139,50 @@ export function unpack(folder, { tarball, lock }) {
   run(folder, 'npm', 'ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund');
 }
 
-/** What stands in a folder that releases are installed into. `current`, `previous`: versions. */
+const linkIn = (into, name) =>
+  fs.lstatSync(join(into, name), { throwIfNoEntry: false })?.isSymbolicLink()
+    ? fs.readlinkSync(join(into, name))
+    : undefined;
+const namesIn = (folder) => (fs.existsSync(folder) ? fs.readdirSync(folder) : []);
+
+/** What stands in a folder that releases are installed into. `versions`: the oldest first. */
 export function installation(into) {
-  const linked = (name) =>
-    fs.existsSync(join(into, name)) ? basename(fs.readlinkSync(join(into, name))) : undefined;
   const file = join(into, 'trusted-key');
   const key = fs.existsSync(file) ? read(file).toString().trim() : undefined;
-  return { key, current: linked('current'), previous: linked('previous') };
+  const versions = namesIn(join(into, 'releases')).filter((name) => VERSION.test(name));
+  const current = versions.find((version) => linkIn(into, 'current') === `releases/${version}`);
+  return { key, current, versions: versions.sort(compared) };
+}
+
+/** The release in use, the way to it, and the key that later ones are held to. @returns as `checkInstalled` */
+export function checkInstallation(into, wanted) {
+  const { key, current } = installation(into);
+  must(key !== undefined && current !== undefined, `no release is in use in ${into}`);
+  must((wanted ?? key) === key, `${into} takes releases of another key, ${key}`);
+  must(linkIn(into, 'bin/skein') === COMMAND, `${join(into, 'bin/skein')} has been changed`);
+  const checked = checkInstalled(join(into, 'releases', current), key);
+  must(checked.version === current, `what is called ${current} there is ${checked.version}`);
+  return checked;
+}
+
+/** Nobody else changes the installation until this process ends. What one that was killed has left goes. */
+export function lock(into) {
+  const file = join(into, 'changed-by.pid');
+  fs.mkdirSync(into, { recursive: true });
+  const pid = linkIn(into, 'changed-by.pid');
+  if (pid !== undefined && !fs.existsSync(`/proc/${pid}`)) fs.rmSync(file, { force: true });
+  try {
+    // A link is made with its text in one step.
+    fs.symlinkSync(`${process.pid}`, file);
+  } catch (thrown) {
+    if (thrown.code !== 'EEXIST') throw thrown;
+    throw new Error(
+      `process ${linkIn(into, 'changed-by.pid')} installs or upgrades in ${into} now`,
+    );
+  }
+  process.once('exit', () => fs.rmSync(file, { force: true }));
+  for (const name of namesIn(join(into, 'releases')).filter((each) => each.includes('.partial-')))
+    fs.rmSync(join(into, 'releases', name), { recursive: true, force: true });
 }
 
 /**
@@ -186,11 +225,9 @@ export function use(into, version) {
     fs.symlinkSync(target, next);
     fs.renameSync(next, join(into, name));
   };
-  const { current } = installation(into);
-  if (current !== undefined && current !== version) link('previous', `releases/${current}`);
   link('current', `releases/${version}`);
   fs.mkdirSync(join(into, 'bin'), { recursive: true });
-  link('bin/skein', '../current/bin/skein.js');
+  link('bin/skein', COMMAND);
 }
 
 /** In lines for people. */
@@ -222,16 +259,13 @@ function main() {
   }
   const into = resolve(values.into);
   if (values.check) {
-    const key = values.key ?? installation(into).key;
-    must(fs.existsSync(join(into, 'current')) && key, `nothing is installed in ${into}`);
-    console.log(
-      ['good', ...describeRelease(checkInstalled(join(into, 'current'), key))].join('\n'),
-    );
+    console.log(['good', ...describeRelease(checkInstallation(into, values.key))].join('\n'));
     return 0;
   }
   if (Number.parseInt(process.versions.node, 10) < MIN_MAJOR)
     throw new Error(`skein needs Node ${MIN_MAJOR} or newer; this is ${process.version}`);
   console.error('checks the release, and fetches the packages that it depends on');
+  lock(into);
   const installed = install(release, { into, key: values.key, isOlderWanted: values.older });
   use(into, installed.version);
   const command = `command  ${join(into, 'bin/skein')}`;

@@ -79,7 +79,8 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   const read = readCohorts(data);
   if (!read.ok) return reportError(read.error, json);
   if (!read.value) {
-    const reason = 'there is none, so whoever is invited is let in; docs/admission.md has one';
+    const reason =
+      'there is none: cohorts are kept where invitations are given (docs/admission.md)';
     return reportError(
       failure('FILE_UNREADABLE', { file: join(data, COHORTS_FILE), reason }).error,
       json,
@@ -106,7 +107,7 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   row(
     'alive',
     alive === null
-      ? 'nothing runs here, so no time counts'
+      ? 'nothing answers here, so no time counts'
       : `${alive}; time counts from ${open.aliveMin} on`,
   );
   row(

@@ -233,7 +233,7 @@ function addReleases(program: Command): void {
     );
   add(program, 'upgrade', 'check and install a release, and move the group to it while it works')
     .argument('[release]', 'its folder')
-    .option('--back', 'to the release that was used before')
+    .option('--back [version]', 'to one that is installed; default: the next older')
     .addOption(
       new Option('--timeout <time>', 'for each drain, and for each start')
         .default(60_000, '60s')

@@ -16,6 +16,7 @@ import {
   printNote,
   reportError,
 } from './output.ts';
+import { onStopSignal } from './stop-signals.ts';
 import { Timeline } from './timeline.ts';
 
 const LOOK_AGAIN_MS = 100;
@@ -28,7 +29,9 @@ function checked<T>(does: () => T): Result<T> {
   } catch (thrown) {
     return thrown instanceof installer.Refused
       ? failure('RELEASE_REFUSED', { reason: thrown.message })
-      : failure('UPGRADE_FAILED', { reason: `${reasonOf(thrown)}; nothing was changed` });
+      : failure('UPGRADE_FAILED', {
+          reason: `${reasonOf(thrown).replace(/^Error: /, '')}; nothing was changed`,
+        });
   }
 }
 
@@ -57,8 +60,8 @@ export async function selfVerifyCommand(
     return reportError(own.error, json);
   const key = given ?? (own.ok ? own.value.key : '');
   const found = checked(() =>
-    release === undefined
-      ? installer.checkInstalled(packageFile(''), key)
+    release === undefined && own.ok
+      ? installer.checkInstallation(own.value.into, key)
       : installer.checkRelease(release, { key, notOlderThan: VERSION }),
   );
   if (!found.ok) return reportError(found.error, json);
@@ -75,7 +78,8 @@ export async function selfVerifyCommand(
 }
 
 export interface UpgradeOptions extends GlobalOptions {
-  readonly back?: boolean;
+  /** A version that is installed; true: the newest that is older than the group's. */
+  readonly back?: string | true;
   /** Milliseconds. */
   readonly timeout: number;
 }
@@ -88,7 +92,18 @@ export async function upgradeCommand(
   const { json, data } = options;
   const own = ownInstallation();
   if (!own.ok) return reportError(own.error, json);
-  const wanted = wantedOf(release, own.value, options);
+  if (options.typed?.includes('data') && !existsSync(data)) {
+    const missing = { file: data, reason: 'there is no such folder; nothing was changed' };
+    return reportError(failure('FILE_UNREADABLE', missing).error, json);
+  }
+  const locked = checked(() => installer.lock(own.value.into));
+  if (!locked.ok) return reportError(locked.error, json);
+  const running = await new ControlClient(data).get<Partial<GroupStatus>>('/v1/status');
+  const isGroupAway = !running.ok && (await new ControlClient(data, () => undefined).isAnswering());
+  if (!running.ok && (isGroupAway || running.error.code !== 'NODE_UNREACHABLE'))
+    return reportError(running.error, json);
+  const before = running.ok ? running.value.release : undefined;
+  const wanted = wantedOf(release, { ...own.value, now: before?.version ?? VERSION }, options);
   if (!wanted.ok) return reportError(wanted.error, json);
   const { version, folder } = wanted.value;
   const starts = await runProgram({
@@ -99,11 +114,6 @@ export async function upgradeCommand(
     const reason = `${version} does not start with this Node, ${process.version}; nothing was changed`;
     return reportError(failure('UPGRADE_FAILED', { reason }).error, json);
   }
-  const running = await new ControlClient(data).get<Partial<GroupStatus>>('/v1/status');
-  const isGroupAway = !running.ok && (await new ControlClient(data, () => undefined).isAnswering());
-  if (!running.ok && (isGroupAway || running.error.code !== 'NODE_UNREACHABLE'))
-    return reportError(running.error, json);
-  const before = running.ok ? running.value.release : undefined;
   const moved = before ? await moveGroup(folder, before, options) : success(undefined);
   if (!moved.ok) return reportError(moved.error, json);
   const used = checked(() => installer.use(own.value.into, version));
@@ -119,20 +129,26 @@ export async function upgradeCommand(
 /** Installed, and checked. Failures: ARGUMENT_INVALID, RELEASE_REFUSED, UPGRADE_FAILED. */
 function wantedOf(
   release: string | undefined,
-  { into, key, previous }: { into: string; key: string; previous?: string | undefined },
-  { back = false }: UpgradeOptions,
+  { into, key, versions, now }: { into: string; key: string; versions: string[]; now: string },
+  { back }: UpgradeOptions,
 ): Result<{ readonly version: string; readonly folder: string }> {
-  if ((release !== undefined) === back) {
-    const found = back ? 'a release and --back' : 'neither a release nor --back';
-    return failure('ARGUMENT_INVALID', { argument: 'release', found, expected: 'one of them' });
-  }
+  const wrong = (argument: string, found: string, expected: string) =>
+    failure('ARGUMENT_INVALID', { argument, found, expected });
+  if ((release === undefined) === (back === undefined))
+    return wrong('release', back ? 'one beside --back' : 'none', 'the folder of one, or --back');
   if (release !== undefined) {
+    if (!existsSync(join(release, installer.STATEMENT)))
+      return wrong('release', release, `a folder with ${installer.STATEMENT}`);
     printNote('checks the release, and fetches the packages that it depends on');
     return checked(() => installer.install(release, { into, key }));
   }
-  if (previous === undefined)
-    return failure('RELEASE_REFUSED', { reason: `${into} has had no release before this one` });
-  const folder = join(into, 'releases', previous);
+  const version = versions.findLast((each) =>
+    back === true ? installer.compared(each, now) < 0 : each === back,
+  );
+  const found = back === true ? `none that is older than ${now}` : `${back}`;
+  if (version === undefined)
+    return wrong('--back', found, `one that is installed: ${versions.join(', ')}`);
+  const folder = join(into, 'releases', version);
   return checked(() => ({ ...installer.checkInstalled(folder, key), folder }));
 }
 
@@ -143,8 +159,14 @@ async function moveGroup(
   options: UpgradeOptions,
 ): Promise<Result<void>> {
   const timeline = new Timeline('upgrade', options);
+  onStopSignal(async () => {
+    printNote(`the group is between two releases; the same release once more ends that,`);
+    printNote(`and this returns: skein upgrade --back ${before.version}`);
+    process.exit(130);
+  });
   const moved = await moveTo(folder, timeline, options);
-  const isUnmoved = !moved.ok && moved.error.code === 'OVERLOADED';
+  // It is busy with another order, or has no supervisor that could take one.
+  const isUnmoved = !moved.ok && ['OVERLOADED', 'UPGRADE_FAILED'].includes(moved.error.code);
   const hasWayBack = !moved.ok && !isUnmoved && existsSync(join(before.folder, 'bin/skein.js'));
   const back = hasWayBack ? await moveTo(before.folder, timeline, options) : undefined;
   await timeline.report(moved.ok ? 'done' : 'failed', { from: before.version, to: folder });
@@ -170,7 +192,7 @@ async function moveTo(
     const left = await new ControlClient(data).post('/v1/leave', { release });
     if (!left.ok) return left;
   }
-  for (const untilMs = clock.monotonicMs() + timeoutMs; ; ) {
+  for (const untilMs = clock.monotonicMs() + Math.max(timeoutMs, START_MS); ; ) {
     const now = await status();
     const isThere = now.ok && now.value.release?.folder === release;
     const isSettled = isThere && now.value.nodes.every(isSettledNode);

@@ -1,6 +1,7 @@
 /** `skein status`: one screen about a node or a group, once or again each second. */
 import type { ControlClient } from '../api/control-client.ts';
 import { realPorts } from '../host/index.ts';
+import { VERSION } from '../host/package-file.ts';
 import type { GroupStatus, NodeStatus } from '../runtime/index.ts';
 import { groupOrderLines, nodeLines } from './node-lines.ts';
 import {
@@ -105,6 +106,7 @@ export function groupLines(status: GroupStatus & { readonly waitingRuns?: number
   return [
     `${bold(`cluster ${cluster}`)}  ${ready} of ${nodes.length} nodes ready${doing}${waiting}`,
     `  ${pid === 0 ? red('its supervisor is gone: skein up brings one') : `supervisor ${pid}, up ${span(uptimeMs)}`}, NATS at ${nats}${status.isNatsAnswering === false ? red(' does not answer') : ''}`,
+    ...otherRelease(status),
     `  ${line(HEAD).trimEnd()}`,
     ...rows.map((row) => `  ${tint(row[3] ?? '')(line(row).trimEnd())}`),
     ...whyNot(nodes),
@@ -114,6 +116,12 @@ export function groupLines(status: GroupStatus & { readonly waitingRuns?: number
     ...otherMembers(nodes),
   ];
 }
+
+/** What an upgrade leaves that was interrupted, or that moved another data directory. */
+const otherRelease = ({ release }: GroupStatus): readonly string[] =>
+  release && release.version !== VERSION
+    ? [`  the supervisor is of release ${release.version}, this command of ${VERSION}`]
+    : [];
 
 type Node = GroupStatus['nodes'][number];
 

@@ -4,7 +4,7 @@ import { cannotStart, nodeAway, row, runFault } from './error-row.ts';
 export const NODE_ERRORS = {
   RELEASE_REFUSED: runFault<{ reason: string }>(
     (d) => `the release is refused: ${d.reason}`,
-    'Run nothing of it. Fetch it again, and compare the key with that of whoever publishes it; `install.mjs` of a release installs it.',
+    'Run nothing that was changed, or that another key has signed. To an older release that is installed `skein upgrade --back` returns; docs/releases.md says how to install and repair one.',
   ),
   UPGRADE_FAILED: runFault<{ reason: string }>(
     (d) => `the upgrade has failed: ${d.reason}`,

@@ -92,6 +92,7 @@ export class ClusterMembers {
   #looker: TimerHandle | undefined;
   #onChange: (allowed: readonly MemberLine[]) => void = () => undefined;
   #toldAllowed = '';
+  #toldSeats = 0;
   /** Refusals that were counted: a guest asks several times. */
   readonly #toldOf = new Set<string>();
 
@@ -214,6 +215,7 @@ export class ClusterMembers {
       own: () => [...this.#own, ...this.#door.used()],
       onMembers: (members) => {
         this.#all = members;
+        this.#sayIfShortOfSeats();
       },
       ...{ seen: this.#numbers, refused: this.#refused },
     });
@@ -264,6 +266,20 @@ export class ClusterMembers {
 
   get #ownFile(): string {
     return join(this.#options.dataDir, OWN_LIST);
+  }
+
+  /** NATS says no more to a node that is one too many than that it is not let in. */
+  #sayIfShortOfSeats(): void {
+    const { keySeed, log } = this.#options;
+    const self = keyText(nodeKeyOf(keySeed).publicKey);
+    const nodes = this.#own.filter(({ kind }) => kind === 'node').length;
+    const { seats = nodes } = this.#all.find(({ key }) => key === self) ?? {};
+    if (seats < nodes && seats !== this.#toldSeats)
+      log.error('this group has more nodes than seats in its cluster: the last are not let in', {
+        seats,
+        nodes,
+      });
+    this.#toldSeats = seats;
   }
 
   /** Undefined: there is room, or there are no cohorts. The invitation of who is refused stays as it is. */

@@ -100,9 +100,7 @@ export const NOTHING_SEEN: Seen = { kept: [], places: {}, refused: {} };
 /** The cohort that is let in now, with what it has to show before the `next`. */
 export function openCohort(file: Cohorts, { kept }: Seen) {
   const { cohorts, keptFor, objective: percent = 99, runsMin = 100 } = file;
-  const isOpen = ({ name }: { name: string }, at: number): boolean =>
-    at === cohorts.length - 1 || !kept.some(({ cohort }) => cohort === name);
-  const at = cohorts.findIndex(isOpen);
+  const at = Math.min(kept.length, cohorts.length - 1);
   const { name = '', nodes: most = 0, aliveMin = Math.ceil(most / 2) } = cohorts[at] ?? {};
   const keptForMs = timeSpan.read(keptFor) ?? 0;
   return { name, nodes: most, aliveMin, keptForMs, percent, runsMin, next: cohorts[at + 1] };
@@ -221,7 +219,13 @@ export function readCohorts(dataDir: string): Result<{ file: Cohorts; seen: Seen
     if (!seen.ok) return failure('CONFIG_INVALID', { file, ...seen.mismatch });
     return success({ file: said.value, seen: seen.value });
   } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+    const damaged = {
+      found: 'no JSON',
+      expected: 'it from a backup, or none: then the first cohort is open',
+    };
+    return thrown instanceof SyntaxError
+      ? failure('CONFIG_INVALID', { file, ...damaged })
+      : failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
   }
 }
 

@@ -129,7 +129,10 @@ export function invite({ dataDir, cluster, by, nats, name, ports }: InviteOption
   const cohorts = readCohorts(dataDir);
   if (!cohorts.ok) return cohorts;
   const asks = cohorts.value && (asksForDevice(cohorts.value.file) ? 'device' : 'nodes');
-  const standing = memberListsOf(dataDir).own.filter((each) => (each.untilMs ?? nowMs) >= nowMs);
+  const { own, all } = memberListsOf(dataDir);
+  if (all.some((each) => each.key === by && each.seats !== undefined))
+    return failure('INVITATION_REFUSED', { reason: 'a guest that has seats lets nobody in' });
+  const standing = own.filter((each) => (each.untilMs ?? nowMs) >= nowMs);
   if (!isTellable([...standing, ...parseMemberList(line).lines])) {
     const reason = `${OWN_LIST} has no room for one more: let those be used that are out, or take lines away`;
     return failure('INVITATION_REFUSED', { reason });

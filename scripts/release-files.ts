@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { contentsOf, PAYLOAD_TYPE, PREDICATE, STATEMENT, sha256, unpack } from '../bin/install.mjs';
 import { canonicalJson } from '../contracts/index.ts';
 import { keyIdOf, preAuthentication, type SignerKey } from '../skills/index.ts';
@@ -26,10 +26,11 @@ function inFolder<T>(work: (folder: string) => T): T {
   }
 }
 
-/** Of the last commit of a checkout, in a clone of its own. `test` is given that clone afterwards. */
-export const build = (checkout: string, test?: (clone: string) => void): Built =>
+/** Of one commit of a checkout, in a clone of its own. `test` is given that clone afterwards. */
+export const build = (checkout: string, commit: string, test?: (clone: string) => void): Built =>
   inFolder((clone) => {
     output(clone, 'git', 'clone', '--quiet', checkout, '.');
+    output(clone, 'git', 'checkout', '--quiet', commit);
     output(clone, 'npm', 'ci', '--no-audit', '--no-fund');
     output(clone, 'npm', 'pack', '--silent');
     const read = (file: string): Buffer => readFileSync(join(clone, file));
@@ -104,7 +105,8 @@ export function writeRelease(
     ...{ payloadType: PAYLOAD_TYPE, payload: payload.toString('base64') },
     signatures: [{ keyid: keyIdOf(key.publicKey), sig }],
   };
-  mkdirSync(folder, { recursive: true });
+  mkdirSync(dirname(folder), { recursive: true });
+  mkdirSync(folder);
   for (const [name, bytes] of files) writeFileSync(join(folder, name), bytes);
   writeFileSync(join(folder, STATEMENT), `${JSON.stringify(envelope)}\n`);
 }

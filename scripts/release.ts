@@ -37,16 +37,16 @@ async function release(): Promise<void> {
   const changed = output(root, 'git', 'status', '--porcelain', '--untracked-files=no');
   must(changed === '', `a release is made of a commit, and these are not in it:\n${changed}`);
   say(`builds ${VERSION} in a clone of its own`);
-  const first = build(root);
+  const commit = output(root, 'git', 'rev-parse', 'HEAD');
+  const first = build(root, commit);
   say('builds it in another, to compare');
-  const second = build(root, (cwd) => {
+  const second = build(root, commit, (cwd) => {
     if (values.untested) return;
     say('runs the full tier there');
     execFileSync('npm', ['run', 'drill', '--', 'tier', 'full'], { cwd, stdio: 'inherit' });
   });
   for (const [name, bytes] of first.files)
     must(second.files.get(name)?.equals(bytes), `${name} is not the same in two builds`);
-  must(first.commit === second.commit, 'a commit was made between the two builds');
   writeRelease(folder, first, { key: key.value, isTested: !values.untested });
   say(`two builds of ${first.commit.slice(0, 12)} are equal; the release is in ${folder}`);
   say(`its key is ${keyText(key.value.publicKey)}`);

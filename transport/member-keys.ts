@@ -114,7 +114,7 @@ export function openMemberList(file: string): Result<MemberList> {
 export const wrongLine = (file: string, { at, text }: MemberList['wrong'][number]) =>
   failure('CONFIG_INVALID', {
     ...{ file, line: at, pointer: '', found: JSON.stringify(text.slice(0, 80)) },
-    expected: '`node KEY NAME` or `group KEY NAME`, with a key as `skein status` shows it',
+    expected: '`node KEY NAME` or `group KEY NAME [SEATS]`, with a key as `skein status` shows it',
   });
 
 /** Who is on a list, now: the file is looked at whenever a key is, so a line counts as soon as it is there, and no longer. */

@@ -47,7 +47,7 @@ function next(version: string, change = (): void => undefined): Built {
     '-am',
     version,
   );
-  return build(at('clone'));
+  return build(at('clone'), 'HEAD');
 }
 const write = (name: string, built: Built, by: SignerKey = key): void =>
   writeRelease(at(name), built, { key: by, isTested: false });

@@ -98,8 +98,18 @@ it('is asked the same by skein self verify', async () => {
 });
 
 it('installs the next beside the last, runs no code of it, and finds what is changed later', () => {
+  const holder = join(into, 'changed-by.pid');
+  fs.symlinkSync(`${process.pid}`, holder);
+  expect(installer(next)).toMatch(/^2 .*installs or upgrades/s);
+  fs.rmSync(holder);
+  // As one leaves it that was killed.
+  fs.symlinkSync('99999999', holder);
+  fs.mkdirSync(join(into, 'releases/1.10.0.partial-x'));
   expect(installer(next)).toMatch(/^0 installed/);
-  expect([inUse(), fs.readlinkSync(join(into, 'previous'))]).toEqual(['1.10.0', 'releases/1.9.0']);
+  expect([inUse(), fs.readdirSync(join(into, 'releases'))]).toEqual([
+    '1.10.0',
+    ['1.10.0', '1.9.0'],
+  ]);
   expect(fs.existsSync(join(folder, 'ran'))).toBe(false);
   expect(installer('--check')).toMatch(/^0 good/);
   fs.mkdirSync(join(into, 'current/node_modules/pino'), { recursive: true });
@@ -109,6 +119,10 @@ it('installs the next beside the last, runs no code of it, and finds what is cha
   expect(installer('--check')).toMatch(
     /^1 .*skein.js has been changed, package.json is missing, node_modules\/pino does not belong/,
   );
+  expect(installer('--check', `--key=${keyText(theirs.publicKey)}`)).toMatch(/^1 .*another key/);
+  fs.rmSync(join(into, 'bin/skein'));
+  fs.writeFileSync(join(into, 'bin/skein'), 'echo mine');
+  expect(installer('--check')).toMatch(/^1 .*bin\/skein has been changed/);
 });
 
 it('lists in the bill of materials what is installed or bundled, and no tool', () => {

@@ -2,7 +2,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect } from 'vitest';
-import { valueIn } from '../../../contracts/index.ts';
 import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { dataDir, skein, startSkeinUp } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
@@ -47,8 +46,10 @@ withNats.it(
     expect(await come('ada', ada, false)).toMatch(/nothing was sent.*--share-device/);
     expect(await come('ada', ada)).toBe('in');
     expect(await come('bob', bob)).toMatch(/canary has room for 0 .* open is not open yet/);
-    const ofGuest = valueIn(guests[0]?.invite('friend') ?? (undefined as never));
-    expect(await come('friend', ofGuest)).toMatch(/cannot be used/);
+    await until(
+      'the guest knows that it invites nobody',
+      () => guests[0]?.invite('friend').ok === false,
+    );
     expect(await status()).toMatchObject({ taken: 2, guests: 1, refused: { size: 1 } });
 
     const isOpen = async (): Promise<boolean> => {

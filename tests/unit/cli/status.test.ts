@@ -2,6 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { expect, it } from 'vitest';
 import { groupLines } from '../../../cli/status.ts';
 import { skeinError } from '../../../contracts/index.ts';
+import { VERSION } from '../../../host/package-file.ts';
 import { type GroupNode, partsOf } from '../../../supervisor/index.ts';
 
 type Shown = Parameters<typeof groupLines>[0];
@@ -71,4 +72,13 @@ it('says who does not hear whom, though all are ready', () => {
 it('fits a terminal of 80 columns', () => {
   for (const line of linesOf([node('n1', { state: 'unresponsive', heardMsAgo: 29_900 })]))
     expect(line.length, line).toBeLessThanOrEqual(80);
+});
+
+it('says when the supervisor is of another release than the command, and only then', () => {
+  const said = (version: string) =>
+    linesOf([node('n1', {})], { release: { version } }).filter((line) => line.includes('release'));
+  expect(said('9.0.0')).toEqual([
+    `  the supervisor is of release 9.0.0, this command of ${VERSION}`,
+  ]);
+  expect(said(VERSION)).toEqual([]);
 });
