@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { arch, availableParallelism, platform, release, totalmem } from 'node:os';
+import { join } from 'node:path';
 import { ControlClient } from '../api/control-client.ts';
 import {
   canonicalJson,
@@ -15,10 +16,10 @@ import {
 } from '../contracts/index.ts';
 import { realHttpClient, realPorts } from '../host/index.ts';
 import { VERSION } from '../host/package-file.ts';
-import { inspectNodeKey, type NodeStatus, nodeDirsIn } from '../runtime/index.ts';
+import { askStoppedNode, inspectNodeKey, type NodeStatus, nodeDirsIn } from '../runtime/index.ts';
 import { keyIdOf, preAuthentication } from '../skills/index.ts';
 import type { LogLine } from '../telemetry/index.ts';
-import { keyText, nodeKeyOf } from '../transport/index.ts';
+import { keyText, type NodeKey, nodeKeyOf } from '../transport/index.ts';
 import { askJournals } from './ask-node.ts';
 import { type GlobalOptions, printJson, printLine, printNote, reportError } from './output.ts';
 import { askUser } from './plan-consent.ts';
@@ -37,35 +38,60 @@ export async function diagnoseCommand(options: DiagnoseOptions): Promise<number>
   const url = send === undefined ? undefined : URL.parse(send);
   const isSafe =
     url?.protocol === 'https:' || (url?.protocol === 'http:' && url.hostname === '127.0.0.1');
-  if (send !== undefined && !isSafe) {
-    const wrong = { argument: '--send', found: send.slice(0, 100), expected: 'https://HOST/PATH' };
+  const hasUser = Boolean(url?.username || url?.password);
+  if (send !== undefined && (!isSafe || hasUser)) {
+    const found = hasUser ? 'a URL with a user or a password' : send.slice(0, 100);
+    const wrong = { argument: '--send', found, expected: 'https://HOST/PATH' };
     return reportError(failure('ARGUMENT_INVALID', wrong).error, json);
   }
-  const secret = existsSync(data) ? inspectNodeKey(data) : success(undefined);
-  if (!secret.ok || !secret.value) {
-    const none = failure('FILE_UNREADABLE', { file: data, reason: 'no node has run there' });
-    return reportError(secret.ok ? none.error : secret.error, json);
+  if (!nodeDirsIn(data).some((folder) => existsSync(join(folder, 'journal.db')))) {
+    const none = failure('FILE_UNREADABLE', { file: data, reason: 'no node has a journal there' });
+    return reportError(none.error, json);
   }
-  const key = nodeKeyOf(secret.value.seed);
-  const packed = { ...(await pack(data)), key: keyText(key.publicKey) };
+  const key = keyIn(data);
+  const packed = {
+    ...(await pack(data)),
+    key: key.ok ? keyText(key.value.publicKey) : key.error.code,
+  };
   if (json) printJson(packed);
   else printLine(JSON.stringify(packed, null, 2));
   if (!url) return 0;
+  if (!key.ok) return reportError(key.error, json);
   const shown = [`That is all that ${url.host} would get, signed with the key that it names.`];
-  const isAgreed = yes || (process.stdin.isTTY && (await askUser(shown, 'Send it? [y/N] ')));
+  // Nobody is asked about what went to a file.
+  const isSeen = process.stdin.isTTY && process.stdout.isTTY;
+  const isAgreed = yes || (isSeen && (await askUser(shown, 'Send it? [y/N] ')));
   if (!isAgreed) {
     printNote('nothing was sent; --yes agrees');
     return 1;
   }
   const payload = Buffer.from(canonicalJson(packed));
-  const sig = Buffer.from(key.sign(preAuthentication(PAYLOAD_TYPE, payload))).toString('base64');
+  const sig = Buffer.from(key.value.sign(preAuthentication(PAYLOAD_TYPE, payload))).toString(
+    'base64',
+  );
   const sent = await post(url, {
     ...{ payloadType: PAYLOAD_TYPE, payload: payload.toString('base64') },
-    signatures: [{ keyid: keyIdOf(key.publicKey), sig }],
+    signatures: [{ keyid: keyIdOf(key.value.publicKey), sig }],
   });
   if (!sent.ok) return reportError(sent.error, json);
   printNote(`it was sent to ${url.host}`);
   return 0;
+}
+
+function keyIn(data: string): Result<NodeKey> {
+  const secret = inspectNodeKey(data);
+  if (!secret.ok) return secret;
+  return secret.value
+    ? success(nodeKeyOf(secret.value.seed))
+    : failure('FILE_UNREADABLE', { file: join(data, 'node.key'), reason: 'it is not there' });
+}
+
+/** Why a node tells nothing, and whether its journal does. */
+async function ofSilent(folder: string, code: string) {
+  if (code !== 'NODE_UNREACHABLE') return { error: code };
+  if (!existsSync(join(folder, 'journal.db'))) return { error: code, journal: 'missing' };
+  const read = await askStoppedNode(folder, { kind: 'audit-summary' }, realPorts.timers);
+  return { error: code, journal: read.ok ? 'readable' : read.error.code };
 }
 
 /** What cannot be read is told by its code: that is when somebody needs help. */
@@ -77,7 +103,7 @@ async function pack(data: string) {
   const folders = nodeDirsIn(data);
   const nodes = (folders.length > 1 ? folders.slice(1) : folders).map(async (folder) => {
     const status = await new ControlClient(folder).get<NodeStatus>('/v1/status');
-    return status.ok ? figuresOf(status.value) : status.error.code;
+    return status.ok ? figuresOf(status.value) : ofSilent(folder, status.error.code);
   });
   return {
     ...{ at: new Date(nowMs).toISOString(), skein: VERSION, node: process.version },

@@ -11,6 +11,7 @@ import {
   inspectNodeKey,
   nodeDirsIn,
   readPlace,
+  urlToDial,
 } from '../runtime/index.ts';
 import { createLog } from '../telemetry/index.ts';
 import {
@@ -54,7 +55,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
     const details = { argument: 'cluster', found: cluster.slice(0, 100), expected };
     return reportError(failure('ARGUMENT_INVALID', details).error, json);
   }
-  const access = accessOf(options, running ?? wayOf(kept));
+  const access = accessOf(options, running ?? wayOf(kept), kept);
   const asked = await Promise.all(
     (running?.group ?? []).map(async ({ name, dataDir: own }) => {
       const status = (await whatRuns(own))?.status;
@@ -101,8 +102,12 @@ type Way = Pick<Running, 'nats' | 'natsCredsFile' | 'natsCaFile'>;
 const wayOf = (place: ClusterPlace | undefined): Way | undefined =>
   place && { nats: place.nats, natsCredsFile: place.natsCreds, natsCaFile: place.natsCa };
 
-/** What flags name; without them, what the running node uses. A password in its URL is nowhere told, and has to be given. */
-function accessOf(options: DoctorCommandOptions, running: Way | undefined) {
+/** What flags name; without them, what the running node uses. */
+function accessOf(
+  options: DoctorCommandOptions,
+  running: Way | undefined,
+  kept: ClusterPlace | undefined,
+) {
   const { nats, natsCreds, natsCa } = options;
   const url = nats ?? running?.nats;
   if (url === undefined) return undefined;
@@ -111,7 +116,7 @@ function accessOf(options: DoctorCommandOptions, running: Way | undefined) {
   const caFile = natsCa ?? (isSame ? running?.natsCaFile : undefined);
   const key = inspectNodeKey(options.data);
   return {
-    url,
+    url: urlToDial(url, kept),
     credsFile,
     caFile,
     ...(key.ok && key.value ? { keySeed: key.value.seed } : {}),

@@ -50,7 +50,10 @@ export function seedRange(text: string): readonly [number, number] {
 /** A span of time back from now, or a time. */
 export function timeSince(text: string): number {
   const atMs = Date.parse(text);
-  if (!Number.isNaN(atMs) && /^\d{4}-/.test(text)) return atMs;
+  const [day] = /^\d{4}-\d\d-\d\d/.exec(text) ?? [];
+  // The language takes the 30th of February for a day in March.
+  const isOfCalendar = day === undefined || new Date(day).getUTCDate() === Number(day.slice(-2));
+  if (!Number.isNaN(atMs) && /^\d{4}-/.test(text) && isOfCalendar) return atMs;
   try {
     return realClock.wallMs() - timeSpan(text);
   } catch {

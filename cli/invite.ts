@@ -1,7 +1,7 @@
 /** `skein invite NAME`: text by which one node, or one group of nodes, joins the cluster of what runs here. */
 import { failure, type Result } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
-import { groupDirOf, inspectNodeKey, invite, readPlace } from '../runtime/index.ts';
+import { groupDirOf, inspectNodeKey, invite, readPlace, urlToDial } from '../runtime/index.ts';
 import { createLog } from '../telemetry/index.ts';
 import { dialNats, keyText, nodeKeyOf } from '../transport/index.ts';
 import { type GlobalOptions, printJson, printLine, printNote, reportError } from './output.ts';
@@ -22,9 +22,10 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
   if (!key.ok) return reportError(key.error, json);
   const by = key.value ? keyText(nodeKeyOf(key.value.seed).publicKey) : '';
   const place = readPlace(dataDir);
-  const { natsCreds, natsCa } = (place.ok && place.value) || {};
+  const kept = place.ok ? place.value : undefined;
+  const { natsCreds, natsCa } = kept ?? {};
   const asked = await dialNats({
-    ...{ url: nats, name: 'skein invite', log: SILENT },
+    ...{ url: urlToDial(nats, kept), name: 'skein invite', log: SILENT },
     ...(key.value ? { keySeed: key.value.seed } : {}),
     ...(natsCreds === undefined ? {} : { credsFile: natsCreds }),
     ...(natsCa === undefined ? {} : { caFile: natsCa }),

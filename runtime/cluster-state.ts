@@ -27,6 +27,7 @@ import {
   newSeed,
   nodeKeyOf,
   type RefusedPackets,
+  withoutPassword,
 } from '../transport/index.ts';
 
 export const PLACE_FILE = 'cluster.json';
@@ -68,6 +69,10 @@ export function readPlace(dataDir: string): Result<ClusterPlace | undefined> {
     return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
   }
 }
+
+/** What runs tells its NATS without user and password; the data directory has them. */
+export const urlToDial = (shown: string, place: ClusterPlace | undefined): string =>
+  place?.nats !== undefined && withoutPassword(place.nats) === shown ? place.nats : shown;
 
 /** Failure: FILE_UNWRITABLE. */
 export function keepPlace(dataDir: string, place: ClusterPlace): Result<void> {

@@ -6,7 +6,7 @@ export { type DisputeFile, readDispute, ruleOn } from './accounts/dispute-file.t
 export type { Balance } from './accounts/node-accounts.ts';
 export type { ActorMessage } from './actor-message.ts';
 export type { StandingAlert } from './alerts.ts';
-export { type ClusterPlace, isInCluster, placeOf, readPlace } from './cluster-state.ts';
+export { type ClusterPlace, isInCluster, placeOf, readPlace, urlToDial } from './cluster-state.ts';
 export {
   afterLook,
   COHORTS_FILE,

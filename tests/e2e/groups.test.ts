@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ControlClient } from '../../api/index.ts';
 import {
   type GroupStatus,
@@ -9,10 +9,13 @@ import {
   type OperatorReport,
   startNode,
 } from '../../runtime/index.ts';
+import { readInvitation } from '../../runtime/invitation.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
+import { valueIn } from '../conformance/journal-suite.ts';
+import { startOperated } from '../support/operated-server.ts';
 import { processesWith } from '../support/processes.ts';
 import { startLoad } from '../support/run-load.ts';
-import { dataDir, finished, skein, startSkein } from '../support/skein-command.ts';
+import { dataDir, finished, skein, startSkein, startSkeinUp } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -366,3 +369,28 @@ withNats.describe('skein up -f', () => {
     expect(processesWith(data.path)).toEqual([]);
   });
 });
+
+withNats.it(
+  'invites and examines by the password in the URL of its NATS, and tells it nobody',
+  async () => {
+    const own = dataDir();
+    const server = await startOperated(() => [
+      'authorization { users: [{ user: me, password: hunter2 }] }',
+    ]);
+    onTestFinished(async () => {
+      own.remove();
+      await server.close();
+    });
+    const nats = server.url.replace('//', '//me:hunter2@');
+    const group = await startSkeinUp(own.path, ['--nodes', '1', '--threads', '1', '--nats', nats]);
+    const invited = await skein(['invite', 'guest', '--json'], own.path);
+    const examined = await skein(['doctor', '--json'], own.path);
+    group.up.kill('SIGINT');
+    await group.ended;
+    expect(valueIn(readInvitation(JSON.parse(invited.stdout).invitation)).nats).toBe(server.url);
+    expect(JSON.parse(examined.stdout).checks).toContainEqual(
+      expect.objectContaining({ layer: 'credentials', verdict: 'ok' }),
+    );
+    expect(JSON.stringify([invited, examined])).not.toContain('hunter2');
+  },
+);

@@ -1,5 +1,5 @@
 /** What an operator tells others of a node: it has the counts of what happened there, and nothing of what was given to it. */
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -35,6 +35,7 @@ beforeAll(async () => {
   await skein(['peers', 'init', CANARY], data);
   for (const target of ['hello', loud]) await skein(['run', target, '--yes', ...input], data);
   await skein(['run', 'http_call', '--input', `{"url":"https://${CANARY}.example/"}`], data);
+  await skein(['run', 'hello', '--input', '{"name":7}'], data);
   await skein(['accounts', 'deposit', `tenant:${CANARY}`, '700'], data);
   await skein(['halt', '--all', '--reason', CANARY, '--by', CANARY], data);
 });
@@ -49,8 +50,11 @@ afterAll(async () => {
 it('fills a transparency report from runs, audit and accounts', async () => {
   const { stdout, code } = await skein(['report'], data);
   expect(code).toBe(0);
-  for (const line of ['ended: 3', 'with SKILL_THREW: 1', 'halt.ordered: 1', 'tenant: 700'])
+  for (const line of ['succeeded: 1', 'with SKILL_THREW: 1', 'halt.ordered: 1', 'tenant: 700'])
     expect(stdout).toContain(`- ${line}\n`);
+  const countsOf = (lines: RegExp) => [...stdout.matchAll(lines)].map(([, count]) => Number(count));
+  const outcomes = countsOf(/^- (?:succeeded|with \w+): (\d+)$/gm);
+  expect(countsOf(/^- ended: (\d+)$/gm)).toEqual([outcomes.reduce((all, each) => all + each)]);
   expect(stdout).toMatch(/^ {4}[0-9a-f]{64}$/m);
   expect(stdout).not.toContain(CANARY);
 });
@@ -77,4 +81,31 @@ it('sends diagnostics with a yes alone: those that it shows, signed, and nothing
   });
   expect((await skein(['logs'], data)).stdout).toContain(CANARY);
   expect(stdout).not.toContain(CANARY);
+});
+
+it.each([
+  [['report', '--data', join(folder.path, 'none')], 'FILE_UNREADABLE'],
+  [['report', '--since', '9999-01-01'], 'ARGUMENT_INVALID'],
+  [['report', '--since', '2026-02-30'], 'It takes a span of time'],
+  [['diagnose', '--yes', '--send', `http://me:${CANARY}@127.0.0.1:1/`], 'a user or a password'],
+])('refuses %j', async (args, why) => {
+  const { code, stdout, stderr } = await skein(args, data);
+  expect([code === 0, stdout]).toEqual([false, '']);
+  expect(stderr.replace(/\s+/g, ' ')).toContain(why);
+  expect(stderr).not.toContain(CANARY);
+});
+
+it('packs diagnostics of a node whose key and journal are damaged, and makes no report without a journal', async () => {
+  const broken = join(folder.path, 'broken');
+  expect((await skein(['run', 'hello', '--input', '{"name":"Ada"}'], broken)).code).toBe(0);
+  expect((await skein(['report'], broken)).stdout).toContain('- succeeded: 1\n');
+  for (const file of ['node.key', 'journal.db'])
+    writeFileSync(join(broken, file), 'x'.repeat(9_000));
+  const { code, stdout } = await skein(['diagnose'], broken);
+  expect([code, JSON.parse(stdout)]).toMatchObject([
+    0,
+    { key: 'NODE_KEY_UNUSABLE', nodes: [{ journal: 'JOURNAL_CORRUPT' }] },
+  ]);
+  rmSync(join(broken, 'journal.db'));
+  expect((await skein(['report'], broken)).stderr).toContain('FILE_UNREADABLE');
 });

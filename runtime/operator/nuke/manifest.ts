@@ -88,6 +88,7 @@ export const DATA_DIRECTORY: readonly Made[] = [
   database('state'),
   file(/^node\.key(\.partial)?$/, 'node key'),
   file(/^peer\.key(\.partial)?$/, 'peers'),
+  file(/^api-keys\.json(\.partial)?$/, 'keys for HTTP'),
   file(/^cluster\.json(\..+)?$/, 'cluster'),
   file(/^\.gitignore$/, 'data directory', IGNORE_TEXT),
   file(/^member-keys(\.partial)?$/, 'members', OWN_HEAD),

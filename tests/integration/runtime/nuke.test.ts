@@ -14,6 +14,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeAll, expect, it } from 'vitest';
+import { ApiKeys, ROLES } from '../../../api/http/index.ts';
+import { realPorts } from '../../../host/index.ts';
 import { nuke, planNuke, refuseInUse, startNode } from '../../../runtime/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { beginNode, tempFolder, use } from '../../support/used-data.ts';
@@ -56,6 +58,8 @@ withNats.describe('nuke', () => {
     const node = await beginNode(data);
     open.push(node.close);
     await use(node, data);
+    const wish = { name: 'shop', tenant: 'shop', role: ROLES[0], expiresAtMs: null };
+    valueIn(new ApiKeys(data, realPorts).create(wish));
     const during = valueIn(await planNuke(data));
     expect(during.foreign).toEqual([]);
     expect(codeIn(await refuseInUse(during))).toBe('NODE_RUNNING');
