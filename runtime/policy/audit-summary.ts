@@ -123,7 +123,9 @@ class Tally {
     if (family === 'approval') {
       count(this.#approvals, what, 1);
       if (what === 'approved') count(this.#approvedBy, String(facts.by), 1);
-    } else if (family !== 'policy') count(this.#others, entry.type, 1);
+    } else if (family !== 'policy')
+      // One record stands for all the repeats of a refusal.
+      count(this.#others, entry.type, entry.type === 'work.refused' ? Number(facts.count) : 1);
     if (entry.type === 'policy.refused') this.#policiesRefused++;
     if (entry.type === 'policy.denied-more') this.#uncounted += Number(facts.count);
     if (entry.type === 'policy.loaded') this.#loaded(entry.atMs, String(facts.hash));

@@ -1,5 +1,9 @@
 import { expect, it } from 'vitest';
+import { simulatedTime } from '../../../chaos/world/index.ts';
+import { AUDIT_STREAM, valueIn } from '../../../contracts/index.ts';
 import { type AuditSummary, addSummaries } from '../../../runtime/index.ts';
+import { summariseAudit } from '../../../runtime/policy/audit-summary.ts';
+import { memoryJournal } from '../../../store/index.ts';
 
 const summary = (more: Partial<AuditSummary>): AuditSummary => ({
   ...{ fromMs: null, untilMs: null, records: 0, lastHash: null, policies: [], policiesRefused: 0 },
@@ -36,4 +40,12 @@ it('adds up the audit logs of a group as if they were one', () => {
     },
     { skill: 'b', permitted: 1, denied: 1 },
   ]);
+});
+
+it('counts refusals of work, also the repeats that have one record together', async () => {
+  const journal = memoryJournal(simulatedTime());
+  const refusals = [1, 40].map((count) => ({ type: 'work.refused', body: { count } }));
+  valueIn(await journal.append(AUDIT_STREAM, [...refusals, { type: 'halt.ordered', body: null }]));
+  const { others } = valueIn(await summariseAudit(journal));
+  expect(others).toEqual({ 'work.refused': 41, 'halt.ordered': 1 });
 });
