@@ -30,8 +30,13 @@ export {
   type Scope,
   stepOf,
 } from './references.ts';
-export type { Origin } from './resources.ts';
-export { type CallContract, type ContractTerms, contractOf, resourcesOf } from './resources.ts';
+export {
+  type CallContract,
+  type ContractTerms,
+  contractOf,
+  type Origin,
+  resourcesOf,
+} from './resources.ts';
 export { hashOf, isOnce, isOwnHalt, reachesOut, seedOf } from './run/attempt.ts';
 export type { PeerAnswered } from './run/events.ts';
 export {
@@ -49,8 +54,7 @@ export {
 } from './run/failure-rules.ts';
 export type { Forward, Heard, Peers } from './run/forwarding.ts';
 export { revealsSecret, tellApprovals } from './run/judged.ts';
-export type { CallRecord } from './run/record.ts';
-export { type RunRecord, recordOf, waitsIn } from './run/record.ts';
+export { type CallRecord, type RunRecord, recordOf, waitsIn } from './run/record.ts';
 export { runActor } from './run/run-actor.ts';
 export type { RunArgs, RunDefinition, RunEnd, RunParts } from './run/run-args.ts';
 export { RunLog, runStream } from './run/run-log.ts';

@@ -13,7 +13,7 @@ import {
   readPlace,
   urlToDial,
 } from '../runtime/index.ts';
-import { createLog } from '../telemetry/index.ts';
+import { silentLog } from '../telemetry/index.ts';
 import {
   bold,
   dim,
@@ -63,7 +63,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
     }),
   );
   const unsupervised = running ? [] : await answeringIn(dataDir);
-  const log = createLog({ level: 'silent', format: 'json', clock: realPorts.clock, bindings: {} });
+  const log = silentLog(realPorts.clock);
   const { elapsedMs, finish } = timed('doctor');
   const steps: Step[] = [];
   const diagnosis = await examine({

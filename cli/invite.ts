@@ -2,14 +2,11 @@
 import { failure, type Result } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
 import { groupDirOf, inspectNodeKey, invite, readPlace, urlToDial } from '../runtime/index.ts';
-import { createLog } from '../telemetry/index.ts';
+import { silentLog } from '../telemetry/index.ts';
 import { dialNats, keyText, nodeKeyOf } from '../transport/index.ts';
 import { type GlobalOptions, printJson, printLine, printNote, reportError } from './output.ts';
 import { whatRuns } from './running.ts';
 
-const SILENT = createLog({
-  ...{ level: 'silent', format: 'json', clock: realPorts.clock, bindings: {} },
-});
 const LOOPBACK = /^\w+:\/\/(127\.|localhost|\[::1\])/;
 
 export async function inviteCommand(name: string, options: GlobalOptions): Promise<number> {
@@ -25,7 +22,7 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
   const kept = place.ok ? place.value : undefined;
   const { natsCreds, natsCa } = kept ?? {};
   const asked = await dialNats({
-    ...{ url: urlToDial(nats, kept), name: 'skein invite', log: SILENT },
+    ...{ url: urlToDial(nats, kept), name: 'skein invite', log: silentLog(realPorts.clock) },
     ...(key.value ? { keySeed: key.value.seed } : {}),
     ...(natsCreds === undefined ? {} : { credsFile: natsCreds }),
     ...(natsCa === undefined ? {} : { caFile: natsCa }),

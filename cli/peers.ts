@@ -16,7 +16,7 @@ import {
   readFederation,
 } from '../runtime/index.ts';
 import { writeFileDurably } from '../store/index.ts';
-import { createLog } from '../telemetry/index.ts';
+import { silentLog } from '../telemetry/index.ts';
 import { newSeed, type PeerKey, peerKeyOf, withoutPassword } from '../transport/index.ts';
 import {
   bold,
@@ -56,7 +56,7 @@ async function look(federation: Federation, peer: Peer) {
   const url = peer.url === undefined ? null : withoutPassword(peer.url);
   const known = { name: peer.name, key: peer.key, url, offers: null, answerMs: null };
   if (url === null) return { ...known, problem: null };
-  const log = createLog({ level: 'silent', format: 'json', clock, bindings: {} });
+  const log = silentLog(clock);
   const ports = { ...realPorts, http: realHttpClient, log, left: new AbortController().signal };
   const sinceMs = clock.monotonicMs();
   const answer = await askPeer(federation, peer, { wish: 'card' }, ports);

@@ -1,5 +1,5 @@
 /** Logs, traces and where they are kept. */
-export { createLog, type Logging, type LogOptions } from './log.ts';
+export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { type LinesPlace, LOG_FOLDER, type LogFilter, linesAfter, readLogs } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';
 export { type Health, type Metrics, type MetricsOptions, startMetrics } from './metrics.ts';

@@ -92,3 +92,7 @@ function plainLines(output: DestinationStream): DestinationStream {
     },
   };
 }
+
+/** For whoever tells what went wrong in another way. */
+export const silentLog = (clock: LogOptions['clock']): Log =>
+  createLog({ level: 'silent', format: 'json', clock, bindings: {} });

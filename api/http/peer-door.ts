@@ -22,7 +22,7 @@ import {
   tenantOf,
   watchFederation,
 } from '../../runtime/index.ts';
-import { createLog } from '../../telemetry/index.ts';
+import { silentLog } from '../../telemetry/index.ts';
 import {
   dialNats,
   type Envelope,
@@ -170,7 +170,8 @@ export class PeerDoor {
       this.#gateway = undefined;
     }
     if (url !== undefined && key && !this.#gateway) {
-      const nats = await dialNats({ url, name: 'skein door', log: SILENT, isSecond: true });
+      const log = silentLog(realPorts.clock);
+      const nats = await dialNats({ url, name: 'skein door', log, isSecond: true });
       if (!nats.ok && this.#toldOf !== place) this.#parts.onTrouble(nats.error);
       this.#toldOf = place;
       if (nats.ok) this.#gateway = { place, nats: this.#listen(nats.value, key.text) };
@@ -213,8 +214,6 @@ export class PeerDoor {
     return `200 ${answer}`;
   }
 }
-
-const SILENT = createLog({ level: 'silent', format: 'json', clock: realPorts.clock, bindings: {} });
 
 /** They pass by themselves: a node that is replaced, a run that another door has begun or let go on in this moment. */
 const PASSING = /^(NODE_|RUN_INTERRUPTED|JOURNAL_)/;
