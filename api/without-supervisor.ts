@@ -51,7 +51,12 @@ async function nodeIn(name: string, dataDir: string) {
   const { value } = status;
   const { work, activeRuns, threads, readiness, cluster } = value;
   const facts: NodeFacts = {
-    ...{ work, activeRuns, troubles: readiness.troubles, warnings: [] },
+    ...{
+      work,
+      activeRuns,
+      troubles: readiness.troubles,
+      warnings: [readiness.degraded ?? []].flat(),
+    },
     members: (cluster?.members ?? []).flatMap((each) => (each.status === 'alive' ? each.node : [])),
     ...{ threads: threads.length, load: loadOf(activeRuns) },
   };

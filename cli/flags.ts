@@ -62,7 +62,7 @@ export function timeSince(text: string): number {
 }
 
 const HELP_GROUPS: Readonly<Record<kinds.Scope, string>> = {
-  rules: 'What skills may do:',
+  rules: 'What skills may do, and where values live:',
   node: 'The node:',
   cluster: 'The cluster:',
   start: 'This start:',

@@ -25,7 +25,8 @@ export function nodeLines(status: NodeStatus): string[] {
     for (const { layer, how } of level.missing) say(`    without ${layer}: ${how}`);
   }
   for (const each of status.faults ?? []) say(`  ${red(each)}`);
-  const { isReady, reasons } = status.readiness;
+  const { isReady, reasons, degraded } = status.readiness;
+  if (degraded !== undefined) say(`  ${folded(degraded, 4)}`);
   if (!isReady) say(`  not ready: ${reasons.join(', ')}`);
   say(
     `  ${status.skills} skills, ${status.actors} actors, ${status.activeRuns} runs${work}, ${status.deadLetters} dead letters`,

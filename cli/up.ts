@@ -5,6 +5,7 @@ import {
   type SettingName,
   type Settings,
   type SkeinError,
+  shownStore,
   skeinError,
 } from '../contracts/index.ts';
 import { isInCluster, type LastStart, lastingOf, readLastStart } from '../runtime/index.ts';
@@ -57,7 +58,7 @@ function keptRules(options: UpOptions, last: LastStart | undefined): Settings {
   );
   for (const [name, value] of kept)
     printNote(
-      `${flagOf(name as SettingName)}${value === true ? '' : ` ${value}`} holds as at the last start; --forget-rules drops it`,
+      `${flagOf(name as SettingName)}${value === true ? '' : ` ${shownStore(`${value}`)}`} holds as at the last start; --forget-rules drops it`,
     );
   return Object.fromEntries(kept);
 }

@@ -97,6 +97,7 @@ export {
   settingOf,
   settingsIn,
   settingsOf,
+  shownStore,
   timeSpan,
   variableOf,
   type WantedLevel,

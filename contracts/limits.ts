@@ -163,6 +163,8 @@ export const LIMITS = {
   stateTimeoutMs: 2_000,
   /** The published packages of one cluster, on the server's disk. */
   objectBytes: 1024 * MIB,
+  /** From here on a value of a run moves to the operator's store, where there is one. */
+  movedValueBytes: 64 * KIB,
   /** Keys that a node owns at once: each renews its lease, 1,000 at the default terms are about 400 writes a second. */
   ownedKeys: 1_000,
   /** Keys that a node would own if others did not. */

@@ -84,6 +84,21 @@ const file: Kind<string> = {
   read: (text, folder = '.') => (text === '' ? undefined : resolve(folder, text)),
 };
 
+const STORE_URL =
+  '(nats|tls)://[^\\s/?#]+/[A-Za-z0-9_-]{1,64}|ipfs\\+https?://[^\\s/?#]+(/[A-Za-z0-9_-]{1,64}){1,8}';
+const store: Kind<string> = {
+  takes: 'a folder, nats://HOST:PORT/BUCKET or ipfs+http://HOST:PORT/FOLDER',
+  schema: { type: 'string', pattern: `^(${STORE_URL}|[^:]+)$`, maxLength: 4_096 },
+  read: (text, folder) => {
+    if (!text.includes(':')) return file.read(text, folder);
+    return new RegExp(`^(${STORE_URL})$`).test(text) && URL.canParse(text) ? text : undefined;
+  },
+  write: (value) => [value],
+};
+
+/** The address of a store without its user and password. */
+export const shownStore = (address: string): string => address.replace(/(?<=:\/\/).*@/, '');
+
 /** A flag without a value. */
 const yes: Kind<boolean> = {
   takes: 'nothing',
@@ -124,7 +139,7 @@ const labels: Kind<Readonly<Record<string, string>>> = {
 };
 
 /**
- * Who may say it. `rules` are about what skills may do: they hold for single commands too, and a data directory keeps them. `node` is
+ * Who may say it. `rules` are about what skills may do, and where values are: they hold for single commands too, and a data directory keeps them. `node` is
  * what each node of a group may have of its own, `cluster` what they have together, `start` what is meant once.
  */
 export type Scope = 'rules' | 'node' | 'cluster' | 'start';
@@ -199,6 +214,13 @@ const SETTINGS = {
     '--jitless <skill...>',
     listOf(anyText),
     'run these skills without V8’s compilers, for the least trusted; * means all',
+  ),
+  store: setting(
+    'rules',
+    '--store <place>',
+    store,
+    'where published packages and large values of runs that are over live: a folder, nats://HOST:PORT/BUCKET or ipfs+http://HOST:PORT/FOLDER',
+    { isSecret: true },
   ),
   threads: setting('node', '--threads <n>', wholeNumber(1, 16), 'worker threads; default 2'),
   slots: setting(

@@ -34,6 +34,19 @@ export const STATE_ERRORS = {
       `${d.operation} of ${d.key}: the shared state did not answer (${d.reason}); ${d.mayHaveHappened ? 'the write may or may not have happened' : 'nothing was written'}`,
     'See that nats-server runs with JetStream; when the write may have happened, read the key before writing again.',
   ),
+  STORE_UNAVAILABLE: row(
+    'journal',
+    503,
+    1,
+    'retryable',
+  )<{ store: string; reason: string }>(
+    (d) => `the store ${d.store} is away: ${d.reason}`,
+    'Bring back what --store names; a folder has to be there. Runs go on without it. Until then no package is published, and large values of older runs cannot be read.',
+  ),
+  CONTENT_DAMAGED: journal<{ store: string; name: string; reason: string }>(
+    (d) => `${d.name} in the store ${d.store} is not used: ${d.reason}`,
+    'Is --store the one that it was written to? Else put that object back from a backup of the store; a package can be published again.',
+  ),
   LEASE_HELD: outrun<{ key: string; reason: string }>(
     (d) => `the lease on ${d.key} is not to be had: ${d.reason}`,
     'Ask the owner, or wait until its lease runs out.',

@@ -61,3 +61,4 @@ export { realClock, realRandom, realTimers };
 
 export const realPorts: Ports = { clock: realClock, timers: realTimers, random: realRandom };
 export { fingerprintOf } from './fingerprint.ts';
+export { askKubo } from './kubo.ts';

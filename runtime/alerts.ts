@@ -55,6 +55,8 @@ export interface AlertFacts {
   readonly node: NodeId;
   /** Why this node takes no work, but for a drain. */
   readonly troubles: readonly string[];
+  /** What it works without. */
+  readonly degraded?: string | undefined;
   /** Its actors that are at something, those with the longest mailboxes first. */
   readonly busy: readonly BusyActor[];
   /** Calls of skills that wait for a free slot. */
@@ -146,6 +148,11 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     summary: `a file of rules is broken, and what was sound before holds: ${facts.brokenRules}`,
     advice: 'skein validate',
   };
+  const storeless = {
+    name: `${node}: degraded`,
+    summary: `${node} works on, ${facts.degraded}`,
+    advice: 'skein explain STORE_UNAVAILABLE',
+  };
   const lacking = down.map(({ name, why, code }) => ({
     name: `${name} is down`,
     summary: `${name} ${why}`,
@@ -153,6 +160,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
   }));
   return [
     ...(facts.brokenRules === undefined ? [] : [broken]),
+    ...(facts.degraded === undefined ? [] : [storeless]),
     ...[...lacking, ...unready, ...busy.flatMap(stuckAlert), ...dying, ...lying],
     ...(waitingCalls >= CALLS_MIN ? [full] : []),
     ...(forgedPackets >= FORGED_MIN ? [forged] : []),
@@ -230,7 +238,6 @@ interface Surroundings {
   readonly clock: Clock;
   /** Undefined: a node by itself. */
   readonly place: Pick<NodeCluster, 'members' | 'isConnected' | 'dead'> | undefined;
-  readonly troubles: () => readonly string[];
   readonly dataDir: string;
 }
 
@@ -250,18 +257,17 @@ function lastMinute({ monotonicMs }: Clock): (total: number) => number {
 
 /** Looks at the node, and at its cluster when no other node does: the first by its name of those that are there. */
 export function lookAround(parts: Surroundings): AlertsParts['look'] {
-  const { node, clock, place, troubles, dataDir } = parts;
+  const { node, clock, place, dataDir } = parts;
   const { id } = node;
   const forgedIn = lastMinute(clock);
   return async ({ lastMs, shortMs, longMs }) => {
-    const [{ threads, waitingCalls }, { cluster, quarantined, policy }] = await Promise.all([
-      node.activity(),
-      node.status(),
-    ]);
+    const [{ threads, waitingCalls }, { cluster, quarantined, policy, readiness }] =
+      await Promise.all([node.activity(), node.status()]);
     const refused = Object.entries(cluster?.refused ?? {});
     const forged = refused.reduce((sum, [why, of]) => sum + (INNOCENT.has(why) ? 0 : of), 0);
     const own = {
-      ...{ node: id, troubles: troubles(), busy: threads.flatMap(({ actors }) => actors) },
+      ...{ troubles: readiness.troubles, degraded: readiness.degraded },
+      ...{ node: id, busy: threads.flatMap(({ actors }) => actors) },
       ...{ waitingCalls, forgedPackets: forgedIn(forged) },
       quarantined: quarantined.map(({ skill }) => skill),
       wrong: cluster?.delegation?.wrong ?? [],

@@ -139,10 +139,19 @@ export async function forkRun(
     }
     if (isKept(id)) events.push({ type: 'step.succeeded', step: id, elapsedMs: 0 });
   }
-  const recorded = events.map(({ type, ...body }) => ({ type, body: body as unknown as Json }));
-  const appended = await journal.append(runStream(runId), recorded, { expectedStreamSequence: 0 });
+  const appended = await writeDown(runId, events, { journal, contents });
   if (!appended.ok) return appended;
   return success({ runId, kept: ids.filter(isKept), steps: ids.filter((id) => !isKept(id)) });
+}
+
+async function writeDown(
+  runId: RunId,
+  events: readonly RunEvent[],
+  { journal, contents }: Pick<ForkParts, 'journal' | 'contents'>,
+): Promise<Result<unknown>> {
+  const recorded = events.map(({ type, ...body }) => ({ type, body: body as unknown as Json }));
+  const back = await contents.bringBack(recorded);
+  return back.ok ? journal.append(runStream(runId), recorded, { expectedStreamSequence: 0 }) : back;
 }
 
 /** In another plan: what is new in it, and what says something else there. */

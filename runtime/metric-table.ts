@@ -15,6 +15,7 @@ const [total, gauge] = [metric('total'), metric('gauge')];
 
 export const METRICS = {
   skein_ready: gauge('Whether work should be sent to the node: 1, or 0.'),
+  skein_degraded: gauge('Whether the node works without the store that it was given: 1, or 0.'),
   skein_runs_total: counter('Runs that ended, by their outcome code or OK.', 'code'),
   skein_run_duration_seconds: histogram(
     'How long runs took that ended, without the time in which nobody did anything for them.',

@@ -105,8 +105,11 @@ export function measureSpans(meter: Meter): (spans: readonly SpanRecord[]) => vo
 /** One figure, as it is now. */
 export type Reading = readonly [name: MetricName, value: number, labels?: Attributes];
 
-/** `read` is asked whenever somebody wants to know. */
-export function observeNode(meter: Meter, read: () => Promise<readonly Reading[]>): void {
+/** The node is asked whenever somebody wants to know. */
+export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts): void {
+  onHealth(parts.readiness);
+  const machine = machineReadings(parts.dataDir === 'memory' ? undefined : parts.dataDir);
+  const read = () => Promise.all([workReadings(parts), clusterReadings(parts.place), machine()]);
   const instruments = new Map<MetricName, Observable>();
   for (const [name, { kind, help: description }] of Object.entries(METRICS)) {
     if (kind === 'gauge')
@@ -116,7 +119,7 @@ export function observeNode(meter: Meter, read: () => Promise<readonly Reading[]
   }
   meter.addBatchObservableCallback(
     async (result) => {
-      for (const [name, value, labels] of await read())
+      for (const [name, value, labels] of (await read()).flat())
         result.observe(instruments.get(name) as Observable, value, labels);
     },
     [...instruments.values()],
@@ -136,7 +139,7 @@ export const readingsOf = (threads: ReadonlyMap<string, SystemCounts>): readonly
   ]);
 
 /** What the process and its machine say. `dataDir`: undefined where nothing is kept. */
-export function machineReadings(dataDir: string | undefined): () => Promise<readonly Reading[]> {
+function machineReadings(dataDir: string | undefined): () => Promise<readonly Reading[]> {
   const lag = watchEventLoop();
   return async () => {
     const disk = dataDir === undefined ? undefined : await statfs(dataDir).catch(() => undefined);
@@ -149,7 +152,7 @@ export function machineReadings(dataDir: string | undefined): () => Promise<read
 }
 
 /** What a node says of its cluster; nothing when it is in none. */
-export async function clusterReadings(place: NodeCluster | undefined): Promise<readonly Reading[]> {
+async function clusterReadings(place: NodeCluster | undefined): Promise<readonly Reading[]> {
   if (!place) return [];
   const members = place.members();
   const given = await place.delegation.status();
@@ -169,7 +172,9 @@ export async function clusterReadings(place: NodeCluster | undefined): Promise<r
   ];
 }
 
-export interface WorkParts {
+export interface ObservedParts {
+  readonly dataDir: string;
+  readonly place: NodeCluster | undefined;
   readonly node: Pick<SkeinNode, 'system' | 'facts' | 'halts' | 'threads'>;
   readonly index: RunIndex;
   readonly rules: NodePolicy;
@@ -180,7 +185,7 @@ export interface WorkParts {
 }
 
 /** Of the runs, calls and threads of a node. */
-export async function workReadings(parts: WorkParts): Promise<readonly Reading[]> {
+async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
   const { node, index, rules, stores } = parts;
   const runs = await index.counts();
   const approvals = await rules.approvals.list(LIMITS.mailboxCapacity);
@@ -189,6 +194,7 @@ export async function workReadings(parts: WorkParts): Promise<readonly Reading[]
   const threads = await reportOf(node.system, parts.supervisor);
   return [
     ['skein_ready', parts.readiness().isReady ? 1 : 0],
+    ['skein_degraded', parts.readiness().degraded === undefined ? 0 : 1],
     ['skein_active_runs', node.facts().activeRuns],
     ['skein_halt_orders', node.halts.status().standing.length],
     ['skein_journal_writable', stores.journalProblem() === undefined ? 1 : 0],

@@ -77,6 +77,11 @@ export interface NodeOptions {
   readonly schedules?: Schedules;
   /** For how long runs that are over can be looked up, and how large the journal may grow. Default: 30 and 90 days, 10 GiB. */
   readonly keep?: KeepSettings;
+  /**
+   * Where published packages and large values of runs that are over live: a folder, `nats://HOST:PORT/BUCKET` or `ipfs+http://HOST:PORT/FOLDER`.
+   * Default: in the NATS of the cluster, and in the journal.
+   */
+  readonly store?: string | undefined;
   /** Goes on with the runs that earlier lives of the node have left. Default true. */
   readonly resumesRuns?: boolean;
   /** Folders of skill packages to load beside the built-in ones. */

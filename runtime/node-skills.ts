@@ -25,7 +25,7 @@ import {
 import { groupDirOf } from './last-start.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NodePorts } from './node-ports.ts';
-import type { Cluster } from './open-cluster.ts';
+import type { PackagesState } from './open-cluster.ts';
 import { SIGNERS_FILE } from './open-registry.ts';
 
 /** What `skein skills ls` shows. */
@@ -42,6 +42,8 @@ interface Followed {
   readonly replica: RegistryReplica;
   readonly close: () => Promise<void>;
 }
+
+type OpenPackages = (log: Log) => Promise<Result<PackagesState>>;
 
 const RETRY_MS = 2_000;
 const LOOK_MS = 1_000;
@@ -99,9 +101,9 @@ export class NodeSkills {
   }
 
   /** Begins to follow the registry of the cluster. */
-  follow(cluster: Cluster): void {
+  follow(open: OpenPackages): void {
     this.#why = 'it is not open yet';
-    this.#opening = this.#open(cluster);
+    this.#opening = this.#open(open);
   }
 
   /** Why no host process may get this skill now. */
@@ -181,8 +183,8 @@ export class NodeSkills {
     return failure('STATE_UNAVAILABLE', details);
   }
 
-  async #open(cluster: Cluster): Promise<void> {
-    const opened = await this.#tryOpen(cluster);
+  async #open(open: OpenPackages): Promise<void> {
+    const opened = await this.#tryOpen(open);
     if (opened.ok) {
       this.#followed = opened.value;
       this.#why = undefined;
@@ -194,13 +196,13 @@ export class NodeSkills {
     this.#why = message;
     if (this.#isClosed) return;
     this.#retry = this.#parts.timers.after(RETRY_MS, () => {
-      this.#opening = this.#open(cluster);
+      this.#opening = this.#open(open);
     });
   }
 
-  async #tryOpen(cluster: Cluster): Promise<Result<Followed>> {
+  async #tryOpen(open: OpenPackages): Promise<Result<Followed>> {
     const { log, timers } = this.#parts;
-    const opened = await cluster.openPackages(log);
+    const opened = await open(log);
     if (!opened.ok) return opened;
     const { state, objects } = opened.value;
     const replica = RegistryReplica.start({

@@ -7,10 +7,12 @@ import {
   type NodeId,
   type Result,
   settingOf,
+  shownStore,
   success,
 } from '../contracts/index.ts';
 import { checkTerms } from '../contracts/schemas.ts';
 import { VERSION } from '../host/index.ts';
+import { ContentStore } from '../store/index.ts';
 import {
   LOG_FOLDER,
   type Logging,
@@ -58,6 +60,11 @@ function wrongFigure(options: NodeOptions): Result<never> | undefined {
     const { takes, read } = settingOf(name === 'slotsPerThread' ? 'slots' : name).kind;
     if (found !== undefined && read(String(found)) === undefined)
       return failure('ARGUMENT_INVALID', { argument: name, found: String(found), expected: takes });
+  }
+  const { takes, read } = settingOf('store').kind;
+  if (options.store !== undefined && read(String(options.store)) === undefined) {
+    const found = shownStore(String(options.store));
+    return failure('ARGUMENT_INVALID', { argument: 'store', found, expected: takes });
   }
   const terms = options.terms && checkTerms(options.terms);
   return terms?.ok === false
@@ -113,6 +120,8 @@ export async function startNode(
   const logging = loggingOf(options);
   const bindings = { node: secret.value.key.id, thread: 'main' };
   const log = ports.createLog({ ...logging, bindings });
+  const store =
+    options.store === undefined ? undefined : new ContentStore(options.store, { ...ports, log });
   const skills = await NodeSkills.open(options, ports, log);
   if (!skills.ok) return failed(skills);
   opened.push(() => skills.value.close());
@@ -131,16 +140,8 @@ export async function startNode(
     : keyValue;
   if (cluster.value) phase(`NATS at ${withoutPassword(cluster.value.options.natsUrl)}`);
   const node = new RunningNode(options, ports, {
-    ...{
-      startedMs,
-      log,
-      logging,
-      secret: secret.value,
-      stores: stores.value,
-      values,
-      damage,
-      skills: skills.value,
-    },
+    ...{ startedMs, log, logging, secret: secret.value, values, damage, skills: skills.value },
+    stores: { ...stores.value, journal: { ...journal, store } },
     ...{ metrics: metrics.value, cluster: cluster.value, otlp: otlp.value },
   });
   const ready = await node.begin(phase);

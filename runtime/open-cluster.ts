@@ -14,7 +14,12 @@ import {
 } from '../contracts/index.ts';
 import { realPorts, realStreams } from '../host/index.ts';
 import type { ActorSystem } from '../kernel/index.ts';
-import { type Objects, openJetStreamObjects } from '../store/index.ts';
+import {
+  type ContentStore,
+  type Objects,
+  objectsIn,
+  openJetStreamObjects,
+} from '../store/index.ts';
 import {
   type ClusterOptions,
   type Joined,
@@ -79,7 +84,7 @@ export interface Cluster {
   /** What its members share. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE. */
   readonly openState: (bucket: SharedBucket, log: Log) => Promise<Result<SharedState>>;
   /** Where packages of skills are published. Failures: those of `openState`. */
-  readonly openPackages: (log: Log) => Promise<Result<PackagesState>>;
+  readonly openPackages: (log: Log, store?: ContentStore) => Promise<Result<PackagesState>>;
   /** Entries there that no member has written. */
   readonly refused: () => RefusalCounts;
   /** Of the server that this node runs itself. */
@@ -207,16 +212,17 @@ function shareWith(
     operatorOf: (node) => members.operatorOf(node),
     join: (system) => joinCluster(system, options, { streams: realStreams }),
     openState: (bucket, by) => openClusterState(shared, bucket, by),
-    openPackages: async (by) => {
+    openPackages: async (by, store) => {
       const state = await openClusterState(shared, 'skills', by);
       if (!state.ok) return state;
       const { nats } = state.value;
       const objects = await openJetStreamObjects({
         ...{ nats, cluster: name, name: PACKAGES_BUCKET, replicas },
       });
-      if (objects.ok) return success({ state: state.value, objects: objects.value });
-      await state.value.close();
-      return objects;
+      if (!objects.ok) await state.value.close();
+      if (!objects.ok) return objects;
+      const kept = store ? objectsIn(store, secret, objects.value) : objects.value;
+      return success({ state: state.value, objects: kept });
     },
     refused: () => refused.totals(),
   });

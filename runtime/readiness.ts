@@ -14,6 +14,8 @@ export interface ReadinessFacts {
   readonly haltedBy?: string | undefined;
   /** Why the last write to the journal failed. */
   readonly journalProblem?: string | undefined;
+  /** What is wrong with the operator's store. */
+  readonly storeProblem?: string | undefined;
   readonly policy?: { readonly decidedBy: string; readonly problem: string | null };
 }
 
@@ -23,7 +25,12 @@ export interface Readiness {
   readonly reasons: readonly string[];
   /** The reasons but for a drain, which the operator asked for. */
   readonly troubles: string[];
+  /** What it lacks, and works without. */
+  readonly degraded?: string;
 }
+
+/** What the warning of such a node begins with. */
+export const DEGRADED = 'degraded: ';
 
 export const NATS_AWAY = 'NATS is away';
 export const JOURNAL_STANDS = 'its journal takes nothing';
@@ -34,7 +41,7 @@ const NATS_REFUSES = 'NATS does not let it in: it is no member of its cluster an
  */
 export function judgeReadiness(facts: ReadinessFacts): Readiness {
   const { work, threads, isConnected, isRefused, isStateAway, haltedBy, policy } = facts;
-  const { journalProblem } = facts;
+  const { journalProblem, storeProblem } = facts;
   const troubles: string[] = [];
   if (haltedBy !== undefined) troubles.push(`it is halted by order ${haltedBy}`);
   const missing = threads.wanted - threads.linked;
@@ -47,5 +54,6 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
     troubles.push(`everything is denied: ${policy.problem ?? 'no audit log'}`.slice(0, 1_000));
   const drain = work === 'draining' ? ['it drains'] : ['it is drained'];
   const reasons = [...troubles, ...(work === 'ready' ? [] : drain)];
-  return { isReady: reasons.length === 0, reasons, troubles };
+  const degraded = storeProblem && { degraded: `${DEGRADED}${storeProblem}`.slice(0, 1_000) };
+  return { isReady: reasons.length === 0, reasons, troubles, ...degraded };
 }

@@ -3,10 +3,10 @@
  * them sooner. Once in the life of a node it also looks for damage among the events that its opening did not judge.
  */
 import { runStream } from '../actors/index.ts';
-import type { Clock, Journal, Log, TimerHandle, Timers } from '../contracts/index.ts';
-import type { Contents } from '../store/index.ts';
+import type { TimerHandle, Timers } from '../contracts/index.ts';
 import { traceStream } from './kept-traces.ts';
 import type { Keeping, RunIndex, RunSummary } from './run-index.ts';
+import { ValueMover, type ValueMoverParts } from './value-mover.ts';
 
 const DAY_MS = 86_400_000;
 const MIB = 1_048_576;
@@ -28,19 +28,16 @@ const AT_ONCE = 25;
 const PAUSE_MS = 20;
 const NOT_AT_ALL: Keeping = { succeededMs: 0, failedMs: 0 };
 
-export interface RetentionParts {
-  readonly journal: Journal;
-  readonly index: Pick<RunIndex, 'expired' | 'drop' | 'unspoken' | 'dropValues'>;
-  readonly contents: Pick<Contents, 'forget'>;
-  readonly clock: Clock;
+export interface RetentionParts extends ValueMoverParts {
+  readonly index: RunIndex;
   readonly timers: Timers;
-  readonly log: Log;
   readonly keep: KeepSettings | undefined;
 }
 
 /** Forgets what a node need not keep any more. */
 export class Retention {
   readonly #parts: RetentionParts;
+  readonly #mover: ValueMover;
   #timer: TimerHandle | undefined;
   #isChecked = false;
   #isClosed = false;
@@ -48,7 +45,14 @@ export class Retention {
 
   constructor(parts: RetentionParts) {
     this.#parts = parts;
-    this.#timer = parts.timers.after(EVERY_MS, () => void this.#look());
+    this.#mover = new ValueMover(parts);
+    // Whoever has mistyped a store learns it now.
+    this.#timer = parts.timers.after(parts.store ? 0 : EVERY_MS, () => void this.#look());
+  }
+
+  /** What is wrong with the operator's store, as of some seconds ago. */
+  get storeProblem(): string | undefined {
+    return this.#mover.problem;
   }
 
   close(): void {
@@ -58,12 +62,13 @@ export class Retention {
 
   async #look(): Promise<void> {
     await this.tidy();
-    if (!this.#isChecked) await this.#check();
+    if (!this.#isChecked && !this.#isClosed) await this.#check();
     if (!this.#isClosed) this.#timer = this.#parts.timers.after(EVERY_MS, () => void this.#look());
   }
 
-  /** Forgets all that is due. */
+  /** Moves and forgets what is due. */
   async tidy(): Promise<void> {
+    await this.#mover.round(() => this.#isClosed);
     const { clock, log, keep = {} } = this.#parts;
     const { succeededMs = 30 * DAY_MS, failedMs = 90 * DAY_MS, journalMiB = 10_240 } = keep;
     const keeping = { succeededMs, failedMs };
@@ -102,7 +107,8 @@ export class Retention {
     if (!forgotten.ok || this.#isClosed) return undefined;
     index.drop(runs);
     const values = await contents.forget(index.unspoken(AT_ONCE));
-    if (!values.ok || this.#isClosed) return undefined;
+    if (!values.ok || !(await this.#mover.forget(values.value)).ok || this.#isClosed)
+      return undefined;
     index.dropValues(values.value);
     return { bytes: forgotten.value.bytes, count: runs.length + values.value.length };
   }

@@ -210,6 +210,8 @@ export class RunController implements RunControl {
   async #endWaiting(runId: RunId, error: SkeinError, at?: { step: string }): Promise<Result<void>> {
     const { runs, journal } = this.#parts;
     const recalled = await recallRun(runId, journal, error.code === 'ANSWER_REVOKED');
+    // What it has to take back is known when the store is there again.
+    if (!recalled.ok && recalled.error.code === 'STORE_UNAVAILABLE') return recalled;
     const { definition, past } = (recalled.ok && recalled.value) || {};
     const isToUndo =
       definition && past && toUndo(definition.plan, { ...past.record, failed: { error } });
@@ -242,7 +244,8 @@ export class RunController implements RunControl {
     const halted = this.#parts.halted?.({ tenant });
     if (halted) return { ok: false, error: halted };
     const recalled = await recallRun(runId, this.#parts.journal, true);
-    const past = recalled.ok ? recalled.value?.past.record : undefined;
+    if (!recalled.ok) return recalled;
+    const past = recalled.value?.past.record;
     if (found.value.code === 'ANSWER_REVOKED' || (past?.undoing && !past.failed))
       return failure('RUN_CONFLICT', { runId, state: 'taken back', wish: 'retry' });
     const called = past?.steps.get(past.failed?.step ?? '')?.called.values() ?? [];

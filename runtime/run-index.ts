@@ -7,6 +7,8 @@ import type { RunEvent } from '../actors/index.ts';
 import {
   type CorrelationId,
   type JournalPage,
+  type Json,
+  LIMITS,
   type NodeId,
   type RecordedEvent,
   type Result,
@@ -16,7 +18,7 @@ import {
   type TenantId,
   type Timers,
 } from '../contracts/index.ts';
-import { hashesIn, type JournalReading, openView, unavailable } from '../store/index.ts';
+import { type JournalReading, openView, unavailable, valuesIn } from '../store/index.ts';
 
 /** One line about a run. */
 export interface RunSummary {
@@ -92,12 +94,14 @@ const SCHEMA = `
   CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
   CREATE INDEX correlations ON runs (correlation);
   CREATE INDEX ends ON runs (state, changed) WHERE state IN ('succeeded', 'failed', '${MOVED}');
-  CREATE TABLE spoken (hash TEXT, run TEXT, PRIMARY KEY (hash, run)) STRICT, WITHOUT ROWID;
+  CREATE TABLE spoken (hash TEXT, run TEXT, large INTEGER NOT NULL, PRIMARY KEY (hash, run)) STRICT, WITHOUT ROWID;
+  CREATE TABLE unmoved (hash TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
   CREATE INDEX speakers ON spoken (run);
   CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
-const VIEW = { schema: SCHEMA, version: 6 };
+const VIEW = { schema: SCHEMA, version: 7 };
 
 const SUMMARY = `run AS runId, plan, correlation AS correlationId, tenant, node, started AS startedAtMs, state, code, elapsed AS elapsedMs, changed AS changedAtMs`;
+const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
 /** Runs that are woken at once. */
 const DUE_MAX = 50;
 /** Events that are taken in at once. */
@@ -227,7 +231,7 @@ export class RunIndex {
   /** The journal has forgotten these runs. */
   drop(runs: readonly RunId[]): void {
     const spoken = this.#sql('DELETE FROM spoken WHERE run = ? RETURNING hash');
-    const mark = this.#sql('INSERT OR IGNORE INTO spoken VALUES (?, ?)');
+    const mark = this.#sql('INSERT OR IGNORE INTO spoken VALUES (?, ?, 0)');
     const remove = this.#sql('DELETE FROM runs WHERE run = ?');
     // The table may be keeping up with the journal just now.
     this.#database.exec('SAVEPOINT dropping');
@@ -249,7 +253,31 @@ export class RunIndex {
   /** The journal has forgotten these values. */
   dropValues(hashes: readonly string[]): void {
     const remove = this.#sql('DELETE FROM spoken WHERE hash = ? AND run = ?');
-    for (const hash of hashes) remove.run(hash, NOBODY);
+    for (const hash of hashes) {
+      remove.run(hash, NOBODY);
+      this.moved(hash);
+    }
+  }
+
+  /** Hashes of large values that may be in the journal, and that none but runs speak of that were over by then. `hash`: this one alone. */
+  async movable(
+    overSinceMs: number,
+    limit: number,
+    hash?: string,
+  ): Promise<Result<readonly string[]>> {
+    const select = `SELECT hash FROM unmoved WHERE hash BETWEEN ?3 AND ?4 AND NOT EXISTS (
+      SELECT 1 FROM spoken JOIN runs USING (run)
+      WHERE spoken.hash = unmoved.hash AND (state NOT IN ('succeeded', 'failed') OR changed > ?1)) LIMIT ?2`;
+    return this.#ask(() =>
+      this.#sql(select)
+        .all(overSinceMs, limit, hash ?? '', hash ?? 'g')
+        .map((row) => row.hash as string),
+    );
+  }
+
+  /** The journal has this value no more. */
+  moved(hash: string): void {
+    this.#sql('DELETE FROM unmoved WHERE hash = ?').run(hash);
   }
 
   /** Each is made once. */
@@ -323,7 +351,9 @@ export class RunIndex {
     const at = Number(sequence);
     const there = await this.#journal.follow('run/', at, 0);
     if (at === 0 || (there.ok && there.value.hash === hash)) return at;
-    this.#database.exec('DELETE FROM runs; DELETE FROM spoken; DELETE FROM place');
+    this.#database.exec(
+      'DELETE FROM runs; DELETE FROM spoken; DELETE FROM unmoved; DELETE FROM place',
+    );
     return 0;
   }
 
@@ -334,12 +364,21 @@ export class RunIndex {
     this.#lookedAt = sequence;
   }
 
+  /** A package stands once for all its runs: it would not be worth its way to the store. */
+  #speak(run: string, body: Json): void {
+    const speak = this.#sql('INSERT OR IGNORE INTO spoken VALUES (?, ?, ?)');
+    for (const [field, part] of Object.entries(Object(body) as Record<string, Json>))
+      for (const { hash, bytes } of valuesIn(part)) {
+        const isPackage = field === 'packages' || field === 'skills';
+        speak.run(hash, run, bytes >= LIMITS.movedValueBytes && !isPackage ? 1 : 0);
+      }
+  }
+
   #apply({ stream, type, body, atMs: writtenAtMs }: RecordedEvent): void {
     const run = stream.slice('run/'.length);
     // Another node has told of it, and counts it.
     const { atMs = writtenAtMs, atMs: heardAtMs } = body as { readonly atMs?: number };
-    const speak = this.#sql('INSERT OR IGNORE INTO spoken VALUES (?, ?)');
-    for (const hash of hashesIn(body)) speak.run(hash, run);
+    this.#speak(run, body);
     const event = { type, ...(body as object) } as RunEvent;
     const change = (sql: string, ...values: (string | number | null)[]) =>
       this.#sql(`UPDATE runs SET ${sql}, changed = ? WHERE run = ?`).run(...values, atMs, run);
@@ -392,6 +431,7 @@ export class RunIndex {
         const heard = heardAtMs === undefined ? 0 : 1;
         const ended = [state, code, outcome.elapsedMs, heard];
         change('state = ?, code = ?, elapsed = ?, heard = ?, wake = NULL', ...ended);
+        this.#sql(UNMOVED).run(run);
         return;
       }
       default:

@@ -36,13 +36,7 @@ import { NodeCluster } from './node-cluster.ts';
 import { type OpenedEffects, openNodeEffects } from './node-effects.ts';
 import { NodeFaults } from './node-faults.ts';
 import { DRAIN_MS, type NodeMain, startMain } from './node-main.ts';
-import {
-  clusterReadings,
-  countRuns,
-  machineReadings,
-  observeNode,
-  workReadings,
-} from './node-metrics.ts';
+import { countRuns, observeNode } from './node-metrics.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NodePorts } from './node-ports.ts';
 import { reportOf } from './node-threads.ts';
@@ -184,7 +178,9 @@ export class RunningNode implements SkeinNode {
     this.approvals = this.#runsOfAll?.approvals ?? own.approvals;
     this.#retention = new Retention({
       ...{ journal, contents, index: this.#index, log: system.log, keep: options.keep },
-      ...{ clock: ports.clock, timers: ports.timers },
+      ...{ ...ports, node: this.id },
+      // A node for one command, or one that keeps nothing, only reads there.
+      store: file === undefined || options.resumesRuns === false ? undefined : journal.store,
     });
     this.#homes = cluster && this.#openHomes(cluster, contents);
     this.alerts = this.#openAlerts();
@@ -236,10 +232,7 @@ export class RunningNode implements SkeinNode {
     return new Alerts({
       ...{ node: this.id, clock, timers, log: this.system.log, notify: this.#effects.notify },
       channel: this.#options.alertsTo,
-      look: lookAround({
-        ...{ node: this, clock, place: this.#place, dataDir: this.#options.dataDir },
-        troubles: () => this.#readiness().troubles,
-      }),
+      look: lookAround({ node: this, clock, place: this.#place, dataDir: this.#options.dataDir }),
     });
   }
 
@@ -446,10 +439,10 @@ export class RunningNode implements SkeinNode {
 
   readonly facts: SkeinNode['facts'] = () => {
     const { active, work } = this.#gate;
+    const { troubles, degraded = [] } = this.#readiness();
     return {
-      work,
-      troubles: this.#readiness().troubles,
-      warnings: [...this.#rules.warnings, ...this.faults.warnings()],
+      ...{ work, troubles },
+      warnings: [degraded, this.#rules.warnings, this.faults.warnings()].flat(),
       activeRuns: active,
       load: loadOf(active),
       threads: this.threads.names.length,
@@ -544,12 +537,12 @@ export class RunningNode implements SkeinNode {
 
   /** A member once the orders of the cluster are read, so that nobody gives it work before. */
   #enter(phase: (name: string) => void): void {
-    const { cluster, skills } = this.#opened;
+    const { cluster, skills, stores } = this.#opened;
     if (!this.#place || !cluster) return;
     this.#describe();
     this.#place.enter();
     phase(`cluster ${this.#place.name}`);
-    skills.follow(cluster);
+    skills.follow((log) => cluster.openPackages(log, stores.journal.store));
   }
 
   async #hostActors(virtual: NodeVirtual): Promise<Result<void>> {
@@ -580,20 +573,15 @@ export class RunningNode implements SkeinNode {
       isStateAway: channel === 'away',
       haltedBy: haltedBy ?? undefined,
       journalProblem: this.#opened.stores.journalProblem(),
+      storeProblem: this.#retention.storeProblem,
       policy: this.#rules.status,
     });
   }
 
   #observe(): void {
     const { metrics } = this.#opened;
-    if (!metrics) return;
-    metrics.onHealth(() => this.#readiness());
-    const { dataDir } = this.#options;
-    const machine = machineReadings(dataDir === 'memory' ? undefined : dataDir);
-    const cluster = () => clusterReadings(this.#place);
     const own = { node: this, index: this.#index, rules: this.#rules, pool: this.#pool };
-    const all = { ...this.#opened, ...this.#main, ...own, readiness: () => this.#readiness() };
-    const parts = [() => workReadings(all), cluster, machine];
-    observeNode(metrics.meter, async () => (await Promise.all(parts.map((read) => read()))).flat());
+    const all = { ...this.#options, ...this.#opened, ...this.#main, ...own, place: this.#place };
+    if (metrics) observeNode(metrics, { ...all, readiness: () => this.#readiness() });
   }
 }

@@ -271,9 +271,12 @@ export class NodeRuns {
 
   /** Writes into the record of a run that no actor carries out now. */
   async note(runId: RunId, { type, ...body }: RunEvent, isShared = true): Promise<Result<void>> {
-    const { journal } = this.#parts;
+    const { journal, contents } = this.#parts;
     const events = await readRun(journal, runId);
     if (!events.ok) return events;
+    const reopens = type === 'run.retried' || type === 'run.undoing';
+    const back = reopens ? await contents.bringBack(events.value) : undefined;
+    if (back?.ok === false) return back;
     const expectedStreamSequence = events.value.length;
     const event = { type, body: body as unknown as Json };
     const noted = await journal.append(runStream(runId), [event], { expectedStreamSequence });

@@ -51,6 +51,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     effects: effects.value,
     terms: terms.value,
     alertsTo,
+    store: settings.store,
     signersFile: settings.signers,
     requireSigned: settings.requireSigned,
     sandbox: { level, jitless },

@@ -1,8 +1,10 @@
 /** What the disk of a node that does not run can answer. Nothing is made or changed for it, not even where there is no data directory. */
 import { join } from 'node:path';
 import { type Result, success, type Timers } from '../contracts/index.ts';
-import { type JournalReading, openStoppedJournal } from '../store/index.ts';
-import type { SpanRecord } from '../telemetry/index.ts';
+import { realClock } from '../host/index.ts';
+import { ContentStore, type JournalReading, openStoppedJournal } from '../store/index.ts';
+import { type SpanRecord, silentLog } from '../telemetry/index.ts';
+import { readLastStart } from './last-start.ts';
 import { answerFromJournal, type JournalQuery } from './query.ts';
 import { RunIndex, type RunSummary } from './run-index.ts';
 
@@ -14,7 +16,13 @@ export async function askStoppedNode(
 ): Promise<Result<unknown>> {
   const opened = await openStoppedJournal(join(dataDir, 'journal.db'), timers);
   if (!opened.ok) return opened;
-  const journal = opened.value ?? NOTHING;
+  const last = readLastStart(dataDir);
+  const address = last.ok ? last.value?.store : undefined;
+  const store =
+    address === undefined
+      ? undefined
+      : new ContentStore(address, { timers, log: silentLog(realClock) });
+  const journal = { ...(opened.value ?? NOTHING), store };
   const runs = new RunIndex(journal, timers);
   try {
     // What is written down as running is interrupted there.
@@ -23,6 +31,7 @@ export async function askStoppedNode(
     return standing(await answerFromJournal(asked, { dataDir, journal, runs }));
   } finally {
     runs.close();
+    await store?.close();
     opened.value?.close();
   }
 }

@@ -11,6 +11,7 @@ import {
   success,
 } from '../contracts/index.ts';
 import {
+  type ContentStore,
   isInUse,
   memoryJournal,
   memoryKeyValue,
@@ -23,7 +24,8 @@ import { makeDataDir } from './make-data-dir.ts';
 
 /** Where a node keeps what has to last. */
 export interface Stores {
-  readonly journal: Journal;
+  /** `store`: the operator's, to which large values of it move. */
+  readonly journal: Journal & { readonly store?: ContentStore | undefined };
   /** Of this node alone. */
   readonly keyValue: KeyValue & Partial<Pick<SqliteKeyValue, 'moveTo'>>;
   /** Why the journal takes nothing now. */
@@ -91,6 +93,7 @@ async function perhapsInUse(dataDir: string, failed: Result<never>): Promise<Res
 }
 
 export async function closeStores({ journal, keyValue }: Stores): Promise<void> {
+  await journal.store?.close();
   await journal.close();
   await keyValue.close();
 }

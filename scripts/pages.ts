@@ -69,7 +69,7 @@ ${rows.join('\n')}
 
 const SCOPES: Readonly<Record<Exclude<Scope, 'start'>, string>> = {
   rules:
-    'What skills may do. `skein run` takes these too, and a data directory keeps them: what runs there later is held to them.',
+    'What skills may do, and where values live. `skein run` takes these too, and a data directory keeps them: what runs there later is held to them.',
   node: 'A node. Each group of a `cluster.yaml` may have its own.',
   cluster: 'The cluster, for all groups of a `cluster.yaml` together.',
 };

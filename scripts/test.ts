@@ -24,7 +24,7 @@ interface Report {
 
 /** What host/find-program.ts and sandbox/launch-tools.ts look for. */
 const OPTIONAL_PROGRAMS =
-  'apt-get,bwrap,chromium,hledger,nats-server,nice,prlimit,prometheus,promtool,setpriv,unshare';
+  'apt-get,bwrap,chromium,hledger,ipfs,nats-server,nice,prlimit,prometheus,promtool,setpriv,unshare';
 const isBare = process.argv.includes('--bare');
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-test-'));

@@ -49,6 +49,8 @@ export interface RefusedVersion {
 
 const RETRY_MS = 2_000;
 const WRITES_MAX = 16;
+/** What may be otherwise in a moment. */
+const PASSING = new Set(['STATE_UNAVAILABLE', 'STORE_UNAVAILABLE', 'CONTENT_DAMAGED']);
 
 /** A package is never changed in place, so its file has one hash. */
 const files = new WeakMap<SignedPackage, string>();
@@ -241,7 +243,7 @@ export class RegistryReplica {
     const key = `${place.name}@${place.version}`;
     if (taken.ok) return void this.#refused.delete(key);
     const { code, message: reason } = taken.error;
-    if (code === 'STATE_UNAVAILABLE') this.#retryLater();
+    if (PASSING.has(code)) this.#retryLater();
     if (this.#refused.get(key)?.reason === reason) return;
     this.#refused.set(key, { ...place, reason });
     this.#options.log.warn('a published skill is not taken', { skill: key, code, reason });
@@ -270,7 +272,7 @@ export class RegistryReplica {
       failure('PACKAGE_TAMPERED', { package: `${name}@${version}`, reason });
     if (got.value === undefined) {
       const key = `${name}@${version}`;
-      const reason = 'its object is not there yet';
+      const reason = 'its object is not there yet, or is in a --store that this node was not given';
       return failure('STATE_UNAVAILABLE', {
         operation: 'get',
         key,

@@ -1,7 +1,18 @@
 /** The durable log and the key-value store beside it: the bodies of the ports `Journal` and `KeyValue`. */
 
 export type { Damage } from './chain-verifier.ts';
-export { Contents, hashesIn, loadValue, partsOf, type StoredValue } from './contents.ts';
+export { ContentStore } from './content/content-store.ts';
+export {
+  Contents,
+  FRESH_MS,
+  hashesIn,
+  loadValue,
+  partsOf,
+  type StoredValue,
+  textIn,
+  valuesIn,
+} from './content/contents.ts';
+export { MovedValues } from './content/moved-values.ts';
 export { copyDatabase } from './copy-database.ts';
 export { writeFileDurably } from './database-file.ts';
 export type { JournalReading } from './durable-journal.ts';
@@ -61,7 +72,7 @@ export { openTextWork, type TextWork } from './memory/text-work.ts';
 export { memoryJournal } from './memory-journal.ts';
 export { memoryKeyValue } from './memory-key-value.ts';
 export { memoryState } from './memory-state.ts';
-export { memoryObjects, type Objects } from './objects.ts';
+export { memoryObjects, type Objects, objectsIn } from './objects.ts';
 export { SealedValues } from './sealed-values.ts';
 export { SharedKeyValue } from './shared-key-value.ts';
 export { unavailable } from './sqlite-errors.ts';

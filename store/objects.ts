@@ -1,7 +1,8 @@
 /** Whole values of some megabytes under their names, kept for good: packages of skills, which a key of the shared state could not hold. */
-import { failure, type Result, success } from '../contracts/index.ts';
+import { failure, LIMITS, type Result, success } from '../contracts/index.ts';
+import type { ContentStore } from './content/content-store.ts';
 
-/** Nothing throws or rejects. Failures of both: STATE_UNAVAILABLE. */
+/** Nothing throws or rejects. Failures of both: STATE_UNAVAILABLE; in a store of the operator's STORE_UNAVAILABLE and CONTENT_DAMAGED. */
 export interface Objects {
   /** Kept when it settles with success. The same name again: the later one counts. */
   readonly put: (name: string, bytes: Uint8Array) => Promise<Result<void>>;
@@ -20,6 +21,16 @@ export function memoryObjects(): Objects {
     get: async (name) => success(all.get(name)?.slice()),
   };
 }
+
+/** In the operator's store, for whoever has the secret of the cluster. A name is the hash of its bytes. `before`: has what was put without a store. */
+export const objectsIn = (store: ContentStore, secret: Uint8Array, before: Objects): Objects => ({
+  put: (name, bytes) => store.put({ name: `packages/${name}`, secret }, bytes),
+  get: async (name) => {
+    const older = await before.get(name);
+    if (!older.ok || older.value) return older;
+    return store.get({ name: `packages/${name}`, secret }, LIMITS.packageBytes);
+  },
+});
 
 export const objectsAway = (
   operation: 'put' | 'get',

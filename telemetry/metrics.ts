@@ -24,6 +24,8 @@ export interface Health {
   readonly isReady: boolean;
   /** Why not. */
   readonly reasons: readonly string[];
+  /** What it works without. */
+  readonly degraded?: string;
 }
 
 /** The metrics of a node. */
@@ -107,8 +109,8 @@ function healthAt(
   if (path === '/livez') return [200, 'ok'];
   if (path === '/version') return [200, version];
   if (path !== '/readyz') return [404, 'there are /metrics, /livez, /readyz and /version'];
-  const { isReady, reasons } = judge();
-  return isReady ? [200, 'ok'] : [503, reasons.join('\n')];
+  const { isReady, reasons, degraded = 'ok' } = judge();
+  return isReady ? [200, degraded] : [503, reasons.join('\n')];
 }
 
 async function serve(

@@ -21,9 +21,16 @@ import {
   type SkeinError,
   success,
   TurnsByName,
+  within,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { PEER_BODY_BYTES, PEER_PATH } from '../../runtime/index.ts';
+import {
+  DEGRADED,
+  type GroupStatus,
+  type NodeStatus,
+  PEER_BODY_BYTES,
+  PEER_PATH,
+} from '../../runtime/index.ts';
 import {
   CONSOLE_HEADERS,
   type ConsoleFile,
@@ -374,9 +381,29 @@ function sendFile(response: ServerResponse, file: ConsoleFile, isPacked: boolean
   response.end(body);
 }
 
+/** What a node or a group last said. Anybody may ask, so it is asked once a second at most, and not waited for long. */
+const degraded = new WeakMap<ControlClient, Promise<boolean>>();
+const DEGRADED_MS = 1_000;
+
+function isDegraded(node: ControlClient): Promise<boolean | 'late'> {
+  const { timers } = realPorts;
+  const asked =
+    degraded.get(node) ??
+    node.get<GroupStatus | NodeStatus>('/v1/status').then((status) => {
+      timers.after(DEGRADED_MS, () => degraded.delete(node));
+      if (!status.ok) return false;
+      if (!('nodes' in status.value)) return status.value.readiness.degraded !== undefined;
+      const warnings = status.value.nodes.flatMap(({ facts }) => facts?.warnings ?? []);
+      return warnings.some((each) => each.startsWith(DEGRADED));
+    });
+  degraded.set(node, asked);
+  return within(timers, DEGRADED_MS, asked);
+}
+
 async function health(response: ServerResponse, { node, version }: Door): Promise<void> {
   const isReady = await node.isAnswering(true);
-  send(response, isReady ? 200 : 503, { ready: isReady, version });
+  const lacks = isReady && (await isDegraded(node)) === true ? { degraded: true } : {};
+  send(response, isReady ? 200 : 503, { ready: isReady, ...lacks, version });
 }
 
 function send(

@@ -19,7 +19,10 @@ const HEALTH = {
     summary: 'Says whether a node answers; it takes no key.',
     security: [],
   },
-  responses: { 200: { description: 'It does.' }, 503: { description: 'It does not.' } },
+  responses: {
+    200: { description: 'It does; with `degraded: true` while a node works without its store.' },
+    503: { description: 'It does not.' },
+  },
 };
 const EVENTS = { 'text/event-stream': { schema: { type: 'string' } } };
 

@@ -91,6 +91,15 @@ const ALERTS: readonly Rule[] = [
     ],
   ),
   alert(
+    'SkeinStoreAway',
+    'ticket',
+    ['skein_degraded == 1', '10m'],
+    [
+      '{{ $labels.instance }} works without its store',
+      'Large values stay in its journal, and older ones cannot be read. skein status says why.',
+    ],
+  ),
+  alert(
     'SkeinDiskFills',
     'ticket',
     ['predict_linear(skein_disk_free_bytes[1h], 4 * 3600) < 0', '10m'],

@@ -207,7 +207,9 @@ describe.each(walls.map((wall) => [nameOf(wall), wall] as const))('behind %s', (
       expect(seen.signals).toBe(0);
       expect(seen.writes).not.toContain(SOURCES);
     }
-    expect(seen).toMatchObject({ readsItsOwn: true, noNewPrivileges: true, capabilities: false });
+    // A script needs no file to start; a host does, and its node then takes the next wall.
+    const readsItsOwn = isOffered(wall);
+    expect(seen).toMatchObject({ readsItsOwn, noNewPrivileges: true, capabilities: false });
   });
 });
 

@@ -1,7 +1,9 @@
 /** What the running node says of itself; of the sandbox also without one, by starting a host. */
+import { ERROR_TABLE } from '../../../contracts/index.ts';
 import { realProcesses } from '../../../host/index.ts';
 import { type SandboxLevel, startSandbox } from '../../../sandbox/index.ts';
 import { type GroupNode, partsOf } from '../../../supervisor/index.ts';
+import { DEGRADED } from '../../readiness.ts';
 import {
   type AskedNode,
   type Check,
@@ -98,12 +100,14 @@ export const runningNodeCheck: Check = {
     const { node, pid, cluster, deadLetters, supervision } = status;
     if (cluster && !cluster.isConnected)
       return fail(`${node} has lost its way to NATS`, 'See the layers above, from the server on.');
-    const { troubles } = status.readiness;
+    const { troubles, degraded } = status.readiness;
     if (troubles.length > 0)
       return fail(
         `${node} runs (process ${pid}) and is in trouble: ${troubles.join('; ')}`,
         'Mend what it names; the node takes work again by itself.',
       );
+    if (degraded !== undefined)
+      return warn(`${node} runs (process ${pid}), ${degraded}`, MEND_STORE);
     const restarts = supervision?.totalRestarts ?? 0;
     if (restarts > 0 || deadLetters > 0)
       return warn(
@@ -113,6 +117,8 @@ export const runningNodeCheck: Check = {
     return ok(`${node} runs (process ${pid}), ${status.threads.length} threads`);
   },
 };
+
+const MEND_STORE = ERROR_TABLE.STORE_UNAVAILABLE.advice;
 
 /** Of the questions that one node puts to another; fewer answers are no bad luck. */
 const REACHED_SHARE = 0.3;
@@ -143,6 +149,12 @@ function judgeGroup(nodes: readonly GroupNode[], asked: readonly AskedNode[]): F
       `${pairs.join(', ')}: others keep them together`,
       'What they ask each other fails. Look at the network between the two; `skein runbook partition` says more.',
     );
+  const degraded = nodes.flatMap(({ name, facts }) =>
+    (facts?.warnings ?? []).flatMap((each) =>
+      each.startsWith(DEGRADED) ? `${name} is ${each}` : [],
+    ),
+  );
+  if (bad.length === 0 && degraded.length > 0) return warn(degraded.join('; '), MEND_STORE);
   const again = nodes.filter(({ restarts }) => restarts > 0);
   if (bad.length === 0 && again.length > 0)
     return warn(

@@ -18,6 +18,7 @@ const ALL: Required<Settings> = {
     jitless: ['a', 'b'],
   },
   ...{
+    store: 'nats://ada:hunter2@10.0.0.9:4222/large',
     threads: 3,
     slots: 2,
     warmHosts: 0,
@@ -66,7 +67,7 @@ describe('the command line of a node', () => {
   it('shows no secret to other users', () => {
     const { args, env } = commandLineOf(ALL);
     expect(args.join(' ')).not.toMatch(/hidden|invitation/);
-    expect(env).toEqual({ SKEIN_NATS_URL: ALL.nats, SKEIN_JOIN: ALL.join });
+    expect(env).toEqual({ SKEIN_NATS_URL: ALL.nats, SKEIN_JOIN: ALL.join, SKEIN_STORE: ALL.store });
     expect(args).toContain('--require-signed');
     expect(args.join(' ')).toContain('--jitless a --jitless b --threads 3');
     expect(args.join(' ')).toContain('--control-lease 1h');
@@ -85,6 +86,9 @@ const refused: readonly (readonly [SettingName, string])[] = [
   ...['10', '5 m', '0.5s', '1w', ''].map((text) => ['controlLease', text] as const),
   ...['zone', '=a', 'zone=', 'zone=a=b', 'zo ne=a', `zone=${'a'.repeat(65)}`].map(
     (text) => ['labels', text] as const,
+  ),
+  ...['', 's3://a/b', 'nats://a:1', 'nats://a:b/c', 'http://a/b', 'ipfs+http://a/../b'].map(
+    (text) => ['store', text] as const,
   ),
   ['cluster', 'shop.eu'],
   ['sandboxLevel', 'Strict'],

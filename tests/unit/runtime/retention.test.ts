@@ -3,14 +3,20 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
-import { AUDIT_STREAM, type JournalEvent, type Json } from '../../../contracts/index.ts';
+import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import {
+  AUDIT_STREAM,
+  type JournalEvent,
+  type Json,
+  type NodeId,
+} from '../../../contracts/index.ts';
 import { type KeepSettings, Retention } from '../../../runtime/retention.ts';
 import { RunIndex } from '../../../runtime/run-index.ts';
 import { Contents, memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { recordingLog } from '../../support/systems.ts';
 
+const OWN = { node: 'n' as NodeId, random: seededRandom(1), store: undefined };
 const HOUR_MS = 3_600_000;
 const END = { succeeded: { ok: true, value: { value: 1 } }, failed: { ok: false, error: {} } };
 
@@ -20,7 +26,7 @@ function world(keep: KeepSettings, file?: string) {
   const contents = new Contents(journal, time.clock);
   const index = new RunIndex(journal, time.timers, file);
   const { log, lines } = recordingLog();
-  const keeper = new Retention({ ...time, journal, contents, index, log, keep });
+  const keeper = new Retention({ ...time, ...OWN, journal, contents, index, log, keep });
   const run = async (id: string, value: Json, end?: keyof typeof END) => {
     const { stored } = contents.store(value);
     const started = { correlationId: id, tenant: 't', node: 'n', plan: 'p', skills: [] };
@@ -119,7 +125,15 @@ it.each(['run/', 'content/'])(
     Object.assign(journal, { forget });
     const next = new RunIndex(journal, time.timers, file);
     const { log } = recordingLog();
-    const nextKeeper = new Retention({ ...time, journal, contents, index: next, log, keep: {} });
+    const nextKeeper = new Retention({
+      ...time,
+      ...OWN,
+      journal,
+      contents,
+      index: next,
+      log,
+      keep: {},
+    });
     await nextKeeper.tidy();
     expect(valueIn(await next.search({ limit: 9 }))).toEqual([]);
     expect(next.unspoken(9)).toEqual([]);

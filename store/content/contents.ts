@@ -10,7 +10,8 @@ import {
   type Json,
   type Result,
   success,
-} from '../contracts/index.ts';
+} from '../../contracts/index.ts';
+import { movedText, type ValueSource } from './moved-values.ts';
 
 /** A value in an event, or where it stands. */
 export type StoredValue =
@@ -25,7 +26,7 @@ const PART_LENGTH = 128 * 1024;
 /** Values that were written last: they need not be written again. */
 const REMEMBERED = 1_000;
 /** An event that speaks of a value follows it within moments. Until then it is not forgotten. */
-const FRESH_MS = 60_000;
+export const FRESH_MS = 60_000;
 
 const streamOf = (contentHash: string): string => `content/${contentHash}`;
 
@@ -41,34 +42,43 @@ export function partsOf(text: string, length: number): readonly string[] {
   return parts;
 }
 
-/** Failures: JOURNAL_CORRUPT when it is not there, and those of the journal. */
-export async function loadValue(
-  stored: StoredValue,
+/** As far as the journal has it; undefined: not at all. Failures: those of the journal. */
+export async function textIn(
+  contentHash: string,
   journal: Pick<Journal, 'read'>,
-): Promise<Result<Json>> {
-  if ('value' in stored) return success(stored.value);
+): Promise<Result<string | undefined>> {
   const parts: string[] = [];
   for (;;) {
-    const range = { afterStreamSequence: parts.length };
-    const page = await journal.read(streamOf(stored.hash), range);
+    const page = await journal.read(streamOf(contentHash), { afterStreamSequence: parts.length });
     if (!page.ok) return page;
-    if (page.value.length === 0) break;
+    if (page.value.length === 0) return success(parts.length === 0 ? undefined : parts.join(''));
     for (const { body } of page.value) parts.push(body as string);
   }
-  const text = parts.join('');
+}
+
+/** Wherever it is, held to its hash. Failures: JOURNAL_CORRUPT when it is nowhere, STORE_UNAVAILABLE, CONTENT_DAMAGED, and those of the journal. */
+export async function loadValue(stored: StoredValue, journal: ValueSource): Promise<Result<Json>> {
+  if ('value' in stored) return success(stored.value);
+  const here = await textIn(stored.hash, journal);
+  const found = here.ok && here.value === undefined ? await movedText(stored.hash, journal) : here;
+  if (!found.ok) return found;
+  const text = found.value ?? '';
   if (hash('sha256', text) === stored.hash) return success(JSON.parse(text) as Json);
   const reason = `the value ${stored.hash.slice(0, 12)} that it speaks of is missing`;
   return failure('JOURNAL_CORRUPT', { file: 'journal', sequence: 0, reason });
 }
 
-/** Hashes of the values that an event speaks of, wherever it does. */
-export function hashesIn(body: Json): readonly string[] {
+/** The values that an event speaks of and does not hold, wherever it does. */
+export function valuesIn(body: Json): readonly Extract<StoredValue, { hash: string }>[] {
   if (typeof body !== 'object' || body === null) return [];
   const { hash, bytes } = body as { readonly hash?: Json; readonly bytes?: Json };
   const isOne =
     typeof hash === 'string' && typeof bytes === 'number' && /^[0-9a-f]{64}$/.test(hash);
-  return isOne ? [hash] : Object.values(body).flatMap(hashesIn);
+  return isOne ? [{ hash, bytes }] : Object.values(body).flatMap(valuesIn);
 }
+
+/** Their hashes. */
+export const hashesIn = (body: Json): readonly string[] => valuesIn(body).map(({ hash }) => hash);
 
 interface Written {
   readonly done: Promise<Result<unknown>>;
@@ -115,7 +125,19 @@ export class Contents {
     return made;
   }
 
-  /** Forgets values that no event speaks of, unless one may be about to. @returns those that are gone */
+  /** For a run that is to go on though it was over: what its events speak of is in the journal again. Failures: those of `loadValue`. */
+  async bringBack(events: readonly { readonly body: Json }[]): Promise<Result<void>> {
+    for (const each of new Set(events.flatMap(({ body }) => hashesIn(body)))) {
+      const loaded = await loadValue({ hash: each, bytes: 0 }, this.#journal);
+      // What only looks like a hash, in somebody's input, was never here.
+      if (!loaded.ok && loaded.error.code === 'JOURNAL_CORRUPT') continue;
+      const written = loaded.ok ? await this.store(loaded.value).written : loaded;
+      if (written?.ok === false) return written;
+    }
+    return success(undefined);
+  }
+
+  /** Forgets values that no event speaks of, or that have moved, unless an event may be about to speak of one. @returns those that are gone */
   async forget(hashes: readonly string[]): Promise<Result<readonly string[]>> {
     const untilMs = this.#clock.monotonicMs() - FRESH_MS;
     const old = hashes.filter((each) => (this.#written.get(each)?.atMs ?? untilMs) <= untilMs);

@@ -1,0 +1,42 @@
+/** Asks an IPFS node over the RPC API of Kubo: https://docs.ipfs.tech/reference/kubo/rpc/ */
+
+/** One command. */
+export interface KuboRequest {
+  /** `files/read`. */
+  readonly command: string;
+  readonly args: Readonly<Record<string, string>>;
+  readonly file?: Uint8Array;
+  /** Of the answer: what comes beyond it is not read. */
+  readonly maxBytes: number;
+  readonly signal: AbortSignal;
+}
+
+const ERROR_BYTES = 1_024;
+
+/** `api`: with user and password, where it takes them. @throws what Kubo said, or why it said nothing */
+export async function askKubo(api: URL, request: KuboRequest): Promise<Buffer> {
+  const { command, args, file, maxBytes, signal } = request;
+  const body = new FormData();
+  if (file) body.set('file', new Blob([file as Uint8Array<ArrayBuffer>]));
+  const login = Buffer.from(decodeURIComponent(`${api.username}:${api.password}`));
+  const headers: Record<string, string> =
+    api.username === '' ? {} : { authorization: `Basic ${login.toString('base64')}` };
+  const url = `${api.origin}/api/v0/${command}?${new URLSearchParams(args)}`;
+  const response = await fetch(url, {
+    ...{ method: 'POST', headers, signal, redirect: 'error' },
+    ...(file ? { body } : {}),
+  }).catch((thrown: Error) => Promise.reject(thrown.cause ?? thrown));
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of response.body ?? []) {
+    chunks.push(chunk);
+    bytes += chunk.byteLength;
+    if (bytes > (response.ok ? maxBytes : ERROR_BYTES)) break;
+  }
+  const answer = Buffer.concat(chunks);
+  if (response.ok) return answer;
+  // Whatever else answers there has nothing to say to a terminal.
+  const [, said = 'is that the RPC API of Kubo?'] =
+    /"Message":"([ !#-~]{1,300})/.exec(`${answer}`) ?? [];
+  throw new Error(`HTTP ${response.status}: ${said}`);
+}

@@ -1,0 +1,91 @@
+/**
+ * Moves large values of runs that are over from the journal of a node to the operator's store, and removes them there with their runs. A run that is
+ * not over has all its values in the journal, so none ever waits for the store: without it the node is degraded, and works on.
+ */
+import type { Clock, Journal, Log, NodeId, Random, Result } from '../contracts/index.ts';
+import { success } from '../contracts/index.ts';
+import { type ContentStore, type Contents, FRESH_MS, MovedValues, textIn } from '../store/index.ts';
+import type { RunIndex } from './run-index.ts';
+
+export interface ValueMoverParts {
+  readonly node: NodeId;
+  readonly journal: Journal;
+  /** Undefined: nothing moves, and what has moved before is removed when there is one again. */
+  readonly store: ContentStore | undefined;
+  readonly contents: Pick<Contents, 'forget'>;
+  readonly index: Pick<RunIndex, 'movable' | 'moved'>;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+}
+
+/** Then the node has other things to tidy. */
+const ROUND_MS = 10_000;
+const AT_ONCE = 25;
+const PROBE = { secret: new Uint8Array(32), bytes: Buffer.from('skein') };
+
+export class ValueMover {
+  readonly #parts: ValueMoverParts;
+  readonly #moved: MovedValues;
+  /** What was wrong with the store in the last round. */
+  problem: string | undefined;
+
+  constructor(parts: ValueMoverParts) {
+    this.#parts = parts;
+    this.#moved = new MovedValues(parts.journal, parts.random);
+  }
+
+  /** No run speaks of these any more. Never during a round. */
+  forget(hashes: readonly string[]): Promise<Result<unknown>> {
+    return this.#moved.forget(hashes);
+  }
+
+  /** Tries whether the store takes anything, and does what is due. */
+  async round(isClosed: () => boolean): Promise<void> {
+    const { store, node, clock, log } = this.#parts;
+    if (!store) return;
+    const endMs = clock.monotonicMs() + ROUND_MS;
+    const goesOn = (): boolean => !isClosed() && clock.monotonicMs() < endMs;
+    const probed = await store.put({ name: `probes/${node}`, secret: PROBE.secret }, PROBE.bytes);
+    // Where it is full, there may be room afterwards.
+    let swept = await this.#moved.sweep(store);
+    while (swept.ok && swept.value && goesOn()) swept = await this.#moved.sweep(store);
+    let moved: Result<boolean> = probed.ok ? success(true) : probed;
+    while (moved.ok && moved.value && goesOn()) moved = await this.#moveSome(store, goesOn);
+    if (isClosed()) return;
+    const problem = [moved, swept].find((each) => !each.ok)?.error.message;
+    if (problem !== undefined && this.problem === undefined)
+      log.warn('the node is degraded: large values stay in its journal', { reason: problem });
+    if (problem === undefined && this.problem !== undefined)
+      log.warn('the store is back', { store: store.shown });
+    this.problem = problem;
+  }
+
+  /** @returns whether any has left the journal */
+  async #moveSome(store: ContentStore, goesOn: () => boolean): Promise<Result<boolean>> {
+    const { index, journal, contents, clock, node, random } = this.#parts;
+    const overSinceMs = clock.wallMs() - FRESH_MS;
+    const due = await index.movable(overSinceMs, AT_ONCE);
+    if (!due.ok) return due;
+    let count = 0;
+    for (const hash of due.value) {
+      if (!goesOn()) break;
+      const text = await textIn(hash, journal);
+      // One that is not here, or is damaged, is not to hold up the others.
+      if (text.ok && text.value !== undefined) {
+        // The name says nothing of the content, and is no other node's, nor that of an object that is to be removed.
+        const name = `values/${node}/${Buffer.from(random.bytes(16)).toString('hex')}`;
+        const copied = await this.#moved.copy({ hash, text: text.value, name }, store);
+        if (!copied.ok) return copied;
+        // A run may have begun to speak of it meanwhile.
+        const still = await index.movable(overSinceMs, 1, hash);
+        const gone = still.ok ? await contents.forget(still.value) : still;
+        if (!gone.ok) return gone;
+        if (gone.value.length === 0) continue;
+      }
+      if (goesOn()) index.moved(hash);
+      count++;
+    }
+    return success(count > 0);
+  }
+}

@@ -1,0 +1,102 @@
+/** Every kind of store gives back what was put or says why not, and is used again when it is back. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { seededRandom, simulatedTime } from '../../chaos/world/index.ts';
+import { backendAt } from '../../store/content/backends.ts';
+import { ContentStore } from '../../store/index.ts';
+import { dataDir } from '../support/skein-command.ts';
+import { STORES, type TestStore } from '../support/stores.ts';
+import { recordingLog } from '../support/systems.ts';
+import { valueIn } from './journal-suite.ts';
+
+const secret = seededRandom(1).bytes(32);
+const { signal } = new AbortController();
+const failed = (code: string, words: RegExp) => ({
+  error: { code, message: expect.stringMatching(words) },
+});
+
+for (const { kind, isThere, make } of STORES)
+  describe.skipIf(!isThere)(kind, () => {
+    const folder = dataDir();
+    const { log } = recordingLog();
+    let server: TestStore;
+    let store: ContentStore;
+    /** What whoever runs the store can do. */
+    let raw: ReturnType<typeof backendAt>;
+    beforeAll(async () => {
+      server = await make(folder.path);
+      await server.start();
+      // No call is late, however busy the machine is.
+      store = new ContentStore(server.address, { timers: simulatedTime().timers, log });
+      raw = backendAt(server.address, log);
+    }, 180_000);
+    afterAll(async () => {
+      await store.close();
+      await raw.close?.();
+      await server.stop();
+      folder.remove();
+    });
+
+    it('gives back what was put, reads none of it, and forgets what is removed', async () => {
+      const content = { name: 'values/n-a/large', secret };
+      const bytes = Buffer.alloc(3_000_000, 'canary');
+      valueIn(await store.put(content, bytes));
+      expect(valueIn(await store.get(content, bytes.length)).equals(bytes)).toBe(true);
+      const seen = await raw.get(content.name, 4_000_000, signal);
+      expect(seen?.length).toBe(bytes.length + 16);
+      expect(Buffer.from(seen ?? []).includes('canary')).toBe(false);
+      for (const _ of ['once', 'again']) valueIn(await store.remove(content.name));
+      valueIn(await store.remove('values/n-b/never'));
+      expect(await store.get(content, 10)).toMatchObject(failed('CONTENT_DAMAGED', /not there/));
+    });
+
+    it.each<[string, (own: Buffer, other: Buffer) => Buffer]>([
+      ['a bit is turned', (own) => own.fill(~(own[3] as number), 3, 4)],
+      ['its end is cut', (own) => own.subarray(0, -1)],
+      ['it is empty', () => Buffer.alloc(0)],
+      ['it has grown', (own) => Buffer.concat([own, Buffer.alloc(2_000_000)])],
+      ['another stands in its place', (_, other) => other],
+    ])('hands on nothing when %s, until it is put again', async (_, change) => {
+      const content = { name: 'packages/own', secret };
+      const other = { name: 'packages/other', secret };
+      valueIn(await store.put(content, Buffer.from('the first')));
+      valueIn(await store.put(other, Buffer.from('the other')));
+      const read = async (name: string) => Buffer.from((await raw.get(name, 99, signal)) ?? []);
+      await raw.put(content.name, change(await read(content.name), await read(other.name)), signal);
+      expect(await store.get(content, 9)).toMatchObject(failed('CONTENT_DAMAGED', /changed/));
+      valueIn(await store.put(content, Buffer.from('the first')));
+    });
+
+    it('is away while it does not run, names no password, and has it all when it is back', async () => {
+      const content = { name: 'values/n-a/kept', secret };
+      valueIn(await store.put(content, Buffer.from('kept')));
+      await server.stop();
+      // A connection that has not heard of its end yet would wait for an answer.
+      const fresh = new ContentStore(server.address, { timers: simulatedTime().timers, log });
+      const away = [await fresh.get(content, 4), await fresh.put(content, Buffer.from('kept'))];
+      for (const answer of away) expect(answer).toMatchObject(failed('STORE_UNAVAILABLE', /away/));
+      expect(JSON.stringify(away)).not.toContain('hunter2');
+      await server.start();
+      expect(`${valueIn(await fresh.get(content, 4))}`).toBe('kept');
+      await fresh.close();
+    }, 180_000);
+  });
+
+it('a store that hangs is asked one thing, and whoever comes after it is told at once', async () => {
+  const time = simulatedTime();
+  const hanging = Promise.withResolvers<undefined>();
+  let calls = 0;
+  const hang = () => {
+    calls++;
+    return hanging.promise;
+  };
+  const parts = { timers: time.timers, log: recordingLog().log };
+  const store = new ContentStore('/mnt', parts, { put: hang, get: hang, remove: hang });
+  const first = Promise.all(['a', 'b', 'c'].map((name) => store.remove(name)));
+  await time.advance(5_000);
+  for (const answer of [...(await first), await store.remove('d')])
+    expect(answer).toMatchObject(failed('STORE_UNAVAILABLE', /does not answer/));
+  hanging.resolve(undefined);
+  await time.settle();
+  expect(calls).toBe(1);
+  valueIn(await store.remove('e'));
+});

@@ -1,0 +1,90 @@
+/** The three kinds of store, each real: a folder, a nats-server, and Kubo where the machine has `ipfs`. */
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, renameSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { findProgram } from '../../host/index.ts';
+import { until } from './until.ts';
+
+export interface TestStore {
+  readonly address: string;
+  readonly stop: () => Promise<void>;
+  /** With what it had. */
+  readonly start: () => Promise<void>;
+}
+
+const [nats, ipfs] = await Promise.all([
+  findProgram({ program: 'nats-server', debianPackage: 'nats-server' }),
+  findProgram({ program: 'ipfs', debianPackage: 'kubo', isFetched: false }),
+]);
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
+}
+
+/** A program that says when it is ready. */
+function served(address: string, [program = '', ...args]: readonly string[], env = {}): TestStore {
+  let end = async (): Promise<unknown> => undefined;
+  return {
+    address,
+    stop: async () => void (await end()),
+    start: async () => {
+      const child = spawn(program, args, { env: { ...process.env, ...env } });
+      const ended = once(child, 'close');
+      end = () => {
+        child.kill('SIGKILL');
+        return ended;
+      };
+      let said = '';
+      for (const stream of [child.stdout, child.stderr])
+        stream.on('data', (text) => {
+          said += text;
+        });
+      await until(`${program} is ready`, () => /(Server|Daemon) is ready/.test(said), 120_000);
+    },
+  };
+}
+
+/** Each is made in an empty folder, and is not started. */
+export const STORES = [
+  {
+    kind: 'a folder',
+    isThere: true,
+    make: async (folder: string): Promise<TestStore> => {
+      const [address, away] = [join(folder, 'mounted'), join(folder, 'away')];
+      mkdirSync(away);
+      const stop = async () => renameSync(address, away);
+      return { address, stop, start: async () => renameSync(away, address) };
+    },
+  },
+  {
+    kind: 'an object store of JetStream',
+    isThere: nats.ok,
+    make: async (folder: string): Promise<TestStore> => {
+      const port = await freePort();
+      const args = `-js -a 127.0.0.1 -p ${port} --user ada --pass hunter2 -sd`.split(' ');
+      const address = `nats://ada:hunter2@127.0.0.1:${port}/large`;
+      return served(address, [nats.ok ? nats.value : '', ...args, folder]);
+    },
+  },
+  {
+    kind: 'IPFS',
+    isThere: ipfs.ok,
+    make: async (folder: string): Promise<TestStore> => {
+      const [program, port] = [ipfs.ok ? ipfs.value : '', await freePort()];
+      const env = { IPFS_PATH: folder, IPFS_TELEMETRY: 'off' };
+      const run = (...args: string[]) => execFileSync(program, args, { env });
+      run('init', '--profile', 'test');
+      const login = { ada: { AuthSecret: 'basic:ada:hunter2', AllowedPaths: ['/api/v0/files'] } };
+      run('config', 'Addresses.API', `/ip4/127.0.0.1/tcp/${port}`);
+      run('config', '--json', 'API.Authorizations', JSON.stringify(login));
+      const address = `ipfs+http://ada:hunter2@127.0.0.1:${port}/skein`;
+      return served(address, [program, 'daemon', '--offline'], env);
+    },
+  },
+];
