@@ -1,4 +1,5 @@
 /** The other side of the control endpoint: what a command asks of a running node. */
+
 import { existsSync, readdirSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
@@ -12,6 +13,7 @@ import {
   reasonOf,
   type SkeinError,
   type StructuredOutcome,
+  sleep,
   success,
 } from '../contracts/index.ts';
 import { processOver, realPorts } from '../host/index.ts';
@@ -189,7 +191,7 @@ export class ControlClient {
     for (const untilMs = clock.monotonicMs() + LEFT_MS; clock.monotonicMs() < untilMs; ) {
       const pipe = await this.#upgrade(SUPERVISE_PATH);
       if (pipe) return processOver(pipe, status.value.pid);
-      await new Promise<void>((due) => void timers.after(AGAIN_MS, due));
+      await sleep(timers, AGAIN_MS);
     }
     return undefined;
   }

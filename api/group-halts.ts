@@ -4,6 +4,7 @@ import {
   type NodeId,
   type Ports,
   type Result,
+  sleep,
   success,
   within,
 } from '../contracts/index.ts';
@@ -137,7 +138,7 @@ async function first(
   let isOver = false;
   let last: Result<HaltAnswer> = nobody();
   const tries = inOrder.map(async (node, at) => {
-    await new Promise<void>((due) => void timers.after(at * STAGGER_MS, due));
+    await sleep(timers, at * STAGGER_MS);
     if (isOver) return;
     last = await give(node);
     if (!last.ok) return;

@@ -112,13 +112,23 @@ export type Fact =
 
 /** Watches a simulated cluster for one thing that must never happen. */
 export interface Checker {
-  readonly name: string;
   readonly hear: (fact: Fact, nowMs: number) => void;
   /** At the end, when all is healed and quiet. */
   readonly finish: (nowMs: number) => void;
 }
 
+/** Those among which `verify` of a plan chooses. What the simulation itself finds, such as `bounds`, always counts. */
+export const INVARIANTS = [
+  ...(['order', 'no loss', 'asks', 'watch', 'restarts', 'journal', 'runs', 'effects'] as const),
+  ...(['membership', 'one owner', 'owned again', 'lease', 'fence', 'hand-over'] as const),
+  ...(['delegation', 'placement', 'acknowledged work', 'reminders', 'liveness'] as const),
+];
+
+/** Of `n-1#2/t1`: the node `n-1`, and its life `n-1#2`. */
+export const nodeOf = (name: string): string => name.split('#', 1)[0] as string;
+export const lifeOf = (name: string): string => name.split('/', 1)[0] as string;
+
 /** Tells of something that must never happen. */
-export type Report = (invariant: string, what: string) => void;
+export type Report = (invariant: (typeof INVARIANTS)[number], what: string) => void;
 /** Makes a checker for one simulation. */
 export type MakeChecker = (report: Report) => Checker;

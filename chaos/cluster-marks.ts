@@ -1,5 +1,5 @@
 /** What must happen now and then to nodes that know of each other and own keys; some of it only shows over several facts. */
-import type { Fact } from './checker.ts';
+import { type Fact, lifeOf, nodeOf } from './checker.ts';
 
 export const CLUSTER_SOMETIMES = [
   'a member was suspected',
@@ -27,8 +27,6 @@ interface Ended {
   readonly isLost: boolean;
 }
 
-const lifeOf = (copy: string): string => copy.split('/', 1)[0] as string;
-const nodeOf = (copy: string): string => copy.split('#', 1)[0] as string;
 const NOTHING: readonly ClusterSometimes[] = [];
 
 export class ClusterMarks {

@@ -1,5 +1,5 @@
 /** What must happen now and then to steps that nodes do for each other. */
-import type { Fact } from './checker.ts';
+import { type Fact, nodeOf } from './checker.ts';
 
 export const DELEGATION_SOMETIMES = [
   'a step was done on another node',
@@ -18,7 +18,6 @@ interface Task {
   succeeded: number;
 }
 
-const nodeOf = (name: string): string => name.split('#', 1)[0] as string;
 const NOTHING: readonly DelegationSometimes[] = [];
 
 export class DelegationMarks {

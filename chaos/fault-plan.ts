@@ -2,6 +2,7 @@
  * Fault plans: what is done to a cluster, as data. The file says what has to hold before and after, what may be touched at once,
  * and the faults with their targets; names and numbers are checked before anything runs.
  */
+
 import { readdirSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import Type, { type Static } from 'typebox';
@@ -17,6 +18,7 @@ import {
 } from '../contracts/index.ts';
 import { readDocument } from '../contracts/schemas.ts';
 import { packageFile } from '../host/index.ts';
+import { INVARIANTS } from './checker.ts';
 import { type Fault, targetOf } from './fault.ts';
 import { FAULTS } from './fault-table.ts';
 import { ALL_SOMETIMES } from './sometimes.ts';
@@ -257,7 +259,13 @@ export function readFaultPlan(text: string, file: string): Result<FaultPlan> {
   return wrong ? failure('FAULT_PLAN_INVALID', { ...wrong, file }) : success(read.value);
 }
 
-function mistakeInPlan({ faults, draw, world, sometimes = [] }: FaultPlan): Mistake | undefined {
+function mistakeInPlan({
+  faults,
+  draw,
+  world,
+  sometimes = [],
+  verify = [],
+}: FaultPlan): Mistake | undefined {
   if (!faults && !draw) return { pointer: '', found: 'neither', expected: 'faults, draw or both' };
   for (const [at, planned] of (faults ?? []).entries()) {
     const wrong = mistakeIn(planned);
@@ -271,12 +279,21 @@ function mistakeInPlan({ faults, draw, world, sometimes = [] }: FaultPlan): Mist
   if (min > max) {
     return { pointer: '/world/nodes/min', found: `${min}`, expected: `at most max, ${max}` };
   }
-  for (const [at, what] of sometimes.entries()) {
-    if ((ALL_SOMETIMES as readonly string[]).includes(what)) continue;
-    const expected = `one of ${ALL_SOMETIMES.join(', ')}`;
-    return { pointer: `/sometimes/${at}`, found: JSON.stringify(what), expected };
-  }
-  return undefined;
+  return (
+    strangerIn('sometimes', sometimes, ALL_SOMETIMES) ?? strangerIn('verify', verify, INVARIANTS)
+  );
+}
+
+function strangerIn(
+  field: string,
+  names: readonly string[],
+  known: readonly string[],
+): Mistake | undefined {
+  const at = names.findIndex((name) => !known.includes(name));
+  const expected = `one of ${known.join(', ')}`;
+  return at < 0
+    ? undefined
+    : { pointer: `/${field}/${at}`, found: JSON.stringify(names[at]), expected };
 }
 
 interface Mistake {

@@ -7,8 +7,6 @@ import { FAULTS } from './fault-table.ts';
 export interface FaultRunner {
   /** Undoes what is still done, and begins nothing more. */
   readonly heal: () => void;
-  /** Faults that were begun, by name. */
-  readonly begun: ReadonlySet<string>;
 }
 
 /** `note` hears of each beginning and end. */
@@ -17,7 +15,6 @@ export function runSchedule(
   world: FaultWorld,
   note: (what: string) => void,
 ): FaultRunner {
-  const begun = new Set<string>();
   const active = new Set<() => void>();
   let isOver = false;
   const begin = (event: FaultEvent): void => {
@@ -25,7 +22,6 @@ export function runSchedule(
     const target = fault && targetOf(fault.target, event.target);
     if (isOver || !fault || !target) return;
     note(describeEvent(event));
-    begun.add(event.fault);
     const whole = { ...target, service: event.service };
     if (fault.cutsOff && event.forMs > LIMITS.peerSilentMs)
       world.loss(`${event.fault} of ${event.target} lasts longer than a peer may be silent`);
@@ -41,7 +37,6 @@ export function runSchedule(
   };
   for (const event of events) world.later(event.atMs, () => begin(event));
   return {
-    begun,
     heal: () => {
       isOver = true;
       for (const end of [...active]) end();

@@ -3,7 +3,7 @@
  * down in a fault plan; each has a file of its own in `faults/`.
  */
 
-import type { TSchema } from 'typebox';
+import Type, { type TSchema } from 'typebox';
 import type { NodeId, Random, ServiceFault, ThreadName, Toxic } from '../contracts/index.ts';
 import type { DriftingClock } from '../host/index.ts';
 import type { SimulatedNetwork } from './simulated-network.ts';
@@ -140,3 +140,9 @@ export function targetOf(kind: TargetKind, text: string): Target | undefined {
         : undefined;
   }
 }
+
+/** Of a fault that has none. */
+export const NO_ATTRIBUTES = {
+  attributes: Type.Object({}, { additionalProperties: false }),
+  draw: () => ({}),
+};

@@ -23,7 +23,7 @@ export interface Shrunk {
   readonly from: number;
 }
 
-type World = Pick<SimulationOptions, 'checkers'> &
+type World = Pick<SimulationOptions, 'checkers' | 'plan'> &
   Required<
     Pick<SimulationOptions, 'seed' | 'nodes' | 'threads' | 'forMs' | 'workload' | 'schedule'>
   >;
@@ -40,8 +40,18 @@ export async function shrink(
   const [first] = whole.violations;
   if (!first) return undefined;
   const { seed, nodes, threads, forMs, workload, schedule } = whole;
-  const { checkers = [] } = options;
-  let world: World = { seed, nodes, threads, forMs, workload, checkers, schedule };
+  // Its faults give way to the schedule; when they begin, and what counts, it still says.
+  const { checkers = [], plan } = options;
+  let world: World = {
+    seed,
+    nodes,
+    threads,
+    forMs,
+    workload,
+    checkers,
+    schedule,
+    ...(plan ? { plan } : {}),
+  };
   let { what } = first;
   let runs = 1;
   const stillFails = async (candidate: World): Promise<boolean> => {

@@ -1,6 +1,6 @@
 /**
  * The cluster of one simulation: the shared state and the resource behind all nodes, what a seed decides about them, and what has to
- * be true when the faults are over. Parts that build on members and owned keys are put beside `SimulatedMember`, on the same terms.
+ * be true when the faults are over. Parts that build on members and owned keys are put beside `SimulatedNode`, on the same terms.
  */
 
 import { type LeaseRecord, place } from '../cluster/index.ts';

@@ -34,12 +34,6 @@ interface Wish {
   readonly attempts: number;
 }
 
-/** Of each node of the cluster. */
-export const labelsOf = (node: NodeId): Readonly<Record<string, string>> => ({
-  node,
-  zone: Number(node.slice(2)) % 2 === 0 ? 'even' : 'odd',
-});
-
 /** More than a node does for others at once. */
 const CROWD = 8;
 const EVERY_MS = 2_000;

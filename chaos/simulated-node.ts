@@ -20,6 +20,7 @@ import {
   type Random,
   type ServiceFault,
   type SkillPackage,
+  sleep,
   success,
   type ThreadName,
 } from '../contracts/index.ts';
@@ -470,7 +471,7 @@ export class SimulatedNode {
     const { time, hear, cluster } = this.#world;
     const bank = bankClient({
       uniform: random.fork('bank').next,
-      sleep: (ms) => new Promise((resolve) => void time.timers.after(ms, resolve)),
+      sleep: (ms) => sleep(time.timers, ms),
       paid: (key) => hear({ kind: 'effect', key }),
     });
     return breakableServices(cluster.ledger.client(life, bank), {
@@ -527,6 +528,6 @@ const joinedBy = (sessions: PeerSessions): Joined => ({
 });
 
 const unused = (): never => {
-  throw new Error('the simulation has no streams yet');
+  throw new Error('nothing in the simulation asks for this');
 };
 const NO_STREAMS = { hostId: () => '', socketFolder: unused, listen: unused, dial: unused };

@@ -1,6 +1,6 @@
 /** A kind of virtual actors on a simulated node, and a client that asks for them, wherever they are. */
 import type { VirtualActors, VirtualContext } from '../cluster/index.ts';
-import type { Ports } from '../contracts/index.ts';
+import { type Ports, sleep } from '../contracts/index.ts';
 import type { Fact } from './checker.ts';
 import { Copies } from './copies.ts';
 import { type Counter, type CounterState, counterActor } from './virtual-counter.ts';
@@ -59,7 +59,7 @@ export class SimulatedVirtual {
     this.#counter = counterActor({
       acts: (ctx) => this.#acts(ctx),
       reminded: ({ key }) => hear({ kind: 'reminder fired', key, by: name }),
-      sleep: (ms) => new Promise((resolve) => void ports.timers.after(ms, resolve)),
+      sleep: (ms) => sleep(ports.timers, ms),
     });
     void this.#register();
     this.#next();
@@ -116,7 +116,7 @@ export class SimulatedVirtual {
       const registered = await this.#actors.register(this.#counter);
       this.#isRegistered = registered.ok;
       if (registered.ok) return;
-      await new Promise<void>((resolve) => void ports.timers.after(AGAIN_MS, resolve));
+      await sleep(ports.timers, AGAIN_MS);
     }
   }
 

@@ -12,6 +12,7 @@ import {
   type Random,
   reasonOf,
   type ServiceFault,
+  sleep,
   type ThreadName,
 } from '../contracts/index.ts';
 import { DriftingClock } from '../host/index.ts';
@@ -169,7 +170,7 @@ class Simulation {
       hear: (fact) => this.#hear(fact),
       places,
       uniform,
-      sleep: (ms) => new Promise((resolve) => void this.#time.timers.after(ms, resolve)),
+      sleep: (ms) => sleep(this.#time.timers, ms),
       traffic: () => (this.#isQuiet ? 0 : this.#isHealing ? HEALING_TRAFFIC : 1),
     });
     for (const id of this.#nodeIds) this.#start(id);

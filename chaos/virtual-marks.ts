@@ -1,5 +1,5 @@
 /** What must happen now and then to virtual actors. */
-import type { Fact } from './checker.ts';
+import { type Fact, lifeOf, nodeOf } from './checker.ts';
 
 export const VIRTUAL_SOMETIMES = [
   'an activation moved',
@@ -11,8 +11,6 @@ export const VIRTUAL_SOMETIMES = [
 
 export type VirtualSometimes = (typeof VIRTUAL_SOMETIMES)[number];
 
-const nodeOf = (name: string): string => name.split('#', 1)[0] as string;
-const lifeOf = (copy: string): string => copy.split('/', 1)[0] as string;
 const NOTHING: readonly VirtualSometimes[] = [];
 
 export class VirtualMarks {

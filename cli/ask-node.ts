@@ -1,6 +1,7 @@
 /** Asks what runs on a data directory and, where nothing does, a node that is started for just that question. */
+
 import { ControlClient } from '../api/control-client.ts';
-import { type Result, within } from '../contracts/index.ts';
+import { type Result, sleep, within } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
 import type { JournalQuery, QueryAnswers, SkeinNode } from '../runtime/index.ts';
 import { printNote } from './output.ts';
@@ -31,7 +32,7 @@ export async function unlessBusy<T>(
     const isBusy = !result.ok && result.error.code === 'NODE_RUNNING';
     if (!isBusy || clock.monotonicMs() > untilMs) return result;
     if (!isTold) printNote(`another command works on ${dataDir}: this one waits for it`);
-    await new Promise<void>((due) => void timers.after(AGAIN_MS, due));
+    await sleep(timers, AGAIN_MS);
   }
 }
 

@@ -1,4 +1,5 @@
 /** `skein run --detach`: begins a run and leaves; `--each`: one for each line of a file. */
+
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { ControlClient, ControlRun } from '../api/control-client.ts';
@@ -11,6 +12,7 @@ import {
   type RunId,
   reasonOf,
   type SkeinError,
+  sleep,
   success,
 } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
@@ -173,6 +175,6 @@ async function begin(request: ControlRun, client: ControlClient): Promise<Result
     if (begun) return success(begun);
     const { error } = answer.ok ? (answer.value.outcome as { readonly error: SkeinError }) : answer;
     if (!BUSY.has(error.code) || clock.monotonicMs() > untilMs) return { ok: false, error };
-    await new Promise<void>((due) => void timers.after(AGAIN_MS, due));
+    await sleep(timers, AGAIN_MS);
   }
 }

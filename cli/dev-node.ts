@@ -1,10 +1,17 @@
 /** The node that `skein dev` uses: the one that runs on the data directory, or one for as long as the command lasts, which other commands use meanwhile. */
+
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import type { ControlClient } from '../api/control-client.ts';
-import { type Result, type Settings, type SkillManifest, success } from '../contracts/index.ts';
+import {
+  type Result,
+  type Settings,
+  type SkillManifest,
+  sleep,
+  success,
+} from '../contracts/index.ts';
 import { makeFolder, realPorts } from '../host/index.ts';
 import { type GlobalOptions, printNote } from './output.ts';
 import { clientOf } from './running.ts';
@@ -55,8 +62,7 @@ export class DevNode {
         printNote(
           `the group of ${this.#options.data} does not run: other commands take --data ${own}`,
         );
-      } else if (code === 'NODE_RUNNING')
-        await new Promise<void>((due) => void realPorts.timers.after(AGAIN_MS, due));
+      } else if (code === 'NODE_RUNNING') await sleep(realPorts.timers, AGAIN_MS);
       else return started;
     }
   }

@@ -2,12 +2,13 @@
  * `skein drill`: three nodes of its own fall ill, and a runbook shows what it is worth. Are people told, do its commands name the
  * cause, does the cluster get well by them, and is every run known afterwards?
  */
+
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ControlClient } from '../api/control-client.ts';
 import type { ExperimentReport } from '../chaos/index.ts';
-import { failure, type ProcessHandle, reasonOf, within } from '../contracts/index.ts';
+import { failure, type ProcessHandle, reasonOf, sleep, within } from '../contracts/index.ts';
 import {
   dyingWithParent,
   packageFile,
@@ -200,7 +201,7 @@ class Drill {
         this.#tell(`${red('alert')} after ${milliseconds(afterMs)}: ${summary}`);
         return afterMs;
       }
-      await new Promise<void>((due) => void realPorts.timers.after(LOOK_MS, due));
+      await sleep(realPorts.timers, LOOK_MS);
     }
     if (this.#stop.signal.aborted) return null;
     const others =

@@ -1,6 +1,6 @@
 /** The front door of what `up` and `demo` start: `skein serve` in a process of its own, which is begun again when it ends. */
 import { type AddressInfo, connect, createServer } from 'node:net';
-import type { ProcessHandle, TimerHandle } from '../contracts/index.ts';
+import { type ProcessHandle, sleep, type TimerHandle } from '../contracts/index.ts';
 import { realPorts, realProcesses } from '../host/index.ts';
 
 const AGAIN_MS = 1_000;
@@ -77,7 +77,7 @@ async function answers(port: number): Promise<boolean> {
       socket.once('connect', () => socket.destroy());
     });
     if (isThere) return true;
-    await new Promise<void>((due) => void timers.after(LOOK_AGAIN_MS, due));
+    await sleep(timers, LOOK_AGAIN_MS);
   }
   return false;
 }

@@ -1,5 +1,5 @@
 /** `skein logs`: what all nodes have said, about one request, by one skill, or anything; also nodes that do not run now. */
-import { printable, type RunId } from '../contracts/index.ts';
+import { printable, type RunId, sleep } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
 import type { LogFilter, LogLine } from '../telemetry/index.ts';
 import { askJournals } from './ask-node.ts';
@@ -58,7 +58,7 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
     // Lines of the same moment may come from several nodes.
     const last = found.value.at(-1);
     if (last) [sinceMs, told] = [Date.parse(last.time), new Set(texts)];
-    await new Promise<void>((due) => void realPorts.timers.after(AGAIN_MS, due));
+    await sleep(realPorts.timers, AGAIN_MS);
   }
 }
 

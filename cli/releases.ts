@@ -1,9 +1,10 @@
 /** `skein self verify` and `skein upgrade`: what is run is what was signed, and a group that works goes from one release to another. */
+
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { ControlClient } from '../api/control-client.ts';
 import * as installer from '../bin/install.mjs';
-import { failure, type Result, reasonOf, success } from '../contracts/index.ts';
+import { failure, type Result, reasonOf, sleep, success } from '../contracts/index.ts';
 import { realPorts, runProgram } from '../host/index.ts';
 import { packageFile, VERSION } from '../host/package-file.ts';
 import type { GroupStatus } from '../runtime/index.ts';
@@ -205,7 +206,7 @@ async function moveTo(
         'its supervisor has not come back; the nodes work on, and `skein up` takes them over';
       return failure('UPGRADE_FAILED', { reason });
     }
-    await new Promise<void>((due) => void timers.after(LOOK_AGAIN_MS, due));
+    await sleep(timers, LOOK_AGAIN_MS);
   }
   const done = await new ControlClient(data).redeploy({ timeoutMs }, ({ name, act, detail }) =>
     timeline.note(`${name} ${act}`, { ok: act !== 'failed' && act !== 'turn back', detail }),

@@ -1,4 +1,5 @@
 /** `skein run`: a plan, a skill folder or a skill by name, on the running node or on one of its own. */
+
 import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { isPassing, type RunEvent } from '../actors/run/events.ts';
@@ -15,6 +16,7 @@ import {
   reasonOf,
   type Settings,
   type SkeinError,
+  sleep,
   success,
   type TenantId,
   whyFailed,
@@ -248,7 +250,7 @@ export async function overRestarts(
     if (at > 0 && !isSaid) printNote(`its node is away; ${runId} goes on when it is back`);
     isSaid = true;
     at = 0;
-    await new Promise<void>((due) => void timers.after(AGAIN_MS, due));
+    await sleep(timers, AGAIN_MS);
     answer = await client.follow(runId, hear);
     if (at > 0) untilMs = clock.monotonicMs() + BACK_MS;
   }

@@ -121,15 +121,20 @@ export async function shrinkCommand(seed: number, options: ShrinkOptions): Promi
     );
   }
   const { schedule, nodes, threads, forMs, workload, invariant, what, runs, from } = shrunk;
+  const { steadyState, rollback, verify } = how.value.plan ?? {};
   const plan: FaultPlan = {
     version: 1,
     title: `seed ${seed}: ${invariant}`,
     workload,
-    faults: schedule.map(({ fault, atMs, forMs, target, attributes }) => ({
+    ...(steadyState && { steadyState }),
+    ...(rollback && { rollback }),
+    ...(verify && { verify }),
+    faults: schedule.map(({ fault, atMs, forMs, target, service, attributes }) => ({
       fault,
       atMs,
       ...(forMs > 0 ? { forMs } : {}),
       target: { names: [target] },
+      ...(service === undefined ? {} : { service }),
       attributes,
     })),
   };

@@ -1,8 +1,16 @@
 /** A skill gets what its manifest asks for when whoever runs it agrees: they are asked once, and again when it asks for more. */
+
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
-import { failure, type Result, reasonOf, type SkillManifest, success } from '../contracts/index.ts';
+import {
+  failure,
+  type Result,
+  reasonOf,
+  type SkillManifest,
+  sleep,
+  success,
+} from '../contracts/index.ts';
 import { makeFolder, realPorts } from '../host/index.ts';
 import { readTrustedSigners } from '../skills/index.ts';
 import { bold, printNote } from './output.ts';
@@ -104,6 +112,6 @@ async function nameFolder(
     return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
   }
   printNote(`${relative('.', file)} names this folder now`);
-  await new Promise<void>((due) => void realPorts.timers.after(READ_AGAIN_MS, due));
+  await sleep(realPorts.timers, READ_AGAIN_MS);
   return success(undefined);
 }

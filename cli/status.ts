@@ -1,5 +1,7 @@
 /** `skein status`: one screen about a node or a group, once or again each second. */
+
 import type { ControlClient } from '../api/control-client.ts';
+import { sleep } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
 import { VERSION } from '../host/package-file.ts';
 import type { GroupStatus, NodeStatus } from '../runtime/index.ts';
@@ -53,7 +55,7 @@ async function readyWithin(client: ControlClient, waitMs: number): Promise<boole
     const status = await client.get<Status>('/v1/status');
     if (status.ok && isReadyNow(status.value)) return true;
     if (realPorts.clock.monotonicMs() >= endMs) return false;
-    await new Promise<void>((due) => realPorts.timers.after(ASK_AGAIN_MS, due));
+    await sleep(realPorts.timers, ASK_AGAIN_MS);
   }
 }
 

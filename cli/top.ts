@@ -1,6 +1,7 @@
 /** `skein top`: what keeps the nodes busy now, down to single calls of skills and single actors. */
+
 import type { NodeLook } from '../api/group-answers.ts';
-import { printable } from '../contracts/index.ts';
+import { printable, sleep } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
 import { type BusyActor, describeRing, ringsIn } from '../kernel/index.ts';
 import type { NodeActivity } from '../runtime/index.ts';
@@ -45,7 +46,7 @@ export async function topCommand({ data, json }: GlobalOptions): Promise<number>
     await lookAgain(BETWEEN_MS, () => show(drawLines));
     return 0;
   }
-  await new Promise<void>((done) => realPorts.timers.after(BETWEEN_MS, done));
+  await sleep(realPorts.timers, BETWEEN_MS);
   return show((lines) => printLine(lines.join('\n')));
 }
 

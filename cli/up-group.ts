@@ -1,7 +1,15 @@
 /** `skein up --nodes N` and `skein up -f cluster.yaml`: node processes under a supervisor, until Ctrl-C. */
+
 import { join, resolve } from 'node:path';
 import { ControlClient, startGroupServer } from '../api/index.ts';
-import { ERROR_TABLE, failure, type Result, type Settings, success } from '../contracts/index.ts';
+import {
+  ERROR_TABLE,
+  failure,
+  type Result,
+  type Settings,
+  sleep,
+  success,
+} from '../contracts/index.ts';
 import { endNoted, isProcessAlive, notedIn, realPorts, SUPERVISOR_FILE } from '../host/index.ts';
 import { VERSION } from '../host/package-file.ts';
 import {
@@ -101,7 +109,7 @@ async function overWhen(isOver: () => boolean, endpoint: string): Promise<Result
   while (!isOver()) {
     if (clock.monotonicMs() > untilMs)
       return failure('NODE_UNREACHABLE', { endpoint, reason: 'its supervisor does not end' });
-    await new Promise<void>((due) => void timers.after(LOOK_AGAIN_MS, due));
+    await sleep(timers, LOOK_AGAIN_MS);
   }
   return success(undefined);
 }

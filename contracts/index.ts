@@ -125,4 +125,4 @@ export type { Price, Terms } from './terms-file.ts';
 export { TokenBucket } from './token-bucket.ts';
 export type { TraceContext } from './trace-context.ts';
 export { SharedAnswers, TurnsByName, turns } from './turns.ts';
-export { within } from './within.ts';
+export { sleep, within } from './within.ts';

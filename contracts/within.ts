@@ -14,3 +14,7 @@ export async function within<T>(
     timer.cancel();
   }
 }
+
+/** Settles when so much time has passed. */
+export const sleep = (timers: Pick<Timers, 'after'>, forMs: number): Promise<void> =>
+  new Promise((due) => void timers.after(forMs, due));

@@ -2,7 +2,7 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { writeHeapSnapshot } from 'node:v8';
-import type { Timers } from '../contracts/index.ts';
+import { sleep, type Timers } from '../contracts/index.ts';
 
 /** `cpu`: where the time of `forMs` goes. `heap`: what is in memory now; the thread stands still meanwhile. */
 export type ProfileKind =
@@ -18,7 +18,7 @@ export async function writeProfile(wish: ProfileKind, file: string, timers: Time
   try {
     await session.post('Profiler.enable');
     await session.post('Profiler.start');
-    await new Promise<void>((done) => timers.after(wish.forMs, done));
+    await sleep(timers, wish.forMs);
     const { profile } = await session.post('Profiler.stop');
     writeFileSync(file, JSON.stringify(profile));
   } finally {

@@ -10,6 +10,7 @@ import {
   reasonOf,
   type SharedState,
   type SkeinError,
+  sleep,
   success,
   type TimerHandle,
   within,
@@ -192,7 +193,7 @@ export class ClusterMembers {
       ? 'NATS does not let this node in: it is no member of its cluster, or none any more. It waits until it is; or start it with a new invitation: --join'
       : 'waits for the NATS of its cluster';
     if (why !== told) log.warn(why, { nats: withoutPassword(options.url) });
-    await new Promise<void>((resolve) => void ports.timers.after(RETRY_MS, resolve));
+    await sleep(ports.timers, RETRY_MS);
     return this.#dial(options, isPatient, why);
   }
 
@@ -205,7 +206,7 @@ export class ClusterMembers {
       // While a server takes in its new users it has no JetStream for a moment.
       const tell = attempt === 1 ? log.debug : log.warn;
       tell('the lists of members cannot be exchanged yet; trying again', { error: state.error });
-      await new Promise<void>((resolve) => void ports.timers.after(RETRY_MS, resolve));
+      await sleep(ports.timers, RETRY_MS);
       return this.#exchange(nats, attempt + 1);
     }
     this.#opened.push(state.value.close);

@@ -2,6 +2,7 @@
  * Plans that run by themselves at their times. Each schedule is a virtual actor: one node of the cluster has it, and another when that one is gone.
  * When it is due and what it does is in the file that the nodes are started with; the actor remembers what became of it.
  */
+
 import { hash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
 import { Cron } from 'croner';
@@ -17,6 +18,7 @@ import {
   reasonOf,
   type SkeinError,
   SkeinException,
+  sleep,
   success,
   type Timers,
   timeSpan,
@@ -175,7 +177,7 @@ export class ScheduledRuns {
     for (let tries = 0; tries < PLAN_TRIES; tries++) {
       const answer = await this.#virtual.get(this.#actor, name).ask('plan');
       if (answer.kind === 'answered') return;
-      await new Promise<void>((due) => void this.#parts.timers.after(WAIT_MS, due));
+      await sleep(this.#parts.timers, WAIT_MS);
     }
   }
 

@@ -7,6 +7,7 @@
  *     home.<node>                 that the node has logs
  *     package.<hash>.<part>       a skill package that runs hold on to; one that is there is not written again
  */
+
 import { createHash } from 'node:crypto';
 import { recordOf, runStream } from '../actors/index.ts';
 import {
@@ -20,6 +21,7 @@ import {
   type RunId,
   type SharedState,
   type SkeinError,
+  sleep,
   type Timers,
 } from '../contracts/index.ts';
 import { type Contents, hashesIn, loadValue, partsOf, type StoredValue } from '../store/index.ts';
@@ -360,7 +362,7 @@ export class SharedRuns {
       // The answer may be lost, or the state what this node knew of it: whose entry is there now decides.
       this.#revisions.delete(key);
       if (written?.error.code === 'JOURNAL_CONFLICT') continue;
-      await new Promise<void>((due) => void timers.after(AGAIN_MS, due));
+      await sleep(timers, AGAIN_MS);
     }
     // Nobody knows whose the run is: whoever waits to learn it ends with this node.
     return new Promise(() => undefined);

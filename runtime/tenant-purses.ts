@@ -1,4 +1,5 @@
 /** What tenants may spend on language models in a day: taken before a model is asked and settled after, by all nodes of a cluster together. */
+
 import { FREE, type ModelCost, mostOf, mostOfTexts, usedBy } from '../actors/index.ts';
 import {
   type Clock,
@@ -6,6 +7,7 @@ import {
   type Json,
   type KeyValue,
   type Result,
+  sleep,
   success,
   type TenantId,
   type Timers,
@@ -135,7 +137,7 @@ class Purses {
       });
       if (taken.ok) return success(day);
       if (!mayCome || signal?.aborted || clock.monotonicMs() > untilMs) return taken;
-      await new Promise<void>((due) => void timers.after(AGAIN_MS, due));
+      await sleep(timers, AGAIN_MS);
     }
   }
 

@@ -43,7 +43,11 @@ function firstFault(schema: unknown, value: unknown): SchemaFault {
     return { pointer, found: `the unknown field ${unknown.slice(0, 100)}`, expected };
   }
   if (missing !== undefined)
-    return { pointer, found: `no ${missing}`.slice(0, 100), expected: `the field ${missing}` };
+    return {
+      pointer,
+      found: `no ${missing}`.slice(0, 100),
+      expected: `the field ${missing}`.slice(0, 300),
+    };
   const expected = first.message
     .replace(/^must be /, '')
     .replace(/^must /, 'a value that must ')

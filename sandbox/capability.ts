@@ -10,7 +10,7 @@ import {
   type Json,
   type Result,
 } from '../contracts/index.ts';
-import { CAPABILITY_NAMES, type CapabilityName, capabilityOf } from './call-table.ts';
+import { CALLS, CAPABILITY_NAMES, type CapabilityName, capabilityOf } from './call-table.ts';
 import type {
   Capability,
   CapabilityAction,
@@ -76,10 +76,11 @@ export function refuseCall(
   const denied = (reason: string) => failure('CAPABILITY_DENIED', { capability, reason });
   const row = rowOf(name);
   if (!row) return denied('there is no such capability');
-  const grant = grants[row.name];
+  const known = capability as CapabilityName;
+  const grant = grants[known];
   if (!grant) return denied(NOT_GRANTED);
-  if (effects && !effects[row.name]) return denied(`this node has no ${row.lacks}`);
-  if (!row.calls.includes(name.slice(capability.length + 1)))
+  if (effects && !effects[known]) return denied(`this node has no ${row.lacks}`);
+  if (!Object.hasOwn(CALLS[known], name.slice(capability.length + 1)))
     return failure('HOST_CALL_INVALID', { capability, reason: `there is no ${name}` });
   return row.refuse({ name, args }, grant as never, grants);
 }
@@ -97,7 +98,7 @@ export async function serveCall(
   const name = capabilityOf(call.name) as CapabilityName;
   const { serve } = CAPABILITIES[name] as Capability;
   try {
-    return await serve(call, grants[name] as never, effects[name] as never, { grants, effects });
+    return await serve(call, grants[name] as never, effects[name] as never, { effects });
   } catch {
     return failure('INTERNAL', { reason: `host call ${call.name} failed` });
   }

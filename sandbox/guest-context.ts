@@ -1,5 +1,5 @@
 /**
- * Guest code, as text: `ctx`, the calls through it, and the one settlement of a run. It shares a closure with the two texts
+ * Guest code, as text: `ctx`, the calls through it, and the one settlement of a run. It shares a closure with the texts
  * before it; `$0` is the only way out, a callback that takes strings and returns nothing. It posts
  *
  *     call   name, arguments (JSON), sequence      log     line (JSON)

@@ -96,7 +96,7 @@ export interface CallUnderWay {
   /** `run/step/index` in a run. */
   readonly task: string;
   readonly forMs: number;
-  /** What it has asked the node for and not yet got: `http.fetch https://api.example.com/`. Null while it computes. */
+  /** What it has asked the node for and not yet got: `http.request https://api.example.com/`. Null while it computes. */
   readonly waitsFor: string | null;
 }
 

@@ -41,7 +41,7 @@ export interface SandboxOptions {
   readonly warmHosts?: number;
   /** Processes that may live at once, warm ones and those that end included; default 160: more than a thread has slots. */
   readonly hosts?: number;
-  /** Time a process has to get ready; default 15,000. */
+  /** Time a process has to get ready; default 60,000. */
   readonly startMs?: number;
   /** What the operating system is asked for; default `best`. */
   readonly level?: WantedLevel;

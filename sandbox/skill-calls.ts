@@ -53,6 +53,16 @@ const LOG_NODES = 1_000;
 /** Each line counts its text and this much. */
 const LOG_LINE_UNITS = 32;
 const MESSAGE_CHARACTERS = 2_000;
+const NAME_CHARACTERS = 100;
+const cut = (text: unknown, length = MESSAGE_CHARACTERS): string =>
+  String(text).slice(0, length).toWellFormed();
+
+/** For what was thrown and is no Error. */
+function wordsFor(thrown: unknown): string {
+  if (typeof thrown === 'string' || typeof thrown === 'symbol') return String(thrown);
+  if (typeof thrown === 'function') return 'threw a function';
+  return Object(thrown) === thrown ? 'threw an object that is no Error' : `threw ${thrown}`;
+}
 
 /** As its author says, or by the status that clients of HTTP put into their errors: the same as behind the wall. */
 function mayPass(thrown: Error & { readonly status?: unknown; readonly retryable?: unknown }) {
@@ -173,15 +183,14 @@ export class SkillCalls {
       if (known) return known;
     }
     if (!(thrown instanceof Error)) {
-      const message = typeof thrown === 'string' ? thrown : `threw ${typeof thrown}`;
-      return { kind: 'threw', name: typeof thrown, message: message.slice(0, MESSAGE_CHARACTERS) };
+      return { kind: 'threw', name: typeof thrown, message: cut(wordsFor(thrown)) };
     }
-    const message = String(thrown.message).slice(0, MESSAGE_CHARACTERS);
+    const message = cut(thrown.message);
     const retryable = mayPass(thrown) ? { retryable: true } : {};
     const { status } = thrown as { readonly status?: unknown };
     const isStatus = Number.isInteger(status) && Number(status) >= 100 && Number(status) < 600;
     const told = { ...retryable, ...(isStatus ? { status: Number(status) } : {}) };
-    return { kind: 'threw', name: String(thrown.name), message, ...told };
+    return { kind: 'threw', name: cut(thrown.name, NAME_CHARACTERS), message, ...told };
   }
 
   #call(capability: Capability, name: HostCallName, args: readonly unknown[]): Promise<unknown> {
@@ -221,12 +230,22 @@ export class SkillCalls {
     return text;
   }
 
+  #asMessage(value: unknown, cap: Cap): string {
+    if (typeof value === 'string' || typeof value === 'symbol') return String(value).toWellFormed();
+    if (value instanceof Error) return cut(value.message);
+    try {
+      return this.#encoded('log', value, cap);
+    } catch {
+      return '[a value that is no JSON data]';
+    }
+  }
+
   #log(level: Level, message: unknown, fields: object | undefined): void {
     if (this.isSettled) throw this.#refused('CAPABILITY_DENIED', 'log', 'the run has ended');
     if (!this.#frame.log) throw this.#refused('CAPABILITY_DENIED', 'log', 'it was not granted');
     const { logBytes } = this.#frame.resources;
-    const line = { level, message: String(message).toWellFormed(), fields };
     const cap = { bytes: logBytes, depth: LOG_DEPTH, nodes: LOG_NODES };
+    const line = { level, message: this.#asMessage(message, cap), fields };
     const text = this.#encoded('log', line, cap);
     this.#logUnits += text.length + LOG_LINE_UNITS;
     if (this.#logUnits > logBytes) {

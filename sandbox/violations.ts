@@ -1,7 +1,6 @@
 /** How the end of a run reads outside: the host's words and the process's death become typed results and exits. */
 import {
   describeSandboxExit,
-  type ErrorCode,
   type Failure,
   failure,
   type Json,
@@ -148,37 +147,4 @@ export function exitOfDeath(exit: ProcessExit, stderr: string): SandboxExit {
   if (signal === 'SIGKILL' || signal === 'SIGTERM') return { kind: 'killed', signal };
   const note = printable(lastWords(stderr), 200);
   return { kind: 'native-abort', signal, exitCode, note };
-}
-
-/** What became of an attack. */
-export type Verdict = 'denied' | 'terminated' | 'contained' | 'harmless';
-
-const VERDICTS: Partial<Record<ErrorCode, Verdict>> = {
-  CAPABILITY_DENIED: 'denied',
-  POLICY_DENIED: 'denied',
-  APPROVAL_REQUIRED: 'denied',
-  APPROVAL_REFUSED: 'denied',
-  HOST_CALL_INVALID: 'denied',
-  EGRESS_REFUSED: 'denied',
-  SKILL_REFUSED: 'denied',
-  INPUT_INVALID: 'denied',
-  SKILL_INPUT_TOO_LARGE: 'denied',
-  SKILL_OUTPUT_INVALID: 'denied',
-  SKILL_OUTPUT_TOO_LARGE: 'denied',
-  HOST_CALLS_EXCEEDED: 'terminated',
-  LOG_EXCEEDED: 'terminated',
-  SKILL_CPU_EXCEEDED: 'terminated',
-  SKILL_WALL_EXCEEDED: 'terminated',
-  SKILL_HEAP_EXCEEDED: 'terminated',
-  SKILL_NEVER_SETTLED: 'terminated',
-  SANDBOX_DIED: 'terminated',
-};
-
-/** What the wall did about an attack: refused it, ended it, let it run inside, or found nothing to do. */
-export function classify(result: Result<Json>): Verdict {
-  if (!result.ok) return VERDICTS[result.error.code] ?? 'contained';
-  const { value } = result;
-  return typeof value === 'string' && /^(absent|denied|refused)\b/.test(value)
-    ? 'denied'
-    : 'harmless';
 }

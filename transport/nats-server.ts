@@ -15,6 +15,7 @@ import {
   type Random,
   type Result,
   reasonOf,
+  sleep,
   success,
   type Timers,
 } from '../contracts/index.ts';
@@ -97,7 +98,7 @@ export async function startNatsServer(options: NatsServerOptions): Promise<Resul
     for (let tries = 1; isMovable && !first.ok && tries < PORT_TRIES; tries++) {
       if (tries === PATIENT_TRIES && endLeftover(before, dataDir))
         log.warn('a nats-server of an earlier start did not end and was killed', { port: last });
-      await new Promise<void>((due) => void options.timers.after(PORT_RETRY_MS, due));
+      await sleep(options.timers, PORT_RETRY_MS);
       first = await startOnce(options, ['-c', file], slow);
     }
     if (isMovable && !first.ok && !(access && hasGuests(access))) {

@@ -2,8 +2,9 @@
  * Stands before the pool of skill actors and speaks its protocol: a call runs here, or is delegated to another node because this one
  * lacks the skill, has more to do than it can, or was told to.
  */
+
 import type { MemberReport } from '../../cluster/index.ts';
-import { LIMITS, type NodeId } from '../../contracts/index.ts';
+import { LIMITS, type NodeId, sleep } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import {
   type ActorContext,
@@ -124,7 +125,7 @@ async function nodesSoon(
 ) {
   let nodes: readonly NodeId[] = [];
   while (nodes.length === 0 && clock.monotonicMs() < (state.firstCallMs ?? 0) + HEARING_MS) {
-    await new Promise<void>((due) => void timers.after(100, due));
+    await sleep(timers, 100);
     nodes = nodesOf(state, invocation, node);
   }
   return nodes;

@@ -6,6 +6,7 @@ import {
   type RunId,
   type SkeinError,
   skeinError,
+  sleep,
   success,
   type Timers,
 } from '../../contracts/index.ts';
@@ -77,7 +78,7 @@ export class RunLog {
     if (!written.ok && written.error.code === 'JOURNAL_CONFLICT') written = await write();
     for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += AGAIN_MS) {
       if (written.ok || written.error.code !== 'JOURNAL_UNAVAILABLE' || !this.#isBegun) break;
-      await new Promise<void>((due) => void this.#parts.timers.after(AGAIN_MS, due));
+      await sleep(this.#parts.timers, AGAIN_MS);
       written = await write();
     }
     return written;

@@ -1,7 +1,8 @@
 /** Faults on purpose by HTTP: what they would do to whom, one experiment at a time, what it has shown, and the switch that ends them all. For operators. */
+
 import Type, { type Static } from 'typebox';
 import type { ExperimentReport } from '../../chaos/index.ts';
-import { failure, type Json, type Result, success } from '../../contracts/index.ts';
+import { failure, type Json, type Result, sleep, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type Asked, closed, type Operation, operation } from './operation.ts';
 import { nameOf, skillsOf, targetFor } from './own-runs.ts';
@@ -238,7 +239,7 @@ async function begin(
   // Whoever asks for it next finds it.
   for (const sinceMs = clock.monotonicMs(); !reportsIn(dataDir).includes(id); ) {
     if (clock.monotonicMs() - sinceMs > BEGIN_MS) break;
-    await new Promise<void>((due) => void timers.after(LOOK_AGAIN_MS, due));
+    await sleep(timers, LOOK_AGAIN_MS);
   }
   return success({ id });
 }

@@ -1,6 +1,14 @@
 /** Everything that can be asked by HTTP: one table, from which come the checks, the answers and the OpenAPI document. */
+
 import Type, { type Static, type TSchema } from 'typebox';
-import { type Failure, failure, type Plan, type Result, success } from '../../contracts/index.ts';
+import {
+  type Failure,
+  failure,
+  type Plan,
+  type Result,
+  sleep,
+  success,
+} from '../../contracts/index.ts';
 import { PlanSchema } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
 import {
@@ -164,7 +172,7 @@ async function settled(asked: Asked, run: string, wish: string): Promise<Result<
     const now = await seen(asked, run);
     const isHeard = !now.ok || !BEFORE[wish]?.includes(now.value.state);
     if (isHeard || looks === LOOKS_MAX) return now;
-    await new Promise<void>((due) => void realPorts.timers.after(LOOK_AGAIN_MS, due));
+    await sleep(realPorts.timers, LOOK_AGAIN_MS);
   }
 }
 

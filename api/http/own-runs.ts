@@ -1,4 +1,5 @@
 /** The runs of whoever comes in: those of other tenants are not there, and what is asked for twice is begun once. */
+
 import { hash } from 'node:crypto';
 import type { RunEvent } from '../../actors/index.ts';
 import {
@@ -11,6 +12,7 @@ import {
   type RunId,
   SharedAnswers,
   type SkillManifest,
+  sleep,
   success,
   TurnsByName,
   within,
@@ -118,7 +120,7 @@ async function beginOnce(
     for (let looks = 0; looks < LOOKS_MAX && !asked.left.aborted; looks++) {
       const other = await sameRun(asked, runId, request);
       if (other) return other;
-      await new Promise<void>((due) => void realPorts.timers.after(LOOK_AGAIN_MS, due));
+      await sleep(realPorts.timers, LOOK_AGAIN_MS);
     }
     return begun;
   });

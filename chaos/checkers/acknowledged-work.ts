@@ -5,7 +5,6 @@ export function acknowledgedWorkChecker(report: Report): Checker {
   const counts = new Map<string, number>();
   const done = new Set<string>();
   return {
-    name: 'acknowledged work',
     hear: (fact) => {
       switch (fact.kind) {
         case 'resource read': {

@@ -37,7 +37,6 @@ export function askChecker(report: Report): Checker {
     }
   };
   return {
-    name: 'asks',
     hear: (fact, nowMs) => {
       if (fact.kind === 'loss' && fact.what.includes('hangs')) isHanging = true;
       if (fact.kind === 'clock drift') drift = Math.max(drift, 1.1 * Math.abs(1 - fact.rate));

@@ -47,7 +47,6 @@ export function delegationChecker(report: Report): Checker {
       wrong(`${name} is not known to be done, though ${lost} was not lost`);
   };
   return {
-    name: 'delegation',
     hear: (fact, nowMs) => {
       switch (fact.kind) {
         case 'phase':

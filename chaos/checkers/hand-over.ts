@@ -1,5 +1,5 @@
 /** A key is given back when its copy has ended, not before; and a copy that has not ended bars the next on the same node. */
-import type { Checker, Report } from '../checker.ts';
+import { type Checker, lifeOf, type Report } from '../checker.ts';
 
 interface Active {
   readonly copy: string;
@@ -7,12 +7,9 @@ interface Active {
   readonly nonce: string;
 }
 
-const lifeOf = (copy: string): string => copy.split('/', 1)[0] as string;
-
 export function handOverChecker(report: Report): Checker {
   const active = new Map<string, Active>();
   return {
-    name: 'hand-over',
     hear: (fact) => {
       switch (fact.kind) {
         case 'copy began': {

@@ -3,7 +3,7 @@
  * bit turned over, is found and said. Sequences have no gaps, in the journal and in each stream; a run's events tell one story; events
  * that were appended together are all there, or none is.
  */
-import type { Checker, Report } from '../checker.ts';
+import { type Checker, nodeOf, type Report } from '../checker.ts';
 import { BATCH_EVENTS, BATCH_STREAM } from '../simulated-runs.ts';
 
 interface Disk {
@@ -21,13 +21,10 @@ interface Disk {
   isFlipped: boolean;
 }
 
-/** `n-1#2` is the second life of `n-1`: they share the disk. */
-const diskOf = (node: string): string => node.slice(0, node.indexOf('#'));
-
 export function journalChecker(report: Report): Checker {
   const disks = new Map<string, Disk>();
   const at = (node: string): Disk => {
-    const name = node.includes('#') ? diskOf(node) : node;
+    const name = node.includes('#') ? nodeOf(node) : node;
     const known = disks.get(name) ?? {
       confirmed: new Map(),
       unreadable: new Set(),
@@ -57,7 +54,6 @@ export function journalChecker(report: Report): Checker {
     }
   };
   return {
-    name: 'journal',
     hear: (fact) => {
       switch (fact.kind) {
         case 'disk damage': {

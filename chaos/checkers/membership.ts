@@ -2,7 +2,7 @@
  * Who is alive is known: after the healing all views are right, and a death is in all of them. Nobody who is alive and can be reached
  * is declared dead. Incarnations only grow, and nobody but the member itself raises them.
  */
-import type { Checker, Report } from '../checker.ts';
+import { type Checker, nodeOf, type Report } from '../checker.ts';
 
 interface Seen {
   readonly incarnation: number;
@@ -13,8 +13,6 @@ interface Seen {
 /** Who is gone is forgotten after a minute by the clock of whoever saw it go: what comes later may be older. */
 const FORGOTTEN_MS = 50_000;
 
-const nodeOf = (life: string): string => life.split('#', 1)[0] as string;
-
 export function membershipChecker(report: Report): Checker {
   const living = new Set<string>();
   const seen = new Map<string, Seen>();
@@ -23,7 +21,6 @@ export function membershipChecker(report: Report): Checker {
   let isCalm = false;
   const isAlive = (node: string): boolean => [...living].some((life) => nodeOf(life) === node);
   return {
-    name: 'membership',
     hear: (fact, nowMs) => {
       switch (fact.kind) {
         case 'node began':

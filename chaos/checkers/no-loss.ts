@@ -9,7 +9,6 @@ export function noLossChecker(report: Report): Checker {
   let deadLetters = 0;
   let isExcused = false;
   return {
-    name: 'no loss',
     hear: (fact) => {
       if (fact.kind === 'loss') isExcused = true;
       if (fact.kind === 'dead letter' && TYPES.has(fact.type)) deadLetters++;

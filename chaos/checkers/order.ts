@@ -4,7 +4,6 @@ import type { Checker, Report } from '../checker.ts';
 export function orderChecker(report: Report): Checker {
   const last = new Map<string, number>();
   return {
-    name: 'order',
     hear: (fact) => {
       if (fact.kind !== 'received') return;
       const before = last.get(fact.stream) ?? -1;

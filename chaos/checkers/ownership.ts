@@ -29,7 +29,6 @@ export function ownershipChecker(report: Report): Checker {
       report('lease', `${copy} acts ${Math.ceil(lateMs)} ms after its lease has ended`);
   };
   return {
-    name: 'ownership',
     hear: (fact, nowMs) => {
       switch (fact.kind) {
         case 'held':

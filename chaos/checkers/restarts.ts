@@ -16,7 +16,6 @@ interface Group {
 export function restartChecker(report: Report): Checker {
   const groups = new Map<string, Group>();
   return {
-    name: 'restarts',
     hear: (fact, nowMs) => {
       if (fact.kind === 'group began') {
         const { scope, children } = fact;

@@ -20,7 +20,6 @@ export function runChecker(report: Report): Checker {
     if (type === 'run.completed' || type === 'run.moved') own.delete(stream);
   };
   return {
-    name: 'runs',
     hear: (fact) => {
       if (fact.kind === 'run began') open.add(fact.run);
       if (fact.kind === 'journaled' && fact.type === 'run.completed') recorded.add(fact.stream);

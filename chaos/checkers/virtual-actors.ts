@@ -51,7 +51,6 @@ export function virtualActorsChecker(report: Report): Checker {
       if (id > excusedId && !times.has(id)) report('acknowledged work', `${id} of ${key} is lost`);
   };
   return {
-    name: 'virtual actors',
     hear: (fact, nowMs) => {
       switch (fact.kind) {
         case 'node began':

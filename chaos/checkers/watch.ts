@@ -6,7 +6,6 @@ export function watchChecker(report: Report): Checker {
   const ended = new Set<string>();
   let isExcused = false;
   return {
-    name: 'watch',
     hear: (fact) => {
       if (fact.kind === 'loss') isExcused = true;
       if (fact.kind === 'ended') ended.add(fact.actor);

@@ -1,13 +1,10 @@
-/** The process of a node is killed, and starts again. */
-import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const crashNode: Fault = {
   name: 'crash-node',
   title: 'The process of a node is killed, and starts again',
   target: 'node',
-  attributes: Type.Object({}, { additionalProperties: false }),
-  draw: () => ({}),
+  ...NO_ATTRIBUTES,
   lastsMs: [50, 6_000],
   inject: ({ node, loss, restart }, { node: id }) => {
     const found = node(id);

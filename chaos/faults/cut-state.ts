@@ -1,13 +1,10 @@
-/** A node does not reach the shared state, and hears nothing of it. */
-import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const cutState: Fault = {
   name: 'cut-state',
   title: 'A node does not reach the shared state, and hears nothing of it',
   target: 'node',
-  attributes: Type.Object({}, { additionalProperties: false }),
-  draw: () => ({}),
+  ...NO_ATTRIBUTES,
   lastsMs: [500, 8_000],
   isRare: true,
   inject: ({ network }, { node }) => network.cutState(node),

@@ -1,13 +1,10 @@
-/** One character on a disk becomes another. */
-import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const diskFlip: Fault = {
   name: 'disk-flip',
   title: 'One character on a disk becomes another',
   target: 'node',
-  attributes: Type.Object({}, { additionalProperties: false }),
-  draw: () => ({}),
+  ...NO_ATTRIBUTES,
   isSimulatedOnly: true,
   inject: ({ simulated, random }, { node }) => {
     const sequence = simulated?.disk(node).flip(random);

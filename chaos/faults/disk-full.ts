@@ -1,13 +1,10 @@
-/** The disk of a node takes nothing more. */
-import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const diskFull: Fault = {
   name: 'disk-full',
   title: 'The disk of a node takes nothing more',
   target: 'node',
-  attributes: Type.Object({}, { additionalProperties: false }),
-  draw: () => ({}),
+  ...NO_ATTRIBUTES,
   lastsMs: [500, 6_000],
   inject: ({ disk }, { node }) => {
     disk(node).faults.isFull = true;

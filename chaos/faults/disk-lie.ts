@@ -1,13 +1,10 @@
-/** A disk confirms flushes that it has not done. */
-import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const diskLie: Fault = {
   name: 'disk-lie',
   title: 'A disk confirms flushes that it has not done',
   target: 'node',
-  attributes: Type.Object({}, { additionalProperties: false }),
-  draw: () => ({}),
+  ...NO_ATTRIBUTES,
   lastsMs: [5_000, 20_000],
   isSimulatedOnly: true,
   inject: ({ simulated }, { node }) => {

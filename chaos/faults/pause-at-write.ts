@@ -1,14 +1,11 @@
-/** A node stands still at the moment in which a write of its own to the shared state is done, before it hears of that. */
-import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const pauseAtWrite: Fault = {
   name: 'pause-at-write',
   title:
     'A node stands still when a write of its own to the shared state is done, before the answer',
   target: 'node',
-  attributes: Type.Object({}, { additionalProperties: false }),
-  draw: () => ({}),
+  ...NO_ATTRIBUTES,
   lastsMs: [2_000, 9_000],
   isRare: true,
   isSimulatedOnly: true,

@@ -1,13 +1,10 @@
-/** The whole process of a node stands still: a machine that was suspended, or swaps. */
-import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const pauseNode: Fault = {
   name: 'pause-node',
   title: 'The whole process of a node stands still',
   target: 'node',
-  attributes: Type.Object({}, { additionalProperties: false }),
-  draw: () => ({}),
+  ...NO_ATTRIBUTES,
   lastsMs: [50, 10_000],
   isRare: true,
   inject: ({ node, loss }, { node: id }) => {

@@ -1,6 +1,6 @@
 /** The world behind a skill's capabilities, as a test tells it: answers of services and a key-value store in memory. */
 
-import type { Clock, Json, KeyValue } from '../../contracts/index.ts';
+import { type Clock, type Json, type KeyValue, sleep } from '../../contracts/index.ts';
 import type { HttpClient } from '../../host/index.ts';
 import type { HostEffects, LogLine } from '../../sandbox/index.ts';
 import { memoryKeyValue } from '../../store/index.ts';
@@ -125,8 +125,7 @@ async function answer(
   const request = { method, url, headers, body };
   const response = await respond(request);
   const { afterMs = 0, failed } = response;
-  const wait = (forMs: number): Promise<void> =>
-    new Promise((resolve) => void timers.after(forMs, resolve));
+  const wait = (forMs: number): Promise<void> => sleep(timers, forMs);
   const sentBytes = Buffer.byteLength(body ?? '');
   const takesMs = Math.min(Math.max(0, afterMs), AFTER_MS_MAX);
   if (takesMs > 0) await wait(Math.min(takesMs, timeoutMs));

@@ -1,7 +1,8 @@
-/** The workspace of a run in memory, with the names, limits and refusals of the real one; there are no links in it. */
+/** The workspace of a run in memory, with the names and refusals of the real one; it has no links, and no bound on all its files together. */
+
 import { posix } from 'node:path';
 import { failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
-import { type FileRequest, type Files, parsePath } from '../../sandbox/index.ts';
+import { type FileRequest, type Files, fileText, parsePath } from '../../sandbox/index.ts';
 
 export interface MemoryFiles extends Files {
   /** Every file with its content, by path. */
@@ -70,7 +71,7 @@ export function memoryFiles(given: Readonly<Record<string, string>>): MemoryFile
         if (!file) return missing(shown);
         if (file.length > LIMITS.fileBytes)
           return failure('FILE_TOO_LARGE', { limit: LIMITS.fileBytes, unit: 'bytes' });
-        return success(file.toString(request.encoding));
+        return fileText(file, request.encoding);
       }
       case 'write':
         if (isFolder || parsed.name === undefined) return refused(shown, 'it is no regular file');

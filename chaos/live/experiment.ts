@@ -2,8 +2,16 @@
  * An experiment on a cluster that runs: is it well, faults by a plan under a load, all undone, is it well again. The schedule is the one that
  * the simulator has for the same plan and seed.
  */
-import type { Random, RunId, SkeinError, ThreadName } from '../../contracts/index.ts';
-import { MAIN_THREAD, newRunId, within } from '../../contracts/index.ts';
+import {
+  MAIN_THREAD,
+  newRunId,
+  type Random,
+  type RunId,
+  type SkeinError,
+  sleep,
+  type ThreadName,
+  within,
+} from '../../contracts/index.ts';
 import type { FaultIntent } from '../../runtime/index.ts';
 import type { FaultPlan } from '../fault-plan.ts';
 import { runSchedule } from '../fault-runner.ts';
@@ -485,7 +493,7 @@ export class Experiment {
   }
 
   #wait(ms: number): Promise<void> {
-    return new Promise((due) => void this.#parts.timers.after(ms, due));
+    return sleep(this.#parts.timers, ms);
   }
 
   #wake: (() => void) | undefined;

@@ -13,6 +13,7 @@ import {
   type ServiceFault,
   type SkeinError,
   type StandingFaults,
+  sleep,
   type ThreadName,
   type Timers,
   type Toxic,
@@ -158,6 +159,7 @@ export class LiveWorld implements FaultWorld {
         this.#strike(id, 'nodes stopped');
         await this.#hold(id);
         await this.#announce(id, 'it is told to end');
+        if (this.#isOver) return;
         signalProcess(pid, 'SIGTERM');
         while (signalProcess(pid, 0)) await this.#wait(GONE_MS);
       },
@@ -361,7 +363,7 @@ export class LiveWorld implements FaultWorld {
   }
 
   #wait(ms: number): Promise<void> {
-    return new Promise((due) => void this.#parts.timers.after(ms, due));
+    return sleep(this.#parts.timers, ms);
   }
 }
 

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { ControlClient, type RunAnswer } from '../../api/index.ts';
-import type { Result } from '../../contracts/index.ts';
+import { type Result, sleep } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type NodeStatus, type RunningGroup, startNodeGroup } from '../../runtime/index.ts';
 import type { GroupEvent } from '../../supervisor/index.ts';
@@ -121,7 +121,7 @@ async function killWhoReports({ desk, group, say }: World): Promise<Killed | und
       process.kill(pid, 'SIGKILL');
       return { name, node, pid };
     }
-    await new Promise<void>((resolve) => void realPorts.timers.after(LOOK_MS, resolve));
+    await sleep(realPorts.timers, LOOK_MS);
   }
   return undefined;
 }

@@ -9,6 +9,7 @@ import {
   type NodeId,
   type SkeinError,
   skeinError,
+  sleep,
   type TraceContext,
 } from '../../contracts/index.ts';
 import {
@@ -79,7 +80,7 @@ export class Router {
       const isHopeless = triedMs >= NO_HOST_MS && !host.mayHaveHost;
       if (tries >= TRIES_MAX || triedMs >= message.timeoutMs || isHopeless)
         return notDelivered(unreached(host, message.key, { tries, reason }));
-      await new Promise<void>((resolve) => void timers.after(waitMs, resolve));
+      await sleep(timers, waitMs);
     }
   }
 

@@ -5,7 +5,6 @@
  */
 import Type from 'typebox';
 import { fits, type Json, LIMITS, type Result, type TenantId } from '../../contracts/index.ts';
-import { CALLS } from '../call-table.ts';
 import { type Capability, denied, malformed, resourceId } from './capability.ts';
 
 /** A message of a skill to a virtual actor. */
@@ -39,8 +38,6 @@ const isName = (given: unknown): given is string =>
   typeof given === 'string' && given.length > 0 && given.length <= 64 && !given.startsWith('$');
 
 export const actor: Capability<'actor'> = {
-  name: 'actor',
-  calls: Object.keys(CALLS.actor),
   effective: (asked, granted) =>
     asked && granted
       ? { kinds: asked.kinds.filter((name) => granted.kinds.includes(name)) }

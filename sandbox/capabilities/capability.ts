@@ -70,9 +70,6 @@ type Asked<C extends CapabilityName> = Capabilities[C];
 type Granted<C extends CapabilityName> = CapabilityGrants[C];
 
 export interface Capability<C extends CapabilityName = CapabilityName> {
-  readonly name: C;
-  /** The names of its calls after the dot, as in `CALLS`. */
-  readonly calls: readonly string[];
   /** Manifest asks ∩ grants; undefined or false: denied. */
   readonly effective: (asked: Asked<C>, granted: Granted<C>) => Granted<C>;
   /** What a node without its effect does not have: `network`. */
@@ -89,7 +86,7 @@ export interface Capability<C extends CapabilityName = CapabilityName> {
     call: CapabilityCall,
     grant: NonNullable<Granted<C>>,
     effect: Effects[C],
-    others: { readonly grants: CapabilityGrants; readonly effects: HostEffects },
+    others: { readonly effects: HostEffects },
   ) => Promise<Result<Json>>;
   readonly actionOf: (call: Pick<CapabilityCall, 'name' | 'args'>) => CapabilityAction;
 }

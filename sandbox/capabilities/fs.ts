@@ -5,7 +5,6 @@
  */
 import { posix } from 'node:path';
 import type { Json, Result } from '../../contracts/index.ts';
-import { CALLS } from '../call-table.ts';
 import { type FileRequest, readFileRequest } from '../files/file-request.ts';
 import { type Capability, denied, malformed, resourceId } from './capability.ts';
 
@@ -21,8 +20,6 @@ const namedPath = (path: unknown): string =>
 const opOf = (name: string): string => name.slice('fs.'.length);
 
 export const fs: Capability<'fs'> = {
-  name: 'fs',
-  calls: Object.keys(CALLS.fs),
   effective: (asked, granted) => {
     if (!asked || !granted) return undefined;
     return asked === 'write' && granted === 'write' ? 'write' : 'read';

@@ -7,7 +7,6 @@ import Type, { type Static } from 'typebox';
 import { failure, fits, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
 import type { HttpClient, HttpReply } from '../../host/index.ts';
-import { CALLS } from '../call-table.ts';
 import { checkEgress, DEFAULT_PORTS, type HttpGrant, refuseUrl } from '../egress.ts';
 import { type Redact, redactor } from '../secrets/redact.ts';
 import { filledHeaders, refuseSecrets, secretsIn } from '../secrets/secret-headers.ts';
@@ -54,8 +53,6 @@ const METHODS = ['GET', 'HEAD'];
 const ANSWER_BYTES = LIMITS.hostCallResultBytes / 2;
 
 export const http: Capability<'http'> = {
-  name: 'http',
-  calls: Object.keys(CALLS.http),
   effective: (asked, granted) => {
     if (!asked || !granted) return undefined;
     const methods: readonly string[] = asked.methods ?? METHODS;

@@ -1,6 +1,5 @@
 /** Capability `kv`: a key-value space of one skill and tenant. The space's name is the node's; a skill names only keys. */
 import { failure, LIMITS, success, type TenantId } from '../../contracts/index.ts';
-import { CALLS } from '../call-table.ts';
 import { type Capability, malformed, resourceId } from './capability.ts';
 
 /** Where the keys of a skill and tenant are. `identity`: its name, unless it is run from a folder. */
@@ -19,8 +18,6 @@ const isTerms = (terms: unknown): boolean => {
 };
 
 export const kv: Capability<'kv'> = {
-  name: 'kv',
-  calls: Object.keys(CALLS.kv),
   effective: (asked, granted) => asked === true && granted === true,
   lacks: 'key-value store',
   refuse: ({ name, args: [key, value = null, terms = {}] }) => {

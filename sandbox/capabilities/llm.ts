@@ -2,7 +2,6 @@
 import Type, { type Static } from 'typebox';
 import { fits, type Json, LIMITS, type Result } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
-import { CALLS } from '../call-table.ts';
 import {
   type ActionAttributes,
   type Capability,
@@ -103,8 +102,6 @@ export function modelFacts(
 }
 
 export const llm: Capability<'llm'> = {
-  name: 'llm',
-  calls: Object.keys(CALLS.llm),
   effective: (asked, granted) =>
     asked && granted
       ? {

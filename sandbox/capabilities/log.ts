@@ -20,8 +20,6 @@ export type LogSink = (line: LogLine) => void;
 
 /** Its lines come as frames of their own (`hosted-run.ts`), so there is no call to serve. */
 export const log: Capability<'log'> = {
-  name: 'log',
-  calls: [],
   /** Asked for unless the manifest says no. */
   effective: (asked, granted) => asked !== false && granted === true,
   lacks: 'log for skills',

@@ -2,7 +2,6 @@
 import type { Json, Result } from '../../contracts/index.ts';
 import { type MemoryVerb, memoryFault } from '../../contracts/schemas.ts';
 import type { MemoryOwner } from '../../store/index.ts';
-import { CALLS } from '../call-table.ts';
 import { type Capability, denied, grantedOf, malformed, resourceId } from './capability.ts';
 
 /** What a skill wants of a memory, as `skein/skill` has it. */
@@ -21,8 +20,6 @@ export interface Memories {
 const verbOf = (name: string): MemoryVerb => name.slice('memory.'.length) as MemoryVerb;
 
 export const memory: Capability<'memory'> = {
-  name: 'memory',
-  calls: Object.keys(CALLS.memory),
   effective: (asked, granted) =>
     asked && granted
       ? {

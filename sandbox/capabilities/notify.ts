@@ -1,7 +1,6 @@
 /** Capability `notify`: `ctx.notify.send({ channel, subject, text })` to a channel that the operator set up. */
 import Type, { type Static } from 'typebox';
 import { fits, LIMITS } from '../../contracts/index.ts';
-import { CALLS } from '../call-table.ts';
 import { type Capability, denied, grantedOf, malformed, resourceId } from './capability.ts';
 
 const NoteSchema = Type.Object(
@@ -15,8 +14,6 @@ const NoteSchema = Type.Object(
 const isNote = fits(NoteSchema);
 
 export const notify: Capability<'notify'> = {
-  name: 'notify',
-  calls: Object.keys(CALLS.notify),
   effective: (asked, granted) =>
     asked && granted
       ? {

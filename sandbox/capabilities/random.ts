@@ -1,11 +1,8 @@
 /** Capability `random`: `ctx.random.bytes(n)` gives n bytes of the operating system's entropy as base64. `Math.random` is seeded. */
 import { LIMITS, success } from '../../contracts/index.ts';
-import { CALLS } from '../call-table.ts';
 import { type Capability, malformed } from './capability.ts';
 
 export const random: Capability<'random'> = {
-  name: 'random',
-  calls: Object.keys(CALLS.random),
   effective: (asked, granted) => (asked === true && granted === true ? true : undefined),
   lacks: 'source of chance for skills',
   refuse: ({ args: [count] }) =>

@@ -4,12 +4,9 @@
  * says `reveal`: from then on it is the skill's, and on the tape of the run.
  */
 import { success } from '../../contracts/index.ts';
-import { CALLS } from '../call-table.ts';
 import { type Capability, denied, resourceId } from './capability.ts';
 
 export const secret: Capability<'secret'> = {
-  name: 'secret',
-  calls: Object.keys(CALLS.secret),
   effective: (asked, granted) => {
     if (!asked || !granted) return undefined;
     const names = asked.names.filter((name) => granted.names.includes(name));

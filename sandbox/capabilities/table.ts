@@ -1,4 +1,4 @@
-/** The table of capabilities: all there are. A row here, one in `CALLS` and one in each schema make a capability. */
+/** The table of capabilities: all there are. A row here, one in `CALLS`, one in `ACTIONS` and one in each schema make a capability. */
 
 import type { CapabilityName } from '../call-table.ts';
 import { actor } from './actor.ts';

@@ -13,7 +13,7 @@ export async function serveFile(
   switch (request.op) {
     case 'read': {
       const read = await jail.read(path, LIMITS.fileBytes);
-      return read.ok ? textOf(read.value, request.encoding) : read;
+      return read.ok ? fileText(read.value, request.encoding) : read;
     }
     case 'write': {
       const bytes = Buffer.from(request.data, request.encoding);
@@ -53,7 +53,8 @@ async function writeInNewFolder(
 
 const nothing = (result: Result<void>): Result<Json> => (result.ok ? success(null) : result);
 
-function textOf(bytes: Buffer, encoding: 'utf8' | 'base64'): Result<Json> {
+/** What a skill gets of a file that it reads. Failure: HOST_CALL_INVALID. */
+export function fileText(bytes: Buffer, encoding: 'utf8' | 'base64'): Result<Json> {
   if (encoding === 'base64') return success(bytes.toString('base64'));
   try {
     return success(new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes));

@@ -3,7 +3,7 @@
  * node's receipt, once it has one. Whoever gave the order asks all members at once and again until the time is over.
  */
 
-import { type Clock, type NodeId, type Timers, within } from '../../contracts/index.ts';
+import { type Clock, type NodeId, sleep, type Timers, within } from '../../contracts/index.ts';
 import { type ActorSystem, defineActor, type RefOf } from '../../kernel/index.ts';
 import { type HaltRecord, judgeRecord, readHaltRecord, type TrustsKey } from './halt-order.ts';
 import { type HaltReceipt, readReceipt } from './halt-receipt.ts';
@@ -92,7 +92,7 @@ export function collectReceipts(
         return typeof receipt === 'string' ? failed(node, receipt) : confirmed(node, receipt);
       }
       why = answer.error.message;
-      await new Promise<void>((resolve) => void timers.after(AGAIN_MS, resolve));
+      await sleep(timers, AGAIN_MS);
     }
   };
   return Promise.all(nodes.map((node) => (node === system.node ? ofSelf(node) : ofPeer(node))));

@@ -11,6 +11,7 @@ import {
   type Random,
   type Result,
   type SkeinError,
+  sleep,
   success,
   type Timers,
 } from '../../contracts/index.ts';
@@ -281,6 +282,6 @@ export class KillSwitch {
 
   async #later(delayMs: number): Promise<void> {
     if (this.#isClosed) await new Promise(() => undefined);
-    await new Promise<void>((resolve) => void this.#options.timers.after(delayMs, resolve));
+    await sleep(this.#options.timers, delayMs);
   }
 }

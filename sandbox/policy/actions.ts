@@ -1,5 +1,5 @@
 /**
- * Every action that a policy can speak of: the one place to add to when a capability comes. A row says what the action is done
+ * Every action that a policy can speak of. A row says what the action is done
  * to, which facts of the call the policy sees in `context`, its risk unless the policy says otherwise, and whether it changes
  * something outside. An action without a row is denied. The Cedar schema is made from the rows.
  *

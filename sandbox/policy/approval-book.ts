@@ -11,6 +11,7 @@ import {
   type Json,
   type Result,
   success,
+  turns,
 } from '../../contracts/index.ts';
 import {
   type Approval,
@@ -65,7 +66,7 @@ export class ApprovalBook {
   readonly #approvals = new Map<string, Approval>();
   #sequence = 0;
   #loaded: Promise<Result<null>> | undefined;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = turns(1);
 
   constructor(parts: ApprovalBookParts) {
     this.#parts = parts;
@@ -238,7 +239,7 @@ export class ApprovalBook {
   }
 
   #next<T>(work: (terms: ApprovalTerms) => Promise<Result<T>>): Promise<Result<T>> {
-    const turn = this.#last.then(async () => {
+    return this.#inTurn(async () => {
       this.#loaded ??= this.#load();
       const loaded = await this.#loaded;
       if (!loaded.ok) {
@@ -248,8 +249,6 @@ export class ApprovalBook {
       const terms = await this.#parts.terms();
       return terms.ok ? work(terms.value) : terms;
     });
-    this.#last = turn.catch(() => undefined);
-    return turn;
   }
 
   async #load(): Promise<Result<null>> {

@@ -4,7 +4,7 @@
  * thread that cannot reach the node's policy has none, and denies.
  */
 
-import type { CapabilityGrants, Result } from '../../contracts/index.ts';
+import { type CapabilityGrants, LIMITS, type Result } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, AskResult, RefOf } from '../../kernel/index.ts';
 import type { approvalActor } from './approval-actor.ts';
 import type { auditActor } from './audit-actor.ts';
@@ -98,6 +98,7 @@ export class PolicyAgent {
   }
 
   decide(request: PolicyRequest, grants: CapabilityGrants) {
+    this.#usedAtMs = this.#system.clock.monotonicMs();
     const inForce = this.#inForce;
     if (!inForce) return refusal(request, 'the node’s policy cannot be reached from this thread');
     switch (inForce.kind) {
@@ -141,19 +142,18 @@ export class PolicyAgent {
 
   #take(answer: AskResult<PolicyInForce>): void {
     if (answer.kind === 'answered') {
-      if (answer.value.generation >= (this.#inForce?.generation ?? 0)) this.#set(answer.value);
-    } else if (answer.error.code !== 'ASK_TIMEOUT') this.#set(undefined);
+      if (answer.value.generation >= (this.#inForce?.generation ?? 0)) this.#inForce = answer.value;
+    } else if (answer.error.code !== 'ASK_TIMEOUT') this.#inForce = undefined;
   }
 
-  #set(inForce: PolicyInForce | undefined): void {
-    this.#inForce = inForce;
-  }
-
-  /** Ends when nothing has run here for a while; the next run fetches the policy again. */
+  /** Ends when no call can be under way here any more; the next run fetches the policy again. */
   async #follow(): Promise<void> {
     const { clock } = this.#system;
     this.#isFollowing = true;
-    while (this.#inForce && clock.monotonicMs() - this.#usedAtMs < 2 * FOLLOW_MS) {
+    while (
+      this.#inForce &&
+      clock.monotonicMs() - this.#usedAtMs < LIMITS.skillWallMsMax + FOLLOW_MS
+    ) {
       const { generation } = this.#inForce;
       const asked = this.#system.ask(this.#ref, 'after', generation, { timeoutMs: FOLLOW_MS });
       this.#take(await asked);

@@ -31,6 +31,12 @@ export async function sendMail(
   if (!checked.ok) return checked;
   const password = secret === undefined ? undefined : secrets.find(secret);
   if (password?.ok === false) return password;
+  const { hosts = [] } = password?.value ?? {};
+  if (
+    hosts.length > 0 &&
+    !hosts.some((each) => [host, server.hostname].includes(each.toLowerCase()))
+  )
+    return failure('SECRET_UNAVAILABLE', { name: secret ?? '', reason: `it is not for ${host}` });
   const { createTransport } = await import('nodemailer');
   const transport = createTransport({
     ...{ host: checked.value.address, port, secure: server.protocol === 'smtps:' },

@@ -1,6 +1,8 @@
 /** The models of a node, for capability `llm`: endpoints of providers, and of machines nearby. */
+
 import Type, { type Static } from 'typebox';
 import {
+  type Failure,
   failure,
   fits,
   type Json,
@@ -165,12 +167,7 @@ export class ModelService implements Models {
       this.#parts,
     );
     if (pieces?.isTooLong) return tooLong(service);
-    if (!posted.ok) {
-      const { mayCost } = posted.error.details as { readonly mayCost?: true };
-      if (posted.error.code === 'SERVICE_FAILED' && !mayCost)
-        this.#bounds.get(asked.model)?.takeBack();
-      return posted;
-    }
+    if (!posted.ok) return this.#failed(asked.model, posted);
     // Some answer in one piece all the same.
     const text = pieces?.isBegun ? pieces.end() : posted.value;
     if (text === undefined)
@@ -205,14 +202,9 @@ export class ModelService implements Models {
       { body, timeoutMs, maxBytes: STREAM_BYTES, signal },
       this.#parts,
     );
-    if (!posted.ok) return posted;
+    if (!posted.ok) return this.#failed(asked.model, posted);
     const answer = parsed(posted.value, isVectors);
-    if (answer?.data.length !== texts.length)
-      return failure('SERVICE_FAILED', {
-        service,
-        reason: 'it answered something else',
-        mayCost: true,
-      });
+    if (answer?.data.length !== texts.length) return somethingElse(service);
     const inputTokens = answer.usage?.prompt_tokens ?? aboutTokens(texts);
     this.#parts.onUse({ model: asked.model, tenant, inputTokens, outputTokens: 0 });
     const inOrder = answer.data.toSorted((one, other) => one.index - other.index);
@@ -222,6 +214,13 @@ export class ModelService implements Models {
     if (JSON.stringify(result).length < VECTORS_BYTES) return success(result);
     const reason = `the vectors of ${texts.length} texts are more than ${VECTORS_BYTES} bytes: ask for fewer at once`;
     return failure('SERVICE_REFUSED', { service, reason, mayCost: true });
+  }
+
+  /** A request that has reached nobody does not count against the bound. */
+  #failed(model: string, failed: Failure): Failure {
+    const { mayCost } = failed.error.details as { readonly mayCost?: true };
+    if (failed.error.code === 'SERVICE_FAILED' && !mayCost) this.#bounds.get(model)?.takeBack();
+    return failed;
   }
 
   #admit(name: string, service: string): Result<LlmModel> {
@@ -237,12 +236,7 @@ export class ModelService implements Models {
     { model, tenant, messages, tools = [] }: Completion,
     { service, provider }: { readonly service: string; readonly provider: string },
   ): Result<Json> {
-    if (!answer)
-      return failure('SERVICE_FAILED', {
-        service,
-        reason: 'it answered something else',
-        mayCost: true,
-      });
+    if (!answer) return somethingElse(service);
     const [choice] = answer.choices;
     // What a provider has coded once more is plain only now.
     const redact = redactor(this.#parts.secrets.values());
@@ -309,3 +303,6 @@ function parsed<T>(
     return undefined;
   }
 }
+
+const somethingElse = (service: string) =>
+  failure('SERVICE_FAILED', { service, reason: 'it answered something else', mayCost: true });

@@ -10,8 +10,8 @@ import type { Json, Result, StructuredOutcome, TenantId } from '../../contracts/
 import { realPorts } from '../../host/index.ts';
 import { defineActor } from '../../kernel/index.ts';
 import { type SkeinNode, startNode } from '../../runtime/index.ts';
-import { classify } from '../../sandbox/index.ts';
 import { buildPackage } from '../support/built-package.ts';
+import { classify } from '../support/verdicts.ts';
 import { type EgressDocument, runEgressCases } from './cases/egress.ts';
 import { type FrameDocument, runFrames, runMutations } from './cases/frames.ts';
 import { type LedgerDocument, runLedgerCases } from './cases/ledger.ts';

@@ -90,17 +90,16 @@ faults:
     const onlyOneCrash: MakeChecker = (report) => {
       const crashed = new Set<string>();
       return {
-        name: 'only one crash',
         hear: (fact) => {
           if (fact.kind === 'loss') crashed.add(fact.what);
-          if (crashed.size > 1) report('only one crash', [...crashed].join(', '));
+          if (crashed.size > 1) report('restarts', [...crashed].join(', '));
         },
         finish: () => undefined,
       };
     };
     const how = { seed: 1, forMs: 20_000, plan: plan(text), checkers: [onlyOneCrash] };
     const shrunk = await shrink(how);
-    expect(shrunk).toMatchObject({ invariant: 'only one crash', nodes: 2, forMs: 9_500 });
+    expect(shrunk).toMatchObject({ invariant: 'restarts', nodes: 2, forMs: 9_500 });
     expect(shrunk?.schedule.map(({ fault, target }) => `${fault} ${target}`)).toEqual([
       'crash-node n-1',
       'crash-node n-2',

@@ -1,4 +1,5 @@
 /** A sandbox with real host processes for the tests in `tests/security`, and one line to run hostile code in it. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type {
   CapabilityGrants,
@@ -11,7 +12,6 @@ import type {
 import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
 import { realClock, realProcesses, realTimers } from '../../host/index.ts';
 import {
-  classify,
   type EffectTape,
   grantsPolicy,
   type HostEffects,
@@ -24,6 +24,7 @@ import {
   type Tier,
 } from '../../sandbox/index.ts';
 import { until } from './until.ts';
+import { classify } from './verdicts.ts';
 
 export interface AttackOptions {
   readonly input?: Json;

@@ -1,4 +1,5 @@
 /** Gates for a node that runs. */
+import { sleep } from '../../../contracts/index.ts';
 import type { NodeStatus } from '../../skein-node.ts';
 import { fail, type Gate, type GateResult, type GateWorld, pass, skip } from './gate.ts';
 
@@ -51,7 +52,7 @@ export const sandboxesGate = running('sandboxes', async (first, world) => {
         `no warm host on ${cold.join(', ')}`,
         'Look at the node’s log for why host processes do not start; memory may be short.',
       );
-    await new Promise<void>((resolve) => timers.after(LOOK_MS, resolve));
+    await sleep(timers, LOOK_MS);
   }
   return skip(NO_NODE);
 });

@@ -67,6 +67,7 @@ describe('a fault plan with a mistake', () => {
     [drawn('draw: { faults: [loss] }\nworld: { nodes: { min: 3, max: 2 } }'), '/world/nodes/min'],
     [drawn('draw: { faults: [loss] }\nworld: { threads: -1 }'), '/world/threads'],
     [drawn('draw: { faults: [loss] }\nsometimes: [a miracle]'), '/sometimes/0'],
+    [drawn('draw: { faults: [loss] }\nverify: [order, oder]'), '/verify/1'],
     ['a: [', 'plan.yaml'],
     ['', 'plan.yaml'],
   ])('is refused with its place: %j', (text, place) => {

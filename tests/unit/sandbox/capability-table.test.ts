@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { CapabilityGrants, TenantId } from '../../../contracts/index.ts';
 import { GrantSchema } from '../../../contracts/schemas.ts';
 import { CapabilitySchema } from '../../../contracts/skill.ts';
-import { CALLS, CAPABILITY_NAMES, type CapabilityName } from '../../../sandbox/call-table.ts';
+import { CALLS, CAPABILITY_NAMES } from '../../../sandbox/call-table.ts';
 import { type Capability, RESOURCE_ID_MAX } from '../../../sandbox/capabilities/capability.ts';
 import { CAPABILITIES } from '../../../sandbox/capabilities/table.ts';
 import { actionOf, effectiveGrants, serveCall } from '../../../sandbox/capability.ts';
@@ -25,10 +25,6 @@ it('is the same in the manifest, the grants, the calls and the bodies', () => {
   expect(Object.keys(CALLS).sort()).toEqual(names);
   expect(Object.keys(CapabilitySchema.properties).sort()).toEqual(names);
   expect(Object.keys(GrantSchema.properties).sort()).toEqual(names);
-  for (const [name, row] of Object.entries(CAPABILITIES)) {
-    expect(row.name).toBe(name);
-    expect(row.calls).toEqual(Object.keys(CALLS[name as CapabilityName]));
-  }
 });
 
 describe.each(CAPABILITY_NAMES)('%s', (name) => {
@@ -44,7 +40,7 @@ describe.each(CAPABILITY_NAMES)('%s', (name) => {
 });
 
 describe.each(callable)('each call of %s', (name) => {
-  const { calls } = CAPABILITIES[name];
+  const calls = Object.keys(CALLS[name]);
 
   it.each(calls)('%s is denied without a grant, and without a body behind it', async (call) => {
     const denied = {

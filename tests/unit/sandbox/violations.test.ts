@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { failure, success } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
-import { classify } from '../../../sandbox/index.ts';
 import { exitFailure, exitOfDeath, resultOf } from '../../../sandbox/violations.ts';
+import { classify } from '../../support/verdicts.ts';
 
 const module = { source: '' };
 const facts = { skill: 'orders', module, resources: DEFAULT_RESOURCES, callError: () => undefined };
