@@ -472,5 +472,5 @@ export function calledOn(route: Route, path: string): Pick<Call, 'path' | 'name'
 export const isOfNodes = ({ group }: Route): boolean => OF_NODES.has(group);
 const OF_NODES: ReadonlySet<unknown> = new Set([
   ...[activityOfGroup, actorsOfGroup, alertsOfGroup, approvalsOfGroup, backUpGroup],
-  ...[queryGroup, traceOfGroup, whoeverHas],
+  ...[everyNode, nodeNamed, queryGroup, traceOfGroup, whoeverHas],
 ]);

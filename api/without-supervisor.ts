@@ -18,6 +18,7 @@ export async function answerTogether(
   const route = routeOf(method, path);
   const isStatus = path === '/v1/status';
   if (!isStatus && (!route || !isOfNodes(route))) return undefined;
+  if (path.startsWith('/v1/nodes/self/')) return undefined;
   const nodes = await nodesIn(dataDir);
   if (isStatus) return success(statusOf(dataDir, nodes));
   const group: NodesOfGroup = {

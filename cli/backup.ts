@@ -6,7 +6,7 @@ import { clientOf, whatRuns } from './running.ts';
 
 export async function backupCommand(given: string, { data, json }: GlobalOptions): Promise<number> {
   const folder = resolve(given);
-  const isRunning = (await whatRuns(data)) !== undefined;
+  const isRunning = (await whatRuns(data, clientOf(data))) !== undefined;
   const copied = isRunning
     ? await clientOf(data).post<BackedUp>('/v1/backups', { folder })
     : await backUpStopped(resolve(data), folder);

@@ -1,4 +1,5 @@
 /** `skein chaos`: faults on the nodes that run, undone by themselves, with a report of what they did to answers and runs. */
+
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import {
@@ -27,6 +28,7 @@ import {
   red,
   reportError,
 } from './output.ts';
+import { onStopSignal } from './stop-signals.ts';
 
 export interface ChaosOptions extends GlobalOptions {
   readonly seed?: number;
@@ -81,11 +83,11 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
   const [name = 'plan'] = /[A-Za-z0-9][\w-]{0,60}/.exec(basename(profile)) ?? [];
   const run = { ...request.value, labels: { experiment: name } };
   const stop = new AbortController();
-  process.once('SIGINT', () => {
+  onStopSignal((_, isAgain) => {
+    if (isAgain) process.exit(130);
     printNote(
       'stopping: all faults are undone first; Ctrl-C again leaves them to end by themselves',
     );
-    process.once('SIGINT', () => process.exit(130));
     stop.abort(userName());
   });
   const startedMs = realPorts.clock.monotonicMs();

@@ -19,6 +19,7 @@ import { realPorts } from '../host/index.ts';
 import { printJson, printLine, printNote, reportError } from './output.ts';
 import type { RunOptions } from './run.ts';
 import { clientOf } from './running.ts';
+import { onStopSignal } from './stop-signals.ts';
 
 interface Begun {
   readonly runId: RunId;
@@ -75,8 +76,11 @@ export async function beginEach(
     if (line !== undefined && result) teller.tell(line, await result);
   };
   const stopped = new AbortController();
-  for (const [signal, code] of Object.entries({ SIGINT: 130, SIGTERM: 143 }))
-    process.once(signal, () => stopped.abort(code));
+  onStopSignal((signal, isAgain) => {
+    const code = signal === 'SIGINT' ? 130 : 143;
+    if (isAgain) process.exit(code);
+    stopped.abort(code);
+  });
   let line = 0;
   let rest = '';
   try {

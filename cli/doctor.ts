@@ -112,8 +112,8 @@ function accessOf(
   const url = nats ?? running?.nats;
   if (url === undefined) return undefined;
   const isSame = url === running?.nats;
-  const credsFile = natsCreds ?? (isSame ? running?.natsCredsFile : undefined);
-  const caFile = natsCa ?? (isSame ? running?.natsCaFile : undefined);
+  const credsFile = natsCreds ?? (isSame ? (running?.natsCredsFile ?? kept?.natsCreds) : undefined);
+  const caFile = natsCa ?? (isSame ? (running?.natsCaFile ?? kept?.natsCa) : undefined);
   const key = inspectNodeKey(options.data);
   return {
     url: urlToDial(url, kept),

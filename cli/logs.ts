@@ -45,7 +45,8 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
     if (!found.ok) return reportError(found.error, json);
     const texts = found.value.map((line) => JSON.stringify(line));
     const fresh = found.value.filter((_, at) => !told.has(texts[at] ?? ''));
-    if (about?.ok === false && fresh.length === 0) return reportError(about.error, json);
+    if (about?.ok === false && told.size + fresh.length === 0)
+      return reportError(about.error, json);
     if (json) fresh.forEach(printJson);
     else if (fresh.length > 0)
       for (const line of counted(await withNodeNames(fresh, data))) printLine(line);

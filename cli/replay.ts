@@ -2,6 +2,7 @@
  * Runs that were, once more: `skein replay` repeats their calls from the record without asking anything outside, `skein export` lets that happen on
  * another machine, and `skein fork` begins a new run in the middle of an old one.
  */
+
 import { existsSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
@@ -44,7 +45,7 @@ import {
   shortTime,
 } from './output.ts';
 import { readInput, requestOf } from './run.ts';
-import { whatRuns } from './running.ts';
+import { clientOf, whatRuns } from './running.ts';
 import { followCommand } from './runs.ts';
 
 export interface ReplayRunOptions extends GlobalOptions {
@@ -166,7 +167,7 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
   const { runId, kept, steps } = forked.value;
   const taken = kept.length > 0 ? `takes over ${kept.join(', ')}, and ` : '';
   printNote(folded(`${runId} ${taken}does ${steps.join(', ')}`, 2));
-  if (await whatRuns(data)) return followCommand(runId, options);
+  if (await whatRuns(data, clientOf(data))) return followCommand(runId, options);
   if (json) printJson(forked.value);
   else printLine(`${runId} begins once a node runs there: skein up`);
   return 0;

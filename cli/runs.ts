@@ -1,4 +1,3 @@
-/** `skein runs`: what ran, how one run stands, and what can be done with it: follow, cancel, pause, resume, retry. */
 import { ControlClient } from '../api/control-client.ts';
 import {
   failure,
@@ -413,7 +412,7 @@ export async function steerCommand(
   const wanted = ids.length > 0 ? success(ids) : await failedRuns(options);
   if (!wanted.ok) return reportError(wanted.error, json);
   const goesOn = wish === 'resume' || wish === 'retry';
-  const isAway = goesOn && (await whatRuns(options.data)) === undefined;
+  const isAway = goesOn && (await whatRuns(options.data, clientOf(options.data))) === undefined;
   const done = isAway ? `${DONE[wish]}, once a node runs there: skein up` : DONE[wish];
   let exitCode = 0;
   let count = 0;

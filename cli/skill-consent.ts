@@ -65,7 +65,8 @@ export async function grantsFor(
 }
 
 /** Whether a host is this machine. */
-export const isOwnMachine = (host: string): boolean => /^(localhost|127\.|\[::1\])/.test(host);
+export const isOwnMachine = (host: string): boolean =>
+  /^(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/.test(host);
 
 /** Where a skill takes any host, those that its input names are meant. Who names a host of this machine means that too. */
 function narrowed(wish: unknown, input: unknown): unknown {

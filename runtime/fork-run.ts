@@ -3,6 +3,7 @@ import {
   dependenciesOf,
   type RunDefinition,
   type RunEvent,
+  type RunStarted,
   reachesOut,
   runStream,
   skillsOf,
@@ -116,7 +117,8 @@ export async function forkRun(
   if (written?.ok === false) return written;
   const runId = newRunId(system.random);
   const { context, correlationId } = beginTrace(system, runId);
-  const { context: _, ...started } = record.started;
+  // One that came from another node says when it began there.
+  const { context: _, atMs: __, ...started }: RunStarted & { atMs?: number } = record.started;
   const packages = Object.values(skills).flatMap((each) => ('hash' in each ? each : []));
   const events: RunEvent[] = [
     {

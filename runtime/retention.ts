@@ -3,7 +3,7 @@
  * them sooner. Once in the life of a node it also looks for damage among the events that its opening did not judge.
  */
 import { runStream } from '../actors/index.ts';
-import type { TimerHandle, Timers } from '../contracts/index.ts';
+import { reasonOf, type TimerHandle, type Timers, within } from '../contracts/index.ts';
 import { traceStream } from './kept-traces.ts';
 import type { Keeping, RunIndex, RunSummary } from './run-index.ts';
 import { ValueMover, type ValueMoverParts } from './value-mover.ts';
@@ -61,8 +61,14 @@ export class Retention {
   }
 
   async #look(): Promise<void> {
-    await this.tidy();
-    if (!this.#isChecked && !this.#isClosed) await this.#check();
+    try {
+      await this.tidy();
+      if (!this.#isChecked && !this.#isClosed) await this.#check();
+    } catch (thrown) {
+      // The table of runs is on a disk that may be full.
+      if (!this.#isClosed)
+        this.#parts.log.warn('the journal could not be tidied', { reason: reasonOf(thrown) });
+    }
     if (!this.#isClosed) this.#timer = this.#parts.timers.after(EVERY_MS, () => void this.#look());
   }
 
@@ -114,8 +120,11 @@ export class Retention {
   }
 
   async #check(): Promise<void> {
-    const { journal, log } = this.#parts;
-    const verified = await journal.verify(PAUSE_MS);
+    const { journal, timers, log } = this.#parts;
+    const verifying = journal.verify(PAUSE_MS);
+    while (!this.#isClosed && (await within(timers, EVERY_MS, verifying)) === 'late')
+      await this.#mover.round(() => this.#isClosed, false);
+    const verified = await verifying;
     if (this.#isClosed) return;
     this.#isChecked = true;
     if (!verified.ok)

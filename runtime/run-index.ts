@@ -2,6 +2,7 @@
  * What is looked for among the runs of a node: a row each, in a table that follows the journal. It holds nothing that the journal does not
  * say; one that is missing, damaged or of another journal is made anew.
  */
+
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import type { RunEvent } from '../actors/index.ts';
 import {
@@ -18,7 +19,7 @@ import {
   type TenantId,
   type Timers,
 } from '../contracts/index.ts';
-import { type JournalReading, openView, unavailable, valuesIn } from '../store/index.ts';
+import { hashesIn, type JournalReading, openView, unavailable, valuesIn } from '../store/index.ts';
 
 /** One line about a run. */
 export interface RunSummary {
@@ -215,7 +216,7 @@ export class RunIndex {
     );
   }
 
-  /** Runs that have been over for longer than they are kept, oldest first. `isAll`: however short they have been. */
+  /** Runs that have been over for longer than they are kept, oldest first. */
   async expired(
     { succeededMs, failedMs }: Keeping,
     nowMs: number,
@@ -367,11 +368,9 @@ export class RunIndex {
   /** A package stands once for all its runs: it would not be worth its way to the store. */
   #speak(run: string, body: Json): void {
     const speak = this.#sql('INSERT OR IGNORE INTO spoken VALUES (?, ?, ?)');
-    for (const [field, part] of Object.entries(Object(body) as Record<string, Json>))
-      for (const { hash, bytes } of valuesIn(part)) {
-        const isPackage = field === 'packages' || field === 'skills';
-        speak.run(hash, run, bytes >= LIMITS.movedValueBytes && !isPackage ? 1 : 0);
-      }
+    for (const hash of packagesIn(body)) speak.run(hash, run, 0);
+    for (const { hash, bytes } of valuesIn(body))
+      speak.run(hash, run, bytes >= LIMITS.movedValueBytes ? 1 : 0);
   }
 
   #apply({ stream, type, body, atMs: writtenAtMs }: RecordedEvent): void {
@@ -438,3 +437,9 @@ export class RunIndex {
     }
   }
 }
+
+/** Hashes of the packages that an event speaks of: of a run that begins, or that goes on with others. */
+export const packagesIn = (body: Json): readonly string[] => {
+  const { packages = [], skills = [] } = Object(body) as Readonly<Record<string, Json>>;
+  return hashesIn([packages, Object.values(Object(skills) as Record<string, Json>)]);
+};

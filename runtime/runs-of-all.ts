@@ -200,6 +200,9 @@ export class RunsOfAll implements RunControl {
     );
     if (query.kind === 'runs' && !own.ok) return own;
     if (good.length === 0) {
+      // Whoever has the run may know why it cannot be read.
+      const unread = answers.find((each) => !each.ok && OF_STORE.has(each.error.code));
+      if (unread) return unread;
       const away = others.findIndex((each) => !each.ok && each.error.code !== 'RUN_NOT_FOUND');
       const run = 'run' in query ? query.run : String((query as { runId?: unknown }).runId);
       return away < 0 ? own : unsure(run, asked[away] as NodeId);
@@ -223,10 +226,12 @@ export class RunsOfAll implements RunControl {
   };
 
   readonly approvals: NodeApprovals = {
-    list: async (limit = APPROVALS_MAX) => {
-      const own = await this.#parts.approvals.list(limit);
+    list: async (limit = APPROVALS_MAX, tenant) => {
+      const own = await this.#parts.approvals.list(limit, tenant);
       if (!own.ok) return own;
-      const all = [...own.value, ...(await this.#approvalsElsewhere())];
+      const isMeant = ({ request }: ApprovalView): boolean =>
+        tenant === undefined || request.principal.tenant === tenant;
+      const all = [...own.value, ...(await this.#approvalsElsewhere()).filter(isMeant)];
       return success(newestApprovals(all).slice(0, limit));
     },
     show: async (approval) => {
@@ -371,6 +376,7 @@ const silent = (run: string, node: NodeId): Result<never> => {
   return failure('RUN_INTERRUPTED', { runId: run as RunId, reason });
 };
 
+const OF_STORE: ReadonlySet<string> = new Set(['STORE_UNAVAILABLE', 'CONTENT_DAMAGED']);
 const NOT_HERE: ReadonlySet<string> = new Set(['RUN_NOT_FOUND', 'RUN_INTERRUPTED', 'PEER_AWAY']);
 
 /** Of a run that has moved its earlier nodes have older copies. */

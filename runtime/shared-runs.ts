@@ -27,6 +27,7 @@ import {
 import { type Contents, hashesIn, loadValue, partsOf, type StoredValue } from '../store/index.ts';
 import { type Entry, HomeLogs, type LogFacts, logPrefix } from './home-logs.ts';
 import { readRun } from './recall-run.ts';
+import { packagesIn } from './run-index.ts';
 
 /** Events of a run, with the values that they speak of. */
 interface Frame {
@@ -527,10 +528,4 @@ const isOverBy = ({ events }: Pick<Frame, 'events'>): boolean | undefined => {
     ['run.completed', 'run.retried', 'run.undoing'].includes(type),
   );
   return said && said.type === 'run.completed';
-};
-
-/** Hashes of the packages that an event speaks of: of a run that begins, or that goes on with others. */
-const packagesIn = (body: Json): readonly string[] => {
-  const { packages = [], skills = [] } = body as Readonly<Record<string, Json>>;
-  return hashesIn([packages, skills]);
 };

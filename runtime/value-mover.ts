@@ -40,20 +40,25 @@ export class ValueMover {
     return this.#moved.forget(hashes);
   }
 
-  /** Tries whether the store takes anything, and does what is due. */
-  async round(isClosed: () => boolean): Promise<void> {
+  /** Tries whether the store takes anything, and does what is due. `mayForget`: without it the journal stays as it is. */
+  async round(isClosed: () => boolean, mayForget = true): Promise<void> {
     const { store, node, clock, log } = this.#parts;
     if (!store) return;
     const endMs = clock.monotonicMs() + ROUND_MS;
-    const goesOn = (): boolean => !isClosed() && clock.monotonicMs() < endMs;
+    const goesOn = (): boolean => mayForget && !isClosed() && clock.monotonicMs() < endMs;
+    const asLongAs = async (work: () => Promise<Result<boolean>>): Promise<Result<boolean>> => {
+      let last: Result<boolean> = success(true);
+      while (last.ok && last.value && goesOn()) last = await work();
+      return last;
+    };
     const probed = await store.put({ name: `probes/${node}`, secret: PROBE.secret }, PROBE.bytes);
     // Where it is full, there may be room afterwards.
-    let swept = await this.#moved.sweep(store);
-    while (swept.ok && swept.value && goesOn()) swept = await this.#moved.sweep(store);
-    let moved: Result<boolean> = probed.ok ? success(true) : probed;
-    while (moved.ok && moved.value && goesOn()) moved = await this.#moveSome(store, goesOn);
+    const swept = await asLongAs(() => this.#moved.sweep(store));
+    // A name on the list of garbage may still be in a note, where a node has ended between the two.
+    const isClean = probed.ok && swept.ok && !swept.value;
+    const moved = isClean ? await asLongAs(() => this.#moveSome(store, goesOn)) : swept;
     if (isClosed()) return;
-    const problem = [moved, swept].find((each) => !each.ok)?.error.message;
+    const problem = [probed, moved].find((each) => !each.ok)?.error.message;
     if (problem !== undefined && this.problem === undefined)
       log.warn('the node is degraded: large values stay in its journal', { reason: problem });
     if (problem === undefined && this.problem !== undefined)

@@ -4,7 +4,7 @@
  */
 
 import { existsSync } from 'node:fs';
-import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { checker, failure, type Result, reasonOf, success } from '../contracts/index.ts';
 import { checkManifest } from '../contracts/schemas.ts';
@@ -65,14 +65,17 @@ export function folderPackageStore(folder: string): PackageStore {
       // Who only looks makes nothing.
       const names = existsSync(folder) ? await readdir(folder) : [];
       const added: HeldSkill[] = [];
+      // What is not told of, since a later file fails, is not known either.
+      const seen = new Map<string, string>();
       for (const name of names.filter((each) => each.endsWith('.json')).sort()) {
         const stamp = await stampOf(join(folder, name));
         if (known.get(name) === stamp) continue;
         const held = await loadFile(join(folder, name));
         if (!held.ok) return held;
-        known.set(name, stamp);
+        seen.set(name, stamp);
         added.push(held.value);
       }
+      for (const [name, stamp] of seen) known.set(name, stamp);
       const gone = [...known.keys()].filter((name) => !names.includes(name));
       for (const name of gone) known.delete(name);
       return success({ added, removed: gone.map((name) => name.replace(/\.json$/, '')) });
@@ -93,7 +96,7 @@ export function folderPackageStore(folder: string): PackageStore {
       const own = `${file}.${process.pid}.new`;
       try {
         makeFolder(folder);
-        await writeDurably(own, JSON.stringify(recordOf(held)));
+        await writeFile(own, JSON.stringify(recordOf(held)), { flush: true, mode: 0o600 });
         await rename(own, file);
         await syncFolder(folder);
         known.set(fileName(held), await stampOf(file));
@@ -143,16 +146,6 @@ async function loadFile(file: string): Promise<Result<HeldSkill>> {
   if (!published.ok) return damaged(`${published.mismatch.pointer}: ${published.mismatch.found}`);
   const isAdded = stored.isAdded === true;
   return success({ skill, isBuiltIn: false, isAdded, published: published.value });
-}
-
-async function writeDurably(file: string, text: string): Promise<void> {
-  const handle = await open(file, 'w', 0o600);
-  try {
-    await handle.writeFile(text);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }
 
 /** A rename is on the disk once its folder is. */

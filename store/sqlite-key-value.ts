@@ -180,7 +180,8 @@ async function moveAll(
   let moved = 0;
   for (let found = rows.some(prefix); found.length > 0; found = rows.some(prefix)) {
     for (const [{ space, key }, { text = 'null', expiresAtMs }] of found) {
-      const leftMs = expiresAtMs === undefined ? undefined : expiresAtMs - clock.wallMs();
+      const leftMs =
+        expiresAtMs === undefined ? undefined : Math.ceil(expiresAtMs - clock.wallMs());
       const options = { expectedRevision: 0, ...(leftMs !== undefined && { expiresInMs: leftMs }) };
       if (leftMs === undefined || leftMs > 0) {
         const given = await other.put(space, key, JSON.parse(text), options);

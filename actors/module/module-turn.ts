@@ -80,13 +80,13 @@ export async function runTurn(
   }
   const contract = contractOf(manifest, world.terms(turn.tenant));
   if (!contract.ok) return contract;
-  const { resources, grants } = contract.value;
+  const { resources } = contract.value;
   const input: TurnInput = {
     ...{ key: turn.key, cause, version },
     ...{ state: state.data, stateVersion: state.version },
   };
   const invocation = {
-    ...{ skill: found.value, tenant: turn.tenant, grants, task, attempt: 1, seed: task },
+    ...{ skill: found.value, tenant: turn.tenant, ...contract.value, task, attempt: 1, seed: task },
     input: input as unknown as Json,
     entry: {
       kind: 'actor' as const,

@@ -2,6 +2,7 @@
  * `skein demo --nodes N`: processes that meet through NATS, a run whose steps other nodes do, and a node that is killed in the middle
  * of one: the run completes, what it does outside is done once.
  */
+
 import { join } from 'node:path';
 import { ControlClient, type RunAnswer } from '../../api/index.ts';
 import { type Result, sleep } from '../../contracts/index.ts';
@@ -11,6 +12,7 @@ import type { GroupEvent } from '../../supervisor/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { bold, green, milliseconds, printJson, printLine, red, reportError } from '../output.ts';
 import { progressPrinter } from '../progress.ts';
+import { onStopSignal } from '../stop-signals.ts';
 import { showTrace } from '../trace.ts';
 import type { DemoOptions } from './demo-options.ts';
 import { type PriceFeed, startPriceFeed } from './price-feed.ts';
@@ -143,13 +145,10 @@ function eventLine(event: GroupEvent): string {
 /** The first Ctrl-C ends the nodes in order, the second at once. */
 function interruption(group: RunningGroup): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
-  let count = 0;
-  const stop = (): void => {
-    if (++count > 1) process.exit(130);
+  onStopSignal((_, isAgain) => {
+    if (isAgain) process.exit(130);
     void group.stop();
     resolve();
-  };
-  process.on('SIGINT', stop);
-  process.on('SIGTERM', stop);
+  });
   return promise;
 }

@@ -40,6 +40,8 @@ export const GOSSIP_MAIN_URL = new URL(`./gossip-thread${extension}`, import.met
 export const GOSSIP_HEAP_MIB = 128;
 const REPORT_MS = 1_000;
 const LEAVE_MS = 2_000;
+/** For a new life of the thread to hear of all who are there. */
+const CONFIRM_MS = 30_000;
 
 /** Without it the node would know nobody: it is started again for as long as it takes. */
 const STRATEGY = {
@@ -138,7 +140,19 @@ export class Members implements KeptThreads {
       else if (isReady) onExit(exit);
       else reject(new Error(`the thread ${describeThreadExit(exit)} before it was ready`));
     });
+    const before = [...this.#reports.values()].filter((each) => !isGone(each));
     await ready;
+    if (before.length > 0)
+      this.#options.timers.after(CONFIRM_MS, () => this.#giveUp(before, thread));
+  }
+
+  /** A new life of the thread says nothing of who went before it began: it has never known them. */
+  #giveUp(before: readonly MemberReport[], life: ThreadHandle): void {
+    if (this.#thread !== life) return;
+    const by = this.#options.boot.self;
+    for (const member of before)
+      if (member.node !== by && this.#reports.get(member.node) === member)
+        this.#hear({ kind: 'changed', member: { ...member, status: 'dead', by } });
   }
 
   async stop(_name: string, drainMs: number): Promise<void> {

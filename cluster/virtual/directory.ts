@@ -79,10 +79,11 @@ export class Directory {
         this.#put(change.key, change.value);
         break;
       case 'deleted':
-        this.#hosts.delete(change.key.slice(this.#hostPrefix.length));
-        this.#due.delete(change.key);
-        this.#told?.hosts.delete(change.key.slice(this.#hostPrefix.length));
-        this.#told?.due.delete(change.key);
+        for (const { hosts, due } of this.#tables) {
+          if (change.key.startsWith(this.#hostPrefix))
+            hosts.delete(change.key.slice(this.#hostPrefix.length));
+          due.delete(change.key);
+        }
         break;
       case 'caught-up':
         if (this.#told) {
@@ -99,9 +100,12 @@ export class Directory {
     if (this.#told === undefined) this.#onChange();
   }
 
+  get #tables() {
+    return [{ hosts: this.#hosts, due: this.#due }, ...(this.#told ? [this.#told] : [])];
+  }
+
   #put(key: string, value: Json): void {
-    const targets = [{ hosts: this.#hosts, due: this.#due }, ...(this.#told ? [this.#told] : [])];
-    for (const { hosts, due } of targets) {
+    for (const { hosts, due } of this.#tables) {
       if (key.startsWith(this.#hostPrefix)) hosts.set(key.slice(this.#hostPrefix.length), value);
       const entry = key.startsWith(this.#duePrefix) ? readDueEntry(value) : undefined;
       if (entry) due.set(key, entry);

@@ -57,6 +57,14 @@ const check = checker(
   }),
 );
 
+/** Among the values of runs, evidence would be forgotten with a run that has the same value. Earlier releases kept it there. */
+const APART = 'evidence.apart';
+const apart = (journal: Journal): Journal => ({
+  ...journal,
+  append: (stream, ...rest) => journal.append(`evidence/${stream}`, ...rest),
+  read: (stream, range) => journal.read(`evidence/${stream}`, range),
+});
+
 /** Of a call that was told a secret nothing is kept. */
 export async function keepEvidence(
   id: string,
@@ -72,9 +80,11 @@ export async function keepEvidence(
     { manifest, source },
     { question, answer },
   ];
-  const kept = parts.map((part) => new Contents(journal, clock).store(part as unknown as Json));
+  const kept = parts.map((part) =>
+    new Contents(apart(journal), clock).store(part as unknown as Json),
+  );
   await Promise.all(kept.map(({ written }) => written));
-  const events = kept.map(({ stored }) => ({ type: 'evidence', body: stored }));
+  const events = kept.map(({ stored }) => ({ type: APART, body: stored }));
   await journal.append(`dispute/${id}`, events, { expectedStreamSequence: 0 });
 }
 
@@ -87,8 +97,8 @@ export async function disputeFileOf(
   const reason = 'the call was told a secret, or the node ended before it had kept the evidence';
   if (kept.value.length === 0) return failure('TAPE_MISSING', { skill, reason });
   const file = { format: FORMAT, claim };
-  for (const { body } of kept.value) {
-    const part = await loadValue(body as StoredValue, journal);
+  for (const { type, body } of kept.value) {
+    const part = await loadValue(body as StoredValue, type === APART ? apart(journal) : journal);
     if (!part.ok) return part;
     Object.assign(file, part.value);
   }

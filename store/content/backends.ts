@@ -27,6 +27,7 @@ export function backendAt(address: string, log: Log): Backend {
   return address.includes('://') ? objectStore(address, log) : folder(address);
 }
 
+const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
 const NOTHING = new Uint8Array();
 
 const unless =
@@ -50,12 +51,17 @@ function folder(root: string): Backend {
         above = join(above, part);
         await fs.mkdir(above).catch(unless('EEXIST'));
       }
-      await fs.rm(partial, { force: true });
-      await fs.writeFile(partial, bytes, { flag: 'wx', flush: true }).catch(async (thrown) => {
+      // Nodes that put the same package at once write the same bytes: none takes away what another has written.
+      await using opened = await fs.open(partial, O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK);
+      try {
+        await opened.writeFile(bytes);
+        await opened.truncate(bytes.byteLength);
+        await opened.sync();
+      } catch (thrown) {
         await fs.rm(partial, { force: true });
         throw thrown;
-      });
-      await fs.rename(partial, file);
+      }
+      await fs.rename(partial, file).catch(unless('ENOENT'));
       await using parent = await fs.open(dirname(file));
       await parent.sync();
     },
@@ -63,14 +69,17 @@ function folder(root: string): Backend {
       const file = await fileOf(name);
       try {
         // Whoever opens a pipe waits for its writer.
-        await using opened = await fs.open(file, constants.O_RDONLY | constants.O_NONBLOCK);
+        await using opened = await fs.open(file, O_RDONLY | O_NONBLOCK);
         const stats = await opened.stat();
         return stats.isFile() && stats.size <= maxBytes ? await opened.readFile() : NOTHING;
       } catch (thrown) {
         return unless('ENOENT')(thrown);
       }
     },
-    remove: async (name) => fs.rm(await fileOf(name), { force: true }),
+    remove: async (name) => {
+      for (const ending of ['', '.partial'])
+        await fs.rm(`${await fileOf(name)}${ending}`, { force: true });
+    },
   };
 }
 
@@ -95,8 +104,9 @@ function objectStore(address: string, log: Log): Backend {
     return objects;
   };
   const call = async <T>(signal: AbortSignal, run: (of: ObjectStore) => Promise<T>): Promise<T> => {
-    const givenUp = new Promise<never>((_, fail) => signal.addEventListener('abort', fail));
     if (nats?.isConnected() === false) await close();
+    signal.throwIfAborted();
+    const givenUp = new Promise<never>((_, fail) => signal.addEventListener('abort', fail));
     try {
       return await Promise.race([Promise.resolve(objects ?? open(signal)).then(run), givenUp]);
     } catch (thrown) {

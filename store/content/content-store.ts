@@ -2,6 +2,7 @@
  * The store that an operator has named for what is large. It is not trusted, and may be away: it is given nothing but ciphertext (AES-256-GCM), nothing
  * that it has changed is handed on, and no call waits long for it.
  */
+
 import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
 import {
   failure,
@@ -11,6 +12,7 @@ import {
   shownStore,
   success,
   type Timers,
+  turns,
   within,
 } from '../../contracts/index.ts';
 import { type Backend, backendAt } from './backends.ts';
@@ -40,7 +42,8 @@ export class ContentStore {
   readonly #backend: Backend;
   readonly #timers: Timers;
   /** One call at a time: a disk that hangs would otherwise take all the threads that the journal needs too. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = turns(1);
+  readonly #waiting = new Set<() => void>();
   #underWay: AbortController | undefined;
   #isClosed = false;
 
@@ -95,28 +98,32 @@ export class ContentStore {
     await this.#backend.close?.();
   }
 
-  async #call<T>(bytes: number, run: (signal: AbortSignal) => Promise<T>): Promise<Result<T>> {
+  /** Its time counts from its turn on. When one is late, those that wait behind it are told so too. */
+  #call<T>(bytes: number, run: (signal: AbortSignal) => Promise<T>): Promise<Result<T>> {
     const away = (reason: string) => failure('STORE_UNAVAILABLE', { store: this.shown, reason });
-    const silent = away('it does not answer');
-    if (this.#underWay?.signal.aborted) return silent;
-    const giving = new AbortController();
-    const done = this.#last.then(async () => {
-      if (giving.signal.aborted || this.#isClosed) return silent;
+    const { promise, resolve } = Promise.withResolvers<Result<T>>();
+    const refuse = (): void => resolve(away('it does not answer'));
+    const turn = async (): Promise<void> => {
+      if (!this.#waiting.delete(refuse) || this.#isClosed) return refuse();
+      const giving = new AbortController();
       this.#underWay = giving;
-      const settled = await run(giving.signal).then(success, (thrown) =>
+      const done = run(giving.signal).then(success, (thrown) =>
         away(reasonOf(thrown).replace(/^\w*(Error|Exception): /, '')),
       );
+      const timeoutMs = CALL_MS + Math.ceil((bytes / 2 ** 20) * MIB_MS);
+      if ((await within(this.#timers, timeoutMs, done)) === 'late') {
+        for (const each of [refuse, ...this.#waiting]) each();
+        this.#waiting.clear();
+        giving.abort();
+      }
+      resolve(await done);
       this.#underWay = undefined;
-      return settled;
-    });
-    this.#last = done;
-    const answer = await within(
-      this.#timers,
-      CALL_MS + Math.ceil((bytes / 2 ** 20) * MIB_MS),
-      done,
-    );
-    if (answer !== 'late') return answer;
-    giving.abort();
-    return silent;
+    };
+    if (this.#underWay?.signal.aborted) refuse();
+    else {
+      this.#waiting.add(refuse);
+      void this.#inTurn(turn);
+    }
+    return promise;
   }
 }

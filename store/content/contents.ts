@@ -71,6 +71,8 @@ export async function loadValue(stored: StoredValue, journal: ValueSource): Prom
 /** The values that an event speaks of and does not hold, wherever it does. */
 export function valuesIn(body: Json): readonly Extract<StoredValue, { hash: string }>[] {
   if (typeof body !== 'object' || body === null) return [];
+  // What stands in the event is somebody's data, whatever it looks like.
+  if ('value' in body && Object.keys(body).length === 1) return [];
   const { hash, bytes } = body as { readonly hash?: Json; readonly bytes?: Json };
   const isOne =
     typeof hash === 'string' && typeof bytes === 'number' && /^[0-9a-f]{64}$/.test(hash);
@@ -129,7 +131,7 @@ export class Contents {
   async bringBack(events: readonly { readonly body: Json }[]): Promise<Result<void>> {
     for (const each of new Set(events.flatMap(({ body }) => hashesIn(body)))) {
       const loaded = await loadValue({ hash: each, bytes: 0 }, this.#journal);
-      // What only looks like a hash, in somebody's input, was never here.
+      // What was never here is not waited for.
       if (!loaded.ok && loaded.error.code === 'JOURNAL_CORRUPT') continue;
       const written = loaded.ok ? await this.store(loaded.value).written : loaded;
       if (written?.ok === false) return written;

@@ -77,6 +77,8 @@ export class MovedValues {
   /** Forgets the secrets of those that have moved, whether the store is there or not. */
   async forget(hashes: readonly string[]): Promise<Result<unknown>> {
     const notes = await Promise.all(hashes.map((hash) => noteOf(hash, this.#journal)));
+    const unread = notes.find((note) => !note.ok && note.error.code !== 'JOURNAL_CORRUPT');
+    if (unread) return unread;
     const events = notes.flatMap((note) =>
       note.ok && note.value ? { type: 'unneeded', body: note.value.name } : [],
     );

@@ -2,6 +2,7 @@
  * What agents remember: facts in the state that all nodes of a cluster share, or in a file of a node by itself. Each node searches a copy of
  * the memories that it is asked for, and hears of what others change.
  */
+
 import { hash } from 'node:crypto';
 import {
   type Clock,
@@ -14,6 +15,7 @@ import {
   success,
   type TenantId,
   type Timers,
+  within,
 } from '../../contracts/index.ts';
 import { type MemoryVerb, memoryFault } from '../../contracts/schemas.ts';
 import { type FactRecord, MemoryCopy } from './memory-copy.ts';
@@ -123,13 +125,15 @@ export class AgentMemories {
     const fault = faultOf('recall', owner, wanted);
     if (fault) return fault;
     const { goal = '', maxTokens = MAX_TOKENS, limit = LIMIT } = { ...wanted };
-    return this.#within(owner, async ({ index }) => {
-      if (goal !== '' && index.size > 0) {
+    return this.#within(owner, async (memory) => {
+      if (goal !== '' && memory.index.size > 0) {
         const [vector = []] = await this.#vectorsOf([goal], owner);
-        const found = index.search(goal, packedVector(vector));
+        // The copy may have begun anew meanwhile, or ended.
+        if (memory.isClosed) return away('it is closed');
+        const found = memory.index.search(goal, packedVector(vector));
         return success(packFacts(found.slice(0, limit), maxTokens));
       }
-      const newest = [...index.facts()].sort((a, b) => b.atMs - a.atMs);
+      const newest = [...memory.index.facts()].sort((a, b) => b.atMs - a.atMs);
       return success(packFacts(newest.slice(0, limit), maxTokens));
     });
   }
@@ -206,7 +210,8 @@ export class AgentMemories {
     this.#open.set(prefix, memory);
     memory.users++;
     try {
-      if (!(await this.#inTime(memory.isReady))) return away('it did not answer in time');
+      if ((await within(this.#parts.timers, LOAD_MS, memory.isReady)) === 'late')
+        return away('it did not answer in time');
       if (memory.isClosed) return away('it is closed');
       if (memory.lackVectors.size > 0) void this.#renew(owner, memory);
       return await work(memory);
@@ -223,16 +228,6 @@ export class AgentMemories {
       memory.close();
       this.#open.delete(prefix);
     }
-  }
-
-  #inTime(isReady: Promise<void>): Promise<boolean> {
-    return new Promise((settle) => {
-      const timer = this.#parts.timers.after(LOAD_MS, () => settle(false));
-      void isReady.then(() => {
-        timer.cancel();
-        settle(true);
-      });
-    });
   }
 
   /** Empty ones when the embedder fails. */

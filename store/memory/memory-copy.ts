@@ -131,14 +131,14 @@ export class MemoryCopy {
     // One's own write is known before the watch tells of it.
     if (revision <= (this.#revisions.get(key) ?? 0)) return;
     this.#revisions.set(key, revision);
+    this.lackVectors.delete(key.slice(this.#prefix.length));
     if (change.kind === 'deleted') return this.#index.delete(key.slice(this.#prefix.length));
     // Null: no member has written it.
     const record = change.value as unknown as FactRecord | null;
     if (!record) return;
     const { id, text, about, atMs, tokens, vector, by } = record;
     const isToday = by === this.#parts.embedder.name;
-    if (isToday) this.lackVectors.delete(id);
-    else this.lackVectors.set(id, { record, revision });
+    if (!isToday) this.lackVectors.set(id, { record, revision });
     const fact = { id, text, atMs, tokens, ...(about === undefined ? {} : { about }) };
     this.#index.put(fact, isToday ? new Int8Array(Buffer.from(vector, 'base64')) : undefined);
   }

@@ -1,6 +1,8 @@
 /** Every kind of store gives back what was put or says why not, and is used again when it is back. */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../chaos/world/index.ts';
+import { sleep } from '../../contracts/index.ts';
 import { backendAt } from '../../store/content/backends.ts';
 import { ContentStore } from '../../store/index.ts';
 import { dataDir } from '../support/skein-command.ts';
@@ -99,4 +101,14 @@ it('a store that hangs is asked one thing, and whoever comes after it is told at
   await time.settle();
   expect(calls).toBe(1);
   valueIn(await store.remove('e'));
+});
+
+it('the time of a call begins with its turn', async () => {
+  const time = simulatedTime();
+  const slow = () => sleep(time.timers, 4_000).then(() => undefined);
+  const parts = { timers: time.timers, log: recordingLog().log };
+  const store = new ContentStore('/mnt', parts, { put: slow, get: slow, remove: slow });
+  const all = Promise.all(['a', 'b', 'c'].map((name) => store.remove(name)));
+  await time.advance(12_000);
+  for (const answer of await all) valueIn(answer);
 });

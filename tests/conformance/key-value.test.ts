@@ -67,6 +67,8 @@ it('gives another store what it has, unless that knows better, and forgets it', 
   await own.put('skill/b', 'known', 3);
   await own.put('telemetry', 'place', 4);
   await other.put('skill/b', 'known', 'newer');
+  // As real clocks do.
+  nowMs += 0.25;
   expect(valueIn(await own.moveTo(other, 'skill/'))).toBe(3);
   expect(valueIn(await other.list('skill/a'))).toHaveLength(2);
   expect(valueIn(await other.get('skill/b', 'known'))?.value).toBe('newer');

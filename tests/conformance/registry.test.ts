@@ -48,6 +48,19 @@ const bodies: readonly (readonly [string, () => () => PackageStore])[] = [
   ],
 ];
 
+it('misses no package for a damaged one beside it', async () => {
+  const folder = newFolder();
+  const open = async () => valueIn(await SkillRegistry.open(folderPackageStore(folder)));
+  const [one, other] = [await open(), await open()];
+  valueIn(await one.register(skill('a', '1.0.0')));
+  const damaged = `${folder}/z@1.0.0.json`;
+  writeFileSync(damaged, '{');
+  expect((await other.refresh()).ok).toBe(false);
+  rmSync(damaged);
+  valueIn(await other.refresh());
+  expect(held(other)).toEqual(['a@1.0.0']);
+});
+
 it('learns what another node has done in the folder that they have together', async () => {
   const folder = newFolder();
   const [one, other] = [

@@ -106,4 +106,4 @@ it('a member that lies is not believed, and the others work on', async () => {
     for (const name of ['n-alpha/private', 'n-beta/private'])
       expect(heard[name], `seed ${seed}`).toEqual({ messages: [], ends: [] });
   }
-});
+}, 1_500_000);

@@ -77,6 +77,12 @@ const TILES: readonly Made[] = [
   folder(/^x\d{3}$/, 'receipts', () => TILES),
 ];
 
+/** What skills have written. */
+const ANYTHING: readonly Made[] = [
+  file(/./s, 'files of runs'),
+  folder(/./s, 'files of runs', () => ANYTHING),
+];
+
 const REPORT_TIME = '\\d{4}-\\d\\d-\\d\\dT[\\d.-]+Z';
 
 export const DATA_DIRECTORY: readonly Made[] = [
@@ -97,6 +103,8 @@ export const DATA_DIRECTORY: readonly Made[] = [
   file(/^last-start\.json(\.partial)?$/, 'last start'),
   file(/^failure-rules\.sound\.yaml(\.partial)?$/, 'failure rules'),
   file(/^supervisor\.pid$/, 'node group'),
+  file(/^faults-barred$/, 'faults'),
+  folder(/^workspaces$/, 'files of runs', () => ANYTHING),
   folder(/^halts$/, 'kill switch', () => [
     file(/^[\w.-]+\.json(\.partial|\.damaged)?$/, 'kill switch'),
   ]),

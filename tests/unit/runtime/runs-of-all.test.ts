@@ -1,6 +1,6 @@
 /** Which node does what is wished of a run, and for whom. */
 import { expect, it } from 'vitest';
-import { failure, type RunId, success } from '../../../contracts/index.ts';
+import { failure, type RunId, success, valueIn } from '../../../contracts/index.ts';
 import { RunsOfAll, type RunsOfAllParts } from '../../../runtime/runs-of-all.ts';
 import { settled, testCluster } from '../../../testing.ts';
 
@@ -57,4 +57,32 @@ it('a run is forked for nodes of its own operator alone', async () => {
     settled(cluster, (asker as RunsOfAll).fork(runId, { by: 'ada' }));
   expect(await forkBy(own)).toMatchObject({ ok: true });
   expect(await forkBy(stranger)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
+});
+
+it('a tenant sees its own approvals alone, on whichever node they wait', async () => {
+  const names = ['n-1', 'n-2'];
+  const cluster = testCluster({ nodes: names, seed: 1 });
+  const [asked] = names.map((name) => {
+    const list = async (_limit: number, wanted?: string) =>
+      success(
+        ['ada', 'eve']
+          .filter((tenant) => (wanted ?? tenant) === tenant)
+          .map((tenant) => ({
+            ...{
+              approval: `${tenant} on ${name}`,
+              state: 'waiting',
+              requestedAtMs: 1,
+              approvedBy: [],
+            },
+            ...{ actionHash: '', call: '', correlationId: '', risk: 'high', expiresAtMs: 2, approversNeeded: 1, args: [] },
+request: { principal: { name: 'pay', version: '1.0.0', tenant, contentHash: '' }, resource: { type: 'Host', id: 'bank' } },
+          })),
+      );
+    return new RunsOfAll({
+      ...{ system: cluster.node(name).system, approvals: { list } },
+      members: () => names.map((node) => ({ node, status: 'alive' })),
+    } as unknown as RunsOfAllParts);
+  });
+  const found = valueIn(await settled(cluster, (asked as RunsOfAll).approvals.list(9, 'eve')));
+  expect(found.map(({ approval }) => approval).sort()).toEqual(['eve on n-1', 'eve on n-2']);
 });

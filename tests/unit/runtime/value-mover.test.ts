@@ -17,7 +17,12 @@ function world() {
   const objects = new Map<string, Uint8Array>();
   const { log, lines } = recordingLog();
   /** `left`: writes of journal and store, after which both take nothing any more. */
-  const state = { isAway: false, left: Number.POSITIVE_INFINITY, onPut: async () => {} };
+  const state = {
+    isAway: false,
+    keepsAll: false,
+    left: Number.POSITIVE_INFINITY,
+    onPut: async () => {},
+  };
   const reach = (cost: number): void => {
     state.left -= cost;
     if (state.isAway || state.left < 0) throw new Error('unplugged');
@@ -37,6 +42,7 @@ function world() {
       },
       remove: async (name) => {
         reach(1);
+        if (state.keepsAll) throw new Error('not now');
         objects.delete(name);
       },
     },
@@ -105,9 +111,11 @@ it('a value moves a minute after the last run that speaks of it is over, and goe
 it('small values, packages, and what a run has that another node goes on with stay', async () => {
   const { start, say, end, later, values } = world();
   await start('small', 'x'.repeat(60_000));
-  await start('code', large('y'), 'packages');
+  const code = await start('code', large('y'), 'packages');
+  // So a small definition names its packages, and so anybody's input may look.
+  await start('input', { skills: { code } });
   await start('gone', large('z'));
-  for (const run of ['small', 'code', 'gone']) await end(run);
+  for (const run of ['small', 'code', 'input', 'gone']) await end(run);
   await say('gone', 'run.moved', {});
   await later(2 * MINUTE_MS);
   expect(values()).toEqual([]);
@@ -186,3 +194,19 @@ it.each(Array.from({ length: 12 }, (_, writes) => writes))(
     expect(values()).toEqual([]);
   },
 );
+
+it('a value that comes again does not move under a name that is about to be removed', async () => {
+  const { journal, disk, state, start, end, later, values } = world();
+  const value = await start('one', large('x'));
+  await end('one');
+  await later(2 * MINUTE_MS);
+  // As a node leaves it that ends before it has forgotten the note.
+  valueIn(await disk.append('garbage', [{ type: 'unneeded', body: values()[0] as string }]));
+  await start('two', large('x'));
+  await end('two');
+  state.keepsAll = true;
+  await later(2 * MINUTE_MS);
+  state.keepsAll = false;
+  await later(0);
+  expect(valueIn(await loadValue(value, journal))).toBe(large('x'));
+});

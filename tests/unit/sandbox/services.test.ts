@@ -1,5 +1,6 @@
 /** Channels and models with a network that is played: what is sent, what each answer becomes, how often. */
 
+import { sendMail } from '../../../sandbox/services/mail.ts';
 import { createHmac } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/world/index.ts';
@@ -250,4 +251,12 @@ it('says of a model that only completes texts that it gives no vectors', async (
     error: { code: 'SERVICE_REFUSED' },
   });
   expect(sent).toEqual([]);
+});
+
+it('a password goes to no mail server that its secret is not for', async () => {
+  const secrets = new SecretStore({ env: { SKEIN_SECRET_KEY: KEY, SKEIN_SECRET_KEY_HOSTS: 'mail.test' } });
+  const http = { resolve: async () => ['93.184.215.14'], send: () => Promise.reject() };
+  const channel = { smtp: 'smtps://ada@other.test', secret: 'key', from: 'a@b.test', to: ['c@b.test'] };
+  const error = { code: 'SECRET_UNAVAILABLE', message: expect.stringContaining('other.test:465') };
+  expect(await sendMail(channel, note('mail'), { http, secrets })).toMatchObject({ error });
 });
