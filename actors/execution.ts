@@ -7,12 +7,13 @@ import {
   type ResourceContract,
   type Result,
   type SandboxExit,
+  type SkeinError,
   type SkillPackage,
   type StepPlace,
   type TenantId,
   type Usage,
 } from '../contracts/index.ts';
-import type { ActorRef } from '../kernel/index.ts';
+import type { ActorRef, AskResult } from '../kernel/index.ts';
 import type { EffectTape, RunEntry, Withheld } from '../sandbox/index.ts';
 import type { OfAttempt, PeerAnswered } from './run/events.ts';
 
@@ -88,3 +89,19 @@ export const failedExecution = (
   limitTouched: false,
   thread,
 });
+
+/** One that came to no thread. */
+export const failedWith = (
+  error: SkeinError,
+  invocation: Pick<Invocation, 'seed' | 'startWallMs'>,
+): Execution => failedExecution({ ok: false, error }, invocation, '');
+
+/** An ask that brought no answer is a failed execution with the ask's own error. */
+export const executionOf = (
+  answer: AskResult<Execution>,
+  invocation: Invocation,
+  thread = '',
+): Execution =>
+  answer.kind === 'answered'
+    ? answer.value
+    : failedExecution({ ok: false, error: answer.error }, invocation, thread);

@@ -9,7 +9,6 @@ export { delegatorActor } from './delegation/delegator-actor.ts';
 export {
   type Distrust,
   type Evidence,
-  type JobParts,
   Jobs,
   type Question,
 } from './delegation/jobs.ts';
@@ -42,7 +41,6 @@ export type { PeerAnswered } from './run/events.ts';
 export {
   isPassing,
   type Passing,
-  type RecordedOutcome,
   type RunEvent,
   type RunStarted,
 } from './run/events.ts';
@@ -83,4 +81,4 @@ export {
   SLOT_WAIT,
   skillPoolActor,
 } from './skill-pool-actor.ts';
-export { judge, type Verdict, type Verification, verifierActor } from './verifier-actor.ts';
+export { judge, type Verification, verifierActor } from './verifier-actor.ts';

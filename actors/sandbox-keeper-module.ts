@@ -1,8 +1,9 @@
 /** Where a thread finds the sandbox keeper. */
+import { moduleBeside } from '../host/index.ts';
+
 export type { SandboxKeeperArgs, SandboxStatus, ThreadOrders } from './sandbox-keeper.ts';
 
-const extension = import.meta.url.endsWith('.ts') ? '.ts' : '.js';
 /** The module of the keeper, which is loaded on the thread itself. */
 export const SANDBOX_KEEPER = {
-  url: new URL(`./sandbox-keeper${extension}`, import.meta.url).href,
+  url: moduleBeside(import.meta.url, 'sandbox-keeper'),
 };

@@ -3,6 +3,7 @@
  * idle one, or one whose calls wait for something outside, keeps replicas apart, queues what must wait, and supervises: a host that dies natively is counted against its
  * skill, and a skill that keeps dying is quarantined. A lost thread is nobody's fault and is not counted.
  */
+
 import {
   describeExit,
   describeSandboxExit,
@@ -11,16 +12,15 @@ import {
   failure,
   LIMITS,
   type SandboxExit,
-  type SkeinError,
   type SkillPackage,
   skeinError,
   type ThreadName,
 } from '../contracts/index.ts';
 import { identityOf } from '../contracts/schemas.ts';
+import { moduleBeside } from '../host/index.ts';
 import {
   type ActorContext,
   type ActorRef,
-  type AskResult,
   defineActor,
   type RefOf,
   recordPause,
@@ -32,7 +32,13 @@ import {
   type SkillPolicy,
 } from '../sandbox/index.ts';
 import { judgeRestart, type RestartIntensity } from '../supervisor/index.ts';
-import { type Execution, failedExecution, type Invocation } from './execution.ts';
+import {
+  type Execution,
+  executionOf,
+  failedExecution,
+  failedWith,
+  type Invocation,
+} from './execution.ts';
 import type { skillActor } from './skill-actor.ts';
 
 /** What the pool needs of its node. */
@@ -49,7 +55,6 @@ export interface SkillPoolArgs {
   readonly sandbox?: SandboxSettings;
   /** Skill actors on one thread, over all skills and tenants. */
   readonly slotsPerThread: number;
-  readonly quarantine?: RestartIntensity;
   /** Decides about every run and host call. Without one everything is denied. */
   readonly policy?: SkillPolicy;
   /** Of the policy that is in force now. */
@@ -115,9 +120,8 @@ interface PoolState extends SkillPoolArgs {
 /** What a call waits for in a trace, when nothing is free to carry it out. */
 export const SLOT_WAIT = 'for a free slot';
 
-const extension = import.meta.url.endsWith('.ts') ? '.ts' : '.js';
 /** Where a thread finds the actor of a skill. */
-export const SKILL_ACTOR = { url: new URL(`./skill-actor${extension}`, import.meta.url).href };
+export const SKILL_ACTOR = { url: moduleBeside(import.meta.url, 'skill-actor') };
 /** With the third death within ten minutes a skill waits for as long. */
 const QUARANTINE: RestartIntensity = { maxRestarts: 2, windowMs: 600_000 };
 /** On top of the limits: what a busy machine adds to them, lease of a fresh host, hops, queues. */
@@ -149,10 +153,10 @@ export const skillPoolActor = defineActor({
       if (refused) return failedExecution(refused, invocation, '');
       const key = keyOf(invocation);
       const halted = state.halted?.(subjectOf(invocation));
-      if (halted) return refusedBy(invocation, halted);
+      if (halted) return failedWith(halted, invocation);
       const quarantined = state.quarantined.get(key);
       if (quarantined && quarantined.endsAtMs > ctx.clock.monotonicMs())
-        return refusedBy(invocation, skeinError('SKILL_QUARANTINED', quarantined));
+        return failedWith(skeinError('SKILL_QUARANTINED', quarantined), invocation);
       state.quarantined.delete(key);
       if (state.waiting.length >= LIMITS.waitingCalls)
         return unavailable(invocation, 'too many calls wait');
@@ -201,7 +205,7 @@ export const skillPoolActor = defineActor({
     again: (state, waiting: Waiting, ctx) => {
       const { invocation, refuse } = waiting;
       const error = state.halted?.(subjectOf(invocation));
-      if (error) return refuse(refusedBy(invocation, error));
+      if (error) return refuse(failedWith(error, invocation));
       state.waiting.unshift(waiting);
       assign(state, ctx);
     },
@@ -237,7 +241,7 @@ export const skillPoolActor = defineActor({
       const { halted = () => undefined } = state;
       state.waiting = state.waiting.filter(({ invocation, refuse }) => {
         const error = halted(subjectOf(invocation));
-        if (error) refuse(refusedBy(invocation, error));
+        if (error) refuse(failedWith(error, invocation));
         return !error;
       });
       const ending = [...state.slots].filter((slot) => halted(slot) !== undefined);
@@ -252,7 +256,7 @@ export const skillPoolActor = defineActor({
     giveUp: (state, run: string) => {
       state.waiting = state.waiting.filter(({ invocation, refuse }) => {
         const isOver = runOf(invocation) === run;
-        if (isOver) refuse(refusedBy(invocation, NOBODY_WAITS));
+        if (isOver) refuse(failedWith(NOBODY_WAITS, invocation));
         return !isOver;
       });
     },
@@ -292,9 +296,6 @@ const runOf = ({ task = '' }: Invocation): string => task.split('/', 1)[0] ?? ''
 const subjectOf = ({ skill: { manifest }, tenant }: Invocation) => ({
   ...{ skill: manifest.name, version: manifest.version, tenant },
 });
-
-const refusedBy = (invocation: Invocation, error: SkeinError): Execution =>
-  failedExecution({ ok: false, error }, invocation, '');
 
 /** A host that was killed from outside, or did not start, says nothing about the skill. */
 const isSkillsDoing = ({ kind }: SandboxExit): boolean =>
@@ -350,7 +351,7 @@ function refuseLate(state: PoolState, nowMs: number): void {
   const late = state.waiting.filter(({ untilMs }) => untilMs <= nowMs);
   if (late.length === 0) return;
   state.waiting = state.waiting.filter((each) => !late.includes(each));
-  for (const { refuse, invocation } of late) refuse(refusedBy(invocation, NOBODY_WAITS));
+  for (const { refuse, invocation } of late) refuse(failedWith(NOBODY_WAITS, invocation));
 }
 
 /** Those that the call does not avoid; all of them when it avoids them all, as a verification does on a node with one thread. */
@@ -476,7 +477,7 @@ function countDeath(
   { key, skill, version, tenant }: Slot,
   ctx: ActorContext,
 ): void {
-  const limit = state.quarantine ?? QUARANTINE;
+  const limit = QUARANTINE;
   const nowMs = ctx.clock.monotonicMs();
   forgetOld(state, nowMs, limit.windowMs);
   const verdict = judgeRestart(state.deaths.get(key) ?? [], nowMs, limit);
@@ -493,7 +494,7 @@ function countDeath(
       state.waiting.filter((w) => w.key !== key),
     ];
     state.waiting = kept;
-    for (const { refuse, invocation } of refused) refuse(refusedBy(invocation, error));
+    for (const { refuse, invocation } of refused) refuse(failedWith(error, invocation));
   }
 }
 
@@ -502,16 +503,6 @@ function forgetOld({ deaths, quarantined }: PoolState, nowMs: number, windowMs: 
   for (const [key, diedAtMs] of deaths)
     if (nowMs - (diedAtMs.at(-1) ?? 0) >= windowMs) deaths.delete(key);
   for (const [key, { endsAtMs }] of quarantined) if (endsAtMs <= nowMs) quarantined.delete(key);
-}
-
-/** An ask that brought no answer is a failed execution with the ask's own error. */
-function executionOf(
-  answer: AskResult<Execution>,
-  invocation: Invocation,
-  thread: string,
-): Execution {
-  if (answer.kind === 'answered') return answer.value;
-  return failedExecution({ ok: false, error: answer.error }, invocation, thread);
 }
 
 const unavailable = (invocation: Invocation, reason: string): Execution =>

@@ -4,4 +4,4 @@ export { ControlClient, type ControlRun, type RunAnswer } from './control-client
 export { ALIVE_PATH, controlSocket, RELEASE_GRACE_MS } from './control-protocol.ts';
 export { startControlServer, startGroupServer } from './control-server.ts';
 export { askAll, stoppedNode } from './group-answers.ts';
-export { postHere } from './routes.ts';
+export { askHere } from './routes.ts';

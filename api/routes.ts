@@ -425,17 +425,17 @@ export const ROUTES: readonly Route[] = [
 ];
 
 /** What the control socket of a node would answer, of a node in this process. */
-export async function postHere(
-  node: SkeinNode,
-  path: string,
-  body: object,
-): Promise<Result<unknown>> {
-  const route = routeOf('POST', path);
+export async function askHere<T>(node: SkeinNode, path: string, body?: object): Promise<Result<T>> {
+  const route = routeOf(body ? 'POST' : 'GET', path);
   invariant(route?.node, 'commands ask for what a node answers');
-  const checked = route.check(body);
-  if (!checked.ok) return failure('ARGUMENT_INVALID', { argument: 'request', ...checked.mismatch });
+  // As it would arrive.
+  const sent: unknown = body && JSON.parse(JSON.stringify(body));
+  const checked = body && route.check(sent);
+  if (checked?.ok === false)
+    return failure('ARGUMENT_INVALID', { argument: 'request', ...checked.mismatch });
   const left = new AbortController().signal;
-  return route.node(node, { ...calledOn(route, path), body, write: () => undefined, left });
+  const call = { ...calledOn(route, path), body: sent, write: () => undefined, left };
+  return route.node(node, call) as Promise<Result<T>>;
 }
 
 /** A failure unless a node is meant by its ID, or as `self`. */

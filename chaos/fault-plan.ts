@@ -9,6 +9,7 @@ import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import {
   checker,
+  closed,
   failure,
   LIMITS,
   nearest,
@@ -24,7 +25,6 @@ import { FAULTS } from './fault-table.ts';
 import { ALL_SOMETIMES } from './sometimes.ts';
 import { WORKLOADS, type Workload } from './workloads.ts';
 
-const closed = { additionalProperties: false } as const;
 const ms = (description: string) =>
   Type.Optional(Type.Integer({ minimum: 0, maximum: 86_400_000, description }));
 

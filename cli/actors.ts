@@ -23,7 +23,7 @@ export async function askCommand(
     ...(timeout === undefined ? {} : { timeoutMs: timeout }),
   };
   const question = { path: '/v1/actors', body: message, isOfCluster: true };
-  const reply = await askNode<Json>(data, question, (node) => node.actors.ask(message));
+  const reply = await askNode<Json>(data, question);
   if (!reply.ok) return reportError(reply.error, json);
   if (json) printJson(reply.value);
   else printLine(JSON.stringify(reply.value));

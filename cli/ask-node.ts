@@ -3,7 +3,7 @@
 import { ControlClient } from '../api/control-client.ts';
 import { type Result, sleep, within } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
-import type { JournalQuery, QueryAnswers, SkeinNode } from '../runtime/index.ts';
+import type { JournalQuery, QueryAnswers } from '../runtime/index.ts';
 import { printNote } from './output.ts';
 import { clientOf, nodesOf } from './running.ts';
 
@@ -37,22 +37,19 @@ export async function unlessBusy<T>(
 }
 
 /** Asks the running node or, where none runs, one that is started on the data directory for just that. */
-export const askNode = <T>(
-  dataDir: string,
-  question: Question,
-  alone: (node: SkeinNode) => Promise<Result<T>>,
-): Promise<Result<T>> => unlessBusy(dataDir, () => askOnce(dataDir, question, alone));
+export const askNode = <T>(dataDir: string, question: Question): Promise<Result<T>> =>
+  unlessBusy(dataDir, () => askOnce(dataDir, question));
 
 async function askOnce<T>(
   dataDir: string,
   { path, body, isQuestion = false, isOfCluster = false }: Question,
-  alone: (node: SkeinNode) => Promise<Result<T>>,
 ): Promise<Result<T>> {
   const client = clientOf(dataDir);
   const remote = await (body ? client.post<T>(path, body) : client.get<T>(path));
   if (isQuestion && !isAway(remote)) await sayWhoIsMissing(dataDir);
   if (remote.ok || remote.error.code !== 'NODE_UNREACHABLE') return remote;
-  return (await import('./own-node.ts')).askAlone(dataDir, { isQuestion, isOfCluster }, alone);
+  const { askAlone, askHere } = await import('./own-node.ts');
+  return askAlone(dataDir, { isQuestion, isOfCluster }, (node) => askHere<T>(node, path, body));
 }
 
 /** The answer, or `late`. */

@@ -3,7 +3,6 @@ import { resolve } from 'node:path';
 import type { CallContract } from '../actors/index.ts';
 import type { Ceiling, Result, SkillPackage } from '../contracts/index.ts';
 import { readCeiling } from '../runtime/index.ts';
-import { loadSkillPackage } from '../skills/index.ts';
 import { askNode } from './ask-node.ts';
 import {
   bold,
@@ -31,10 +30,7 @@ export async function addSkillsCommand(
 async function addSkill(path: string, options: GlobalOptions): Promise<number> {
   const folder = resolve(path);
   const request = { path: '/v1/skills', body: { folder } };
-  const added: Result<SkillPackage> = await askNode(options.data, request, async (node) => {
-    const skill = await loadSkillPackage(folder);
-    return skill.ok ? node.register(skill.value) : skill;
-  });
+  const added: Result<SkillPackage> = await askNode(options.data, request);
   if (!added.ok) return reportError(added.error, options.json);
   const { manifest, contentHash } = added.value;
   if (options.json) printJson({ name: manifest.name, version: manifest.version, contentHash });
@@ -62,9 +58,7 @@ export async function contractCommand(
     body: { skill: wanted, ...terms },
     isQuestion: true,
   } as const;
-  const contract: Result<CallContract> = await askNode(options.data, request, (node) =>
-    node.resourceContract(wanted, terms),
-  );
+  const contract: Result<CallContract> = await askNode(options.data, request);
   if (!contract.ok) return reportError(contract.error, options.json);
   if (options.json) printJson(contract.value);
   else {

@@ -66,10 +66,9 @@ async function started(
   work: (nodes: readonly AskedNode[]) => Promise<Result<number>>,
 ): Promise<Result<number>> {
   if (folder === undefined) return work([]);
-  const { askAlone } = await import('./own-node.ts');
-  const { postHere } = await import('../api/index.ts');
+  const { askAlone, askHere } = await import('./own-node.ts');
   return askAlone(folder, { isQuestion: !changes }, (node) => {
-    const first = asked(folder, (path, body) => postHere(node, path, body));
+    const first = asked(folder, (path, body) => askHere(node, path, body));
     return started(rest, changes, (others) => work([first, ...others]));
   });
 }

@@ -86,7 +86,7 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
 }
 
 /** For `failure-rules.yaml`, to be read and changed by whoever takes them: what may pass by itself is tried again, for the rest a person is asked. */
-export function rulesFor(causes: readonly Cause[]): string {
+function rulesFor(causes: readonly Cause[]): string {
   const seen = new Set<string>();
   const rules = causes.flatMap(({ code, skill, why }) => {
     const status = code === 'HTTP_STATUS' ? /\bstatus (\d{3})\b/.exec(why)?.[1] : undefined;

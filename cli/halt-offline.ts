@@ -67,7 +67,7 @@ export async function orderToEach(
 }
 
 /** For every node below a group's data directory. Failures: FILE_UNREADABLE, NODE_KEY_UNUSABLE, NODE_UNREACHABLE when none ever ran. */
-export async function orderWithoutNode(
+async function orderWithoutNode(
   dataDir: string,
   wish: HaltWish & { readonly id: string },
 ): Promise<Result<HaltAnswer>> {

@@ -41,11 +41,12 @@ export async function memoryCommand(
 
 async function agentsCommand({ data, json, tenant }: MemoryOptions): Promise<number> {
   const query = { kind: 'agents', ...(tenant === undefined ? {} : { tenant }) } as const;
-  const found = await askNode<QueryAnswers['agents']>(
-    data,
-    { path: '/v1/queries', body: query, isQuestion: true, isOfCluster: true },
-    (node) => node.query(query),
-  );
+  const found = await askNode<QueryAnswers['agents']>(data, {
+    path: '/v1/queries',
+    body: query,
+    isQuestion: true,
+    isOfCluster: true,
+  });
   if (!found.ok) return reportError(found.error, json);
   if (json) printJson(found.value);
   else if (found.value.length === 0) printLine('nobody remembers anything');
@@ -66,11 +67,12 @@ async function recallCommand(
     ...{ agent, tenant, limit, maxTokens: tokens },
     ...(goal === undefined ? {} : { goal }),
   } as const;
-  const found = await askNode<QueryAnswers['relevant-memories']>(
-    data,
-    { path: '/v1/queries', body: query, isQuestion: true, isOfCluster: true },
-    (node) => node.query(query),
-  );
+  const found = await askNode<QueryAnswers['relevant-memories']>(data, {
+    path: '/v1/queries',
+    body: query,
+    isQuestion: true,
+    isOfCluster: true,
+  });
   if (!found.ok) return reportError(found.error, json);
   const { facts, leftOut } = found.value;
   if (json) printJson(found.value);
@@ -94,14 +96,10 @@ async function forgetCommand(
   ids: readonly string[] | 'all',
   { data, json, tenant = DEFAULT_TENANT }: MemoryOptions,
 ): Promise<number> {
-  const gone = await askNode<number>(
-    data,
-    {
-      path: `/v1/memories/${encodeURIComponent(agent)}/forget`,
-      ...{ body: { tenant, ids }, isOfCluster: true },
-    },
-    (node) => node.memories.forget({ tenant, agent }, { ids }),
-  );
+  const gone = await askNode<number>(data, {
+    path: `/v1/memories/${encodeURIComponent(agent)}/forget`,
+    ...{ body: { tenant, ids }, isOfCluster: true },
+  });
   if (!gone.ok) return reportError(gone.error, json);
   if (json) printJson({ forgotten: gone.value });
   else printLine(`${printable(agent)} has forgotten ${countOf(gone.value)}`);

@@ -1,4 +1,5 @@
 /** `skein drain` and `skein redeploy`: what an operator does to running nodes, with a timeline and a report. */
+
 import { resolve } from 'node:path';
 import { ControlClient } from '../api/control-client.ts';
 import { type SkeinError, skeinError } from '../contracts/index.ts';
@@ -11,8 +12,9 @@ import {
   printLine,
   reportError,
 } from './output.ts';
+import { asJson } from './report.ts';
 import { whatRuns } from './running.ts';
-import { factsOf, Timeline } from './timeline.ts';
+import { Timeline } from './timeline.ts';
 
 export interface DrainOptions extends GlobalOptions {
   /** Milliseconds. */
@@ -44,14 +46,14 @@ export async function drainCommand(
   const drained = await client.post<DrainReport>(`${path}/drain`, { timeoutMs: options.timeout });
   if (!drained.ok) {
     timeline.keep(`${name} not drained`, { ok: false, detail: drained.error.message });
-    await timeline.report('failed', factsOf({ node: name, error: drained.error }));
+    await timeline.report('failed', asJson({ node: name, error: drained.error }));
     return reportError(drained.error, options.json);
   }
   const { elapsedMs, finishedRuns } = drained.value;
   timeline.note(`${name} drained`, {
     detail: `${finishedRuns} runs ended in ${Math.round(elapsedMs)} ms`,
   });
-  const report = await timeline.report('done', factsOf({ node: name, ...drained.value }));
+  const report = await timeline.report('done', asJson({ node: name, ...drained.value }));
   if (options.json) printJson({ node: name, ...drained.value, report: report ?? null });
   else if (report !== undefined) printLine(`report in ${report}`);
   return 0;
@@ -90,10 +92,10 @@ export async function redeployCommand(options: RedeployOptions, node?: string): 
   const status = await client.get<object>('/v1/status');
   const now = status.ok ? status.value : null;
   if (!done.ok) {
-    await timeline.report('failed', factsOf({ error: done.error, status: now }));
+    await timeline.report('failed', asJson({ error: done.error, status: now }));
     return reportError(done.error, options.json);
   }
-  const report = await timeline.report('done', factsOf({ ...done.value, status: now }));
+  const report = await timeline.report('done', asJson({ ...done.value, status: now }));
   const { replaced, elapsedMs } = done.value;
   if (options.json) printJson({ ...done.value, report: report ?? null });
   else {

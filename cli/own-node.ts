@@ -124,3 +124,5 @@ export function askStopped<Q extends JournalQuery>(
     printNote(`${message}: what it knows is missing here`);
   return askAll(asked, query, sayDamage) as Promise<Result<QueryAnswers[Q['kind']]>>;
 }
+
+export { askHere } from '../api/index.ts';

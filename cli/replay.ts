@@ -155,7 +155,7 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
   const ask = (mayRepeat: boolean): Promise<Result<Forked>> => {
     const body = { ...wish, mayRepeat, skills: newSkills === true };
     const path = `/v1/runs/${encodeURIComponent(id)}/fork`;
-    return askNode<Forked>(data, { path, body }, ({ runs }) => runs.fork(id, body));
+    return askNode<Forked>(data, { path, body });
   };
   let forked = await ask(yes === true);
   const mayAsk = !forked.ok && forked.error.code === 'EFFECT_REPEATED' && process.stdin.isTTY;

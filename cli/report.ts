@@ -28,17 +28,18 @@ export function timed(command: string) {
   return { elapsedMs, finish };
 }
 
-/** @returns where it is; undefined when it could not be written, which is said on stderr. */
+/** @returns where it is; undefined when it could not be written, which is said on stderr unless `isQuiet`. */
 export async function keepReport(
   folder: string,
   report: OperatorReport,
   json: boolean,
+  isQuiet = false,
 ): Promise<ReportFiles | undefined> {
   if (!existsSync(folder)) return undefined;
   const { writeOperatorReport } = await import('../runtime/operator/operator-report.ts');
   const written = await writeOperatorReport(folder, report);
   if (!written.ok) {
-    printNote(`the report was not written: ${written.error.message}`);
+    if (!isQuiet) printNote(`the report was not written: ${written.error.message}`);
     return undefined;
   }
   if (!json) printLine(dim(`report in ${written.value.md}`));
@@ -46,4 +47,4 @@ export async function keepReport(
 }
 
 /** JSON as it is: what is undefined is left out. */
-export const asJson = (value: unknown): Json => JSON.parse(JSON.stringify(value)) as Json;
+export const asJson = (value: unknown): Json => JSON.parse(JSON.stringify(value ?? null)) as Json;

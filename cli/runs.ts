@@ -350,9 +350,7 @@ export async function signalCommand(
   const sent = { by: userName(), ...(value.value === undefined ? {} : { value: value.value }) };
   const path = `/v1/runs/${encodeURIComponent(id)}/signal`;
   const body = { name, ...sent };
-  const told = await askNode<unknown>(data, { path, body }, ({ runs }) =>
-    runs.signal(id, name, sent),
-  );
+  const told = await askNode<unknown>(data, { path, body });
   if (!told.ok) return reportError(told.error, json);
   await sayWhoKnows(data);
   if (json) printJson({ run: id, signal: name });
@@ -479,13 +477,5 @@ async function steerOne(
   const how = { by, skills: newSkills, ...given };
   const body = wish === 'retry' ? how : wish === 'resume' ? {} : { by };
   const path = `/v1/runs/${encodeURIComponent(id)}/${wish}`;
-  return askNode<unknown>(data, { path, body }, async ({ runs }) => {
-    const alone: Readonly<Record<RunWish, () => Promise<Result<unknown>>>> = {
-      cancel: () => runs.cancel(id, by),
-      pause: () => runs.pause(id, by),
-      resume: () => runs.goOn(id),
-      retry: () => runs.retry(id, how),
-    };
-    return alone[wish]();
-  });
+  return askNode<unknown>(data, { path, body });
 }

@@ -36,11 +36,11 @@ export async function simulateCommand(
   const request = await requestOf(target, files, input, data);
   if (!request.ok) return reportError(request.error, json);
   const body = { kind: 'simulate', request: await asIfAgreed(request.value, data) } as const;
-  const told: Result<Forecast> = await askNode<Forecast>(
-    data,
-    { path: '/v1/queries', body, isQuestion: true },
-    (node) => node.query(body),
-  );
+  const told: Result<Forecast> = await askNode<Forecast>(data, {
+    path: '/v1/queries',
+    body,
+    isQuestion: true,
+  });
   if (!told.ok) return reportError(told.error, json);
   const { steps, short } = told.value;
   const isDenied = steps.some(({ asks }) => asks.some(({ verdict }) => verdict === 'denied'));

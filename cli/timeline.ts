@@ -1,9 +1,9 @@
 /** The phases of an operator's command as they happen: printed live, kept for its report. */
-import { existsSync } from 'node:fs';
+
 import type { Json } from '../contracts/index.ts';
-import { realPorts } from '../host/index.ts';
 import type { OperatorReport } from '../runtime/index.ts';
-import { dim, type GlobalOptions, green, printJson, printLine, printNote, red } from './output.ts';
+import { dim, type GlobalOptions, green, printJson, printLine, red } from './output.ts';
+import { keepReport, timed } from './report.ts';
 
 type Phase = OperatorReport['phases'][number];
 
@@ -16,19 +16,17 @@ interface PhaseEnd {
 const PHASES_MAX = 10_000;
 
 export class Timeline {
-  readonly #command: string;
+  readonly #timed: ReturnType<typeof timed>;
   readonly #options: GlobalOptions;
-  readonly #startedAtMs = realPorts.clock.wallMs();
-  readonly #startedMs = realPorts.clock.monotonicMs();
   readonly #phases: Phase[] = [];
 
   constructor(command: string, options: GlobalOptions) {
-    this.#command = command;
+    this.#timed = timed(command);
     this.#options = options;
   }
 
   elapsedMs(): number {
-    return realPorts.clock.monotonicMs() - this.#startedMs;
+    return this.#timed.elapsedMs();
   }
 
   /** Notes a phase without printing it. */
@@ -53,22 +51,8 @@ export class Timeline {
 
   /** Writes the report and says where; a report that cannot be written is said on stderr and changes nothing else. */
   async report(outcome: OperatorReport['outcome'], facts: Json): Promise<string | undefined> {
-    if (!existsSync(this.#options.data)) return undefined;
-    const { writeOperatorReport } = await import('../runtime/operator/operator-report.ts');
-    const written = await writeOperatorReport(this.#options.data, {
-      command: this.#command,
-      startedAtMs: this.#startedAtMs,
-      elapsedMs: this.elapsedMs(),
-      outcome,
-      phases: this.#phases,
-      facts,
-    });
-    if (written.ok) return written.value.md;
+    const report = { ...this.#timed.finish(true, [], facts), outcome, phases: this.#phases };
     // Why a command failed matters more.
-    if (outcome !== 'failed') printNote(`no report: ${written.error.message}`);
-    return undefined;
+    return (await keepReport(this.#options.data, report, true, outcome === 'failed'))?.md;
   }
 }
-
-/** What JSON can say of a value. */
-export const factsOf = (value: unknown): Json => JSON.parse(JSON.stringify(value ?? null)) as Json;

@@ -10,7 +10,14 @@ import {
   sleep,
   success,
 } from '../contracts/index.ts';
-import { endNoted, isProcessAlive, notedIn, realPorts, SUPERVISOR_FILE } from '../host/index.ts';
+import {
+  endNoted,
+  isProcessAlive,
+  notedIn,
+  realPorts,
+  SUPERVISOR_FILE,
+  signalProcess,
+} from '../host/index.ts';
 import { VERSION } from '../host/package-file.ts';
 import {
   equalNodes,
@@ -27,8 +34,9 @@ import { settingsAmong } from './flags.ts';
 import { openFrontDoor } from './front-door.ts';
 import { TERM_DRAIN_MS } from './local-node.ts';
 import { bold, milliseconds, printJson, printLine, printNote, red, reportError } from './output.ts';
+import { asJson } from './report.ts';
 import { onStopSignal } from './stop-signals.ts';
-import { factsOf, Timeline } from './timeline.ts';
+import { Timeline } from './timeline.ts';
 import type { UpOptions } from './up.ts';
 
 type GroupPlan = Pick<StartGroupOptions, 'settings' | 'nodes' | 'file'>;
@@ -65,7 +73,7 @@ export async function upGroupCommand(
   const timeline = new Timeline('up', options);
   const group = await start(plan.value, options, timeline);
   if (!group.ok) {
-    await timeline.report('failed', factsOf({ error: group.error }));
+    await timeline.report('failed', asJson({ error: group.error }));
     return reportError(group.error, options.json);
   }
   const operator = new GroupOperator(group.value, VERSION);
@@ -166,14 +174,6 @@ function noteEvent(timeline: Timeline, event: GroupEvent): void {
   });
 }
 
-function endNow(pid: number): void {
-  try {
-    process.kill(pid, 'SIGKILL');
-  } catch {
-    // It has just ended.
-  }
-}
-
 /** The first Ctrl-C ends the group in order, SIGTERM lets its runs end before; the second ends all at once. */
 function interruption(group: RunningGroup): Promise<void> {
   const { promise, resolve: interrupted } = Promise.withResolvers<void>();
@@ -181,7 +181,7 @@ function interruption(group: RunningGroup): Promise<void> {
     const { supervisor } = group;
     if (isAgain) {
       // Left to themselves they would wait for a NATS that is gone too. Their runs go on with the next start.
-      for (const { pid } of supervisor.nodes()) if (pid !== null) endNow(pid);
+      for (const { pid } of supervisor.nodes()) if (pid !== null) signalProcess(pid, 'SIGKILL');
       process.exit(signal === 'SIGINT' ? 130 : 143);
     }
     const isDrained = signal === 'SIGTERM';
@@ -221,7 +221,7 @@ async function serve(
   const readyMs = isWhole ? timeline.elapsedMs() : null;
   const report = await timeline.report(
     isWhole ? 'done' : 'failed',
-    factsOf({ ...status, readyMs, error: down[0]?.error ?? null }),
+    asJson({ ...status, readyMs, error: down[0]?.error ?? null }),
   );
   let code = 0;
   // What works goes on: one node that cannot start is no reason to have none.

@@ -1,4 +1,5 @@
 /** `skein up`: a node that stays, with its control endpoint; a line for each phase of its start. */
+
 import { startControlServer } from '../api/index.ts';
 import {
   flagOf,
@@ -22,7 +23,8 @@ import {
   reportError,
 } from './output.ts';
 import { sameGroup } from './own-node.ts';
-import { factsOf, Timeline } from './timeline.ts';
+import { asJson } from './report.ts';
+import { Timeline } from './timeline.ts';
 import { upGroupCommand } from './up-group.ts';
 
 /** Other nodes than those that the directory has would know none of their runs, orders and skills. */
@@ -106,7 +108,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
   if (!started.ok) {
     // The data directory of another node is none of ours.
     if (started.error.code !== 'NODE_RUNNING')
-      await timeline.report('failed', factsOf({ error: started.error }));
+      await timeline.report('failed', asJson({ error: started.error }));
     return reportError(started.error, options.json);
   }
   const node = started.value;
@@ -118,7 +120,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
   }
   const door = await openFrontDoor(options);
   const { id, metricsUrl } = node;
-  await timeline.report('done', factsOf({ node: id, pid: process.pid, metricsUrl }));
+  await timeline.report('done', asJson({ node: id, pid: process.pid, metricsUrl }));
   if (options.json)
     printJson({
       ready: {

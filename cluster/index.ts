@@ -11,11 +11,9 @@ export {
   type MemberStatus,
 } from './membership/member.ts';
 export { GOSSIP_HEAP_MIB, GOSSIP_MAIN_URL, Members } from './membership/members.ts';
-export { Membership } from './membership/membership.ts';
 
-export type { GossipMessage } from './membership/messages.ts';
 export type { PeerHealthReport } from './membership/peer-health.ts';
-export { type Claim, type SelfStatement, type Statement, voiceOf } from './membership/statement.ts';
+export { voiceOf } from './membership/statement.ts';
 export type { Activate, Hold } from './ownership/activation.ts';
 
 export { Fence, type FencingToken } from './ownership/fence.ts';

@@ -2,12 +2,13 @@
  * Stateful actors in skill packages: what a manifest says of one, and what goes into the wall and comes out for one turn. Every
  * turn is one run in a sandbox: the state goes in as data and comes out as data, and the node alone keeps it.
  */
+
 import Type, { type Static } from 'typebox';
 import { AuthorSchema } from './author-schema.ts';
+import { closed } from './check.ts';
 import { LIMITS } from './limits.ts';
 import type { Json } from './outcome.ts';
 
-const closed = { additionalProperties: false } as const;
 const MESSAGE_TYPES_MAX = 100;
 
 export const ActorModuleSchema = Type.Object(

@@ -1,4 +1,4 @@
-/** Actor addresses: `skein://<node>/<thread>/<path>`. The path is the line of names from the root, `user/orders/42`. */
+/** Actor addresses: `skein://<node>/<thread>/<path>`. The path is the line of names from the root, `root/orders/42`. */
 import { failure } from './errors.ts';
 import { isGeneratedName, isSafeName, type NodeId, type ThreadName } from './ids.ts';
 import { LIMITS } from './limits.ts';

@@ -147,3 +147,6 @@ export function preview(value: unknown): string {
   }
   return text.length > 80 ? `${text.slice(0, 77)}...` : text;
 }
+
+/** Of an object in a schema: it has no fields but those that are named. */
+export const closed = { additionalProperties: false } as const;

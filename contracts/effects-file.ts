@@ -2,10 +2,11 @@
  * What an operator sets up for skills: channels that they may send notes to, models that they may ask, and the file of secrets. A grant
  * names what of it a run may use; what is not here is refused, whatever is granted.
  */
+
 import Type, { type Static } from 'typebox';
+import { closed } from './check.ts';
 import { LIMITS } from './limits.ts';
 
-const closed = { additionalProperties: false } as const;
 const name = '^[A-Za-z0-9][A-Za-z0-9._/-]{0,63}$';
 
 const endpoint = {

@@ -1,7 +1,8 @@
 /** What is wrong with a node on purpose, in one vocabulary for nodes that run and for simulated ones. */
-import Type, { type Static } from 'typebox';
 
-const closed = { additionalProperties: false } as const;
+import Type, { type Static } from 'typebox';
+import { closed } from './check.ts';
+
 const share = Type.Optional(Type.Number({ minimum: 0, maximum: 1 }));
 const ms = Type.Optional(Type.Number({ minimum: 0, maximum: 600_000 }));
 const name = Type.Optional(Type.String({ maxLength: 100 }));

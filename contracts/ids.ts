@@ -52,12 +52,11 @@ export const firstEpochOf = (life: number): number => (life % LIVES) * EPOCHS_PE
 /** Tells an ID that follows a request from other text. */
 export const isCorrelationId = (text: string): text is CorrelationId => CORRELATION_ID.test(text);
 
-/** A name of a thread, tenant, step or actor: letters, digits, `.`, `_`, `-`; 64 characters at most. */
 /** Names that the kernel makes up: `$` and a number. Nobody can choose one. */
 const GENERATED_NAME = /^\$\d{1,16}$/;
 /** Tells names of actors that the kernel made up. */
 export const isGeneratedName = (text: string): boolean => GENERATED_NAME.test(text);
-/** Tells names that may stand in an address. */
+/** Tells names of threads, tenants, steps and actors: letters, digits, `.`, `_`, `-`; 64 characters at most. */
 export const isSafeName = (text: string): boolean => SAFE_NAME.test(text);
 
 /** The thread on which a node begins. */

@@ -3,8 +3,7 @@ export type { ActorDeclaration, TurnCause, TurnInput, TurnOutput } from './actor
 export { type Address, formatAddress, parseAddress } from './address.ts';
 export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';
 export type { CapabilityGrants, Ceiling } from './ceiling.ts';
-export { type Checked, checker, fits, type Mismatch, preview } from './check.ts';
-
+export { type Checked, checker, closed, fits, type Mismatch, preview } from './check.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';
 export { errorOf, failure, reasonOf, SkeinException, skeinError, valueIn } from './errors.ts';
@@ -40,6 +39,7 @@ export {
   type PutOptions,
   type RecordedEvent,
 } from './journal.ts';
+export { keepNewest } from './keep-newest.ts';
 export type { LedgerRule } from './ledger-errors.ts';
 export { LIMITS } from './limits.ts';
 export { nearest } from './nearest.ts';

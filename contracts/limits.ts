@@ -19,7 +19,6 @@ export const LIMITS = {
   drainMs: 5,
   /** Restarts a supervisor remembers for its report. */
   failureReports: 50,
-  actorNameLength: 64,
   pathDepth: 32,
   askTimeoutMs: 5_000,
   pendingAsks: 100_000,

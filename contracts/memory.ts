@@ -1,11 +1,11 @@
 /** What can be said to the memory of an agent, by skills and by programs. */
+
 import Type from 'typebox';
-import { fits } from './check.ts';
+import { closed, fits } from './check.ts';
 import { LIMITS } from './limits.ts';
 
 /** It may be the whole letter that is to be answered. */
 const GOAL_LENGTH = 100_000;
-const closed = { additionalProperties: false } as const;
 const agent = Type.String({ minLength: 1, maxLength: 64 });
 const ids = Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: 100 });
 

@@ -1,10 +1,10 @@
 /** Plans: the file a user writes. Steps form a graph by `needs` and by references to earlier outputs. */
+
 import Type, { type Static } from 'typebox';
 import { GrantSchema } from './ceiling.ts';
+import { closed } from './check.ts';
 import { LIMITS } from './limits.ts';
 import { LABEL } from './settings.ts';
-
-const closed = { additionalProperties: false } as const;
 
 export const RetrySchema = Type.Object(
   {

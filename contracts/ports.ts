@@ -1,6 +1,6 @@
 /**
  * The ports: all that is not deterministic reaches the code through one of these. The real bodies and their simulated
- * twins live in `host/`; nothing else in the repository may call a clock, a timer, a random source, a thread or a process.
+ * twins live in `host/` and `chaos/world/`; nothing else in the repository may call a clock, a timer, a random source, a thread or a process.
  */
 
 import type { Result } from './outcome.ts';
@@ -121,7 +121,6 @@ export interface ThreadSpec {
   readonly name: string;
   /** What the thread's entry point receives; must survive structured clone. */
   readonly boot: unknown;
-  readonly heapMiB: number;
 }
 
 /** A thread that was started, for whoever watches it. */

@@ -1,9 +1,9 @@
 /** When plans are to run by themselves: a file of an operator's, by name. */
+
 import Type, { type Static } from 'typebox';
+import { closed } from './check.ts';
 import { PlanSchema } from './plan.ts';
 import { timeSpan } from './settings.ts';
-
-const closed = { additionalProperties: false } as const;
 
 /** One plan, or one skill, and its times. */
 export const ScheduleSchema = Type.Object(

@@ -1,7 +1,9 @@
 /** The skill package's manifest, `skill.json`: what a skill is, takes, gives, asks for and may use. */
+
 import Type, { type Static } from 'typebox';
 import { ActorModuleSchema } from './actor-module.ts';
 import { AuthorSchema } from './author-schema.ts';
+import { closed } from './check.ts';
 import { LIMITS } from './limits.ts';
 
 const MIB = 1024 * 1024;
@@ -13,7 +15,6 @@ export const HostSchema = Type.String({
   examples: ['api.example.com', '127.0.0.1:8080'],
 });
 
-const closed = { additionalProperties: false } as const;
 const limited = (maximum: number, description: string) =>
   Type.Optional(Type.Integer({ minimum: 1, maximum, description }));
 

@@ -1,8 +1,8 @@
 /** The file of `--terms`: on which terms a node gives calls to other nodes, and takes theirs. */
-import Type, { type Static, type TSchema } from 'typebox';
-import { checker } from './check.ts';
 
-const closed = { additionalProperties: false } as const;
+import Type, { type Static, type TSchema } from 'typebox';
+import { checker, closed } from './check.ts';
+
 const ratio = (maximum: number, description: string) =>
   Type.Optional(Type.Number({ minimum: 0, maximum, description }));
 const units = (description: string) =>

@@ -10,19 +10,16 @@ export { DriftingClock } from './drifting-clock.ts';
 export { threadCpuMs, watchEventLoop } from './event-loop.ts';
 export { meetFullDisk, meetSlowDisk } from './faults/disk.ts';
 export {
-  type PacketHit,
-  type ToxicBusOptions,
   ToxicWay,
   toxicBus,
   toxicsBetween,
 } from './faults/packets.ts';
-export { type PausedProcess, pauseProcess, signalProcess } from './faults/pause-process.ts';
-export { breakableServices, type ServiceFaultOptions } from './faults/services.ts';
+export { type PausedProcess, pauseProcess } from './faults/pause-process.ts';
+export { breakableServices } from './faults/services.ts';
 export {
   breakableProcesses,
   faultHit,
   faultHits,
-  hearFaults,
   letStand,
   NO_FAULTS,
   onFaults,
@@ -49,7 +46,7 @@ export { packageFile, VERSION } from './package-file.ts';
 export { openParentPipe } from './parent-pipe.ts';
 export { processOver, realProcesses } from './processes.ts';
 export { type ProfileKind, writeProfile } from './profile.ts';
-export { type Greeting, readGreeting } from './read-greeting.ts';
+export { readGreeting } from './read-greeting.ts';
 export { RingReader, RingWriter, ringMemory } from './ring.ts';
 export { runProgram } from './run-program.ts';
 export { isProcessAlive } from './socket-folders.ts';
@@ -62,3 +59,5 @@ export { realClock, realRandom, realTimers };
 export const realPorts: Ports = { clock: realClock, timers: realTimers, random: realRandom };
 export { fingerprintOf } from './fingerprint.ts';
 export { askKubo } from './kubo.ts';
+export { moduleBeside } from './module-beside.ts';
+export { signalProcess } from './signal-process.ts';

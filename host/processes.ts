@@ -1,8 +1,10 @@
 /** Real child processes: no shell, no inherited environment, one duplex pipe on file descriptor 3, stderr readable. */
+
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import type { ProcessExit, Processes, ProcessHandle, ProcessorTimes } from '../contracts/index.ts';
+import { signalProcess } from './signal-process.ts';
 import { isProcessAlive } from './socket-folders.ts';
 import { realTimers } from './timers.ts';
 
@@ -160,16 +162,9 @@ function isSessionAt(pid: number | undefined, nice: number): boolean {
   }
 }
 
+const killProcess = (pid: number): void => void signalProcess(pid, 'SIGKILL');
 const killGroup = (leader: number | undefined): void =>
   leader === undefined ? undefined : killProcess(-leader);
-
-function killProcess(pid: number): void {
-  try {
-    process.kill(pid, 'SIGKILL');
-  } catch {
-    // Nobody is left.
-  }
-}
 
 /** Those that its first thread has started. */
 function childrenOf(pid: number | undefined): readonly number[] {

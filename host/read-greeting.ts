@@ -9,7 +9,7 @@ export interface GreetingOptions {
   readonly timeoutMs?: number;
 }
 
-/** What a server said first, and how long it took. */
+/** What a server said first. */
 export interface Greeting {
   /** Undefined: it took the connection and said nothing in time, or no whole line. */
   readonly line: string | undefined;

@@ -1,6 +1,8 @@
 /** Runs a program to its end and gives what it printed: for tools of an author's machine. No shell; bounded in time and output. */
+
 import { spawn } from 'node:child_process';
 import { reasonOf } from '../contracts/index.ts';
+import { signalProcess } from './signal-process.ts';
 
 export interface ProgramRun {
   readonly file: string;
@@ -48,11 +50,7 @@ export function runProgram({
   let fault: string | undefined;
   const kill = (reason: string): void => {
     fault ??= reason;
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
-    } catch {
-      // It ended by itself.
-    }
+    if (child.pid !== undefined) signalProcess(-child.pid, 'SIGKILL');
   };
   const stop = (): void => kill('it was stopped');
   const timer = setTimeout(() => kill(`it took over ${timeoutMs} ms`), timeoutMs);

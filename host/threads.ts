@@ -2,9 +2,11 @@
  * Real worker threads, by Piscina: each actor thread is one long task of the pool, so the pool starts, watches and ends it.
  * How the task ended is turned into a typed exit. Heartbeats are counted in shared memory, readable while a thread hangs.
  */
+
 import { MessageChannel } from 'node:worker_threads';
 import { type FramePort, reasonOf, type ThreadExit, type Threads } from '../contracts/index.ts';
 import { framePort } from './frame-port.ts';
+import { moduleBeside } from './module-beside.ts';
 import { type RingEnd, ringEnds, ringPort } from './ring-port.ts';
 import { piscina } from './task-pool.ts';
 import type { ThreadTask } from './thread-entry.ts';
@@ -18,8 +20,7 @@ export interface RealThreadsOptions {
 }
 
 const sibling = (name: string): string => {
-  const extension = import.meta.url.endsWith('.ts') ? '.ts' : '.js';
-  return new URL(`./${name}${extension}`, import.meta.url).href;
+  return moduleBeside(import.meta.url, name);
 };
 
 /** Worker threads of this process. */

@@ -42,10 +42,6 @@ export class Dispatcher {
     queueMicrotask(this.#drain);
   }
 
-  get waiting(): number {
-    return this.#queue.length;
-  }
-
   readonly #drain = (): void => {
     let lookedMs = this.#clock.monotonicMs();
     const untilMs = lookedMs + LIMITS.drainMs;

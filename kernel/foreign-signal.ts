@@ -2,9 +2,11 @@
  * What actors of different nodes may tell each other beside messages: death watch. No node starts, stops or restarts an actor
  * of another by a signal. What comes in is checked part by part.
  */
+
 import Type from 'typebox';
 import {
   checker,
+  closed,
   describeExit,
   type ExitReason,
   invariant,
@@ -16,7 +18,6 @@ import type { AskResult } from './ask.ts';
 import type { Signal } from './signal.ts';
 
 const ref = Type.Unsafe<ActorRef>(Type.Unknown());
-const closed = { additionalProperties: false };
 const ReasonSchema = Type.Union([
   Type.Object({ kind: Type.Literal('normal') }, closed),
   Type.Object({ kind: Type.Literal('shutdown') }, closed),
@@ -46,13 +47,8 @@ const AnswerSchema = Type.Object(
   closed,
 );
 
-/** Made when first needed: a node without peers does not pay for it. */
-const lazily = <T>(make: () => T): (() => T) => {
-  let made: T | undefined;
-  return () => (made ??= make());
-};
-const messages = lazily(() => checker(MessageSchema));
-const answers = lazily(() => checker(AnswerSchema));
+const messages = checker(MessageSchema);
+const answers = checker(AnswerSchema);
 
 /** @returns undefined for a signal that stays on its node. Stacks and details of threads and sandboxes stay, too. */
 export function toForeignSignal(signal: Signal): Signal | undefined {
@@ -89,7 +85,7 @@ export function readForeignSignal(message: unknown): {
   /** Whom it speaks of: who watches, or has ended. */
   readonly subject: ActorRef;
 } {
-  const checked = messages()(message);
+  const checked = messages(message);
   invariant(checked.ok, 'between nodes only death watch is signalled');
   const { signal } = checked.value;
   const subject = signal.kind === 'terminated' ? signal.ref : signal.watcher;
@@ -101,6 +97,6 @@ export function readForeignSignal(message: unknown): {
 export function checkAnswer(answer: unknown): AskResult<unknown> {
   const result = answer as AskResult<unknown>;
   if (result.kind === 'answered') return result;
-  invariant(answers()(answer).ok, 'an answer is a result');
+  invariant(answers(answer).ok, 'an answer is a result');
   return result;
 }

@@ -2,29 +2,29 @@
  * A cluster that grows step by step: `cohorts.yaml` says how many nodes each step may have, and how well it has to have worked, for how long, before the
  * next is let in. `cohorts.json` is what has been seen of that. Deciding is pure; whoever gives invitations asks, and whoever runs the nodes watches.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import {
   type Checked,
   checker,
+  closed,
   failure,
-  LIMITS,
   type Result,
   reasonOf,
   success,
   timeSpan,
 } from '../contracts/index.ts';
-import { readDocument } from '../contracts/schemas.ts';
 import { writeFileDurably } from '../store/index.ts';
 import type { MemberLine } from '../transport/index.ts';
+import { readConfigSync } from './operator/config-file.ts';
 import { type Ends, levelOf } from './operator/service-levels.ts';
 
 /** In the data directory. */
 export const COHORTS_FILE = 'cohorts.yaml';
 const SEEN_FILE = 'cohorts.json';
 
-const closed = { additionalProperties: false } as const;
 const nodes = Type.Integer({ minimum: 1, maximum: 1_000 });
 const CohortsSchema = Type.Object(
   {
@@ -204,15 +204,11 @@ export function afterLook(
 
 /** Undefined: the cluster has none. Failures: CONFIG_INVALID, FILE_UNREADABLE. */
 export function readCohorts(dataDir: string): Result<{ file: Cohorts; seen: Seen } | undefined> {
-  let file = join(dataDir, COHORTS_FILE);
-  if (!existsSync(file)) return success(undefined);
+  if (!existsSync(join(dataDir, COHORTS_FILE))) return success(undefined);
+  const said = readConfigSync(join(dataDir, COHORTS_FILE), checkCohorts);
+  if (!said.ok) return said;
+  const file = join(dataDir, SEEN_FILE);
   try {
-    const said = readDocument(
-      readFileSync(file, 'utf8').slice(0, LIMITS.manifestBytes),
-      checkCohorts,
-    );
-    if (!said.ok) return failure('CONFIG_INVALID', { file, ...said.error });
-    file = join(dataDir, SEEN_FILE);
     const seen = checkSeen(
       existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : NOTHING_SEEN,
     );

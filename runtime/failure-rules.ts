@@ -1,38 +1,32 @@
 /** `failure-rules.yaml` in the data directory, or in that of the group: what an operator says about failures, read anew whenever it changes. */
+
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type FailureRule, FailureRulesSchema, mistakeInRules } from '../actors/index.ts';
 import {
   checker,
   failure,
-  LIMITS,
   type Log,
   type Result,
-  reasonOf,
   type SkeinError,
   success,
 } from '../contracts/index.ts';
-import { readDocument } from '../contracts/schemas.ts';
 import { fileStamp } from '../host/index.ts';
 import { writeFileDurably } from '../store/index.ts';
 import { groupDirOf } from './last-start.ts';
+import { readConfigSync } from './operator/config-file.ts';
 
 export const FAILURE_RULES_FILE = 'failure-rules.yaml';
 /** The last that were sound, for all nodes and over restarts. */
-export const SOUND_RULES_FILE = 'failure-rules.sound.yaml';
+const SOUND_RULES_FILE = 'failure-rules.sound.yaml';
 const check = checker(FailureRulesSchema);
 
 /** Failures: FILE_UNREADABLE, CONFIG_INVALID with the place. */
 export function readFailureRules(file: string): Result<readonly FailureRule[]> {
-  try {
-    const text = readFileSync(file, 'utf8').slice(0, LIMITS.manifestBytes);
-    const read = readDocument(text, check);
-    const wrong = read.ok ? mistakeInRules(read.value.rules) : read.error;
-    if (wrong) return failure('CONFIG_INVALID', { file, ...wrong });
-    return success(read.ok ? read.value.rules : []);
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
-  }
+  const read = readConfigSync(file, check);
+  if (!read.ok) return read;
+  const wrong = mistakeInRules(read.value.rules);
+  return wrong ? failure('CONFIG_INVALID', { file, ...wrong }) : success(read.value.rules);
 }
 
 interface InForce {

@@ -120,7 +120,6 @@ export {
 } from './operator/start-group.ts';
 export {
   readTenants,
-  TENANTS_FILE,
   type Tenant,
   TenantTerms,
 } from './operator/tenants-file.ts';
@@ -150,10 +149,10 @@ export {
   tapeFileOf,
   whyNot,
 } from './replay.ts';
-export { type RetryRun, type RunControl, RunController } from './run-control.ts';
+export { type RetryRun, RunController } from './run-control.ts';
 export { loadOf } from './run-gate.ts';
 export type { RunFilter, RunState, RunSummary } from './run-index.ts';
-export type { BudgetReport, RunReport } from './run-report.ts';
+export type { RunReport } from './run-report.ts';
 export { NodeRuns } from './runs.ts';
 export {
   addedEnds,
@@ -163,9 +162,9 @@ export {
   newestReport,
   newestRuns,
 } from './runs-of-all.ts';
-export { readSchedules, type Schedule, type Schedules, type ScheduleView } from './schedules.ts';
+export { readSchedules, type Schedules, type ScheduleView } from './schedules.ts';
 export { membershipOf, nodeOptionsOf } from './settings.ts';
-export type { Forecast, ForecastCall, ForecastStep, Span } from './simulate.ts';
+export type { Forecast, ForecastStep, Span } from './simulate.ts';
 export type { NodeStatus, SkeinNode } from './skein-node.ts';
 export { askStoppedNode } from './stopped-node.ts';
 export type { Stores } from './stores.ts';

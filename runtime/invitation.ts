@@ -60,7 +60,7 @@ export const ticketOf = ({ seed }: Invitation): string | undefined => {
   return secret && keyText(nodeKeyOf(secret).publicKey);
 };
 
-export const writeInvitation = (invitation: Invitation): string =>
+const writeInvitation = (invitation: Invitation): string =>
   withSum(`${PREFIX}${Buffer.from(JSON.stringify(invitation)).toString('base64url')}`);
 
 /** One wrong character would make another key of it. */

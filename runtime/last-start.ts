@@ -19,7 +19,7 @@ import { writeFileDurably } from '../store/index.ts';
 import { makeDataDir } from './make-data-dir.ts';
 import { settingFields } from './settings.ts';
 
-export const LAST_START_FILE = 'last-start.json';
+const LAST_START_FILE = 'last-start.json';
 const OWNER_ONLY = 0o600;
 
 const LastStartSchema = Type.Object(

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { makeFolder } from '../host/index.ts';
 
-export const IGNORE_FILE = '.gitignore';
+const IGNORE_FILE = '.gitignore';
 export const IGNORE_TEXT = '# Made by Skein: keys and journals belong in no repository.\n*\n';
 
 const OTHERS_WRITE = 0o022;

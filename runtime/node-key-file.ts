@@ -24,14 +24,10 @@ const RECORD = /^skein-node-key 1 ([0-9a-f]{64}) (\d{10}) [0-9a-f]{16}\n$/;
 /** Begins the next life of the node. In memory it is the only one. Failures: NODE_KEY_UNUSABLE, FILE_UNWRITABLE. */
 export function openNodeKey(dataDir: string | 'memory', random: Random): Result<NodeSecret> {
   if (dataDir === 'memory') return success({ seed: newSeed(random), life: 1 });
-  const file = join(dataDir, KEY_FILE);
-  try {
-    const before = read(file) ?? { seed: newSeed(random), life: 0 };
-    if (typeof before === 'string') return failure('NODE_KEY_UNUSABLE', { file, reason: before });
-    return write(file, { seed: before.seed, life: before.life + 1 });
-  } catch (thrown) {
-    return failure('NODE_KEY_UNUSABLE', { file, reason: reasonOf(thrown) });
-  }
+  const before = inspectNodeKey(dataDir);
+  if (!before.ok) return before;
+  const { seed, life } = before.value ?? { seed: newSeed(random), life: 0 };
+  return write(join(dataDir, KEY_FILE), { seed, life: life + 1 });
 }
 
 /** The key of a node that has not begun yet, or of a group; made where there is none. Failures: NODE_KEY_UNUSABLE, FILE_UNWRITABLE. */

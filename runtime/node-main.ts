@@ -44,7 +44,7 @@ export function startMain(
   const system = new ActorSystem({ node, epoch: firstEpoch, ports, log });
   ports.equip?.(system);
   const group = new ThreadGroup({
-    ...{ node, firstEpoch, ports, heapMiB, onSpans, cluster: cluster?.options },
+    ...{ node, firstEpoch, ports, onSpans, cluster: cluster?.options },
     log: logging,
     threads: ports.threads({ main: THREAD_MAIN_URL, heapMiB, maxThreads: count + 1 }),
   });

@@ -127,7 +127,7 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
 }
 
 /** What the threads of a node say. */
-export const readingsOf = (threads: ReadonlyMap<string, SystemCounts>): readonly Reading[] =>
+const readingsOf = (threads: ReadonlyMap<string, SystemCounts>): readonly Reading[] =>
   [...threads].flatMap(([thread, counts]): readonly Reading[] => [
     ['skein_actors', counts.actors, { thread }],
     ['skein_pending_asks', counts.pendingAsks, { thread }],

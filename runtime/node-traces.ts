@@ -70,7 +70,7 @@ const checkPage = checker(
 );
 
 /** Answers for the traces of this node. */
-export const spansActor = defineActor({
+const spansActor = defineActor({
   kind: 'spans',
   initial: (own: OwnSpans) => own,
   receive: {

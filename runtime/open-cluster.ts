@@ -1,4 +1,5 @@
 /** What a node needs before it can join a cluster: a NATS that somebody runs, or one of its own, and a list of members. */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -34,7 +35,6 @@ import {
   type Mismatches,
   nodeKeyOf,
   type PeerStatus,
-  type Refusal,
   type RefusalCounts,
   RefusedPackets,
   type SlowConsumerCount,
@@ -46,6 +46,7 @@ import type { NodeSecret } from './node-key-file.ts';
 import { labelFault } from './node-labels.ts';
 import type { NodeMembers } from './node-members.ts';
 import type { NodeOptions } from './node-options.ts';
+import { addedEnds } from './runs-of-all.ts';
 import { nodeLine, openWayIn } from './way-in.ts';
 
 /**
@@ -265,21 +266,11 @@ export async function statusOf(
       ...reports.flatMap(([thread, { peers }]) => links(thread, peers)),
     ],
     mismatches: { ...joined?.mismatches(), ...gossip?.mismatches },
-    refused: sumOf([
+    refused: addedEnds([
       refused(),
       joined?.refused() ?? {},
       gossip?.refused ?? {},
       ...reports.map(([, { refused }]) => refused),
     ]),
   };
-}
-
-function sumOf(all: readonly RefusalCounts[]): RefusalCounts {
-  const sum: Partial<Record<Refusal, number>> = {};
-  for (const counts of all) {
-    for (const [reason, count] of Object.entries(counts) as [Refusal, number][]) {
-      sum[reason] = (sum[reason] ?? 0) + count;
-    }
-  }
-  return sum;
 }

@@ -1,10 +1,12 @@
 /** A request as it comes in from a caller: copied once as plain data and checked, before anything looks at it. */
+
 import { trace } from '@opentelemetry/api';
 import Type from 'typebox';
 import {
   type CapabilityGrants,
   type CorrelationId,
   checker,
+  closed,
   failure,
   isRunId,
   type Log,
@@ -22,7 +24,6 @@ import { CeilingSchema, GrantSchema, grantsFrom, PlanSchema } from '../contracts
 import { type ActorSystem, traceOf } from '../kernel/index.ts';
 import type { ExecuteRequest } from './execute.ts';
 
-const closed = { additionalProperties: false } as const;
 const word = Type.String({ minLength: 1, maxLength: 4_096 });
 const hex = (length: number) => Type.Optional(Type.String({ pattern: `^[0-9a-f]{${length}}$` }));
 const OriginSchema = Type.Object(

@@ -1,4 +1,5 @@
 /** One run on one screen: how it stands, what it may still spend, what each step did, and what a failed one was given. */
+
 import {
   dependenciesOf,
   type RunDefinition,
@@ -10,6 +11,7 @@ import {
   type Budget,
   failure,
   type Json,
+  keepNewest,
   type Plan,
   type Result,
   type RunId,
@@ -153,11 +155,8 @@ async function reportOf(
     signals: [...record.signals].flatMap(([name, values]) => (values.length > 0 ? name : [])),
   };
   const isSmall = JSON.stringify(definition.input).length <= REMEMBERED_INPUT_MAX;
-  if (run.state === 'succeeded' && outcome?.ok && isSmall) {
-    known.set(key, report);
-    const [oldest] = known.keys();
-    if (known.size > REMEMBERED_MAX && oldest !== undefined) known.delete(oldest);
-  }
+  if (run.state === 'succeeded' && outcome?.ok && isSmall)
+    keepNewest(known, key, report, REMEMBERED_MAX);
   return success(report);
 }
 

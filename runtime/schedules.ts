@@ -23,9 +23,10 @@ import {
   type Timers,
   timeSpan,
 } from '../contracts/index.ts';
-import { readDocument, SchedulesFileSchema } from '../contracts/schemas.ts';
+import { SchedulesFileSchema } from '../contracts/schemas.ts';
 import { readBounded } from '../skills/index.ts';
 import type { ExecuteRequest } from './execute.ts';
+import { readConfig } from './operator/config-file.ts';
 import { moduleFault, readPlan } from './plan-file.ts';
 import type { RunState } from './run-index.ts';
 import type { SkeinNode } from './skein-node.ts';
@@ -79,9 +80,7 @@ const PLAN_TRIES = 30;
 
 /** Failures: FILE_UNREADABLE, CONFIG_INVALID and PLAN_INVALID, with the line and the pointer. */
 export async function readSchedules(file: string): Promise<Result<Schedules>> {
-  const text = await readBounded(file, LIMITS.manifestBytes);
-  if (!text.ok) return text;
-  const read = readDocument(text.value, (value) => {
+  const read = await readConfig(file, (value) => {
     const checked = check(value);
     if (!checked.ok) return checked;
     for (const [name, { cron, timeZone = 'UTC', plan, skill }] of Object.entries(checked.value)) {
@@ -94,7 +93,7 @@ export async function readSchedules(file: string): Promise<Result<Schedules>> {
     }
     return checked;
   });
-  if (!read.ok) return failure('CONFIG_INVALID', { file, ...read.error });
+  if (!read.ok) return read;
   const schedules = new Map<string, Schedule>();
   for (const [name, { plan, skill = '', input, labels, ...times }] of Object.entries(read.value)) {
     const target =

@@ -24,7 +24,7 @@ const OF_CALLS = ['retry', 'verify', 'timeoutMs'] as const;
 const OF_STEPS = ['forEach', ...OF_CALLS, 'place', 'budget', 'undo'] as const;
 
 /** Whether a step names a plan instead of a skill. */
-export const isPlanFile = (skill: string): boolean => FILE.test(skill);
+const isPlanFile = (skill: string): boolean => FILE.test(skill);
 
 /** `folder`: where the files that the plan names begin. Failures: PLAN_INVALID, FILE_UNREADABLE. */
 export async function withSubPlans(

@@ -2,6 +2,7 @@
  * Sends what has lasted to a collector: traces from the journal, log lines from their files. So nothing is lost while the collector is away, or when the
  * node starts again; how far it has come is kept beside them. What was sent, and not noted before a crash, is sent once more.
  */
+
 import { join } from 'node:path';
 import {
   type Clock,
@@ -9,6 +10,7 @@ import {
   type Journal,
   type Json,
   type KeyValue,
+  keepNewest,
   type Log,
   type NodeId,
   type RecordedEvent,
@@ -225,10 +227,7 @@ class UsualTimes {
     const plan = String(attributes['skein.plan']);
     const tookMs = endMs - startMs;
     const usualMs = this.#ofPlan.get(plan) ?? tookMs;
-    this.#ofPlan.delete(plan);
-    this.#ofPlan.set(plan, usualMs + (tookMs - usualMs) * WEIGHT);
-    const [oldest] = this.#ofPlan.keys();
-    if (this.#ofPlan.size > PLANS_MAX && oldest !== undefined) this.#ofPlan.delete(oldest);
+    keepNewest(this.#ofPlan, plan, usualMs + (tookMs - usualMs) * WEIGHT, PLANS_MAX);
     return tookMs > usualMs * SLOW_TIMES;
   }
 }

@@ -3,8 +3,9 @@
  * parsed and checked against a closed schema; anything else is the end of that host (`protocol`). The host takes the node's
  * frames as they are.
  */
+
 import Type, { type Static } from 'typebox';
-import { fits, type Json, LIMITS, type ResourceContract } from '../contracts/index.ts';
+import { closed, fits, type Json, LIMITS, type ResourceContract } from '../contracts/index.ts';
 import { CALL_ARGUMENTS_MAX, CALL_NAMES, CAPABILITY_NAMES, WAIT } from './call-table.ts';
 import { exceededBound, type JsonBounds } from './json-measure.ts';
 import type { RunEntry, RunRules } from './run-rules.ts';
@@ -54,7 +55,6 @@ export type AnswerFrame = {
 /** What a node says to a host process. */
 export type NodeFrame = ModuleFrame | RunFrame | AnswerFrame;
 
-const closed = { additionalProperties: false } as const;
 const text = (maxLength: number) => Type.String({ maxLength });
 const count = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const amount = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });

@@ -2,13 +2,12 @@
 
 export { addressRefusal } from './addresses.ts';
 export { callRate } from './call-rate.ts';
-export { CALL_NAMES, CALLS, type CallName, type CapabilityName, WAIT } from './call-table.ts';
+export { CALL_NAMES, CALLS, type CapabilityName, WAIT } from './call-table.ts';
 export type { ActorCall, Actors } from './capabilities/actor.ts';
 export type { Files } from './capabilities/fs.ts';
 export { keyValueSpace } from './capabilities/kv.ts';
 export type { LogLine } from './capabilities/log.ts';
 export type { Memories, MemoryCall } from './capabilities/memory.ts';
-export type { NextRequest } from './capabilities/redirects.ts';
 export {
   actionOf,
   askedGrants,

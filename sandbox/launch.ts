@@ -11,9 +11,11 @@
  * bubblewrap dies with the node by an option of its own, which it sets once its child goes on: killed earlier, by setpriv, it would
  * leave a child that waits for it for ever. The node kills the whole process group, in which that child still is.
  */
+
 import { fileURLToPath } from 'node:url';
 import { gte } from 'semver';
 import type { ProcessSpec } from '../contracts/index.ts';
+import { moduleBeside } from '../host/index.ts';
 import { dataLimitBytes } from './budget.ts';
 import { hostFiles } from './host-files.ts';
 import type { ReadyFrame } from './host-frames.ts';
@@ -110,8 +112,7 @@ export function tierRefusal(
 
 /** Beside this file, in the form this file has: .ts in the repository, .js in the package. */
 function mainFile(name: 'host-main' | 'plain-main'): string {
-  const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
-  return fileURLToPath(new URL(`./${name}.${extension}`, import.meta.url));
+  return fileURLToPath(moduleBeside(import.meta.url, name));
 }
 
 /** @returns why skills must not run on what this host reported, or undefined when all is well */

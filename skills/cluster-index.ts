@@ -2,12 +2,20 @@
  * What all nodes of a cluster agree on about published skills: one entry of the shared state for each name, so that one compare-and-set
  * decides conflict, downgrade and yank between publishers. The packages themselves are objects, named by the hash of their file.
  */
+
 import Type, { type Static } from 'typebox';
-import { checker, failure, type Json, LIMITS, type Result, success } from '../contracts/index.ts';
+import {
+  checker,
+  closed,
+  failure,
+  type Json,
+  LIMITS,
+  type Result,
+  success,
+} from '../contracts/index.ts';
 import { VersionSchema } from '../contracts/schemas.ts';
 import { judgePublication, type PublishOptions } from './publication.ts';
 
-const closed = { additionalProperties: false } as const;
 const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
 
 const IndexedSchema = Type.Object(

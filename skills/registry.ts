@@ -2,6 +2,7 @@
  * The registry of one node: a catalog whose registered and published packages outlive the node, and the judge of what may run.
  * What it accepted once it has after every start; whether that still runs is asked anew each time, since keys come and go.
  */
+
 import { hash } from 'node:crypto';
 import { compare, satisfies, valid } from 'semver';
 import {
@@ -10,6 +11,7 @@ import {
   type Result,
   type SkillPackage,
   success,
+  turns,
 } from '../contracts/index.ts';
 import { SkillCatalog } from './catalog.ts';
 import { type HeldSkill, merged, signedOf } from './held-skill.ts';
@@ -67,7 +69,7 @@ export class SkillRegistry {
   /** Content that this node has read from a folder itself, with the place of the folder. */
   readonly #read = new Set<string>();
   /** One write after the other: two of one version would meet in its file. */
-  #writes: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = turns(1);
 
   private constructor(store: PackageStore, trust: RegistryTrust) {
     this.#store = store;
@@ -392,12 +394,6 @@ export class SkillRegistry {
 
   #keep(held: HeldSkill): Promise<Result<SkillPackage>> {
     return this.#inTurn(() => this.#write(held));
-  }
-
-  #inTurn<T>(write: () => Promise<T>): Promise<T> {
-    const written = this.#writes.then(write);
-    this.#writes = written.catch(() => undefined);
-    return written;
   }
 
   /** On the disk first, then in the catalog. */

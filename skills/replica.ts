@@ -97,7 +97,7 @@ export class RegistryReplica {
 
   /**
    * For all nodes: the object first, then the entry that names it, so that who sees the entry finds the object. Failures:
-   * SIGNATURE_REFUSED, VERSION_REFUSED, STATE_UNAVAILABLE, FILE_UNWRITABLE.
+   * SIGNATURE_REFUSED, VERSION_REFUSED, FILE_UNWRITABLE, and those of the objects.
    */
   async publish(
     signed: SignedPackage,

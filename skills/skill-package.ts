@@ -1,4 +1,5 @@
 /** Loads a skill package from its folder: `skill.json` and an ES module, TypeScript or JavaScript, with what it imports. Nothing of it is run. */
+
 import { createHash, hash as hashOf } from 'node:crypto';
 import { realpathSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -7,6 +8,7 @@ import {
   type Clock,
   canonicalJson,
   failure,
+  keepNewest,
   LIMITS,
   type Result,
   reasonOf,
@@ -48,9 +50,7 @@ export async function loadSkillPackage(
   const files = ['skill.json', ...loaded.value.inputs].map((input) => resolve(folder, input));
   const seen = await lookAt([...new Set([...files, ...files.map(dirname)])], clock);
   if (!seen) return success(skill);
-  made.set(folder, { skill, seen });
-  const [oldest] = made.keys();
-  if (made.size > MADE_MAX && oldest !== undefined) made.delete(oldest);
+  keepNewest(made, folder, { skill, seen }, MADE_MAX);
   return success(skill);
 }
 

@@ -1,4 +1,4 @@
-/** The durable log and the key-value store beside it: the bodies of the ports `Journal` and `KeyValue`. */
+/** What outlives a process: journal, key-value, shared state, values by their hash, memories, books. */
 
 export type { Damage } from './chain-verifier.ts';
 export { ContentStore } from './content/content-store.ts';
@@ -39,7 +39,6 @@ export {
   type Checkpoint,
   cosign,
   hasGrownFrom,
-  type NoteKey,
   readCheckpoint,
 } from './ledger/checkpoints.ts';
 export {

@@ -21,7 +21,7 @@ import { type KeyPlace, NEW_SPACE, type SpaceFacts, type StoredEntry } from './k
 import { newFileOf, type Recovered, removeUnfinished, replaceDamaged } from './set-aside.ts';
 import { speaksOfContent } from './sqlite-errors.ts';
 
-export const KEY_VALUE_SHAPE: DatabaseShape = {
+const KEY_VALUE_SHAPE: DatabaseShape = {
   applicationId: 0x536b4b76,
   version: 1,
   tables: {

@@ -106,7 +106,7 @@ export function acceptPut(place: KeyPlace, value: Json, options: PutOptions = {}
 }
 
 /** Is it a time after which a key may go? */
-export const isExpiry = (expiresInMs: unknown): expiresInMs is number =>
+const isExpiry = (expiresInMs: unknown): expiresInMs is number =>
   Number.isSafeInteger(expiresInMs) && Number(expiresInMs) >= 1;
 
 /** Decides a put: the next revision, or JOURNAL_CONFLICT, or ARGUMENT_INVALID when the space is full. */

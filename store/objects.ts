@@ -6,7 +6,7 @@ import type { ContentStore } from './content/content-store.ts';
 export interface Objects {
   /** Kept when it settles with success. The same name again: the later one counts. */
   readonly put: (name: string, bytes: Uint8Array) => Promise<Result<void>>;
-  /** Undefined when there is none. Whether it is what was put is for the reader to see. */
+  /** Undefined when there is none, which a store of the operator's takes for damage. Whether it is what was put is for the reader to see. */
   readonly get: (name: string) => Promise<Result<Uint8Array | undefined>>;
 }
 

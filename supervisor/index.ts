@@ -23,6 +23,7 @@ export {
 export { judgeRestart, type RestartIntensity } from './restart-intensity.ts';
 export { affectedBy, type RestartScope, type Strategy } from './strategy.ts';
 export { type SupervisorReport, supervisor } from './supervisor.ts';
+export { onControl, postControl } from './thread-control.ts';
 export { ThreadGroup } from './thread-group.ts';
 export { type KeptThreads, threadKeeper } from './thread-keeper.ts';
 export { liveThread } from './thread-life.ts';

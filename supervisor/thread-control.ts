@@ -12,7 +12,6 @@ export interface ThreadBoot {
   readonly node: NodeId;
   readonly thread: ThreadName;
   readonly epoch: number;
-  readonly wireVersion: number;
   readonly log: Logging;
   readonly cluster: ClusterOptions | null;
 }
@@ -41,10 +40,12 @@ export type FromThread =
   | { readonly kind: 'spans-flushed'; readonly id: number }
   | { readonly kind: 'report'; readonly id: number; readonly report: ThreadReport };
 
-export const postControl = (port: FramePort, message: ToThread | FromThread): void =>
-  port.post(new Uint8Array(pack(message)));
-
-export const onControl = <M extends ToThread | FromThread>(
+/** Between a thread and whoever has started it. */
+export const postControl = <M = ToThread | FromThread>(
   port: FramePort,
-  receive: (message: M) => void,
-): void => port.onFrame((frame) => receive(unpack(frame) as M));
+  message: NoInfer<M>,
+): void => port.post(new Uint8Array(pack(message)));
+
+/** Hears what `postControl` has said at the other end. */
+export const onControl = <M>(port: FramePort, receive: (message: M) => void): void =>
+  port.onFrame((frame) => receive(unpack(frame) as M));

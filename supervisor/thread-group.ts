@@ -16,7 +16,6 @@ import {
 } from '../contracts/index.ts';
 import type { ActorSystem } from '../kernel/index.ts';
 import type { Logging, SpanRecord } from '../telemetry/index.ts';
-import { WIRE_VERSION } from '../transport/index.ts';
 import type { ClusterOptions } from './join-cluster.ts';
 import {
   type FromThread,
@@ -31,7 +30,6 @@ export interface ThreadGroupOptions {
   readonly threads: Threads;
   readonly ports: Ports;
   readonly log: Logging;
-  readonly heapMiB: number;
   /** What a thread's epochs count from; default 0. */
   readonly firstEpoch?: number;
   /** The threads join this cluster, each by a connection of its own. */
@@ -96,12 +94,12 @@ export class ThreadGroup {
 
   /** Starts a thread and links it to all others. Rejects when it ends before it is ready. `onExit` fires once after that. */
   async start(name: ThreadName, onExit: (exit: ThreadExit) => void): Promise<void> {
-    const { node, threads, log, heapMiB, firstEpoch = 0, cluster = null } = this.#options;
+    const { node, threads, log, firstEpoch = 0, cluster = null } = this.#options;
     const life = this.epochOf(name) + 1;
     this.#epochs.set(name, life);
     const epoch = firstEpoch + life;
-    const boot: ThreadBoot = { node, thread: name, epoch, wireVersion: WIRE_VERSION, log, cluster };
-    const handle = threads.start({ name, boot, heapMiB });
+    const boot: ThreadBoot = { node, thread: name, epoch, log, cluster };
+    const handle = threads.start({ name, boot });
     const running: Running = { handle, questions: new Map() };
     const ready = new Promise<void>((resolve) => {
       onControl<FromThread>(handle.control, (message) => this.#receive(running, message, resolve));

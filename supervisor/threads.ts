@@ -1,14 +1,15 @@
 /** The worker threads of a node as a supervision tree: one keeper a thread under one supervisor. */
+
 import type { ThreadName } from '../contracts/index.ts';
+import { moduleBeside } from '../host/index.ts';
 import type { ActorRef, ActorSystem } from '../kernel/index.ts';
 import type { Strategy } from './strategy.ts';
 import { supervisor } from './supervisor.ts';
 import type { ThreadGroup } from './thread-group.ts';
 import { threadKeeper } from './thread-keeper.ts';
 
-const extension = import.meta.url.endsWith('.ts') ? '.ts' : '.js';
 /** What a real worker thread runs. */
-export const THREAD_MAIN_URL = new URL(`./thread-main${extension}`, import.meta.url).href;
+export const THREAD_MAIN_URL = moduleBeside(import.meta.url, 'thread-main');
 
 export interface ThreadOptions {
   readonly group: ThreadGroup;

@@ -2,12 +2,11 @@
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { type LinesPlace, LOG_FOLDER, type LogFilter, linesAfter, readLogs } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';
-export { type Health, type Metrics, type MetricsOptions, startMetrics } from './metrics.ts';
+export { type Metrics, type MetricsOptions, startMetrics } from './metrics.ts';
 export {
   type OtlpWish,
   otlpMetricReader,
   otlpWish,
-  type Refused,
   resourceOf,
   type Sender,
   startLogSender,
@@ -17,7 +16,6 @@ export type { SpanRecord } from './span-record.ts';
 export { SpanStore } from './span-store.ts';
 export { NO_TRACING, startTracing, type Tracing, type TracingOptions } from './tracing.ts';
 export {
-  childrenIn,
   criticalPath,
   firstFailure,
   HOST_CALL,

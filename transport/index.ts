@@ -1,7 +1,7 @@
-/** Frames between threads and the rule for delays between tries. */
+/** Links between threads and nodes: frames, sessions, keys and lists of members, NATS. */
 
 export { type Backoff, backoffDelayMs } from './backoff.ts';
-export { betweenNodes, type Dialect } from './dialect.ts';
+export { betweenNodes } from './dialect.ts';
 export { DirectLinks } from './direct-links.ts';
 export { decodeForeign, encodeForeign } from './foreign-codec.ts';
 export type { RefText } from './foreign-value.ts';
@@ -23,7 +23,6 @@ export {
   writeMemberLine,
   writeMemberLines,
 } from './member-keys.ts';
-export { memoryPorts } from './memory-port.ts';
 export { connectNats, type NatsBus } from './nats-bus.ts';
 export { CONFIG_FILE, CONFIG_FIRST_LINE } from './nats-config.ts';
 export {
@@ -75,6 +74,6 @@ export {
 export { type CallUse, SealedDatagrams } from './sealed-datagrams.ts';
 export { type ExchangeKey, exchangeKeyOf, sharedSecret } from './session-keys.ts';
 export type { SlowConsumerCount } from './slow-consumers.ts';
-export { type Answer, type OtherMessage, type UserMessage, WIRE_VERSION } from './wire-message.ts';
+export type { Answer, OtherMessage, UserMessage } from './wire-message.ts';
 export { registerWireType } from './wire-types.ts';
 export { WIRE_VERSIONS, type WireRange } from './wire-versions.ts';

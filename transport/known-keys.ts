@@ -45,7 +45,7 @@ export interface Identity {
 export const knownKeysOf = (memberKeysFile: string): KnownKeys =>
   new KnownKeys(new MemberKeys(memberKeysFile));
 
-/** Takes the keys that stand on the list of members, and no other key for a node that it has met. */
+/** Takes the keys that stand on the list of members. */
 export class KnownKeys implements KeyBook {
   readonly #members: Pick<MemberKeys, 'has'>;
 

@@ -18,7 +18,7 @@ export const KIND = {
   answered: 2,
   /** An answer that is `not-delivered` or `unknown`; the body is the result. */
   unanswered: 3,
-  /** New numbers for objects and words; the body is a list of `[number, value]`. */
+  /** New numbers for objects and words; the body is `[number, value]`. */
   names: 4,
   /** All numbers given so far are void. */
   forget: 5,

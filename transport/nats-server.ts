@@ -19,14 +19,13 @@ import {
   success,
   type Timers,
 } from '../contracts/index.ts';
-import { endLeftover, makeFolder, pidIn } from '../host/index.ts';
+import { dyingWithParent, endLeftover, makeFolder, pidIn } from '../host/index.ts';
 import { backoffDelayMs } from './backoff.ts';
 import type { MemberLine } from './member-keys.ts';
 import { lastPort, writeServerConfig, writeUsers } from './nats-config.ts';
 import type { ServerAccess } from './nats-users.ts';
 import { keyText, nodeKeyOf } from './node-key.ts';
 import { type SlowConsumerCount, SlowConsumers } from './slow-consumers.ts';
-import { endingWithParent } from './with-parent.ts';
 
 export interface NatsServerOptions {
   /** The program, found already (`findProgram`). */
@@ -138,8 +137,9 @@ function startOnce(
   const { program, processes, timers } = options;
   // In a group of its own: the Ctrl-C that is meant for its owner does not reach it, and it serves until its owner ends it.
   const all = [...args, '-P', join(options.dataDir, PID_FILE)];
-  const spec = { ...endingWithParent({ file: program, args: all }), env: {}, isGroup: true };
-  const handle = processes.start(spec);
+  const spec = { file: program, args: all, env: {}, isGroup: true };
+  // By SIGTERM, so that it puts its files in order.
+  const handle = dyingWithParent(processes, 'TERM').start(spec);
   const { promise, resolve } = Promise.withResolvers<Result<Started>>();
   let said = '';
   const fail = (reason: string): void => {

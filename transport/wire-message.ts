@@ -1,9 +1,6 @@
 /** What crosses from one thread to another. Frames carry any number of these, in order. */
 import type { SkeinError, TraceContext } from '../contracts/index.ts';
 
-/** The version that both threads of one node must speak, which are always of one build. Other nodes: `wire-versions.ts`. */
-export const WIRE_VERSION = 3;
-
 /** A message of an actor. */
 export interface UserMessage {
   /** A ref: any object that the codec knows (`registerWireType`), known again by its identity. */

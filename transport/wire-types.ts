@@ -15,7 +15,7 @@ export interface WireType<T, F extends readonly unknown[]> {
   readonly unpack: (fields: F) => T;
 }
 
-/** Lets objects of a class cross threads and nodes. */
+/** Lets objects of a class cross threads. */
 export function registerWireType<T, F extends readonly unknown[]>(wireType: WireType<T, F>): void {
   addExtension({
     Class: wireType.class,

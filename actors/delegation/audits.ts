@@ -2,9 +2,11 @@
  * Whether other nodes answer rightly: some of their calls are done again from what they say they were told, and compared. All chance is drawn when the
  * signed answer is there. Verifiers can spare this node the work, and cannot accuse anybody: where one objects or is silent it does the call itself.
  */
+
 import type { MemberReport } from '../../cluster/index.ts';
 import {
   failure,
+  keepNewest,
   type NodeId,
   type Result,
   success,
@@ -21,7 +23,7 @@ import { outcomeOf, PATIENCE } from '../verifier-actor.ts';
 import { delegateOf } from './delegate-ref.ts';
 import type { Job, Jobs, Question, SignedAnswer } from './jobs.ts';
 import { hasLabels } from './place.ts';
-import { keepNewest } from './rate-limits.ts';
+import { KEPT_MAX } from './rate-limits.ts';
 
 /** How the verifiers of one job are reached. */
 export interface Verifiers {
@@ -110,7 +112,7 @@ export class Audits {
     const [operator, nowMs] = [operatorOf(by), system.clock.monotonicMs()];
     if (!operator || typeof node !== 'string' || !operatorOf(node as NodeId)) return;
     const bucket = this.#warnings.get(operator) ?? new TokenBucket(WARNINGS, nowMs);
-    keepNewest(this.#warnings, operator, bucket);
+    keepNewest(this.#warnings, operator, bucket, KEPT_MAX);
     if (!this.#suspectFor.get(node) && bucket.take(nowMs)) this.#suspect(node);
   }
 
@@ -129,7 +131,12 @@ export class Audits {
 
   #count(answer: SignedAnswer, isRight: boolean): void {
     const [key, { node }] = [keyOf(answer), answer.claim];
-    keepNewest(this.#rightInARow, key, isRight ? (this.#rightInARow.get(key) ?? 0) + 1 : 0);
+    keepNewest(
+      this.#rightInARow,
+      key,
+      isRight ? (this.#rightInARow.get(key) ?? 0) + 1 : 0,
+      KEPT_MAX,
+    );
     const left = this.#suspectFor.get(node);
     if (left && isRight) this.#suspectFor.set(node, left - 1);
   }
@@ -212,7 +219,7 @@ export class Audits {
 
   /** What was taken on its word is done again, the newest first and one at a time. */
   #suspect(node: string): void {
-    keepNewest(this.#suspectFor, node, SUSPECT_CALLS);
+    keepNewest(this.#suspectFor, node, SUSPECT_CALLS, KEPT_MAX);
     const isOnItsWord = ({ answers }: Taken) => answers.some(({ claim }) => claim.node === node);
     for (const taken of [...this.#taken].filter(isOnItsWord).reverse()) {
       this.#drop(taken);

@@ -2,11 +2,13 @@
  * Does calls for other nodes: accepts or refuses what is offered, then runs it by this node's own copy of the skill and under this
  * node's own policy. A task that comes twice is done once.
  */
+
 import { createHash } from 'node:crypto';
 import {
   type Ceiling,
   type Failure,
   failure,
+  keepNewest,
   LIMITS,
   type NodeId,
   type Result,
@@ -162,7 +164,7 @@ function perform(state: DelegateState, task: Task, ctx: ActorContext): Promise<s
     state.refused++;
     return failed(began);
   }
-  if (!task.request.tape) remember(state, key, began.value);
+  if (!task.request.tape) keepNewest(state.answers, key, began.value, ANSWERS_MAX);
   return began.value;
 }
 
@@ -227,9 +229,3 @@ const keyOf = ({ task, tenant, skill, request, kv }: Task): string =>
       ]),
     )
     .digest('hex');
-
-function remember(state: DelegateState, key: string, answer: Promise<string>): void {
-  state.answers.set(key, answer);
-  const [oldest] = state.answers.keys();
-  if (oldest !== undefined && state.answers.size > ANSWERS_MAX) state.answers.delete(oldest);
-}

@@ -14,7 +14,7 @@ import {
   type RefOf,
 } from '../../kernel/index.ts';
 import { keyValueSpace } from '../../sandbox/index.ts';
-import { type Execution, failedExecution, type Invocation } from '../execution.ts';
+import { type Execution, executionOf, type Invocation } from '../execution.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
 import type { Audits } from './audits.ts';
 import { type DelegationCounts, delegate } from './delegation.ts';
@@ -72,8 +72,7 @@ export const delegatorActor = defineActor({
         const pool = state.pool as RefOf<typeof skillPoolActor>;
         const answer = await ask(pool, 'invoke', invocation, { timeoutMs: ASK_MS });
         system.tell(self, 'endedHere', active);
-        if (answer.kind === 'answered') return answer.value;
-        return failedExecution({ ok: false, error: answer.error }, invocation, '');
+        return executionOf(answer, invocation);
       };
       const nodes = nodesOf(state, invocation, system.node);
       if (nodes[0] === system.node) return ctx.replyLater(here());

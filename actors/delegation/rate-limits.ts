@@ -1,8 +1,8 @@
 /** Calls a minute, counted under several names at once: who makes more keys still has one operator. */
-import { type Clock, TokenBucket } from '../../contracts/index.ts';
+import { type Clock, keepNewest, TokenBucket } from '../../contracts/index.ts';
 
 /** Of each kind of thing that is remembered about other nodes. */
-const KEPT_MAX = 10_000;
+export const KEPT_MAX = 10_000;
 
 export class RateLimits<By extends string> {
   readonly #perMinute: readonly (readonly [By, number])[];
@@ -24,19 +24,11 @@ export class RateLimits<By extends string> {
       const name = `${by} ${names[by]}`;
       const limit = { perSecond: burst / 60, burst };
       const bucket = this.#buckets.get(name) ?? new TokenBucket(limit, nowMs);
-      keepNewest(this.#buckets, name, bucket);
+      keepNewest(this.#buckets, name, bucket, KEPT_MAX);
       if (!bucket.has(nowMs)) return `the limit for one ${by} is ${burst} calls a minute`;
       buckets.push(bucket);
     }
     for (const bucket of buckets) bucket.take(nowMs);
     return undefined;
   }
-}
-
-/** The oldest is forgotten when there are too many. */
-export function keepNewest<T>(all: Map<string, T>, key: string, value: T): void {
-  all.delete(key);
-  all.set(key, value);
-  const [oldest] = all.keys();
-  if (oldest !== undefined && all.size > KEPT_MAX) all.delete(oldest);
 }

@@ -3,10 +3,12 @@
  * its execution. Skills go by name, version and content hash: each node runs its own copy, under its own policy. What comes from a
  * skill or goes to one travels as JSON text: its depth and its keys are nobody's affair on the way.
  */
+
 import Type, { type Static } from 'typebox';
 import {
   type Checked,
   checker,
+  closed,
   LIMITS,
   type Mismatch,
   type SkillPackage,
@@ -62,7 +64,6 @@ export const skillKey = ({ name, version, contentHash }: SkillName): string =>
 /** Of JSON, for a task or an execution; a message holds a header beside it. */
 export const TASK_BYTES_MAX = LIMITS.peerMessageBytes - 12 * 1024;
 
-const closed = { additionalProperties: false } as const;
 const text = (maxLength: number) => Type.String({ minLength: 1, maxLength });
 const figure = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });

@@ -18,7 +18,7 @@ import { type ActorRef, type ActorSystem, type RefOf, recordPause } from '../../
 import { isOwnOrder, NOBODY_WAITS } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
-import type { Execution, Invocation } from '../execution.ts';
+import { type Execution, executionOf, failedWith, type Invocation } from '../execution.ts';
 import type { CallContract } from '../resources.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
 import type { OfAttempt, RunEvent } from './events.ts';
@@ -92,7 +92,7 @@ export async function execute(
   const trace = traceOfAttempt(run, { step: step.id, call }, attempt);
   const options = { timeoutMs, ...(trace ? { trace } : {}) };
   const answer = await system.ask(pool as RefOf<typeof skillPoolActor>, 'invoke', limited, options);
-  return answer.kind === 'answered' ? answer.value : failedWith(answer.error, invocation);
+  return executionOf(answer, invocation);
 }
 
 /** Shorter waits are no news: each call that changes something outside has one. */
@@ -120,15 +120,6 @@ export async function sharedAtEnd(
   const hasReachedOut = [...skills.values()].some(reachesOut);
   return (await written) ?? (hasReachedOut ? log.shared() : undefined);
 }
-
-/** An attempt that came nowhere. */
-export const failedWith = (
-  error: SkeinError,
-  { seed, startWallMs }: Pick<Invocation, 'seed' | 'startWallMs'>,
-): Execution => ({
-  result: { ok: false, error },
-  ...{ usage: NO_USAGE, tape: { seed, startWallMs, effects: [] }, limitTouched: false, thread: '' },
-});
 
 /** An attempt that was under way when an earlier life of its run ended. */
 export function cutOff(made: Attempt): Execution {

@@ -145,7 +145,7 @@ export type RunEvent =
       readonly rule?: string;
       /** The call has failed, and its output says of what. */
       readonly hasFailed?: true;
-      /** Where the step is verified: what it takes to do the call again, an `ExecutionFacts`. */
+      /** Where the step is verified: what it takes to do the call again. */
       readonly facts?: StoredValue;
       /** What it was told from outside, a list of `TapedEffect`, if it asked: for replays. The record of the node that made it alone has it. */
       readonly tape?: StoredValue;

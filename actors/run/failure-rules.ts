@@ -1,9 +1,15 @@
 /** What an operator says about failures of calls, over what the error table and the plan say: how often again, what instead, or that a person decides. */
+
 import Type, { type Static } from 'typebox';
-import { ERROR_TABLE, type Mismatch, nearest, type SkeinError } from '../../contracts/index.ts';
+import {
+  closed,
+  ERROR_TABLE,
+  type Mismatch,
+  nearest,
+  type SkeinError,
+} from '../../contracts/index.ts';
 import { RetrySchema } from '../../contracts/schemas.ts';
 
-const closed = { additionalProperties: false } as const;
 const oneOrMore = <T extends Parameters<typeof Type.Array>[0]>(one: T, description: string) =>
   Type.Union([one, Type.Array(one, { minItems: 1, maxItems: 100 })], { description });
 

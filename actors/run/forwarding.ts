@@ -3,6 +3,7 @@
  * them: so they are on the record in order and once, whichever life of the run asks and whatever was lost or repeated on the way. A call is never
  * cut off: its next life goes on listening. While the peer is away, or its run only waits, the run here needs no process either.
  */
+
 import {
   type Budget,
   type Ceiling,
@@ -15,7 +16,8 @@ import {
   type TraceContext,
   type Usage,
 } from '../../contracts/index.ts';
-import { failedWith, hashOf, invocationOf } from './attempt.ts';
+import { failedWith } from '../execution.ts';
+import { hashOf, invocationOf } from './attempt.ts';
 import type { PeerAnswered, PeerEvent } from './events.ts';
 import type { LiveCall } from './live-step.ts';
 import type { Run } from './run.ts';

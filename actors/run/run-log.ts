@@ -84,7 +84,7 @@ export class RunLog {
     return written;
   }
 
-  /** Failures: those of the journal. */
+  /** Failures: those of `loadValue`. */
   load(stored: StoredValue): Promise<Result<Json>> {
     return loadValue(stored, this.#parts.journal);
   }

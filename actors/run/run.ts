@@ -13,7 +13,7 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorContext, RefOf } from '../../kernel/index.ts';
 import type { StoredValue } from '../../store/index.ts';
-import type { Execution } from '../execution.ts';
+import { type Execution, failedWith } from '../execution.ts';
 import { heldOutputsOf, OutputsOfRun } from '../held-outputs.ts';
 import { WaitingSteps } from '../plan-graph.ts';
 import { outputOf } from '../references.ts';
@@ -24,7 +24,6 @@ import {
   ATTEMPT_MS,
   cutOff,
   execute,
-  failedWith,
   given,
   invocationOf,
   isOnce,

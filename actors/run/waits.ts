@@ -6,6 +6,7 @@ import {
   type Result,
   type SkillPackage,
   success,
+  timeSpan,
 } from '../../contracts/index.ts';
 
 /** What a call waits for. `untilMs`: of the wall clock; null: for ever. */
@@ -28,8 +29,6 @@ export type Wait =
       readonly question?: string;
       readonly untilMs: number | null;
     };
-
-const UNITS_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 
 /** Undefined: the skill is one that is called. Failure: INPUT_INVALID. */
 export function waitOf(
@@ -62,10 +61,7 @@ export function waitOf(
   return success({ kind: 'time', untilMs });
 }
 
-function spanMs(text: string): number {
-  const [, count, unit = 'ms'] = /^(\d+)([a-z]+)$/.exec(text) ?? [];
-  return Number(count) * UNITS_MS[unit as keyof typeof UNITS_MS];
-}
+const spanMs = (text: string): number => timeSpan.read(text) ?? 0;
 
 /** When the first of them is over; null: none is by itself. */
 export function earliest(waits: readonly Wait[]): number | null {

@@ -163,7 +163,7 @@ export interface KeptExperiment {
 }
 
 /** The commands that repeat it. `typed`: the flags of its load. */
-export const commandsAgain =
+const commandsAgain =
   (
     { profile, target, figures }: ExperimentWanted,
     { seed, forMs, nodes }: ReadyExperiment,

@@ -1,9 +1,10 @@
 /** What a tenant has left to pay other nodes with. No request names an account, so none can guess at another's. */
+
 import Type from 'typebox';
-import { success } from '../../contracts/index.ts';
+import { closed, success } from '../../contracts/index.ts';
 import type { GroupStatus } from '../../runtime/index.ts';
 import type { AccountStatement } from '../../store/index.ts';
-import { closed, type Operation, operation } from './operation.ts';
+import { type Operation, operation } from './operation.ts';
 
 const units = Type.String({ description: 'Whole units, in digits.', examples: ['1000'] });
 

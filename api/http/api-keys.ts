@@ -1,10 +1,12 @@
 /** Keys of programs that come in by HTTP. One is shown when it is made; the data directory keeps no more than its hash. */
+
 import { hash, timingSafeEqual } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import {
   checker,
+  closed,
   failure,
   type Ports,
   type Result,
@@ -26,7 +28,6 @@ const LOOK_AGAIN_MS = 50;
 export const ROLES = ['reader', 'runner', 'operator'] as const;
 export type Role = (typeof ROLES)[number];
 
-const closed = { additionalProperties: false } as const;
 const KeySchema = Type.Object(
   {
     id: Type.String({ pattern: '^[0-9a-f]{8}$' }),

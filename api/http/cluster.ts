@@ -1,6 +1,7 @@
 /** What whoever runs the nodes asks by HTTP, and orders: how each is, what it does, and that it stops. It takes a key that is an operator. */
+
 import Type, { type Static } from 'typebox';
-import { failure, type Result, success } from '../../contracts/index.ts';
+import { closed, failure, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type {
   GroupStatus,
@@ -11,7 +12,7 @@ import type {
   StandingAlert,
 } from '../../runtime/index.ts';
 import type { NodeLook } from '../group-answers.ts';
-import { type Asked, closed, type Operation, operation } from './operation.ts';
+import { type Asked, type Operation, operation } from './operation.ts';
 import { nameOf, withNodeNames } from './own-runs.ts';
 
 const text = Type.String();

@@ -2,9 +2,9 @@
 
 import Type, { type Static } from 'typebox';
 import type { ExperimentReport } from '../../chaos/index.ts';
-import { failure, type Json, type Result, sleep, success } from '../../contracts/index.ts';
+import { closed, failure, type Json, type Result, sleep, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { type Asked, closed, type Operation, operation } from './operation.ts';
+import { type Asked, type Operation, operation } from './operation.ts';
 import { nameOf, skillsOf, targetFor } from './own-runs.ts';
 
 const text = Type.String();

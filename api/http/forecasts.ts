@@ -1,8 +1,7 @@
 /** What a plan would come to, as programs and people are told it before anything is done. */
 import Type, { type Static } from 'typebox';
-import type { Plan } from '../../contracts/index.ts';
+import { closed, type Plan } from '../../contracts/index.ts';
 import type { Forecast } from '../../runtime/index.ts';
-import { closed } from './operation.ts';
 
 const text = Type.String();
 const texts = Type.Array(text);

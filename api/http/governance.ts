@@ -1,6 +1,7 @@
 /** What people decide and look up about skills by HTTP: approvals, the policy, the audit log; and the actors of skills. */
+
 import Type, { type Static } from 'typebox';
-import { failure, type Json, type Result, success } from '../../contracts/index.ts';
+import { closed, failure, type Json, type Result, success } from '../../contracts/index.ts';
 import {
   type AuditEntry,
   decisionIn,
@@ -8,7 +9,7 @@ import {
   passWithoutPeople,
 } from '../../runtime/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
-import { type Asked, closed, type Operation, operation } from './operation.ts';
+import { type Asked, type Operation, operation } from './operation.ts';
 import { refuseFile } from './own-runs.ts';
 
 const text = Type.String();

@@ -1,11 +1,12 @@
 /** One node from within, for whoever runs it: its threads with what they do, why some began again, whom it talks to, and messages that nobody received. */
+
 import Type, { type Static } from 'typebox';
-import { failure, MAIN_THREAD, type Result, success } from '../../contracts/index.ts';
+import { closed, failure, MAIN_THREAD, type Result, success } from '../../contracts/index.ts';
 import type { DeadLetter } from '../../kernel/index.ts';
 import type { GroupStatus, NodeStatus } from '../../runtime/index.ts';
 import { ControlClient } from '../control-client.ts';
 import type { NodeLook } from '../group-answers.ts';
-import { type Asked, closed, type Operation, operation } from './operation.ts';
+import { type Asked, type Operation, operation } from './operation.ts';
 import { withNodeNames } from './own-runs.ts';
 
 const text = Type.String();

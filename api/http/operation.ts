@@ -49,7 +49,6 @@ export interface Operation {
 }
 
 /** Of objects that have nothing else. */
-export const closed = { additionalProperties: false } as const;
 
 /** Checks that what is done fits what is said of it. */
 export const operation = <Q extends TObject, B extends TSchema>(

@@ -2,6 +2,7 @@
 
 import Type, { type Static, type TSchema } from 'typebox';
 import {
+  closed,
   type Failure,
   failure,
   type Plan,
@@ -35,7 +36,7 @@ import {
   VectorsSchema,
 } from './models.ts';
 import { NODES } from './nodes.ts';
-import { type Asked, closed, type Operation, operation } from './operation.ts';
+import { type Asked, type Operation, operation } from './operation.ts';
 import { beginRun, nameOf, overIn, ownRun, skillsOf, targetFor } from './own-runs.ts';
 import { RUN_DETAILS } from './run-details.ts';
 import { RunSchema, RunSummarySchema, type RunView, summaryOf, viewOf } from './run-views.ts';

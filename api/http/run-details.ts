@@ -1,9 +1,10 @@
 /** What people look up about one run: where its time went, what its skills said, and the plan that it follows. */
+
 import Type, { type Static } from 'typebox';
-import { success } from '../../contracts/index.ts';
+import { closed, success } from '../../contracts/index.ts';
 import type { RunRecording } from '../../runtime/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
-import { closed, type Operation, operation } from './operation.ts';
+import { type Operation, operation } from './operation.ts';
 import { ownRun } from './own-runs.ts';
 import { CallSchema, callOf } from './run-views.ts';
 import { TRACE } from './traces.ts';

@@ -1,6 +1,7 @@
 /** Where the time of a run went, for people who look and programs that draw it. */
+
 import Type, { type Static } from 'typebox';
-import { type ErrorCode, type Result, success } from '../../contracts/index.ts';
+import { closed, type ErrorCode, type Result, success } from '../../contracts/index.ts';
 import {
   criticalPath,
   labelOf,
@@ -8,7 +9,7 @@ import {
   type SpanRecord,
   type Stretch,
 } from '../../telemetry/index.ts';
-import { closed, operation } from './operation.ts';
+import { operation } from './operation.ts';
 import { ownRun, withNodeNames } from './own-runs.ts';
 import { detailOf } from './run-views.ts';
 

@@ -4,20 +4,19 @@ export { prefixedState } from './prefixed-state.ts';
 export { seededRandom, uniformOf, xoshiro128 } from './seeded-random.ts';
 export { type SimulatedBus, simulatedBus } from './simulated-bus.ts';
 export { type SimulatedTime, simulatedTime } from './simulated-clock.ts';
-export { DiskError, type DiskRow, SimulatedDisk } from './simulated-disk.ts';
+export { DiskError, SimulatedDisk } from './simulated-disk.ts';
 export {
   type SimulatedSkill,
-  type SimulatedSkillContext,
   simulatedHost,
 } from './simulated-host.ts';
 export { simulatedIdentity, simulatedKey } from './simulated-identity.ts';
-export { openSimulatedJournal, type SimulatedJournalOptions } from './simulated-journal.ts';
+export { openSimulatedJournal } from './simulated-journal.ts';
 export { portsOf, SimulatedLife } from './simulated-life.ts';
 export {
   type SimulatedProcess,
   type SimulatedProcesses,
   simulatedProcesses,
 } from './simulated-processes.ts';
-export { type SimulatedState, type StateFaults, simulatedState } from './simulated-state.ts';
+export { type SimulatedState, simulatedState } from './simulated-state.ts';
 export { type SimulatedStreams, simulatedStreams } from './simulated-streams.ts';
 export { type SimulatedThreads, simulatedThreads } from './simulated-threads.ts';

@@ -1,8 +1,9 @@
 /** A plan in TypeScript or JavaScript (`skein/plan`): its file runs in a process of its own, and what it exports is read as any plan is. */
+
 import { dirname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { failure, type Result, success } from '../../contracts/index.ts';
-import { runProgram } from '../../host/index.ts';
+import { moduleBeside, runProgram } from '../../host/index.ts';
 
 const MODULE_MS = 30_000;
 /** On a line of its own: the file may print something, too. */
@@ -16,8 +17,7 @@ export const isModule = (file: string): boolean => /\.[cm]?[jt]s$/.test(file);
 /** Failure: PLAN_INVALID, with what the file threw. */
 export async function planTextOf(file: string): Promise<Result<string>> {
   const path = resolve(file);
-  const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
-  const doors = new URL(`./testing/author-doors.${extension}`, import.meta.url).href;
+  const doors = moduleBeside(import.meta.url, 'testing/author-doors');
   const { output, fault } = await runProgram({
     file: process.execPath,
     args: [

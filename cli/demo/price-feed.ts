@@ -14,7 +14,7 @@ export interface PriceFeed {
 
 const DAYS = 30;
 
-export const SAMPLE_SERIES = Array.from({ length: DAYS }, (_, day) => ({
+const SAMPLE_SERIES = Array.from({ length: DAYS }, (_, day) => ({
   day: day + 1,
   priceUsd: Math.round((60_000 + 4_000 * Math.sin(day / 4) + 150 * day) * 100) / 100,
 }));

@@ -18,11 +18,10 @@ import {
 } from '../output.ts';
 
 export async function listApprovalsCommand(options: GlobalOptions): Promise<number> {
-  const found = await askNode<readonly ApprovalView[]>(
-    options.data,
-    { path: '/v1/approvals', isQuestion: true },
-    (node) => node.approvals.list(),
-  );
+  const found = await askNode<readonly ApprovalView[]>(options.data, {
+    path: '/v1/approvals',
+    isQuestion: true,
+  });
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) printJson(found.value);
   else if (found.value.length === 0) printLine('nothing waits for approval, and nothing has');
@@ -65,11 +64,10 @@ export async function voteCommand(
   const said = { by, verdict, reason };
   const signature = Buffer.from(key.value.sign(voteBytes(found.value, said))).toString('base64');
   const vote: Vote = { approval: id, ...said, signature };
-  const cast: Result<ApprovalView> = await askNode(
-    options.data,
-    { path: '/v1/approvals', body: vote },
-    (node) => node.approvals.vote(vote),
-  );
+  const cast: Result<ApprovalView> = await askNode(options.data, {
+    path: '/v1/approvals',
+    body: vote,
+  });
   if (!cast.ok) return reportError(cast.error, json);
   const { state, approvedBy, approversNeeded } = cast.value;
   if (json) printJson(cast.value);
@@ -82,9 +80,7 @@ export async function voteCommand(
 }
 
 const showOf = (id: string, { data }: GlobalOptions): Promise<Result<ApprovalView>> =>
-  askNode(data, { path: `/v1/approvals/${encodeURIComponent(id)}`, isQuestion: true }, (node) =>
-    node.approvals.show(id),
-  );
+  askNode(data, { path: `/v1/approvals/${encodeURIComponent(id)}`, isQuestion: true });
 
 const at = (ms: number): string => new Date(ms).toISOString().slice(0, 19);
 

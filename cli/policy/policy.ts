@@ -47,11 +47,11 @@ export async function checkPolicyCommand(file: string, { json }: GlobalOptions):
 
 export async function showPolicyCommand(options: GlobalOptions): Promise<number> {
   const query = { kind: 'policy' as const };
-  const found: Result<PolicyView> = await askNode(
-    options.data,
-    { path: '/v1/queries', body: query, isQuestion: true },
-    (node) => node.query(query),
-  );
+  const found: Result<PolicyView> = await askNode(options.data, {
+    path: '/v1/queries',
+    body: query,
+    isQuestion: true,
+  });
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) printJson(found.value);
   else showPolicy(found.value);
@@ -95,11 +95,11 @@ export async function explainPolicyCommand(
     return 2;
   }
   const asked = { kind: 'explain' as const, ...query };
-  const found: Result<Explanation> = await askNode(
-    options.data,
-    { path: '/v1/queries', body: asked, isQuestion: true },
-    (node) => node.query(asked),
-  );
+  const found: Result<Explanation> = await askNode(options.data, {
+    path: '/v1/queries',
+    body: asked,
+    isQuestion: true,
+  });
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) printJson(found.value);
   else showExplanation(found.value);

@@ -35,12 +35,7 @@ export async function publishCommand(path: string, options: PublishOptions): Pro
   const text = Buffer.from(encodePackage(read.value)).toString();
   const { allowOlder = false } = options;
   const request = { path: '/v1/packages', body: { package: text, allowOlder } };
-  const answer = await askNode<Published>(options.data, request, async (node) => {
-    const published = await node.publish(text, { allowOlder });
-    if (!published.ok) return published;
-    const { manifest, contentHash } = published.value;
-    return success({ name: manifest.name, version: manifest.version, contentHash });
-  });
+  const answer = await askNode<Published>(options.data, request);
   if (!answer.ok) return reportError(answer.error, options.json);
   const { name, version, contentHash } = answer.value;
   if (options.json) printJson(answer.value);
@@ -53,7 +48,7 @@ export async function removeCommand(named: string, options: GlobalOptions): Prom
   if (!wanted.ok) return reportError(wanted.error, options.json);
   const { name, version } = wanted.value;
   const request = { path: '/v1/removals', body: wanted.value };
-  const removed = await askNode(options.data, request, (node) => node.remove(name, version));
+  const removed = await askNode(options.data, request);
   if (!removed.ok) return reportError(removed.error, options.json);
   if (options.json) printJson({ name, version });
   else printLine(`${green('removed')} ${named}: the version may be added anew`);
@@ -82,9 +77,7 @@ export async function yankCommand(named: string, options: YankOptions): Promise<
   const { name, version } = wanted.value;
   const reason = options.undo ? null : (options.reason ?? 'no reason was given');
   const request = { path: '/v1/yanks', body: { name, version, reason } };
-  const answer = await askNode<unknown>(options.data, request, (node) =>
-    node.yank(name, version, reason ?? undefined),
-  );
+  const answer = await askNode<unknown>(options.data, request);
   if (!answer.ok) return reportError(answer.error, options.json);
   if (options.json) printJson({ name, version, yanked: reason });
   else if (reason === null) printLine(`${green('offered again')} ${named}`);

@@ -2,15 +2,23 @@
  * Gossip on the wire: msgpack without extensions, one message a packet, checked against a closed schema when it comes. Statements
  * are bytes in it, since their authors have signed those.
  */
+
 import Type from 'typebox';
-import { checker, failure, LIMITS, type Result, reasonOf, success } from '../../contracts/index.ts';
+import {
+  checker,
+  closed,
+  failure,
+  LIMITS,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
 import { decodeForeign, encodeForeign } from '../../transport/index.ts';
 import { HASH_BYTES } from './digest.ts';
 import { type GossipMessage, STATEMENTS_A_MESSAGE } from './messages.ts';
 import { nodeSchema, readStatement, type Statement } from './statement.ts';
 import { STATEMENTS_A_SYNC } from './sync-pieces.ts';
 
-const closed = { additionalProperties: false } as const;
 const seq = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER - 1 });
 
 const hash = Type.Integer({ minimum: 0, maximum: 2 ** 32 - 1 });

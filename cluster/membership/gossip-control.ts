@@ -1,6 +1,3 @@
-/** What a node and its thread of membership say to each other. */
-import { pack, unpack } from 'msgpackr';
-import type { FramePort } from '../../contracts/index.ts';
 import type { Mismatches, RefusalCounts } from '../../transport/index.ts';
 import type { GossipCounts } from './gossip.ts';
 import type { MemberFacts, MemberReport } from './member.ts';
@@ -25,11 +22,3 @@ export type FromGossip =
   | { readonly kind: 'ready' }
   | { readonly kind: 'changed'; readonly member: MemberReport }
   | { readonly kind: 'report'; readonly id: number; readonly report: GossipReport };
-
-export const postControl = (port: FramePort, message: ToGossip | FromGossip): void =>
-  port.post(new Uint8Array(pack(message)));
-
-export const onControl = <M extends ToGossip | FromGossip>(
-  port: FramePort,
-  receive: (message: M) => void,
-): void => port.onFrame((frame) => receive(unpack(frame) as M));

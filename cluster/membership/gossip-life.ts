@@ -2,10 +2,11 @@
 
 import type { Log, NodeId, PacketBus } from '../../contracts/index.ts';
 import type { ThreadStart } from '../../host/index.ts';
+import { onControl, postControl } from '../../supervisor/index.ts';
 import type { Logging } from '../../telemetry/index.ts';
 import type { Identity, NatsAccess } from '../../transport/index.ts';
 import { Gossip } from './gossip.ts';
-import { type FromGossip, onControl, postControl, type ToGossip } from './gossip-control.ts';
+import type { FromGossip, ToGossip } from './gossip-control.ts';
 import type { MemberFacts, MemberReport } from './member.ts';
 
 /** What the thread is started with. */
@@ -39,7 +40,7 @@ export async function liveGossip(
 ): Promise<void> {
   const { self, cluster, epoch, facts } = boot as GossipBoot;
   const { promise: ended, resolve: end } = Promise.withResolvers<void>();
-  const tell = (message: FromGossip): void => postControl(control, message);
+  const tell = (message: FromGossip): void => postControl<FromGossip>(control, message);
   const changed = (member: MemberReport): void => {
     onChange?.(member);
     tell({ kind: 'changed', member });

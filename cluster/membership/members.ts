@@ -2,6 +2,7 @@
  * The members of the cluster as a node's main thread knows them. Gossip has a thread of its own, which an actor keeps as others keep the
  * worker threads: its supervisor starts it again when it ends or hangs.
  */
+
 import {
   describeThreadExit,
   type NodeId,
@@ -10,15 +11,16 @@ import {
   type Threads,
   type Timers,
 } from '../../contracts/index.ts';
+import { moduleBeside } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { type KeptThreads, supervisor, threadKeeper } from '../../supervisor/index.ts';
 import {
-  type FromGossip,
-  type GossipReport,
+  type KeptThreads,
   onControl,
   postControl,
-  type ToGossip,
-} from './gossip-control.ts';
+  supervisor,
+  threadKeeper,
+} from '../../supervisor/index.ts';
+import type { FromGossip, GossipReport, ToGossip } from './gossip-control.ts';
 import type { GossipBoot } from './gossip-life.ts';
 import { isGone, type MemberFacts, type MemberReport } from './member.ts';
 
@@ -32,9 +34,8 @@ export interface MembersOptions {
   readonly onChange?: (member: MemberReport) => void;
 }
 
-const extension = import.meta.url.endsWith('.ts') ? '.ts' : '.js';
 /** What the thread that gossips runs. */
-export const GOSSIP_MAIN_URL = new URL(`./gossip-thread${extension}`, import.meta.url).href;
+export const GOSSIP_MAIN_URL = moduleBeside(import.meta.url, 'gossip-thread');
 
 /** Of the thread that gossips. */
 export const GOSSIP_HEAP_MIB = 128;
@@ -124,7 +125,6 @@ export class Members implements KeptThreads {
     const thread = threads.start({
       name,
       boot: { ...boot, facts: this.#facts, epoch: boot.epoch + this.#lives++ },
-      heapMiB: GOSSIP_HEAP_MIB,
     });
     this.#thread = thread;
     let isReady = false;
@@ -186,6 +186,6 @@ export class Members implements KeptThreads {
   }
 
   #say(message: ToGossip): void {
-    if (this.#thread) postControl(this.#thread.control, message);
+    if (this.#thread) postControl<ToGossip>(this.#thread.control, message);
   }
 }

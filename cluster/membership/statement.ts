@@ -3,10 +3,14 @@
  * is a claim of whoever signs that. Others pass statements on as they got them, so nobody speaks in another's name: the
  * bytes of a statement are its body, in msgpack, and the signature over a domain tag, the cluster and that body.
  */
+
 import Type from 'typebox';
 import {
   checker,
+  closed,
   failure,
+  LABEL,
+  LIMITS,
   type NodeId,
   type Result,
   reasonOf,
@@ -69,11 +73,9 @@ export interface Voice {
 }
 
 const DOMAIN = 'skein member 1\0';
-const LABELS_MAX = 32;
 /** Labels are the most of it. */
 export const STATEMENT_BYTES_MAX = 6 * 1024;
 
-const closed = { additionalProperties: false } as const;
 export const nodeSchema = Type.String({ pattern: '^n-[a-z0-9]{1,64}$' });
 const count = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER - 1 });
 const version = Type.Integer({ minimum: 0, maximum: 65_535 });
@@ -83,9 +85,9 @@ const checkFacts = checker(
   Type.Object(
     {
       labels: Type.Record(
-        Type.String({ pattern: '^[A-Za-z0-9._/-]{1,64}$' }),
-        Type.String({ maxLength: 64 }),
-        { maxProperties: LABELS_MAX },
+        Type.String({ pattern: `^${LABEL}$` }),
+        Type.String({ maxLength: LIMITS.nodeLabelLength }),
+        { maxProperties: LIMITS.nodeLabels },
       ),
       load: Type.Number({ minimum: 0, maximum: 1e6 }),
       wire: Type.Array(version, { minItems: 2, maxItems: 2 }),

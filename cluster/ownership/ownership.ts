@@ -200,7 +200,7 @@ export class Ownership {
   }
 }
 
-const patienceOf = ({ patienceMs, handOverAfterMs }: Partial<ClaimPatience>) => ({
+export const patienceOf = ({ patienceMs, handOverAfterMs }: Partial<ClaimPatience>) => ({
   ...(patienceMs === undefined ? {} : { patienceMs }),
   ...(handOverAfterMs === undefined ? {} : { handOverAfterMs }),
 });

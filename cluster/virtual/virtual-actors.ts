@@ -7,6 +7,7 @@
  * change is durable. Every active key costs a write to the state per renewal of its lease, every change one: for thousands of
  * active keys, not millions.
  */
+
 import {
   failure,
   LIMITS,
@@ -29,6 +30,7 @@ import {
 } from '../../kernel/index.ts';
 import { type ClaimPatience, DEFAULT_PATIENCE } from '../ownership/claim.ts';
 import { acceptTerms, type LeaseTerms } from '../ownership/lease-terms.ts';
+import { patienceOf } from '../ownership/ownership.ts';
 import type { Candidate } from '../ownership/placement.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
 import { KindHost } from './kind-host.ts';
@@ -117,7 +119,7 @@ export class VirtualActors {
     if (!state.ok) return state;
     const overtaken = this.#whyNot(definition);
     if (overtaken) return overtaken;
-    const { patienceMs, handOverAfterMs } = { ...VIRTUAL_PATIENCE, ...patienceIn(this.#options) };
+    const { patienceMs, handOverAfterMs } = { ...VIRTUAL_PATIENCE, ...patienceOf(this.#options) };
     const opened = KindHost.open(definition, isHost, {
       ...this.#options,
       state: state.value,
@@ -256,8 +258,3 @@ const whyNotPlain = ({ mismatch }: Extract<PlainCopy, { ok: false }>): string =>
 
 const invalid = (argument: string, found: string, expected: string) =>
   failure('ARGUMENT_INVALID', { argument, found: String(found).slice(0, 100), expected });
-
-const patienceIn = ({ patienceMs, handOverAfterMs }: Partial<ClaimPatience>) => ({
-  ...(patienceMs === undefined ? {} : { patienceMs }),
-  ...(handOverAfterMs === undefined ? {} : { handOverAfterMs }),
-});

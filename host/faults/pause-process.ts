@@ -1,5 +1,7 @@
 /** Lets a process stand still, all the time or most of it, and go on whatever becomes of whoever wanted that. */
+
 import { spawn } from 'node:child_process';
+import { signalProcess } from '../signal-process.ts';
 
 /** For whoever wants it to say so again. */
 const LEASE_MS = 5_000;
@@ -59,13 +61,4 @@ export function pauseProcess(pid: number, share = 0): PausedProcess {
     // It lets it go on when it ends, and once more when it has ended.
     goOn: () => void guard.stdin.end(),
   };
-}
-
-/** 0 only looks. @returns whether there is such a process */
-export function signalProcess(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(pid, signal);
-  } catch {
-    return false;
-  }
 }

@@ -1,31 +1,31 @@
 /** `peers.yaml` and `peer.key` in the data directory: which clusters this one works with, and by which key they know it. */
-import { existsSync, readFileSync } from 'node:fs';
+
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import {
   type Checked,
   checker,
+  closed,
   DEFAULT_TENANT,
   failure,
-  LIMITS,
   type Result,
-  reasonOf,
   type SkeinError,
   success,
   timeSpan,
 } from '../../contracts/index.ts';
-import { PEER_NAME, readDocument } from '../../contracts/schemas.ts';
+import { PEER_NAME } from '../../contracts/schemas.ts';
 import { fileStamp } from '../../host/index.ts';
 import { type PeerKey, parseKeyText, peerKeyOf } from '../../transport/index.ts';
 import { groupDirOf } from '../last-start.ts';
 import { inspectNodeKey } from '../node-key-file.ts';
+import { configIn, readConfigSync } from '../operator/config-file.ts';
 
 /** In the data directory. */
 export const PEERS_FILE = 'peers.yaml';
 /** In the data directory. */
 export const PEER_KEY_FILE = 'peer.key';
 
-const closed = { additionalProperties: false } as const;
 const names = (description: string) =>
   Type.Optional(Type.Array(Type.String({ maxLength: 200 }), { maxItems: 1_000, description }));
 const address = (schemes: string, takes: string) =>
@@ -83,8 +83,12 @@ export const serves = ({ tenants = [DEFAULT_TENANT] }: Peer, tenant: string): bo
   tenants.includes(tenant);
 
 /** Failure: CONFIG_INVALID with the place. */
-export function parsePeers(text: string, file: string, own: PeerKey): Result<PeersFile> {
-  const read = readDocument(text, (value): Checked<PeersFile> => {
+export const parsePeers = (text: string, file: string, own: PeerKey): Result<PeersFile> =>
+  configIn(text, file, checkPeers(own));
+
+const checkPeers =
+  (own: PeerKey) =>
+  (value: unknown): Checked<PeersFile> => {
     const checked = checkSchema(value);
     const whose = new Map([[own.text, 'this cluster itself']]);
     for (const [name, { key, url }] of Object.entries((checked.ok && checked.value.peers) || {})) {
@@ -97,9 +101,7 @@ export function parsePeers(text: string, file: string, own: PeerKey): Result<Pee
       whose.set(key, name);
     }
     return checked;
-  });
-  return read.ok ? read : failure('CONFIG_INVALID', { file, ...read.error });
-}
+  };
 
 /** Undefined: it has no peers. Failures: FILE_UNREADABLE, CONFIG_INVALID, NODE_KEY_UNUSABLE. */
 export function readFederation(folder: string): Result<Federation | undefined> {
@@ -113,14 +115,10 @@ export function readFederation(folder: string): Result<Federation | undefined> {
     return failure('FILE_UNREADABLE', { file: join(folder, PEER_KEY_FILE), reason });
   }
   const key = peerKeyOf(secret.value.seed);
-  try {
-    const read = parsePeers(readFileSync(file, 'utf8').slice(0, LIMITS.manifestBytes), file, key);
-    if (!read.ok) return read;
-    const peers = Object.entries(read.value.peers ?? {}).map(([name, peer]) => ({ ...peer, name }));
-    return success({ ...read.value, key, peers, folder });
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
-  }
+  const read = readConfigSync(file, checkPeers(key));
+  if (!read.ok) return read;
+  const peers = Object.entries(read.value.peers ?? {}).map(([name, peer]) => ({ ...peer, name }));
+  return success({ ...read.value, key, peers, folder });
 }
 
 /** As `readFederation` has it now. */

@@ -1,10 +1,11 @@
 /** Reads `cluster.yaml`: the node groups that one machine runs, checked before anything is started. */
+
 import { dirname, resolve } from 'node:path';
 import { satisfies, validRange } from 'semver';
 import Type, { type Static } from 'typebox';
 import {
   checker,
-  failure,
+  closed,
   LIMITS,
   type Mismatch,
   preview,
@@ -14,12 +15,9 @@ import {
   settingsOf,
   success,
 } from '../../contracts/index.ts';
-import { readDocument } from '../../contracts/schemas.ts';
-import { readBounded } from '../../skills/index.ts';
 import { nodeOptionsOf, settingFields } from '../settings.ts';
+import { readConfig } from './config-file.ts';
 import type { WantedNode } from './start-group.ts';
-
-const closed = { additionalProperties: false } as const;
 
 const GroupSchema = Type.Object(
   {
@@ -39,7 +37,7 @@ const GroupSchema = Type.Object(
   closed,
 );
 
-export const ClusterFileSchema = Type.Object(
+const ClusterFileSchema = Type.Object(
   {
     ...settingFields('rules', 'node', 'cluster'),
     nats: Type.Optional(
@@ -65,15 +63,13 @@ const checkSchema = checker(ClusterFileSchema);
 
 /** `version`: of this build. Failures: FILE_UNREADABLE, CONFIG_INVALID with the line and the pointer, in this file or in a policy. */
 export async function readClusterFile(file: string, version: string): Promise<Result<ClusterPlan>> {
-  const text = await readBounded(file, LIMITS.manifestBytes);
-  if (!text.ok) return text;
-  const document = readDocument(text.value, (value) => {
+  const document = await readConfig(file, (value) => {
     const checked = checkSchema(value);
     if (!checked.ok) return checked;
     const mismatch = faultOf(checked.value, version);
     return mismatch ? { ok: false, mismatch } : checked;
   });
-  if (!document.ok) return failure('CONFIG_INVALID', { file, ...document.error });
+  if (!document.ok) return document;
   const { groups } = document.value;
   const folder = dirname(resolve(file));
   const settings = settingsIn(document.value, folder, 'rules', 'node', 'cluster');

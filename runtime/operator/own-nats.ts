@@ -2,13 +2,7 @@
 import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { BUCKETS, type Log, PACKAGES_BUCKET, type Result, success } from '../../contracts/index.ts';
-import {
-  dyingWithParent,
-  findProgram,
-  readGreeting,
-  realPorts,
-  realProcesses,
-} from '../../host/index.ts';
+import { findProgram, readGreeting, realPorts, realProcesses } from '../../host/index.ts';
 import { openJetStreamObjects, openJetStreamState } from '../../store/index.ts';
 import {
   dialNats,
@@ -32,7 +26,7 @@ export async function ownServer(
 ): Promise<Result<NatsServer>> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) return found;
-  const ports = { ...realPorts, processes: dyingWithParent(realProcesses) };
+  const ports = { ...realPorts, processes: realProcesses };
   const place = { program: found.value, dataDir: resolve(dataDir, 'nats'), access };
   const isAlive = async (host: string, port: number): Promise<boolean> => {
     const greeting = await readGreeting({ host, port });

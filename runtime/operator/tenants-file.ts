@@ -1,24 +1,23 @@
 /** What each tenant may have: `tenants.yaml` in the data directory. */
-import { readFileSync, statSync } from 'node:fs';
+
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import {
   type Ceiling,
   checker,
+  closed,
   failure,
-  LIMITS,
   type Result,
-  reasonOf,
   type SkeinError,
   success,
 } from '../../contracts/index.ts';
-import { CeilingSchema, readDocument } from '../../contracts/schemas.ts';
+import { CeilingSchema } from '../../contracts/schemas.ts';
 import { fileStamp } from '../../host/index.ts';
+import { readConfigSync } from './config-file.ts';
 
 /** In the data directory. */
 export const TENANTS_FILE = 'tenants.yaml';
 
-const closed = { additionalProperties: false } as const;
 const { skills, resources, grants } = CeilingSchema.properties;
 const TenantSchema = Type.Object(
   {
@@ -110,13 +109,7 @@ const gone = (dataDir: string) =>
 /** Failures: FILE_UNREADABLE, CONFIG_INVALID with the place. */
 export function readTenants(dataDir: string): Result<Readonly<Record<string, Tenant>>> {
   const file = join(dataDir, TENANTS_FILE);
-  if (!statSync(file, { throwIfNoEntry: false })) return success({});
-  try {
-    const read = readDocument(readFileSync(file, 'utf8').slice(0, LIMITS.manifestBytes), check);
-    return read.ok
-      ? success(read.value.tenants)
-      : failure('CONFIG_INVALID', { file, ...read.error });
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
-  }
+  if (fileStamp(file) === undefined) return success({});
+  const read = readConfigSync(file, check);
+  return read.ok ? success(read.value.tenants) : read;
 }

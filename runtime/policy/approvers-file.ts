@@ -1,18 +1,17 @@
 /** Who may approve, and for how long an approval may wait: `approvers.yaml` beside the policy file. */
+
 import { join } from 'node:path';
 import Type from 'typebox';
-import { checker, failure, LIMITS, type Result, success } from '../../contracts/index.ts';
-import { readDocument } from '../../contracts/schemas.ts';
+import { checker, closed, failure, type Result, success } from '../../contracts/index.ts';
+import { fileStamp } from '../../host/index.ts';
 import type { ApprovalTerms, Approver } from '../../sandbox/index.ts';
-import { readBounded } from '../../skills/index.ts';
 import { parseKeyText } from '../../transport/index.ts';
-import { fileStamp } from './policy-file.ts';
+import { readConfig } from '../operator/config-file.ts';
 
-export const APPROVERS_FILE = 'approvers.yaml';
+const APPROVERS_FILE = 'approvers.yaml';
 const EXPIRES_AFTER_MS = 15 * 60_000;
-const closed = { additionalProperties: false } as const;
 
-export const ApproversSchema = Type.Object(
+const ApproversSchema = Type.Object(
   {
     approvers: Type.Array(
       Type.Object(
@@ -54,18 +53,16 @@ export function approvalTerms(folder: string | undefined): () => Promise<Result<
   const file = join(folder, APPROVERS_FILE);
   let known: { readonly stamp: string; readonly terms: Result<ApprovalTerms> } | undefined;
   return async () => {
-    const stamp = await fileStamp(file);
+    const stamp = fileStamp(file);
     if (stamp === undefined) return success(NOBODY);
     if (known?.stamp !== stamp) known = { stamp, terms: await readApprovers(file) };
     return known.terms;
   };
 }
 
-export async function readApprovers(file: string): Promise<Result<ApprovalTerms>> {
-  const text = await readBounded(file, LIMITS.manifestBytes);
-  if (!text.ok) return text;
-  const read = readDocument(text.value, check);
-  if (!read.ok) return failure('CONFIG_INVALID', { file, ...read.error });
+async function readApprovers(file: string): Promise<Result<ApprovalTerms>> {
+  const read = await readConfig(file, check);
+  if (!read.ok) return read;
   const { expiresAfterMs = EXPIRES_AFTER_MS, release } = read.value;
   const approvers: Approver[] = [];
   for (const [at, { name, publicKey: keyText }] of read.value.approvers.entries()) {

@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import type { Meter } from '@opentelemetry/api';
 import type { Forward, SkillPoolArgs } from '../../actors/index.ts';
 import type { Journal, Json, Result, SkeinError, TimerHandle } from '../../contracts/index.ts';
+import { fileStamp } from '../../host/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
 import {
   type ApprovalEvent,
@@ -25,7 +26,7 @@ import type { NodeOptions } from '../node-options.ts';
 import { approvalTerms } from './approvers-file.ts';
 import { approvalsOf, type NodeApprovals } from './node-approvals.ts';
 import { judgePerson } from './people.ts';
-import { fileStamp, POLICY_FILE, readPolicyFile } from './policy-file.ts';
+import { POLICY_FILE, readPolicyFile } from './policy-file.ts';
 
 export interface NodePolicyOptions {
   /** The operator's file; default `policy.cedar` in the data directory or in that of the group, when there is one. */
@@ -125,7 +126,7 @@ export class NodePolicy {
   /** Reads the file. Never fails: with one that cannot be read everything is denied. */
   async begin(): Promise<void> {
     const file = this.#file;
-    this.#stamp = file === undefined ? undefined : await fileStamp(file);
+    this.#stamp = file === undefined ? undefined : fileStamp(file);
     this.#seen = this.#stamp;
     const isWanted = this.#stamp !== undefined || this.#options.file !== undefined;
     if (file === undefined || !isWanted) await this.#install({ kind: 'grants' });
@@ -138,18 +139,9 @@ export class NodePolicy {
     return { policy: this.refs, policyGeneration: () => this.#generation };
   }
 
-  /** Of the policy that a call is sent under. */
-  get generation(): number {
-    return this.#generation;
-  }
-
   /** The operator's file decides: who brings no grants is held to it alone. */
   get hasFile(): boolean {
     return this.#loaded.kind === 'file';
-  }
-
-  get file(): string | undefined {
-    return this.#file;
   }
 
   get inForce(): PolicyKind {
@@ -204,7 +196,7 @@ export class NodePolicy {
   async look(): Promise<void> {
     const file = this.#file;
     if (file === undefined) return;
-    const stamp = await fileStamp(file);
+    const stamp = fileStamp(file);
     const isSettled = stamp === this.#seen;
     this.#seen = stamp;
     if (stamp === this.#stamp || !isSettled) return;

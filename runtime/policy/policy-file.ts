@@ -1,5 +1,3 @@
-/** Reads the operator's policy file. */
-import { stat } from 'node:fs/promises';
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import {
   type CheckedPolicies,
@@ -39,14 +37,4 @@ export async function readPolicyFile(file: string): Promise<Result<PolicySource>
   const error = problems.find(({ severity }) => severity === 'error');
   const { line = 1, column = 1, message = 'it cannot be read' } = error ?? {};
   return failure('POLICY_INVALID', { file, line, column, reason: message });
-}
-
-/** Changes whenever the file does; undefined while there is none. */
-export async function fileStamp(file: string): Promise<string | undefined> {
-  try {
-    const { mtimeMs, size, ino, ctimeMs } = await stat(file);
-    return `${ino} ${size} ${mtimeMs} ${ctimeMs}`;
-  } catch {
-    return undefined;
-  }
 }

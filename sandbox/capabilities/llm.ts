@@ -1,6 +1,7 @@
 /** Capability `llm`: `ctx.llm.complete({ model, messages, … })` and `ctx.llm.embed({ model, texts })` by models that the operator set up. */
+
 import Type, { type Static } from 'typebox';
-import { fits, type Json, LIMITS, type Result } from '../../contracts/index.ts';
+import { closed, fits, type Json, LIMITS, type Result } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
 import {
   type ActionAttributes,
@@ -11,7 +12,6 @@ import {
   resourceId,
 } from './capability.ts';
 
-const closed = { additionalProperties: false } as const;
 const name = Type.String({ pattern: '^[A-Za-z0-9_-]{1,64}$' });
 const id = Type.String({ minLength: 1, maxLength: 200 });
 const MessageSchema = Type.Union([

@@ -1,8 +1,8 @@
 /** A call of `ctx.fs`, checked: what is asked of a workspace. Plain data: it crosses threads. */
-import Type, { type Static } from 'typebox';
-import { fits, type Json } from '../../contracts/index.ts';
 
-const closed = { additionalProperties: false } as const;
+import Type, { type Static } from 'typebox';
+import { closed, fits, type Json } from '../../contracts/index.ts';
+
 const encoding = Type.Union([Type.Literal('utf8'), Type.Literal('base64')]);
 const OptionsSchema = Type.Object({ encoding: Type.Optional(encoding) }, closed);
 const isOptions = fits(OptionsSchema);

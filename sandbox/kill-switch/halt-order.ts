@@ -2,8 +2,9 @@
  * What the kill switch is told: an order halts, a release of the same ID ends it for good. Each is signed by the node whose operator
  * gave it, over one canonical text with a domain of its own, so that it can be kept anywhere and passed on by anybody.
  */
+
 import Type from 'typebox';
-import { canonicalJson, checker, type NodeId } from '../../contracts/index.ts';
+import { canonicalJson, checker, closed, type NodeId } from '../../contracts/index.ts';
 import { isSignedBy, type NodeKey, parseKeyText } from '../../transport/index.ts';
 import { signatureOf } from './signature.ts';
 
@@ -57,7 +58,6 @@ export const HALT_ID = /^h-[0-9a-f]{16}$/;
 /** Of a reason, and of a name. */
 export const HALT_TEXT_MAX = 500;
 
-const closed = { additionalProperties: false } as const;
 const text = Type.String({ minLength: 1, maxLength: HALT_TEXT_MAX });
 const name = Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' });
 /** What may be halted: everything, or a node, a skill or a tenant by name. */

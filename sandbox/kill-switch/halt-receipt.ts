@@ -1,6 +1,7 @@
 /** A node's word that it has carried out an order: what it stopped, and when; signed, so that whoever relays it cannot make it up. */
+
 import Type from 'typebox';
-import { checker } from '../../contracts/index.ts';
+import { checker, closed } from '../../contracts/index.ts';
 import { type NodeKey, nodeIdOf } from '../../transport/index.ts';
 import { judgeSignature, type TrustsKey } from './halt-order.ts';
 import { type Signed, signatureOf } from './signature.ts';
@@ -41,7 +42,6 @@ export interface HaltReceipt {
 
 const DOMAIN = 'skein halt receipt 1\0';
 const count = Type.Integer({ minimum: 0 });
-const closed = { additionalProperties: false } as const;
 const checkReceipt = checker(
   Type.Object(
     {

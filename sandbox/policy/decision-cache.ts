@@ -1,4 +1,5 @@
 /** The decisions of late, by policy and request; who was not asked for longest falls out. */
+import { keepNewest } from '../../contracts/index.ts';
 import type { Decision } from './policy-request.ts';
 
 /** Together some 4 MiB at most: longer requests are decided anew each time. */
@@ -28,8 +29,6 @@ export class DecisionCache {
 
   set(policyHash: string, request: string, decision: Decision): void {
     if (request.length > KEY_LENGTH_MAX || this.#max === 0) return;
-    const [oldest] = this.#held.keys();
-    if (this.#held.size >= this.#max && oldest !== undefined) this.#held.delete(oldest);
-    this.#held.set(`${policyHash} ${request}`, { ...decision, cached: true });
+    keepNewest(this.#held, `${policyHash} ${request}`, { ...decision, cached: true }, this.#max);
   }
 }

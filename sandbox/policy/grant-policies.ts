@@ -2,7 +2,7 @@
  * Grants as Cedar policies, so that one engine decides whatever the node is told in. Names say where a policy came from. Running,
  * logging, faults that people inject and what they do by HTTP have a permit of the node's own, which a `forbid` takes away: who may run is else the matter of ceilings and registry.
  */
-import type { CapabilityGrants } from '../../contracts/index.ts';
+import { type CapabilityGrants, keepNewest } from '../../contracts/index.ts';
 import { grantedTarget } from '../egress.ts';
 import { type NamedPolicy, type PolicySource, policySource } from './policy-source.ts';
 
@@ -15,9 +15,7 @@ export function grantsSource(grants: CapabilityGrants): PolicySource {
   const found = known.get(key);
   if (found) return found;
   const made = policySource([...grantPolicies(grants), ...ownPolicies(grants)], 'grants');
-  const [oldest] = known.keys();
-  if (known.size >= HASHES_KEPT && oldest !== undefined) known.delete(oldest);
-  known.set(key, made);
+  keepNewest(known, key, made, HASHES_KEPT);
   return made;
 }
 

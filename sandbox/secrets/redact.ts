@@ -4,7 +4,7 @@
  * base64, hex, another case. Those leave letters and digits as they are, so a text without the longest run of them is done with at once.
  * A service that is in league with the skill can code it otherwise; hosts of a secret are those that its owner trusts with it.
  */
-import { LIMITS } from '../../contracts/index.ts';
+import { keepNewest, LIMITS } from '../../contracts/index.ts';
 
 export const REDACTED = '[secret]';
 
@@ -38,9 +38,7 @@ function formsOf(value: string): readonly Form[] {
   const bytes = Buffer.from(value);
   const texts = [value, bytes.toString('hex'), ...base64Forms(bytes)];
   const made = [...new Set(texts)].map(formOf);
-  const [oldest] = known.keys();
-  if (known.size >= 2 * LIMITS.secrets && oldest !== undefined) known.delete(oldest);
-  known.set(value, made);
+  keepNewest(known, value, made, 2 * LIMITS.secrets);
   return made;
 }
 

@@ -6,15 +6,23 @@
  *     github: { value: ghp_0123456789, hosts: [api.github.com], skills: [releases] }      a file, YAML or JSON, mode 0600
  *     SKEIN_SECRET_GITHUB=ghp_0123456789 SKEIN_SECRET_GITHUB_HOSTS=api.github.com
  */
+
 import fs from 'node:fs';
 import Type, { type Static } from 'typebox';
-import { checker, failure, LIMITS, type Result, reasonOf, success } from '../../contracts/index.ts';
+import {
+  checker,
+  closed,
+  failure,
+  LIMITS,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
 import { readDocument } from '../../contracts/schemas.ts';
 
 const NAME = '^[a-z][a-z0-9_-]{0,63}$';
 /** What a header may carry. Shorter ones would be found in any answer. */
 const VALUE = '^[\\u0021-\\u007e]([\\u0020-\\u007e]{6,4094})[\\u0021-\\u007e]$';
-const closed = { additionalProperties: false } as const;
 
 const SecretSchema = Type.Object(
   {

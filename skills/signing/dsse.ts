@@ -2,14 +2,13 @@
  * The envelope of a signed package: DSSE, version 1. What is signed is the payload's bytes with their type, as they are in the file,
  * so that nothing has to be read before it is known whose it is. https://github.com/secure-systems-lab/dsse/blob/master/protocol.md
  */
+
 import { createHash } from 'node:crypto';
 import Type, { type Static } from 'typebox';
-import { LIMITS } from '../../contracts/index.ts';
+import { closed, LIMITS } from '../../contracts/index.ts';
 import { isSignedBy, type NodeKey, SIGNATURE_BYTES } from '../../transport/index.ts';
 
 export const PAYLOAD_TYPE = 'application/vnd.skein.skill+json';
-
-const closed = { additionalProperties: false } as const;
 
 const SignatureSchema = Type.Object(
   {

@@ -10,7 +10,7 @@ const OWNER_ONLY = 0o600;
 const OTHERS = 0o077;
 const RECORD = /^skein-signer-key 1 ([0-9a-f]{64}) [0-9a-f]{16}\n$/;
 
-/** Failure: SIGNER_KEY_UNUSABLE, also for a file that is there already. */
+/** Failure: FILE_UNWRITABLE, also for a file that is there already. */
 export async function makeSignerKey(file: string, random: Random): Promise<Result<SignerKey>> {
   const seed = newSeed(random);
   try {

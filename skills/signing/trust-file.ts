@@ -2,7 +2,7 @@
  * The operator's `trusted-signers.yaml`, read again whenever it has changed: keys rotate while the node runs. An edit that is broken
  * changes nothing: what was read last counts, and the log says what is wrong.
  */
-import { stat } from 'node:fs/promises';
+
 import {
   LIMITS,
   type Log,
@@ -12,6 +12,7 @@ import {
   type TimerHandle,
   type Timers,
 } from '../../contracts/index.ts';
+import { fileStamp } from '../../host/index.ts';
 import { readBounded } from '../read-bounded.ts';
 import { NOBODY, readTrustedSigners, type Trust } from './trusted-signers.ts';
 
@@ -19,8 +20,6 @@ export interface TrustFileOptions {
   readonly file: string;
   readonly timers: Timers;
   readonly log: Log;
-  /** Between looks at the file; default 500. */
-  readonly everyMs?: number;
 }
 
 const EVERY_MS = 500;
@@ -69,7 +68,7 @@ export class TrustFile {
   /** Reads the file if it has changed. */
   async refresh(): Promise<Result<void>> {
     const { file, log } = this.#options;
-    const seen = await markOf(file);
+    const seen = markOf(file);
     if (seen === this.#seen) return success(undefined);
     const read = seen === MISSING ? success(NOBODY) : await readSigners(file);
     this.#seen = seen;
@@ -93,25 +92,14 @@ export class TrustFile {
 
   #lookAgain(): void {
     if (this.#isClosed) return;
-    const { timers, everyMs = EVERY_MS } = this.#options;
-    this.#timer = timers.after(everyMs, () => {
+    this.#timer = this.#options.timers.after(EVERY_MS, () => {
       void this.refresh().then(() => this.#lookAgain());
     });
   }
 }
 
 const MISSING = 'missing';
-
-/** Tells one state of the file from another: an editor writes in place or puts a new file there. */
-async function markOf(file: string): Promise<string> {
-  try {
-    const { ino, size, mtimeNs } = await stat(file, { bigint: true });
-    return `${ino} ${size} ${mtimeNs}`;
-  } catch (thrown) {
-    const { code = '' } = thrown as { readonly code?: string };
-    return code === 'ENOENT' ? MISSING : code;
-  }
-}
+const markOf = (file: string): string => fileStamp(file) ?? MISSING;
 
 async function readSigners(file: string): Promise<Result<Trust>> {
   const text = await readBounded(file, LIMITS.manifestBytes);

@@ -2,10 +2,12 @@
  * Whose signatures an operator believes, and for what: `trusted-signers.yaml`. One good signature is enough. A key counts now, not
  * when it signed: what a revoked or expired key signed runs no longer, until another key has signed it too.
  */
+
 import { dirname, resolve } from 'node:path';
 import Type, { type Static } from 'typebox';
 import {
   checker,
+  closed,
   type ErrorDetails,
   failure,
   LIMITS,
@@ -18,11 +20,10 @@ import { parseKeyText } from '../../transport/index.ts';
 import { payloadOf, type SignedPackage } from '../package-file.ts';
 import { isSignatureOf, keyIdOf, type PackageSignature } from './dsse.ts';
 
-const closed = { additionalProperties: false } as const;
 const time = (description: string) =>
   Type.Optional(Type.String({ minLength: 4, maxLength: 40, description }));
 
-export const TrustedSignersSchema = Type.Object(
+const TrustedSignersSchema = Type.Object(
   {
     signers: Type.Optional(
       Type.Array(

@@ -1,11 +1,11 @@
 /** What is computed of texts that agents remember, on a thread of its own: it takes some milliseconds a text, and 200 MB while it is there. */
+
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
-import { type TaskPool, taskPool } from '../../host/index.ts';
+import { moduleBeside, type TaskPool, taskPool } from '../../host/index.ts';
 import type { Embedder } from './agent-memories.ts';
 import type { TextTask } from './text-thread.ts';
 
-const extension = import.meta.url.endsWith('.ts') ? '.ts' : '.js';
-const THREAD_URL = new URL(`./text-thread${extension}`, import.meta.url).href;
+const THREAD_URL = moduleBeside(import.meta.url, 'text-thread');
 const IDLE_MS = 300_000;
 
 /** A thread that embeds texts and counts their tokens. */

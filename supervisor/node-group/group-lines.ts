@@ -2,11 +2,11 @@
  * What a group supervisor and a node process say to each other, one message of JSON a line: over the node's pipe (file descriptor 3), and where the
  * supervisor that started it is gone, with the next over the node's control socket. That one may be newer: what it asks for besides is optional.
  */
+
 import Type, { type Static } from 'typebox';
-import { checker, LIMITS, type SkeinError } from '../../contracts/index.ts';
+import { checker, closed, LIMITS, type SkeinError } from '../../contracts/index.ts';
 import { ErrorSchema } from '../../contracts/schemas.ts';
 
-const closed = { additionalProperties: false } as const;
 const Count = Type.Integer({ minimum: 0 });
 const Kind = <K extends string>(kind: K) => Type.Literal(kind);
 

@@ -9,8 +9,7 @@ export {
   readToNode,
   type ToNode,
 } from './group-lines.ts';
-export { NODE_STRATEGY, type NodeFate } from './node-fate.ts';
 export { type GroupEvent, NodeGroup, type NodeGroupOptions } from './node-group.ts';
 export type { NodeSettings } from './node-settings.ts';
-export { type RolloutAct, type RolloutReport, type RolloutStep, rollOut } from './rollout.ts';
+export { type RolloutReport, type RolloutStep, rollOut } from './rollout.ts';
 export { type GroupNode, type NodeState, partsOf } from './supervised-node.ts';

@@ -7,7 +7,7 @@ import {
 } from '../../chaos/world/index.ts';
 import { framePort } from '../../host/frame-port.ts';
 import { ringEnds, ringPort } from '../../host/ring-port.ts';
-import { memoryPorts } from '../../transport/index.ts';
+import { memoryPorts } from '../support/memory-port.ts';
 import { framePortSuite } from './frame-port-suite.ts';
 import { realPassing, simulatedPassing } from './passing.ts';
 

@@ -68,11 +68,11 @@ it('gives another store what it has, unless that knows better, and forgets it', 
   await own.put('telemetry', 'place', 4);
   await other.put('skill/b', 'known', 'newer');
   // As real clocks do.
-  nowMs += 0.25;
+  nowMs += 0.5;
   expect(valueIn(await own.moveTo(other, 'skill/'))).toBe(3);
   expect(valueIn(await other.list('skill/a'))).toHaveLength(2);
   expect(valueIn(await other.get('skill/b', 'known'))?.value).toBe('newer');
-  nowMs += 50;
+  nowMs += 51;
   expect(valueIn(await other.list('skill/a'))).toEqual([{ key: 'stays', value: 1 }]);
   expect(valueIn(await own.list('skill/a'))).toEqual([]);
   expect(valueIn(await own.get('telemetry', 'place'))?.value).toBe(4);

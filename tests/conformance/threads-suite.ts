@@ -14,8 +14,6 @@ export interface ThreadsBody {
   readonly open: () => ThreadsWorld;
 }
 
-const HEAP_MIB = 64;
-
 interface Told {
   readonly handle: ThreadHandle;
   readonly said: string[];
@@ -33,7 +31,7 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
     afterEach(() => world.threads.close());
 
     const start = (thread: string, boot: unknown = {}): Told => {
-      const handle = world.threads.start({ name: thread, boot, heapMiB: HEAP_MIB });
+      const handle = world.threads.start({ name: thread, boot });
       const said: string[] = [];
       const closed: string[] = [];
       handle.control.onFrame((frame) => said.push(wordsOf(frame).join(' ')));

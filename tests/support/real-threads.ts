@@ -37,7 +37,6 @@ export async function startThreadWorld(
     threads: realThreads({ main: THREAD_MAIN_URL, heapMiB, maxThreads: names.length + 1 }),
     ports: realPorts,
     log: { level: 'silent', format: 'json' },
-    heapMiB,
     onSpans: () => undefined,
   });
   const { strategy, hangMs } = options;

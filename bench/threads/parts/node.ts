@@ -52,7 +52,6 @@ export async function startNode(
     }),
     ports: realPorts,
     log: { level: 'silent', format: 'json' },
-    heapMiB: HEAP_MIB,
     onSpans: () => undefined,
   });
   startThreads(system, { group, names: names as readonly ThreadName[], drainMs: 500 });

@@ -2,12 +2,13 @@
  * All that can be said of a skill's folder without a node: does it build, do its types fit, do its examples, its recorded tapes and its
  * own tests pass. The tests run in processes of their own, which are ended with the command.
  */
+
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { LIMITS, type Result, success } from '../../../contracts/index.ts';
-import { runProgram } from '../../../host/index.ts';
+import { moduleBeside, runProgram } from '../../../host/index.ts';
 import { readBounded } from '../../../skills/index.ts';
 import { type Packed, packSkill } from '../pack.ts';
 import type { TypeCheck } from '../type-check.ts';
@@ -46,8 +47,7 @@ const TIMEOUT_MS = 600_000;
 const SILENT_MS = 30_000;
 const FILES_MAX = 1_000;
 const TEST_FILE = /\.test\.[cm]?[jt]s$/;
-const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
-const own = (name: string): URL => new URL(`./${name}.${extension}`, import.meta.url);
+const own = (name: string): URL => new URL(moduleBeside(import.meta.url, name));
 
 /** Failures: those of `packSkill`. A test that fails is none: the report says so. */
 export async function testSkillFolder(

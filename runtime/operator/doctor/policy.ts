@@ -1,7 +1,9 @@
 /** Whether the policy that is written is the policy that decides. */
+
 import { join } from 'node:path';
+import { fileStamp } from '../../../host/index.ts';
 import type { PolicyStatus } from '../../policy/node-policy.ts';
-import { fileStamp, POLICY_FILE, readPolicyFile } from '../../policy/policy-file.ts';
+import { POLICY_FILE, readPolicyFile } from '../../policy/policy-file.ts';
 import { type Check, type Finding, fail, ok } from './check.ts';
 
 const ADVICE = '`skein policy check FILE` shows every problem of it with its line.';
@@ -16,7 +18,7 @@ export const policyCheck: Check = {
     const [first] = findings;
     if (first) return findings.find(({ verdict }) => verdict === 'fail') ?? first;
     const file = join(dataDir, POLICY_FILE);
-    if ((await fileStamp(file)) === undefined) return ok(WITHOUT_FILE);
+    if (fileStamp(file) === undefined) return ok(WITHOUT_FILE);
     const read = await readPolicyFile(file);
     return read.ok
       ? ok(`${file} can be read`)

@@ -1,9 +1,10 @@
 /** Gates for what lies in the data directory. */
+
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ERROR_TABLE, LIMITS, type Result, type SkeinError } from '../../../contracts/index.ts';
 import { checkTerms } from '../../../contracts/schemas.ts';
-import { findProgram, realProcesses } from '../../../host/index.ts';
+import { fileStamp, findProgram, realProcesses } from '../../../host/index.ts';
 import {
   folderPackageStore,
   Lineages,
@@ -25,7 +26,7 @@ import { OWN_LIST } from '../../invitation.ts';
 import { readLastStart } from '../../last-start.ts';
 import { inspectNodeKey } from '../../node-key-file.ts';
 import { SIGNERS_FILE, skillsFolderOf } from '../../open-registry.ts';
-import { fileStamp, isPolicyFile, POLICY_FILE, readPolicyFile } from '../../policy/policy-file.ts';
+import { isPolicyFile, POLICY_FILE, readPolicyFile } from '../../policy/policy-file.ts';
 import { placeBefore } from '../../way-in.ts';
 import { readCeiling } from '../ceiling-file.ts';
 import { readClusterFile } from '../cluster-file.ts';
@@ -254,7 +255,7 @@ export const policyGate: Gate = {
   id: 'policy',
   look: async ({ dataDir, policyFile }) => {
     const own = join(dataDir, POLICY_FILE);
-    const file = policyFile ?? ((await fileStamp(own)) === undefined ? undefined : own);
+    const file = policyFile ?? (fileStamp(own) === undefined ? undefined : own);
     if (file === undefined)
       return skip(`none is named with --policy, and there is no ${POLICY_FILE}`);
     const read = await (isPolicyFile(file) ? readPolicyFile(file) : readCeiling(file));

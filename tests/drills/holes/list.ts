@@ -205,7 +205,7 @@ export const HOLES: readonly Hole[] = [
   {
     name: 'a halted skill is given to a host',
     file: 'actors/skill-pool-actor.ts',
-    from: 'if (halted) return refusedBy(invocation, halted);',
+    from: 'if (halted) return failedWith(halted, invocation);',
     to: '',
     tests: ['integration/runtime', 'unit/actors'],
   },

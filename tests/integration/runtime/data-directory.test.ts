@@ -201,7 +201,7 @@ describe('a node for one command', () => {
     expect(await askJournals(data, { kind: 'runs' })).toEqual({ ok: true, value: [] });
     const query = { kind: 'policy' } as const;
     const asked = { path: '/v1/queries', body: query, isQuestion: true };
-    expect(await askNode(data, asked, (node) => node.query(query))).toMatchObject({ ok: true });
+    expect(await askNode(data, asked)).toMatchObject({ ok: true });
     expect(existsSync(data)).toBe(false);
   });
 });

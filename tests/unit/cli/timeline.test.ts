@@ -2,7 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { factsOf, Timeline } from '../../../cli/timeline.ts';
+import { asJson } from '../../../cli/report.ts';
+import { Timeline } from '../../../cli/timeline.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-timeline-'));
 afterEach(() => {
@@ -28,7 +29,7 @@ it('prints each phase as it happens, and reports all of them', async () => {
   expect(lines.join('')).toMatch(
     /^ +\d+ ms {2}n1 drain +process 17\n +\d+ ms {2}n1 not drained\n$/,
   );
-  const md = await timeline.report('failed', factsOf({ node: 'n1', none: undefined }));
+  const md = await timeline.report('failed', asJson({ node: 'n1', none: undefined }));
   const report = JSON.parse(readFileSync((md ?? '').replace(/md$/, 'json'), 'utf8'));
   expect(report).toMatchObject({ command: 'drain', outcome: 'failed', facts: { node: 'n1' } });
   expect(report.phases).toMatchObject([
@@ -50,5 +51,5 @@ it('says on stderr that a report could not be written, and nothing worse happens
   expect(await new Timeline('up', { json: false, data: folder }).report('done', null)).toBe(
     undefined,
   );
-  expect(lines.join('')).toMatch(/^no report: cannot write /);
+  expect(lines.join('')).toMatch(/^the report was not written: cannot write /);
 });

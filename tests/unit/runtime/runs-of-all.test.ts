@@ -74,8 +74,19 @@ it('a tenant sees its own approvals alone, on whichever node they wait', async (
               requestedAtMs: 1,
               approvedBy: [],
             },
-            ...{ actionHash: '', call: '', correlationId: '', risk: 'high', expiresAtMs: 2, approversNeeded: 1, args: [] },
-request: { principal: { name: 'pay', version: '1.0.0', tenant, contentHash: '' }, resource: { type: 'Host', id: 'bank' } },
+            ...{
+              actionHash: '',
+              call: '',
+              correlationId: '',
+              risk: 'high',
+              expiresAtMs: 2,
+              approversNeeded: 1,
+              args: [],
+            },
+            request: {
+              principal: { name: 'pay', version: '1.0.0', tenant, contentHash: '' },
+              resource: { type: 'Host', id: 'bank' },
+            },
           })),
       );
     return new RunsOfAll({

@@ -1,12 +1,12 @@
 /** Channels and models with a network that is played: what is sent, what each answer becomes, how often. */
 
-import { sendMail } from '../../../sandbox/services/mail.ts';
 import { createHmac } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/world/index.ts';
 import type { LlmModel, NotifyChannel, TenantId } from '../../../contracts/index.ts';
 import type { HttpReply, HttpSend } from '../../../host/http-client.ts';
 import { SecretStore } from '../../../sandbox/secrets/secret-store.ts';
+import { sendMail } from '../../../sandbox/services/mail.ts';
 import { ModelService, type TokenUse } from '../../../sandbox/services/models.ts';
 import { type Note, Notifier } from '../../../sandbox/services/notifier.ts';
 
@@ -254,9 +254,16 @@ it('says of a model that only completes texts that it gives no vectors', async (
 });
 
 it('a password goes to no mail server that its secret is not for', async () => {
-  const secrets = new SecretStore({ env: { SKEIN_SECRET_KEY: KEY, SKEIN_SECRET_KEY_HOSTS: 'mail.test' } });
+  const secrets = new SecretStore({
+    env: { SKEIN_SECRET_KEY: KEY, SKEIN_SECRET_KEY_HOSTS: 'mail.test' },
+  });
   const http = { resolve: async () => ['93.184.215.14'], send: () => Promise.reject() };
-  const channel = { smtp: 'smtps://ada@other.test', secret: 'key', from: 'a@b.test', to: ['c@b.test'] };
+  const channel = {
+    smtp: 'smtps://ada@other.test',
+    secret: 'key',
+    from: 'a@b.test',
+    to: ['c@b.test'],
+  };
   const error = { code: 'SECRET_UNAVAILABLE', message: expect.stringContaining('other.test:465') };
   expect(await sendMail(channel, note('mail'), { http, secrets })).toMatchObject({ error });
 });

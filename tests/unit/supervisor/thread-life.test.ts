@@ -4,7 +4,7 @@ import type { ThreadExit, ThreadName } from '../../../contracts/index.ts';
 import { liveThread } from '../../../supervisor/index.ts';
 import { type FromThread, onControl, postControl } from '../../../supervisor/thread-control.ts';
 import { threadKeeper } from '../../../supervisor/thread-keeper.ts';
-import { memoryPorts } from '../../../transport/index.ts';
+import { memoryPorts } from '../../support/memory-port.ts';
 import { NODE, recordingLog, testSystem } from '../../support/systems.ts';
 
 it('a thread that is still on its way into the cluster answers what it is asked', async () => {

@@ -1,7 +1,7 @@
 /** Two ends of a link inside one thread: what a message channel is between two. Frames arrive in a later microtask. */
-import type { FramePort } from '../contracts/index.ts';
+import type { FramePort } from '../../contracts/index.ts';
 
-/** Two ends of a channel within one thread, for tests and for local links. */
+/** Two ends of a channel within one thread. */
 export function memoryPorts(): readonly [FramePort, FramePort] {
   const near = new End();
   const far = new End();
