@@ -160,6 +160,12 @@ export function checkInstallation(into, wanted) {
   must(key !== undefined && current !== undefined, `no release is in use in ${into}`);
   must((wanted ?? key) === key, `${into} takes releases of another key, ${key}`);
   must(linkIn(into, 'bin/skein') === COMMAND, `${join(into, 'bin/skein')} has been changed`);
+  // The first is on the PATH, and Node looks for packages in the others.
+  const [foreign] = [
+    ...namesIn(join(into, 'bin')).flatMap((name) => (name === 'skein' ? [] : `bin/${name}`)),
+    ...['node_modules', 'releases/node_modules'].filter((name) => fs.existsSync(join(into, name))),
+  ];
+  must(foreign === undefined, `in ${into}: ${foreign} does not belong to it`);
   const checked = checkInstalled(join(into, 'releases', current), key);
   must(checked.version === current, `what is called ${current} there is ${checked.version}`);
   return checked;
@@ -234,7 +240,7 @@ export function use(into, version) {
 export const describeRelease = ({ version, commit, isTested, unchecked = [] }) => [
   `release  ${version}, of commit ${commit.slice(0, 12)}`,
   `tests    ${isTested ? 'the full tier has passed' : 'NOT RUN for this release'}`,
-  ...unchecked.map((part) => `not compared, since it is for this kind of machine: ${part}`),
+  ...unchecked.map((part) => `not compared, since the release was made without it: ${part}`),
 ];
 
 const USAGE = `node install.mjs RELEASE --into FOLDER --key KEY

@@ -103,7 +103,10 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
     row('ran', `${lasting(each.keptMs)}, with ${each.aliveMost} nodes at most; ${runsOf(each)}`);
   }
   printLine(`${bold(open.name)} is open`);
-  row('seats', `${taken} of ${open.nodes} are taken, by ${guests} guests and the cluster itself`);
+  row(
+    'seats',
+    `${taken} of ${open.nodes} are taken, by ${guests} guest${guests === 1 ? '' : 's'} and the cluster itself`,
+  );
   row(
     'alive',
     alive === null

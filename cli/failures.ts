@@ -131,14 +131,19 @@ async function causesOf(
 ): Promise<Result<readonly Cause[]>> {
   const found = await askJournals(data, { kind: 'runs', ...filter });
   if (!found.ok) return found;
-  const reports: RunReport[] = [];
+  const reports: Pick<RunReport, 'run' | 'failed' | 'error'>[] = [];
   for (let at = 0; at < found.value.length; at += ASKED_AT_ONCE) {
     const some = found.value.slice(at, at + ASKED_AT_ONCE);
-    const asked = some.map(({ runId }) => askJournals(data, { kind: 'run', run: runId }));
-    // One that was forgotten meanwhile is nobody's trouble any more.
-    reports.push(
-      ...(await Promise.all(asked)).flatMap((report) => (report.ok ? report.value : [])),
-    );
+    const asked = some.map(async (run) => {
+      const report = await askJournals(data, { kind: 'run', run: run.runId });
+      if (report.ok) return report.value;
+      // One that was forgotten meanwhile is nobody's trouble any more.
+      const { code, message } = report.error;
+      return code === 'RUN_NOT_FOUND'
+        ? []
+        : { run, failed: null, error: `no more can be read now: ${message}` };
+    });
+    reports.push(...(await Promise.all(asked)).flat());
   }
   const causes = new Map<string, Cause>();
   for (const { run, failed, error } of reports) {

@@ -1,5 +1,7 @@
 /** Flags: those of a node's settings, made from the one list of them, and readers for what others take. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { failure, valueIn } from '../contracts/errors.ts';
 import * as kinds from '../contracts/settings.ts';
 import { realClock } from '../host/clock.ts';
 
@@ -20,6 +22,13 @@ const taking =
     if (value === undefined) throw new InvalidArgumentError(`It takes ${kind.takes}.`);
     return before === undefined || !kind.both ? value : kind.both(before, value);
   };
+
+/** Commander would repeat what it refuses, with its password. */
+const takingSecret = (name: kinds.SettingName) => (text: string) => {
+  const { read, takes: expected } = settingOf(name).kind;
+  const facts = { argument: kinds.flagOf(name), found: 'something else', expected };
+  return read(text) ?? valueIn(failure('ARGUMENT_INVALID', facts));
+};
 
 export const wholeNumber = (min: number, max: number) => taking(kinds.wholeNumber(min, max));
 export const timeSpan = taking(kinds.timeSpan);
@@ -73,11 +82,11 @@ class SettingOption extends Option {
   readonly #name: kinds.SettingName;
 
   constructor(name: kinds.SettingName) {
-    const { flag, help, kind, scope, isHidden = false } = settingOf(name);
+    const { flag, help, kind, scope, isHidden = false, isSecret } = settingOf(name);
     super(flag, help);
     this.#name = name;
     this.env(variableOf(name)).hideHelp(isHidden).helpGroup(HELP_GROUPS[scope]);
-    if (!this.isBoolean()) this.argParser(taking(kind));
+    if (!this.isBoolean()) this.argParser(isSecret ? takingSecret(name) : taking(kind));
     if (Array.isArray(kind.schema.enum)) this.argChoices = [...kind.schema.enum];
   }
 

@@ -36,7 +36,7 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
   else {
     printLine(invited.value);
     printNote(`lets ${name} into cluster ${cluster}, once and within a day: keep it as a password`);
-    printNote('there: skein up --nodes 2 --join INVITATION');
+    printNote('there: skein up --join INVITATION');
   }
   if (LOOPBACK.test(nats))
     printNote(

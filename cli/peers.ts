@@ -128,6 +128,8 @@ export async function addPeerCommand(
     [['peers', name, 'url'], url],
   ]);
   if (!changed.ok) return reportError(changed.error, json);
+  const before = read.value.peers.find((each) => each.name === name)?.key ?? key;
+  if (before !== key) printNote(`${name} had another key, which is a peer no more: ${before}`);
   if (json) printJson({ name, key });
   else printLine(`${name} is a peer now; skein peers shows whether it answers`);
   return 0;

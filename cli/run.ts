@@ -285,8 +285,13 @@ function whyUnheard(answer: Result<RunAnswer>): SkeinError | undefined {
   const isOfRun = answer.ok && error.code !== 'RUN_INTERRUPTED';
   return isOfRun || FINAL.has(error.code) ? undefined : error;
 }
-/** Waiting does not help. */
-const FINAL: ReadonlySet<string> = new Set(['JOURNAL_CORRUPT', 'ARGUMENT_INVALID']);
+/** Waiting for a node does not help. */
+const FINAL: ReadonlySet<string> = new Set([
+  'JOURNAL_CORRUPT',
+  'ARGUMENT_INVALID',
+  'STORE_UNAVAILABLE',
+  'CONTENT_DAMAGED',
+]);
 
 export async function showAnswer(
   answer: Answer,

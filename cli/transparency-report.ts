@@ -97,7 +97,7 @@ function ofPolicy({ skills, policies, policiesRefused, uncounted }: AuditSummary
     'effects and orders permitted': sum(skills.map(({ permitted }) => permitted)),
     'held for an approval': held,
     denied: sum(skills.map(({ denied }) => denied)) + uncounted - held,
-    'of all these, about forwarding to a peer': sum(
+    'of all these, about forwarding to a peer, each try counted': sum(
       skills.map(({ actions }) => actions['peer.forward'] ?? 0),
     ),
   };

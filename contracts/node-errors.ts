@@ -35,8 +35,8 @@ export const NODE_ERRORS = {
     'Use that node, stop it, or choose another --data directory.',
   ),
   NODE_KEY_UNUSABLE: cannotStart<{ file: string; reason: string }>(
-    (d) => `the node's key in ${d.file} cannot be used: ${d.reason}`,
-    'Let its owner alone read it (chmod 600). A damaged one comes back from a backup; without one move it away, and the node gets a new key and with it a new ID.',
+    (d) => `the key in ${d.file} cannot be used: ${d.reason}`,
+    'Let its owner alone read it (chmod 600). A damaged one comes back from a backup; without one move it away, and the node gets a new key and with it a new ID. For a peer.key `skein peers init` makes another, which all peers have to be told.',
   ),
   PORT_UNAVAILABLE: cannotStart<{ host: string; port: number; reason: string }>(
     (d) => `cannot listen on ${d.host}:${d.port}: ${d.reason}`,

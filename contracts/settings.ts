@@ -91,7 +91,8 @@ const store: Kind<string> = {
   schema: { type: 'string', pattern: `^(${STORE_URL}|[^:]+)$`, maxLength: 4_096 },
   read: (text, folder) => {
     if (!text.includes(':')) return file.read(text, folder);
-    return new RegExp(`^(${STORE_URL})$`).test(text) && URL.canParse(text) ? text : undefined;
+    const isSound = URL.canParse(text) && !/%(?![0-9a-f]{2})/i.test(text);
+    return isSound && new RegExp(`^(${STORE_URL})$`).test(text) ? text : undefined;
   },
   write: (value) => [value],
 };

@@ -41,11 +41,11 @@ export const STATE_ERRORS = {
     'retryable',
   )<{ store: string; reason: string }>(
     (d) => `the store ${d.store} is away: ${d.reason}`,
-    'Bring back what --store names; a folder has to be there. Runs go on without it. Until then no package is published, and large values of older runs cannot be read.',
+    'Mend what --store names. Runs go on without it; publishing, and reading older runs with large values, may fail until then.',
   ),
   CONTENT_DAMAGED: journal<{ store: string; name: string; reason: string }>(
     (d) => `${d.name} in the store ${d.store} is not used: ${d.reason}`,
-    'Is --store the one that it was written to? Else put that object back from a backup of the store; a package can be published again.',
+    'Is --store the one that it was written to? Else put the object that `skein runs show` names back from a backup of the store; a package can be published again.',
   ),
   LEASE_HELD: outrun<{ key: string; reason: string }>(
     (d) => `the lease on ${d.key} is not to be had: ${d.reason}`,

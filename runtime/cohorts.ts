@@ -100,7 +100,8 @@ export const NOTHING_SEEN: Seen = { kept: [], places: {}, refused: {} };
 /** The cohort that is let in now, with what it has to show before the `next`. */
 export function openCohort(file: Cohorts, { kept }: Seen) {
   const { cohorts, keptFor, objective: percent = 99, runsMin = 100 } = file;
-  const at = Math.min(kept.length, cohorts.length - 1);
+  const last = cohorts.findLastIndex(({ name }) => kept.some(({ cohort }) => cohort === name));
+  const at = Math.min(last + 1, cohorts.length - 1);
   const { name = '', nodes: most = 0, aliveMin = Math.ceil(most / 2) } = cohorts[at] ?? {};
   const keptForMs = timeSpan.read(keptFor) ?? 0;
   return { name, nodes: most, aliveMin, keptForMs, percent, runsMin, next: cohorts[at + 1] };

@@ -86,7 +86,7 @@ export async function takeInvitation(invited: Invited): Promise<Result<string>> 
   });
   const late = ports.timers.after(JOIN_MS, () =>
     refuse(
-      `whoever gave it has not let this node in within ${JOIN_MS / 1_000} s: it has ended, or they do not run`,
+      `whoever gave it has not let this node in within ${JOIN_MS / 1_000} s: it has ended, or they do not run. If they only stood still they may yet keep a seat for it: try again on the same data directory`,
     ),
   );
   let asking = ports.timers.after(0, function ask() {

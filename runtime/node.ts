@@ -7,7 +7,6 @@ import {
   type NodeId,
   type Result,
   settingOf,
-  shownStore,
   success,
 } from '../contracts/index.ts';
 import { checkTerms } from '../contracts/schemas.ts';
@@ -63,7 +62,8 @@ function wrongFigure(options: NodeOptions): Result<never> | undefined {
   }
   const { takes, read } = settingOf('store').kind;
   if (options.store !== undefined && read(String(options.store)) === undefined) {
-    const found = shownStore(String(options.store));
+    // It may have a password, anywhere.
+    const found = 'something else';
     return failure('ARGUMENT_INVALID', { argument: 'store', found, expected: takes });
   }
   const terms = options.terms && checkTerms(options.terms);

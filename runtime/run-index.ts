@@ -97,9 +97,10 @@ const SCHEMA = `
   CREATE INDEX ends ON runs (state, changed) WHERE state IN ('succeeded', 'failed', '${MOVED}');
   CREATE TABLE spoken (hash TEXT, run TEXT, large INTEGER NOT NULL, PRIMARY KEY (hash, run)) STRICT, WITHOUT ROWID;
   CREATE TABLE unmoved (hash TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+  CREATE INDEX large ON spoken (run) WHERE large;
   CREATE INDEX speakers ON spoken (run);
   CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
-const VIEW = { schema: SCHEMA, version: 7 };
+const VIEW = { schema: SCHEMA, version: 8 };
 
 const SUMMARY = `run AS runId, plan, correlation AS correlationId, tenant, node, started AS startedAtMs, state, code, elapsed AS elapsedMs, changed AS changedAtMs`;
 const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
@@ -274,6 +275,13 @@ export class RunIndex {
         .all(overSinceMs, limit, hash ?? '', hash ?? 'g')
         .map((row) => row.hash as string),
     );
+  }
+
+  /** The hash of a value that has left the journal, of the run that ended last among those that have one. */
+  async lastMoved(): Promise<Result<string | undefined>> {
+    const select = `SELECT hash FROM spoken JOIN runs USING (run)
+      WHERE large AND state IN ('succeeded', 'failed') AND hash NOT IN unmoved ORDER BY changed DESC LIMIT 1`;
+    return this.#ask(() => this.#sql(select).get()?.hash as string | undefined);
   }
 
   /** The journal has this value no more. */

@@ -2,9 +2,17 @@
  * Moves large values of runs that are over from the journal of a node to the operator's store, and removes them there with their runs. A run that is
  * not over has all its values in the journal, so none ever waits for the store: without it the node is degraded, and works on.
  */
+
 import type { Clock, Journal, Log, NodeId, Random, Result } from '../contracts/index.ts';
 import { success } from '../contracts/index.ts';
-import { type ContentStore, type Contents, FRESH_MS, MovedValues, textIn } from '../store/index.ts';
+import {
+  type ContentStore,
+  type Contents,
+  FRESH_MS,
+  loadValue,
+  MovedValues,
+  textIn,
+} from '../store/index.ts';
 import type { RunIndex } from './run-index.ts';
 
 export interface ValueMoverParts {
@@ -13,7 +21,7 @@ export interface ValueMoverParts {
   /** Undefined: nothing moves, and what has moved before is removed when there is one again. */
   readonly store: ContentStore | undefined;
   readonly contents: Pick<Contents, 'forget'>;
-  readonly index: Pick<RunIndex, 'movable' | 'moved'>;
+  readonly index: Pick<RunIndex, 'movable' | 'moved' | 'lastMoved'>;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -27,6 +35,9 @@ const PROBE = { secret: new Uint8Array(32), bytes: Buffer.from('skein') };
 export class ValueMover {
   readonly #parts: ValueMoverParts;
   readonly #moved: MovedValues;
+  #isSampled = false;
+  /** The hash of a value that the store has not given back. */
+  #sample: string | undefined;
   /** What was wrong with the store in the last round. */
   problem: string | undefined;
 
@@ -42,10 +53,37 @@ export class ValueMover {
 
   /** Tries whether the store takes anything, and does what is due. `mayForget`: without it the journal stays as it is. */
   async round(isClosed: () => boolean, mayForget = true): Promise<void> {
-    const { store, node, clock, log } = this.#parts;
-    if (!store) return;
+    const { store, log } = this.#parts;
+    const sampled = await this.#readSample();
+    const worked = store ? await this.#work(store, () => mayForget && !isClosed()) : sampled;
+    if (isClosed()) return;
+    const problem = [worked, sampled].find((each) => !each.ok)?.error.message;
+    if (problem !== undefined && this.problem === undefined)
+      log.warn('the node is degraded, and works on', { reason: problem });
+    if (problem === undefined && this.problem !== undefined)
+      log.warn('the store is back', { store: store?.shown ?? null });
+    // It may come back empty.
+    if (!worked.ok) this.#isSampled = false;
+    this.problem = problem;
+  }
+
+  /** One that takes what it is given may still be another store than before: a value that has moved is read, and again until that works. */
+  async #readSample(): Promise<Result<unknown>> {
+    const { index, journal } = this.#parts;
+    const last = this.#isSampled ? undefined : await index.lastMoved();
+    const hash = this.#sample ?? (last?.ok ? last.value : undefined);
+    const read = hash === undefined ? undefined : await loadValue({ hash, bytes: 0 }, journal);
+    // One that is forgotten is nowhere.
+    const isMissed = read?.ok === false && !read.error.code.startsWith('JOURNAL_');
+    this.#isSampled = true;
+    this.#sample = isMissed ? hash : undefined;
+    return isMissed ? read : success(undefined);
+  }
+
+  async #work(store: ContentStore, mayGoOn: () => boolean): Promise<Result<unknown>> {
+    const { node, clock } = this.#parts;
     const endMs = clock.monotonicMs() + ROUND_MS;
-    const goesOn = (): boolean => mayForget && !isClosed() && clock.monotonicMs() < endMs;
+    const goesOn = (): boolean => mayGoOn() && clock.monotonicMs() < endMs;
     const asLongAs = async (work: () => Promise<Result<boolean>>): Promise<Result<boolean>> => {
       let last: Result<boolean> = success(true);
       while (last.ok && last.value && goesOn()) last = await work();
@@ -57,13 +95,7 @@ export class ValueMover {
     // A name on the list of garbage may still be in a note, where a node has ended between the two.
     const isClean = probed.ok && swept.ok && !swept.value;
     const moved = isClean ? await asLongAs(() => this.#moveSome(store, goesOn)) : swept;
-    if (isClosed()) return;
-    const problem = [probed, moved].find((each) => !each.ok)?.error.message;
-    if (problem !== undefined && this.problem === undefined)
-      log.warn('the node is degraded: large values stay in its journal', { reason: problem });
-    if (problem === undefined && this.problem !== undefined)
-      log.warn('the store is back', { store: store.shown });
-    this.problem = problem;
+    return probed.ok ? moved : probed;
   }
 
   /** @returns whether any has left the journal */

@@ -1,4 +1,5 @@
 /** Whole values of some megabytes under their names, kept for good: packages of skills, which a key of the shared state could not hold. */
+import { createHmac } from 'node:crypto';
 import { failure, LIMITS, type Result, success } from '../contracts/index.ts';
 import type { ContentStore } from './content/content-store.ts';
 
@@ -23,14 +24,20 @@ export function memoryObjects(): Objects {
 }
 
 /** In the operator's store, for whoever has the secret of the cluster. A name is the hash of its bytes. `before`: has what was put without a store. */
-export const objectsIn = (store: ContentStore, secret: Uint8Array, before: Objects): Objects => ({
-  put: (name, bytes) => store.put({ name: `packages/${name}`, secret }, bytes),
-  get: async (name) => {
-    const older = await before.get(name);
-    if (!older.ok || older.value) return older;
-    return store.get({ name: `packages/${name}`, secret }, LIMITS.packageBytes);
-  },
-});
+export function objectsIn(store: ContentStore, secret: Uint8Array, before: Objects): Objects {
+  // Other clusters may have the same store, and the store may know the package.
+  const content = (name: string) => {
+    const own = createHmac('sha256', secret).update(`skein package 1 ${name}`).digest('hex');
+    return { name: `packages/${own}`, secret };
+  };
+  return {
+    put: (name, bytes) => store.put(content(name), bytes),
+    get: async (name) => {
+      const older = await before.get(name);
+      return !older.ok || older.value ? older : store.get(content(name), LIMITS.packageBytes);
+    },
+  };
+}
 
 export const objectsAway = (
   operation: 'put' | 'get',

@@ -96,7 +96,7 @@ const ALERTS: readonly Rule[] = [
     ['skein_degraded == 1', '10m'],
     [
       '{{ $labels.instance }} works without its store',
-      'Large values stay in its journal, and older ones cannot be read. skein status says why.',
+      'Large values stay in its journal, and older ones may not be read. skein status says why.',
     ],
   ),
   alert(

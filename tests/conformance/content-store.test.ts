@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../chaos/world/index.ts';
 import { sleep } from '../../contracts/index.ts';
 import { backendAt } from '../../store/content/backends.ts';
-import { ContentStore } from '../../store/index.ts';
+import { ContentStore, memoryObjects, objectsIn } from '../../store/index.ts';
 import { dataDir } from '../support/skein-command.ts';
 import { STORES, type TestStore } from '../support/stores.ts';
 import { recordingLog } from '../support/systems.ts';
@@ -111,4 +111,18 @@ it('the time of a call begins with its turn', async () => {
   const all = Promise.all(['a', 'b', 'c'].map((name) => store.remove(name)));
   await time.advance(12_000);
   for (const answer of await all) valueIn(answer);
+});
+
+it('two clusters that have one store keep the same package each for itself', async () => {
+  const folder = dataDir();
+  const store = new ContentStore(folder.path, {
+    timers: simulatedTime().timers,
+    log: recordingLog().log,
+  });
+  const both = [1, 2].map((seed) =>
+    objectsIn(store, seededRandom(seed).bytes(32), memoryObjects()),
+  );
+  for (const objects of both) valueIn(await objects.put('hash', Buffer.from('code')));
+  for (const objects of both) expect(`${valueIn(await objects.get('hash'))}`).toBe('code');
+  folder.remove();
 });

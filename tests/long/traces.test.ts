@@ -66,9 +66,20 @@ const KINDS: readonly Kind[] = [
     steps: 1,
     calls: 2,
   },
-  { request: plan(greet('bad', { input: {} })), code: 'INPUT_INVALID', steps: 1, calls: 1 },
+  {
+    request: plan(greet('bad', { forEach: { items: [7] }, input: { name: '${item}' } })),
+    code: 'INPUT_INVALID',
+    steps: 1,
+    calls: 1,
+  },
   {
     request: plan(greet('lost', { input: { name: '${input.nobody}' } })),
+    code: 'INPUT_INVALID',
+    steps: 0,
+    calls: 0,
+  },
+  {
+    request: plan(greet('each', { forEach: { items: [{}] }, input: { name: '${item.nobody}' } })),
     code: 'REFERENCE_UNRESOLVED',
     steps: 1,
     calls: 0,
@@ -129,7 +140,7 @@ it(`leaves no orphan span in ${RUNS} runs`, async () => {
   const threads = new Set(traced.flatMap(({ spans }) => spans.map(({ thread }) => thread)));
   expect([...threads].sort()).toEqual(['main', 't1', 't2']);
   for (const { kind, code, correlationId, spans } of traced) {
-    const trace = `${correlationId}: ${spans.map(({ name }) => name).join(', ')}`;
+    const trace = `${JSON.stringify(kind.request.target)} ${correlationId}: ${spans.map(({ name }) => name).join(', ')}`;
     expect(code, trace).toBe(kind.code);
     const roots = spans.filter(({ parentSpanId }) => parentSpanId === null);
     expect(

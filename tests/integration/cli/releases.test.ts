@@ -112,6 +112,11 @@ it('installs the next beside the last, runs no code of it, and finds what is cha
   ]);
   expect(fs.existsSync(join(folder, 'ran'))).toBe(false);
   expect(installer('--check')).toMatch(/^0 good/);
+  for (const name of ['bin/node', 'node_modules', 'releases/node_modules']) {
+    fs.writeFileSync(join(into, name), '');
+    expect(installer('--check')).toContain(`${name} does not belong`);
+    fs.rmSync(join(into, name));
+  }
   fs.mkdirSync(join(into, 'current/node_modules/pino'), { recursive: true });
   fs.writeFileSync(join(into, 'current/node_modules/pino/index.js'), '');
   fs.appendFileSync(join(into, 'current/bin/skein.js'), ';');

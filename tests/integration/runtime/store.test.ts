@@ -1,8 +1,10 @@
 /** Nodes with a store of the operator's: what is large lives there, and they work without it. */
+
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { startHttpServer } from '../../../api/http/index.ts';
+import { startControlServer } from '../../../api/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
 import { type NodeOptions, type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { keepLastStart } from '../../../runtime/last-start.ts';
@@ -86,6 +88,10 @@ it('what runs that are over had is read from the store, and comes back for those
   renameSync(store, `${store}-away`);
   expect(codeIn(await node.runs.follow(good))).toBe('STORE_UNAVAILABLE');
   expect(codeIn(await node.runs.retry(bad, { by: 'ada' }))).toBe('STORE_UNAVAILABLE');
+  const control = valueIn(await startControlServer(node, data));
+  expect((await skein(['runs', 'follow', good], data)).stderr).toContain('STORE_UNAVAILABLE');
+  expect((await skein(['failures'], data)).stdout).toMatch(/^1 run failed.*no more can be read/s);
+  await control.close();
   expect(await finish(await begin(`new ${TEXT}`))).toContain(`new ${TEXT}`);
   renameSync(`${store}-away`, store);
   valueIn(await node.runs.retry(bad, { by: 'ada' }));
@@ -162,3 +168,9 @@ withNats.it(
   },
   240_000,
 );
+
+it('an address that is none is not repeated: it may have a password', async () => {
+  const { stderr } = await skein(['up', '--store', 'nats:/ada:hunter2@host/a'], folder.path);
+  expect(stderr).toMatch(/--store.*a folder/s);
+  expect(stderr).not.toContain('hunter2');
+});

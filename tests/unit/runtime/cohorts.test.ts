@@ -100,3 +100,10 @@ describe('a guest', () => {
     expect(judgeApplicant(applicant, { file: terms, seen }, { own, all })?.rule).toBe(rule);
   });
 });
+
+it('no cohort opens because another is taken out of the file, or put into it', () => {
+  const seen = { ...NOTHING_SEEN, kept: [{ cohort: 'canary' }] } as Seen;
+  const openOf = (...names: string[]) =>
+    openCohort({ ...file, cohorts: names.map((name) => ({ name, nodes: 9 })) }, seen).name;
+  expect([openOf('beta', 'open'), openOf('first', 'canary', 'beta')]).toEqual(['beta', 'beta']);
+});

@@ -26,7 +26,9 @@ function world(keep: KeepSettings, file?: string) {
   const contents = new Contents(journal, time.clock);
   const index = new RunIndex(journal, time.timers, file);
   const { log, lines } = recordingLog();
-  const keeper = new Retention({ ...time, ...OWN, journal, contents, index, log, keep });
+  // It tidies when it is told to.
+  const { timers } = simulatedTime();
+  const keeper = new Retention({ ...time, timers, ...OWN, journal, contents, index, log, keep });
   const run = async (id: string, value: Json, end?: keyof typeof END) => {
     const { stored } = contents.store(value);
     const started = { correlationId: id, tenant: 't', node: 'n', plan: 'p', skills: [] };

@@ -210,3 +210,18 @@ it('a value that comes again does not move under a name that is about to be remo
   await later(0);
   expect(valueIn(await loadValue(value, journal))).toBe(large('x'));
 });
+
+it('a node that starts with another store than it had is degraded until its values are there', async () => {
+  const { objects, begin, start, end, later } = world();
+  await start('one', large('x'));
+  await end('one');
+  await later(2 * MINUTE_MS);
+  const before = new Map(objects);
+  objects.clear();
+  const next = begin();
+  for (const _ of [1, 2]) await later(0, next);
+  expect(next.keeper.storeProblem).toMatch(/values\/n-a.* is not there/);
+  for (const [name, bytes] of before) objects.set(name, bytes);
+  await later(0, next);
+  expect(next.keeper.storeProblem).toBeUndefined();
+});
