@@ -12,7 +12,7 @@ import { OPERATIONS } from '../../api/http/operations.ts';
 import { seededRandom } from '../../chaos/world/index.ts';
 import { freePort } from '../../cli/front-door.ts';
 import { checker } from '../../contracts/index.ts';
-import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
+import { dataDir, root, skein, startSkeinUp } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 
 const { values } = parseArgs({
@@ -180,7 +180,10 @@ async function tryOne(): Promise<void> {
     complain('not as the document says');
   if (text.replaceAll(path, '').includes(CANARY) && !JSON.stringify(body).includes(CANARY))
     complain('a canary');
-  if (text.includes(data.path)) complain('a path of the node');
+  if (text.includes(data.path) || text.includes(root)) complain('a path of the node');
+  const isTelling = /\bat .*:\d+:\d+|\b\d+\.\d+\.\d+\.\d+\b/.test(text);
+  if (status >= 400 && isTelling) complain('a stack or an address');
+  if ([ada, eve, looker].some((each) => text.includes(each))) complain('a key');
 }
 const requests = Number(values.requests);
 const beganMs = Date.now();

@@ -18,7 +18,9 @@ cpSync(fileURLToPath(new URL('../../skills/hello', import.meta.url)), folder, {
 const manifestFile = join(folder, 'skill.json');
 const manifest = JSON.parse(readFileSync(manifestFile, 'utf8'));
 const resources = { cpuMs: 30_000, wallMs: 60_000 };
-writeFileSync(manifestFile, JSON.stringify({ ...manifest, name: 'patient_hello', resources }));
+// Where its output is not described, what is wrong with a reference to it shows only in the run.
+const patient = { ...manifest, name: 'patient_hello', resources, output: {} };
+writeFileSync(manifestFile, JSON.stringify(patient));
 
 const started = await startNode({
   dataDir: 'memory',
@@ -67,10 +69,10 @@ const KINDS: readonly Kind[] = [
     calls: 2,
   },
   {
-    request: plan(greet('bad', { forEach: { items: [7] }, input: { name: '${item}' } })),
+    request: plan(greet('one'), greet('bad', { input: { name: '${steps.one}' } })),
     code: 'INPUT_INVALID',
-    steps: 1,
-    calls: 1,
+    steps: 2,
+    calls: 2,
   },
   {
     request: plan(greet('lost', { input: { name: '${input.nobody}' } })),
@@ -79,10 +81,10 @@ const KINDS: readonly Kind[] = [
     calls: 0,
   },
   {
-    request: plan(greet('each', { forEach: { items: [{}] }, input: { name: '${item.nobody}' } })),
+    request: plan(greet('one'), greet('lost', { input: { name: '${steps.one.greeting.nobody}' } })),
     code: 'REFERENCE_UNRESOLVED',
-    steps: 1,
-    calls: 0,
+    steps: 2,
+    calls: 1,
   },
   {
     request: plan({ id: 'none', skill: 'no_such_skill' }),
