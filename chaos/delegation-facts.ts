@@ -18,6 +18,7 @@ export type DelegationFact =
   | {
       readonly kind: 'task effect';
       readonly task: string;
+      readonly by: string;
       readonly key: string;
       readonly isRepeat: boolean;
     }

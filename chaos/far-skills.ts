@@ -135,7 +135,7 @@ export class Ledger {
   }
 
   /** Reaches it for one life; every other host by `others`. */
-  client(life: SimulatedLife, others: HttpClient): HttpClient {
+  client(by: string, life: SimulatedLife, others: HttpClient): HttpClient {
     const { time, random, isTroubled } = this.#options;
     const { timers } = time;
     return {
@@ -150,7 +150,7 @@ export class Ledger {
         if (fate < REFUSED_SHARE)
           return Promise.resolve({ kind: 'failed', reason: 'connection refused', bytes });
         timers.after(random.next() * WAY_MS, () => {
-          this.#book(task, headers['idempotency-key'] ?? '', path === '/keyed');
+          this.#book({ task, by }, headers['idempotency-key'] ?? '', path === '/keyed');
           const isLate = fate < REFUSED_SHARE + LATE_SHARE;
           timers.after(isLate ? timeoutMs : random.next() * WAY_MS, () =>
             life.act(() =>
@@ -167,9 +167,9 @@ export class Ledger {
     };
   }
 
-  #book(task: string, key: string, isKeyed: boolean): void {
+  #book(of: { readonly task: string; readonly by: string }, key: string, isKeyed: boolean): void {
     const isRepeat = isKeyed && this.#keys.has(key);
     this.#keys.add(key);
-    this.#options.hear({ kind: 'task effect', task, key, isRepeat });
+    this.#options.hear({ kind: 'task effect', ...of, key, isRepeat });
   }
 }

@@ -474,7 +474,7 @@ export class SimulatedNode {
       sleep: (ms) => sleep(time.timers, ms),
       paid: (key) => hear({ kind: 'effect', key }),
     });
-    return breakableServices(cluster.ledger.client(life, bank), {
+    return breakableServices(cluster.ledger.client(this.name, life, bank), {
       faults: () => [...this.#world.brokenServices],
       hit: () => undefined,
       ...{ timers: time.timers, random: random.fork('services') },

@@ -1,9 +1,9 @@
 /**
  * Steps that nodes do for each other: what may be done once is done at most once, wherever it was tried; what is done under a key has
- * one key a task, whatever the nodes; a step that is said to be done is done, with the right answer; one node does one attempt once.
+ * one key a task, whatever the nodes; a step that is said to be done is done, with the right answer; one node does what one attempt does outside once.
  * Nobody is told that it is not known, unless its node was really lost; and nobody waits for a node that is.
  */
-import type { Checker, Report } from '../checker.ts';
+import type { Checker, Fact, Report } from '../checker.ts';
 import type { Effects } from '../delegation-facts.ts';
 
 interface Task {
@@ -13,7 +13,7 @@ interface Task {
   open: number;
   done: number;
   readonly keys: Set<string>;
-  /** How often it began on each node. */
+  /** Of each node that began it, how often it reached outside. Its code may begin more often: a call goes on from its tape. */
   readonly begun: Map<string, number>;
 }
 
@@ -25,6 +25,8 @@ export function delegationChecker(report: Report): Checker {
   /** When a life of each node ended last. */
   const endedMs = new Map<string, number>();
   let isCalm = false;
+  /** What skills keep is in the shared state, and is lost with its writes. */
+  let lostWritesMs = -1;
   const wrong = (what: string): void => report('delegation', what);
   const end = (
     name: string,
@@ -37,7 +39,8 @@ export function delegationChecker(report: Report): Checker {
   ): void => {
     if (--task.open < 0) wrong(`${name} ended more often than it was asked for`);
     if (code === 'INTERNAL') wrong(`${name} ended with a defect`);
-    if (code === undefined && !isRight) wrong(`${name} ended with a wrong answer`);
+    const mayHaveLost = task.effects === 'none' && lostWritesMs >= task.beganMs;
+    if (code === undefined && !isRight && !mayHaveLost) wrong(`${name} ended with a wrong answer`);
     if (code === undefined && task.begun.size === 0) wrong(`${name} was said to be done by nobody`);
     const isDone = task.effects === 'none' || task.done > 0;
     if (code === undefined && !isDone) wrong(`${name} was said to be done, and is not`);
@@ -60,20 +63,15 @@ export function delegationChecker(report: Report): Checker {
         case 'task performed': {
           const task = tasks.get(fact.task);
           if (!task) return wrong(`${fact.by} does ${fact.task}, which nobody asked for`);
-          const times = (task.begun.get(fact.by) ?? 0) + 1;
-          task.begun.set(fact.by, times);
-          if (times > task.attempts) wrong(`${fact.by} began ${fact.task} ${times} times`);
-          return;
+          return void task.begun.set(fact.by, task.begun.get(fact.by) ?? 0);
         }
+        case 'state lost writes':
+          lostWritesMs = nowMs;
+          return;
         case 'task effect': {
           const task = tasks.get(fact.task);
           if (!task) return wrong(`${fact.task} was done, which nobody asked for`);
-          task.keys.add(fact.key);
-          if (!fact.isRepeat) task.done++;
-          if (fact.key === '') wrong(`${fact.task} was done without a key`);
-          if (task.keys.size > 1) wrong(`${fact.task} has the keys ${[...task.keys].join(', ')}`);
-          if (task.done > 1) report('effects', `${fact.task} was done ${task.done} times`);
-          return;
+          return book(task, fact, report);
         }
         case 'task ended': {
           const task = tasks.get(fact.task);
@@ -98,4 +96,16 @@ export function delegationChecker(report: Report): Checker {
         if (open > 0 && nowMs - beganMs > RUN_MS_MAX) wrong(`${name} never ended`);
     },
   };
+}
+
+function book(task: Task, fact: Extract<Fact, { kind: 'task effect' }>, report: Report): void {
+  const wrong = (what: string): void => report('delegation', what);
+  const times = (task.begun.get(fact.by) ?? 0) + 1;
+  task.begun.set(fact.by, times);
+  if (times > task.attempts) wrong(`${fact.by} did ${fact.task} ${times} times`);
+  task.keys.add(fact.key);
+  if (!fact.isRepeat) task.done++;
+  if (fact.key === '') wrong(`${fact.task} was done without a key`);
+  if (task.keys.size > 1) wrong(`${fact.task} has the keys ${[...task.keys].join(', ')}`);
+  if (task.done > 1) report('effects', `${fact.task} was done ${task.done} times`);
 }

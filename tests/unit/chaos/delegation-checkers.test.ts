@@ -14,7 +14,7 @@ const began = (effects: Effects, { attempts = 3, calls = 1 } = {}): Fact => ({
 const by = (life: string): Fact => ({ kind: 'task performed', task: TASK, by: life });
 const booked = (key = 'k', isRepeat = false): Fact => ({
   kind: 'task effect',
-  ...{ task: TASK, key, isRepeat },
+  ...{ task: TASK, by: N2, key, isRepeat },
 });
 const ended = (code?: string, { isRight = code === undefined, lost = '' } = {}): Fact => ({
   kind: 'task ended',
@@ -63,8 +63,31 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
   ['two answers to two calls', [began('none', { calls: 2 }), by(N2), ended(), ended()], undefined],
   [
     'a step that comes twice to one node and is done twice',
-    [began('none', { attempts: 1, calls: 2 }), by(N2), by(N2), ended(), ended()],
-    'began n-1#1 task 1 2 times',
+    [
+      began('idempotent', { attempts: 1, calls: 2 }),
+      by(N2),
+      booked(),
+      by(N2),
+      booked('k', true),
+      ended(),
+      ended(),
+    ],
+    'did n-1#1 task 1 2 times',
+  ],
+  [
+    'a call that goes on from its tape',
+    [began('once', { attempts: 1 }), by(N2), booked(), by(N2), ended()],
+    undefined,
+  ],
+  [
+    'what a skill kept, and the state has lost',
+    [
+      began('none'),
+      by(N2),
+      { kind: 'state lost writes', writes: 1 },
+      ended(undefined, { isRight: false }),
+    ],
+    undefined,
   ],
   ['a doubt in the middle of trouble', [began('once'), by(N2), unknown], undefined],
   ['a doubt about a lost node', [CALM, began('once'), by(N2), gone(N2), unknown], undefined],
