@@ -144,8 +144,9 @@ function stepFault(step: Step, pointer: string, known: Known): Fault | undefined
   for (const [at, need] of (step.needs ?? []).entries()) {
     const tooMany = oneMore(known, `${pointer}/needs/${at}`);
     if (tooMany) return tooMany;
+    if (known.ids.has(need)) continue;
     const others = new Set([...known.ids].filter((id) => id !== step.id));
-    if (!known.ids.has(need)) return unknownStep(need, `${pointer}/needs/${at}`, others);
+    return unknownStep(need, `${pointer}/needs/${at}`, others);
   }
   const { replicas = 0, quorum = 0 } = step.verify ?? {};
   const said =
