@@ -1,3 +1,4 @@
+/** `skein runs`: what ran, how one run stands, and what can be done with it: follow, cancel, pause, resume, retry. */
 import { ControlClient } from '../api/control-client.ts';
 import {
   failure,

@@ -1,3 +1,4 @@
+/** The process of a node is killed, and starts again. */
 import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const crashNode: Fault = {

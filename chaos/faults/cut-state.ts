@@ -1,3 +1,4 @@
+/** A node does not reach the shared state, and hears nothing of it. */
 import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const cutState: Fault = {

@@ -1,3 +1,4 @@
+/** One character on a disk becomes another. */
 import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const diskFlip: Fault = {

@@ -1,3 +1,4 @@
+/** The disk of a node takes nothing more. */
 import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const diskFull: Fault = {

@@ -1,3 +1,4 @@
+/** A disk confirms flushes that it has not done. */
 import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const diskLie: Fault = {

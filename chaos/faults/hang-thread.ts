@@ -1,3 +1,4 @@
+/** A thread does nothing for a while. */
 import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const hangThread: Fault = {

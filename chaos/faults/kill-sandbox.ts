@@ -1,3 +1,4 @@
+/** A sandbox host process is killed. */
 import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 
 export const killSandbox: Fault = {

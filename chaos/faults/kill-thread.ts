@@ -1,3 +1,4 @@
+/** A worker thread ends in the middle of its work. */
 import { MAIN_THREAD } from '../../contracts/index.ts';
 import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
 

@@ -1,3 +1,4 @@
+/** What a node and its thread of membership say to each other. */
 import type { Mismatches, RefusalCounts } from '../../transport/index.ts';
 import type { GossipCounts } from './gossip.ts';
 import type { MemberFacts, MemberReport } from './member.ts';

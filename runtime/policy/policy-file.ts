@@ -1,3 +1,4 @@
+/** Reads the operator's policy file. */
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import {
   type CheckedPolicies,
