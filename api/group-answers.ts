@@ -299,7 +299,9 @@ export async function askAll(
   const mayMiss = good.length > 0 && !isWhole(query);
   const missing = failures.filter(({ code }) => mayMiss && MISSING.has(code));
   for (const error of missing) onMissing(error);
-  const error = isOfOne ? undefined : failures.find((each) => !missing.includes(each));
+  // Whoever has a run and cannot read it knows more than those that have not.
+  const left = failures.filter((each) => !isOfOne && !missing.includes(each));
+  const error = left.find(({ code }) => code !== 'RUN_NOT_FOUND') ?? left[0];
   if (error) return { ok: false, error };
   const one = asOne(query, good);
   if (query.kind !== 'runs') return success(one);

@@ -295,5 +295,7 @@ function interruption(answer: Result<RunAnswer>): string | undefined {
 
 /** It says nothing of the run: its node may be starting or ending. */
 const isUnheard = (answer: Result<RunAnswer>): boolean =>
-  !answer.ok && (answer.error.retryable || NOT_ASKED.has(answer.error.code));
+  !answer.ok &&
+  answer.error.code !== 'STORE_UNAVAILABLE' &&
+  (answer.error.retryable || NOT_ASKED.has(answer.error.code));
 const READING: ReadonlySet<GroupNode['state']> = new Set(['ready', 'draining', 'drained']);

@@ -141,12 +141,16 @@ export function preview(value: unknown): string {
   if (value === undefined) return 'nothing';
   let text: string;
   try {
-    text = JSON.stringify(value) ?? typeof value;
+    text = withoutLogin(JSON.stringify(value) ?? typeof value);
   } catch {
     text = typeof value;
   }
   return text.length > 80 ? `${text.slice(0, 77)}...` : text;
 }
+
+/** What is refused is shown, and may be an address with a password. */
+const withoutLogin = (text: string): string =>
+  text.slice(0, 1_000).replace(/(?<=:\/\/?)[^\s"/][^\s"]*@/g, '…@');
 
 /** Of an object in a schema: it has no fields but those that are named. */
 export const closed = { additionalProperties: false } as const;

@@ -78,6 +78,8 @@ export interface RunControlParts extends PrepareParts {
   readonly journal: Journal;
   readonly contents: Contents;
   readonly index: Pick<RunIndex, 'find'>;
+  /** False: the node is there for one command. */
+  readonly resumesRuns?: boolean | undefined;
   /** Of the node's own journal. */
   readonly durability: 'memory' | 'fsynced';
 }
@@ -233,8 +235,14 @@ export class RunController implements RunControl {
 
   readonly goOn: RunControl['goOn'] = async (id) => {
     const found = await this.#find(id, ['paused'], 'resume');
-    if (found.ok) this.#parts.runs.resume([found.value.runId], true);
-    return found.ok ? success(undefined) : found;
+    if (!found.ok) return found;
+    const { runs, system, resumesRuns } = this.#parts;
+    const { runId } = found.value;
+    // The next node learns it from the record.
+    if (resumesRuns === false && !runs.known(runId))
+      return runs.note(runId, { type: 'run.resumed', node: system.node });
+    runs.resume([runId], true);
+    return success(undefined);
   };
 
   readonly retry: RunControl['retry'] = async (id, { output, skills: wantsNew, ...said }) => {

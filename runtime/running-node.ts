@@ -167,7 +167,11 @@ export class RunningNode implements SkeinNode {
     this.#simulated = { ...known, rules: this.#rules, runs: this.#index, options };
     const mine = { ...known, halted, runs: this.#runs, durability: this.#durability };
     const own = {
-      control: new RunController({ ...mine, accounts: this.accounts }),
+      control: new RunController({
+        ...mine,
+        accounts: this.accounts,
+        resumesRuns: options.resumesRuns,
+      }),
       ...{ query: this.#answer, approvals: this.#rules.approvals },
       keepsRuns: () => this.#gate.work === 'ready',
       isOwn: (node: NodeId) => cluster?.operatorOf(node) === OWN_OPERATOR,

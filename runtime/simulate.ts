@@ -100,7 +100,7 @@ export async function simulate(
   const prepared = await prepare(request, parts);
   if (!prepared.ok) return prepared;
   const { plan, skills } = prepared.value;
-  const past = await pastRuns(plan.plan, parts);
+  const past = await pastRuns({ plan: plan.plan, tenant: request.tenant ?? DEFAULT_TENANT }, parts);
   if (!past.ok) return past;
   const undos = plan.steps.flatMap(({ id, undo }) =>
     undo ? [{ ...undo, id: undoName(id), when: 'the run fails later, or is cancelled' }] : [],
@@ -160,12 +160,12 @@ function quoted(
   return quote.confidence > 0 || held !== '0' ? { quote: { ...quote, held } } : {};
 }
 
-/** Those that came to their end. */
+/** Those that came to their end. Another tenant may have a plan of the same name. */
 async function pastRuns(
-  plan: string,
+  of: { readonly plan: string; readonly tenant: string },
   { journal, runs }: SimulateParts,
 ): Promise<Result<readonly RunReport[]>> {
-  const found = await runs.search({ plan, state: 'succeeded', limit: RUNS });
+  const found = await runs.search({ ...of, state: 'succeeded', limit: RUNS });
   if (!found.ok) return found;
   const reports = await Promise.all(
     found.value.map(({ runId }) => reportRun(runId, journal, runs)),

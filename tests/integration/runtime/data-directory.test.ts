@@ -17,8 +17,9 @@ import { seededRandom } from '../../../chaos/world/index.ts';
 import { askJournals, askNode } from '../../../cli/ask-node.ts';
 import { releaseWithoutNode, standingWithoutNode } from '../../../cli/halt-offline.ts';
 import { startOwnNode } from '../../../cli/own-node.ts';
+import { type TenantId, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
-import { keepLastStart, type SkeinNode } from '../../../runtime/index.ts';
+import { keepLastStart, type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { closeStores, openStores } from '../../../runtime/stores.ts';
 import { HaltFolder, signOrder } from '../../../sandbox/index.ts';
 import { newSeed, nodeKeyOf } from '../../../transport/index.ts';
@@ -204,4 +205,34 @@ describe('a node for one command', () => {
     expect(await askNode(data, asked)).toMatchObject({ ok: true });
     expect(existsSync(data)).toBe(false);
   });
+});
+
+it('a run that is resumed while no node runs goes on with the next', async () => {
+  const dataDir = folder();
+  const first = valueIn(await startNode({ dataDir, threads: 1 }));
+  const begun = Promise.withResolvers<string>();
+  const request = { target: { kind: 'skill', skill: 'signal' }, input: { name: 'go' } } as const;
+  void first.execute(
+    request,
+    (event) => event.type === 'run.started' && begun.resolve(event.runId),
+  );
+  const run = await begun.promise;
+  valueIn(await first.runs.pause(run, 'ada'));
+  valueIn(await first.runs.signal(run, 'go', { by: 'ada' }));
+  await first.close();
+  valueIn(await askNode(dataDir, { path: `/v1/runs/${run}/resume`, body: {} }));
+  const next = valueIn(await startNode({ dataDir, threads: 1 }));
+  nodes.push(next);
+  expect(valueIn(await next.query({ kind: 'run', run })).run.state).not.toBe('paused');
+  expect(valueIn(await next.runs.follow(run)).ok).toBe(true);
+});
+
+it('a forecast knows the earlier runs of its own tenant alone', async () => {
+  const node = valueIn(await startNode({ dataDir: 'memory', threads: 1 }));
+  nodes.push(node);
+  const as = (tenant: string) => ({ ...HELLO, tenant: tenant as TenantId });
+  await node.execute(as('ada'));
+  const runsOf = async (tenant: string) =>
+    valueIn(await node.query({ kind: 'simulate', request: as(tenant) })).runs;
+  expect([await runsOf('ada'), await runsOf('eve')]).toEqual([1, 0]);
 });

@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import {
+  checker,
   commandLineOf,
   flagOf,
   type SettingName,
   type Settings,
+  schemasOf,
   settingNames,
   settingOf,
   variableOf,
@@ -96,4 +98,11 @@ const refused: readonly (readonly [SettingName, string])[] = [
 ];
 it.each(refused)('%s refuses "%s"', (name, text) => {
   expect(settingOf(name).kind.read(text)).toBeUndefined();
+});
+
+it('an address in a file that is refused is shown without its password', () => {
+  const checked = checker({ type: 'object', properties: schemasOf('rules') } as never)({
+    store: 'nast://ada:hun/ter2@host/b',
+  });
+  expect(checked).toMatchObject({ mismatch: { found: '"nast://…@host/b"' } });
 });
