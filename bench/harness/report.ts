@@ -1,10 +1,10 @@
 /** Writes `docs/benchmarks.md` and its pictures from lines: the commit, the machine's shape, every figure and its goal. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import { join } from 'node:path';
 import { ROOMS } from '../../tests/support/sources.ts';
-import { verdictsOn } from '../goals.ts';
+import { GOALS, verdictsOn } from '../goals.ts';
 import type { Recorded } from './record.ts';
 import { barPicture, linePicture } from './svg.ts';
 import { markdownTable } from './table.ts';
@@ -55,10 +55,15 @@ export function writeReport(root: string, lines: readonly Recorded[]): void {
   mkdirSync(pictures, { recursive: true });
   const verdicts = lines.flatMap((line) => verdictsOn(line, lines));
   const met = verdicts.filter(({ isMet }) => isMet).length;
+  const unmeasured = GOALS.filter(
+    (goal) => !lines.some(({ suite, metric }) => suite === goal.suite && metric === goal.metric),
+  ).length;
   const parts = [
     '# Benchmarks',
     '<!-- Written by `npm run bench -- --report`; edits are overwritten. -->',
-    `Measured on ${machine()}. Figures are medians of rounds. A ratio is Skein's median divided by the baseline's: more is better for rates, less is better for times and bytes. Goals met: ${met} of ${verdicts.length}.`,
+    `Measured on ${machine()}. Figures are medians of rounds. A ratio is Skein's median divided by the baseline's: more is better for rates, less is better for times and bytes. Goals of speed that are met: ${met} of ${verdicts.length}; ${unmeasured} more of \`bench/goals.ts\` have no figure on record.`,
+    '## score card',
+    readFileSync(join(root, 'bench', 'score-card.md'), 'utf8').trimEnd(),
   ];
   for (const [suite, words] of Object.entries(SUITES)) {
     const own = lines.filter((line) => line.suite === suite);
