@@ -436,6 +436,7 @@ export const settingsIn = (values: object, folder: string, ...scopes: readonly S
       const { read } = settingOf(name).kind;
       if (value === undefined) return [];
       if (Array.isArray(value)) return [[name, value.flatMap((text) => read(text, folder))]];
-      return [[name, typeof value === 'string' ? read(value, folder) : value]];
+      // What a schema lets through and is none all the same is refused by the node, and not left out.
+      return [[name, typeof value === 'string' ? (read(value, folder) ?? value) : value]];
     }),
   );

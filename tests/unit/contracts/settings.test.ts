@@ -8,6 +8,7 @@ import {
   schemasOf,
   settingNames,
   settingOf,
+  settingsIn,
   variableOf,
 } from '../../../contracts/index.ts';
 
@@ -105,4 +106,10 @@ it('an address in a file that is refused is shown without its password', () => {
     store: 'nast://ada:hun/ter2@host/b',
   });
   expect(checked).toMatchObject({ mismatch: { found: '"nast://…@host/b"' } });
+});
+
+it('a store in a file that is no address is not taken for no store', () => {
+  const store = 'nats://ada:100%@host:4222/large';
+  expect(settingOf('store').kind.read(store)).toBeUndefined();
+  expect(settingsIn({ store }, '/etc', 'rules')).toEqual({ store });
 });
