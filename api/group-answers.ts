@@ -13,7 +13,7 @@ import {
   type ActiveActor,
   type AuditEntry,
   type AuditSummary,
-  addedEnds,
+  addedCounts,
   addSummaries,
   askStoppedNode,
   asTheyAre,
@@ -329,7 +329,7 @@ function asOne(query: JournalQuery, answers: readonly unknown[]): unknown {
     case 'recording':
       return fullest(answers as readonly RunRecording[]);
     case 'ends':
-      return addedEnds(answers as readonly Ends[]);
+      return addedCounts(answers as readonly Ends[]);
     case 'logs':
       return newestLines(answers as readonly LogLine[][], query.limit);
     case 'trace':

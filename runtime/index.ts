@@ -155,7 +155,7 @@ export type { RunFilter, RunState, RunSummary } from './run-index.ts';
 export type { RunReport } from './run-report.ts';
 export { NodeRuns } from './runs.ts';
 export {
-  addedEnds,
+  addedCounts,
   asTheyAre,
   newestApprovals,
   newestLines,

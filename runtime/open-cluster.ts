@@ -46,7 +46,7 @@ import type { NodeSecret } from './node-key-file.ts';
 import { labelFault } from './node-labels.ts';
 import type { NodeMembers } from './node-members.ts';
 import type { NodeOptions } from './node-options.ts';
-import { addedEnds } from './runs-of-all.ts';
+import { addedCounts } from './runs-of-all.ts';
 import { nodeLine, openWayIn } from './way-in.ts';
 
 /**
@@ -220,8 +220,10 @@ function shareWith(
       const objects = await openJetStreamObjects({
         ...{ nats, cluster: name, name: PACKAGES_BUCKET, replicas },
       });
-      if (!objects.ok) await state.value.close();
-      if (!objects.ok) return objects;
+      if (!objects.ok) {
+        await state.value.close();
+        return objects;
+      }
       const kept = store ? objectsIn(store, secret, objects.value) : objects.value;
       return success({ state: state.value, objects: kept });
     },
@@ -266,7 +268,7 @@ export async function statusOf(
       ...reports.flatMap(([thread, { peers }]) => links(thread, peers)),
     ],
     mismatches: { ...joined?.mismatches(), ...gossip?.mismatches },
-    refused: addedEnds([
+    refused: addedCounts([
       refused(),
       joined?.refused() ?? {},
       gossip?.refused ?? {},

@@ -207,7 +207,7 @@ export class RunsOfAll implements RunControl {
       const run = 'run' in query ? query.run : String((query as { runId?: unknown }).runId);
       return away < 0 ? own : unsure(run, asked[away] as NodeId);
     }
-    if (query.kind === 'ends') return success(addedEnds(good as Ends[]));
+    if (query.kind === 'ends') return success(addedCounts(good as Ends[]));
     if (query.kind === 'logs') return success(newestLines(good as LogLine[][], query.limit));
     if (query.kind === 'runs')
       return success(
@@ -391,8 +391,10 @@ export function newestApprovals(views: readonly ApprovalView[]): readonly Approv
   return [...found.values()].sort((a, b) => b.requestedAtMs - a.requestedAtMs);
 }
 
-/** Of several nodes, together. */
-export function addedEnds(all: readonly Ends[]): Ends {
+/** Counts by their names, of several nodes or threads together. */
+export function addedCounts(
+  all: readonly Readonly<Record<string, number>>[],
+): Record<string, number> {
   const sum: Record<string, number> = {};
   for (const [code, count] of all.flatMap(Object.entries<number>))
     sum[code] = (sum[code] ?? 0) + count;

@@ -214,8 +214,10 @@ async function begin(
   const stop = new AbortController();
   const ended = new AbortController();
   const ready = await readyExperiment(dataDir, wantedOf(body), ended.signal);
-  if (!ready.ok) ended.abort();
-  if (!ready.ok) return ready;
+  if (!ready.ok) {
+    ended.abort();
+    return ready;
+  }
   const target = targetFor({ ...asked, body: { skill } });
   const permitted = target.ok ? await permit(body.plan) : target;
   if (!permitted.ok || !target.ok || underWay.has(dataDir)) {

@@ -26,13 +26,18 @@ export async function ownServer(
 ): Promise<Result<NatsServer>> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) return found;
-  const ports = { ...realPorts, processes: realProcesses };
   const place = { program: found.value, dataDir: resolve(dataDir, 'nats'), access };
   const isAlive = async (host: string, port: number): Promise<boolean> => {
     const greeting = await readGreeting({ host, port });
     return greeting.ok && greeting.value.line !== undefined;
   };
-  const server = await startNatsServer({ ...ports, ...place, log, isAlive });
+  const server = await startNatsServer({
+    ...realPorts,
+    processes: realProcesses,
+    ...place,
+    log,
+    isAlive,
+  });
   if (!server.ok) return server;
   const { timers } = realPorts;
   let isClosed = false;

@@ -1,9 +1,10 @@
 /** The three kinds of store, each real: a folder, a nats-server, and Kubo where the machine has `ipfs`. */
+
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, renameSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
+import { freePort } from '../../cli/front-door.ts';
 import { findProgram } from '../../host/index.ts';
 import { until } from './until.ts';
 
@@ -18,14 +19,6 @@ const [nats, ipfs] = await Promise.all([
   findProgram({ program: 'nats-server', debianPackage: 'nats-server' }),
   findProgram({ program: 'ipfs', debianPackage: 'kubo', isFetched: false }),
 ]);
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
-}
 
 /** A program that says when it is ready. */
 function served(address: string, [program = '', ...args]: readonly string[], env = {}): TestStore {
@@ -66,7 +59,7 @@ export const STORES = [
     kind: 'an object store of JetStream',
     isThere: nats.ok,
     make: async (folder: string): Promise<TestStore> => {
-      const port = await freePort();
+      const port = await freePort(0);
       const args = `-js -a 127.0.0.1 -p ${port} --user ada --pass hunter2 -sd`.split(' ');
       const address = `nats://ada:hunter2@127.0.0.1:${port}/large`;
       return served(address, [nats.ok ? nats.value : '', ...args, folder]);
@@ -76,7 +69,7 @@ export const STORES = [
     kind: 'IPFS',
     isThere: ipfs.ok,
     make: async (folder: string): Promise<TestStore> => {
-      const [program, port] = [ipfs.ok ? ipfs.value : '', await freePort()];
+      const [program, port] = [ipfs.ok ? ipfs.value : '', await freePort(0)];
       const env = { IPFS_PATH: folder, IPFS_TELEMETRY: 'off' };
       const run = (...args: string[]) => execFileSync(program, args, { env });
       run('init', '--profile', 'test');

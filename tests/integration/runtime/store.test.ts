@@ -50,7 +50,7 @@ const PLAN = {
 it('what runs that are over had is read from the store, and comes back for those that go on', async () => {
   const [data, store] = [join(folder.path, 'one'), join(folder.path, 'store')];
   mkdirSync(store);
-  const options = { dataDir: data, store };
+  const options = { dataDir: data, store, metrics: { port: 0 } };
   let node = await start(options);
   const waits = (id: string) =>
     until('it waits', async () => {
@@ -80,6 +80,9 @@ it('what runs that are over had is read from the store, and comes back for those
   renameSync(store, `${store}-away`);
   const degraded = async () => (await node.status()).readiness.degraded;
   await until('it is degraded', degraded);
+  const ready = await fetch(new URL('/readyz', node.metricsUrl));
+  expect([ready.status, await ready.text()]).toEqual([200, expect.stringMatching(/^degraded: /)]);
+  expect(await (await fetch(`${node.metricsUrl}`)).text()).toMatch(/^skein_degraded(\{.*\})? 1$/m);
   renameSync(`${store}-away`, store);
   await until('it is no more', async () => !(await degraded()));
   for (const file of filesIn(store, 'values'))

@@ -197,3 +197,14 @@ describe('runs of a group', () => {
     expect(await runs.run(REQUEST, nothing)).toMatchObject({ error: { code: 'OVERLOADED' } });
   });
 });
+
+it('whoever follows a run that its node cannot read from the store is told so, and does not wait', async () => {
+  const unread = failure('STORE_UNAVAILABLE', { store: '/mnt', reason: 'gone' });
+  const { runs, time } = world({ n1: [] }, () => unread);
+  let answer: unknown;
+  void runs.follow('run-1', nothing).then((told) => {
+    answer = told;
+  });
+  await time.settle();
+  expect(answer).toEqual(unread);
+});

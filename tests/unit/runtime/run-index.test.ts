@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/world/index.ts';
 import type { JournalEvent } from '../../../contracts/index.ts';
 import { type RunFilter, RunIndex } from '../../../runtime/run-index.ts';
-import { addedEnds, asTheyAre, newestRuns } from '../../../runtime/runs-of-all.ts';
+import { addedCounts, asTheyAre, newestRuns } from '../../../runtime/runs-of-all.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 
@@ -66,7 +66,7 @@ it('counts how a run ended once in a cluster, and finds it as the last who had i
   const heard = events.map(({ type, body }) => ({ type, body: { atMs: 1, ...body } }));
   valueIn(await home.journal.append('run/one', heard));
   const ends = async () =>
-    addedEnds(await Promise.all(nodes.map(async ({ index }) => valueIn(await index.ends(0)))));
+    addedCounts(await Promise.all(nodes.map(async ({ index }) => valueIn(await index.ends(0)))));
   expect(await ends()).toEqual({ EFFECT_UNKNOWN: 1 });
 
   await time.advance(10);
