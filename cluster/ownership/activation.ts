@@ -4,7 +4,14 @@
  *
  *   idle -> taking -> active -> stopping -> idle
  */
-import { type Log, type Ports, reasonOf, type SharedState } from '../../contracts/index.ts';
+import {
+  keepNewest,
+  LIMITS,
+  type Log,
+  type Ports,
+  reasonOf,
+  type SharedState,
+} from '../../contracts/index.ts';
 import { type ClaimPatience, handOverAtMs, judgeClaim } from './claim.ts';
 import { acquireLease, type Lease } from './lease.ts';
 import type { LeaseTerms } from './lease-terms.ts';
@@ -33,6 +40,8 @@ export interface ActivationWorld extends ClaimPatience {
   readonly preference: (key: string) => readonly string[];
   /** Whether one more may be taken here. */
   readonly hasRoom: () => boolean;
+  /** Keys that were given up for a node which has not taken them since, by state key. It outlasts their claims. */
+  readonly offers: Map<string, { readonly to: string; readonly times: number }>;
 }
 
 type Phase = 'idle' | 'taking' | 'active' | 'stopping';
@@ -57,8 +66,6 @@ export class Activation {
   #notBeforeMs = 0;
   #failures = 0;
   #preferredSinceMs: number | undefined;
-  #handOversInVain = 0;
-  #isHandedOver = false;
 
   constructor(key: string, stateKey: string, world: ActivationWorld) {
     this.key = key;
@@ -110,7 +117,6 @@ export class Activation {
   #considerTaking(nowMs: number): number {
     const { node, patienceMs, standing, preference, hasRoom } = this.#world;
     const found = standing(this.#stateKey);
-    if (found.kind === 'held' && found.record.holder !== node) this.#isHandedOver = false;
     if (nowMs < this.#notBeforeMs) return this.#notBeforeMs;
     const rank = preference(this.key).indexOf(node);
     const move = judgeClaim(found, { rank, nowMs, patienceMs });
@@ -122,17 +128,19 @@ export class Activation {
   }
 
   #considerYielding(nowMs: number): number {
-    const { node, preference, handOverAfterMs } = this.#world;
+    const { node, preference, handOverAfterMs, offers } = this.#world;
     const preferred = preference(this.key)[0];
     if (this.#phase !== 'active' || preferred === undefined || preferred === node) {
       this.#preferredSinceMs = undefined;
       return Infinity;
     }
     this.#preferredSinceMs ??= nowMs;
-    const inVain = this.#handOversInVain;
+    const offer = offers.get(this.#stateKey);
+    const inVain = offer?.to === preferred ? offer.times : 0;
     const atMs = handOverAtMs(this.#preferredSinceMs, { handOverAfterMs, inVain });
     if (nowMs < atMs) return atMs;
-    this.#isHandedOver = true;
+    keepNewest(offers, this.#stateKey, { to: preferred, times: inVain + 1 }, LIMITS.ownedKeys);
+    this.#preferredSinceMs = undefined;
     this.#end(`${preferred} is to have it`);
     return Infinity;
   }
@@ -152,8 +160,6 @@ export class Activation {
       await lease.release();
       return this.#rest(0);
     }
-    this.#handOversInVain = this.#isHandedOver ? this.#handOversInVain + 1 : 0;
-    this.#isHandedOver = false;
     const isGood = await this.#run(lease);
     this.#phase = 'stopping';
     await lease.release();

@@ -104,6 +104,7 @@ export class Ownership {
       ...{ state, ports, log, node, terms, activate },
       standing: (stateKey) => this.#watch.standing(stateKey),
       round: () => this.#watch.round,
+      offers: new Map(),
       preference: (key) => {
         const known = candidates();
         const home = known.find((candidate) => candidate.node === key);
@@ -175,6 +176,10 @@ export class Ownership {
     const { onStanding } = this.#options;
     this.#forgetEarlier();
     if (stateKey !== undefined) {
+      const { offers } = this.#world;
+      const standing = this.#watch.standing(stateKey);
+      if (standing.kind === 'held' && standing.record.holder === offers.get(stateKey)?.to)
+        offers.delete(stateKey);
       const claim = this.#claims.get(stateKey);
       claim?.consider();
       if (claim) onStanding?.(claim.key);

@@ -3,6 +3,7 @@
  * somebody wants it here, and a little longer: a message that waits, a reminder whose time has come, the actor itself. When another node turns out
  * to have it, who waits is told so and the claim ends: a claim left standing would bring the actor back after its passivation.
  */
+
 import {
   failure,
   LIMITS,
@@ -17,6 +18,7 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, AskResult } from '../../kernel/index.ts';
 import type { Deactivate, Hold } from '../ownership/activation.ts';
+import { judgeClaim } from '../ownership/claim.ts';
 import type { LeaseTerms } from '../ownership/lease-terms.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import type { Candidate } from '../ownership/placement.ts';
@@ -216,7 +218,22 @@ export class KindHost {
       return answer(refused('OVERLOADED', `${this.#waiting.count} messages wait for actors`));
     const claimed = this.#claim(key);
     if (!claimed.ok) return answer({ kind: 'refused', error: claimed.error });
+    if (this.#isLeftToBetter(key)) return answer(notHere('another node is to have it'));
     return this.#waiting.wait(key, waitMs);
+  }
+
+  /**
+   * The key is being given back, or just was, and a better node has its turn. That one takes it only when it is asked: a message
+   * that waited here would bring the key back. The claim stands, in case it does not.
+   */
+  #isLeftToBetter(key: string): boolean {
+    const { system, ports, patienceMs } = this.#world;
+    const rank = this.#ownership.preferenceOf(key).indexOf(system.node);
+    const standing = this.#ownership.standingOf(key);
+    if (rank <= 0 || standing.kind === 'unknown') return false;
+    if (standing.kind === 'held') return this.#owner(key) === system.node;
+    const nowMs = ports.clock.monotonicMs();
+    return judgeClaim(standing, { rank, nowMs, patienceMs }).kind === 'wait';
   }
 
   #claim(key: string): Result<void> {

@@ -33,6 +33,12 @@ export interface RoutedMessage {
   readonly trace: TraceContext | undefined;
 }
 
+/** The nodes that said no to a message, since its route began with `first`. */
+interface Search {
+  first: string | undefined;
+  readonly avoided: Set<string>;
+}
+
 const TRIES_MAX = 100;
 const BACKOFF_MS_MIN = 10;
 const BACKOFF_MS_MAX = 500;
@@ -57,10 +63,10 @@ export class Router {
     const { clock, timers, random } = this.#system;
     const startMs = clock.monotonicMs();
     const endMs = startMs + message.timeoutMs;
-    const avoided = new Set<string>();
+    const search: Search = { first: undefined, avoided: new Set() };
     let reason = NO_HOST;
     for (let tries = 1; ; tries++) {
-      const node = this.#next(host, message.key, avoided);
+      const node = this.#next(host, message.key, search);
       const isInTime = tries === 1 || clock.monotonicMs() < endMs;
       if (node !== undefined && isInTime) {
         const answer = await this.#send(host, node, message, endMs);
@@ -72,7 +78,7 @@ export class Router {
         this.#log.debug('a virtual actor was not found where it was looked for', {
           ...{ actor, node, reason: answer.reason },
         });
-        avoided.add(node);
+        search.avoided.add(node);
       }
       const backoffMs = Math.min(BACKOFF_MS_MIN * 2 ** (tries - 1), BACKOFF_MS_MAX);
       const waitMs = backoffMs * (0.5 + random.next() / 2);
@@ -84,10 +90,13 @@ export class Router {
     }
   }
 
-  /** Who said no is asked again when everybody has. */
-  #next(host: KindHost, key: string, avoided: Set<string>): string | undefined {
+  /** Who said no is asked again when everybody has, and when the key has changed hands since. */
+  #next(host: KindHost, key: string, search: Search): string | undefined {
     if (host.hasLive(key)) return this.#system.node;
     const route = host.route(key);
+    const { avoided } = search;
+    if (route[0] !== search.first) avoided.clear();
+    search.first = route[0];
     const next = route.find((node) => !avoided.has(node));
     if (next !== undefined) return next;
     avoided.clear();

@@ -2,7 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { type Json, type SharedState, success } from '../../contracts/index.ts';
 import { judgeVirtual, troubleVirtual, type Verdict } from '../support/virtual-troubles.ts';
-import { VirtualWorld, type VirtualWorldOptions } from '../support/virtual-world.ts';
+import {
+  type VirtualMachine,
+  VirtualWorld,
+  type VirtualWorldOptions,
+} from '../support/virtual-world.ts';
 
 const SEEDS = Number(process.env.SKEIN_VIRTUAL_SEEDS ?? 60);
 const FIRST_SEED = Number(process.env.SKEIN_VIRTUAL_FIRST ?? 1);
@@ -53,6 +57,47 @@ describe('virtual actors', () => {
   it('do the same whenever a seed is run', async () => {
     const options = { seed: 'twice', nodes: 4 };
     expect(await live(options)).toEqual(await live(options));
+  });
+});
+
+/** `a` lives on n-1 and one caller asks it without a pause, when n-2 becomes the better node for it. */
+async function handOver(seed: number, { slowMs = 0, isRefused = false, forMs = 6_000 }) {
+  const world = new VirtualWorld({ seed, patienceMs: 500 });
+  world.state.faults.watchLagMs = 20;
+  await world.begin();
+  world.weights.set('n-2', 0).set('n-3', 0);
+  await world.time.advance(2_000);
+  const handle = world.handle(world.machines[seed % 3] as VirtualMachine, 'a');
+  const outcomes = new Set<string>();
+  const ask = (id: number): void =>
+    void handle.ask('increment', { id, slowMs }).then(({ kind }) => {
+      outcomes.add(kind);
+      world.time.timers.after(10, () => ask(id + 1));
+    });
+  ask(1);
+  await world.time.advance(500);
+  world.weights.set('n-2', 1e9).set('n-3', 1);
+  if (isRefused) world.machines[1]?.unseen.add('n-2');
+  await world.time.advance(forMs);
+  const holders = world.claims('a').map(({ machine }) => machine.name);
+  return { seed, holders, activations: world.counts.activations, outcomes: [...outcomes] };
+}
+
+describe('an actor that is asked without a pause', () => {
+  it.each([0, 700])('moves to the better node at the first try; turns of %i ms', async (slowMs) => {
+    for (let seed = 1; seed <= 30; seed++)
+      expect(await handOver(seed, { slowMs })).toEqual({
+        ...{ seed, holders: ['n-2'], activations: 2, outcomes: ['answered'] },
+      });
+  });
+
+  it('goes on answering when the better node does not take it, and is offered ever more rarely', async () => {
+    for (let seed = 1; seed <= 6; seed++) {
+      const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
+      expect(outcomes).toEqual(['answered']);
+      // After 1, 2, 4, 8 and 16 s, by each of the two others at most.
+      expect(activations).toBeLessThanOrEqual(11);
+    }
   });
 });
 

@@ -54,6 +54,8 @@ export interface VirtualWorldOptions {
   readonly nodes?: number;
   readonly terms?: Partial<LeaseTerms>;
   readonly rateSpread?: number;
+  /** Default: 5 or 400, as chance has it. */
+  readonly patienceMs?: number;
   /** The state loses acknowledged writes: tokens may then come twice, and what was acknowledged may be gone. */
   readonly losesWrites?: boolean;
   readonly planted?: PlantedVirtual;
@@ -116,7 +118,7 @@ export class VirtualWorld {
     this.random = seededRandom(options.seed);
     this.state = simulatedState(this.time, this.random.fork('state'));
     this.state.faults.timeoutMs = 400;
-    this.#patienceMs = this.random.next() < 0.5 ? 5 : 400;
+    this.#patienceMs = options.patienceMs ?? (this.random.next() < 0.5 ? 5 : 400);
     this.bus = simulatedBus(this.time, this.random.fork('bus'));
   }
 

@@ -18,7 +18,7 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
     name: 'virtual actors: a message that may have been run is sent again',
     file: 'cluster/virtual/router.ts',
     from: "if (answer.kind === 'unknown') return unknown(answer.error);",
-    to: "if (answer.kind === 'unknown') avoided.add(node);",
+    to: "if (answer.kind === 'unknown') search.avoided.add(node);",
   },
   {
     name: 'virtual actors: the hand-over does not work off the mailbox',

@@ -1,5 +1,7 @@
 /** Virtual actors on real nodes around a real nats-server: asked from anywhere, handed over when their node ends. */
+
 import { afterEach, expect, it } from 'vitest';
+import { place } from '../../../cluster/index.ts';
 import type { AskResult } from '../../../kernel/index.ts';
 import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
@@ -13,7 +15,15 @@ afterEach(async () => {
 });
 
 const TERMS = { ttlMs: 2_000, stopMs: 200, isStateForgetful: false };
-const KEYS = Array.from({ length: 12 }, (_, at) => `key/${at}`);
+
+/** Six that belong to each: the IDs of nodes are drawn anew in every run. */
+function keysOf(...among: SkeinNode[]): readonly string[] {
+  const candidates = among.map(({ id }) => ({ node: id, labels: {}, weight: 1 }));
+  const all = Array.from({ length: 200 }, (_, at) => `key/${at}`);
+  return among.flatMap(({ id }) =>
+    all.filter((key) => place(key, candidates)[0]?.node === id).slice(0, 6),
+  );
+}
 
 async function begin(first?: SkeinNode): Promise<SkeinNode> {
   const cluster = first ? { join: valueIn(first.invite('next')) } : { name: 'virtual' };
@@ -32,6 +42,7 @@ withNats.it(
   async () => {
     const alpha = await begin();
     const beta = await begin(alpha);
+    const keys = keysOf(beta, alpha);
     const asked = (node: SkeinNode, key: string) =>
       until(`${key} answers`, async () => {
         const result = await node.virtual.get(counterOf(''), key).ask('increment');
@@ -40,12 +51,12 @@ withNats.it(
     const members = async (node: SkeinNode) => (await node.status()).cluster?.members.length;
     await until('both are members', async () => (await members(alpha)) === 2);
     await until('both are members', async () => (await members(beta)) === 2);
-    await until('keys live on both', async () => {
-      const counted = await Promise.all(KEYS.map((key) => asked(alpha, key)));
-      return new Set(counted.map(({ node }) => node)).size === 2;
+    await until('each key lives where it belongs', async () => {
+      const counted = await Promise.all(keys.map((key) => asked(alpha, key)));
+      return counted.every(({ node }, at) => node === (at < 6 ? beta : alpha).id);
     });
     const before = new Map<string, number>();
-    for (const key of KEYS) {
+    for (const key of keys) {
       const one = await asked(alpha, key);
       const two = await asked(beta, key);
       expect({ key, ...two }).toEqual({ key, ...one, count: one.count + 1 });
@@ -53,13 +64,13 @@ withNats.it(
     }
     expect(await beta.drain({ timeoutMs: 20_000 })).toMatchObject({ ok: true });
     expect([...beta.virtual.live().values()].flat()).toEqual([]);
-    const oneOfBetas = KEYS[0] ?? '';
+    const oneOfBetas = keys[0] ?? '';
     const moved = await asked(beta, oneOfBetas);
     expect(moved).toMatchObject({ node: alpha.id, count: (before.get(oneOfBetas) ?? 0) + 1 });
     before.set(oneOfBetas, moved.count);
     nodes.splice(nodes.indexOf(beta), 1);
     await beta.close();
-    for (const key of KEYS) {
+    for (const key of keys) {
       const after = await asked(alpha, key);
       expect({ key, count: after.count }).toEqual({ key, count: (before.get(key) ?? 0) + 1 });
       expect(after.node).toBe(alpha.id);
