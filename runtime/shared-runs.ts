@@ -8,13 +8,13 @@
  *     package.<hash>.<part>       a skill package that runs hold on to; one that is there is not written again
  */
 
-import { createHash } from 'node:crypto';
 import { recordOf, runStream } from '../actors/index.ts';
 import {
   canonicalJson,
   type Journal,
   type JournalEvent,
   type Json,
+  keepNewest,
   type NodeId,
   type Random,
   type RecordedEvent,
@@ -27,16 +27,15 @@ import {
 import { type Contents, hashesIn, loadValue, partsOf, type StoredValue } from '../store/index.ts';
 import { type Entry, HomeLogs, type LogFacts, logPrefix } from './home-logs.ts';
 import { readRun } from './recall-run.ts';
+import { digestWith, type Frame, isOverBy, startIn, untaped, wordOf } from './run-frames.ts';
 import { packagesIn } from './run-index.ts';
 
-/** Events of a run, with the values that they speak of. */
-interface Frame {
-  readonly events: readonly JournalEvent[];
-  readonly values: readonly Json[];
-}
+/** Where a frame begins: in its log, and in the journal of this node. */
+type Place = Pick<Shared, 'length' | 'digest' | 'sequence'>;
 
 /** Where the record of a run stands, and how far this node has come with it. */
 interface Shared {
+  readonly run: RunId;
   readonly log: string;
   readonly number: number;
   readonly home: NodeId;
@@ -47,6 +46,8 @@ interface Shared {
   digest: string;
   /** Events of the node's own journal that are in them. */
   sequence: number;
+  /** Those that this life has written, each with the number of its events: the journal can tell them again. */
+  readonly frames: (Place & { readonly events: number })[];
   state: 'ours' | 'lost';
   /** Under way; whoever asks meanwhile waits for one more. */
   pushing: Promise<void> | undefined;
@@ -74,6 +75,8 @@ const AGAIN_MS = 500;
 /** Of runs of a node that are over: so many logs, with so many entries each, stay as they are. */
 const ENDED_RUNS_MAX = 100;
 const ENTRIES_EACH = 10;
+/** Logs that are looked after when the state may have lost writes: those written to last. */
+const WRITTEN_MAX = 10_000;
 const HOMES = 'home.';
 
 /** The records of runs in the shared state of a cluster. */
@@ -84,8 +87,10 @@ export class SharedRuns {
   #slots = 0;
   /** Those of them whose runs are over, the oldest first, with their entries: as long as these stand others know how the runs ended. */
   readonly #over = new Map<number, number>();
-  /** By key: what it was last seen with. */
-  readonly #revisions = new Map<string, number>();
+  /** By key: the revision that this node wrote last, and of which log. */
+  readonly #revisions = new Map<string, { readonly revision: number; readonly number: number }>();
+  /** By home and slot: the log that this life has written to there, over or not. */
+  readonly #written = new Map<string, Shared>();
   /** Packages that are there. */
   readonly #packages = new Set<string>();
   /** The number of the last log of this node. */
@@ -102,7 +107,10 @@ export class SharedRuns {
   homes(onHome: (home: NodeId) => void): () => void {
     const { state, node } = this.#parts;
     void this.#write(`${HOMES}${node}`, null);
+    let wasAway = false;
     const watched = state.watch(HOMES, (change) => {
+      wasAway ||= change.kind === 'lost';
+      if (change.kind === 'caught-up' && wasAway) void this.#restore();
       if (change.kind === 'entry') onHome(change.key.slice(HOMES.length) as NodeId);
     });
     return watched.ok ? watched.value : () => undefined;
@@ -115,7 +123,7 @@ export class SharedRuns {
     const shared = known ?? this.#begin(runId);
     const before = shared.pushing;
     if (before) await before;
-    shared.pushing ??= this.#push(runId, shared).finally(() => {
+    shared.pushing ??= this.#push(shared).finally(() => {
       shared.pushing = undefined;
     });
     await shared.pushing;
@@ -252,7 +260,7 @@ export class SharedRuns {
       log: Buffer.from(this.#parts.random.bytes(9)).toString('base64url'),
       number: ++this.#number,
       ...{ home: this.#parts.node, slot, length: 0, digest: '', sequence: 0 },
-      ...{ state: 'ours', pushing: undefined },
+      ...{ run: runId, frames: [], state: 'ours', pushing: undefined },
     };
     this.#runs.set(runId, shared);
     return shared;
@@ -269,24 +277,66 @@ export class SharedRuns {
     return oldest;
   }
 
-  async #push(run: RunId, shared: Shared): Promise<void> {
-    const { journal } = this.#parts;
-    const known = shared.length === 0 ? await readRun(journal, run) : undefined;
+  async #push(shared: Shared): Promise<void> {
+    const known = shared.length === 0 ? await readRun(this.#parts.journal, shared.run) : undefined;
     if (known?.ok) shared.sequence = startIn(known.value);
     while (shared.state === 'ours' && !this.#isClosed) {
-      const range = { afterStreamSequence: shared.sequence, limit: FRAME_EVENTS };
-      const page = await journal.read(runStream(run), range);
-      if (!page.ok || page.value.length === 0) return;
-      // When it happened goes along: the journal of another node has the time at which it heard of it.
-      const events = page.value.map(({ type, body, atMs }) => ({
-        type,
-        body: { atMs, ...untaped(body) },
-      }));
-      const values = await this.#valuesOf(events);
-      shared.digest = events.reduce(digestWith, shared.digest);
-      await this.#append(run, shared, { events, values });
-      shared.sequence += events.length;
+      const events = await this.#eventsAfter(shared.run, shared.sequence, FRAME_EVENTS);
+      if (events.length === 0) return;
+      const { length, digest, sequence } = shared;
+      shared.frames.push({ length, digest, sequence, events: events.length });
+      keepNewest(this.#written, `${shared.home}.${shared.slot}`, shared, WRITTEN_MAX);
+      await this.#append(shared, shared, events);
     }
+  }
+
+  /**
+   * The state is back, and a server that lost its power has lost its last writes. They are written again, each as it was and where it
+   * was: whoever goes on with a log that ends too early would do once more what is done.
+   */
+  async #restore(): Promise<void> {
+    const { state, node } = this.#parts;
+    this.#revisions.clear();
+    await this.#write(`${HOMES}${node}`, null);
+    for (const [home, written] of Map.groupBy([...this.#written.values()], (each) => each.home)) {
+      const logs = this.logsOf(home);
+      await logs.whole();
+      const all = logs.all();
+      logs.close();
+      // It is away again, and this is done anew when it is back.
+      if (!all) return;
+      const digests = new Map(all.map(({ log, digest }) => [log, digest]));
+      for (let at = 0; at < written.length; at += READ_AT_ONCE) {
+        const some = written.slice(at, at + READ_AT_ONCE);
+        await Promise.all(some.map((each) => this.#writeAgain(each, digests.get(each.log))));
+      }
+    }
+    for (const hash of [...this.#packages]) {
+      const found = await state.get(`package.${hash}.0`);
+      if (!found.ok || found.value) continue;
+      this.#packages.delete(hash);
+      await this.#keepPackage(hash);
+    }
+  }
+
+  /** The frames behind what the state has of a log. All, where that is not what this node wrote: one may be another's by now. */
+  async #writeAgain(shared: Shared, found: string | undefined): Promise<void> {
+    if (found === shared.digest) return;
+    const from = shared.frames.findIndex(({ digest }) => digest === found);
+    const lost = shared.frames.slice(Math.max(0, from));
+    for (const { events: count, ...place } of lost) {
+      const events = await this.#eventsAfter(shared.run, place.sequence, count);
+      if (events.length < count || shared.state === 'lost') return;
+      await this.#append(shared, place, events);
+    }
+  }
+
+  /** When each happened goes along: the journal of another node has the time at which it heard of it. */
+  async #eventsAfter(run: RunId, sequence: number, limit: number): Promise<JournalEvent[]> {
+    const range = { afterStreamSequence: sequence, limit };
+    const page = await this.#parts.journal.read(runStream(run), range);
+    if (!page.ok) return [];
+    return page.value.map(({ type, body, atMs }) => ({ type, body: { atMs, ...untaped(body) } }));
   }
 
   /** What the events speak of; packages go to a place of their own. */
@@ -315,22 +365,27 @@ export class SharedRuns {
     this.#packages.add(hash);
   }
 
-  async #append(run: RunId, shared: Shared, frame: Frame): Promise<void> {
+  /** Writes the events as one frame at a place, and moves that past them. */
+  async #append(shared: Shared, place: Place, events: readonly JournalEvent[]): Promise<void> {
     const { node: by } = this.#parts;
-    const { log, number, digest } = shared;
+    const { run, log, number } = shared;
+    const frame: Frame = { events, values: await this.#valuesOf(events) };
+    const digest = events.reduce(digestWith, place.digest);
     const parts = partsOf(JSON.stringify(frame), PART_LENGTH);
     const isOver = isOverBy(frame);
     for (const [at, text] of parts.entries()) {
       const isCut = at < parts.length - 1;
       const end = isCut ? {} : { digest, ...(isOver === undefined ? {} : { isOver }) };
       const entry: Entry = { run, log, number, part: at, by, text, isCut, ...end };
-      const key = `${logPrefix(shared.home)}${shared.slot}.${shared.length}`;
+      const key = `${logPrefix(shared.home)}${shared.slot}.${place.length}`;
       if (!(await this.#write(key, entry as unknown as Json, entry))) {
         shared.state = 'lost';
         return;
       }
-      shared.length++;
+      place.length++;
     }
+    place.digest = digest;
+    place.sequence += events.length;
   }
 
   /**
@@ -340,14 +395,15 @@ export class SharedRuns {
   async #write(key: string, value: Json, own?: Entry): Promise<boolean> {
     const { state, timers } = this.#parts;
     while (!this.#isClosed) {
-      if (own && !this.#revisions.has(key)) {
+      const last = this.#revisions.get(key);
+      let revision = own && last && last.number < own.number ? last.revision : undefined;
+      if (own && revision === undefined) {
         const found = await state.get(key);
         const entry = found.ok ? (found.value?.value as Entry | null | undefined) : undefined;
-        if (found.ok) this.#revisions.set(key, found.value?.revision ?? 0);
         if (entry?.log === own.log) return canonicalJson(entry) === canonicalJson(value);
         if (entry && entry.number > own.number) return false;
+        if (found.ok) revision = found.value?.revision ?? 0;
       }
-      const revision = this.#revisions.get(key);
       const written =
         own === undefined
           ? await state.put(key, value)
@@ -357,7 +413,7 @@ export class SharedRuns {
                 ? state.create(key, value)
                 : state.update(key, value, revision));
       if (written?.ok) {
-        this.#revisions.set(key, written.value.revision);
+        if (own) this.#revisions.set(key, { revision: written.value.revision, number: own.number });
         return true;
       }
       // The answer may be lost, or the state what this node knew of it: whose entry is there now decides.
@@ -396,7 +452,7 @@ export class SharedRuns {
     if (isOver) return 'over';
     this.#runs.set(run, {
       ...{ log, number, home, slot, length, digest, sequence },
-      ...{ state: 'ours', pushing: undefined },
+      ...{ run, frames: [], state: 'ours', pushing: undefined },
     });
     if (!isEnded) return 'ours';
     // It died before it could tell the others how the run ended: they would do it once more.
@@ -498,34 +554,3 @@ interface Word {
   readonly value: StoredValue;
   readonly outcome: Json;
 }
-
-/** The same wherever it stands. */
-const wordOf = (event: JournalEvent & { readonly atMs?: number }): string =>
-  `${(Object(event.body) as { readonly atMs?: number }).atMs ?? event.atMs} ${digestWith('', event)}`;
-
-/** How many events stand before those of its record: what an earlier copy of it has left. */
-const startIn = (events: readonly JournalEvent[]): number =>
-  Math.max(
-    0,
-    events.findLastIndex(({ type }) => type === 'run.started'),
-  );
-
-/** Whoever goes on with a run needs no tapes, which may be large. */
-const untaped = (body: Json): object => {
-  const { tape: _, ...needed } = Object(body) as { readonly tape?: Json };
-  return needed;
-};
-
-/** Of one more event: when it was written down, which each node does for itself, does not count. */
-const digestWith = (digest: string, { type, body }: JournalEvent): string => {
-  const event = canonicalJson({ type, ...untaped(body), atMs: 0 });
-  return createHash('sha256').update(digest).update(event).digest('base64url').slice(0, 22);
-};
-
-/** Whether a run is over, by the last that its events say of that; undefined: nothing. */
-const isOverBy = ({ events }: Pick<Frame, 'events'>): boolean | undefined => {
-  const said = events.findLast(({ type }) =>
-    ['run.completed', 'run.retried', 'run.undoing'].includes(type),
-  );
-  return said && said.type === 'run.completed';
-};

@@ -156,7 +156,8 @@ export class Activation {
       lease.abandon();
       return this.#rest(RETRY_MS);
     }
-    if (this.#isClosed) {
+    // The node may have begun to drain meanwhile.
+    if (this.#isClosed || !this.#world.preference(this.key).includes(holder)) {
       await lease.release();
       return this.#rest(0);
     }

@@ -101,6 +101,21 @@ describe('an actor that is asked without a pause', () => {
   });
 });
 
+it('a node that begins to drain while it takes a key gives it back unused', async () => {
+  const world = new VirtualWorld({ seed: 1, nodes: 2 });
+  await world.begin();
+  world.weights.set('n-2', 0);
+  await world.time.advance(2_000);
+  world.state.faults.delayMs = 50;
+  const asked = world.handle(world.machines[0] as VirtualMachine, 'a').ask('read');
+  await world.time.advance(10);
+  world.weights.set('n-1', 0).set('n-2', 1);
+  await world.time.advance(900);
+  expect(world.counts.activations).toBe(0);
+  await world.time.advance(4_000);
+  expect(await asked).toMatchObject({ kind: 'answered' });
+});
+
 /** Whether one of some seeds finds a bug. */
 async function isFound(options: Omit<VirtualWorldOptions, 'seed'>): Promise<boolean> {
   for (let seed = 1; seed <= PLANTED_SEEDS; seed++) {

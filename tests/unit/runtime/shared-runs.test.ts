@@ -1,7 +1,13 @@
 /** The records of runs that nodes share: each entry has one writer, and what a node has left others can read, wherever it stopped. */
 import { describe, expect, it } from 'vitest';
 import { recordOf } from '../../../actors/index.ts';
-import { portsOf, SimulatedLife, seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import {
+  portsOf,
+  SimulatedLife,
+  seededRandom,
+  simulatedState,
+  simulatedTime,
+} from '../../../chaos/world/index.ts';
 import {
   failure,
   type JournalEvent,
@@ -59,7 +65,7 @@ function world() {
     };
     return { journal, contents, shared, write, events, adopt, doOthers };
   };
-  return { state, member };
+  return { time, state, member };
 }
 
 describe('a run that two nodes believe is theirs', () => {
@@ -147,6 +153,54 @@ it('what the state has lost of earlier runs does not cost a node its next one', 
   await a.journal.append(`run/${next}`, [{ type: 'run.started', body: {} }]);
   expect(await a.shared.keep(next)).toBe('kept');
   expect(valueIn(await state.keys('log.')).toSorted()).toEqual(before.toSorted());
+});
+
+describe('what a server lost with its power', () => {
+  /** A has written three events, of which the server loses the last `writes`. */
+  async function afterLoss(writes: number, last: string) {
+    const { time, member } = world();
+    const server = simulatedState(time, seededRandom('power'));
+    const joined = (node: NodeId) => member(node, server.join(node, new SimulatedLife()));
+    const [a, b] = [joined(A), joined(B)];
+    const done = async <T>(work: Promise<T>): Promise<T> => {
+      await time.advance(10_000);
+      return work;
+    };
+    await done(Promise.resolve(a.shared.homes(() => undefined)));
+    for (const type of ['run.started', 'attempt.reached', last]) await done(a.write(type));
+    if (last === 'run.completed') a.shared.end(RUN);
+    server.faults.flushMs = 120_000;
+    expect(server.crash(writes)).toBe(writes);
+    await time.advance(1_000);
+    server.heal();
+    return { server, a, b, done, pass: () => time.advance(10_000) };
+  }
+
+  it.each([1, 2, 3, 4])('is written again (%i writes): an ended run stays so', async (writes) => {
+    const { server, b, done, pass } = await afterLoss(writes, 'run.completed');
+    await pass();
+    expect(await done(b.adopt(A))).toEqual([]);
+    const keys = await done(server.join('reader', new SimulatedLife()).keys(''));
+    expect(valueIn(keys)).toEqual(['home.n-a', 'log.n-a.0.0', 'log.n-a.0.1', 'log.n-a.0.2']);
+  });
+
+  it('leaves no gap before what was written since', async () => {
+    const { a, b, done } = await afterLoss(2, 'attempt.succeeded');
+    expect(await done(a.write('step.succeeded'))).toBe('kept');
+    expect(await done(b.adopt(A))).toEqual([RUN]);
+    expect(await b.events()).toEqual(await a.events());
+  });
+
+  it('is not written over what another node has put there, and the run is lost to the first', async () => {
+    const { server, a, b, done, pass } = await afterLoss(1, 'attempt.succeeded');
+    const mend = server.cut(A);
+    expect(await done(b.adopt(A))).toEqual([RUN]);
+    expect(await done(b.write('run.resumed'))).toBe('kept');
+    mend();
+    await pass();
+    expect(await done(a.write('step.succeeded'))).toBe('lost');
+    expect(await done(b.write('run.completed'))).toBe('kept');
+  });
 });
 
 it('how the last runs of a node ended is known to whoever stands in for it', async () => {
