@@ -54,6 +54,12 @@ for (const mutant of MUTANTS.filter(isWanted)) {
 }
 process.exit(missed > 0 ? 1 : 0);
 
+/** Such a seed would find every bug. */
+function failsUnplanted(seed: number, how: readonly string[]): boolean {
+  const args = [join(root, 'bin/skein.js'), 'sim', '--seeds', `${seed}..${seed}`, ...how];
+  return spawnSync(process.execPath, args, { timeout: LIMIT_MS }).status !== 0;
+}
+
 function hunt({ name, file, from, to, early, profile }: Mutant): Found {
   const scratch = mkdtempSync(join(tmpdir(), 'skein-mutant-'));
   try {
@@ -82,6 +88,8 @@ function hunt({ name, file, from, to, early, profile }: Mutant): Found {
     const report = skein('sim', '--seeds', `1..${values.seeds}`, '--to-first', ...how);
     const { seeds, failed } = JSON.parse(report ?? NOTHING) as Partial<SweepReport> & Failed;
     const { seed, invariant, what } = failed[0] ?? {};
+    if (seed !== undefined && failsUnplanted(seed, how))
+      throw new Error(`seed ${seed} fails without "${name}" too: mend that first (${what})`);
     const found = { name, seed, seeds, invariant, what: what?.slice(0, 160) };
     if (!values.shrink || seed === undefined) return { ...found, plan: undefined };
     const fewest = skein('sim', 'shrink', `${seed}`, ...how);
