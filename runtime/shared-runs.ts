@@ -46,8 +46,8 @@ interface Shared {
   digest: string;
   /** Events of the node's own journal that are in them. */
   sequence: number;
-  /** Those that this life has written, each with the number of its events: the journal can tell them again. */
-  readonly frames: (Place & { readonly events: number })[];
+  /** Those that this life has written, each with how much is in it: the journal can tell them again. */
+  readonly frames: (Place & Readonly<Record<keyof Frame, number>>)[];
   state: 'ours' | 'lost';
   /** Under way; whoever asks meanwhile waits for one more. */
   pushing: Promise<void> | undefined;
@@ -281,12 +281,13 @@ export class SharedRuns {
     const known = shared.length === 0 ? await readRun(this.#parts.journal, shared.run) : undefined;
     if (known?.ok) shared.sequence = startIn(known.value);
     while (shared.state === 'ours' && !this.#isClosed) {
-      const events = await this.#eventsAfter(shared.run, shared.sequence, FRAME_EVENTS);
-      if (events.length === 0) return;
+      const frame = await this.#frameAfter(shared.run, shared.sequence, FRAME_EVENTS);
+      const [events, values] = [frame.events.length, frame.values.length];
+      if (events === 0) return;
       const { length, digest, sequence } = shared;
-      shared.frames.push({ length, digest, sequence, events: events.length });
+      shared.frames.push({ length, digest, sequence, events, values });
       keepNewest(this.#written, `${shared.home}.${shared.slot}`, shared, WRITTEN_MAX);
-      await this.#append(shared, shared, events);
+      await this.#append(shared, shared, frame);
     }
   }
 
@@ -324,19 +325,24 @@ export class SharedRuns {
     if (found === shared.digest) return;
     const from = shared.frames.findIndex(({ digest }) => digest === found);
     const lost = shared.frames.slice(Math.max(0, from));
-    for (const { events: count, ...place } of lost) {
-      const events = await this.#eventsAfter(shared.run, place.sequence, count);
-      if (events.length < count || shared.state === 'lost') return;
-      await this.#append(shared, place, events);
+    for (const { events, values, ...place } of lost) {
+      const frame = await this.#frameAfter(shared.run, place.sequence, events);
+      // One that is not as it was would look like that of another node.
+      const isSame = frame.events.length === events && frame.values.length === values;
+      if (!isSame || shared.state === 'lost') return;
+      await this.#append(shared, place, frame);
     }
   }
 
-  /** When each happened goes along: the journal of another node has the time at which it heard of it. */
-  async #eventsAfter(run: RunId, sequence: number, limit: number): Promise<JournalEvent[]> {
+  async #frameAfter(run: RunId, sequence: number, limit: number): Promise<Frame> {
     const range = { afterStreamSequence: sequence, limit };
     const page = await this.#parts.journal.read(runStream(run), range);
-    if (!page.ok) return [];
-    return page.value.map(({ type, body, atMs }) => ({ type, body: { atMs, ...untaped(body) } }));
+    // When it happened goes along: the journal of another node has the time at which it heard of it.
+    const events = (page.ok ? page.value : []).map(({ type, body, atMs }) => ({
+      type,
+      body: { atMs, ...untaped(body) },
+    }));
+    return { events, values: await this.#valuesOf(events) };
   }
 
   /** What the events speak of; packages go to a place of their own. */
@@ -365,12 +371,11 @@ export class SharedRuns {
     this.#packages.add(hash);
   }
 
-  /** Writes the events as one frame at a place, and moves that past them. */
-  async #append(shared: Shared, place: Place, events: readonly JournalEvent[]): Promise<void> {
+  /** Writes a frame at a place, and moves that past it. */
+  async #append(shared: Shared, place: Place, frame: Frame): Promise<void> {
     const { node: by } = this.#parts;
     const { run, log, number } = shared;
-    const frame: Frame = { events, values: await this.#valuesOf(events) };
-    const digest = events.reduce(digestWith, place.digest);
+    const digest = frame.events.reduce(digestWith, place.digest);
     const parts = partsOf(JSON.stringify(frame), PART_LENGTH);
     const isOver = isOverBy(frame);
     for (const [at, text] of parts.entries()) {
@@ -385,7 +390,7 @@ export class SharedRuns {
       place.length++;
     }
     place.digest = digest;
-    place.sequence += events.length;
+    place.sequence += frame.events.length;
   }
 
   /**

@@ -1,13 +1,15 @@
 /** The shared state on a real nats-server: what a kill, a pause, a rollback of its disk and other clients do to it. */
+
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { Kvm } from '@nats-io/kv';
 import { afterEach, expect, it } from 'vitest';
-import type { SharedState, StateChange } from '../../../contracts/index.ts';
+import type { NodeId, RunId, SharedState, StateChange } from '../../../contracts/index.ts';
 import { findProgram, realPorts, realProcesses, realTimers } from '../../../host/index.ts';
-import { openJetStreamState } from '../../../store/index.ts';
+import { SharedRuns } from '../../../runtime/shared-runs.ts';
+import { Contents, memoryJournal, openJetStreamState } from '../../../store/index.ts';
 import { type Nats, type NatsServer, startNatsServer } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { dialTest, openTestState } from '../../support/jetstream.ts';
@@ -130,6 +132,36 @@ withNats.describe('the shared state when nats-server is killed and comes back', 
     await until('the watch has begun again', () => watch.known.get('lease') === 'another');
     await watch.caughtUp(3);
     expect([...watch.known]).toEqual([['lease', 'another']]);
+  });
+
+  it('is told the end of a run again when its disk went back', async () => {
+    const [dataDir, copy] = [await folder(), await folder()];
+    const first = await start(dataDir);
+    const state = await openTestState(await dial(first), 'runs');
+    const journal = memoryJournal(realPorts);
+    const contents = new Contents(journal, realPorts.clock);
+    const [node, run] = ['n-a' as NodeId, 'run-0000000000000001' as RunId];
+    const parts = { ...realPorts, state, node, journal, contents, isNeeded: () => true };
+    const shared = new SharedRuns(parts);
+    const logs = shared.logsOf(node);
+    open.push(async () => shared.close());
+    await new Promise((heard) => shared.homes(heard));
+    const write = (type: string) =>
+      journal.append(`run/${run}`, [{ type, body: {} }]).then(() => shared.keep(run));
+    await write('run.started');
+    await first.close();
+    await cp(dataDir, copy, { recursive: true });
+    const second = await start(dataDir, first.port);
+    await write('attempt.reached');
+    await write('run.completed');
+    shared.end(run);
+    await second.close();
+    await until('the node knows that it is away', () => logs.all() === undefined);
+    await rm(dataDir, { recursive: true });
+    await cp(copy, dataDir, { recursive: true });
+    await start(dataDir, first.port);
+    await until('the run is over again', () => logs.all()?.[0]?.isOver);
+    expect(logs.all()).toMatchObject([{ run, length: 3 }]);
   });
 });
 
