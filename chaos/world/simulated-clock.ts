@@ -23,6 +23,8 @@ export interface SimulatedTime {
 
 /** Rounds after which the promise queue is taken to be empty. */
 const QUIET_ROUNDS = 10;
+/** A shorter one may be lost in rounding: whoever waits for the rest of a time would be woken for ever, and time stand still. */
+const DELAY_MS_MIN = 0.001;
 
 async function quiet(): Promise<void> {
   for (let round = 0; round < QUIET_ROUNDS; round++) await Promise.resolve();
@@ -47,7 +49,7 @@ export function simulatedTime(startWallMs = 1_767_225_600_000): SimulatedTime {
     clock: { wallMs: () => startWallMs + nowMs, monotonicMs: () => nowMs },
     timers: {
       after: (delayMs, fire) => {
-        const atMs = nowMs + Math.max(0, delayMs);
+        const atMs = nowMs + (delayMs > 0 ? Math.max(DELAY_MS_MIN, delayMs) : 0);
         const timer: PendingTimer = { atMs, order: order++, fire };
         pending.add(timer);
         return { cancel: () => pending.cancel(timer) };

@@ -1,3 +1,4 @@
+import { expect, it } from 'vitest';
 import { portsOf, SimulatedLife, seededRandom, simulatedTime } from '../../chaos/world/index.ts';
 import { realClock, realTimers } from '../../host/index.ts';
 import { realPassing, simulatedPassing } from './passing.ts';
@@ -39,4 +40,15 @@ timersSuite({
       },
     };
   },
+});
+
+it('virtual time moves on for a delay that rounding would swallow', async () => {
+  const { advance, clock, timers } = simulatedTime();
+  await advance(60_000);
+  let firedAtMs = 0;
+  timers.after(1e-13, () => {
+    firedAtMs = clock.monotonicMs();
+  });
+  await advance(1);
+  expect(firedAtMs).toBeGreaterThan(60_000);
 });
