@@ -95,8 +95,8 @@ describe('an actor that is asked without a pause', () => {
     for (let seed = 1; seed <= 6; seed++) {
       const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
       expect(outcomes).toEqual(['answered']);
-      // After 1, 2, 4, 8 and 16 s, by each of the two others at most.
-      expect(activations).toBeLessThanOrEqual(11);
+      // After 1, 2, 4, 8 and 16 s; once more where it goes to n-3 first.
+      expect(activations).toBeLessThanOrEqual(7);
     }
   });
 });
