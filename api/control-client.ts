@@ -49,6 +49,9 @@ const ALIVE_FOR_MS = 1_000;
 /** Each time that a supervisor is asked that hangs costs ALIVE_MS. */
 const STANDS_IN_FOR_MS = 10_000;
 
+/** Whoever is told that no node was reached sends again, and an actor would take this twice. */
+const ACTOR_MESSAGE = 'POST /v1/actors';
+
 /** Without a name Node looks for one, with an expression that takes longer than the answer. */
 const TLS = { servername: '' };
 
@@ -110,10 +113,18 @@ export class ControlClient {
       if (answer) return answer as Result<T>;
     }
     let text = '';
-    const sent = await this.#send(method, path, body, (chunk) => {
+    let isSent = false;
+    const onText = (chunk: string): void => {
       text += chunk;
-    });
-    return sent.ok ? parsed<T>(text) : sent;
+    };
+    const onSent = (): void => {
+      isSent = true;
+    };
+    const sent = await this.#send(method, path, body, onText, { onSent });
+    if (sent.ok) return parsed<T>(text);
+    if (!isSent || `${method} ${path}` !== ACTOR_MESSAGE) return sent;
+    const reason = 'it closed the connection before it answered';
+    return failure('PEER_LOST', { peer: `the node on ${this.#dataDir}`, reason });
   }
 
   /**

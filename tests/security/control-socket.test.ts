@@ -77,6 +77,18 @@ it('a node that takes a command and says nothing is unresponsive, not waited for
   server.closeAllConnections();
 });
 
+it('a message to an actor whose node ends before it answers may have been taken', async () => {
+  server.removeAllListeners('request');
+  server.on('request', (request, response) =>
+    request.method === 'POST' ? request.socket.destroy() : response.end('{}'),
+  );
+  const client = new ControlClient(dataDir());
+  expect(codeIn(await client.post('/v1/actors', {}))).toBe('PEER_LOST');
+  expect(codeIn(await client.post('/v1/queries', {}))).toBe('NODE_UNREACHABLE');
+  const nobody = new ControlClient(join(base, 'nobody'));
+  expect(codeIn(await nobody.post('/v1/actors', {}))).toBe('NODE_UNREACHABLE');
+});
+
 it.each(Object.entries(FOREIGN))(
   'a command sends nothing there, and no node listens there, when it %s',
   async (_, spoil) => {
