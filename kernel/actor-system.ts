@@ -192,10 +192,10 @@ export class ActorSystem {
     const { node, thread, path } = dead.target;
     const target = new ActorRef(node, thread, path, 0);
     const { sender, type, payload, trace } = dead;
-    return this.deliver(
-      new Envelope(target, sender, type, payload, undefined, NO_DEADLINE, trace),
-      undefined,
-    );
+    const envelope = new Envelope(target, sender, type, payload, undefined, NO_DEADLINE, trace);
+    // Resending must not turn a message from another node into a local one.
+    envelope.fromNode = dead.fromNode;
+    return this.deliver(envelope, undefined);
   }
 
   /**

@@ -2,7 +2,7 @@
  * What an actor is: a kind, a state, and a handler for each type of message. The protocol that refs are typed by is
  * inferred from the handlers, so a wrong message type, payload or reply does not compile.
  */
-import type { ExitReason } from '../contracts/index.ts';
+import type { ExitReason, NodeId, SkeinError } from '../contracts/index.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { ActorRef } from './actor-ref.ts';
 
@@ -68,6 +68,13 @@ export interface Signals<S> {
   readonly passivated?: (state: S, ctx: ActorContext) => unknown;
 }
 
+/** A tell or ask that arrived from another node. The link proves `node`; `type` and `payload` are unchecked. */
+export interface RemoteMessage {
+  readonly node: NodeId;
+  readonly type: string;
+  readonly payload: unknown;
+}
+
 /** What an actor is made from: its first state, and a handler for each message. */
 export interface ActorDefinition<S, A, H extends Handlers<S>> {
   /** The sort of actor, for traces, metrics and logs: `order`, `thread-keeper`. */
@@ -81,6 +88,15 @@ export interface ActorDefinition<S, A, H extends Handlers<S>> {
   /** Other sets of handlers, entered with `ctx.become(name)`; `ctx.become('receive')` leads back. */
   readonly behaviours?: Readonly<Record<string, Partial<Handlers<S>>>>;
   readonly signals?: Signals<S>;
+  /**
+   * Runs before the handler of each message from another node. Returning an error refuses the message: it is logged, an ask
+   * ends `not-delivered`, and a tell becomes a dead letter. By default every message is accepted.
+   */
+  readonly refuseRemote?: (
+    state: S,
+    message: RemoteMessage,
+    ctx: ActorContext,
+  ) => SkeinError | undefined;
   readonly mailbox?: MailboxOptions;
   /** Without messages for this long, the actor gives up its state until the next message. Default: never. */
   readonly passivateAfterIdleMs?: number;

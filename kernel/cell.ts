@@ -22,7 +22,13 @@ import { type Envelope, NO_DEADLINE } from './envelope.ts';
 import { type HandlerTable, handlerTables } from './handler-table.ts';
 import { permits } from './lifecycle.ts';
 import { Mailbox } from './mailbox.ts';
-import { isExpired, overflow, refuseStopped, refuseUnhandled } from './refusals.ts';
+import {
+  isExpired,
+  isRefusedRemote,
+  overflow,
+  refuseStopped,
+  refuseUnhandled,
+} from './refusals.ts';
 import { ACCEPTED, type SendResult } from './send.ts';
 import type { Signal, StopMode } from './signal.ts';
 import { Stash } from './stash.ts';
@@ -196,6 +202,7 @@ export class Cell extends Turns {
     if (deadlineMs !== NO_DEADLINE && isExpired(this, envelope, deadlineMs)) return;
     const handler = this.#handlers?.[envelope.type];
     if (!handler) return refuseUnhandled(this, envelope);
+    if (envelope.fromNode !== undefined && isRefusedRemote(this, this.#state, envelope)) return;
     this.current = envelope;
     this.#isStashed = false;
     if (envelope.trace?.sampled) this.#tracedTurn(envelope, handler);

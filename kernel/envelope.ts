@@ -2,7 +2,7 @@
  * A message on its way. One shape, every field always set and of one representation: the engine then keeps one hidden class
  * for all of them and boxes no number. NO_DEADLINE is `undefined` for that reason, since an infinite number would be boxed.
  */
-import type { TraceContext } from '../contracts/index.ts';
+import type { NodeId, TraceContext } from '../contracts/index.ts';
 import type { Link, Peer } from '../transport/index.ts';
 import type { ActorRef } from './actor-ref.ts';
 import type { PendingAsk } from './ask.ts';
@@ -35,6 +35,8 @@ export class Envelope {
   readonly trace: TraceContext | undefined;
   /** When it entered the mailbox, wall clock, ms; only while its trace is sampled. */
   enqueuedAtMs: number | undefined = undefined;
+  /** The other node that sent this message, as its link proved. Unlike `sender`, the peer cannot set or omit it. */
+  fromNode: NodeId | undefined = undefined;
 
   constructor(
     target: ActorRef,

@@ -10,6 +10,7 @@ export {
   type Handlers,
   type ProtocolOf,
   type RefOf,
+  type RemoteMessage,
 } from './actor.ts';
 export type { ActorContext, AskOptions, Detached } from './actor-context.ts';
 export { ActorRef, type Protocol } from './actor-ref.ts';

@@ -1,5 +1,5 @@
 /** Messages that an actor does not run, each with its reason: its asker is told, or it becomes a dead letter. */
-import { skeinError } from '../contracts/index.ts';
+import { reasonOf, type SkeinError, skeinError } from '../contracts/index.ts';
 import type { Cell } from './cell.ts';
 import type { Envelope } from './envelope.ts';
 import { ACCEPTED, type SendResult } from './send.ts';
@@ -44,4 +44,22 @@ export function isExpired(cell: Cell, envelope: Envelope, deadlineMs: number): b
 export function refuseUnhandled(cell: Cell, envelope: Envelope): void {
   const facts = { actor: cell.ref.address, type: envelope.type, behaviour: cell.behaviour };
   cell.system.undelivered(envelope, skeinError('MESSAGE_UNHANDLED', facts));
+}
+
+/** @returns whether the actor's `refuseRemote` refused a message from another node. A check that throws refuses it too. */
+export function isRefusedRemote(cell: Cell, state: unknown, envelope: Envelope): boolean {
+  const { fromNode: node, type, payload } = envelope;
+  const refuseRemote = cell.definition?.refuseRemote;
+  if (node === undefined || refuseRemote === undefined) return false;
+  const actor = cell.ref.address;
+  let error: SkeinError | undefined;
+  try {
+    error = refuseRemote(state, { node, type, payload }, cell.context);
+  } catch (thrown) {
+    error = skeinError('MESSAGE_INVALID', { actor, type, reason: reasonOf(thrown) });
+  }
+  if (error === undefined) return false;
+  cell.system.log.warn('refused a message from another node', { actor, from: node, type, error });
+  cell.system.undelivered(envelope, error);
+  return true;
 }

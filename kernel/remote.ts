@@ -271,6 +271,7 @@ export class Remote {
       deadlineMs,
       trace,
     );
+    if (from.node !== node) envelope.fromNode = from.node;
     if (from.node !== node && this.#nodes.isPrivate(envelope.target.path)) {
       const { address: actor } = envelope.target;
       this.#refuse(envelope, skeinError('ACTOR_PRIVATE', { actor }));
