@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { SMTPServer } from 'smtp-server';
 import { ControlClient } from '../../api/index.ts';
 import type { GroupStatus } from '../../runtime/index.ts';
+import { refusingHost } from '../support/own-addresses.ts';
 import { startSkeinGroup } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 
@@ -53,7 +54,7 @@ async function expectMail(cause: string, about: RegExp): Promise<void> {
 const broken = { plan: 'broken', steps: [{ id: 'a', skill: 'hello', input: { name: 1 } }] };
 const endless = {
   plan: 'too slow',
-  steps: [{ id: 'a', skill: 'http_call', input: { url: 'http://127.0.0.1:9/' } }],
+  steps: [{ id: 'a', skill: 'http_call', input: { url: `http://${await refusingHost()}/` } }],
 };
 // Whoever asks for the wrong thing is served well: this wakes nobody.
 await client.run({ target: { kind: 'plan', plan: broken } }, () => undefined);

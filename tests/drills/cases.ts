@@ -3,6 +3,7 @@
  * (`node.execute`) in a real node, with probe actors beside each case, and says what the wall did. A file of malformed frames is sent to
  * every entry from the bus instead; one of paths or of egress is played in a sandbox with a world of its own (`cases-*.ts`); `npm run drill -- cases --mutations 200000 [--seed N]` sends valid packets that were changed.
  */
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -84,6 +85,12 @@ if ('fixture' in document) {
 }
 if ('defaultDns' in document) {
   process.exit(await runEgressCases(document as unknown as EgressDocument, wanted, isJson));
+}
+// The remaining cases run on a real node and name outside addresses, so they run in a process that cannot dial.
+const noDialling = `--import=${import.meta.resolve('../support/no-dialling.ts')}`;
+if (!process.execArgv.includes(noDialling)) {
+  const args = [...process.execArgv, noDialling, ...process.argv.slice(1)];
+  process.exit(spawnSync(process.execPath, args, { stdio: 'inherit' }).status ?? 1);
 }
 const { cpuMs = 250, wallMs = 1_000, memoryMb = 64 } = document.suggestedLimits;
 const folder = mkdtempSync(join(tmpdir(), 'skein-cases-'));

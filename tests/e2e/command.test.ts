@@ -2,6 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
+import { refusingHost } from '../support/own-addresses.ts';
 import { dataDir, finished, root, skein, startSkein } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 
@@ -228,7 +229,7 @@ it('needs no folder of the user for what it has compiled', async () => {
 
 describe('a reader that leaves first', () => {
   it('ends no command', async () => {
-    const doctor = startSkein(['doctor', '--nats', 'nats://127.0.0.1:1'], data.path);
+    const doctor = startSkein(['doctor', '--nats', `nats://${await refusingHost()}`], data.path);
     const over = finished(doctor);
     doctor.stdout?.once('data', () => doctor.stdout?.destroy());
     expect(await over).toMatchObject({ code: 3, stderr: '' });

@@ -6,6 +6,7 @@ import { type ActorContext, type ActorRef, defineActor } from '../../kernel/inde
 import { type NodeOptions, type SkeinNode, startNode } from '../../runtime/index.ts';
 import { FIXTURE_ACTORS } from '../fixtures/actors.ts';
 import { startTestNats, type TestNats } from '../support/nats.ts';
+import { refusingHost } from '../support/own-addresses.ts';
 import { dataDir, finished, skein, startSkein } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
@@ -252,7 +253,7 @@ describe('skein up --cluster', () => {
     expect(key).toMatchObject({ code: 2 });
     expect(key.stderr).toContain(`${list}, line 2: found "no-key"`);
     other.remove();
-    const nats = await skein(['up', '--nats', 'nats://127.0.0.1:1'], data.path);
+    const nats = await skein(['up', '--nats', `nats://${await refusingHost()}`], data.path);
     expect(nats).toMatchObject({ code: 3 });
     expect(nats.stderr).toContain('NATS cannot be used');
   });

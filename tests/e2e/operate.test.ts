@@ -11,6 +11,7 @@ import {
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { readGreeting } from '../../host/index.ts';
+import { refusingHost } from '../support/own-addresses.ts';
 import { dataDir, finished, root, skein, startSkein } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
@@ -88,7 +89,7 @@ withNats.describe('the operator’s commands', () => {
   });
 
   it('name what fails, with the exit code that fits', async () => {
-    const away = await skein(['doctor', '--nats', 'nats://127.0.0.1:9'], data.path);
+    const away = await skein(['doctor', '--nats', `nats://${await refusingHost()}`], data.path);
     expect(away.code).toBe(3);
     expect(away.stdout).toMatch(/FAIL {4}server/);
     expect(away.stdout).toMatch(/failing server\. Start nats-server there/);

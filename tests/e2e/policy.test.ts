@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { refusingHost } from '../support/own-addresses.ts';
 import { dataDir, skein } from '../support/skein-command.ts';
 
 const data = dataDir();
@@ -22,7 +23,7 @@ it('checks a policy with line and column, explains what it denies, and shows the
   );
   expect((await run('policy', 'check', file)).code).toBe(0);
 
-  const input = JSON.stringify({ url: 'https://api.example.com/' });
+  const input = JSON.stringify({ url: `https://${await refusingHost()}/` });
   const ran = await run('run', 'http_call', '--input', input, '--json');
   const { error } = JSON.parse(ran.stdout);
   expect(error).toMatchObject({ code: 'POLICY_DENIED', details: { reason: 'freeze forbids it' } });
@@ -34,7 +35,7 @@ it('checks a policy with line and column, explains what it denies, and shows the
   const audit = await run('audit', '--denied');
   expect(audit.stdout).toMatch(
     new RegExp(
-      `POLICY_DENIED  http\\.request on Host api\\.example\\.com\\s+http_call@.* by freeze\\s+decision ${decision}`,
+      `POLICY_DENIED  http\\.request on Host ${await refusingHost()}\\s+http_call@.* by freeze\\s+decision ${decision}`,
     ),
   );
 });

@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { preAuthentication } from '../../skills/index.ts';
 import { isSignedBy } from '../../transport/index.ts';
+import { refusingHost } from '../support/own-addresses.ts';
 import { handlerOf } from '../support/sandbox.ts';
 import { dataDir, skein, startSkeinUp, type Up } from '../support/skein-command.ts';
 import { skillFolders } from '../support/skill-folder.ts';
@@ -34,7 +35,10 @@ beforeAll(async () => {
   writeFileSync(join(data, 'peers.yaml'), 'name: sound');
   await skein(['peers', 'init', CANARY], data);
   for (const target of ['hello', loud]) await skein(['run', target, '--yes', ...input], data);
-  await skein(['run', 'http_call', '--input', `{"url":"https://${CANARY}.example/"}`], data);
+  await skein(
+    ['run', 'http_call', '--input', `{"url":"https://${await refusingHost()}/${CANARY}"}`],
+    data,
+  );
   await skein(['run', 'hello', '--input', '{"name":7}'], data);
   await skein(['accounts', 'deposit', `tenant:${CANARY}`, '700'], data);
   await skein(['halt', '--all', '--reason', CANARY, '--by', CANARY], data);
@@ -87,7 +91,10 @@ it.each([
   [['report', '--data', join(folder.path, 'none')], 'FILE_UNREADABLE'],
   [['report', '--since', '9999-01-01'], 'ARGUMENT_INVALID'],
   [['report', '--since', '2026-02-30'], 'It takes a span of time'],
-  [['diagnose', '--yes', '--send', `http://me:${CANARY}@127.0.0.1:1/`], 'a user or a password'],
+  [
+    ['diagnose', '--yes', '--send', `http://me:${CANARY}@${await refusingHost()}/`],
+    'a user or a password',
+  ],
 ])('refuses %j', async (args, why) => {
   const { code, stdout, stderr } = await skein(args, data);
   expect([code === 0, stdout]).toEqual([false, '']);

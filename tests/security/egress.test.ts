@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { realHttpClient } from '../../host/http-client.ts';
+import { refusingHost } from '../support/own-addresses.ts';
 import { type AttackOptions, handlerOf, sandboxWorld } from '../support/sandbox.ts';
 
 const world = sandboxWorld();
@@ -22,7 +23,7 @@ async function answer(request: IncomingMessage, response: ServerResponse): Promi
   if (Number(hops) > 0)
     response.writeHead(Number(status), { location: `/hops/${Number(hops) - 1}/${status}` });
   if (url === '/elsewhere') response.writeHead(307, { location: `http://${otherOrigin}/taken` });
-  if (url === '/redirect') response.writeHead(302, { location: 'http://169.254.169.254/' });
+  if (url === '/redirect') response.writeHead(302, { location: `http://${origin}/taken` });
   response.end(url === '/large' ? 'x'.repeat(2 * 1024 * 1024) : `answer to ${body}`);
 }
 
@@ -82,10 +83,12 @@ describe('egress', () => {
   });
 
   test('gives a redirect back instead of following it', async () => {
+    const before = seen.length;
     const report = await world.attack(request({ url: `http://${origin}/redirect` }), granted(true));
     expect(report.result).toMatchObject({
-      value: { status: 302, headers: { location: 'http://169.254.169.254/' } },
+      value: { status: 302, headers: { location: `http://${origin}/taken` } },
     });
+    expect(seen.slice(before).map(({ url }) => url)).toEqual(['/redirect']);
   });
 
   test('follows up to three when asked to, each a call of its own', async () => {
@@ -179,8 +182,9 @@ describe('egress', () => {
 
   test('fails typed when nobody listens', async () => {
     const options = granted(true);
-    const grants = { http: { hosts: ['127.0.0.1:1'], methods: ['GET'], privateAddresses: true } };
-    const report = await world.attack(request({ url: 'http://127.0.0.1:1/' }), {
+    const host = await refusingHost();
+    const grants = { http: { hosts: [host], methods: ['GET'], privateAddresses: true } };
+    const report = await world.attack(request({ url: `http://${host}/` }), {
       ...options,
       grants,
     });

@@ -8,6 +8,7 @@ import { checker, ERROR_TABLE, type Json, type StructuredOutcome } from '../../c
 import { OutcomeSchema } from '../../contracts/schemas.ts';
 import { type ExecuteRequest, type SkeinNode, startNode } from '../../runtime/index.ts';
 import { badRequest, badText, build, HOSTILE } from '../support/fault-requests.ts';
+import { refusingHost } from '../support/own-addresses.ts';
 import { rounds } from '../support/rounds.ts';
 import { handlerOf } from '../support/sandbox.ts';
 
@@ -157,10 +158,11 @@ describe('execute gives a structured outcome', () => {
     await execute({ target: { kind: 'plan', plan }, tenant: value() });
     await execute({ target: { kind: 'plan', plan }, grants: value() });
     const call = { kind: 'skill', skill: 'http_call' };
-    await execute({ target: call, input: { url: 'http://a.test' }, grants: { http: value() } });
+    const url = `http://${await refusingHost()}`;
+    await execute({ target: call, input: { url }, grants: { http: value() } });
     await execute({
       target: call,
-      input: { url: 'http://a.test' },
+      input: { url },
       grants: { http: { hosts: value() } },
     });
   });

@@ -5,6 +5,7 @@ import { type Json, valueIn } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { bodiesOf, claimOf } from '../../runtime/index.ts';
 import { newEnvelope, openEnvelope, type PeerKey, peerKeyOf } from '../../transport/index.ts';
+import { refusingHost } from '../support/own-addresses.ts';
 import {
   heardIn,
   type Passed,
@@ -169,8 +170,9 @@ describe('who asks', () => {
 
   it('grants nothing, and gets into no trace of another', async () => {
     const own = await mill.run('hello', { name: 'Ada' });
-    const grants = { http: { hosts: ['example.com'], methods: ['GET'] } };
-    const step = { id: 'a', skill: 'http_call', input: { url: 'https://example.com/' } };
+    const host = await refusingHost();
+    const grants = { http: { hosts: [host], methods: ['GET'] } };
+    const step = { id: 'a', skill: 'http_call', input: { url: `https://${host}/` } };
     const { correlationId } = own;
     const run = runOf(await ask(forward([step], { plan: { grants }, correlationId })));
     const outcome = valueIn(await mill.node.runs.follow(run));

@@ -7,9 +7,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunEvent } from '../../actors/index.ts';
 import type { Json, StructuredOutcome } from '../../contracts/index.ts';
 import { type SkeinNode, startNode } from '../../runtime/index.ts';
-import { closedPort, type FaultServer, startFaultServer } from '../support/fault-server.ts';
+import { type FaultServer, startFaultServer } from '../support/fault-server.ts';
+import { refusingHost } from '../support/own-addresses.ts';
 
-const UNRESOLVABLE = 'no-such-host.invalid';
+/** A DNS label has at most 63 bytes, so the resolver rejects this name without sending a query. */
+const UNRESOLVABLE = `${'x'.repeat(64)}.invalid`;
 const folder = mkdtempSync(join(tmpdir(), 'skein-faults-'));
 let server: FaultServer;
 let node: SkeinNode;
@@ -29,7 +31,7 @@ function httpCallOnce(): string {
 
 beforeAll(async () => {
   server = await startFaultServer();
-  nobody = `127.0.0.1:${await closedPort()}`;
+  nobody = await refusingHost();
   const started = await startNode({
     dataDir: 'memory',
     threads: 1,
@@ -157,11 +159,12 @@ describe('http_call', () => {
 
   it('hands a redirect back, and the place it leads to is refused when asked for', async () => {
     const { outcome } = await call({ input: { url: at('/redirects') }, retry });
-    const location = 'http://169.254.169.254/latest/meta-data';
+    const location = at('/redirected').replace('127.0.0.1', 'localhost');
     expect(told(outcome)).toMatchObject({ value: { status: 302, headers: { location } } });
     const followed = await call({ input: { url: location }, retry });
     expect(told(followed.outcome)).toMatchObject({ code: 'EGRESS_REFUSED', retryable: false });
     expect(followed.outcome.attempts).toBe(1);
+    expect(server.seen('/redirected')).toEqual([]);
   });
 
   it('keeps each request it sent in the trace, with its address and what came of it', async () => {

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { realHttpClient } from '../../host/index.ts';
+import type { HttpClient } from '../../host/index.ts';
 import { loadSkillPackage } from '../../skills/index.ts';
 import { sandboxWorld } from '../support/sandbox.ts';
 
@@ -82,10 +82,14 @@ it('leaves it to the node to fill in a secret that a header names, whatever a li
     if (headers.get('authorization') !== '[secret]') throw new Error('it is seen');
     await fetch(new Request('https://api.test/v1', { headers }));`);
   const http = { hosts: ['api.test'], methods: ['GET' as const] };
+  const client: HttpClient = {
+    resolve: async () => ['93.184.215.14'],
+    send: async () => ({ kind: 'failed', reason: 'the request was sent', bytes: 0 }),
+  };
   const refused = await world.attack(source, {
     resources,
     grants: { http },
-    effects: { http: realHttpClient },
+    effects: { http: client },
     manifest: { capabilities: { http, secret: { names: ['model'] } } },
   });
   expect(refused.result).toMatchObject({

@@ -132,6 +132,11 @@ export async function compareWithServers(count: number, seed: string): Promise<A
   const grants = {
     http: { hosts: [`${HOST}:${port}`], methods: ['GET'], privateAddresses: true },
   };
+  const own = new Set(
+    [granted, ...others]
+      .map((server) => server.address() as AddressInfo)
+      .map((bound) => `${bound.address} ${bound.port}`),
+  );
   const disagreements: string[] = [];
   let allowed = 0;
   let strayQueries = 0;
@@ -140,7 +145,12 @@ export async function compareWithServers(count: number, seed: string): Promise<A
       if (name !== HOST) strayQueries++;
       return ['127.0.0.1'];
     },
-    send: realHttpClient.send,
+    // Mutated URLs name outside addresses. Should the guard let one through, it is counted and never dialled.
+    send: async (request) => {
+      if (own.has(`${request.address} ${request.port}`)) return realHttpClient.send(request);
+      strays.push(`${request.address}:${request.port}`);
+      return { kind: 'failed', reason: 'not a server of this test', bytes: 0 };
+    },
   };
   for (let each = 0; each < count; each++) {
     const url = mutatedUrl(bases[each % bases.length] as string, bases, random);

@@ -49,7 +49,12 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   '/malformed': (socket) => socket.end('this is no HTTP\r\n\r\n'),
   '/too-large': answers(200, 'x'.repeat(BODY_OVER_LIMIT_BYTES)),
   '/unwell-once': (socket, attempt) => answers(attempt === 1 ? 503 : 200)(socket, attempt),
-  '/redirects': answers(302, '', ['location: http://169.254.169.254/latest/meta-data']),
+  // The target is this same server under a name that the tests do not grant.
+  '/redirects': (socket, attempt) =>
+    answers(302, '', [`location: http://localhost:${socket.localPort}/redirected`])(
+      socket,
+      attempt,
+    ),
   '/status/400': answers(400),
   '/status/404': answers(404),
   '/status/429': answers(429),
@@ -98,17 +103,4 @@ function parsed(text: string): SeenRequest | undefined {
   if (body.length < announced) return undefined;
   const [method = '', path = ''] = head.split(' ', 2);
   return { method, path, body };
-}
-
-/** A loopback port where nobody listens: one that a server had a moment ago. */
-export async function closedPort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => {
-    server.listen(0, '127.0.0.1', resolve);
-  });
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => {
-    server.close(resolve);
-  });
-  return port;
 }

@@ -1,5 +1,6 @@
 /** Loaded before each unit test: a test that opens a socket or looks up a name belongs to another project. */
 import dns from 'node:dns';
+import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
 
 const refuse = (what: string) => () => {
@@ -8,3 +9,5 @@ const refuse = (what: string) => () => {
 net.Socket.prototype.connect = refuse('open a socket') as never;
 net.Server.prototype.listen = refuse('listen on a socket') as never;
 dns.lookup = refuse('look up a host name') as never;
+dns.promises.lookup = refuse('look up a host name') as never;
+syncBuiltinESMExports();

@@ -17,6 +17,7 @@ import { realPorts } from '../../../host/index.ts';
 import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { until } from '../../support/until.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-http-'));
@@ -95,7 +96,7 @@ it('runs a skill, and a plan, and answers with what they gave', async () => {
   expect(sum).toBeCloseTo(whole?.elapsedMs ?? 0, 0);
   const failed = {
     plan: 'p',
-    steps: [{ id: 'a', skill: 'http_call', input: { url: 'http://x.test/' } }],
+    steps: [{ id: 'a', skill: 'http_call', input: { url: `http://${await refusingHost()}/` } }],
   };
   expect(await done({ plan: failed })).toMatchObject({
     state: 'failed',
@@ -354,7 +355,8 @@ it('says who has done what, and what the policy would say', async () => {
   expect(record).toMatchObject({ action: 'api.call', by: 'runner of ada', code: null });
   expect(await listed(eve)).not.toContain('runner of ada');
 
-  const call = { skill: 'http_call', call: 'http.request', args: [{ url: 'https://x.test/' }] };
+  const url = `https://${await refusingHost()}/`;
+  const call = { skill: 'http_call', call: 'http.request', args: [{ url }] };
   const { answer } = await ask('/v1/policy/evaluate', { key: looker, body: call });
   expect(answer).toMatchObject({ allowed: false });
   expect(JSON.stringify(answer)).toContain('a grant of http');

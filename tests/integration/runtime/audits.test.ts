@@ -4,6 +4,7 @@ import { afterAll, expect } from 'vitest';
 import { verifyReceipt } from '../../../bin/verify-receipt.mjs';
 import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -15,13 +16,14 @@ afterAll(async () => {
   skills.remove();
 });
 
+const HOST = await refusingHost();
 const PROBE = `export default async function probe(input, ctx) {
   const tried = async (call) => { try { return await call(); } catch (thrown) { return thrown.code; } };
   const key = 'seen';
   return {
     random: [Math.random(), crypto.randomUUID()], now: [Date.now(), performance.now()],
     before: await tried(() => ctx.kv.get(key)), set: await tried(() => ctx.kv.set(key, input)),
-    http: await tried(() => fetch('http://127.0.0.1:9/').then((answer) => answer.status)),
+    http: await tried(() => fetch('http://${HOST}/').then((answer) => answer.status)),
     sum: Array.from({ length: 1e5 }, (_, at) => Math.sin(at) ** 0.3 || 0).reduce((sum, each) => sum + each, 0),
   };
 }`;
@@ -37,7 +39,7 @@ withNats.it(
         input: true,
         output: true,
       },
-      capabilities: { kv: true, http: { hosts: ['127.0.0.1:9'] } },
+      capabilities: { kv: true, http: { hosts: [HOST] } },
     };
     const skill = skills.make(probe, { 'index.js': PROBE });
     const start = async (name: string, cluster: object, more: object = {}) => {
@@ -56,7 +58,7 @@ withNats.it(
       ...{ id: `probe${input}`, skill: 'probe', input, place: { elsewhere: true } },
       needs: input > 1 ? [`probe${input - 1}`] : [],
     }));
-    const grants = { kv: true, http: { hosts: ['127.0.0.1:9'], privateAddresses: true } };
+    const grants = { kv: true, http: { hosts: [HOST], privateAddresses: true } };
     const outcome = await first.execute({
       target: { kind: 'plan', plan: { plan: 'look', grants, steps } },
     });

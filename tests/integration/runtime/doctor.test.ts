@@ -27,6 +27,7 @@ import {
 } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { jetStreamIn, LOCALHOST, startOperated, TLS } from '../../support/operated-server.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
 import { recordingLog } from '../../support/systems.ts';
 import { until } from '../../support/until.ts';
@@ -75,7 +76,7 @@ async function statusOf(node: SkeinNode, dataDir: string) {
 
 describe('the doctor names as failing', () => {
   it('server: nobody listens', async () => {
-    const diagnosis = await diagnose({ access: { url: 'nats://127.0.0.1:9' } });
+    const diagnosis = await diagnose({ access: { url: `nats://${await refusingHost()}` } });
     expect(diagnosis).toMatchObject({ failing: { layer: 'server' }, exitCode: 3 });
     expect(verdictOf(diagnosis, 'credentials')).toBe('skipped');
   });

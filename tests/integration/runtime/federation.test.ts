@@ -13,6 +13,7 @@ import { type Json, type TenantId, valueIn } from '../../../contracts/index.ts';
 import { workIn } from '../../../telemetry/work.ts';
 import { peerKeyOf } from '../../../transport/index.ts';
 import { startTestNats } from '../../support/nats.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { heardIn, type PeerCluster, startPeerCluster } from '../../support/peer-clusters.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
@@ -37,6 +38,7 @@ const post = (path: string) => ({
   timeoutMs: 60_000,
 });
 
+const REFUSING_URL = `http://${await refusingHost()}`;
 const folders = skillFolders();
 const skill = (name: string, body: string, more: object = {}) =>
   folders.make(
@@ -155,7 +157,7 @@ describe('work goes to a peer', () => {
   it.each<[string, Json]>([
     ['double', { n: -1 }],
     ['hello', { nam: 'Ada' }],
-    ['http_call', { url: 'https://example.com/' }],
+    ['http_call', { url: REFUSING_URL }],
   ])('and %s fails there of what it fails of at home', async (name, input) => {
     const [here, there] = [await home.run(name, input), await home.run(`mill:${name}`, input)];
     if (here.ok || there.ok) throw new Error('it was to fail');
@@ -312,7 +314,7 @@ describe('a run that was forwarded', () => {
     const run = slow();
     await Promise.all([runThere(run.events), isAsked()]);
     const runId = await runIdIn(run.events);
-    atHome({ url: 'http://127.0.0.1:1', patience: '1ms' });
+    atHome({ url: REFUSING_URL, patience: '1ms' });
     valueIn(await home.node.runs.pause(runId, 'ada'));
     await until('it goes on', async () => (await home.node.runs.goOn(runId)).ok);
     expect((await followed(runId)).outcome).toMatchObject({ error: { code: 'FORWARD_UNKNOWN' } });
@@ -366,7 +368,7 @@ describe('a run that was forwarded', () => {
   it('is cancelled there by the next life of its node, when the last could not say so', async () => {
     const run = home.run('mill:sleep', { for: '1h' });
     const there = await runThere(run.events);
-    atHome({ url: 'http://127.0.0.1:1' });
+    atHome({ url: REFUSING_URL });
     valueIn(await home.node.runs.cancel(await runIdIn(run.events), 'ada'));
     await run;
     await home.stop();

@@ -140,7 +140,7 @@ describe('with a policy file', () => {
       'permit (principal == Skill::"keeper", action in Action::"kv", resource);',
     );
     expect(codeOf(await run('keeper', 7))).toBe(7);
-    expect(codeOf(await run('twice', { first: 'https://a.test/' }))).toBe('POLICY_DENIED');
+    expect(codeOf(await run('twice', { first: url() }))).toBe('POLICY_DENIED');
   });
 
   it('the file decides within the grants, when the run brings some', async () => {

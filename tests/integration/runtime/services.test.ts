@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Json } from '../../../contracts/index.ts';
 import { readEffects, type SkeinNode, startNode } from '../../../runtime/index.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 import { root } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
@@ -110,7 +111,7 @@ llm:
   small: { url: ${origin}/v1/chat/completions, model: tiny, secret: provider, privateAddresses: true, price: { input: 1000, output: 10000 } }
   large: { url: ${origin}/v1/chat/completions, privateAddresses: true }
   near: { api: anthropic, url: ${origin}/v1/messages, secret: provider, privateAddresses: true }
-  gone: { url: 'http://127.0.0.1:9/v1/chat/completions', privateAddresses: true }
+  gone: { url: 'http://${await refusingHost()}/v1/chat/completions', privateAddresses: true }
 notify:
   ops: { url: ${origin}/notes, privateAddresses: true }
 `,

@@ -11,6 +11,7 @@ import { keepLastStart } from '../../../runtime/last-start.ts';
 import { realNode } from '../../../runtime/node-ports.ts';
 import { encodePackage } from '../../../skills/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { signedPackage, signerKey, signerLine, signersFile } from '../../support/packages.ts';
 import { dataDir, skein, startSkeinUp } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
@@ -141,11 +142,12 @@ withNats.it(
   'a group without its store is ready, and says everywhere that it is degraded',
   async () => {
     const data = join(folder.path, 'group');
-    const store = 'ipfs+http://ada:hunter2@127.0.0.1:2/skein';
+    const host = await refusingHost();
+    const store = `ipfs+http://ada:hunter2@${host}/skein`;
     const more = ['--nodes', '1', '--threads', '1', '--store', store];
     const { up, ended } = await startSkeinUp(data, more);
     const said = async (...args: string[]) => (await skein(args, data)).stdout.replace(/\s+/g, ' ');
-    const words = 'degraded: the store ipfs+http://127.0.0.1:2/skein is away';
+    const words = `degraded: the store ipfs+http://${host}/skein is away`;
     await until('status says it', async () => (await said('status')).includes(words));
     expect(await said('status')).toContain('1 of 1 nodes ready');
     expect(await said('doctor')).toContain(words);

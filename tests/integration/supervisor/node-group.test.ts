@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { equalNodes, type RunningGroup, startNodeGroup } from '../../../runtime/index.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { processesWith } from '../../support/processes.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -70,7 +71,7 @@ it('says at once that nobody listens where NATS should be, and starts no node fo
   const events: unknown[] = [];
   const started = await startNodeGroup({
     dataDir: join(dataDir, 'nowhere'),
-    settings: { cluster: 'nowhere', nats: 'nats://127.0.0.1:1', threads: 1 },
+    settings: { cluster: 'nowhere', nats: `nats://${await refusingHost()}`, threads: 1 },
     nodes: equalNodes(2),
     onEvent: (event) => events.push(event),
   });

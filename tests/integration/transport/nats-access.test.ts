@@ -22,6 +22,7 @@ import {
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { openTestState } from '../../support/jetstream.ts';
 import { LOCALHOST, startOperated, TLS } from '../../support/operated-server.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
 import { recordingLog } from '../../support/systems.ts';
 import { until } from '../../support/until.ts';
@@ -235,11 +236,14 @@ describe('credentials', () => {
     const file = join(data, 'wrong');
     for (const text of ['', 'secret', 'SUSECRET', '-----BEGIN NATS USER JWT-----\nsecret']) {
       await writeFile(file, text);
-      const refused = await dial({ url: 'nats://127.0.0.1:1', credsFile: file });
+      const refused = await dial({ url: `nats://${await refusingHost()}`, credsFile: file });
       expect(codeIn(refused)).toBe('NATS_CREDENTIALS_UNUSABLE');
       expect(JSON.stringify(refused)).not.toMatch(/secret/i);
     }
-    const missing = await dial({ url: 'nats://127.0.0.1:1', credsFile: join(data, 'none') });
+    const missing = await dial({
+      url: `nats://${await refusingHost()}`,
+      credsFile: join(data, 'none'),
+    });
     expect(codeIn(missing)).toBe('NATS_CREDENTIALS_UNUSABLE');
   });
 });

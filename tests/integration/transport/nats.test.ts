@@ -9,6 +9,7 @@ import { realPorts, realProcesses } from '../../../host/index.ts';
 import { ActorSystem, defineActor, joinBus } from '../../../kernel/index.ts';
 import { connectNats, type NatsBus, startNatsServer } from '../../../transport/index.ts';
 import { startTestNats, type TestNats } from '../../support/nats.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { recordingLog } from '../../support/systems.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -98,10 +99,11 @@ withNats.describe('a nats-server of our own', () => {
   });
 
   it('that nobody runs is named without its password', async () => {
-    const url = 'nats://me:secret@127.0.0.1:1';
+    const host = await refusingHost();
+    const url = `nats://me:secret@${host}`;
     const failed = await connectNats({ url, name: 'test', log: recordingLog().log });
     expect(failed).toMatchObject({ ok: false, error: { code: 'NATS_FAILED' } });
-    expect(JSON.stringify(failed)).toContain('127.0.0.1:1');
+    expect(JSON.stringify(failed)).toContain(host);
     expect(JSON.stringify(failed)).not.toContain('secret');
   });
 });

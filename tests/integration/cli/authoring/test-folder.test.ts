@@ -11,6 +11,7 @@ import {
 import { realTimers } from '../../../../host/index.ts';
 import { readManifest } from '../../../../skills/index.ts';
 import { codeIn, valueIn } from '../../../conformance/journal-suite.ts';
+import { refusingHost } from '../../../support/own-addresses.ts';
 import { skillFolders } from '../../../support/skill-folder.ts';
 import { until } from '../../../support/until.ts';
 
@@ -46,7 +47,7 @@ describe('a folder that was just made', () => {
 
   it('plays examples by the platform of skills, and leaves out those that need a network', async () => {
     const folder = await init('platform');
-    const uses = `new TextEncoder().encode(new URL('https://a.test/b').pathname).length + Buffer.from(btoa(name)).length + String(new Headers({ a: 'b' }).get('a')).length`;
+    const uses = `new TextEncoder().encode(new URL('https://localhost/b').pathname).length + Buffer.from(btoa(name)).length + String(new Headers({ a: 'b' }).get('a')).length`;
     edit(folder, 'index.ts', 'Hello, ${name}!', `\${${uses}}`);
     edit(folder, 'skill.json', 'Hello, Ada!', '7');
     rmSync(join(folder, 'index.test.ts'));
@@ -55,13 +56,13 @@ describe('a folder that was just made', () => {
       folder,
       'skill.json',
       '"effects"',
-      '"capabilities": { "http": { "hosts": ["a.test"] } },\n  "effects"',
+      `"capabilities": { "http": { "hosts": ["${await refusingHost()}"] } },\n  "effects"`,
     );
     edit(
       folder,
       'index.ts',
       'ctx.log',
-      "await ctx.http.request({ url: 'https://a.test/' });\n  ctx.log",
+      `await ctx.http.request({ url: 'https://${await refusingHost()}/' });\n  ctx.log`,
     );
     const report = valueIn(await testSkillFolder(folder));
     expect(report).toMatchObject({ ok: true, cases: [{ isSkipped: true }] });
