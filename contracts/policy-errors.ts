@@ -1,4 +1,4 @@
-/** Errors of policies and of approvals. */
+/** Authorization errors: policies, approvals, and control of a supervisor from another node. */
 import { badInput, denied, missing, row } from './error-row.ts';
 
 export const POLICY_ERRORS = {
@@ -14,6 +14,15 @@ export const POLICY_ERRORS = {
   }>(
     (d) => `policy denies ${d.action} on ${d.resource}: ${d.reason} (decision ${d.decision})`,
     '`skein policy explain DECISION` shows which policies were asked and what is missing.',
+  ),
+  REMOTE_CONTROL_REFUSED: row(
+    'supervision',
+    403,
+    1,
+    'final',
+  )<{ supervisor: string; node: string; type: string; reason: string }>(
+    (d) => `supervisor ${d.supervisor} refused ${d.type} from node ${d.node}: ${d.reason}`,
+    'Send the message from the supervisor’s own node, or list the module in the supervisor’s `remoteModules` (docs/security.md).',
   ),
   DECISION_NOT_FOUND: missing<{ decision: string }>(
     (d) => `the audit log of this node has no decision ${d.decision}`,

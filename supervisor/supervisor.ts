@@ -9,15 +9,27 @@ import {
   type SkeinError,
   skeinError,
 } from '../contracts/index.ts';
-import { type ActorContext, type ActorRef, type ChildExit, defineActor } from '../kernel/index.ts';
+import {
+  type ActorContext,
+  type ActorModule,
+  type ActorRef,
+  type ChildExit,
+  defineActor,
+} from '../kernel/index.ts';
 import { backoffDelayMs } from '../transport/index.ts';
 import type { ChildSpec } from './child-spec.ts';
+import { refuseRemoteControl } from './remote-control.ts';
 import { judgeRestart } from './restart-intensity.ts';
 import { affectedBy, DEFAULT_STRATEGY, type Strategy } from './strategy.ts';
 
 export interface SupervisorArgs {
   readonly strategy?: Strategy;
   readonly children?: readonly ChildSpec[];
+  /**
+   * The modules that other nodes may start and stop here with `startChild` and `stopChild`. URL and export name must match
+   * exactly. By default there are none, and other nodes get REMOTE_CONTROL_REFUSED.
+   */
+  readonly remoteModules?: readonly ActorModule[];
 }
 
 interface Supervised {
@@ -47,6 +59,7 @@ export interface SupervisorReport {
 
 interface SupervisorState {
   readonly strategy: Strategy;
+  readonly remoteModules: readonly ActorModule[];
   readonly children: Map<string, Supervised>;
   readonly failures: FailureReport[];
   recentRestartsMs: readonly number[];
@@ -59,6 +72,7 @@ export const supervisor = defineActor({
   initial: (args: SupervisorArgs, ctx): SupervisorState => {
     const state: SupervisorState = {
       strategy: args.strategy ?? DEFAULT_STRATEGY,
+      remoteModules: args.remoteModules ?? [],
       children: new Map(),
       failures: [],
       recentRestartsMs: [],
@@ -67,6 +81,7 @@ export const supervisor = defineActor({
     for (const spec of args.children ?? []) startChild(state, spec, ctx);
     return state;
   },
+  refuseRemote: refuseRemoteControl,
   receive: {
     startChild: (state, spec: ChildSpec, ctx): ActorRef => startChild(state, spec, ctx),
     /** Ends a child for good; its spec is forgotten. Answers whether there was one. */
