@@ -1,11 +1,33 @@
 /** Making failures of the closed table (`error-table.ts`), and getting an error out of whatever was thrown. */
 import { ERROR_TABLE, type ErrorCode, type ErrorDetails, type ErrorRow } from './error-table.ts';
 import type { Failure, Result, SkeinError } from './outcome.ts';
+import { escapeLoneSurrogates } from './printable.ts';
 
-/** Makes an error from its code and its facts. */
+/**
+ * Makes an error from its code and its facts. Lone surrogates are escaped: errors quote shortened input, the cut can split an emoji,
+ * and the journal would then refuse the event that records the failure.
+ */
 export function skeinError<C extends ErrorCode>(code: C, details: ErrorDetails[C]): SkeinError<C> {
   const { describe, retryable } = ERROR_TABLE[code] as unknown as ErrorRow<ErrorDetails[C]>;
-  return { code, message: describe(details), retryable, details };
+  const message = escapeLoneSurrogates(describe(details));
+  return { code, message, retryable, details: wellFormed(details) as ErrorDetails[C] };
+}
+
+/** Details are flat, apart from a few lists and nested errors. The bound also ends a cycle. */
+const DETAILS_DEPTH_MAX = 4;
+
+/** Returns the same value when none of its strings needs an escape. */
+function wellFormed(value: unknown, depth = 0): unknown {
+  if (typeof value === 'string') return escapeLoneSurrogates(value);
+  if (typeof value !== 'object' || value === null || depth === DETAILS_DEPTH_MAX) return value;
+  let copy: object | undefined;
+  for (const [key, member] of Object.entries(value)) {
+    const escaped = wellFormed(member, depth + 1);
+    if (Object.is(escaped, member)) continue;
+    copy ??= Array.isArray(value) ? [...value] : { ...value };
+    Reflect.set(copy, key, escaped);
+  }
+  return copy ?? value;
 }
 
 /** A result that is an error. */

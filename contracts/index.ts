@@ -82,7 +82,7 @@ export type {
   Timers,
   WhileAway,
 } from './ports.ts';
-export { printable } from './printable.ts';
+export { escapeLoneSurrogates, printable } from './printable.ts';
 export {
   commandLineOf,
   flagOf,

@@ -7,6 +7,10 @@
  */
 export const printable = (text: string): string => text.replace(UNPRINTABLE, escapeUnits);
 
+/** Text that can be stored as UTF-8: a lone surrogate, such as half of an emoji that was cut, becomes `\uXXXX`. */
+export const escapeLoneSurrogates = (text: string): string =>
+  text.isWellFormed() ? text : text.replace(/\p{Cs}/gu, escapeUnits);
+
 const UNPRINTABLE = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu;
 
 const escapeUnits = (text: string): string =>

@@ -1,6 +1,7 @@
 /** A message to the actor of a skill package as it comes in from a caller: copied once as plain data and checked. */
 import Type from 'typebox';
 import {
+  checkedCanonicalJson,
   checker,
   DEFAULT_TENANT,
   failure,
@@ -53,6 +54,9 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
     return failure('ARGUMENT_INVALID', { argument: argument || 'message', ...checked.mismatch });
   }
   const { skill, key, type, payload = null, tenant, timeoutMs = ASK_MS } = checked.value;
+  // A lone surrogate would be replaced silently on its way to the sandbox.
+  const encodable = checkedCanonicalJson(payload, 'payload');
+  if (!encodable.ok) return encodable;
   const tenantId = (tenant ?? DEFAULT_TENANT) as TenantId;
   return success({ skill, key, type, payload: payload as Json, tenant: tenantId, timeoutMs });
 }

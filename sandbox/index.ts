@@ -86,6 +86,7 @@ export {
 export { approvalActor } from './policy/approval-actor.ts';
 export type { ApprovalView } from './policy/approval-book.ts';
 export { auditActor } from './policy/audit-actor.ts';
+export { storableAuditEvent } from './policy/audit-event.ts';
 export { AuditWindow, type DecisionRecord, WINDOW_MS } from './policy/audit-window.ts';
 export { PolicyEngine } from './policy/engine.ts';
 export {

@@ -95,7 +95,7 @@ function lineOf(entry: AuditEntry): string {
   return [
     `${at}  ${end}  ${printable(what)}`,
     `${' '.repeat(16)}${printable(who)}`,
-    `${' '.repeat(16)}${dim(`decision ${decision}, ${correlationId}`)}`,
+    `${' '.repeat(16)}${dim(`decision ${decision}, ${printable(correlationId)}`)}`,
   ].join('\n');
 }
 

@@ -2,6 +2,7 @@
 
 import { AUDIT_STREAM, type Journal, type JournalEvent, type Json } from '../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
+import { storableAuditEvent } from './audit-event.ts';
 import type { AuditBatch } from './audit-window.ts';
 
 export interface AuditArgs {
@@ -44,10 +45,13 @@ function write(
 ) {
   if (events.length === 0) return ctx.replyLater(Promise.resolve(true));
   const { log } = ctx;
-  const written = journal.append(AUDIT_STREAM, events).then((appended) => {
-    if (!appended.ok) log.error('the audit log was not written', { error: appended.error.message });
-    onWritten(appended.ok);
-    return appended.ok;
+  // One append per record keeps a batch of any size within the journal's limits. The appends stay in order and share commits.
+  const appends = events.map((event) => journal.append(AUDIT_STREAM, [storableAuditEvent(event)]));
+  const written = Promise.all(appends).then((results) => {
+    const failed = results.find((result) => !result.ok);
+    if (failed) log.error('the audit log was not written', { error: failed.error.message });
+    onWritten(failed === undefined);
+    return failed === undefined;
   });
   return ctx.replyLater(written);
 }

@@ -90,11 +90,17 @@ const NOTHING: AuditBatch = { records: [], more: 0 };
 
 const short = (text: string): string => printable(text, TEXT_MAX);
 
+/** A list that was shortened says so in its last item. */
+function shortList(texts: readonly string[]): readonly string[] {
+  const kept = texts.slice(0, LIST_MAX).map(short);
+  return texts.length > LIST_MAX ? [...kept, `… ${texts.length - LIST_MAX} more`] : kept;
+}
+
 type Attribute = PolicyRequest['attributes'][string];
 
 function boundedValue(value: Attribute): Attribute {
   if (typeof value === 'string') return short(value);
-  return typeof value === 'object' ? value.slice(0, LIST_MAX).map(short) : value;
+  return typeof value === 'object' ? shortList(value) : value;
 }
 
 function recordOf({ decision, request, correlationId, code, approval }: AuditFact): DecisionRecord {
@@ -106,8 +112,8 @@ function recordOf({ decision, request, correlationId, code, approval }: AuditFac
     decision: decision.id,
     allowed: decision.allowed && code === undefined,
     risk: decision.risk,
-    determining: decision.determining.slice(0, LIST_MAX),
-    reasons: decision.reasons.slice(0, LIST_MAX).map(short),
+    determining: shortList(decision.determining),
+    reasons: shortList(decision.reasons),
     policyHash: decision.policyHash,
     request: {
       principal,

@@ -3,7 +3,7 @@
  * wrong is a denial with its reason: a set that cannot be read, a request that does not fit the schema, and a policy that fails while
  * it is evaluated too, since Cedar would go on without it and it may be the one that forbids.
  */
-import { reasonOf } from '../../contracts/index.ts';
+import { checkedCanonicalJson, reasonOf } from '../../contracts/index.ts';
 import { ACTIONS, cedarSchema } from './actions.ts';
 import { cedar } from './cedar.ts';
 import { DecisionCache } from './decision-cache.ts';
@@ -82,6 +82,8 @@ export class PolicyEngine {
     if (request.resource.id.length > RESOURCE_ID_MAX) {
       return denied(row.risk, [], 'the name of what it is done to is too long');
     }
+    const unreadable = whyUnreadable(request, 'request');
+    if (unreadable !== undefined) return denied(row.risk, [], unreadable);
     try {
       const set = this.#setOf(source);
       if (typeof set === 'string') return denied(row.risk, [], set);
@@ -133,6 +135,8 @@ export class PolicyEngine {
       this.#hasSchema = true;
     }
     const staticPolicies = Object.fromEntries(policies.map(({ id, text }) => [id, text]));
+    const unreadable = whyUnreadable(staticPolicies, 'policies');
+    if (unreadable !== undefined) return unreadable;
     const read = cedar().preparsePolicySet(slot, { staticPolicies });
     if (read.type === 'failure') return `the policies cannot be read: ${read.errors[0]?.message}`;
     return { slot, policies: new Map(policies.map((policy) => [policy.id, policy])) };
@@ -140,6 +144,15 @@ export class PolicyEngine {
 }
 
 let engines = 0;
+
+/**
+ * Cedar throws from inside WebAssembly on text with a lone surrogate, and every such throw leaks part of its stack. After about 1,500
+ * of them it fails all decisions of the thread, so such values must never reach it.
+ */
+function whyUnreadable(value: object, argument: string): string | undefined {
+  const checked = checkedCanonicalJson(value, argument);
+  return checked.ok ? undefined : `the engine failed: ${checked.error.message}`;
+}
 
 type Verdict = Pick<Decision, 'allowed' | 'risk' | 'determining' | 'reasons'> & {
   /** It may be otherwise the next time: not to be kept. */
