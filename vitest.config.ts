@@ -3,20 +3,20 @@ import { defineConfig } from 'vitest/config';
 const SEED = 'tests/support/property-seed.ts';
 
 /**
- * One project a kind of test. `npm test` runs them all but `long`, which has drills of minutes and wants programs such as
- * Prometheus. `unit` opens no socket: its set-up file forbids it.
+ * One project for each kind of test. `npm test` runs the files named `*.test.ts`, and `npm run test:full` those named `*.full.test.ts`
+ * (see `scripts/test.ts`). `long` holds tests of several minutes each. The set-up file of `unit` forbids sockets.
  */
 const project = (name: string, options: object = {}) => ({
   test: {
     name,
     include: [`tests/${name}/**/*.test.ts`],
     pool: 'forks' as const,
-    // Many wait for processes; four at a time keep two cores busy.
+    // Many tests wait for processes, so it takes four workers to keep two cores busy.
     maxWorkers: 4,
-    // Loading the sources anew for each file takes longer than most files do.
+    // Loading the sources again for each file would take longer than most files do.
     isolate: false,
     setupFiles: [SEED],
-    // Limits against what never ends, far from what a busy machine takes.
+    // These limits catch hangs, and are far above what a busy machine needs.
     testTimeout: 120_000,
     hookTimeout: 120_000,
     ...options,
@@ -32,6 +32,11 @@ export default defineConfig({
       project('security'),
       project('simulation', { testTimeout: 300_000 }),
       project('e2e'),
+      project('install', {
+        globalSetup: 'tests/install/artifacts.ts',
+        testTimeout: 900_000,
+        hookTimeout: 900_000,
+      }),
       project('long', { testTimeout: 900_000, maxWorkers: 1, sequence: { groupOrder: 1 } }),
     ],
   },

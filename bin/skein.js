@@ -1,93 +1,109 @@
-#!/usr/bin/env -S node --disable-warning=ExperimentalWarning
-// Finds a Node that is new enough, then the commands: sources in a checkout, compiled files in an installed package.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdirSync } from 'node:fs';
-import module, { createRequire } from 'node:module';
-import { homedir } from 'node:os';
+#!/usr/bin/env node
+// The launcher. It switches to a suitable Node if necessary, then loads the CLI: the sources in a checkout, `dist/` in an installed package.
+import { existsSync } from 'node:fs';
+import module from 'node:module';
+import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { cachePath, ensureFolder } from './cache-folder.js';
+import { loadsLibrary, runsSandboxes, SANDBOX_VERSIONS } from './node-versions.js';
 
-const MIN_MAJOR = 24;
-const here = dirname(fileURLToPath(import.meta.url));
+const QUIET_FLAG = '--disable-warning=ExperimentalWarning';
+const launcher = fileURLToPath(import.meta.url);
+const root = dirname(dirname(launcher));
 
-if (Number(process.versions.node.split('.')[0]) < MIN_MAJOR) {
-  const newer = nodeFromPackage();
-  if (!newer) {
+if (!runsSandboxes(process.versions.node)) await switchNode();
+enableCompileCache();
+hideExperimentalWarnings();
+const { main } = await import(await mainFile());
+await main(process.argv.slice(2));
+
+/**
+ * Runs the command under a suitable Node and exits. It returns only when there is none and this Node can at least load the CLI.
+ * @returns {Promise<void>}
+ */
+async function switchNode() {
+  const { obtainNode } = await import('./obtain-node.js');
+  try {
+    process.exit(await runUnder(obtainNode()));
+  } catch (thrown) {
     console.error(
-      `skein needs Node ${MIN_MAJOR} or newer; this is ${process.version}.\n` +
-        'Install a newer Node, or put one beside skein: npm install node@26',
+      `Skein needs ${SANDBOX_VERSIONS}. This is Node ${process.versions.node}, and no other could be obtained: ${/** @type {Error} */ (thrown).message}`,
     );
+    if (loadsLibrary(process.versions.node)) return;
+    console.error('Install a supported Node, or add one to the project: npm install node@26');
     process.exit(2);
   }
-  const args = [
-    '--disable-warning=ExperimentalWarning',
-    fileURLToPath(import.meta.url),
-    ...process.argv.slice(2),
-  ];
-  process.exit(await runUnder(newer, args));
 }
 
-// Compiling is half of a start: what was compiled is kept for the next command, its threads and the nodes it starts. The folder is
-// the user's own, since what lies there is run.
-const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'skein/compiled');
-if (process.env.NODE_COMPILE_CACHE) module.enableCompileCache();
-else if (isMade(cache)) {
-  process.env.NODE_COMPILE_CACHE = cache;
+/**
+ * Forwards signals to the child, which treats two that arrive together as one.
+ * @param {string} node
+ * @returns {Promise<number>} the exit code
+ */
+async function runUnder(node) {
+  const { spawn } = await import('node:child_process');
+  const child = spawn(node, [QUIET_FLAG, launcher, ...process.argv.slice(2)], { stdio: 'inherit' });
+  child.once('spawn', () => {
+    for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP']))
+      process.on(signal, () => child.kill(signal));
+  });
+  return new Promise((resolve, reject) => {
+    child.once('error', reject);
+    child.once('exit', (code, signal) =>
+      resolve(signal ? 128 + constants.signals[signal] : (code ?? 1)),
+    );
+  });
+}
+
+/**
+ * Compilation is half of the start-up time, so the result is cached for later commands, their threads and the nodes they start.
+ * @returns {void}
+ */
+function enableCompileCache() {
+  if (!process.env.NODE_COMPILE_CACHE) {
+    const cache = cachePath('compiled');
+    if (!ensureFolder(cache)) return;
+    process.env.NODE_COMPILE_CACHE = cache;
+  }
   module.enableCompileCache();
 }
 
-// What Node calls experimental is chosen with care here, and says nothing to whoever types a command.
-const { emitWarning } = process;
-process.emitWarning = (warning, kind, ...more) => {
-  if ((kind?.type ?? kind) !== 'ExperimentalWarning') emitWarning(warning, kind, ...more);
-};
-
-const source = join(here, '../cli/main.ts');
-const isCheckout = existsSync(source) && !here.includes('node_modules');
-const { main } = await import(isCheckout ? await bundled() : join(here, '../dist/cli/main.js'));
-await main(process.argv.slice(2));
-
-/** Folder by folder: where none can be made, as below /proc, Node would try for ever. */
-function isMade(path) {
-  if (existsSync(path)) return true;
-  if (dirname(path) === path || !isMade(dirname(path))) return false;
-  try {
-    mkdirSync(path, { mode: 0o700 });
-    return true;
-  } catch (thrown) {
-    return thrown.code === 'EEXIST';
-  }
+/**
+ * Skein's use of experimental Node APIs is deliberate, and a user of the command can do nothing about it.
+ * @returns {void}
+ */
+function hideExperimentalWarnings() {
+  if (!process.execArgv.includes(QUIET_FLAG)) process.execArgv.push(QUIET_FLAG);
+  const { emitWarning } = process;
+  /** @type {(warning: string | Error, ...rest: any[]) => void} */
+  process.emitWarning = (warning, kind, ...more) => {
+    if ((kind?.type ?? kind) !== 'ExperimentalWarning') emitWarning(warning, kind, ...more);
+  };
 }
 
-/** The sources as they are now, in a few files, which load in half the time; by themselves where that cannot be. */
-async function bundled() {
+/** @returns {Promise<string>} */
+async function mainFile() {
+  const source = join(root, 'cli/main.ts');
+  if (existsSync(source) && !root.includes('node_modules')) return bundledOr(source);
+  const built = join(root, 'dist/cli/main.js');
+  if (existsSync(built)) return built;
+  console.error(
+    'This copy of Skein has not been built. An install from a git URL needs its `prepare` script: install again without --ignore-scripts, or install the tarball from `npm pack`.',
+  );
+  process.exit(2);
+}
+
+/**
+ * A bundle of the current sources loads in half the time. Where it cannot be written, the sources run directly.
+ * @param {string} source
+ * @returns {Promise<string>}
+ */
+async function bundledOr(source) {
   try {
     const { bundledSources } = await import('../scripts/bundle.js');
     return join(await bundledSources(), 'cli/main.js');
   } catch {
     return source;
   }
-}
-
-/** The `node` package from the registry, when the project has it. */
-function nodeFromPackage() {
-  for (const start of [join(process.cwd(), 'x.js'), fileURLToPath(import.meta.url)]) {
-    try {
-      const file = join(dirname(createRequire(start).resolve('node/package.json')), 'bin/node');
-      if (existsSync(file)) return file;
-    } catch {
-      // Not installed there; look on.
-    }
-  }
-  return undefined;
-}
-
-/** Signals for this process are meant for the one it started, which takes two that come together for one. */
-async function runUnder(node, args) {
-  const child = spawn(node, args, { stdio: 'inherit' });
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
-    process.on(signal, () => child.kill(signal));
-  const [code, signal] = await once(child, 'exit');
-  return code ?? (signal === 'SIGINT' ? 130 : 1);
 }

@@ -1,12 +1,12 @@
 #!/usr/bin/env node
-// `npm create skein my-app`: copies the template, installs what it needs (with it a Node that is new enough), and runs its tests.
+// `npm create skein my-app`: copies the template, installs its dependencies and runs its tests.
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 
-const usage = 'npm create skein my-app [-- --skein VERSION-OR-FILE]';
+const usage = 'npm create skein my-app [-- --skein VERSION|TARBALL|GIT-URL]';
 const fail = (message) => {
   console.error(message);
   process.exit(2);
@@ -24,19 +24,18 @@ if (name === '')
 if (existsSync(folder) && readdirSync(folder).length > 0)
   fail(`${folder} is there already and not empty: nothing is written over.`);
 
+const skeinSpec = values.skein === undefined ? checkoutSpec() : specOf(values.skein);
+
 cpSync(fileURLToPath(new URL('./template', import.meta.url)), folder, { recursive: true });
 // npm leaves a file of that name out of packages.
 renameSync(join(folder, 'gitignore'), join(folder, '.gitignore'));
 const file = join(folder, 'package.json');
 const project = JSON.parse(readFileSync(file, 'utf8'));
 project.name = name;
-if (values.skein !== undefined)
-  project.dependencies.skein = existsSync(values.skein)
-    ? `file:${resolve(values.skein)}`
-    : values.skein;
+project.dependencies.skein = skeinSpec ?? project.dependencies.skein;
 writeFileSync(file, `${JSON.stringify(project, null, 2)}\n`);
 
-console.log(`made ${folder}; installing what it needs, a minute or so`);
+console.log(`Created ${folder}. Installing its dependencies, which takes about a minute...`);
 const npm = (...args) => {
   const ran = spawnSync('npm', args, {
     cwd: folder,
@@ -48,9 +47,7 @@ const npm = (...args) => {
     `npm ${args.join(' ')} failed in ${folder}:\n${`${ran.stdout ?? ''}${ran.stderr ?? ran.error}`.trim()}`,
   );
 };
-// Only the package `node` needs its script: it fetches the program for this machine.
-npm('install', '--ignore-scripts', '--no-audit', '--no-fund');
-npm('rebuild', 'node', '--ignore-scripts=false');
+npm('install', '--no-audit', '--no-fund');
 const tested = spawnSync('npm', ['test', '--silent'], { cwd: folder, stdio: 'inherit' });
 const way = relative('.', folder) || '.';
 console.log(`
@@ -60,6 +57,20 @@ next:
   npx skein run plans/welcome.yaml  # a plan
   README.md has the rest`);
 process.exit(tested.status ?? 1);
+
+/** A tarball, a folder, or anything else that npm accepts as a dependency. */
+function specOf(given) {
+  if (existsSync(given)) return `file:${resolve(given)}`;
+  if (/^(\.|\/)|^[^:]+\.tgz$/.test(given)) fail(`--skein: ${resolve(given)} does not exist.`);
+  return given;
+}
+
+/** When this script runs from a git checkout of Skein, the project depends on that checkout's last commit. */
+function checkoutSpec() {
+  const root = fileURLToPath(new URL('..', import.meta.url));
+  const isCheckout = ['.git', 'bin/skein.js'].every((name) => existsSync(join(root, name)));
+  return isCheckout ? `git+${pathToFileURL(resolve(root))}` : undefined;
+}
 
 function read() {
   try {

@@ -5,7 +5,8 @@
  * An isolate may have one realm after the other, of one skill: what two of them share is V8's own (compiled code, the registry of symbols, whose
  * names say nothing), and no code of the earlier one ever runs again.
  */
-import ivm, { type CachedDataResult } from 'isolated-vm';
+import type ivm from 'isolated-vm';
+import { addon } from './addon.ts';
 import { ACTOR_LOADER, SKILL_LOADER } from './guest-actor.ts';
 import { GUEST_PRELUDE } from './guest-prelude.ts';
 import { SKILL_FILE, type Skill, scriptOf } from './guest-script.ts';
@@ -59,7 +60,7 @@ const LOADERS = { skill: SKILL_LOADER, actor: ACTOR_LOADER };
 
 export function createRealm(memoryMiB: number): Realm {
   let current: Realm | undefined;
-  const isolate = new ivm.Isolate({
+  const isolate = new addon.Isolate({
     memoryLimit: Math.max(memoryMiB, ISOLATE_MIB_MIN),
     onCatastrophicError: () => current?.catastrophe(),
   });
@@ -69,7 +70,7 @@ export function createRealm(memoryMiB: number): Realm {
   const make = (): Realm => {
     const context = isolate.createContextSync();
     const realm: { -readonly [Key in keyof Realm]?: Realm[Key] } = {};
-    const post = new ivm.Callback(
+    const post = new addon.Callback(
       (kind: string, ...parts: string[]) => realm.post?.(kind, ...parts),
       { ignored: true },
     );
@@ -134,7 +135,10 @@ export function compiledIn({ isolate, linked }: Realm): Compiled | undefined {
   const script = linked && scriptOf(linked);
   if (!script) return undefined;
   const options = { ...script.origin, produceCachedData: true } as const;
-  const { cachedData: data } = isolate.compileScriptSync(script.text, options) as CachedDataResult;
+  const { cachedData: data } = isolate.compileScriptSync(
+    script.text,
+    options,
+  ) as ivm.CachedDataResult;
   return data && { source: linked.source, entry: linked.entry, data };
 }
 

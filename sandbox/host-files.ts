@@ -38,15 +38,10 @@ const fileAt = (at: string): HostFile => {
   return { real, at, isFolder: statSync(real).isDirectory() };
 };
 
-/** Node's own way: the nearest `node_modules` that has it, upwards; then beside isolated-vm, as pnpm lays packages out. */
+/** Looks where Node does: in the nearest `node_modules` that has the package. */
 function findPackage(name: string, code: string): HostFile | undefined {
   const found = nearest(join('node_modules', name), code);
-  if (existsSync(found)) return fileAt(found);
-  const isolatedVm = name === 'isolated-vm' ? undefined : findPackage('isolated-vm', code);
-  if (!isolatedVm) return undefined;
-  const beside = join(dirname(isolatedVm.real), name);
-  if (!existsSync(beside)) return undefined;
-  return { ...fileAt(beside), at: join(dirname(isolatedVm.at), name) };
+  return existsSync(found) ? fileAt(found) : undefined;
 }
 
 /** The path in the first folder upwards that has it; in the last one when none has. */

@@ -2,14 +2,15 @@
  * Entry point of a sandbox host process. It carries strings between its pipe (file descriptor 3) and one isolate at a time,
  * and is meant to be killed: it keeps nothing, and the node believes nothing it says without a check.
  *
- * It starts with what loading takes, then gives it up for good: addons and file reads. Network, child processes, workers
- * were never granted. Then it says `ready`, with a list of every defence it found missing. When the pipe ends, so does it.
+ * It starts with the permissions that start-up needs: addons and file reads to load its code, and the network scope, without which Node
+ * refuses to wrap the inherited pipe in a socket. It drops all three irreversibly before it reads a frame, so no guest code runs with them.
+ * It then sends `ready`, with a list of every defence that it found missing. It exits when the pipe closes.
  */
-import { createRequire } from 'node:module';
 import { Socket } from 'node:net';
 // Not through the room's index: that would load worker threads and child processes into the host.
 import { realClock } from '../host/clock.ts';
 import { realTimers } from '../host/timers.ts';
+import { ADDON_VERSION } from './addon.ts';
 import { encodeFrame, FrameReader } from './frame-codec.ts';
 import { GuestRun, type RunEnd } from './guest-run.ts';
 import type { Skill } from './guest-script.ts';
@@ -22,14 +23,24 @@ const MIB = 1024 * 1024;
 /** Input and source at their largest, escaped. The node is trusted: this only catches a broken stream. */
 const NODE_FRAME_BYTES_MAX = 128 * MIB;
 const DEFAULT_MEMORY_MIB = 64;
-const PERMISSIONS = ['addon', 'fs.read', 'fs.write', 'net', 'child', 'worker', 'wasi', 'inspector'];
+const START_PERMISSIONS = ['addon', 'fs.read', 'fs', 'net'];
+const PERMISSIONS = [
+  ...START_PERMISSIONS,
+  'fs.write',
+  'child',
+  'worker',
+  'wasi',
+  'inspector',
+  'ffi',
+];
 
 /** WebAssembly is told by a number that it gets no more memory, and may go on: who holds all but this much may have been told. */
 const NEAR_BYTES = 64 * MIB;
 
 interface Permission {
   readonly has: (scope: string) => boolean;
-  readonly drop: (scope: string) => void;
+  /** Node has it since 24.20 and 26.3. */
+  readonly drop?: (scope: string) => void;
 }
 
 /** The first process of a namespace is spared its own SIGKILL; a trap of the processor ends it. */
@@ -43,21 +54,21 @@ function disarm(): string[] {
   const missing = process.execArgv.includes('--no-node-snapshot') ? [] : ['--no-node-snapshot'];
   const { permission } = process as unknown as { readonly permission?: Permission };
   if (!permission) return [...missing, '--permission'];
-  for (const scope of ['addon', 'fs.read', 'fs']) permission.drop(scope);
+  if (!permission.drop) return [...missing, 'process.permission.drop (Node 24.20, 26.3 or newer)'];
+  for (const scope of START_PERMISSIONS) permission.drop(scope);
   const held = PERMISSIONS.filter((scope) => permission.has(scope));
   return [...missing, ...held.map((scope) => `a ban on ${scope}`)];
 }
 
-const { version: isolatedVm } = createRequire(import.meta.url)('isolated-vm/package.json');
 const memory = openProcessMemory();
 const dataLimitBytes = Number(process.argv[2] ?? Number.POSITIVE_INFINITY);
 const realms = new RealmStock({ timers: realTimers, memory, dataLimitBytes });
 realms.fill(DEFAULT_MEMORY_MIB);
 let current: { readonly run: number; readonly guest: GuestRun } | undefined;
 const os = process.platform === 'linux' ? readOsFacts() : undefined;
+const pipe = new Socket({ fd: 3, readable: true, writable: true });
 const missing = disarm();
 
-const pipe = new Socket({ fd: 3, readable: true, writable: true });
 for (const end of ['error', 'end', 'close']) pipe.on(end, die);
 /** Log lines: most are followed by the end of their run at once, and to wake the node costs more than to write them. */
 const held: Uint8Array[] = [];
@@ -79,7 +90,9 @@ const reader = new FrameReader({
 pipe.on('data', (chunk: Buffer) => {
   if (!reader.push(chunk)) die();
 });
-send(JSON.stringify({ kind: 'ready', isolatedVm, node: process.version, missing, os }));
+send(
+  JSON.stringify({ kind: 'ready', isolatedVm: ADDON_VERSION, node: process.version, missing, os }),
+);
 
 let source = '';
 /** What the process held at its first run, and how much more is too much. V8 keeps some things for all isolates: when they have become too many, the next call has another process. */

@@ -21,13 +21,13 @@ import {
   type Timers,
 } from '../contracts/index.ts';
 import { type FrameBudget, frameBudget, IDLE_FRAMES, loadMsOf, memoryClassOf } from './budget.ts';
-import { signalled } from './exit-status.ts';
 import { encodeFrame, FrameReader } from './frame-codec.ts';
 import { type NodeFrame, parseHostFrame, type ReadyFrame } from './host-frames.ts';
 import { type CallUnderWay, HostedRun } from './hosted-run.ts';
 import type { HaltJudge } from './kill-switch/standing-orders.ts';
 import { HOST_PRIORITY } from './launch.ts';
 import { RUN_IS_OVER, type RunReport, type RunRequest } from './run-request.ts';
+import { startFailure } from './start-failure.ts';
 import { withoutMap } from './thrown-error.ts';
 import { exitOfDeath } from './violations.ts';
 
@@ -286,7 +286,7 @@ export class HostProcess {
     this.#stderrBytes += bytes.length;
     if (this.#stderrBytes > STDERR_BYTES_MAX) return this.#protocol('a flood on stderr');
     if (this.#stderr.length >= STDERR_BYTES) return;
-    this.#stderr += Buffer.from(bytes).toString('latin1').slice(0, STDERR_BYTES);
+    this.#stderr += Buffer.from(bytes).toString('utf8', 0, STDERR_BYTES);
   }
 
   #receive(body: Uint8Array): void {
@@ -350,12 +350,6 @@ function textOf(frame: NodeFrame): string {
   if (data === undefined) return JSON.stringify(frame);
   return `${JSON.stringify(head).slice(0, -1)},"${name}":${canonicalJson(data)}}`;
 }
-
-const startFailure = (exit: ProcessExit, stderr: string): string => {
-  const { exitCode, signal } = signalled(exit);
-  const firstLine = stderr.trim().split('\n', 1)[0]?.slice(0, 300);
-  return firstLine || `it ended with ${signal ?? `exit code ${exitCode}`}`;
-};
 
 function refuseInput(skill: string, input: unknown, limit: number): Result<never> | undefined {
   let bytes: number;

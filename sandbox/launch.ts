@@ -31,6 +31,8 @@ export const HOST_PRIORITY = 10;
 const YOUNG_MIB = 8;
 /** Of WebAssembly: one of its memories gets no more than a host may hold. */
 const PAGES_A_MIB = 16;
+/** Node 24 has no network scope in its permission model, and refuses the flag. */
+const HAS_NETWORK_PERMISSION: boolean = process.allowedNodeEnvironmentFlags.has('--allow-net');
 /** A shell adds the folder it is in to the environment. */
 const ENTER_CGROUP = 'unset PWD OLDPWD; echo 0 >"$0" && exec "$@"';
 
@@ -62,7 +64,8 @@ export function launchSpec(options: LaunchOptions): ProcessSpec {
     '--permission',
     '--allow-addons',
     '--allow-fs-read=*',
-    '--disable-warning=PERM0001',
+    ...(HAS_NETWORK_PERMISSION ? ['--allow-net'] : []),
+    '--no-warnings',
     options.hostMain ?? mainFile('host-main'),
     ...(tools.prlimit ? [String(dataLimitBytes(memoryClassMiB))] : []),
   ];

@@ -1,10 +1,51 @@
-/** `npm run build`: what the published package holds, its types beside it. */
-import { rmSync } from 'node:fs';
+/** `npm run build`: writes `dist/`, the code and types of the published package. */
+import fs from 'node:fs';
 import { join } from 'node:path';
+import { build } from 'esbuild';
 import { bundleInto } from './bundle.js';
 import { root, run } from './run.ts';
 
 const dist = join(root, 'dist');
-rmSync(dist, { recursive: true, force: true });
-run('types', join(root, 'node_modules/.bin/tsc'), ['-p', 'tsconfig.build.json']);
+/** Entry points that need a current Node. The others run on Node 20. */
+const GUARDED_ENTRIES = ['index.js', 'testing.js'];
+
+/** The client shares no chunk with the node and imports no Node module, so it runs wherever `fetch` exists. */
+async function buildClient(): Promise<void> {
+  await build({
+    absWorkingDir: root,
+    entryPoints: ['client.ts'],
+    outfile: join(dist, 'client.js'),
+    bundle: true,
+    format: 'esm',
+    platform: 'neutral',
+    target: 'es2022',
+    logLevel: 'warning',
+  });
+}
+
+/** The check must run before any other module, and the bundler does not keep the order of imports across chunks. */
+function guardEntries(): void {
+  for (const file of GUARDED_ENTRIES.map((name) => join(dist, name)))
+    fs.writeFileSync(file, `import '../bin/check-node.js';\n${fs.readFileSync(file, 'utf8')}`);
+}
+
+/** See `sandbox/addon.ts`. The copy has no install script, which would try to compile the addon on an old Node and fail. */
+function copyAddon(): void {
+  const from = join(root, 'node_modules/isolated-vm');
+  const to = join(dist, 'sandbox/isolated-vm');
+  const filter = (path: string): boolean => !path.includes('/prebuilds/win32');
+  for (const name of ['prebuilds', 'isolated-vm.js', 'LICENSE'])
+    fs.cpSync(join(from, name), join(to, name), { recursive: true, filter });
+  const { name, version, license } = JSON.parse(
+    fs.readFileSync(join(from, 'package.json'), 'utf8'),
+  );
+  const manifest = { name, version, license, type: 'commonjs', main: 'isolated-vm.js' };
+  fs.writeFileSync(join(to, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
+}
+
+fs.rmSync(dist, { recursive: true, force: true });
+run('types', process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json']);
+await buildClient();
 await bundleInto(dist);
+guardEntries();
+copyAddon();

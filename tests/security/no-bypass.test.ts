@@ -255,9 +255,14 @@ it.each([
 });
 
 describe('the module that compiles a skill', () => {
-  const importers = [...sources].filter(([, text]) => /from 'isolated-vm'/.test(text));
+  const importers = [...sources].filter(([, text]) => /import \{[^}]*\baddon\b/.test(text));
 
   it('is one', () => {
+    const loaders = [...sources].filter(([, text]) =>
+      /(?<!import type .*)'isolated-vm['/]/.test(text),
+    );
+    // The second only lists the packages that a host may see.
+    expect(loaders.map(([file]) => file)).toEqual(['sandbox/addon.ts', 'sandbox/host-files.ts']);
     expect(importers.map(([file]) => file)).toEqual(['sandbox/guest-realm.ts']);
   });
 
@@ -275,7 +280,7 @@ describe('the module that compiles a skill', () => {
     expect(node.size).toBeGreaterThan(100);
     expect(node).toContain('sandbox/host-process.ts');
     expect(
-      [...node].filter((file) => /sandbox\/(guest-(realm|run|world)|host-main)/.test(file)),
+      [...node].filter((file) => /sandbox\/(addon|guest-(realm|run|world)|host-main)/.test(file)),
     ).toEqual([]);
   });
 });

@@ -12,6 +12,7 @@ import {
   DEFAULT_TENANT,
   type Json,
   type Result,
+  type SkeinError,
   type SkillManifest,
   success,
 } from '../../../contracts/index.ts';
@@ -26,6 +27,15 @@ const CORRELATION_ID = '0123456789abcdef0123456789abcdef' as CorrelationId;
 export interface Wall {
   readonly run: (input: Json) => Promise<Result<SkillRecording>>;
   readonly close: () => Promise<void>;
+}
+
+export const describeSandboxFailure = ({ code, message }: SkeinError): string =>
+  `${code}: ${message}. No skill can run on this machine; run \`skein doctor\`.`;
+
+/** Starts and stops one host process. Failures: those of `openWall`. */
+export async function probeSandbox(): Promise<Result<void>> {
+  const sandbox = await startSandbox({ ports: realPorts, processes: realProcesses, warmHosts: 0 });
+  return sandbox.ok ? success(await sandbox.value.close()) : sandbox;
 }
 
 /** Failures: SANDBOX_UNSUPPORTED and SANDBOX_UNAVAILABLE where there is no sandbox. */

@@ -7,7 +7,7 @@ import { after, test } from 'node:test';
 import { replayTape, type SkillRecording, testSkill } from '../../../chaos/kit/index.ts';
 import type { Json } from '../../../contracts/index.ts';
 import { makeFolder } from '../../../host/index.ts';
-import { openWall } from './behind-the-wall.ts';
+import { describeSandboxFailure, openWall } from './behind-the-wall.ts';
 import { CASES_VARIABLE, type CasesJob, GAVE } from './case-lines.ts';
 
 const { source, manifest, examples, tapes, recordTo } = JSON.parse(
@@ -19,9 +19,6 @@ const GRANTS = { fs: 'write', kv: true, random: true, clock: true, log: true } a
 const isWalled = manifest.sandbox !== false && examples.length > 0;
 const wall = isWalled ? await openWall(source, manifest, GRANTS) : undefined;
 after(() => (wall?.ok ? wall.value.close() : undefined));
-// Where no sandbox can be started none has to be passed; the test kit alone then says what an example gives.
-if (wall?.ok === false)
-  test('examples behind the wall', { skip: wall.error.message }, () => undefined);
 
 for (const [at, { input, ...rest }] of examples.entries()) {
   const name = `example ${at + 1}`;
@@ -52,8 +49,8 @@ for (const [at, { input, ...rest }] of examples.entries()) {
 }
 
 async function record(input: Json): Promise<SkillRecording> {
-  if (!wall?.ok)
-    return (await testSkill({ skill: source, manifest, input, grants: GRANTS })).recording;
+  if (wall?.ok === false) assert.fail(describeSandboxFailure(wall.error));
+  if (!wall) return (await testSkill({ skill: source, manifest, input, grants: GRANTS })).recording;
   const recorded = await wall.value.run(input);
   return recorded.ok ? recorded.value : assert.fail(recorded.error.message);
 }

@@ -49,7 +49,7 @@ const FILES_MAX = 1_000;
 const TEST_FILE = /\.test\.[cm]?[jt]s$/;
 const own = (name: string): URL => new URL(moduleBeside(import.meta.url, name));
 
-/** Failures: those of `packSkill`. A test that fails is none: the report says so. */
+/** Failures: those of `packSkill` and `probeSandbox`. A test that fails is none: the report says so. */
 export async function testSkillFolder(
   path: string,
   { signal, isRecording = false }: FolderTestOptions = {},
@@ -59,6 +59,13 @@ export async function testSkillFolder(
   if (!packed.ok) return packed;
   const { name, version } = packed.value.signed.skill.manifest;
   const { types, notes } = packed.value;
+  const { sandbox, examples = [] } = packed.value.signed.skill.manifest;
+  // Examples run in a sandbox. Without any, the tests would pass on a machine where the skill cannot run.
+  if (sandbox !== false && examples.length === 0) {
+    const { probeSandbox } = await import('./behind-the-wall.ts');
+    const probed = await probeSandbox();
+    if (!probed.ok) return probed;
+  }
   const work = await mkdtemp(join(tmpdir(), 'skein-test-'));
   try {
     const job = await jobOf(folder, packed.value, isRecording);

@@ -21,23 +21,21 @@ export const sandboxCheck: Check = {
   layer: 'sandbox',
   needs: [],
   look: async ({ status, ports }) => {
-    if (status) {
-      const [first] = status.sandboxes;
-      if (status.threads.length > status.sandboxes.length || !first)
-        return fail(
-          `${status.sandboxes.length} of ${status.threads.length} threads have a sandbox`,
-          'Look at the node’s log for why host processes do not start.',
-        );
+    const [first] = status?.sandboxes ?? [];
+    if (status && first && status.sandboxes.length >= status.threads.length)
       return judgeLevel(first.level);
-    }
     const sandbox = await startSandbox({ ports, processes: realProcesses, warmHosts: 0 });
     if (!sandbox.ok)
       return fail(
         `no host process starts: ${sandbox.error.message}`,
-        'Install isolated-vm for this Node (npm rebuild isolated-vm), and let node start processes.',
+        'Fix the error above. A host needs a supported Node, an intact install of Skein and permission to start processes: see docs/install.md.',
       );
     await sandbox.value.close();
-    return judgeLevel(sandbox.value.level);
+    if (!status) return judgeLevel(sandbox.value.level);
+    return fail(
+      `${status.sandboxes.length} of ${status.threads.length} threads have a sandbox`,
+      'A host process starts from this shell. The node’s log says why its own do not.',
+    );
   },
 };
 
@@ -46,13 +44,17 @@ function judgeLevel(level: SandboxLevel): Finding {
   if (!permissions)
     return fail(
       'host processes run without Node’s permission model',
-      'Use a Node whose permission model can drop what it had: 26 does.',
+      'Use a supported Node: see docs/install.md.',
     );
   const reached = `sandboxes of isolated-vm ${isolatedVm} in ${enclosureOf(level)}`;
   const [first] = missing;
+  const canConnect = level.node.startsWith('v24.') && !level.namespaces.includes('net');
+  const network = canConnect
+    ? '; Node 24 has no network permission, so only the isolate keeps skills off the network'
+    : '';
   if (first)
     return warn(
-      `${reached}, without ${missing.map(({ layer }) => layer).join(', ')}`,
+      `${reached}, without ${missing.map(({ layer }) => layer).join(', ')}${network}`,
       `For ${first.layer}: ${first.how}`,
     );
   return ok(`${reached}, every layer in force`);

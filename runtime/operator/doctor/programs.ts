@@ -15,7 +15,7 @@ export const nodeVersionCheck: Check = {
         `Node ${versions.node} is older than ${NODE_MAJOR_MIN}`,
         `Install Node ${NODE_MAJOR_MIN} or later.`,
       );
-    const denied = ['child', 'worker', 'addons'].filter(
+    const denied = ['child', 'worker', 'addon'].filter(
       (scope) => permission && !permission.has(scope),
     );
     if (denied.length > 0)

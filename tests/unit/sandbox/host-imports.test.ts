@@ -28,7 +28,9 @@ function loadedBy(file: string, seen = new Set<string>()): ReadonlySet<string> {
 test('a host process loads its own files and the packages that its wall shows it', () => {
   const loaded = [...loadedBy(resolve(ROOT, 'sandbox/host-main.ts'))];
   const packages = loaded.filter((each) => each.startsWith('package '));
-  expect(packages.sort()).toEqual(['package isolated-vm', 'package typebox']);
+  expect(packages.sort()).toEqual(['package typebox']);
+  // It loads isolated-vm by its path.
+  expect(loaded).toContain(resolve(ROOT, 'sandbox/addon.ts'));
   for (const each of packages) expect(HOST_PACKAGES).toContain(each.slice('package '.length));
   const files = loaded.filter((each) => each.endsWith('.ts')).map((each) => relative(ROOT, each));
   expect(files.filter((each) => !each.startsWith('sandbox/'))).toEqual([

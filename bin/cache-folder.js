@@ -1,0 +1,27 @@
+/** Folders in the user's cache. They are private to the user, because Skein executes what they hold. */
+import { existsSync, mkdirSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+
+/**
+ * @param {string} name
+ * @returns {string}
+ */
+export const cachePath = (name) =>
+  join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'skein', name);
+
+/**
+ * Creates one level at a time, because a recursive `mkdirSync` never returns below /proc.
+ * @param {string} path
+ * @returns {boolean} whether the folder exists now
+ */
+export function ensureFolder(path) {
+  if (existsSync(path)) return true;
+  if (dirname(path) === path || !ensureFolder(dirname(path))) return false;
+  try {
+    mkdirSync(path, { mode: 0o700 });
+    return true;
+  } catch (thrown) {
+    return /** @type {NodeJS.ErrnoException} */ (thrown).code === 'EEXIST';
+  }
+}

@@ -1,0 +1,26 @@
+/**
+ * npm's `prepare` script. It builds `dist/` when npm packs this folder, which it also does for an install from a git URL. A plain
+ * `npm install` in a checkout needs no build. This file is JavaScript because it may start on an old Node.
+ */
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { runsSandboxes } from '../bin/node-versions.js';
+import { obtainNode } from '../bin/obtain-node.js';
+
+const root = fileURLToPath(new URL('..', import.meta.url));
+const { npm_command: command = '', npm_config_local_prefix: project = '' } = process.env;
+const installsCheckout = ['ci', 'install', 'update'].includes(command) && `${project}/` === root;
+
+if (!installsCheckout) {
+  const node = runsSandboxes(process.versions.node) ? process.execPath : obtainNode();
+  // The output goes to stderr, because `npm pack` prints the name of the tarball on stdout.
+  const { status } = spawnSync(
+    node,
+    ['--disable-warning=ExperimentalWarning', 'scripts/build.ts'],
+    {
+      cwd: root,
+      stdio: ['ignore', 2, 2],
+    },
+  );
+  process.exit(status ?? 1);
+}

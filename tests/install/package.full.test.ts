@@ -1,0 +1,80 @@
+/** The installed package on a supported Node, in a project that `create-skein` generated. */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { root } from '../support/skein-command.ts';
+import { userMachine } from './user-machine.ts';
+
+const machine = userMachine(26);
+const { run, attempt, write } = machine;
+const installed = join(machine.project, 'node_modules/skein');
+beforeAll(() => machine.create());
+
+it('satisfies publint', async () => {
+  const publint = join(root, 'node_modules/.bin/publint');
+  expect((await run([publint, 'run', '--strict', installed])).stdout).toContain('All good');
+});
+
+it('runs a built-in skill, the generated plan and the generated actor', async () => {
+  const skein = async (...args) => (await run(['npx', 'skein', ...args])).stdout;
+  expect(await skein('--help')).toContain('Usage: skein');
+  const input = ['--input', '{"name":"Ada"}', '--json'];
+  expect(JSON.parse(await skein('run', 'hello', ...input))).toMatchObject({
+    ok: true,
+    value: { greeting: 'Hello, Ada!' },
+  });
+  expect(JSON.parse(await skein('run', 'plans/welcome.yaml', ...input))).toMatchObject({
+    ok: true,
+  });
+  await skein('skills', 'add', 'skills/visits');
+  expect((await skein('actors', 'ask', 'visits', 'ada', 'add')).trim()).toBe('1');
+});
+
+it('loads every entry point by import and by require, and its types compile', async () => {
+  const imports = `
+    import { ActorSystem, startNode } from 'skein';
+    import { SkeinClient } from 'skein/client';
+    import * as plan from 'skein/plan';
+    import * as skill from 'skein/skill';
+    import { testSystem } from 'skein/testing';
+    console.log([ActorSystem, startNode, SkeinClient, testSystem, plan, skill].map((each) => typeof each).join());`;
+  write('entries.ts', imports);
+  expect((await run(['node', 'entries.ts'])).stdout.trim()).toBe(
+    'function,function,function,function,object,object',
+  );
+  const required = await run(['node', '-p', "typeof require('skein').startNode"]);
+  expect(required.stdout.trim()).toBe('function');
+  const strict = ['--noEmit', '--strict', '--module', 'nodenext', '--types', 'node'];
+  await run(['npx', 'tsc', ...strict, '--skipLibCheck', 'entries.ts']);
+});
+
+describe('when a sandbox host cannot start', () => {
+  const loader = join(installed, 'dist/sandbox/isolated-vm/isolated-vm.js');
+  const reason = 'RangeError: the addon is damaged';
+  beforeAll(() => {
+    const intact = fs.readFileSync(loader);
+    fs.writeFileSync(loader, "throw new RangeError('the addon is damaged');");
+    return () => fs.writeFileSync(loader, intact);
+  });
+
+  it.each([
+    ['npx skein run hello'],
+    ['npx skein doctor'],
+    ['npm test'],
+    ['npx skein skills test skills/greeter'],
+    ['npx skein skills test skills/visits'],
+  ])('%s fails with the error of the host', async (command) => {
+    const { code, stdout, stderr } = await attempt(command.split(' '));
+    expect(stdout + stderr).toContain(reason);
+    expect(code).toBe(1);
+  });
+});
+
+it('explains an install that was not built', async () => {
+  const dist = join(installed, 'dist');
+  fs.renameSync(dist, `${dist}.moved`);
+  const { code, stderr } = await attempt(['npx', 'skein', '--help']);
+  fs.renameSync(`${dist}.moved`, dist);
+  expect(stderr).toContain('has not been built');
+  expect(code).toBe(2);
+});
