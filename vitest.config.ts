@@ -3,8 +3,8 @@ import { defineConfig } from 'vitest/config';
 const SEED = 'tests/support/property-seed.ts';
 
 /**
- * One project for each kind of test. `npm test` runs the files named `*.test.ts`, and `npm run test:full` those named `*.full.test.ts`
- * (see `scripts/test.ts`). `long` holds tests of several minutes each. The set-up file of `unit` forbids sockets.
+ * One project for each kind of test. `scripts/test-tiers.ts` divides them between `npm test` and `npm run test:full`. `long` holds tests
+ * of several minutes each. The set-up file of `unit` forbids sockets.
  */
 const project = (name: string, options: object = {}) => ({
   test: {
@@ -15,6 +15,9 @@ const project = (name: string, options: object = {}) => ({
     maxWorkers: 4,
     // Loading the sources again for each file would take longer than most files do.
     isolate: false,
+    // Node runs the sources itself, as it does for users, and its compile cache is shared by all workers.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    tags: [{ name: 'full', description: 'Slow: runs in `npm run test:full`.' }],
     setupFiles: [SEED],
     // These limits catch hangs, and are far above what a busy machine needs.
     testTimeout: 120_000,

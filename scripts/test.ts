@@ -1,89 +1,78 @@
 /**
- * `npm test`: every test project but `long`, then what was skipped, the number of tests of each, and what failed. With `--bare`, programs that Skein
- * can do without are taken for missing, as on a machine with Node, npm and git alone. Other arguments go to Vitest.
+ * `npm test` runs the fast tier and `npm run test:full` the rest (see `test-tiers.ts`). Arguments that start with `tests/` select files
+ * of either tier. `--bare` hides optional programs, as on a machine with only Node, npm and git. Other arguments go to Vitest.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { loadBuiltIns } from '../skills/index.ts';
+import { bundledSources } from './bundle.js';
+import { newestNode } from './newest-node.ts';
 import { root } from './run.ts';
+import { type FileResult, TestReport } from './test-report.ts';
+import { FULL_TAG, fastStages, fullStages, namedStages, type Stage } from './test-tiers.ts';
 
-interface Report {
-  readonly testResults: readonly {
-    readonly name: string;
-    readonly status: string;
-    readonly message: string;
-    readonly assertionResults: readonly {
-      readonly status: string;
-      readonly fullName: string;
-      readonly failureMessages?: readonly string[];
-    }[];
-  }[];
-}
-
-/** What host/find-program.ts and sandbox/launch-tools.ts look for. */
+/** What `host/find-program.ts`, `sandbox/launch-tools.ts` and the tests look for. */
 const OPTIONAL_PROGRAMS =
-  'apt-get,bwrap,chromium,hledger,ipfs,nats-server,nice,prlimit,prometheus,promtool,setpriv,unshare';
-const isBare = process.argv.includes('--bare');
+  'apt-get,bwrap,chromium,ffmpeg,hledger,ipfs,nats-server,nice,prlimit,prometheus,promtool,setpriv,unshare';
+const VITEST = join(root, 'node_modules/vitest/vitest.mjs');
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-test-'));
-const file = join(folder, 'report.json');
-const own = process.argv.slice(2).filter((arg) => arg !== '--bare');
-const args = [
-  'run',
-  '--reporter=default',
-  '--reporter=json',
-  `--outputFile.json=${file}`,
-  ...(own.some((arg) => arg.startsWith('--project')) ? [] : ['--project=!long']),
-  ...own,
-];
+const args = process.argv.slice(2);
+const filters = args.filter((arg) => arg.startsWith('tests/'));
+const vitestArgs = args.filter((arg) => !['--bare', '--full', ...filters].includes(arg));
 const env = {
   ...process.env,
-  ...(isBare ? { SKEIN_HIDDEN_PROGRAMS: OPTIONAL_PROGRAMS } : {}),
-  // Nodes and commands that tests start compile the same sources.
+  ...(args.includes('--bare') ? { SKEIN_HIDDEN_PROGRAMS: OPTIONAL_PROGRAMS } : {}),
+  // Workers, and the nodes and commands that they start, all compile the same sources.
   NODE_COMPILE_CACHE: join(root, 'node_modules/.cache/compiled'),
 };
-// Nodes of tests find their skills built: some may start no process for that.
-await loadBuiltIns();
-const { status } = spawnSync('vitest', args, { cwd: root, stdio: 'inherit', env });
-const report = JSON.parse(readFileSync(file, 'utf8')) as Report;
-rmSync(folder, { recursive: true });
+const report = new TestReport();
 
-type Counts = Record<'passed' | 'failed' | 'skipped', number>;
-const none = (): Counts => ({ passed: 0, failed: 0, skipped: 0 });
-const counts = new Map<string, Counts>();
-const total = none();
-const skipped: string[] = [];
-const failed: string[] = [];
-for (const { name, status, message, assertionResults } of report.testResults) {
-  const [, path = name, project = 'other'] = /\/(tests\/([^/]+)\/.*)/.exec(name) ?? [];
-  const count = counts.get(project) ?? none();
-  counts.set(project, count);
-  for (const test of assertionResults) {
-    const outcome = (['passed', 'failed'] as const).find((each) => each === test.status);
-    count[outcome ?? 'skipped']++;
-    total[outcome ?? 'skipped']++;
-    if (!outcome) skipped.push(`  ${path}: ${test.fullName}`);
-    if (outcome === 'failed')
-      failed.push(`  ${path}: ${test.fullName}`, indented(test.failureMessages ?? []));
+/** @returns whether it passed */
+function runStage({ title, files, isTagged, nodeMajor }: Stage): boolean {
+  process.stdout.write(`\n== ${title}: ${files.length} files\n`);
+  if (files.length === 0) return false;
+  const node = nodeMajor === undefined ? undefined : newestNode(nodeMajor);
+  const binary = node?.file ?? process.execPath;
+  const folder = mkdtempSync(join(tmpdir(), 'skein-test-'));
+  const output = join(folder, 'report.json');
+  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${output}`];
+  const tags = isTagged === undefined ? [] : [`--tags-filter=${isTagged ? '' : '!'}${FULL_TAG}`];
+  const { status } = spawnSync(
+    binary,
+    [VITEST, 'run', ...files, ...reporters, ...tags, ...vitestArgs],
+    {
+      cwd: root,
+      stdio: 'inherit',
+      env: { ...env, PATH: [dirname(binary), process.env.PATH].join(delimiter) },
+    },
+  );
+  const results: readonly FileResult[] = existsSync(output)
+    ? JSON.parse(readFileSync(output, 'utf8')).testResults
+    : [];
+  rmSync(folder, { recursive: true });
+  for (const result of results) {
+    // Vitest reports the tests of the other tier as skipped.
+    const assertionResults = result.assertionResults.filter(
+      ({ tags = [] }) => isTagged === undefined || tags.includes(FULL_TAG) === isTagged,
+    );
+    report.add({ ...result, assertionResults }, node && `Node ${node.version}`);
   }
-  if (status === 'failed' && !assertionResults.some((test) => test.status === 'failed'))
-    failed.push(`  ${path}: before or after its tests; FAIL above says why ${message}`.trimEnd());
+  return status === 0;
 }
-/** So much of each message that the end of a long output still says what went wrong. */
-function indented(messages: readonly string[]): string {
-  return messages
-    .flatMap((message) => message.split('\n').filter((line) => !line.includes('/node_modules/')))
-    .slice(0, 20)
-    .map((line) => `      ${line.slice(0, 200)}`)
-    .join('\n');
+
+function chosenStages(): readonly Stage[] {
+  if (filters.length > 0) return namedStages(filters);
+  return args.includes('--full') ? fullStages() : fastStages();
 }
-const said = ({ passed, failed, skipped }: Counts): string =>
-  `${String(passed).padStart(5)} passed ${String(failed).padStart(4)} failed ${String(skipped).padStart(4)} skipped`;
-if (skipped.length > 0) process.stdout.write(`skipped:\n${skipped.join('\n')}\n`);
-for (const [project, count] of [...counts].sort())
-  process.stdout.write(`${project.padEnd(12)} ${said(count)}\n`);
-if (failed.length > 0) process.stdout.write(`failed:\n${failed.join('\n')}\n`);
-process.stdout.write(`${'all'.padEnd(12)} ${said(total)}\n`);
-process.exit(status ?? 1);
+
+const startMs = performance.now();
+// Both are built once here, instead of by every worker at the same time.
+await loadBuiltIns();
+await bundledSources();
+const failedStages = chosenStages().filter((stage) => !runStage(stage));
+const seconds = Math.round((performance.now() - startMs) / 1_000);
+process.stdout.write(`\n${report}  in ${seconds} s\n`);
+for (const { title } of failedStages) process.stdout.write(`failed stage: ${title}\n`);
+process.exit(failedStages.length === 0 ? 0 : 1);

@@ -1,36 +1,10 @@
-/** Plans in TypeScript: what they become, and what does not compile. */
+/** Plans in TypeScript: what they become. `tests/types` shows what does not compile. */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { path, plan } from '../../../plan.ts';
 import { checkPlan } from '../../../runtime/plan-file.ts';
-
-type Price = (
-  input: { item: string },
-  ctx: never,
-) => Promise<{ price: number; shops: { name: string }[] }>;
-type Order = (input: { shop: string; amount: number; note?: string }) => Promise<{ id: string }>;
-
-const order = plan('order', {
-  input: { items: ['tea', 'milk'] },
-  budget: { attempts: 9 },
-  steps: ({ input, step, each }) => {
-    const tea = step<Price>(
-      'tea',
-      './price',
-      { item: input.items[0] ?? 'tea' },
-      { retry: { attempts: 3 } },
-    );
-    const all = each<Price, string>('all', './price', input.items, (item) => ({ item }), {
-      inFlight: 2,
-    });
-    const bought = step<Order>(
-      'buy',
-      './order',
-      { shop: tea.shops[0]?.name ?? '', amount: tea.price, note: `for ${tea.price}` },
-      { when: `${path(tea.price)} < 10`, needs: ['all'] },
-    );
-    return { id: bought.id, prices: all };
-  },
-});
+import { ROOT } from '../../support/sources.ts';
+import { order, wrong } from '../../types/typed-plans.ts';
 
 it('is the plan that YAML would say', () => {
   expect(order).toEqual({
@@ -56,18 +30,9 @@ it('is the plan that YAML would say', () => {
   expect(checkPlan(order)).toMatchObject({ ok: true });
 });
 
-it('does not compile what does not fit the skill', () => {
-  const wrong = plan('wrong', {
-    steps: ({ step }) => {
-      // @ts-expect-error: a number is no text
-      const tea = step<Price>('tea', './price', { item: 7 });
-      // @ts-expect-error: a price has no currency
-      const { currency } = tea;
-      // @ts-expect-error: an order has an amount
-      step<Order>('buy', './order', { shop: 'corner' });
-      // @ts-expect-error: the price is a number, and a shop is a text
-      return step<Order>('again', './order', { shop: tea.price, amount: currency });
-    },
-  });
+it('compiles the right plan, and none of the wrong steps', () => {
+  const tsc = join(ROOT, 'node_modules/.bin/tsc');
+  const { status, stdout } = spawnSync(tsc, ['-p', 'tests/types'], { cwd: ROOT, encoding: 'utf8' });
+  expect({ status, stdout }).toEqual({ status: 0, stdout: '' });
   expect(wrong.steps).toHaveLength(3);
 });
