@@ -8,21 +8,34 @@ import { dropNo } from './flags.ts';
 export async function main(args: readonly string[]): Promise<void> {
   let command = '';
   outliveReaders(() => STAYING.includes(command));
-  dropNo(process.env);
-  const isJson = args.includes('--json') || process.env.SKEIN_JSON !== undefined;
-  try {
-    const program = await buildProgram();
-    program.hook('preSubcommand', (_program, chosen) => {
-      command = chosen.name();
-    });
-    if (args[0] === 'complete') (await import('./completion.ts')).addComplete(program);
-    await program.parseAsync([...args], { from: 'user' });
-  } catch (thrown) {
-    process.exitCode = await exitCodeOf(thrown, isJson);
-  }
+  process.exitCode = await runCommandLine(args, (name) => {
+    command = name;
+  });
   if (typeof process.exitCode !== 'number') return;
   await written();
   process.exit(process.exitCode);
+}
+
+/** Runs one command without ending the process. `onCommand` is told its name. @returns the exit code, if the command gave one */
+export async function runCommandLine(
+  args: readonly string[],
+  onCommand?: (name: string) => void,
+): Promise<number | undefined> {
+  dropNo(process.env);
+  const isJson = args.includes('--json') || process.env.SKEIN_JSON !== undefined;
+  const before = process.exitCode;
+  try {
+    const program = await buildProgram();
+    program.hook('preSubcommand', (_program, chosen) => onCommand?.(chosen.name()));
+    if (args[0] === 'complete') (await import('./completion.ts')).addComplete(program);
+    await program.parseAsync([...args], { from: 'user' });
+    // Commands report their result as the exit code of the process.
+    return typeof process.exitCode === 'number' ? process.exitCode : undefined;
+  } catch (thrown) {
+    return await exitCodeOf(thrown, isJson);
+  } finally {
+    process.exitCode = before;
+  }
 }
 
 /** Says what was thrown, but for what commander has said of a wrong command line. */

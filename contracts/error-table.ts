@@ -341,7 +341,7 @@ export const ERROR_TABLE = {
   ),
   SANDBOX_UNAVAILABLE: sandboxFault<{ reason: string }>(
     (d) => `no sandbox host is available: ${d.reason}`,
-    'Wait for running work to end, or allow more hosts.',
+    'If a host failed to start, run `skein doctor`. Otherwise wait for running work to finish, or allow more hosts.',
   ),
   SANDBOX_UNSUPPORTED: row(
     'sandbox',
@@ -350,7 +350,7 @@ export const ERROR_TABLE = {
     'final',
   )<{ reason: string }>(
     (d) => `the sandbox cannot be trusted on this machine: ${d.reason}`,
-    'Install isolated-vm 7.0.1 or newer for this Node version; Skein does not run skills without it.',
+    'Use a supported Node and an intact install of Skein (docs/install.md); `skein doctor` names what is missing.',
   ),
   SANDBOX_LEVEL_UNREACHED: row(
     'sandbox',
