@@ -32,7 +32,7 @@ import type {
   SkeinNode,
 } from '../runtime/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../sandbox/index.ts';
-import { loadSkillPackage, PromotionSchema } from '../skills/index.ts';
+import { PromotionSchema, packageToHold } from '../skills/index.ts';
 import type { Order } from '../store/index.ts';
 import type { ControlRun } from './control-client.ts';
 import {
@@ -311,7 +311,7 @@ export const ROUTES: readonly Route[] = [
   get('/v1/skills/:name', { node: (node, { name }) => node.describe(name), group: anyNode }),
   post('/v1/skills', closed({ folder: text() }), {
     node: async (node, { body }) => {
-      const skill = await loadSkillPackage(body.folder);
+      const skill = await packageToHold(body.folder, node.skills());
       return skill.ok ? node.register(skill.value) : skill;
     },
     group: everyNode,

@@ -73,6 +73,7 @@ export async function runCommand(
     const plan = { plan: asked.plan as Plan, file: target, input: request.value.input };
     const agreed = await agreeToPlan(plan, options.yes ?? false);
     if (!agreed.ok) return reportError(agreed.error, options.json);
+    await warnOfUnreadInput(plan.plan, request.value.input, options);
   }
   const allowed = await withGrants(request.value, options);
   if (!allowed.ok) return reportError(allowed.error, options.json);
@@ -109,6 +110,17 @@ export async function runCommand(
     );
   // Who names files, as to `cat`, is told by the exit code that one was not read; a plan has allowed it.
   return missing > 0 && asked.kind === 'plan' && asked.folder === undefined ? 1 : code;
+}
+
+/** The node logs it too, but the person who typed the name reads this terminal. */
+async function warnOfUnreadInput(
+  plan: Plan,
+  input: Json | undefined,
+  { quiet }: RunOptions,
+): Promise<void> {
+  if (quiet || input === undefined) return;
+  const warning = (await import('../runtime/index.ts')).unreadInputWarning(plan, input);
+  if (warning !== undefined) printNote(`warning: ${warning}`);
 }
 
 /** A skill by itself has nobody else to grant it something: what it asks for it gets when the user agrees, and otherwise nothing. */

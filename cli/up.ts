@@ -86,13 +86,14 @@ export async function upCommand(given: UpOptions): Promise<number> {
   if (options.nodes !== undefined || options.file !== undefined)
     return upGroupCommand(options, kept, last.value?.nodes ?? []);
   const settings = { ...kept, ...settingsAmong(options) };
-  const { cluster, nats, directHost, join } = settings;
+  const { cluster, nats, directHost, join, trustedKeys } = settings;
   const timeline = new Timeline('up', options);
   const started = await startLocalNode({
     dataDir: options.data,
     settings,
     // Any of these is enough to be in a cluster, and a directory that is in one stays there.
-    isMember: [cluster, nats, directHost, join].some(Boolean) || isInCluster(options.data),
+    isMember:
+      [cluster, nats, directHost, join, trustedKeys].some(Boolean) || isInCluster(options.data),
     endsByInterrupt: true,
     keepsRules: true,
     log: {

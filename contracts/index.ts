@@ -40,7 +40,27 @@ export {
   type RecordedEvent,
 } from './journal.ts';
 export { keepNewest } from './keep-newest.ts';
+export {
+  assertKnownOptions,
+  knownOptions,
+  type OptionCheck,
+  type OptionNames,
+  optionsOfEach,
+  optionsOfSchema,
+  SETTING_OPTIONS,
+  unknownOption,
+} from './known-options.ts';
 export type { LedgerRule } from './ledger-errors.ts';
+export {
+  groupSettingsOf,
+  LEGACY_GROUP_NAMES,
+  LEGACY_NODE_NAMES,
+  type LegacyGroupOptions,
+  type LegacyNodeFields,
+  LIMIT_SETTINGS,
+  nodeSettingsOf,
+  withLegacyFields,
+} from './legacy-forms.ts';
 export { LIMITS } from './limits.ts';
 export { nearest } from './nearest.ts';
 export {

@@ -365,6 +365,12 @@ const SETTINGS = {
     yes,
     'set a damaged journal aside and keep what came before the damage',
   ),
+  trustedKeys: setting(
+    'start',
+    '--trusted-key <key...>',
+    listOf(anyText),
+    'let in only these nodes, by the keys that their status shows; nodes that name each other need no invitation',
+  ),
   memberKeys: setting('start', '--member-keys <file>', file, 'the list that its group keeps', {
     isHidden: true,
   }),

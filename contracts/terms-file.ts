@@ -22,7 +22,7 @@ export const PriceSchema = Type.Object(
   closed,
 );
 
-const TermsSchema = Type.Object(
+export const TermsSchema = Type.Object(
   {
     audit: Type.Optional(
       Type.Object(

@@ -26,7 +26,7 @@ export const COHORTS_FILE = 'cohorts.yaml';
 const SEEN_FILE = 'cohorts.json';
 
 const nodes = Type.Integer({ minimum: 1, maximum: 1_000 });
-const CohortsSchema = Type.Object(
+export const CohortsSchema = Type.Object(
   {
     cohorts: Type.Array(
       Type.Object(

@@ -13,6 +13,7 @@ import {
   DEFAULT_TENANT,
   failure,
   type Json,
+  type Log,
   type Plan,
   type Result,
   type RunId,
@@ -26,7 +27,13 @@ import { loadSkillPackage, type SkillRegistry } from '../skills/index.ts';
 import type { Forwarder } from './federation/forwarder.ts';
 import { standInFor, withPeers } from './federation/placement.ts';
 import { certainFault } from './foresight.ts';
-import { checkPlan, inputFault, mergeInput, readPlan } from './plan-file.ts';
+import {
+  checkPlan,
+  mergeInput,
+  missingInputFault,
+  readPlan,
+  unreadInputWarning,
+} from './plan-file.ts';
 import { withSubPlans } from './sub-plans.ts';
 
 /** What is to be run, with which input and under which ceiling. */
@@ -54,6 +61,8 @@ export interface ExecuteRequest {
 /** What a request is prepared by. */
 export interface PrepareParts {
   readonly registry: SkillRegistry;
+  /** Its log gets warnings about the request. */
+  readonly system?: { readonly log: Log };
   /** The operator's ceiling over every run. */
   readonly policy: Ceiling | undefined;
   /** The operator's policy decides about what a run without grants asks for. Default: it gets none. */
@@ -75,6 +84,8 @@ export async function prepare(
   const { target, profile, grants, origin, tenant = DEFAULT_TENANT } = request;
   const read = soundPlanOf(request);
   if (!read.ok) return read;
+  const unread = unreadInputWarning(read.value, request.input);
+  if (unread !== undefined) parts.system?.log.warn(unread);
   const folder = baseOf(target);
   const flat = await withSubPlans(read.value, folder);
   if (!flat.ok) return flat;
@@ -158,7 +169,7 @@ function soundPlanOf(request: ExecuteRequest): Result<Plan> {
   const read = planOf(request);
   if (!read.ok) return read;
   const plan = read.value;
-  const wrong = inputFault(plan, mergeInput(plan.input, request.input), request.input);
+  const wrong = missingInputFault(plan, request.input);
   return wrong ? failure('INPUT_INVALID', { of: `plan ${plan.plan}`, ...wrong }) : read;
 }
 

@@ -91,6 +91,7 @@ export {
   type GroupStatus,
   type RedeployRequest,
 } from './operator/group-operator.ts';
+export { equalNodes, type StartGroupOptions } from './operator/group-options.ts';
 export {
   dataDirsIn,
   type Nuked,
@@ -112,18 +113,13 @@ export {
   levelOf,
   prometheusRules,
 } from './operator/service-levels.ts';
-export {
-  equalNodes,
-  type RunningGroup,
-  type StartGroupOptions,
-  startNodeGroup,
-} from './operator/start-group.ts';
+export { type RunningGroup, startNodeGroup } from './operator/start-group.ts';
 export {
   readTenants,
   type Tenant,
   TenantTerms,
 } from './operator/tenants-file.ts';
-export { checkPlan, mergeInput, readPlan } from './plan-file.ts';
+export { checkPlan, mergeInput, readPlan, unreadInputWarning } from './plan-file.ts';
 export { type Goal, planFor, unplannedWords } from './planner.ts';
 export { type AuditEntry, decisionIn } from './policy/audit-log.ts';
 export { type AuditSummary, addSummaries } from './policy/audit-summary.ts';

@@ -28,6 +28,11 @@ export interface ClusterMembership {
   /** Address of this machine on which peers of other machines may dial; without it only those of this machine do. */
   readonly directHost?: string;
   /**
+   * Public keys of the only other nodes that are let in, as the status of each shows its own. Nodes that name each other need no invitation.
+   * It cannot be combined with `join` or `memberKeysFile`.
+   */
+  readonly trustedKeys?: readonly string[];
+  /**
    * The list of members that the node's group keeps, a file. Default: the node keeps its own, `member-keys` in its data directory, and
    * exchanges it with the others.
    */

@@ -8,6 +8,7 @@ import {
   type Result,
   settingOf,
   success,
+  unknownOption,
 } from '../contracts/index.ts';
 import { checkTerms } from '../contracts/schemas.ts';
 import { VERSION } from '../host/index.ts';
@@ -26,6 +27,7 @@ import { keyValueOfCluster } from './cluster-key-value.ts';
 import { inheritOrders } from './halt/kin-orders.ts';
 import { damageIn } from './journal-health.ts';
 import type { NodeSecret } from './node-key-file.ts';
+import { START_NODE_OPTIONS } from './node-option-names.ts';
 import type { NodeOptions } from './node-options.ts';
 import { type NodePorts, realNode } from './node-ports.ts';
 import { NodeSkills } from './node-skills.ts';
@@ -66,6 +68,13 @@ function wrongFigure(options: NodeOptions): Result<never> | undefined {
     const found = 'something else';
     return failure('ARGUMENT_INVALID', { argument: 'store', found, expected: takes });
   }
+  const { trustedKeys, join, memberKeysFile } = options.cluster ?? {};
+  if (trustedKeys && (join ?? memberKeysFile) !== undefined)
+    return failure('ARGUMENT_INVALID', {
+      argument: 'trustedKeys',
+      found: `it together with ${join === undefined ? 'memberKeysFile' : 'an invitation'}`,
+      expected: 'only one of them: each decides who is a member',
+    });
   const terms = options.terms && checkTerms(options.terms);
   return terms?.ok === false
     ? failure('CONFIG_INVALID', { file: 'terms', ...terms.mismatch })
@@ -93,6 +102,8 @@ export async function startNode(
   options: NodeOptions,
   ports: NodePorts = realNode,
 ): Promise<Result<SkeinNode>> {
+  const unknown = unknownOption('startNode', START_NODE_OPTIONS, options);
+  if (unknown) return unknown;
   // A simulated node may do without worker threads.
   const wrong = ports === realNode ? wrongFigure(options) : undefined;
   if (wrong) return wrong;

@@ -164,6 +164,7 @@ export async function openCluster(
   const way = await openWayIn({
     ...{ dataDir: folder, keySeed, nodes: [nodeLine(keySeed)], sharesDevice, ...nats },
     ...{ cluster: name, natsUrl, join: invitation, replicas: virtual?.replicas, log },
+    trustedKeys: cluster.trustedKeys,
   });
   if (!way.ok) {
     await remove();

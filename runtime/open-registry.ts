@@ -4,8 +4,8 @@ import type { Result } from '../contracts/index.ts';
 import {
   folderPackageStore,
   loadBuiltIns,
-  loadSkillPackage,
   memoryPackageStore,
+  packageToHold,
   type RegistryTrust,
   SkillRegistry,
 } from '../skills/index.ts';
@@ -30,9 +30,9 @@ export async function openRegistry(
   if (!registry.ok) return registry;
   const loaded = [
     ...(await loadBuiltIns()).map((skill) => ['built-in', skill] as const),
-    ...(await Promise.all(folders.map((folder) => loadSkillPackage(folder)))).map(
-      (skill, at) => [{ folder: folders[at] ?? '' }, skill] as const,
-    ),
+    ...(
+      await Promise.all(folders.map((folder) => packageToHold(folder, registry.value.list())))
+    ).map((skill, at) => [{ folder: folders[at] ?? '' }, skill] as const),
   ];
   for (const [origin, skill] of loaded) {
     const added = skill.ok ? registry.value.hold(skill.value, origin) : skill;

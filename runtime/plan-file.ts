@@ -20,6 +20,7 @@ import {
   type Mismatch,
   nearest,
   type Plan,
+  preview,
   type Result,
   type Step,
   success,
@@ -285,6 +286,27 @@ export function inputFault(plan: Plan, input: Json, given: Json | undefined): Mi
   if (missing === undefined) return undefined;
   const found = `no ${missing.slice(0, 100)}, which the plan reads`;
   return { pointer: '/', found, expected: 'it in `input:` of the plan, or with --input' };
+}
+
+/** Input names that the plan does not read are a warning, provided that it gets every name that it does read. */
+export function missingInputFault(plan: Plan, given: Json | undefined): Mismatch | undefined {
+  const input = mergeInput(plan.input, given);
+  return inputFault(plan, input, undefined) && inputFault(plan, input, given);
+}
+
+/** A sentence about the input names that the plan does not read; undefined when it reads them all. */
+export function unreadInputWarning(plan: Plan, given: Json | undefined): string | undefined {
+  const read = namesRead(plan);
+  if (!read || !isRecord(given)) return undefined;
+  const known = new Set([...read, ...Object.keys(Object(plan.input))]);
+  const unread = Object.keys(given).filter((name) => !known.has(name));
+  if (unread.length === 0) return undefined;
+  const shown = unread.slice(0, IDS_SHOWN).map((name) => {
+    const near = nearest(name, known);
+    return `${preview(name)}${near === undefined ? '' : ` (did you mean ${near}?)`}`;
+  });
+  const more = unread.length > IDS_SHOWN ? ` and ${unread.length - IDS_SHOWN} more` : '';
+  return `Plan ${plan.plan} does not read the input ${shown.join(', ')}${more}.`;
 }
 
 const oneOf = (names: readonly string[]): string =>

@@ -83,6 +83,7 @@ export const membershipOf = (settings: Settings): ClusterMembership => ({
   natsCredsFile: settings.natsCreds,
   natsCaFile: settings.natsCa,
   directHost: settings.directHost,
+  trustedKeys: settings.trustedKeys,
   memberKeysFile: settings.memberKeys,
   controlLeaseMs: settings.controlLease,
   auditPercent: settings.audit,

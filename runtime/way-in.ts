@@ -16,6 +16,8 @@ import { type ClusterPlace, keepPlace, PLACE_FILE, placeOf, readPlace } from './
 import { ALL_MEMBERS, type Invitation, OWN_LIST, readInvitation, ticketOf } from './invitation.ts';
 import { nodeDirsIn } from './last-start.ts';
 import { ownServer } from './operator/own-nats.ts';
+import { listTrustedKeys } from './trusted-keys.ts';
+import { agreeOnSecret } from './trusted-secret.ts';
 
 export interface WayInOptions {
   readonly dataDir: string;
@@ -28,6 +30,8 @@ export interface WayInOptions {
   readonly natsCredsFile?: string;
   readonly natsCaFile?: string;
   readonly replicas?: number;
+  /** Public keys of the only other nodes that are members. */
+  readonly trustedKeys?: readonly string[] | undefined;
   /** Whoever invites may be told salted hashes of this machine and its network. */
   readonly sharesDevice?: boolean;
   /** The secret of the key of the group, or of the node that is by itself. */
@@ -57,7 +61,8 @@ export const nodeLine = (keySeed: Uint8Array, name?: string): Pick<MemberLine, '
  * NATS_CREDENTIALS_UNUSABLE.
  */
 export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
-  const { dataDir, keySeed, replicas, nodes, log } = options;
+  const { dataDir, keySeed, replicas, nodes, trustedKeys, log } = options;
+  const trusting = trustedKeys && { dataDir, keySeed, trustedKeys, replicas, log };
   const invitation = options.join === undefined ? success(undefined) : readInvitation(options.join);
   if (!invitation.ok) return invitation;
   const before = placeBefore(dataDir);
@@ -70,6 +75,8 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
   );
   const kept = placeOf(dataDir, cluster, realPorts.random);
   if (!kept.ok) return kept;
+  const listed = trusting ? listTrustedKeys(trusting) : success(undefined);
+  if (!listed.ok) return listed;
   const opened = ClusterMembers.open(
     {
       ...{ dataDir, cluster, keySeed, log, ports: realPorts },
@@ -102,7 +109,8 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
   const isKnown = place.nats !== undefined && place.nats === before.value?.nats;
   const guest = { nodes: nodes.length, sharesDevice: options.sharesDevice ?? false };
   const entering = { dataDir, access, invitation: invitation.value, isKnown, guest };
-  const entered = await enter(members, place, entering);
+  let entered = await enter(members, place, entering);
+  if (entered.ok && trusting) entered = await agreeOnSecret(trusting, access);
   if (!entered.ok) {
     await close();
     // Else the next start, without the invitation, would begin a cluster of the same name.

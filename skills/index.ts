@@ -40,3 +40,4 @@ export {
   placeOf,
   readManifest,
 } from './skill-package.ts';
+export { packageToHold } from './unbundled-source.ts';

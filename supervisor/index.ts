@@ -5,6 +5,7 @@ export {
   type DownNode,
   type DrainReport,
   type FromNode,
+  type GivenNode,
   type GroupEvent,
   type GroupNode,
   lineOf,
@@ -18,10 +19,11 @@ export {
   type RolloutStep,
   readToNode,
   rollOut,
+  type ShownNode,
   type ToNode,
 } from './node-group/index.ts';
 export { judgeRestart, type RestartIntensity } from './restart-intensity.ts';
-export { affectedBy, type RestartScope, type Strategy } from './strategy.ts';
+export { affectedBy, type RestartScope, STRATEGY_OPTIONS, type Strategy } from './strategy.ts';
 export { type SupervisorReport, supervisor } from './supervisor.ts';
 export { onControl, postControl } from './thread-control.ts';
 export { ThreadGroup } from './thread-group.ts';

@@ -1,5 +1,5 @@
 /** What a supervisor does about a failure: which directive for which reason, and which children it touches. */
-import type { Directive, ExitReason } from '../contracts/index.ts';
+import { type Directive, type ExitReason, knownOptions } from '../contracts/index.ts';
 import type { Backoff } from '../transport/index.ts';
 import type { RestartIntensity } from './restart-intensity.ts';
 
@@ -17,6 +17,15 @@ export interface Strategy {
   /** When the intensity is exceeded: pass the failure up, or stop the child and go on without it. Default: escalate. */
   readonly whenExhausted?: 'escalate' | 'stop';
 }
+
+/** Finds an unknown option in a `Strategy`. */
+export const STRATEGY_OPTIONS = knownOptions<Strategy>({
+  scope: true,
+  intensity: knownOptions<RestartIntensity>({ maxRestarts: true, windowMs: true }),
+  decide: true,
+  backoff: knownOptions<Backoff>({ minMs: true, maxMs: true, jitterRatio: true }),
+  whenExhausted: true,
+});
 
 export const DEFAULT_STRATEGY: Strategy = {
   scope: 'one-for-one',

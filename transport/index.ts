@@ -55,6 +55,7 @@ export {
   SEED_BYTES,
   SIGNATURE_BYTES,
 } from './node-key.ts';
+export { pairSecret } from './pair-secret.ts';
 export {
   type Envelope,
   newEnvelope,

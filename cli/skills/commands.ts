@@ -78,6 +78,13 @@ export function addPackages(skills: Command): void {
         (await testing()).testCommand(folders, options),
       ),
     );
+  add(skills, 'dev', 'test a folder again at each save, until Ctrl-C; `skein dev` also runs it')
+    .argument('[folder]', 'folder with skill.json', '.')
+    .action(
+      does(async (options, folder: string) =>
+        (await import('./watch.ts')).watchCommand(folder, options),
+      ),
+    );
   add(skills, 'types', 'write skill-types.d.ts from skill.json')
     .argument('[folder]', 'folder with skill.json', '.')
     .action(

@@ -46,7 +46,7 @@ const PeerSchema = Type.Object(
   },
   closed,
 );
-const PeersSchema = Type.Object(
+export const PeersSchema = Type.Object(
   {
     name: Type.String({ minLength: 1, maxLength: 64 }),
     offers: names('Skills that peers may have run here; default: none.'),

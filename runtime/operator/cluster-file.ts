@@ -6,18 +6,39 @@ import Type, { type Static } from 'typebox';
 import {
   checker,
   closed,
+  type LegacyNodeFields,
+  LIMIT_SETTINGS,
   LIMITS,
   type Mismatch,
+  nodeSettingsOf,
   preview,
   type Result,
   type Settings,
+  type SkeinError,
   settingsIn,
   settingsOf,
   success,
+  valueIn,
 } from '../../contracts/index.ts';
 import { nodeOptionsOf, settingFields } from '../settings.ts';
 import { readConfig } from './config-file.ts';
-import type { WantedNode } from './start-group.ts';
+import type { WantedNode } from './group-options.ts';
+
+const NODE_FIELDS = settingFields('rules', 'node');
+
+/** The earlier form of some of a group's settings. */
+const LimitsSchema = Type.Object(
+  {
+    ...Object.fromEntries(
+      Object.entries(LIMIT_SETTINGS).map(([name, setting]) => [
+        name,
+        NODE_FIELDS[setting] as Type.TSchema,
+      ]),
+    ),
+    controlLeaseMs: Type.Optional(Type.Integer({ minimum: 0, maximum: 999_999 })),
+  },
+  closed,
+);
 
 const GroupSchema = Type.Object(
   {
@@ -27,7 +48,8 @@ const GroupSchema = Type.Object(
       examples: ['workers'],
     }),
     count: Type.Integer({ minimum: 1, maximum: LIMITS.groupNodes }),
-    ...settingFields('rules', 'node'),
+    ...NODE_FIELDS,
+    limits: Type.Optional(Type.Unsafe<LegacyNodeFields['limits']>(LimitsSchema)),
     version: Type.Optional(
       Type.String({
         description: 'Versions of Skein that the group is written for: ">=0.1 <0.3".',
@@ -37,7 +59,7 @@ const GroupSchema = Type.Object(
   closed,
 );
 
-const ClusterFileSchema = Type.Object(
+export const ClusterFileSchema = Type.Object(
   {
     ...settingFields('rules', 'node', 'cluster'),
     nats: Type.Optional(
@@ -63,15 +85,15 @@ const checkSchema = checker(ClusterFileSchema);
 
 /** `version`: of this build. Failures: FILE_UNREADABLE, CONFIG_INVALID with the line and the pointer, in this file or in a policy. */
 export async function readClusterFile(file: string, version: string): Promise<Result<ClusterPlan>> {
+  const folder = dirname(resolve(file));
   const document = await readConfig(file, (value) => {
     const checked = checkSchema(value);
     if (!checked.ok) return checked;
-    const mismatch = faultOf(checked.value, version);
+    const mismatch = faultOf(checked.value, version, folder);
     return mismatch ? { ok: false, mismatch } : checked;
   });
   if (!document.ok) return document;
   const { groups } = document.value;
-  const folder = dirname(resolve(file));
   const settings = settingsIn(document.value, folder, 'rules', 'node', 'cluster');
   const nodes = groups.flatMap((group) => nodesOf(group, settings, folder));
   // The nodes of a group share their settings.
@@ -91,7 +113,7 @@ function nodesOf(
   const { name, count } = group;
   const settings = {
     ...settingsOf(ofAll, 'rules', 'node'),
-    ...settingsIn(group, folder, 'rules', 'node'),
+    ...valueIn(ownSettingsOf(group, folder)),
   };
   return Array.from({ length: count }, (_, at) => ({
     name: `${name}-${at + 1}`,
@@ -100,8 +122,25 @@ function nodesOf(
   }));
 }
 
+const ownSettingsOf = (group: ClusterFile['groups'][number], folder: string): Result<Settings> =>
+  nodeSettingsOf(
+    { limits: group.limits, settings: settingsIn(group, folder, 'rules', 'node') },
+    folder,
+  );
+
+/** `limits` and a key of the group give one setting two values. */
+function conflictAt(pointer: string, { details }: SkeinError): Mismatch {
+  const { argument, found, expected } = details as Mismatch & { readonly argument: string };
+  const inFile = (text: string): string => text.replace('settings.', '');
+  return {
+    pointer: `${pointer}/${argument.replace('.', '/')}`,
+    found: inFile(found),
+    expected: inFile(expected),
+  };
+}
+
 /** What the schema cannot say. */
-function faultOf({ groups }: ClusterFile, version: string): Mismatch | undefined {
+function faultOf({ groups }: ClusterFile, version: string, folder: string): Mismatch | undefined {
   const names = groups.map(({ name }) => name);
   let count = 0;
   for (const [at, group] of groups.entries()) {
@@ -115,6 +154,8 @@ function faultOf({ groups }: ClusterFile, version: string): Mismatch | undefined
       const expected = `at most ${LIMITS.groupNodes}`;
       return { pointer: `${pointer}/count`, found: `${count} nodes in all`, expected };
     }
+    const own = ownSettingsOf(group, folder);
+    if (!own.ok) return conflictAt(pointer, own.error);
     const fault = versionFault(group.version, version);
     if (fault) return { pointer: `${pointer}/version`, ...fault };
   }

@@ -16,7 +16,8 @@ import { keepLastStart, readLastStart } from '../last-start.ts';
 import { NATS_AWAY } from '../readiness.ts';
 import { nodeOptionsOf } from '../settings.ts';
 import { type ClusterPlan, readClusterFile } from './cluster-file.ts';
-import type { RunningGroup, WantedNode } from './start-group.ts';
+import type { WantedNode } from './group-options.ts';
+import type { RunningGroup } from './start-group.ts';
 
 /** A group of nodes as `skein status` shows it. */
 export interface GroupStatus {

@@ -4,6 +4,7 @@ import { basename, join, resolve } from 'node:path';
 import {
   commandLineOf,
   failure,
+  type LogLevel,
   type Ports,
   type ProcessHandle,
   type ProcessSpec,
@@ -12,6 +13,8 @@ import {
   reasonOf,
   type Settings,
   success,
+  valueIn,
+  withLegacyFields,
 } from '../../contracts/index.ts';
 import {
   notedIn,
@@ -25,8 +28,8 @@ import { isInUse } from '../../store/index.ts';
 import {
   lineOf as messageLine,
   NodeGroup,
-  type NodeGroupOptions,
   type NodeSettings,
+  type ShownNode,
 } from '../../supervisor/index.ts';
 import { createLog, LOG_FOLDER } from '../../telemetry/index.ts';
 import { type MemberLine, type SlowConsumerCount, withoutPassword } from '../../transport/index.ts';
@@ -36,26 +39,15 @@ import { makeDataDir } from '../make-data-dir.ts';
 import { KEY_FILE, keySeedOf } from '../node-key-file.ts';
 import { SIGNERS_FILE } from '../open-registry.ts';
 import { membershipOf } from '../settings.ts';
-import { nodeLine, openWayIn } from '../way-in.ts';
+import { nodeLine, openWayIn, type WayIn } from '../way-in.ts';
 import { makeFirstOfGroup } from './first-node.ts';
-
-/** A node of the group, before it is known where the group's data is. */
-export type WantedNode = Omit<NodeSettings, 'dataDir'>;
-
-/** Which nodes a group has, and what they have in common. */
-export interface StartGroupOptions
-  extends Pick<NodeGroupOptions, 'onEvent' | 'strategy' | 'startMs' | 'stopMs'> {
-  /** The nodes have theirs in `<dataDir>/nodes/<name>`. */
-  readonly dataDir: string;
-  /** For all nodes, before what each has of its own. */
-  readonly settings?: Settings;
-  readonly nodes: readonly WantedNode[];
-  /** The cluster.yaml that names them. */
-  readonly file?: string;
-  readonly logFormat?: 'json' | 'plain';
-  /** Takes over the node that works on in a directory since its supervisor is gone; undefined: none does. */
-  readonly takeOver?: (dataDir: string) => Promise<ProcessHandle | undefined>;
-}
+import {
+  type GivenGroupNode,
+  readGroupOptions,
+  type StartGroupOptions,
+  type WantedNode,
+  wantedNodesOf,
+} from './group-options.ts';
 
 /** Node processes under a supervisor. */
 export interface RunningGroup {
@@ -68,8 +60,11 @@ export interface RunningGroup {
   readonly slowConsumers: () => SlowConsumerCount | null;
   readonly dataDir: string;
   readonly ports: Ports;
-  /** The nodes as this group would start them. */
-  readonly settingsOf: (wanted: readonly WantedNode[]) => readonly NodeSettings[];
+  /** The nodes, or one node, as this group would start them. @throws SkeinException ARGUMENT_INVALID for unknown or conflicting options */
+  readonly settingsOf: {
+    (wanted: GivenGroupNode): ShownNode;
+    (wanted: readonly GivenGroupNode[]): readonly ShownNode[];
+  };
   /** By name: the nodes that were taken over, with the settings of their start. */
   readonly takenOver: readonly string[];
   /** The name of the node that had the directory to itself before. */
@@ -80,13 +75,11 @@ export interface RunningGroup {
   readonly leave: () => Promise<void>;
 }
 
+const LOG_LEVEL = 'warn';
+
 /** What a node may find in its environment; everything else it is told by flags. */
 const PASSED_ON =
   /^(SKEIN_SECRET_\w+|OTEL_\w+|SKEIN_HIDDEN_PROGRAMS|PATH|HOME|TMPDIR|LANG|LC_\w+|TZ|XDG_\w+|SSL_CERT_\w+|NODE_EXTRA_CA_CERTS)$/;
-
-/** `count` equal nodes: `n1`, `n2`, … */
-export const equalNodes = (count: number, settings: Settings = {}): readonly WantedNode[] =>
-  Array.from({ length: count }, (_, at) => ({ name: `n${at + 1}`, group: 'default', settings }));
 
 /** For this process alone. Success gives the new name of the node that had it to itself. Failures: NODE_RUNNING, those of `makeFirstOfGroup`. */
 async function takeDirectory(
@@ -107,11 +100,13 @@ async function takeDirectory(
   return makeFirstOfGroup(dataDir, names);
 }
 
-/** Settles once the nodes are being started; `supervisor.ready()` tells when they are. Failures: those of `openWayIn`, and NODE_KEY_UNUSABLE. */
+/** Settles once the nodes are being started; `supervisor.ready()` tells when they are. Failures: those of `readGroupOptions` and `openWayIn`, and NODE_KEY_UNUSABLE. */
 export async function startNodeGroup(options: StartGroupOptions): Promise<Result<RunningGroup>> {
-  const { nodes, settings = {}, logFormat: format = 'plain' } = options;
+  const plan = readGroupOptions(options);
+  if (!plan.ok) return plan;
+  const { nodes, settings, logFormat: format = 'plain' } = plan.value;
   const dataDir = resolve(options.dataDir);
-  const { log: level = 'warn' } = settings;
+  const { log: level = LOG_LEVEL } = settings;
   const log = createLog({
     ...{ level, format, folder: join(dataDir, LOG_FOLDER), clock: realPorts.clock },
     bindings: { node: 'supervisor', thread: 'main' },
@@ -121,13 +116,7 @@ export async function startNodeGroup(options: StartGroupOptions): Promise<Result
   if (!before.ok) return before;
   const keySeed = keySeedOf(dataDir, realPorts.random);
   if (!keySeed.ok) return keySeed;
-  const settingsOf = (wanted: readonly WantedNode[]): readonly NodeSettings[] =>
-    withOwnPorts(
-      wanted.map(({ name, group, settings: own }) => ({
-        ...{ name, group, dataDir: join(dataDir, 'nodes', name) },
-        settings: { log: level, ...own, ...pickSettings(settings, 'rules', 'node') },
-      })),
-    );
+  const settingsOf = placerOf(dataDir, settings, level);
   const lines = settingsOf(nodes).map(lineOf);
   const unusable = lines.find((line) => !line.ok);
   if (unusable?.ok === false)
@@ -138,7 +127,7 @@ export async function startNodeGroup(options: StartGroupOptions): Promise<Result
     nodes: lines.flatMap((line) => (line.ok ? [line.value] : [])),
   });
   if (!way.ok) return way;
-  const { cluster, access, server, members } = way.value;
+  const { cluster, access, server } = way.value;
   const started = keepLastStart(dataDir, {
     ...{ nodes: names, file: options.file },
     ...lastingOf(settings),
@@ -147,29 +136,21 @@ export async function startNodeGroup(options: StartGroupOptions): Promise<Result
     await way.value.close();
     return started;
   }
-  const shared = {
-    ...{ signers: join(dataDir, SIGNERS_FILE), cluster, memberKeys: members.file },
-    ...{ nats: access.url, natsCreds: access.credsFile, natsCa: access.caFile },
-  };
   const atWork = await nodesAtWork(options);
   const takenOver = names.filter((name) => atWork.has(name));
   for (const [name, node] of atWork)
     if (!names.includes(name)) node.write(messageLine({ kind: 'stop' }));
-  const recovers = recoversOnce(settings.recoverJournal === true);
+  const { onEvent, onStderr, strategy, startMs, stopMs } = options;
   const supervisor = NodeGroup.start({
-    ...options,
     ...realPorts,
+    onEvent,
+    onStderr,
+    strategy,
+    startMs,
+    stopMs,
     log,
     nodes: settingsOf(nodes),
-    start: (wanted) => {
-      const { name, dataDir: own, settings: ofNode } = wanted;
-      const recoverJournal = recovers(wanted);
-      const node = atWork.get(name);
-      // Its next life is a start.
-      if (atWork.delete(name) && node) return node;
-      enlistAnew({ name, dataDir: own }, members);
-      return realProcesses.start(launchSpec(own, { ...shared, ...ofNode, recoverJournal }));
-    },
+    start: starterOf({ dataDir, settings, way: way.value, atWork, readsStderr: !!onStderr }),
   });
   let stopping: Promise<void> | undefined;
   return success({
@@ -189,6 +170,66 @@ export async function startNodeGroup(options: StartGroupOptions): Promise<Result
       return stopping;
     },
   });
+}
+
+interface StarterParts {
+  readonly dataDir: string;
+  readonly settings: Settings;
+  readonly way: WayIn;
+  /** The nodes that are taken over; each is removed when its first start uses it. */
+  readonly atWork: Map<string, ProcessHandle>;
+  /** Otherwise a node's log goes to this process's stderr, where it outlives the supervisor. */
+  readonly readsStderr: boolean;
+}
+
+function starterOf({
+  dataDir,
+  settings,
+  way,
+  atWork,
+  readsStderr,
+}: StarterParts): (node: NodeSettings) => ProcessHandle {
+  const { cluster, access, members } = way;
+  const shared: Settings = {
+    // The first three also hold for a node that a program starts again with settings of its own.
+    signers: settings.signers ?? join(dataDir, SIGNERS_FILE),
+    requireSigned: settings.requireSigned,
+    log: settings.log ?? LOG_LEVEL,
+    cluster,
+    memberKeys: members.file,
+    nats: access.url,
+    natsCreds: access.credsFile,
+    natsCa: access.caFile,
+  };
+  const recovers = recoversOnce(settings.recoverJournal === true);
+  return (node) => {
+    const recoverJournal = recovers(node);
+    const running = atWork.get(node.name);
+    if (atWork.delete(node.name) && running) return running;
+    enlistAnew(node, members);
+    const own = pickSettings(node.settings, 'rules', 'node', 'cluster', 'start');
+    const spec = launchSpec(node.dataDir, { ...shared, ...own, recoverJournal });
+    return realProcesses.start({ ...spec, sharesStderr: !readsStderr });
+  };
+}
+
+/** Gives nodes their data directories and the settings that the group has for all. */
+export function placerOf(
+  dataDir: string,
+  ofAll: Settings,
+  log: LogLevel,
+): RunningGroup['settingsOf'] {
+  const place = ({ name, group, settings }: WantedNode): NodeSettings => ({
+    name,
+    group,
+    dataDir: join(dataDir, 'nodes', name),
+    settings: { log, ...settings, ...pickSettings(ofAll, 'rules', 'node') },
+  });
+  const placeAll = (given: readonly GivenGroupNode[]): readonly ShownNode[] =>
+    withOwnPorts(valueIn(wantedNodesOf(given)).map(place)).map(withLegacyFields);
+  const placeAny = (given: GivenGroupNode | readonly GivenGroupNode[]) =>
+    'name' in given ? placeAll([given])[0] : placeAll(given);
+  return placeAny as RunningGroup['settingsOf'];
 }
 
 /** Says whether a node is to start without its damaged data. Once: damage that comes later somebody has to look at anew. */
@@ -227,8 +268,6 @@ function launchSpec(dataDir: string, settings: Settings): ProcessSpec {
       ...['node', '--supervised', '--data', dataDir, ...args],
     ],
     env: { ...(Object.fromEntries(passedOn) as Record<string, string>), ...env },
-    // Its log outlives its supervisor.
-    sharesStderr: true,
   };
 }
 

@@ -11,7 +11,7 @@ import { readConfig } from '../operator/config-file.ts';
 const APPROVERS_FILE = 'approvers.yaml';
 const EXPIRES_AFTER_MS = 15 * 60_000;
 
-const ApproversSchema = Type.Object(
+export const ApproversSchema = Type.Object(
   {
     approvers: Type.Array(
       Type.Object(

@@ -23,7 +23,7 @@ import { isSignatureOf, keyIdOf, type PackageSignature } from './dsse.ts';
 const time = (description: string) =>
   Type.Optional(Type.String({ minLength: 4, maxLength: 40, description }));
 
-const TrustedSignersSchema = Type.Object(
+export const TrustedSignersSchema = Type.Object(
   {
     signers: Type.Optional(
       Type.Array(

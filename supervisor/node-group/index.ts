@@ -9,7 +9,8 @@ export {
   readToNode,
   type ToNode,
 } from './group-lines.ts';
-export { type GroupEvent, NodeGroup, type NodeGroupOptions } from './node-group.ts';
-export type { NodeSettings } from './node-settings.ts';
+export type { NodeGroupOptions } from './group-options.ts';
+export { type GroupEvent, NodeGroup } from './node-group.ts';
+export type { GivenNode, NodeSettings, ShownNode } from './node-settings.ts';
 export { type RolloutReport, type RolloutStep, rollOut } from './rollout.ts';
 export { type GroupNode, type NodeState, partsOf } from './supervised-node.ts';

@@ -3,20 +3,24 @@
  * others), starts again what ends unasked, drains and stops. `rollout.ts` replaces them all, one by one, by its means.
  */
 import {
+  assertKnownOptions,
   failure,
-  type Log,
-  type Ports,
-  type ProcessHandle,
   type Result,
   type SkeinError,
   skeinError,
   success,
   type TimerHandle,
+  valueIn,
 } from '../../contracts/index.ts';
-import type { Strategy } from '../strategy.ts';
 import type { DrainReport } from './group-lines.ts';
+import {
+  GROUP_OPTIONS,
+  type NodeGroupOptions,
+  type StartProcess,
+  starterOf,
+} from './group-options.ts';
 import { knowsAll, NODE_STRATEGY } from './node-fate.ts';
-import type { NodeSettings } from './node-settings.ts';
+import { type GivenNode, readNode, type ShownNode } from './node-settings.ts';
 import {
   type GroupNode,
   type NodeChange,
@@ -31,22 +35,6 @@ export type GroupEvent = NodeChange & {
   readonly node: string | null;
   readonly pid: number | null;
 };
-
-export interface NodeGroupOptions extends Ports {
-  readonly nodes: readonly NodeSettings[];
-  /** The process of a node: a new one, or one that works on since its supervisor is gone. */
-  readonly start: (settings: NodeSettings) => ProcessHandle;
-  readonly log: Log;
-  /** Default: NODE_STRATEGY. */
-  readonly strategy?: Strategy;
-  readonly onEvent?: (event: GroupEvent) => void;
-  /** From the start of a process until it has to be ready; default 90,000. */
-  readonly startMs?: number;
-  /** From the order to stop until a process is killed; default 10,000. */
-  readonly stopMs?: number;
-  /** Processes that start at the same time; default 4. */
-  readonly startsAtOnce?: number;
-}
 
 /** Longer than a node waits for the halt orders of its cluster before it begins halted. */
 const START_MS = 90_000;
@@ -66,8 +54,9 @@ export class NodeGroup {
   #isOver = false;
   #toldAgain: TimerHandle | undefined;
 
-  /** Begins at once; `ready` tells when all have their place. */
+  /** Begins at once; `ready` tells when all have their place. @throws SkeinException ARGUMENT_INVALID for unknown or conflicting options */
   static start(options: NodeGroupOptions): NodeGroup {
+    assertKnownOptions('NodeGroup.start', GROUP_OPTIONS, options);
     const group = new NodeGroup(options);
     group.#startNext();
     return group;
@@ -78,8 +67,9 @@ export class NodeGroup {
     this.startMs = options.startMs ?? START_MS;
     this.#bornMs = options.clock.monotonicMs();
     if (options.onEvent) this.#listeners.add(options.onEvent);
+    const start = valueIn(starterOf(options));
     this.#nodes = new Map(
-      options.nodes.map((settings) => [settings.name, this.#supervise(settings)]),
+      options.nodes.map((node) => [node.name, this.#supervise(valueIn(readNode(node)), start)]),
     );
     this.#unstarted = [...this.#nodes.values()];
   }
@@ -89,7 +79,7 @@ export class NodeGroup {
     return Array.from(this.#nodes.values(), (node) => node.describe());
   }
 
-  settingsOf(name: string): NodeSettings | undefined {
+  settingsOf(name: string): ShownNode | undefined {
     return this.#nodes.get(name)?.settings;
   }
 
@@ -185,7 +175,10 @@ export class NodeGroup {
    * Begins a stopped node anew and waits until it is ready. A life that ends before is followed by others, as the strategy lets it; when
    * time is over, or the node is given up, it is stopped. Failure: NODE_START_FAILED, or why the node says that it could not start.
    */
-  async begin(settings: NodeSettings, timeoutMs = this.startMs): Promise<Result<void>> {
+  async begin(given: GivenNode, timeoutMs = this.startMs): Promise<Result<void>> {
+    const read = readNode(given);
+    if (!read.ok) return read;
+    const settings = read.value;
     const node = this.#nodes.get(settings.name);
     if (!node) return noSuchNode(settings.name, this.#nodes);
     if (this.#isOver) return { ok: false, error: unready(node, 'its group has been stopped') };
@@ -203,10 +196,11 @@ export class NodeGroup {
     await Promise.all(Array.from(this.#nodes.values(), (node) => node.stop()));
   }
 
-  #supervise(settings: NodeSettings): SupervisedNode {
+  #supervise(settings: ShownNode, start: StartProcess): SupervisedNode {
     const { name } = settings;
     return new SupervisedNode(settings, {
       ...this.#options,
+      start,
       strategy: this.#options.strategy ?? NODE_STRATEGY,
       startMs: this.startMs,
       stopMs: this.#options.stopMs ?? STOP_MS,

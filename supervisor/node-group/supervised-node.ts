@@ -23,7 +23,7 @@ import type { Strategy } from '../strategy.ts';
 import type { DownNode, DrainReport, FromNode, NodeFacts } from './group-lines.ts';
 import { describeProcessExit, fateOf } from './node-fate.ts';
 import { NodeProcess } from './node-process.ts';
-import type { NodeSettings } from './node-settings.ts';
+import type { ShownNode } from './node-settings.ts';
 
 export type NodeState =
   | 'starting'
@@ -74,7 +74,7 @@ export type NodeChange =
   | { readonly kind: 'state'; readonly state: NodeState; readonly detail?: string };
 
 export interface SupervisedNodeParts extends Ports {
-  readonly start: (settings: NodeSettings) => ProcessHandle;
+  readonly start: (settings: ShownNode) => ProcessHandle;
   readonly strategy: Strategy;
   readonly log: Log;
   /** Without a further phase of its start for so long a process counts as stuck. */
@@ -97,7 +97,7 @@ const AT_WORK: readonly NodeState[] = ['ready', 'draining', 'drained', 'unrespon
 
 export class SupervisedNode {
   readonly #parts: SupervisedNodeParts;
-  #settings: NodeSettings;
+  #settings: ShownNode;
   #state: NodeState = 'stopped';
   #process: NodeProcess | undefined;
   #node: string | undefined;
@@ -117,7 +117,7 @@ export class SupervisedNode {
   #isHeld = false;
   #draining: ((result: Result<DrainReport>) => void) | undefined;
 
-  constructor(settings: NodeSettings, parts: SupervisedNodeParts) {
+  constructor(settings: ShownNode, parts: SupervisedNodeParts) {
     this.#settings = settings;
     this.#parts = parts;
   }
@@ -126,7 +126,7 @@ export class SupervisedNode {
     return this.#state;
   }
 
-  get settings(): NodeSettings {
+  get settings(): ShownNode {
     return this.#settings;
   }
 

@@ -51,11 +51,14 @@ const FACTS_MS = 100;
 
 export function simulatedGroup(
   names: readonly string[],
-  options: Partial<NodeGroupOptions> & { readonly manners?: Record<string, Manner> } = {},
+  {
+    manners: given,
+    ...options
+  }: Partial<NodeGroupOptions> & { readonly manners?: Record<string, Manner> } = {},
 ) {
   const time = simulatedTime();
   const manners: Record<string, Manner> = Object.fromEntries(names.map((name) => [name, {}]));
-  Object.assign(manners, options.manners);
+  Object.assign(manners, given);
   const members = new Set<string>();
   const started: string[] = [];
   const owner = new SimulatedLife();

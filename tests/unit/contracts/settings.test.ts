@@ -47,6 +47,7 @@ const ALL: Required<Settings> = {
     journalMiB: 512,
   },
   ...{ recoverJournal: true, memberKeys: '/member-keys' },
+  trustedKeys: ['key-a', 'key-b'],
 };
 const names = settingNames('rules', 'node', 'cluster', 'start');
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../chaos/world/index.ts';
 import { GroupOperator, type RunningGroup } from '../../../../runtime/index.ts';
+import { placerOf } from '../../../../runtime/operator/start-group.ts';
 import type { RolloutStep } from '../../../../supervisor/index.ts';
 import { settingsOf, simulatedGroup } from '../../../support/simulated-group.ts';
 
@@ -34,7 +35,7 @@ async function operated() {
     nats: 'nats://127.0.0.1:4222',
     dataDir: '/data',
     ports: { clock, timers, random: seededRandom('operator') },
-    settingsOf: (all) => all.map((wanted) => ({ ...wanted, dataDir: `/data/${wanted.name}` })),
+    settingsOf: placerOf('/data', {}, 'warn'),
     takenOver: [],
     nodeBefore: undefined,
     leave: async () => undefined,

@@ -1,0 +1,31 @@
+/** `skein skills dev`: tests a folder at each save. Unlike `skein dev` it needs no node and no grants. */
+import { resolve } from 'node:path';
+import { realPorts } from '../../host/index.ts';
+import { atEachSave, testSkillFolder } from '../authoring/index.ts';
+import { dim, type GlobalOptions, printJson, printLine, reportError } from '../output.ts';
+import { printReport, stopping } from './testing.ts';
+
+/** @returns the exit code */
+export async function watchCommand(path: string, { json }: GlobalOptions): Promise<number> {
+  const folder = resolve(path);
+  const { clock, timers } = realPorts;
+  const ended = stopping();
+  if (!json) printLine(dim(`watching ${folder}; Ctrl-C ends it`));
+  const watched = await atEachSave({
+    folder,
+    timers,
+    signal: ended.signal,
+    round: async (signal, changed) => {
+      const startedMs = clock.monotonicMs();
+      const tested = await testSkillFolder(folder, { signal });
+      if (signal.aborted) return;
+      if (json) return printJson({ changed: changed ?? null, ...tested });
+      if (changed !== undefined) printLine(dim(`${changed} has changed`));
+      if (!tested.ok) return void reportError(tested.error, false);
+      printReport(tested.value, folder, clock.monotonicMs() - startedMs);
+      for (const { name, output } of tested.value.gave) printLine(dim(`  ${name} gives ${output}`));
+    },
+  });
+  ended.release();
+  return watched.ok ? 0 : reportError(watched.error, json);
+}

@@ -1,0 +1,107 @@
+/**
+ * Finds the options that a function does not have. A misspelt or retired option must not be ignored: the caller would believe that a
+ * limit or a security setting holds. These checks look at names only; each function judges the values.
+ */
+import { failure, SkeinException } from './errors.ts';
+import { nearest } from './nearest.ts';
+import type { Failure } from './outcome.ts';
+import { settingNames } from './settings.ts';
+
+interface UnknownOption {
+  /** The names that lead to the option, which is the last. */
+  readonly path: readonly string[];
+  /** The options that exist in its place. */
+  readonly known: readonly string[];
+}
+
+/** Finds the first unknown option in a value. */
+export type OptionCheck = (value: unknown) => UnknownOption | undefined;
+
+/** Lists every option of a type, so the compiler reports one that is added to the type and not to the list. `true` is a plain value. */
+export type OptionNames<T> = { readonly [Name in keyof Required<T>]: true | OptionCheck };
+
+function firstIn(
+  value: unknown,
+  check: (name: string, inner: unknown) => UnknownOption | undefined,
+): UnknownOption | undefined {
+  if (typeof value !== 'object' || value === null) return undefined;
+  for (const [name, inner] of Object.entries(value)) {
+    const found = inner === undefined ? undefined : check(name, inner);
+    if (found) return { path: [name, ...found.path], known: found.known };
+  }
+  return undefined;
+}
+
+/** Checks an object that has exactly these options. */
+export function knownOptions<T>(names: OptionNames<T>): OptionCheck {
+  const checks = new Map<string, true | OptionCheck>(Object.entries(names));
+  return (value) =>
+    firstIn(value, (name, inner) => {
+      const check = checks.get(name);
+      if (check === undefined) return { path: [], known: [...checks.keys()] };
+      return check === true ? undefined : check(inner);
+    });
+}
+
+/** Checks every item of a list, or every value of a record whose keys the caller chooses. */
+export const optionsOfEach =
+  (check: OptionCheck): OptionCheck =>
+  (value) =>
+    firstIn(value, (_name, inner) => check(inner));
+
+/** Checks a `Settings` object. */
+export const SETTING_OPTIONS: OptionCheck = knownOptions<Record<string, unknown>>(
+  Object.fromEntries(settingNames('rules', 'node', 'cluster', 'start').map((name) => [name, true])),
+);
+
+interface Schema {
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly patternProperties?: Readonly<Record<string, Schema>>;
+  readonly additionalProperties?: unknown;
+  readonly items?: Schema;
+  readonly anyOf?: readonly Schema[];
+}
+
+/** Checks an option that has a JSON Schema because it can also be read from a file. */
+export function optionsOfSchema(schema: object): OptionCheck {
+  const {
+    properties,
+    patternProperties = {},
+    additionalProperties,
+    items,
+    anyOf,
+  } = schema as Schema;
+  const objects = anyOf?.filter((each) => each.properties) ?? [];
+  if (objects.length > 0)
+    return optionsOfSchema({
+      properties: Object.assign({}, ...objects.map((each) => each.properties)),
+      additionalProperties: objects.some((each) => each.additionalProperties !== false),
+    });
+  const each = items ?? Object.values(patternProperties)[0];
+  if (each) return optionsOfEach(optionsOfSchema(each));
+  if (!properties || additionalProperties !== false) return () => undefined;
+  const checks = Object.entries(properties).map(([name, inner]) => [name, optionsOfSchema(inner)]);
+  return knownOptions(Object.fromEntries(checks));
+}
+
+/** The failure ARGUMENT_INVALID for the first option that the function `of` does not have. */
+export function unknownOption(
+  of: string,
+  check: OptionCheck,
+  options: unknown,
+): Failure<'ARGUMENT_INVALID'> | undefined {
+  const found = check(options);
+  if (!found) return undefined;
+  const near = nearest(found.path.at(-1) ?? '', found.known);
+  return failure('ARGUMENT_INVALID', {
+    argument: found.path.join('.').slice(0, 200),
+    found: `an option that ${of} does not have`,
+    expected: near ? `${near}, the nearest known option` : `one of ${found.known.join(', ')}`,
+  });
+}
+
+/** Like `unknownOption`, for functions that cannot return a failure. @throws SkeinException */
+export function assertKnownOptions(of: string, check: OptionCheck, options: unknown): void {
+  const unknown = unknownOption(of, check, options);
+  if (unknown) throw new SkeinException(unknown.error);
+}
