@@ -3,21 +3,11 @@
  * folder does it here, so that a skill is the same when it is tested, run, added and packed. The same sources give the same bytes in
  * whatever folder they are. What cannot be had inside the wall is refused with file and line.
  *
- * A folder may be anybody's: each file is read here, of a bounded size, and data from nowhere but the folder and its packages.
+ * A folder may be untrusted, so the files that it can import are limited by `import-boundary.ts`.
  */
-import { realpath } from 'node:fs/promises';
 import { isBuiltin, SourceMap, type SourceMapping } from 'node:module';
-import { dirname, extname, relative, sep } from 'node:path';
-import type {
-  BuildFailure,
-  BuildOptions,
-  BuildResult,
-  Loader,
-  Message,
-  Metafile,
-  OnLoadResult,
-  Plugin,
-} from 'esbuild';
+import { relative } from 'node:path';
+import type { BuildFailure, BuildOptions, BuildResult, Message, Metafile, Plugin } from 'esbuild';
 import {
   failure,
   LIMITS,
@@ -28,8 +18,9 @@ import {
   turns,
 } from '../contracts/index.ts';
 import { realTimers } from '../host/index.ts';
+import { confinedFiles, confinedMessages } from './confined-files.ts';
+import type { ImportBoundary } from './import-boundary.ts';
 import { isPlatform, PLATFORM, platform } from './platform.ts';
-import { readBounded } from './read-bounded.ts';
 
 export interface Bundle {
   readonly source: string;
@@ -49,8 +40,6 @@ const PLAIN: BuildOptions = {
   },
 };
 const FAULTS_SHOWN = 10;
-/** Files of one skill together. */
-const READ_BYTES_MAX = 64 * 1024 * 1024;
 const BUILD_MS_MAX = 30_000;
 
 /** What the module of a skill has to export. */
@@ -65,6 +54,7 @@ export async function bundleSkill(
   folder: string,
   entry: string,
   manifest: SkillManifest,
+  boundary: ImportBoundary,
 ): Promise<Result<Bundle>> {
   const file = relative(folder, entry);
   const fault = (reason: string) => failure('SKILL_BUILD_FAILED', { file, reason });
@@ -86,8 +76,11 @@ export async function bundleSkill(
         // A tsconfig beside the skill is for its editor.
         tsconfigRaw: {},
         ...(manifest.sandbox === false
-          ? { ...PLAIN, plugins: [ownFiles(await realpath(folder))] }
-          : { ...WALLED, plugins: [platform, ownFiles(await realpath(folder)), insideTheWall] }),
+          ? { ...PLAIN, plugins: [skeinImports, confinedFiles(boundary)] }
+          : {
+              ...WALLED,
+              plugins: [platform, skeinImports, confinedFiles(boundary), insideTheWall],
+            }),
       }),
     );
     const source = moduleIn(built);
@@ -97,11 +90,14 @@ export async function bundleSkill(
     const unfit = unfitOutput(built.metafile, manifest);
     if (unfit !== undefined) return fault(unfit);
     const inputs = Object.keys(built.metafile.inputs).filter((path) => !path.includes(':'));
-    const warnings = built.warnings.filter(({ location }) => !isPlatform(location?.file));
+    const own = built.warnings.filter(({ location }) => !isPlatform(location?.file));
+    const warnings = await confinedMessages(own, boundary);
     return success({ source, inputs: inputs.sort(), notes: warnings.map(textOf) });
   } catch (thrown) {
     const { errors } = thrown as Partial<BuildFailure>;
-    return errors?.[0] ? failedBuild(errors) : fault(reasonOf(thrown));
+    return errors?.[0]
+      ? failedBuild(await confinedMessages(errors.slice(0, FAULTS_SHOWN), boundary))
+      : fault(reasonOf(thrown));
   }
 }
 
@@ -175,42 +171,19 @@ const HAS: Readonly<Record<string, string>> = {
   crypto: 'the global crypto (hashes, HMAC, random values) and ctx.random',
 };
 const TYPES_ALONE = 'skein-types';
-const LOADERS: Readonly<Record<string, Loader>> = {
-  ...{ '.ts': 'ts', '.mts': 'ts', '.cts': 'ts', '.tsx': 'tsx' },
-  ...{ '.js': 'js', '.mjs': 'js', '.cjs': 'js', '.jsx': 'jsx', '.json': 'json' },
-};
-const PACKAGES = `${sep}node_modules${sep}`;
 
-/** Reads each file itself: code, and data of the folder and its packages alone. `root`: the folder of the skill, without links. */
-function ownFiles(root: string): Plugin {
-  let readBytes = 0;
-  const load = async (path: string): Promise<OnLoadResult> => {
-    const refuse = (text: string): OnLoadResult => ({ errors: [{ text }] });
-    const loader = LOADERS[extname(path)];
-    if (!loader) return refuse('a skill is made of code and JSON: this is neither');
-    const place = await realpath(path);
-    const isOwn = place.startsWith(root + sep) || place.includes(PACKAGES);
-    if (loader === 'json' && !isOwn)
-      return refuse('data is taken from the folder of the skill and its packages alone');
-    const text = await readBounded(path, LIMITS.skillSourceBytes);
-    if (!text.ok) return refuse(text.error.message);
-    readBytes += text.value.length;
-    if (readBytes > READ_BYTES_MAX) return refuse(`it imports more than ${READ_BYTES_MAX} bytes`);
-    return { contents: text.value, loader, resolveDir: dirname(path) };
-  };
-  return {
-    name: 'own-files',
-    setup: ({ onResolve, onLoad }) => {
-      onResolve({ filter: /^skein(\/|$)/ }, ({ path }) =>
-        path === 'skein/skill'
-          ? { path, namespace: TYPES_ALONE }
-          : { errors: [{ text: `${path} is for nodes and tests, not for skills` }] },
-      );
-      onLoad({ filter: /.*/, namespace: TYPES_ALONE }, () => ({ contents: '' }));
-      onLoad({ filter: /.*/, namespace: 'file' }, ({ path }) => load(path));
-    },
-  };
-}
+/** `skein/skill` has only types, and no other entry point of Skein is for skills. */
+const skeinImports: Plugin = {
+  name: 'skein-imports',
+  setup: ({ onResolve, onLoad }) => {
+    onResolve({ filter: /^skein(\/|$)/ }, ({ path }) =>
+      path === 'skein/skill'
+        ? { path, namespace: TYPES_ALONE }
+        : { errors: [{ text: `${path} is for nodes and tests, not for skills` }] },
+    );
+    onLoad({ filter: /.*/, namespace: TYPES_ALONE }, () => ({ contents: '' }));
+  },
+};
 
 const insideTheWall: Plugin = {
   name: 'inside-the-wall',
@@ -247,7 +220,7 @@ function failedBuild(errors: readonly Message[]): Result<never> {
     file,
     ...(line === undefined ? {} : { line, column: column + 1 }),
     reason: withRemedy(first?.text ?? ''),
-    ...(others.length === 0 ? {} : { more: others.slice(0, FAULTS_SHOWN - 1).map(textOf) }),
+    ...(others.length === 0 ? {} : { more: others.map(textOf) }),
   });
 }
 

@@ -2,8 +2,8 @@
 
 import { createHash, hash as hashOf } from 'node:crypto';
 import { realpathSync } from 'node:fs';
-import { stat } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { lstat, stat } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
 import {
   type Clock,
   canonicalJson,
@@ -19,6 +19,8 @@ import {
 import { checkManifest, readDocument } from '../contracts/schemas.ts';
 import { realClock } from '../host/index.ts';
 import { type Bundle, bundleSkill } from './bundle.ts';
+import { ImportBoundary } from './import-boundary.ts';
+import { isWithin, realPathOf } from './npm-project.ts';
 import { readBounded } from './read-bounded.ts';
 
 const ENTRIES = ['index.ts', 'index.js'];
@@ -32,25 +34,34 @@ const MADE_MAX = 50;
 /** What has changed so lately may change again within the same tick of the file system's clock. */
 const SETTLED_MS = 2_000;
 
+/** How a skill folder is loaded. */
+export interface LoadOptions {
+  /** The working directory of the command that named the folder. It decides what the folder may import. Default: that of this process. */
+  readonly workingDir?: string | undefined;
+  readonly clock?: Pick<Clock, 'wallMs'>;
+}
+
 /** Built anew when one of its files, or a folder that they are in, has changed. Failures: FILE_UNREADABLE, MANIFEST_INVALID, SKILL_BUILD_FAILED with file and line. */
 export async function loadSkillPackage(
   path: string,
-  clock: Pick<Clock, 'wallMs'> = realClock,
+  { workingDir = process.cwd(), clock = realClock }: LoadOptions = {},
 ): Promise<Result<SkillPackage>> {
   const folder = resolve(path);
-  const known = made.get(folder);
-  made.delete(folder);
+  // What one project may import, another may not.
+  const key = `${workingDir}\0${folder}`;
+  const known = made.get(key);
+  made.delete(key);
   if (known && isAsSeen(known.seen, await lookAt([...known.seen.keys()], clock))) {
-    made.set(folder, known);
+    made.set(key, known);
     return success(known.skill);
   }
-  const loaded = await bundleFolder(folder);
+  const loaded = await bundleFolder(folder, workingDir);
   if (!loaded.ok) return loaded;
   const skill = packageOf(loaded.value.manifest, loaded.value.source);
   const files = ['skill.json', ...loaded.value.inputs].map((input) => resolve(folder, input));
   const seen = await lookAt([...new Set([...files, ...files.map(dirname)])], clock);
   if (!seen) return success(skill);
-  keepNewest(made, folder, { skill, seen }, MADE_MAX);
+  keepNewest(made, key, { skill, seen }, MADE_MAX);
   return success(skill);
 }
 
@@ -82,23 +93,35 @@ export interface BundledFolder extends Bundle {
 }
 
 /** The one way from a folder to what is run. Failures: as of `loadSkillPackage`. */
-export async function bundleFolder(path: string): Promise<Result<BundledFolder>> {
+export async function bundleFolder(
+  path: string,
+  workingDir?: string,
+): Promise<Result<BundledFolder>> {
   const folder = resolve(path);
-  const manifest = await readManifest(folder);
+  const manifest = await readManifest(folder, workingDir);
   if (!manifest.ok) return manifest;
   const entry = await findEntry(folder, manifest.value);
   if (!entry.ok) return entry;
+  const boundary = await ImportBoundary.of(folder, workingDir);
+  const refused = await boundary.whyNotImportable(entry.value);
+  if (refused !== undefined)
+    return failure('FILE_UNREADABLE', { file: entry.value, reason: refused });
   // A link may lead to what is no file: that is said of it before it is said to be no code.
   const text = await readBounded(entry.value, LIMITS.skillSourceBytes);
   if (!text.ok) return text;
-  const bundle = await bundleSkill(folder, entry.value, manifest.value);
+  const bundle = await bundleSkill(folder, entry.value, manifest.value, boundary);
   if (!bundle.ok) return bundle;
   return success({ ...bundle.value, manifest: manifest.value, entry: entry.value });
 }
 
 /** The `skill.json` of a folder. Failures: FILE_UNREADABLE, MANIFEST_INVALID with line and pointer. */
-export async function readManifest(folder: string): Promise<Result<SkillManifest>> {
+export async function readManifest(
+  folder: string,
+  workingDir?: string,
+): Promise<Result<SkillManifest>> {
   const file = join(folder, 'skill.json');
+  const refused = await whyLinkIsRefused(file, workingDir);
+  if (refused !== undefined) return failure('FILE_UNREADABLE', { file, reason: refused });
   const text = await readBounded(file, LIMITS.manifestBytes);
   if (!text.ok) return text;
   const broken = brokenJson(text.value);
@@ -107,6 +130,21 @@ export async function readManifest(folder: string): Promise<Result<SkillManifest
   return manifest.ok
     ? success(manifest.value)
     : failure('MANIFEST_INVALID', { file, ...manifest.error });
+}
+
+/** An error about an invalid manifest quotes it, so a linked skill.json must not lead to an arbitrary host file. */
+async function whyLinkIsRefused(
+  file: string,
+  workingDir: string | undefined,
+): Promise<string | undefined> {
+  const found = await lstat(file).catch(() => undefined);
+  const target = found?.isSymbolicLink() ? await realPathOf(file) : undefined;
+  if (target === undefined) return undefined;
+  const boundary = await ImportBoundary.of(dirname(file), workingDir);
+  const refused = await boundary.whyRefused(target);
+  if (refused !== undefined || basename(target) === 'skill.json') return refused;
+  if (isWithin(target, boundary.folder) && target.endsWith('.json')) return undefined;
+  return `it links to ${target}. Link to a JSON file in the skill folder or to another skill.json of the project`;
 }
 
 /** The reader of documents takes YAML too; other tools that read the file do not. */

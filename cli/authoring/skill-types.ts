@@ -1,5 +1,5 @@
 /** `skill-types.d.ts`: what the manifest says of a skill, as types; so an editor completes `ctx` with what was asked for, and no more. */
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { constants, readdir, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import {
   type ActorDeclaration,
@@ -10,7 +10,7 @@ import {
   type SkillManifest,
   success,
 } from '../../contracts/index.ts';
-import { readManifest } from '../../skills/index.ts';
+import { readBounded, readManifest } from '../../skills/index.ts';
 import { typesOfSchema } from './schema-types.ts';
 
 export const TYPES_FILE = 'skill-types.d.ts';
@@ -137,16 +137,23 @@ export async function writeSkillTypes(
 ): Promise<Result<boolean>> {
   const file = join(folder, TYPES_FILE);
   const text = skillTypes(manifest, await neighboursOf(folder));
-  const before = await readFile(file, 'utf8').catch(() => undefined);
-  if (before === text) return success(false);
+  const before = await readBounded(file, Buffer.byteLength(text));
+  if (before.ok && before.value === text) return success(false);
   try {
-    await writeFile(file, text);
+    // An untrusted folder can make this name a link to any host file, which must not be overwritten.
+    await writeFile(file, text, { flag: WRITE_WITHOUT_FOLLOWING });
     return success(true);
   } catch (thrown) {
-    return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
+    const isLink = (thrown as { readonly code?: string }).code === 'ELOOP';
+    const reason = isLink
+      ? 'it is a symbolic link. Delete it, and Skein generates the file'
+      : reasonOf(thrown);
+    return failure('FILE_UNWRITABLE', { file, reason });
   }
 }
 
+const WRITE_WITHOUT_FOLLOWING =
+  constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC | constants.O_NOFOLLOW;
 const NEIGHBOURS_MAX = 200;
 
 /** Packages in the folders beside this one. */

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join, relative, resolve } from 'node:path';
+import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
   failure,
@@ -16,8 +16,9 @@ import {
 } from '../../contracts/index.ts';
 import { packageFile, runProgram } from '../../host/index.ts';
 import { insteadOf } from '../../sandbox/index.ts';
-import { declaredExports } from '../../skills/index.ts';
+import { declaredExports, ImportBoundary } from '../../skills/index.ts';
 import { TYPES_FILE } from './skill-types.ts';
+import { importerOf, refusedTypeFile } from './type-imports.ts';
 
 export type TypeCheck =
   | { readonly kind: 'checked' }
@@ -38,7 +39,10 @@ export async function checkTypes(
   manifest: SkillManifest,
   signal?: AbortSignal,
 ): Promise<Result<TypeCheck>> {
-  const compiler = nearest(folder, COMPILER) ?? nearest(HERE, COMPILER);
+  const boundary = await ImportBoundary.of(folder);
+  // The compiler runs on the host, so a folder from outside the project must not supply its own.
+  const trusted = boundary.isInWorkingProject ? folder : process.cwd();
+  const compiler = nearest(trusted, COMPILER) ?? nearest(HERE, COMPILER);
   if (compiler === undefined) {
     const reason = 'there is no TypeScript here: npm install --save-dev typescript';
     return success({ kind: 'unchecked', reason });
@@ -49,11 +53,34 @@ export async function checkTypes(
     await writeFile(join(work, 'tsconfig.json'), JSON.stringify(configOf(work, files)));
     await writeFile(join(work, GLOBALS_FILE), WEB_ASSEMBLY);
     await writeFile(join(work, CHECK_FILE), checkText(folder, entry, manifest));
-    const args = [compiler, '-p', work, '--pretty', 'false'];
-    const run = { file: process.execPath, args, cwd: folder, timeoutMs: TIMEOUT_MS };
-    const { exitCode, output, fault } = await runProgram({ ...run, ...(signal ? { signal } : {}) });
+    const compile = (...flags: readonly string[]) =>
+      runProgram({
+        file: process.execPath,
+        args: [compiler, '-p', work, '--pretty', 'false', ...flags],
+        cwd: folder,
+        timeoutMs: TIMEOUT_MS,
+        ...(signal ? { signal } : {}),
+      });
+    const { exitCode, output, fault } = await compile('--listFiles');
+    const lines = output.split('\n');
+    const isListed = (line: string): boolean => isAbsolute(line) && !FAULT.test(line);
+    const refused = await refusedTypeFile(lines.filter(isListed), boundary, work);
+    if (refused) {
+      const explained = await compile('--explainFiles', '--listFilesOnly');
+      const { importer = relative(folder, entry), specifier = 'types' } = importerOf(
+        refused.file,
+        explained.output,
+        boundary.folder,
+      );
+      return failure('SKILL_BUILD_FAILED', {
+        file: importer,
+        reason: `cannot import ${specifier}: ${refused.reason}`,
+      });
+    }
     if (exitCode === 0) return success({ kind: 'checked' });
-    return refusal(output, fault, { folder, entry, work });
+    // A compiler that was stopped has not listed its files, so its messages might quote one that is refused.
+    const messages = fault === undefined ? lines.filter((line) => !isListed(line)) : [];
+    return refusal(messages.join('\n'), fault, { folder, entry, work });
   } catch (thrown) {
     return success({ kind: 'unchecked', reason: reasonOf(thrown) });
   } finally {

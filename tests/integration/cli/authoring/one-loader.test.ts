@@ -78,7 +78,10 @@ it('a folder takes no data from elsewhere into its skill', async () => {
   for (const each of [folder, folders.make(fields, { 'index.ts': outside })]) {
     const loaded = await loadSkillPackage(each);
     expect(loaded).toMatchObject({
-      error: { code: 'SKILL_BUILD_FAILED', message: expect.stringContaining('data is taken from') },
+      error: {
+        code: 'SKILL_BUILD_FAILED',
+        message: expect.stringContaining('is outside the skill folder'),
+      },
     });
   }
   writeFileSync(join(folder, 'index.ts'), linked.replace('own.json', 'data.json'));
