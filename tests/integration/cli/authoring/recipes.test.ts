@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { testSkillFolder } from '../../../../cli/authoring/index.ts';
+import { findProgram } from '../../../../host/index.ts';
 import { valueIn } from '../../../conformance/journal-suite.ts';
 import { root } from '../../../support/skein-command.ts';
 
@@ -12,10 +13,23 @@ const copy = mkdtempSync(join(tmpdir(), 'skein-recipes-'));
 cpSync(recipes, copy, { recursive: true });
 afterAll(() => rmSync(copy, { recursive: true }));
 
-it.each(readdirSync(recipes))('%s', async (name) => {
+const { ok: hasFfmpeg } = await findProgram({
+  program: 'ffmpeg',
+  debianPackage: 'ffmpeg',
+  isFetched: false,
+});
+
+async function expectToPass(name: string): Promise<void> {
   const { cases, types, fault } = valueIn(await testSkillFolder(join(copy, name)));
   expect({ types, fault, failed: cases.filter(({ ok }) => !ok) }).toEqual({
     ...{ types: { kind: 'checked' }, fault: null, failed: [] },
   });
-  expect(cases.length).toBeGreaterThan(0);
-});
+  // The runner reports a skipped case as ok. Only the examples of a manifest may be skipped, when they need a grant.
+  const written = cases.filter((each) => !/^example \d+$/.test(each.name));
+  expect(written.filter(({ isSkipped }) => isSkipped)).toEqual([]);
+  expect(written.length).toBeGreaterThan(0);
+}
+
+it.each(readdirSync(recipes).filter((name) => name !== 'cut_film'))('%s', expectToPass);
+
+it.skipIf(!hasFfmpeg)('cut_film, with the real ffmpeg', () => expectToPass('cut_film'));
