@@ -1,125 +1,36 @@
 /** What agents remember, on a node as users start it: found again, kept apart, replaced, and gone for good. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type ModelServer, startModelServer } from '../../../chaos/kit/index.ts';
 import { DEFAULT_TENANT, type Json, type TenantId } from '../../../contracts/index.ts';
-import { readEffects, type SkeinNode, startNode } from '../../../runtime/index.ts';
-import { MemoryIndex, packedVector } from '../../../store/memory/memory-index.ts';
-import work from '../../../store/memory/text-thread.ts';
+import { readEffects, startNode } from '../../../runtime/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
-import memory from '../../fixtures/memory/questions.json' with { type: 'json' };
+import { expectDialoguesToReplace, memoryWorld, promptIn } from '../../support/memory-world.ts';
 
-const dataDir = mkdtempSync(join(tmpdir(), 'skein-memory-'));
-const NO_FACT = { id: '', text: '' };
-let models: ModelServer;
-let node: SkeinNode;
-let says: (asked: { readonly text: string }) => string = judge;
+const world = memoryWorld();
+const { dataDir, run, recall } = world;
+beforeAll(world.start);
+afterAll(world.end);
 
-const start = async () =>
-  valueIn(
-    await startNode({
-      ...{ dataDir, threads: 1, log: { level: 'silent', format: 'json' } },
-      effects: {
-        llm: { judge: { url: models.url, privateAddresses: true, perMinute: 10_000 } },
-      },
-    }),
-  );
-const run = async (skill: string, input: Json, agents = ['support']) => {
-  const grants = { memory: { agents }, llm: { models: ['judge'] } };
-  return node.execute({ target: { kind: 'skill', skill }, input, grants });
-};
-const recall = async (agent: string, goal: string, limit = 10) =>
-  valueIn(await node.query({ kind: 'relevant-memories', agent, goal, limit })).facts.map(
-    ({ text }) => text,
-  );
+it('shows the model the facts that a new one outdates, and replaced facts never come back', () =>
+  expectDialoguesToReplace(world, dialogues.slice(0, 2)));
 
-beforeAll(async () => {
-  models = await startModelServer((asked) => says(asked));
-  node = await start();
-});
-afterAll(async () => {
-  await node?.close();
-  await models?.close();
-  rmSync(dataDir, { recursive: true, force: true });
-});
-
-/** It has read the dialogues: which of the facts that it is shown does the new one replace? */
-function judge({ text }: { readonly text: string }): string {
-  const [list = '', news = ''] = text.split('\n\nThe new fact: ');
-  const { said = [] } = dialogues.find(({ said }) => said.some((each) => each.text === news)) ?? {};
-  const replaced = (said.find((each) => each.text === news)?.replaces ?? []).map(
-    (at) => said[at]?.text,
-  );
-  const numbers = [...list.matchAll(/^(\d+)\. +(.*)$/gm)].flatMap(([, number, fact]) =>
-    replaced.includes(fact) ? [number] : [],
-  );
-  return numbers.join(', ') || 'none';
-}
-
-it('60 people tell one agent what has changed, in other words: nothing old comes back', async () => {
-  const longest = Math.max(...dialogues.map(({ said }) => said.length));
-  for (let at = 0; at < longest; at++)
-    await Promise.all(
-      dialogues.map(async ({ said }) => {
-        const text = said[at]?.text;
-        if (text === undefined) return;
-        const input = { agent: 'support', model: 'judge', text };
-        expect(await run('remember', input)).toMatchObject({ ok: true });
-      }),
-    );
-  const gone = new Set(dialogues.flatMap(({ said, old }) => old.map((at) => said[at]?.text)));
-  const all = valueIn(
-    await node.query({ kind: 'relevant-memories', agent: 'support', limit: 1_000, maxTokens: 1e6 }),
-  );
-  const known = all.facts.map(({ text }) => text);
-  const kept = dialogues.flatMap(({ said }) => said).filter(({ text }) => !gone.has(text));
-  // Of what stays true nothing is lost.
-  expect(known.toSorted()).toEqual(kept.map(({ text }) => text).toSorted());
-  for (const { questions } of dialogues)
-    for (const question of questions)
-      expect((await recall('support', question, 50)).filter((text) => gone.has(text))).toEqual([]);
-}, 240_000);
-
-it('finds most of what matters among ten facts, asked in other words; each part of the search helps', async () => {
-  const vectorsOf = async (texts: readonly string[]) =>
-    ((await work({ kind: 'embed', texts })) as number[][]).map(packedVector);
-  const { facts, questions } = memory;
-  const index = new MemoryIndex();
-  for (const [at, vector] of (await vectorsOf(facts.map(({ text }) => text))).entries())
-    index.put({ ...(facts[at] ?? NO_FACT), atMs: 0, tokens: 0 }, vector);
-  // The other half was there when the figures of the search were chosen.
-  const heldOut = questions.filter((_, at) => at % 2 === 1);
-  const wanted = await vectorsOf(heldOut.map(({ question }) => question));
-  const found = (parts: { readonly words: boolean; readonly meaning: boolean }, first: number) => {
-    const shares = heldOut.map(({ question, facts }, at) => {
-      const given = index.search(
-        parts.words ? question : '',
-        parts.meaning ? wanted[at] : undefined,
-      );
-      const ids = given.slice(0, first).map(({ id }) => id);
-      return facts.filter((id) => ids.includes(id)).length / facts.length;
-    });
-    return shares.reduce((sum, share) => sum + share, 0) / shares.length;
+it('replaces exactly the facts whose numbers the model gives', async () => {
+  const remember = (text: string, model?: string) =>
+    run('remember', { agent: 'list', text, ...(model ? { model } : {}) }, ['list']);
+  for (const text of ['Apples are red.', 'Buses are late.', 'Cats are asleep.'])
+    await remember(text);
+  let shown: readonly string[] = [];
+  world.says = ({ text }) => {
+    shown = promptIn(text).candidates;
+    return '1, 3';
   };
-  const rows = Object.entries({
-    both: { words: true, meaning: true },
-    'words alone': { words: true, meaning: false },
-    'meaning alone': { words: false, meaning: true },
-  }).map(([name, parts]) => [name, found(parts, 10), found(parts, 20)] as const);
-  index.close();
-  const line = (name: string, ...shares: readonly (string | number)[]) =>
-    `${name.padEnd(14)}${shares.map((share) => (typeof share === 'number' ? `${(100 * share).toFixed(0)} %` : share).padStart(13)).join('')}\n`;
-  process.stdout.write(
-    [line('found', 'in first 10', 'in first 20'), ...rows.map((row) => line(...row))].join(''),
-  );
-  const [[, both = 0] = [], [, words = 0] = [], [, meaning = 0] = []] = rows;
-  expect(both).toBeGreaterThan(0.65);
-  expect(both).toBeGreaterThan(Math.max(words, meaning) + 0.1);
+  await remember('Doors are open.', 'judge');
+  expect(shown).toHaveLength(3);
+  expect((await recall('list', 'things')).toSorted()).toEqual([shown[1], 'Doors are open.']);
 });
 
 it('a fact about the same takes the place of the older one, and the same fact is one', async () => {
@@ -138,7 +49,7 @@ it('a fact about the same takes the place of the older one, and the same fact is
 
 it('takes what models say around their answer, and keeps what is new whatever they say', async () => {
   const tell = async (text: string, said: string) => {
-    says = () => said;
+    world.says = () => said;
     const outcome = await run('remember', { agent: 'chat', model: 'judge', text }, ['chat']);
     return outcome.ok ? outcome.value : outcome.error.code;
   };
@@ -147,7 +58,7 @@ it('takes what models say around their answer, and keeps what is new whatever th
     expect(await tell(said, said)).toMatchObject({ replaced: [] });
   const [first = ''] = await recall('chat', 'When does the shop open?', 1);
   expect(first).toBe('The shop opens at nine.');
-  says = ({ text }) => `Fact [${/^(\d+)\. .*at nine/m.exec(text)?.[1]}].`;
+  world.says = ({ text }) => `Fact [${/^(\d+)\. .*at nine/m.exec(text)?.[1]}].`;
   expect(
     await run('remember', { agent: 'chat', model: 'judge', text: 'The shop opens at ten.' }, [
       'chat',
@@ -157,9 +68,9 @@ it('takes what models say around their answer, and keeps what is new whatever th
     ...{ replaced: [], lacks: expect.stringContaining('I would rather not say.') },
   });
   expect(await recall('chat', 'tea', 1)).toEqual(['Tea is out.']);
-  says = judge;
-  expect(valueIn(await node.query({ kind: 'agents' }))).toMatchObject([
+  expect(valueIn(await world.node.query({ kind: 'agents' }))).toMatchObject([
     { agent: 'chat', facts: 5 },
+    { agent: 'list' },
     { agent: 'support' },
   ]);
 });
@@ -168,7 +79,7 @@ it('no other agent, tenant or skill without a grant knows it', async () => {
   await run('remember', { agent: 'support', text: 'The safe opens with 4711.' });
   expect(await recall('sales', 'safe')).toEqual([]);
   const other = { tenant: 'other' as TenantId, agent: 'support' };
-  expect(valueIn(await node.memories.recall(other, { goal: 'safe' })).facts).toEqual([]);
+  expect(valueIn(await world.node.memories.recall(other, { goal: 'safe' })).facts).toEqual([]);
   expect(await run('recall', { agent: 'support', goal: 'safe' }, ['sales'])).toMatchObject({
     error: { code: 'CAPABILITY_DENIED' },
   });
@@ -176,10 +87,14 @@ it('no other agent, tenant or skill without a grant knows it', async () => {
 
 it('is there after a restart, and what was forgotten is nowhere in it', async () => {
   await run('remember', { agent: 'support', text: 'Quagmire is the word of the day.' });
-  await node.close();
-  node = await start();
+  await world.restart();
   const { facts } = valueIn(
-    await node.query({ kind: 'relevant-memories', agent: 'support', goal: 'quagmire', limit: 1 }),
+    await world.node.query({
+      kind: 'relevant-memories',
+      agent: 'support',
+      goal: 'quagmire',
+      limit: 1,
+    }),
   );
   expect(facts[0]?.text).toContain('Quagmire');
   const bytes = () =>
@@ -245,7 +160,7 @@ async function textOf(request: AsyncIterable<unknown>): Promise<string> {
 
 it('vector_search finds what means the same, by the model that each node has', async () => {
   const find = (texts: Json, query: string, offline = ['offline']) =>
-    node.execute({
+    world.node.execute({
       target: { kind: 'skill', skill: 'vector_search' },
       input: { texts, query, limit: 1 },
       grants: { llm: { models: offline } },

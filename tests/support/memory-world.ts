@@ -1,0 +1,131 @@
+/** A node whose agents remember, with a scripted model named `judge`. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { type ModelServer, startModelServer } from '../../chaos/kit/index.ts';
+import { type Json, valueIn } from '../../contracts/index.ts';
+import { type SkeinNode, startNode } from '../../runtime/index.ts';
+
+export interface MemoryWorld {
+  readonly dataDir: string;
+  readonly node: SkeinNode;
+  /** What the model answers. */
+  says: (asked: { readonly text: string }) => string;
+  readonly start: () => Promise<void>;
+  readonly restart: () => Promise<void>;
+  readonly end: () => Promise<void>;
+  readonly run: (skill: string, input: Json, agents?: string[]) => ReturnType<SkeinNode['execute']>;
+  readonly recall: (agent: string, goal: string, limit?: number) => Promise<string[]>;
+}
+
+export function memoryWorld(): MemoryWorld {
+  const dataDir = mkdtempSync(join(tmpdir(), 'skein-memory-'));
+  let models: ModelServer;
+  let node: SkeinNode;
+  const open = async (): Promise<void> => {
+    const judge = { url: models.url, privateAddresses: true, perMinute: 10_000 };
+    const log = { level: 'silent', format: 'json' } as const;
+    node = valueIn(await startNode({ dataDir, threads: 1, log, effects: { llm: { judge } } }));
+  };
+  const world: MemoryWorld = {
+    dataDir,
+    get node() {
+      return node;
+    },
+    says: () => 'none',
+    start: async () => {
+      models = await startModelServer((asked) => world.says(asked));
+      await open();
+    },
+    restart: async () => {
+      await node.close();
+      await open();
+    },
+    end: async () => {
+      await node?.close();
+      await models?.close();
+      rmSync(dataDir, { recursive: true, force: true });
+    },
+    run: (skill, input, agents = ['support']) => {
+      const grants = { memory: { agents }, llm: { models: ['judge'] } };
+      return node.execute({ target: { kind: 'skill', skill }, input, grants });
+    },
+    recall: async (agent, goal, limit = 10) => {
+      const { facts } = valueIn(
+        await node.query({ kind: 'relevant-memories', agent, goal, limit }),
+      );
+      return facts.map(({ text }) => text);
+    },
+  };
+  return world;
+}
+
+/** Reads the prompt of the `remember` skill: the new fact, and the numbered facts that it is compared with. */
+export function promptIn(text: string): { fact: string; candidates: readonly string[] } {
+  const [list = '', fact = ''] = text.split('\n\nThe new fact: ');
+  const candidates = [...list.matchAll(/^\d+\. +(.*)$/gm)].map(([, each = '']) => each);
+  return { fact, candidates };
+}
+
+/** One thread computes all embeddings. With more writers at once, calls on a busy machine reach their deadline in its queue. */
+const AT_ONCE = 10;
+
+interface Dialogue {
+  readonly said: readonly { readonly text: string; readonly replaces?: readonly number[] }[];
+  readonly questions: readonly string[];
+  readonly old: readonly number[];
+}
+
+/**
+ * Tells one agent all dialogues, interleaved, and checks the two parts that are Skein's: the search puts each outdated fact in front of
+ * the model, and a replaced fact is gone while all others stay. Choosing among the facts is the model's part and is not measured:
+ * the model here records its prompt and answers "none", and the caller names the replaced facts by ID.
+ *
+ * @returns the number of outdated facts
+ */
+export async function expectDialoguesToReplace(
+  world: MemoryWorld,
+  dialogues: readonly Dialogue[],
+): Promise<number> {
+  const shown = new Map<string, readonly string[]>();
+  world.says = ({ text }) => {
+    const { fact, candidates } = promptIn(text);
+    shown.set(fact, candidates);
+    return 'none';
+  };
+  const ids = new Map<string, string>();
+  const notShown: string[] = [];
+  const tell = async ({ said }: Dialogue, turn: number): Promise<void> => {
+    const { text, replaces = [] } = said[turn] ?? {};
+    if (text === undefined) return;
+    const outdated = replaces.map((at) => said[at]?.text ?? '');
+    const replacedIds = outdated.map((each) => ids.get(each) ?? '');
+    const input = { agent: 'support', model: 'judge', text, replaces: replacedIds };
+    const { id } = valueIn(await world.run('remember', input)) as { readonly id: string };
+    ids.set(text, id);
+    notShown.push(...outdated.filter((each) => !shown.get(text)?.includes(each)));
+  };
+  const turns = Math.max(...dialogues.map(({ said }) => said.length));
+  for (let turn = 0; turn < turns; turn++)
+    for (let from = 0; from < dialogues.length; from += AT_ONCE)
+      await Promise.all(dialogues.slice(from, from + AT_ONCE).map((each) => tell(each, turn)));
+  expect(notShown, 'outdated facts that the model was not shown').toEqual([]);
+
+  const gone = new Set(dialogues.flatMap(({ said, old }) => old.map((at) => said[at]?.text)));
+  const query = {
+    kind: 'relevant-memories',
+    agent: 'support',
+    limit: 1_000,
+    maxTokens: 1e6,
+  } as const;
+  const known = valueIn(await world.node.query(query)).facts.map(({ text }) => text);
+  const kept = dialogues.flatMap(({ said }) => said).filter(({ text }) => !gone.has(text));
+  expect(known.toSorted()).toEqual(kept.map(({ text }) => text).toSorted());
+  for (const question of dialogues.flatMap(({ questions }) => questions)) {
+    const recalled = await world.recall('support', question, 50);
+    expect(recalled.filter((text) => gone.has(text))).toEqual([]);
+  }
+  expect(gone.size).toBeGreaterThan(0);
+  return gone.size;
+}
