@@ -1,5 +1,6 @@
 # Run: npx skein sim --profile paused-nodes --seeds 1..100
 # Live: npx skein chaos run paused-nodes
+# No run may fail. That needs a group (skein up --nodes 3): a single node refuses runs while it is paused.
 version: 1
 title: a node stands still for a while, as on a machine that swaps
 steadyState: { answersWithinMs: 5000 }

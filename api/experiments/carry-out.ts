@@ -74,7 +74,7 @@ export async function carryOut(begun: ExperimentBegun): Promise<{
     {
       ...{ ...realPorts, nodes, natsPid, by, stop, tell },
       run: (runId) => runOnce(dataDir, { ...load.run, runId }, load.expected),
-      find: (runId) => findRun(dataDir, runId),
+      find: (runId) => findRun(dataDir, runId, load.expected),
       alerts: () => alertsOn(dataDir, nodes),
     },
   );
@@ -134,7 +134,7 @@ async function alertsOn(dataDir: string, nodes: readonly LiveNode[]): Promise<re
 }
 
 /** Its end, also where another node went on with it. */
-async function findRun(dataDir: string, runId: RunId): Promise<RunEnd> {
+async function findRun(dataDir: string, runId: RunId, expected?: Json): Promise<RunEnd> {
   const client = new ControlClient(dataDir, () => undefined);
   const found = await within(
     realPorts.timers,
@@ -142,7 +142,9 @@ async function findRun(dataDir: string, runId: RunId): Promise<RunEnd> {
     client.follow(runId, () => undefined),
   );
   if (found === 'late') return { answer: 'unknown', code: 'DEADLINE_EXCEEDED' };
-  return found.ok ? endOf(found.value.outcome) : { answer: 'unknown', code: found.error.code };
+  return found.ok
+    ? endOf(found.value.outcome, expected)
+    : { answer: 'unknown', code: found.error.code };
 }
 
 const FOLDER = 'chaos';

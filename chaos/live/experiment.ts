@@ -159,12 +159,23 @@ export function liveSchedule(
 const WORDS = { failed: 'failed', unknown: 'has an end that nobody knows' } as const;
 const percent = (share: number): string => `${Math.round(share * 1_000) / 10} %`;
 
+function describeFailures(codes: readonly string[]): string {
+  const counts = [...Map.groupBy(codes, (code) => code)].map(
+    ([code, all]) => `${all.length} ${code}`,
+  );
+  const runs = codes.length === 1 ? '1 run' : `${codes.length} runs`;
+  return `${runs} failed (${counts.join(', ')}) and the plan allows none; set expect.failedShare in the plan to allow some`;
+}
+
 /** One experiment, from the first look to the report. */
 export class Experiment {
   readonly #parts: ExperimentParts;
   readonly #wish: ExperimentWish;
   readonly #samples: Sample[] = [];
+  /** Runs whose end the load has not seen: they are still open, or their connection was lost. */
   readonly #unknown = new Set<RunId>();
+  /** The code of each run that failed. Samples are capped, so the verdict cannot rely on them. */
+  readonly #failures = new Map<RunId, string>();
   readonly #alerts = new Map<string, number>();
   readonly #said: { readonly atMs: number; readonly what: string }[] = [];
   readonly #startedMs: number;
@@ -342,6 +353,9 @@ export class Experiment {
     ];
     if (bad.length > 0) return { verdict: 'failed', reasons: [...this.#whyStopped(), ...bad] };
     if (this.#stopped !== undefined) return { verdict: 'stopped', reasons: this.#whyStopped() };
+    // A plan that states no share of failed runs allows none.
+    if (this.#wish.plan.expect?.failedShare === undefined && this.#failures.size > 0)
+      return { verdict: 'failed', reasons: [describeFailures([...this.#failures.values()])] };
     const isIdle = Object.values(hits).every((each) => Object.keys(each).length === 0);
     if (isIdle && faults.some(({ fault }) => fault !== 'noop'))
       return {
@@ -402,9 +416,11 @@ export class Experiment {
     const runId = newRunId(this.#parts.random);
     const atMs = this.#nowMs();
     this.#runsOpen++;
+    this.#unknown.add(runId);
     const { why: _why, ...end } = await this.#parts.run(runId);
     this.#runsOpen--;
-    if (end.answer === 'unknown') this.#unknown.add(runId);
+    if (end.answer !== 'unknown') this.#unknown.delete(runId);
+    if (this.#isWarm) this.#noteFailure(runId, end);
     this.#add({ atMs, what: 'run', elapsedMs: this.#nowMs() - atMs, runId, ...end });
     this.#judgeRuns();
   }
@@ -480,10 +496,16 @@ export class Experiment {
   }
 
   async #lost(): Promise<readonly RunId[]> {
-    const lost: RunId[] = [];
-    for (const runId of this.#unknown)
-      if ((await this.#parts.find(runId)).answer === 'unknown') lost.push(runId);
-    return lost;
+    const lost = [...this.#unknown].map(async (runId) => {
+      const end = await this.#parts.find(runId);
+      this.#noteFailure(runId, end);
+      return end.answer === 'unknown' ? [runId] : [];
+    });
+    return (await Promise.all(lost)).flat();
+  }
+
+  #noteFailure(runId: RunId, { answer, code = 'no code' }: RunEnd): void {
+    if (answer === 'failed') this.#failures.set(runId, code);
   }
 
   // --- time -------------------------------------------------------------------------------------------------------

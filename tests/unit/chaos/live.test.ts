@@ -21,7 +21,7 @@ rollback: { withinMs: 20000 }
 interface World {
   readonly plan?: string;
   /** How runs end, by the time since the beginning. */
-  readonly run?: (atMs: number) => RunEnd;
+  readonly run?: (atMs: number) => RunEnd | Promise<RunEnd>;
   /** Whether the nodes answer each other. */
   readonly isWell?: (atMs: number) => boolean;
   readonly found?: RunEnd;
@@ -105,6 +105,44 @@ it('fails when all is not well in time after the last fault, or a run is lost', 
   const lost = await experimentIn({ run, found: cut });
   expect(lost.report).toMatchObject({ verdict: 'failed', lost: [expect.stringMatching(/^run-/)] });
   expect((await experimentIn({ run })).report.verdict).toBe('passed');
+});
+
+/** The one run that starts at `fromMs` ends so; all others succeed. */
+const oneRun =
+  (fromMs: number, end: RunEnd | Promise<RunEnd>): NonNullable<World['run']> =>
+  (atMs) =>
+    atMs >= fromMs && atMs < fromMs + 200 ? end : { answer: 'answered' };
+const FAILED: RunEnd = { answer: 'failed', code: 'NODE_UNRESPONSIVE' };
+
+it.each([
+  ['before', 5_100],
+  ['during', 11_100],
+  ['after', 18_150],
+])('fails when a single run fails %s the faults and the plan allows none', async (_when, atMs) => {
+  const { report } = await experimentIn({ run: oneRun(atMs, FAILED) });
+  expect(report).toMatchObject({
+    verdict: 'failed',
+    reasons: [expect.stringContaining('1 run failed (1 NODE_UNRESPONSIVE)')],
+  });
+});
+
+it('passes with failed runs only up to the share that the plan states', async () => {
+  const verdictWith = async (share: number) => {
+    const plan = `${PLAN}expect: { failedShare: ${share} }\n`;
+    return (await experimentIn({ plan, run: oneRun(11_100, FAILED) })).report.verdict;
+  };
+  expect([await verdictWith(0.05), await verdictWith(0.01)]).toEqual(['passed', 'failed']);
+});
+
+it('fails when an interrupted run turns out to have failed, or a run never ends', async () => {
+  const cut: RunEnd = { answer: 'unknown', code: 'RUN_INTERRUPTED' };
+  const failed = await experimentIn({ run: oneRun(11_100, cut), found: FAILED });
+  expect(failed.report).toMatchObject({ verdict: 'failed', lost: [] });
+  const hung = await experimentIn({
+    run: oneRun(11_100, new Promise(() => undefined)),
+    found: cut,
+  });
+  expect(hung.report).toMatchObject({ verdict: 'failed', lost: [expect.stringMatching(/^run-/)] });
 });
 
 it('ends when more runs fail than the plan bears', async () => {
