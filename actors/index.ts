@@ -81,4 +81,6 @@ export {
   SLOT_WAIT,
   skillPoolActor,
 } from './skill-pool-actor.ts';
-export { judge, type Verification, verifierActor } from './verifier-actor.ts';
+export { judge, type Verification } from './verification.ts';
+export { verifierActor } from './verifier-actor.ts';
+export { VERIFIER_WORKER, verifierWorker } from './verifier-worker.ts';

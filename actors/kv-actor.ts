@@ -17,28 +17,31 @@ interface PutRequest {
   readonly expiresInMs?: number | null;
 }
 
+/** Other nodes reach the store through gates. Their malformed request must fail alone, not count towards the restart limit. */
+const guarded = async <T>(request: () => Promise<T>): Promise<T> => request();
+
 /** The key-value store of a node, for its other threads. */
 export const kvActor = defineActor({
   kind: 'kv',
   initial: (store: KeyValue) => store,
   receive: {
     get: (store, at: { space: string; key: string }, ctx) =>
-      ctx.replyLater(store.get(at.space, at.key)),
+      ctx.replyLater(guarded(() => store.get(at.space, at.key))),
     put: (store, { space, key, value, ...terms }: PutRequest, ctx) => {
       const { expectedRevision, expiresInMs = null } = terms;
       const options = {
         ...(expectedRevision !== null && { expectedRevision }),
         ...(expiresInMs !== null && { expiresInMs }),
       };
-      return ctx.replyLater(store.put(space, key, value, options));
+      return ctx.replyLater(guarded(() => store.put(space, key, value, options)));
     },
     list: (
       store,
       { space, prefix, limit }: { space: string; prefix: string; limit: number },
       ctx,
-    ) => ctx.replyLater(store.list(space, { prefix, limit })),
+    ) => ctx.replyLater(guarded(() => store.list(space, { prefix, limit }))),
     delete: (store, at: { space: string; key: string }, ctx) =>
-      ctx.replyLater(store.delete(at.space, at.key)),
+      ctx.replyLater(guarded(() => store.delete(at.space, at.key))),
   },
 });
 

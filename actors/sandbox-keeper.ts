@@ -5,7 +5,13 @@
  */
 import { type Result, reasonOf } from '../contracts/index.ts';
 import { type ProfileKind, threadCpuMs, writeProfile } from '../host/index.ts';
-import { type ActorContext, type BusyActor, busyActors, defineActor } from '../kernel/index.ts';
+import {
+  type ActorContext,
+  type BusyActor,
+  busyActors,
+  defineActor,
+  keptAcrossRestarts,
+} from '../kernel/index.ts';
 import {
   HaltFolder,
   type HaltJudge,
@@ -86,12 +92,15 @@ export const sandboxKeeper = defineActor({
   ): Promise<KeeperState> => {
     const folder = dataDir === undefined ? undefined : new HaltFolder(dataDir);
     const started = await sandboxOf(ctx.system, warmHosts, sandbox);
-    const state: KeeperState = {
-      ...{ started, folder, node: ctx.system.node },
+    // Some halt orders arrive by message only. A restart that forgot them would lift them on this thread.
+    const state = keptAcrossRestarts<KeeperState>(ctx, () => ({
+      started,
+      folder,
+      node: ctx.system.node,
       records: new Map(),
       passing: [],
       damage: [],
-    };
+    }));
     look(state);
     if (folder) ctx.every('look', LOOK_MS, 'look');
     ctx.after('warm up', WARM_UP_MS, 'warmUp', policy);
@@ -124,6 +133,7 @@ export const sandboxKeeper = defineActor({
       if (started.ok) started.value.giveUp(run);
     },
     look: (state) => look(state),
+    ping: () => null,
     warmUp: (_state, policy: SkillPolicy | undefined, ctx) => {
       void warmPolicy(ctx.system, policy);
     },

@@ -22,6 +22,7 @@ import {
   type ActorContext,
   type ActorRef,
   defineActor,
+  keptAcrossRestarts,
   type RefOf,
   recordPause,
 } from '../kernel/index.ts';
@@ -139,11 +140,11 @@ const MOVES_MAX = 5;
 export const skillPoolActor = defineActor({
   kind: 'skill-pool',
   mailbox: { capacity: LIMITS.waitingCalls },
-  initial: (args: SkillPoolArgs): PoolState => ({
+  initial: (args: SkillPoolArgs, ctx: ActorContext): PoolState => ({
     ...args,
+    // A restart of the pool must not release a skill from quarantine.
+    ...keptAcrossRestarts(ctx, () => ({ deaths: new Map(), quarantined: new Map() })),
     slots: new Set(),
-    deaths: new Map(),
-    quarantined: new Map(),
     waiting: [],
     isLooking: false,
   }),
@@ -270,6 +271,13 @@ export const skillPoolActor = defineActor({
     }),
   },
   signals: {
+    /** The skill actors stop with the pool, which ends their calls and frees their hosts. Queued calls have to be ended here. */
+    restarting: (state, reason, ctx) => {
+      const facts = { actor: ctx.self.address, reason: describeExit(reason) };
+      const error = skeinError('ACTOR_RESTARTED', facts);
+      for (const { invocation, refuse } of state.waiting.splice(0))
+        refuse(failedWith(error, invocation));
+    },
     childFailed: (state, exit, ctx) => {
       const slot = [...state.slots].find(({ ref }) => ref.incarnation === exit.child.incarnation);
       ctx.system.logExit('a skill actor failed', exit);

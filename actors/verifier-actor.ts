@@ -1,140 +1,142 @@
 /**
- * Verification by re-execution: a step is run again from its tape on other threads, and the hashes of its canonical output
- * are compared. `quorum` executions out of `replicas`, the first included, must agree.
+ * Takes verifications and hands each to a verifier on a worker thread. The skill's code, the effect log and the outputs stay here,
+ * because they can be megabytes; only hashes cross threads. Replays are remembered, so a verifier that takes over from a lost
+ * thread repeats none of them.
  */
+import { failure, type Json, LIMITS, NO_USAGE, sleep, success } from '../contracts/index.ts';
 import {
-  addUsage,
-  failure,
-  type Json,
-  NO_USAGE,
-  type Result,
-  type Step,
-  success,
-  type Usage,
-  type Verify,
-} from '../contracts/index.ts';
-import { type ActorRef, defineActor, type RefOf } from '../kernel/index.ts';
-import type { Execution, Invocation } from './execution.ts';
+  type ActorContext,
+  type ActorRef,
+  type ActorSystem,
+  type Detached,
+  defineActor,
+  keptAcrossRestarts,
+  type RefOf,
+} from '../kernel/index.ts';
+import type { Execution } from './execution.ts';
 import type { skillPoolActor } from './skill-pool-actor.ts';
+import {
+  type Ballot,
+  REPLAY_MS,
+  type Replay,
+  runBallot,
+  type Verdict,
+  type Verification,
+  type Vote,
+} from './verification.ts';
+import type { BallotOrder, verifierWorker } from './verifier-worker.ts';
 
-/** Of a step that names its replicas. One that names a confidence is checked as it comes from another node. */
-export function replicasOf({ verify }: Pick<Step, 'verify'>): Verify | undefined {
-  const { replicas, quorum } = verify ?? {};
-  return replicas && quorum ? { replicas, quorum } : undefined;
+interface VerifierArgs {
+  readonly pool: ActorRef;
+  /** The verifiers on the worker threads. A node without worker threads runs its ballots here. */
+  readonly workers?: readonly ActorRef[];
 }
 
-/** A call that was made and is to be checked. */
-export interface Verification {
-  readonly step: string;
-  readonly verify: Verify;
-  readonly invocation: Invocation;
-  readonly execution: Execution;
-  /** Processor time that all executions may take together which are made to verify it. */
-  readonly cpuMs: number;
+interface OpenVerification {
+  readonly verification: Verification;
+  /** Sends with the trace and deadline of the `verify` message. */
+  readonly send: Detached;
+  /** A vote carries the index of its output in this list. */
+  readonly outputs: Json[];
+  readonly replays: Map<string, Promise<Vote | null>>;
 }
 
-/** What a verification has found, and what it cost. */
-export interface Verdict {
-  /** The value that the quorum agreed on, or why there is none. */
-  readonly result: Result<Json>;
-  readonly executions: readonly { readonly thread: string; readonly outcome: string }[];
-  readonly agreeing: number;
-  /** Of the executions that were made to verify. */
-  readonly usage: Usage;
+interface VerifierState extends Required<VerifierArgs> {
+  readonly kept: { readonly open: Map<number, OpenVerification>; lastId: number };
 }
 
-/** An execution that says nothing of the answer is made again, elsewhere, so often. */
-const AGAIN_MAX = 2;
-/** Processor time is never the same twice: what the first execution just managed, an honest replica must manage too. */
-export const PATIENCE = 2;
+/** How many verifiers may be lost with one ballot before the verification is reported as unavailable. */
+const LOSSES_MAX = 5;
+/** The pause after no verifier could be reached. */
+const PAUSE_MS = 100;
 
-/** Processor time that the executions may take together which verify a call with a limit of so much. */
-export const verificationMs = ({ replicas }: Verify, cpuMs: number): number =>
-  (replicas - 1) * cpuMs * PATIENCE * (1 + AGAIN_MAX);
-
-/** Has calls done again on other threads and compares. */
+/** Has calls re-executed on other threads and their outputs compared. */
 export const verifierActor = defineActor({
   kind: 'verifier',
-  initial: (args: { readonly pool: ActorRef }) => ({
-    pool: args.pool as RefOf<typeof skillPoolActor>,
+  initial: ({ pool, workers = [] }: VerifierArgs, ctx: ActorContext): VerifierState => ({
+    pool,
+    workers,
+    kept: keptAcrossRestarts(ctx, () => ({ open: new Map(), lastId: 0 })),
   }),
   receive: {
     verify: (state, verification: Verification, ctx) => {
-      const { ask } = ctx.detached();
-      const { invocation, execution, verify, cpuMs: allMs } = verification;
-      const mostMs = Math.floor(allMs / (verify.replicas - 1));
-      const cpuMs = Math.max(1, Math.min(mostMs, invocation.resources.cpuMs * PATIENCE));
-      const resources = { ...invocation.resources, cpuMs };
-      let leftMs = allMs;
-      const again = { ...invocation, resources, tape: execution.tape };
-      const { task = invocation.seed } = invocation;
-      const replay = async (replica: number): Promise<readonly Execution[]> => {
-        const made: Execution[] = [];
-        for (let left = AGAIN_MAX; ; left--) {
-          const avoidThreads = [execution, ...made].map(({ thread }) => thread);
-          const request = {
-            ...again,
-            avoidThreads,
-            replica,
-            task: `${task}/replay-${replica + 1}`,
-          };
-          leftMs -= cpuMs;
-          const answer = await ask(state.pool, 'invoke', request, { timeoutMs: 600_000 });
-          const last = answer.kind === 'answered' ? answer.value : undefined;
-          if (last) made.push(last);
-          leftMs += cpuMs - (last?.usage.cpuMs ?? 0);
-          const isEnough = (last && saysSomething(last)) || left === 0 || leftMs < cpuMs;
-          if (isEnough) return made;
-        }
-      };
-      const replays = Array.from({ length: verify.replicas - 1 }, (_, at) => replay(at));
-      const judged = Promise.all(replays).then((all) => {
-        const last = all.flatMap((made) => made.at(-1) ?? []);
-        const usage = all.flat().reduce((sum, each) => addUsage(sum, each.usage), NO_USAGE);
-        return { ...judge(verification, [execution, ...last]), usage };
+      const { step, verify, cpuMs, invocation, execution } = verification;
+      const send = ctx.detached();
+      const open: OpenVerification = { verification, send, outputs: [], replays: new Map() };
+      const first = voteOf(open, execution);
+      const ballot: Ballot = { step, verify, cpuMs, callCpuMs: invocation.resources.cpuMs, first };
+      const id = ++state.kept.lastId;
+      state.kept.open.set(id, open);
+      const judged =
+        state.workers.length === 0
+          ? runBallot(ballot, (wanted) => replayOnce(state, open, wanted))
+          : onWorker(state.workers, { ballot, id, holder: ctx.self }, send, ctx.system);
+      const verdict = judged.then(({ result, ...facts }): Verdict => {
+        if (!result.ok) return { result, ...facts };
+        return { result: success(open.outputs[result.value as number] as Json), ...facts };
       });
-      return ctx.replyLater(judged);
+      return ctx.replyLater(verdict.finally(() => state.kept.open.delete(id)));
+    },
+    replay: (state, { id, wanted }: { readonly id: number; readonly wanted: Replay }, ctx) => {
+      const open = state.kept.open.get(id);
+      return open ? ctx.replyLater(replayOnce(state, open, wanted)) : null;
     },
   },
+  // Each open verification can have a replay request waiting beside it.
+  mailbox: { capacity: LIMITS.waitingCalls },
 });
 
-/** What an execution came to, as one comparable text. An output that a limit may have shaped proves nothing. */
-export const outcomeOf = ({
-  result,
-  outputHash,
-  limitTouched,
-}: Pick<Execution, 'result' | 'outputHash' | 'limitTouched'>): string => {
-  if (!result.ok) return result.error.code;
-  return limitTouched ? 'limit touched' : (outputHash ?? 'no hash');
-};
-
-/** A limit that was met, a thread or a host that was lost: nobody lied, and nothing was shown. */
-const saysSomething = ({ result, limitTouched }: Execution): boolean =>
-  !limitTouched && (result.ok || !result.error.retryable);
-
-/** Whether enough executions came to the same. */
-export function judge(
-  { step, verify }: Verification,
-  executions: readonly Execution[],
-): Omit<Verdict, 'usage'> {
-  const outcomes = executions.map((each) => ({ thread: each.thread, outcome: outcomeOf(each) }));
-  const votes = new Map<string, Execution[]>();
-  for (const each of executions.filter(saysSomething)) {
-    const outcome = outcomeOf(each);
-    votes.set(outcome, [...(votes.get(outcome) ?? []), each]);
+/** Tries the verifiers in turn. While none is reachable it waits as long as a thread may take to start. */
+async function onWorker(
+  workers: readonly ActorRef[],
+  order: BallotOrder,
+  { ask }: Detached,
+  system: ActorSystem,
+): Promise<Verdict> {
+  let losses = 0;
+  let pausedMs = 0;
+  for (let tries = 1; ; tries++) {
+    const worker = workers[(order.id + tries) % workers.length] as RefOf<typeof verifierWorker>;
+    const answer = await ask(worker, 'ballot', order, { timeoutMs: REPLAY_MS });
+    if (answer.kind === 'answered') return answer.value;
+    if (answer.kind === 'unknown') losses++;
+    if (losses > LOSSES_MAX || pausedMs >= LIMITS.threadStartMs || system.isStopping) {
+      const facts = { step: order.ballot.step, reason: answer.error.message };
+      const result = failure('VERIFICATION_UNAVAILABLE', facts);
+      return { result, executions: [], agreeing: 0, usage: NO_USAGE };
+    }
+    if (tries % workers.length !== 0) continue;
+    await sleep(system.timers, PAUSE_MS);
+    pausedMs += PAUSE_MS;
   }
-  const values = [...votes.values()].filter(([first]) => first?.result.ok);
-  const [largest = []] = values.sort((a, b) => b.length - a.length);
-  const facts = { executions: outcomes, agreeing: largest.length };
-  const [winner] = largest;
-  if (winner?.result.ok && largest.length >= verify.quorum) {
-    return { result: success(winner.result.value), ...facts };
-  }
-  const hashes = outcomes.map(({ thread, outcome }) => `${thread}: ${outcome}`);
-  // To accuse somebody takes two who say different things.
-  const result =
-    votes.size > 1
-      ? failure('VERIFICATION_DISAGREED', { step, quorum: verify.quorum, hashes })
-      : failure('VERIFICATION_UNAVAILABLE', { step, reason: hashes.join(', ') });
-  return { result, ...facts };
+}
+
+function replayOnce(
+  { pool }: VerifierState,
+  open: OpenVerification,
+  { replica, round, avoidThreads, cpuMs }: Replay,
+): Promise<Vote | null> {
+  const key = `${replica}/${round}`;
+  const known = open.replays.get(key);
+  if (known) return known;
+  const { invocation, execution } = open.verification;
+  const request = {
+    ...invocation,
+    resources: { ...invocation.resources, cpuMs },
+    tape: execution.tape,
+    avoidThreads,
+    replica,
+    task: `${invocation.task ?? invocation.seed}/replay-${replica + 1}`,
+  };
+  const vote = open.send
+    .ask(pool as RefOf<typeof skillPoolActor>, 'invoke', request, { timeoutMs: REPLAY_MS })
+    .then((answer) => (answer.kind === 'answered' ? voteOf(open, answer.value) : null));
+  open.replays.set(key, vote);
+  return vote;
+}
+
+function voteOf({ outputs }: OpenVerification, execution: Execution): Vote {
+  const { result, outputHash, limitTouched, thread, usage } = execution;
+  const indexed = result.ok ? success(outputs.push(result.value) - 1) : result;
+  return { result: indexed, outputHash, limitTouched, thread, usage };
 }

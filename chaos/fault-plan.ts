@@ -11,10 +11,12 @@ import {
   checker,
   closed,
   failure,
+  isSystemActor,
   LIMITS,
   nearest,
   type Result,
   reasonOf,
+  SYSTEM_ACTOR_NAMES,
   success,
 } from '../contracts/index.ts';
 import { readDocument } from '../contracts/schemas.ts';
@@ -68,6 +70,13 @@ export const PlannedFaultSchema = Type.Object(
         pattern: '^[A-Za-z0-9._-]{1,90}(:[0-9]{1,5})?$',
         description:
           'Of faults of services: this one alone, as `api.example.com` or `localhost:8080`; default: all.',
+      }),
+    ),
+    actor: Type.Optional(
+      Type.String({
+        maxLength: 100,
+        description:
+          'The system actor that `kill-actor` kills, such as `gossip`; default: a random one.',
       }),
     ),
     attributes: Type.Optional(Type.Record(Type.String(), Type.Number())),
@@ -307,6 +316,7 @@ function mistakeIn({
   target,
   attributes,
   service,
+  actor,
 }: PlannedFault): Mistake | undefined {
   const fault = Object.hasOwn(FAULTS, name) ? FAULTS[name] : undefined;
   if (!fault) {
@@ -315,6 +325,10 @@ function mistakeIn({
   }
   if (service !== undefined && !name.endsWith('-services'))
     return { pointer: '/service', found: service, expected: `none: ${name} is about no service` };
+  if (actor !== undefined && name !== 'kill-actor')
+    return { pointer: '/actor', found: actor, expected: 'none: only kill-actor takes an actor' };
+  if (actor !== undefined && !isSystemActor(actor))
+    return { pointer: '/actor', found: actor, expected: `one of ${SYSTEM_ACTOR_NAMES}` };
   if (target && 'names' in target) {
     for (const [at, each] of target.names.entries()) {
       if (targetOf(fault.target, each)) continue;

@@ -22,7 +22,7 @@ export function runSchedule(
     const target = fault && targetOf(fault.target, event.target);
     if (isOver || !fault || !target) return;
     note(describeEvent(event));
-    const whole = { ...target, service: event.service };
+    const whole = { ...target, service: event.service, actor: event.actor };
     if (fault.cutsOff && event.forMs > LIMITS.peerSilentMs)
       world.loss(`${event.fault} of ${event.target} lasts longer than a peer may be silent`);
     const undo = fault.inject(world, whole, event.attributes, event.forMs);

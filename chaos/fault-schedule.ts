@@ -16,6 +16,8 @@ export interface FaultEvent {
   readonly attributes: Attributes;
   /** Of faults of services: this one alone. */
   readonly service?: string;
+  /** The system actor that `kill-actor` kills. */
+  readonly actor?: string;
   /** Until it is undone; 0 for what happens at once. */
   readonly forMs: number;
 }
@@ -36,9 +38,10 @@ const MET_MS = 1_000;
 
 /** A fault with its time and target, in words. */
 export const describeEvent = (event: FaultEvent): string => {
-  const { atMs, fault, target, attributes, service, forMs } = event;
+  const { atMs, fault, target, attributes, service, actor, forMs } = event;
   const details = Object.entries(attributes).map(([name, value]) => `${name} ${value}`);
   if (service !== undefined) details.unshift(service);
+  if (actor !== undefined) details.unshift(actor);
   const lasts = forMs > 0 ? [`for ${forMs} ms`] : [];
   return [`${fault} at ${atMs} ms: ${target}`, ...details, ...lasts].join(', ');
 };
@@ -110,15 +113,22 @@ export function scheduleOf(plan: FaultPlan, layout: Layout, random: Random): rea
 }
 
 function eventsOf(planned: PlannedFault, layout: Layout, random: Random): readonly FaultEvent[] {
-  const { fault: name, atMs = 0, everyMs, forMs = 0, probability = 1 } = planned;
+  const { fault: name, atMs = 0, everyMs, forMs = 0, probability = 1, service, actor } = planned;
   const fault = FAULTS[name] as Fault;
   const events: FaultEvent[] = [];
   for (let at = atMs; at < layout.forMs; at += everyMs ?? Number.POSITIVE_INFINITY) {
     if (random.next() >= probability) continue;
     const attributes = { ...needed(fault, fault.draw(random)), ...planned.attributes };
     for (const target of chosen(planned, fault.target, layout, random)) {
-      const event = { atMs: at, fault: name, target, attributes, forMs };
-      events.push(planned.service === undefined ? event : { ...event, service: planned.service });
+      events.push({
+        atMs: at,
+        fault: name,
+        target,
+        attributes,
+        forMs,
+        ...(service !== undefined && { service }),
+        ...(actor !== undefined && { actor }),
+      });
     }
   }
   return events;

@@ -17,6 +17,7 @@ import { fillMemory } from './faults/fill-memory.ts';
 import { forgedPackets } from './faults/forged-packets.ts';
 import { hangThread } from './faults/hang-thread.ts';
 import { isolate } from './faults/isolate.ts';
+import { killActor } from './faults/kill-actor.ts';
 import { killSandbox } from './faults/kill-sandbox.ts';
 import { killThread } from './faults/kill-thread.ts';
 import { latency } from './faults/latency.ts';
@@ -75,6 +76,7 @@ const ALL: readonly Fault[] = [
   starveNode,
   fillMemory,
   forgedPackets,
+  killActor,
 ];
 
 /** Every fault by its name. */

@@ -27,6 +27,8 @@ export interface BreakableNode {
   /** Takes memory of its process. @returns what gives it back */
   readonly fill: (mebibytes: number) => () => void;
   readonly killThread: (thread: ThreadName) => void;
+  /** Makes one of its system actors fail; without a name, a random one. */
+  readonly killActor: (actor: string | undefined) => void;
   readonly lifeOf: (thread: ThreadName) =>
     | {
         readonly isAlive: boolean;
@@ -113,6 +115,8 @@ export interface Target {
   readonly to: NodeId;
   /** Undefined: all. */
   readonly service?: string | undefined;
+  /** The system actor that `kill-actor` kills. Undefined: a random one. */
+  readonly actor?: string | undefined;
 }
 
 export const between = (random: Random, min: number, max: number): number =>

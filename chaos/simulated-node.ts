@@ -7,6 +7,8 @@ import {
   SKILL_ACTOR,
   sandboxKeeper,
   skillActor,
+  VERIFIER_WORKER,
+  verifierWorker,
 } from '../actors/index.ts';
 import { GOSSIP_MAIN_URL, liveGossip, type MemberReport } from '../cluster/index.ts';
 import {
@@ -37,7 +39,7 @@ import {
 } from '../runtime/index.ts';
 import { memoryPackageStore, SkillRegistry } from '../skills/index.ts';
 import { memoryKeyValue } from '../store/index.ts';
-import { type Joined, liveThread } from '../supervisor/index.ts';
+import { type Joined, KILLED_ON_PURPOSE, liveThread, treeOf } from '../supervisor/index.ts';
 import { NO_TRACING } from '../telemetry/index.ts';
 import { DirectLinks, OWN_OPERATOR, type PeerSessions } from '../transport/index.ts';
 import type { Fact } from './checker.ts';
@@ -112,6 +114,7 @@ export const STRATEGY = {
 } as const;
 provideModule(SKILL_ACTOR.url, { default: skillActor });
 provideModule(SANDBOX_KEEPER.url, { default: sandboxKeeper });
+provideModule(VERIFIER_WORKER.url, { default: verifierWorker });
 /** As `runtime/run-homes.ts` says it. */
 const ADOPTED = 'goes on with runs of a node that is gone';
 
@@ -139,6 +142,7 @@ export class SimulatedNode {
   readonly #gossip: SimulatedThreads;
   readonly #hosts = new Map<string, SimulatedProcesses>();
   readonly #seenAs = new Map<NodeId, string>();
+  readonly #victims: Random;
   #node: SkeinNode | undefined;
   #journal: Journal | undefined;
   #listeners = 0;
@@ -155,6 +159,7 @@ export class SimulatedNode {
     const { life } = this;
     life.onDeath(() => hear({ kind: 'node ended', node: this.name }));
     this.#ports = portsOf(life, time, this.#randomFor('main'), clock);
+    this.#victims = this.#randomFor('victims');
     this.#threads = this.#simulateThreads('threads', (start) => this.#liveThread(start));
     this.#gossip = this.#simulateThreads('gossip', (start) => this.#liveGossip(start));
     void this.#begin();
@@ -236,6 +241,15 @@ export class SimulatedNode {
     this.#node?.threads.terminate(thread, { kind: 'threw', message: 'killed by a fault' });
   }
 
+  killActor(actor: string | undefined): void {
+    const { system } = this;
+    if (!system || system.isStopping) return;
+    const tree = treeOf(system);
+    const names = tree.names();
+    const name = actor ?? names[Math.floor(this.#victims.next() * names.length)] ?? '';
+    this.life.act(() => tree.kill(name));
+  }
+
   sandboxHosts(thread: ThreadName): ReturnType<SimulatedProcesses['alive']> {
     return this.#hosts.get(thread)?.alive() ?? [];
   }
@@ -257,6 +271,24 @@ export class SimulatedNode {
     return counts.flatMap(([what, count, max]) =>
       count > max ? [`${count} ${what}, ${max} at most`] : [],
     );
+  }
+
+  /** The system actors that failed although no fault killed them. A restart would otherwise hide the defect. */
+  defects(): readonly string[] {
+    if (!this.system || this.system.isStopping) return [];
+    return treeOf(this.system)
+      .report()
+      .branches.flatMap(({ name: branch, actors }) =>
+        // The actors of the other branches also fail when a fault ends their thread.
+        actors.filter(
+          ({ name }) => branch === 'services' || branch === 'peers' || name === 'gossip',
+        ),
+      )
+      .flatMap(({ name, lastFailure }) =>
+        lastFailure && !lastFailure.reason.includes(KILLED_ON_PURPOSE)
+          ? [`${name} of ${this.name} failed: ${lastFailure.reason}`]
+          : [],
+      );
   }
 
   /** Tells what its journal holds. */
@@ -358,6 +390,7 @@ export class SimulatedNode {
       startTracing: () => NO_TRACING,
       equip: (system) => this.#equip(system, life, this.#randomFor('equip')),
       threadStrategy: STRATEGY,
+      restartLimit: STRATEGY.intensity,
       tasksMax: TASKS_MAX,
       endedRunsMax: ENDED_RUNS_MAX,
     };

@@ -283,6 +283,7 @@ class Simulation {
   #watchBounds(): void {
     for (const node of this.#nodes.values()) {
       for (const what of node.isAlive ? node.exceeded() : []) this.violate('bounds', what);
+      for (const what of node.isAlive ? node.defects() : []) this.violate('restarts', what);
     }
     this.#time.timers.after(BOUNDS_MS, () => this.#watchBounds());
   }

@@ -1,10 +1,12 @@
 /** Nodes and the halt orders that stand, as lines for a person. */
+
 import type { ControlClient } from '../api/control-client.ts';
 import { skeinError } from '../contracts/index.ts';
 import type { HaltStatus, NodeStatus } from '../runtime/index.ts';
 import type { HaltOrder, SandboxLevel } from '../sandbox/index.ts';
 import { describeScope } from '../sandbox/kill-switch/describe-scope.ts';
 import { bold, folded, milliseconds, red, shortTime } from './output.ts';
+import { treeLines } from './tree-lines.ts';
 
 /** `--json` has each layer; what is missing is said below it. */
 const wallOf = ({ enclosure, namespaces }: SandboxLevel): string =>
@@ -68,6 +70,8 @@ export function nodeLines(status: NodeStatus): string[] {
     for (const { from, node, thread, path, backlogBytes } of cluster.peers)
       say(`    ${from} > ${node}/${thread}  by ${path}, ${backlogBytes} B waiting`);
   }
+  // A node of an earlier release reports no tree.
+  for (const line of status.tree ? treeLines(status.tree) : []) say(`  ${line}`);
   if (supervision) say(`  ${supervision.totalRestarts} thread restarts`);
   for (const { child, reason, action } of supervision?.failures ?? [])
     say(`    ${child}: ${reason}; ${action}`);

@@ -90,14 +90,18 @@ export const StandingFaultsSchema = Type.Object(
 /** All that is wrong with one node. */
 export type StandingFaults = Static<typeof StandingFaultsSchema>;
 
-/** What happens at once, to a thread of the node: it ends in the middle of its work, or one of its sandbox hosts does. */
-export const BlowSchema = Type.Object(
-  {
-    kind: Type.Union([Type.Literal('kill-thread'), Type.Literal('kill-sandbox')]),
-    thread: Type.String({ maxLength: 64 }),
-  },
-  closed,
-);
+/** What happens at once: a thread of the node ends, one of its sandbox hosts is killed, or a system actor fails. */
+export const BlowSchema = Type.Union([
+  Type.Object(
+    {
+      kind: Type.Union([Type.Literal('kill-thread'), Type.Literal('kill-sandbox')]),
+      thread: Type.String({ maxLength: 64 }),
+    },
+    closed,
+  ),
+  /** Without a name the node picks one of its actors at random. */
+  Type.Object({ kind: Type.Literal('kill-actor'), actor: name }, closed),
+]);
 /** Something that happens to a node at once. */
 export type Blow = Static<typeof BlowSchema>;
 

@@ -141,6 +141,7 @@ export {
   type ExitReason,
   type SandboxExit,
 } from './supervision.ts';
+export { isSystemActor, PEER_ACTORS, SERVICE_ACTORS, SYSTEM_ACTOR_NAMES } from './system-actors.ts';
 export type { Price, Terms } from './terms-file.ts';
 export { TokenBucket } from './token-bucket.ts';
 export type { TraceContext } from './trace-context.ts';

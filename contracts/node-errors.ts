@@ -1,5 +1,5 @@
 /** Errors of nodes and of the programs that they need. */
-import { cannotStart, nodeAway, row, runFault } from './error-row.ts';
+import { cannotStart, lost, nodeAway, row, runFault } from './error-row.ts';
 
 export const NODE_ERRORS = {
   RELEASE_REFUSED: runFault<{ reason: string }>(
@@ -67,6 +67,11 @@ export const NODE_ERRORS = {
   )<{ node: string; reason: string }>(
     (d) => `node ${d.node} did not get ready: ${d.reason}`,
     'Read what the node wrote to stderr, correct its settings and start it again.',
+  ),
+  ACTOR_RESTARTED: lost<{ actor: string; reason: string }>(
+    (d) =>
+      `${d.actor} failed and was restarted (${d.reason}); the work may or may not have happened`,
+    'Runs retry such a call by themselves. Otherwise retry only if the work is idempotent. `skein status` shows the restarts.',
   ),
   NODE_DRAINING: row(
     'node',

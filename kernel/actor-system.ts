@@ -185,6 +185,16 @@ export class ActorSystem {
     return success(new ActorRef(node, thread, path, 0));
   }
 
+  /**
+   * Makes the named actor at `path` reachable as `root/<name>` too, so that its address does not depend on its place in the tree.
+   * @throws NAME_TAKEN, ARGUMENT_INVALID as a `SkeinException`.
+   */
+  register(name: string, path: string): ActorRef {
+    this.#checkName(this.#root, name);
+    this.cells.alias(`${ROOT}/${name}`, path);
+    return new ActorRef(this.node, this.thread, `${ROOT}/${name}`, 0);
+  }
+
   /** Sends a dead letter again, to whoever lives at its address now. */
   resend(deadLetterId: number): SendResult | undefined {
     const dead = this.deadLetters.withdraw(deadLetterId);
@@ -222,6 +232,11 @@ export class ActorSystem {
       this.#extensions.set(key, found);
     }
     return found.value as T;
+  }
+
+  /** True from the start of a shutdown, or from a failure at the root. */
+  get isStopping(): boolean {
+    return this.#isStopping;
   }
 
   get actorCount(): number {
@@ -450,7 +465,8 @@ export class ActorSystem {
       const expected = 'letters, digits, ".", "_", "-", 64 characters at most';
       throw refused('ARGUMENT_INVALID', { argument: 'name', found, expected });
     }
-    if (parent.children.has(name)) {
+    const isRegistered = parent === this.#root && this.cells.isAlias(`${ROOT}/${name}`);
+    if (isRegistered || parent.children.has(name)) {
       throw refused('NAME_TAKEN', { actor: `${parent.ref.address}/${name}` });
     }
   }

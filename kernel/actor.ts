@@ -97,6 +97,8 @@ export interface ActorDefinition<S, A, H extends Handlers<S>> {
     message: RemoteMessage,
     ctx: ActorContext,
   ) => SkeinError | undefined;
+  /** Replaces the error that ends an ask whose handler threw. The supervisor still receives the original. */
+  readonly errorForAsker?: (error: SkeinError<'ACTOR_FAILED'>) => SkeinError;
   readonly mailbox?: MailboxOptions;
   /** Without messages for this long, the actor gives up its state until the next message. Default: never. */
   readonly passivateAfterIdleMs?: number;

@@ -273,7 +273,8 @@ export class Cell extends Turns {
     const facts = { actor: this.ref.address, type: envelope.type, reason };
     const error = skeinError('ACTOR_FAILED', facts);
     end?.(error);
-    if (envelope.asker !== undefined) this.system.answer(envelope, unknown(error));
+    if (envelope.asker !== undefined)
+      this.system.answer(envelope, unknown(this.definition?.errorForAsker?.(error) ?? error));
     this.#fail(exitOf(thrown, error));
   }
 
@@ -456,6 +457,8 @@ export class Cell extends Turns {
         return this.#restart(signal.reason);
       case 'resume':
         return this.#resume();
+      case 'fail':
+        return this.#fail(signal.reason);
       case 'passivate':
         return this.#passivate();
       case 'watch':

@@ -8,6 +8,8 @@ export class Cells {
   readonly #byPath = new Map<string, Cell>();
   /** Those whose parent lives on another thread: with the root, where every walk begins. */
   readonly #adopted = new Set<Cell>();
+  /** Maps the path of a registered name to the path of its actor. */
+  readonly #aliases = new Map<string, string>();
   #root: Cell | undefined;
   #size = 0;
 
@@ -30,7 +32,15 @@ export class Cells {
   }
 
   find(path: string): Cell | undefined {
-    return this.#byPath.get(path) ?? this.#walk(path);
+    return this.#byPath.get(path) ?? this.#aliased(path) ?? this.#walk(path);
+  }
+
+  alias(path: string, target: string): void {
+    this.#aliases.set(path, target);
+  }
+
+  isAlias(path: string): boolean {
+    return this.#aliases.has(path);
   }
 
   remove(cell: Cell): void {
@@ -46,6 +56,11 @@ export class Cells {
     const all: Cell[] = this.#root ? [this.#root, ...this.#adopted] : [...this.#adopted];
     for (let at = 0; at < all.length; at++) all.push(...(all[at] as Cell).localChildren());
     return all;
+  }
+
+  #aliased(path: string): Cell | undefined {
+    const target = this.#aliases.get(path);
+    return target === undefined ? undefined : this.#byPath.get(target);
   }
 
   /** Only generated names can be missing in the table. */

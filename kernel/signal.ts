@@ -10,6 +10,8 @@ export type Signal =
   | { readonly kind: 'stop'; readonly mode: StopMode; readonly reason: ExitReason }
   | { readonly kind: 'restart'; readonly reason: ExitReason }
   | { readonly kind: 'resume' }
+  /** Fails the actor between two messages, as if a handler had thrown. Fault injection sends it. */
+  | { readonly kind: 'fail'; readonly reason: ExitReason }
   | { readonly kind: 'passivate' }
   | { readonly kind: 'watch'; readonly watcher: ActorRef }
   | { readonly kind: 'unwatch'; readonly watcher: ActorRef }

@@ -2,6 +2,7 @@
  * Actors of packages that wait for each other. Nothing is run for such a ring before somebody has waited for too long, so it is looked for as soon as an
  * answer takes a while, over all nodes: the log names it then, and so does the failure of whoever gives up.
  */
+
 import Type from 'typebox';
 import { parseVirtualAddress } from '../cluster/index.ts';
 import {
@@ -19,6 +20,7 @@ import {
   type RefOf,
   ringsIn,
 } from '../kernel/index.ts';
+import { treeOf } from '../supervisor/index.ts';
 
 export interface ActorWaitsParts {
   readonly system: ActorSystem;
@@ -51,7 +53,7 @@ export class ActorWaits {
 
   constructor(parts: ActorWaitsParts) {
     this.#parts = parts;
-    parts.system.spawn(waitsActor, () => this.list(), { name: WAITS });
+    treeOf(parts.system).start('peers', WAITS, waitsActor, () => this.list());
   }
 
   list(): readonly Pair[] {

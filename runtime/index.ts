@@ -132,7 +132,7 @@ export {
 export type { PolicyView } from './policy/node-policy.ts';
 export { checkPolicyFile, POLICY_FILE } from './policy/policy-file.ts';
 export type { JournalQuery, Query, QueryAnswers } from './query.ts';
-export { DEGRADED } from './readiness.ts';
+export { ACTORS_DOWN, DEGRADED } from './readiness.ts';
 export type { Receipt } from './receipt.ts';
 export { type RecordedCall, type RunRecording, readRecording } from './recording.ts';
 export {

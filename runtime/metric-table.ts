@@ -57,6 +57,7 @@ export const METRICS = {
   skein_quarantined_skills: gauge('Skills that do not run: their hosts died repeatedly.'),
 
   skein_thread_restarts_total: total('Worker threads that were started again.'),
+  skein_actor_restarts_total: total('Restarts of the node’s own actors, by name.', 'actor'),
   skein_failures_total: total('Actors that failed, by what they died of.', 'thread', 'kind'),
   skein_actors: gauge('Living actors.', 'thread'),
   skein_pending_asks: gauge('Asks that wait for an answer.', 'thread'),

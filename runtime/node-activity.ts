@@ -47,8 +47,10 @@ interface ActivityParts {
 }
 
 /** What the slots of a node are at; undefined while their pool does not answer. */
-export async function poolCounts(system: ActorSystem, pool: ActorRef) {
-  const counts = await system.ask(pool as RefOf<typeof skillPoolActor>, 'counts', undefined);
+export async function poolCounts(system: ActorSystem, pool: ActorRef, timeoutMs?: number) {
+  const counts = await system.ask(pool as RefOf<typeof skillPoolActor>, 'counts', undefined, {
+    timeoutMs,
+  });
   return counts.kind === 'answered' ? counts.value : undefined;
 }
 

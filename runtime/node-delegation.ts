@@ -1,4 +1,5 @@
 /** A node's part in the work of the others: what it does for them, and what it has done by them. */
+
 import {
   Audits,
   type DelegationCounts,
@@ -17,6 +18,7 @@ import {
 } from '../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../kernel/index.ts';
 import type { SkillRegistry } from '../skills/index.ts';
+import { treeOf } from '../supervisor/index.ts';
 
 export interface DelegationParts {
   readonly system: ActorSystem;
@@ -77,19 +79,23 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
     onIdle = [];
   };
   const audits = new Audits(parts.jobs, pool, members);
-  const delegate = system.spawn(
-    delegateActor,
-    {
-      ...{ pool, skills, policy, takesWork, onActive, audits },
-      ...(tasksMax === undefined ? {} : { tasksMax }),
-    },
-    { name: 'delegate' },
-  );
-  const delegator = system.spawn(
-    delegatorActor,
-    { pool, kv, members, capacity, audits },
-    { name: 'delegator' },
-  );
+  const tree = treeOf(system);
+  const delegate = tree.start('peers', 'delegate', delegateActor, {
+    pool,
+    skills,
+    policy,
+    takesWork,
+    onActive,
+    audits,
+    tasksMax,
+  });
+  const delegator = tree.start('services', 'delegator', delegatorActor, {
+    pool,
+    kv,
+    members,
+    capacity,
+    audits,
+  });
   return {
     delegator,
     active: () => active,

@@ -28,6 +28,7 @@ import {
   Workspaces,
 } from '../sandbox/index.ts';
 import { type AgentMemories, openTextWork } from '../store/index.ts';
+import { treeOf } from '../supervisor/index.ts';
 import type { Metrics } from '../telemetry/index.ts';
 import { actorCalls } from './actor-calls.ts';
 import { ActorWaits } from './actor-waits.ts';
@@ -140,8 +141,8 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     hear: parts.hear,
     calls: new HaltableCalls(parts.halted),
   };
-  const ref = system.spawn(effectsActor, effects, { name: 'effects' });
-  const lines = system.spawn(linesActor, parts.hear, { name: 'lines' });
+  const ref = treeOf(system).start('services', 'effects', effectsActor, effects);
+  const lines = treeOf(system).start('services', 'lines', linesActor, parts.hear);
   return {
     ...{ tenants, memories: kept.memories },
     notify: notifier,

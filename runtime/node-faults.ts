@@ -2,6 +2,7 @@
  * Faults that people inject into this node to see what it does. Whoever does so renews them each second: without a word for
  * `FAULT_LEASE_MS` they end. They are refused while somebody has barred them, which a file in the data directory says.
  */
+
 import fs from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -18,6 +19,7 @@ import {
   success,
 } from '../contracts/index.ts';
 import {
+  faultHit,
   faultHits,
   letStand,
   NO_FAULTS,
@@ -27,6 +29,7 @@ import {
 } from '../host/index.ts';
 import type { ActorSystem, AskResult } from '../kernel/index.ts';
 import type { PolicyRefs } from '../sandbox/index.ts';
+import { treeOf } from '../supervisor/index.ts';
 import { auditTo } from './audit.ts';
 import { judgePerson } from './policy/people.ts';
 
@@ -90,7 +93,7 @@ export class NodeFaults {
     this.#policy = policy;
   }
 
-  /** Until it is said again, for FAULT_LEASE_MS at most. @returns what faults have done here since the node began. Failures: FAULTS_BARRED, FAULTS_UNDER_WAY, POLICY_DENIED. */
+  /** Until it is said again, for FAULT_LEASE_MS at most. @returns what faults have done here since the node began. Failures: FAULTS_BARRED, FAULTS_UNDER_WAY, POLICY_DENIED, ARGUMENT_INVALID (it has no such actor). */
   async inject(wish: FaultWish): Promise<Result<FaultHits>> {
     const { by, experiment = '', sequence = 0, isOver, faults, announces, blows = [] } = wish;
     const barredBy = this.#barredBy();
@@ -111,14 +114,17 @@ export class NodeFaults {
     // What was said later holds.
     if (experiment !== '' && last.experiment === experiment && sequence <= last.sequence)
       return success(faultHits());
+    const aimed = this.#aim(blows);
+    if (!aimed.ok) return aimed;
     last = { experiment, sequence };
     holder = isOver ? undefined : { by, experiment, untilMs: nowMs + FAULT_LEASE_MS };
     this.#stand(faults, by);
     // It may be the last that it says.
     if (announces !== undefined) await this.#note('faults.struck', { by, what: announces });
-    for (const blow of blows) {
+    for (const blow of aimed.value) {
       void this.#note('faults.struck', { by, ...blow });
-      strike(blow, this.#system.random.next());
+      if (blow.kind !== 'kill-actor') strike(blow, this.#system.random.next());
+      else if (treeOf(this.#system).kill(blow.actor)) faultHit('system actors killed');
     }
     return success(faultHits());
   }
@@ -143,6 +149,26 @@ export class NodeFaults {
       return { node, answer: answered ? answered.kind : 'not-delivered', elapsedMs };
     };
     return success(await Promise.all(nodes.map(ask)));
+  }
+
+  /** Names the actor of each blow that leaves it open, and refuses all blows if one names an actor that this node lacks. */
+  #aim(blows: readonly Blow[]): Result<readonly Required<Blow>[]> {
+    const aimed: Required<Blow>[] = [];
+    for (const blow of blows) {
+      if (blow.kind !== 'kill-actor') {
+        aimed.push(blow);
+        continue;
+      }
+      const names = treeOf(this.#system).names();
+      const actor =
+        blow.actor ?? names[Math.floor(this.#system.random.next() * names.length)] ?? '';
+      if (!names.includes(actor)) {
+        const expected = `an actor of node ${this.#system.node}: ${names.join(', ')}`;
+        return failure('ARGUMENT_INVALID', { argument: 'actor', found: actor, expected });
+      }
+      aimed.push({ kind: blow.kind, actor });
+    }
+    return success(aimed);
   }
 
   /** @returns why the policy of this node does not let them do it */

@@ -1,7 +1,13 @@
 /** The threads of a node, with the actor system of the main one, and the spans of them all. */
 import { firstEpochOf, LIMITS, type Result, type ThreadName } from '../contracts/index.ts';
 import { type ActorRef, ActorSystem } from '../kernel/index.ts';
-import { startThreads, THREAD_MAIN_URL, ThreadGroup } from '../supervisor/index.ts';
+import {
+  type NodeTree,
+  startThreads,
+  THREAD_MAIN_URL,
+  ThreadGroup,
+  treeOf,
+} from '../supervisor/index.ts';
 import { type SpanRecord, SpanStore } from '../telemetry/index.ts';
 import type { OpenedNode } from './node.ts';
 import { measureSpans } from './node-metrics.ts';
@@ -15,6 +21,7 @@ const THREADS = 2;
 
 export interface NodeMain {
   readonly system: ActorSystem;
+  readonly tree: NodeTree;
   readonly group: ThreadGroup;
   readonly names: readonly ThreadName[];
   /** Starts lost threads again. */
@@ -43,6 +50,7 @@ export function startMain(
   const tracing = ports.startTracing({ thread: 'main', ...ports, onSpans });
   const system = new ActorSystem({ node, epoch: firstEpoch, ports, log });
   ports.equip?.(system);
+  const tree = treeOf(system, ports.restartLimit);
   const group = new ThreadGroup({
     ...{ node, firstEpoch, ports, onSpans, cluster: cluster?.options },
     log: logging,
@@ -57,7 +65,11 @@ export function startMain(
     ...{ group, names, drainMs: DRAIN_MS, strategy: ports.threadStrategy },
   });
   return {
-    ...{ system, group, names, supervisor },
+    system,
+    tree,
+    group,
+    names,
+    supervisor,
     spans: { flush, of: (id) => spans.trace(id), take: (id) => spans.take(id) },
     linked: () => threadsLinked(system, names),
     close: async () => {

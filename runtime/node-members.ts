@@ -87,7 +87,9 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
   /** One that was killed and is back before anybody missed it: what it did is lost all the same. */
   const lives = new Map<NodeId, number>();
   const isAnotherLife = ({ node, incarnation }: MemberReport): boolean => {
-    const [before, life] = [lives.get(node), epochOf(incarnation)];
+    // A new gossip thread raises the epoch too, but its node has lost none of its calls.
+    const life = Math.floor(epochOf(incarnation) / EPOCHS_PER_LIFE);
+    const before = lives.get(node);
     lives.set(node, life);
     return before !== undefined && life > before;
   };

@@ -2,6 +2,7 @@
  * What a node tells of itself in figures. Calls of skills are counted from the events of runs, so a metric and the journal never disagree; the rest
  * is read when somebody asks. Labels are skills, error codes and thread names: all bounded.
  */
+
 import { statfs } from 'node:fs/promises';
 import type { Attributes, Meter, Observable } from '@opentelemetry/api';
 import { type RunEvent, SLOT_WAIT } from '../actors/index.ts';
@@ -9,6 +10,7 @@ import type { Clock, StructuredOutcome, Usage } from '../contracts/index.ts';
 import { LIMITS } from '../contracts/index.ts';
 import { watchEventLoop } from '../host/index.ts';
 import type { ActorRef, SystemCounts } from '../kernel/index.ts';
+import type { NodeTree } from '../supervisor/index.ts';
 import type { Metrics, SpanRecord } from '../telemetry/index.ts';
 import { METRICS, type MetricName } from './metric-table.ts';
 import { poolCounts } from './node-activity.ts';
@@ -181,6 +183,7 @@ export interface ObservedParts {
   readonly stores: Stores;
   readonly pool: ActorRef;
   readonly supervisor: Parameters<typeof reportOf>[1];
+  readonly tree: NodeTree;
   readonly readiness: () => Readiness;
 }
 
@@ -192,6 +195,7 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
   const waiting = approvals.ok ? approvals.value.filter(({ state }) => state === 'waiting') : [];
   const pool = await poolCounts(node.system, parts.pool);
   const threads = await reportOf(node.system, parts.supervisor);
+  const actors = parts.tree.report().branches.flatMap((branch) => branch.actors);
   return [
     ['skein_ready', parts.readiness().isReady ? 1 : 0],
     ['skein_degraded', parts.readiness().degraded === undefined ? 0 : 1],
@@ -200,6 +204,9 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ['skein_journal_writable', stores.journalProblem() === undefined ? 1 : 0],
     ['skein_approvals_waiting', waiting.length],
     ['skein_thread_restarts_total', threads?.totalRestarts ?? 0],
+    ...actors.map(
+      ({ name, restarts }): Reading => ['skein_actor_restarts_total', restarts, { actor: name }],
+    ),
     ...(runs.ok ? runs.value : []).map(
       ([state, count]): Reading => ['skein_runs', count, { state }],
     ),

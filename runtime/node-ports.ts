@@ -9,7 +9,7 @@ import {
   realThreads,
 } from '../host/index.ts';
 import type { ActorSystem } from '../kernel/index.ts';
-import type { Strategy } from '../supervisor/index.ts';
+import type { RestartIntensity, Strategy } from '../supervisor/index.ts';
 import {
   createLog,
   type LogOptions,
@@ -45,6 +45,8 @@ export interface NodePorts extends Ports {
   readonly equip?: (system: ActorSystem) => void;
   /** Of lost threads; default: that of `startThreads`. */
   readonly threadStrategy?: Strategy;
+  /** The restart limit of the node's other supervisors; default RESTART_LIMIT. */
+  readonly restartLimit?: RestartIntensity;
   /** Tasks that the node does for others at once; default LIMITS.delegatedTasks. */
   readonly tasksMax?: number;
   /** Runs of this node that are over and whose records the others keep; default 100. */

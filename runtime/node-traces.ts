@@ -2,6 +2,7 @@
  * Traces over all nodes. What a run did is on its record, and below each of its attempts stand the spans of the threads that had to do with it: in
  * memory first, and in the journal when the run has ended. Each node tells what it has in pages to whoever puts the trace together.
  */
+
 import Type from 'typebox';
 import type { MemberReport } from '../cluster/index.ts';
 import {
@@ -12,6 +13,7 @@ import {
   parseAddress,
 } from '../contracts/index.ts';
 import { type ActorSystem, defineActor, type RefOf } from '../kernel/index.ts';
+import { treeOf } from '../supervisor/index.ts';
 import { type SpanRecord, withGaps } from '../telemetry/index.ts';
 
 interface PageRequest {
@@ -111,7 +113,7 @@ export interface Traces {
 }
 
 export function startTraces({ system, members, live, kept }: TraceParts): Traces {
-  system.spawn(spansActor, { live, kept }, { name: SPANS });
+  treeOf(system).start('peers', SPANS, spansActor, { live, kept });
   const ofNode = async (
     node: NodeId,
     request: Omit<PageRequest, 'from'>,

@@ -25,6 +25,7 @@ import {
   type ClusterOptions,
   type Joined,
   joinCluster,
+  PRIVATE_PATHS,
   type ThreadGroup,
 } from '../supervisor/index.ts';
 import {
@@ -48,25 +49,6 @@ import type { NodeMembers } from './node-members.ts';
 import type { NodeOptions } from './node-options.ts';
 import { addedCounts } from './runs-of-all.ts';
 import { nodeLine, openWayIn } from './way-in.ts';
-
-/**
- * The node's own parts, which know no tenant and no policy: other nodes speak to `root/delegate`, `root/spans`, the agent of virtual
- * actors, and what programs start.
- */
-const PRIVATE_PATHS = [
-  'root/kv',
-  'root/skills',
-  'root/effects',
-  'root/lines',
-  'root/policy',
-  'root/audit',
-  'root/approvals',
-  'root/verifier',
-  'root/delegator',
-  'root/sandboxes',
-  'root/threads',
-  'root/run-*',
-];
 
 export interface PackagesState {
   readonly state: SharedState;

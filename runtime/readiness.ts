@@ -4,6 +4,10 @@ export interface ReadinessFacts {
   readonly work: 'ready' | 'draining' | 'drained';
   /** Threads that are linked, of those that there should be. */
   readonly threads: { readonly wanted: number; readonly linked: number };
+  /** The system actors that have failed and are not running again yet. */
+  readonly actorsDown?: readonly string[];
+  /** A supervisor exceeded its restart limit, which has ended every actor. */
+  readonly hasGivenUp?: boolean;
   /** Null for a node by itself. */
   readonly isConnected: boolean | null;
   /** NATS is there and does not let the node in. */
@@ -32,6 +36,9 @@ export interface Readiness {
 /** What the warning of such a node begins with. */
 export const DEGRADED = 'degraded: ';
 
+/** The reason of a node whose own actors are not running begins with this. */
+export const ACTORS_DOWN = 'system actors are down: ';
+
 export const NATS_AWAY = 'NATS is away';
 export const JOURNAL_STANDS = 'its journal takes nothing';
 const NATS_REFUSES = 'NATS does not let it in: it is no member of its cluster any more';
@@ -41,9 +48,13 @@ const NATS_REFUSES = 'NATS does not let it in: it is no member of its cluster an
  */
 export function judgeReadiness(facts: ReadinessFacts): Readiness {
   const { work, threads, isConnected, isRefused, isStateAway, haltedBy, policy } = facts;
-  const { journalProblem, storeProblem } = facts;
+  const { journalProblem, storeProblem, actorsDown = [], hasGivenUp } = facts;
   const troubles: string[] = [];
   if (haltedBy !== undefined) troubles.push(`it is halted by order ${haltedBy}`);
+  if (hasGivenUp)
+    troubles.push(`${ACTORS_DOWN}a restart limit was exceeded and the node has ended`);
+  else if (actorsDown.length > 0)
+    troubles.push(`${ACTORS_DOWN}restarting ${actorsDown.join(', ')}`.slice(0, 1_000));
   const missing = threads.wanted - threads.linked;
   if (missing > 0) troubles.push(`${missing} of ${threads.wanted} threads are away`);
   if (isConnected === false) troubles.push(isRefused ? NATS_REFUSES : NATS_AWAY);

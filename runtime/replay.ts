@@ -22,6 +22,7 @@ const CUT_OFF: ReadonlySet<string> = new Set([
   ...['SKILL_CPU_EXCEEDED', 'SKILL_WALL_EXCEEDED', 'SKILL_HEAP_EXCEEDED', 'BUDGET_EXCEEDED'],
   ...['RUN_CANCELLED', 'HALTED', 'OVERLOADED', 'EFFECT_UNKNOWN', 'ASK_TIMEOUT', 'DEADLINE_EXPIRED'],
   ...['DELEGATION_REFUSED', 'DELEGATION_FAILED', 'DELEGATION_UNKNOWN', 'POLICY_DENIED'],
+  'ACTOR_RESTARTED',
 ]);
 /** Whether a call failed of what others did, and not of its code or its own limits. */
 export const isCutOff = (code: string): boolean =>

@@ -2,6 +2,7 @@
  * Runs belong to their cluster, and so do the approvals that they wait for: whichever node is asked, it tells of those of all, and does with one what a
  * person wants where it is. Each node has an actor that answers the others.
  */
+
 import Type from 'typebox';
 import { isPassing, type RunEvent } from '../actors/index.ts';
 import type { MemberReport } from '../cluster/index.ts';
@@ -18,6 +19,7 @@ import {
 } from '../contracts/index.ts';
 import { type ActorSystem, defineActor, type RefOf } from '../kernel/index.ts';
 import type { ApprovalView, Vote } from '../sandbox/index.ts';
+import { treeOf } from '../supervisor/index.ts';
 import { type LogLine, LogLineSchema } from '../telemetry/index.ts';
 import type { Ends } from './operator/service-levels.ts';
 import type { NodeApprovals } from './policy/node-approvals.ts';
@@ -185,7 +187,7 @@ export class RunsOfAll implements RunControl {
 
   constructor(parts: RunsOfAllParts) {
     this.#parts = parts;
-    parts.system.spawn(runsActor, parts, { name: RUNS });
+    treeOf(parts.system).start('peers', RUNS, runsActor, parts);
   }
 
   /** Of nodes that answer; of those that do not others know what goes on. */

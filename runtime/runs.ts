@@ -2,6 +2,7 @@
  * The runs of a node, from a request to its outcome. A run is what its journal says, not the actor that carries it out: one that its node left
  * behind is gone on with when the node starts again, and one that only waits for people has no actor at all.
  */
+
 import { SpanStatusCode } from '@opentelemetry/api';
 import {
   isOwnHalt,
@@ -43,6 +44,7 @@ import {
 import type { ActorRef, ActorSystem, RefOf } from '../kernel/index.ts';
 import type { ApprovalEvent, approvalActor, HaltJudge } from '../sandbox/index.ts';
 import type { Contents } from '../store/index.ts';
+import { treeOf } from '../supervisor/index.ts';
 import { type ExecuteRequest, type Prepared, type PrepareParts, prepare } from './execute.ts';
 import type { Forwarder } from './federation/forwarder.ts';
 import { settleDamage } from './journal-health.ts';
@@ -359,7 +361,7 @@ export class NodeRuns {
     const name = run.lives === 1 ? runId : `${runId}.${run.lives}`;
     let ref: RefOf<typeof runActor>;
     try {
-      ref = system.spawn(runActor, args, { name });
+      ref = treeOf(system).spawn('runs', runActor, args, { name });
     } catch (thrown) {
       gate.leave(runId);
       // The node ends. What has begun goes on in its next life; the rest has not, and may be asked for elsewhere.

@@ -1,4 +1,5 @@
 /** The keepers of sandbox hosts, one a thread: how they are started and asked. */
+
 import {
   type ProfileWish,
   SANDBOX_KEEPER,
@@ -10,27 +11,33 @@ import {
 import { LIMITS, type Result, type ThreadName } from '../contracts/index.ts';
 import type { ActorRef, ActorSystem, AskResult } from '../kernel/index.ts';
 import type { Stopped } from '../sandbox/index.ts';
+import type { NodeTree } from '../supervisor/index.ts';
 
 /** People look each second. */
 const ACTIVITY_MS = 1_000;
 /** To write it. */
 const PROFILE_MS = 120_000;
 
-export const keeperSpec = (thread: ThreadName, args: SandboxKeeperArgs) => ({
-  name: `sandbox-${thread}`,
-  actor: { module: SANDBOX_KEEPER, thread, args },
-});
+/** Starts a keeper on each thread. @returns their supervisor, by which the other functions here find them */
+export function startKeepers(
+  tree: NodeTree,
+  threads: readonly ThreadName[],
+  args: SandboxKeeperArgs,
+): ActorRef {
+  for (const thread of threads)
+    tree.startOn('sandboxes', 'sandbox', { module: SANDBOX_KEEPER, thread, args });
+  return tree.branch('sandboxes');
+}
 
 export async function keeperStatus(
   system: ActorSystem,
   keepers: ActorRef,
   thread: string,
+  timeoutMs: number = LIMITS.threadStartMs,
 ): Promise<Result<SandboxStatus>> {
   const ref = keeperRef(system, keepers, thread);
   if (!ref.ok) return ref;
-  const answer = await system.ask(ref.value, 'status', undefined, {
-    timeoutMs: LIMITS.threadStartMs,
-  });
+  const answer = await system.ask(ref.value, 'status', undefined, { timeoutMs });
   return answer.kind === 'answered'
     ? (answer.value as Result<SandboxStatus>)
     : { ok: false, error: answer.error };

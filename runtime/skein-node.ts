@@ -18,7 +18,13 @@ import type {
 import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
 import type { Generation, Promotion, PublishOptions } from '../skills/index.ts';
 import type { AgentMemories } from '../store/index.ts';
-import type { DrainReport, NodeFacts, SupervisorReport, ThreadGroup } from '../supervisor/index.ts';
+import type {
+  DrainReport,
+  NodeFacts,
+  SupervisorReport,
+  ThreadGroup,
+  TreeReport,
+} from '../supervisor/index.ts';
 import type { NodeAccounts } from './accounts/node-accounts.ts';
 import type { Alerts } from './alerts.ts';
 import type { ExecuteRequest } from './execute.ts';
@@ -57,7 +63,10 @@ export interface NodeStatus {
   readonly deadLetters: number;
   /** Skills that do not run for a while, since their processes died repeatedly. */
   readonly quarantined: readonly Quarantine[];
+  /** The supervisor of the worker threads. */
   readonly supervision: SupervisorReport | null;
+  /** Every actor of the node itself, with its state and restarts. */
+  readonly tree: TreeReport;
   readonly processors: number;
   /** What is wrong with it on purpose. */
   readonly faults: readonly string[];

@@ -2,6 +2,7 @@
  * Nodes look at each other's logs of receipts. Each remembers the last state that it has seen of a log and signs a later one only if that has grown out of it:
  * a node that shows two people two logs finds nobody who signs for both.
  */
+
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import Type from 'typebox';
@@ -17,6 +18,7 @@ import {
   type TransparencyLog,
   writeFileDurably,
 } from '../store/index.ts';
+import { treeOf } from '../supervisor/index.ts';
 import { isSignedBy, keyText, type NodeKey, nodeIdOf, parseKeyText } from '../transport/index.ts';
 
 /** How a node signs for its log, and for those of others. */
@@ -81,7 +83,7 @@ export class Witnesses {
 
   constructor(parts: WitnessParts) {
     this.#parts = parts;
-    parts.system.spawn(witnessActor, this, { name: WITNESS });
+    treeOf(parts.system).start('peers', WITNESS, witnessActor, this);
   }
 
   /** Of this node. */

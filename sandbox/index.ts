@@ -99,7 +99,7 @@ export {
 } from './policy/gate.ts';
 export { grantsSource, ownPolicies } from './policy/grant-policies.ts';
 export { grantsPolicy } from './policy/grants-policy.ts';
-export { type PolicyKind, policyActor } from './policy/policy-actor.ts';
+export { type PolicyInForce, type PolicyKind, policyActor } from './policy/policy-actor.ts';
 export {
   type PolicyRefs,
   runPolicyOf,

@@ -19,6 +19,7 @@ const ENTRIES = [
   ],
   ...[
     'actors/sandbox-keeper.ts',
+    'actors/verifier-worker.ts',
     'cluster/membership/gossip-thread.ts',
     'chaos/sweep-thread.ts',
     'store/memory/text-thread.ts',

@@ -22,11 +22,14 @@ export {
   type ShownNode,
   type ToNode,
 } from './node-group/index.ts';
+export { type NodeTree, type TreeReport, treeOf } from './node-tree.ts';
 export { judgeRestart, type RestartIntensity } from './restart-intensity.ts';
 export { affectedBy, type RestartScope, STRATEGY_OPTIONS, type Strategy } from './strategy.ts';
 export { type SupervisorReport, supervisor } from './supervisor.ts';
+export { KILLED_ON_PURPOSE } from './system-actor.ts';
 export { onControl, postControl } from './thread-control.ts';
 export { ThreadGroup } from './thread-group.ts';
 export { type KeptThreads, threadKeeper } from './thread-keeper.ts';
 export { liveThread } from './thread-life.ts';
 export { startThreads, THREAD_MAIN_URL } from './threads.ts';
+export { PRIVATE_PATHS, RESTART_LIMIT } from './tree-branches.ts';

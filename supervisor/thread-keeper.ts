@@ -9,7 +9,7 @@ import {
   type ThreadExit,
   type ThreadName,
 } from '../contracts/index.ts';
-import { type ActorContext, ActorExit, defineActor } from '../kernel/index.ts';
+import { type ActorContext, ActorExit, defineActor, keptAcrossRestarts } from '../kernel/index.ts';
 import type { ThreadGroup } from './thread-group.ts';
 
 /** What a keeper needs of whoever has the thread. */
@@ -32,15 +32,18 @@ export const threadKeeper = defineActor({
   initial: async (args: ThreadKeeperArgs, ctx: ActorContext) => {
     const { group, thread, hangMs = LIMITS.threadHangMs } = args;
     const { tell } = ctx.detached();
-    await group.start(thread, (exit) => tell(ctx.self, 'exited', exit));
+    // A keeper that failed by itself adopts its running thread instead of starting a second one.
+    const kept = keptAcrossRestarts(ctx, () => ({ hasThread: false }));
+    if (!kept.hasThread) await group.start(thread, (exit) => tell(ctx.self, 'exited', exit));
+    kept.hasThread = true;
     ctx.every('look', hangMs / LOOKS_PER_HANG, 'look');
     const lastBeatMs = ctx.clock.monotonicMs();
     const beats = group.heartbeats(thread);
-    return { ...args, beats, lastBeatMs, silentLooks: 0, hasThread: true };
+    return { ...args, beats, lastBeatMs, silentLooks: 0, kept };
   },
   receive: {
     exited: (state, exit: ThreadExit) => {
-      state.hasThread = false;
+      state.kept.hasThread = false;
       const reason: ExitReason = { kind: 'thread', thread: state.thread, exit };
       throw new ActorExit(reason, describeExit(reason));
     },
@@ -61,7 +64,7 @@ export const threadKeeper = defineActor({
   },
   signals: {
     stopped: async (state) => {
-      if (state?.hasThread) await state.group.stop(state.thread, state.drainMs);
+      if (state?.kept.hasThread) await state.group.stop(state.thread, state.drainMs);
     },
   },
 });

@@ -19,7 +19,7 @@ import { type Execution, failedExecution } from '../execution.ts';
 import { ATTEMPT_MS } from '../run/attempt.ts';
 import { revealsSecret } from '../run/judged.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
-import { outcomeOf, PATIENCE } from '../verifier-actor.ts';
+import { outcomeOf, PATIENCE } from '../verification.ts';
 import { delegateOf } from './delegate-ref.ts';
 import type { Job, Jobs, Question, SignedAnswer } from './jobs.ts';
 import { hasLabels } from './place.ts';

@@ -15,7 +15,13 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
-import { type ActorContext, type ActorRef, defineActor, type RefOf } from '../../kernel/index.ts';
+import {
+  type ActorContext,
+  type ActorRef,
+  defineActor,
+  keptAcrossRestarts,
+  type RefOf,
+} from '../../kernel/index.ts';
 import { type Execution, failedExecution } from '../execution.ts';
 import { contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
@@ -73,14 +79,16 @@ const ASK_MS = 600_000;
 /** Does calls of other nodes on this one. */
 export const delegateActor = defineActor({
   kind: 'delegate',
-  initial: (args: DelegateArgs): DelegateState => ({
-    ...args,
-    reserved: new Map(),
-    answers: new Map(),
-    active: new Set(),
-    accepted: 0,
-    refused: 0,
-  }),
+  // The state is what this node has promised to others. Without it a repeated task would run twice, and a drain would end early.
+  initial: (args: DelegateArgs, ctx: ActorContext) =>
+    keptAcrossRestarts<DelegateState>(ctx, () => ({
+      ...args,
+      reserved: new Map(),
+      answers: new Map(),
+      active: new Set(),
+      accepted: 0,
+      refused: 0,
+    })),
   receive: {
     skills: (state): readonly SkillName[] =>
       state.skills.list().slice(0, LIMITS.delegatedSkills).map(skillNameOf),
@@ -194,13 +202,21 @@ function begin(state: DelegateState, task: Task, ctx: ActorContext): Result<Prom
 
 /** As text. One that no message holds would look like one that nobody knows of: that is told instead. */
 function answerOf(execution: Execution, { request, skill }: Task): string {
-  const answer = JSON.stringify(execution);
+  const answer = JSON.stringify(forAnyVersion(execution));
   const sizeBytes = Buffer.byteLength(answer);
   if (sizeBytes <= TASK_BYTES_MAX) return answer;
   const reason = `output and host calls take ${sizeBytes} bytes; from node to node it is ${TASK_BYTES_MAX} at most`;
   const failed = failure('DELEGATION_FAILED', { skill: skill.name, reason });
   const { usage, thread } = execution;
   return JSON.stringify({ ...failedExecution(failed, request, thread), usage });
+}
+
+/** Older nodes reject an error code that they do not know. THREAD_LOST makes every version retry in the same way. */
+function forAnyVersion(execution: Execution): Execution {
+  const { result } = execution;
+  if (result.ok || result.error.code !== 'ACTOR_RESTARTED') return execution;
+  const lost = failure('THREAD_LOST', { thread: 'main', reason: result.error.message });
+  return { ...execution, result: lost };
 }
 
 /** What the other node allows, as a ceiling: this node's own figures are never raised by it. */

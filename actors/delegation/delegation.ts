@@ -3,6 +3,7 @@
  * when that one is lost. The same task name goes along every time, so that what it does to the world outside can be told apart from
  * doing it twice.
  */
+
 import { type Span, SpanStatusCode, trace } from '@opentelemetry/api';
 import {
   ERROR_TABLE,
@@ -24,6 +25,7 @@ import {
   traceOf,
   unknown,
 } from '../../kernel/index.ts';
+import { treeOf } from '../../supervisor/index.ts';
 import { type Execution, failedExecution, type Invocation } from '../execution.ts';
 import { announce } from '../reach.ts';
 import { hashOf, isOnce } from '../run/attempt.ts';
@@ -82,7 +84,7 @@ export async function delegate(
   const { system } = world;
   const { purse } = invocation;
   if (!purse) return give(taskOf(invocation, world.kv), invocation, nodes, parent, world);
-  const gate = system.spawn(purseGate, purse);
+  const gate = treeOf(system).spawn('gates', purseGate, purse);
   const task = { ...taskOf(invocation, world.kv), purse: gate };
   try {
     return await give(task, invocation, nodes, parent, world);

@@ -11,9 +11,11 @@ import {
   type ActorRef,
   type ActorSystem,
   defineActor,
+  keptAcrossRestarts,
   type RefOf,
 } from '../../kernel/index.ts';
 import { keyValueSpace } from '../../sandbox/index.ts';
+import { treeOf } from '../../supervisor/index.ts';
 import { type Execution, executionOf, type Invocation } from '../execution.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
 import type { Audits } from './audits.ts';
@@ -54,11 +56,14 @@ export const delegatorActor = defineActor({
   kind: 'delegator',
   initial: (args: DelegatorArgs, ctx: ActorContext): DelegatorState => ({
     ...args,
-    losses: new Losses(),
+    // Calls in flight continue through a restart. They must still learn of lost nodes, and keep their gates.
+    ...keptAcrossRestarts(ctx, () => ({
+      losses: new Losses(),
+      counts: { offered: 0, accepted: 0, refused: 0, completed: 0, lost: 0, failed: 0, doubted: 0 },
+      activeHere: new Set<object>(),
+      gates: new Map<string, ActorRef>(),
+    })),
     peers: new PeerSkills(ctx.system, args.members),
-    counts: { offered: 0, accepted: 0, refused: 0, completed: 0, lost: 0, failed: 0, doubted: 0 },
-    activeHere: new Set(),
-    gates: new Map(),
   }),
   receive: {
     invoke: (state, invocation: Invocation, ctx) => {
@@ -151,7 +156,10 @@ function gateTo(state: DelegatorState, space: string, { system }: ActorContext):
   const isFull = state.gates.size >= LIMITS.delegatedSkills;
   const known = state.gates.get(isFull && !state.gates.has(space) ? NO_SPACE : space);
   if (known) return known;
-  const gate = system.spawn(kvGate, { kv: state.kv, space: isFull ? NO_SPACE : space });
+  const gate = treeOf(system).spawn('gates', kvGate, {
+    kv: state.kv,
+    space: isFull ? NO_SPACE : space,
+  });
   state.gates.set(isFull ? NO_SPACE : space, gate);
   return gate;
 }

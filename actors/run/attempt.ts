@@ -147,6 +147,7 @@ export const ofBudget = (
 const UNANSWERED: ReadonlySet<string> = new Set([
   ...['SANDBOX_DIED', 'THREAD_LOST', 'EGRESS_TIMEOUT', 'EGRESS_FAILED', 'SKILL_WALL_EXCEEDED'],
   'HALTED',
+  'ACTOR_RESTARTED',
 ]);
 
 /** It says nothing of what was done before, or behind it. https://www.rfc-editor.org/rfc/rfc9110#section-15.6 */

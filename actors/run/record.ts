@@ -132,6 +132,7 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
 /** The call went with its thread, or somebody killed its host: no fault of the skill. */
 export const isLost = ({ code, details }: SkeinError): boolean =>
   code === 'THREAD_LOST' ||
+  code === 'ACTOR_RESTARTED' ||
   (code === 'SANDBOX_DIED' && String((details as { exit?: unknown }).exit).startsWith('killed by'));
 
 /** Undefined: it has no beginning. */

@@ -63,4 +63,11 @@ export const runActor = defineActor({
     /** Nothing more is begun; what is under way is waited for and written down. Then the run parks. */
     rest: (run) => run.turn(() => run.rest(), false),
   },
+  signals: {
+    /** Whoever started the run is told at once, and the run resumes from its event history. */
+    stopped: (run, reason) => {
+      // There is no state if the constructor threw.
+      if (reason.kind === 'failed') run?.interrupt(reason.error);
+    },
+  },
 });

@@ -19,7 +19,7 @@ import { WaitingSteps } from '../plan-graph.ts';
 import { outputOf } from '../references.ts';
 import { contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
-import { replicasOf } from '../verifier-actor.ts';
+import { replicasOf } from '../verification.ts';
 import {
   ATTEMPT_MS,
   cutOff,

@@ -4,6 +4,7 @@
  */
 import {
   ERROR_TABLE,
+  escapeLoneSurrogates,
   failure,
   type Json,
   LIMITS,
@@ -116,7 +117,7 @@ export function givenTo(
   const call = step.tools && callsIn(gave)[index];
   const tool = call?.kind === 'use' ? toolNamed(call.tool, step, skills) : undefined;
   if (call?.kind === 'use' && !tool)
-    return failure('SKILL_NOT_FOUND', { skill: call.tool.slice(0, 100) });
+    return failure('SKILL_NOT_FOUND', { skill: escapeLoneSurrogates(call.tool.slice(0, 100)) });
   const found = resolveReferences((tool ?? step).input ?? {}, scope);
   if (!found.ok) {
     const { reference, reason } = found;
@@ -201,7 +202,12 @@ export function toldOf(
   const call = tools && callsIn(gave)[index];
   const isOfCall = ['sandbox', 'capability'].includes(ERROR_TABLE[code].category);
   const isTold = TOLD.has(code) || (isOfCall && !NOT_TOLD.has(code));
-  const name = call?.kind === 'use' ? call.tool.slice(0, 100) : mayFail ? skill : undefined;
+  const name =
+    call?.kind === 'use'
+      ? escapeLoneSurrogates(call.tool.slice(0, 100))
+      : mayFail
+        ? skill
+        : undefined;
   return name === undefined || !isTold
     ? undefined
     : { skill: name, value: { error: { code, message } }, hasFailed: true };

@@ -1,7 +1,7 @@
 /** A call that has a value is made again by others, under the budget of its run, and counts when enough of them agree. */
 import type { Result } from '../../contracts/index.ts';
 import type { Execution } from '../execution.ts';
-import { replicasOf, type Verdict, verificationMs } from '../verifier-actor.ts';
+import { replicasOf, type Verdict, verificationMs } from '../verification.ts';
 import { nameOf } from './attempt.ts';
 import { pastExecution, verdictOn } from './judged.ts';
 import type { LiveCall } from './live-step.ts';

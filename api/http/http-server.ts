@@ -2,6 +2,7 @@
  * The front door: what programs on other machines, and in other languages, ask of a node or a group. It is a process of its own, so that nobody who comes in
  * by it holds up a run: it asks over the control socket, as commands do.
  */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -21,16 +22,9 @@ import {
   type SkeinError,
   success,
   TurnsByName,
-  within,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import {
-  DEGRADED,
-  type GroupStatus,
-  type NodeStatus,
-  PEER_BODY_BYTES,
-  PEER_PATH,
-} from '../../runtime/index.ts';
+import { PEER_BODY_BYTES, PEER_PATH } from '../../runtime/index.ts';
 import {
   CONSOLE_HEADERS,
   type ConsoleFile,
@@ -42,6 +36,7 @@ import { type BodyBound, readChecked } from '../control-http.ts';
 import { type ApiKeys, ROLES } from './api-keys.ts';
 import { Crowd, callerIn, LOOPBACK, permit, refuseMany, strangerIn } from './entrance.ts';
 import { EventStreams } from './event-stream.ts';
+import { healthOf } from './health.ts';
 import { answerAgent } from './mcp.ts';
 import { EventData, openAiError } from './models.ts';
 import { openApi } from './openapi.ts';
@@ -381,29 +376,9 @@ function sendFile(response: ServerResponse, file: ConsoleFile, isPacked: boolean
   response.end(body);
 }
 
-/** What a node or a group last said. Anybody may ask, so it is asked once a second at most, and not waited for long. */
-const degraded = new WeakMap<ControlClient, Promise<boolean>>();
-const DEGRADED_MS = 1_000;
-
-function isDegraded(node: ControlClient): Promise<boolean | 'late'> {
-  const { timers } = realPorts;
-  const asked =
-    degraded.get(node) ??
-    node.get<GroupStatus | NodeStatus>('/v1/status').then((status) => {
-      timers.after(DEGRADED_MS, () => degraded.delete(node));
-      if (!status.ok) return false;
-      if (!('nodes' in status.value)) return status.value.readiness.degraded !== undefined;
-      const warnings = status.value.nodes.flatMap(({ facts }) => facts?.warnings ?? []);
-      return warnings.some((each) => each.startsWith(DEGRADED));
-    });
-  degraded.set(node, asked);
-  return within(timers, DEGRADED_MS, asked);
-}
-
 async function health(response: ServerResponse, { node, version }: Door): Promise<void> {
-  const isReady = await node.isAnswering(true);
-  const lacks = isReady && (await isDegraded(node)) === true ? { degraded: true } : {};
-  send(response, isReady ? 200 : 503, { ready: isReady, ...lacks, version });
+  const found = await healthOf(node);
+  send(response, found.ready ? 200 : 503, { ...found, version });
 }
 
 function send(

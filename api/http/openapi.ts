@@ -21,7 +21,7 @@ const HEALTH = {
   },
   responses: {
     200: { description: 'It does; with `degraded: true` while a node works without its store.' },
-    503: { description: 'It does not.' },
+    503: { description: 'It does not, or its system actors are down, which `reason` says.' },
   },
 };
 const EVENTS = { 'text/event-stream': { schema: { type: 'string' } } };

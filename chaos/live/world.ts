@@ -167,6 +167,7 @@ export class LiveWorld implements FaultWorld {
       starve: (share) => this.#pause(pid, id, share),
       fill: (mebibytes) => added(filled, mebibytes),
       killThread: (thread) => void blows.push({ kind: 'kill-thread', thread }),
+      killActor: (actor) => void blows.push({ kind: 'kill-actor', actor }),
       lifeOf: (thread) => ({
         isAlive: live.threads.includes(thread),
         hang: (forMs) => void hung.set(thread, this.#nowMs() + forMs),
@@ -259,7 +260,10 @@ export class LiveWorld implements FaultWorld {
       this.#count(id, told.value);
       return [id];
     }
-    if (!this.#isOver && REFUSALS.has(told.error.code)) this.#parts.onRefused(told.error);
+    // An experiment whose blow the node cannot deal must not pass as if it had been survived.
+    const isBadBlow = blows.length > 0 && told.error.code === 'ARGUMENT_INVALID';
+    if (!this.#isOver && (isBadBlow || REFUSALS.has(told.error.code)))
+      this.#parts.onRefused(told.error);
     return [];
   }
 

@@ -1,4 +1,5 @@
 /** What a node and its thread of membership say to each other. */
+import type { ExitReason } from '../../contracts/index.ts';
 import type { Mismatches, RefusalCounts } from '../../transport/index.ts';
 import type { GossipCounts } from './gossip.ts';
 import type { MemberFacts, MemberReport } from './member.ts';
@@ -17,9 +18,13 @@ export interface GossipReport {
 export type ToGossip =
   | { readonly kind: 'describe'; readonly facts: MemberFacts }
   | { readonly kind: 'report'; readonly id: number }
+  /** Fault injection: the gossip actor fails with this reason. */
+  | { readonly kind: 'kill'; readonly reason: ExitReason }
   | { readonly kind: 'leave' };
 
 export type FromGossip =
   | { readonly kind: 'ready' }
+  /** The gossip actor failed, and the supervisor on its thread restarted it. */
+  | { readonly kind: 'restarted'; readonly reason: string }
   | { readonly kind: 'changed'; readonly member: MemberReport }
   | { readonly kind: 'report'; readonly id: number; readonly report: GossipReport };

@@ -1,11 +1,18 @@
 /** The life of the thread of membership: gossip, what it tells the main thread, and what that asks of it, until it is told to leave. */
 
-import type { Log, NodeId, PacketBus } from '../../contracts/index.ts';
+import {
+  describeExit,
+  type Log,
+  type NodeId,
+  type PacketBus,
+  type ThreadName,
+} from '../../contracts/index.ts';
 import type { ThreadStart } from '../../host/index.ts';
-import { onControl, postControl } from '../../supervisor/index.ts';
+import { ActorSystem } from '../../kernel/index.ts';
+import { onControl, postControl, treeOf } from '../../supervisor/index.ts';
 import type { Logging } from '../../telemetry/index.ts';
 import type { Identity, NatsAccess } from '../../transport/index.ts';
-import { Gossip } from './gossip.ts';
+import { gossipActor } from './gossip-actor.ts';
 import type { FromGossip, ToGossip } from './gossip-control.ts';
 import type { MemberFacts, MemberReport } from './member.ts';
 
@@ -33,37 +40,41 @@ export interface GossipMeans {
   readonly onChange?: (member: MemberReport) => void;
 }
 
-/** Gossips until it is told to leave. */
+const THREAD = 'gossip' as ThreadName;
+/** The actor only has to send its last statement. */
+const DRAIN_MS = 500;
+
+/**
+ * Runs the gossip actor until the node leaves. Its supervisor is on this thread, so a restart never waits for a busy main thread.
+ * @throws when that supervisor gives up, which ends the thread and passes the failure on to the thread's keeper.
+ */
 export async function liveGossip(
   { boot, ports, control }: ThreadStart,
   { log, bus, identity, onChange }: GossipMeans,
 ): Promise<void> {
   const { self, cluster, epoch, facts } = boot as GossipBoot;
-  const { promise: ended, resolve: end } = Promise.withResolvers<void>();
-  const tell = (message: FromGossip): void => postControl<FromGossip>(control, message);
+  const system = new ActorSystem({ node: self, thread: THREAD, epoch, ports, log });
+  const tellMain = (message: FromGossip): void => postControl<FromGossip>(control, message);
   const changed = (member: MemberReport): void => {
     onChange?.(member);
-    tell({ kind: 'changed', member });
+    tellMain({ kind: 'changed', member });
   };
-  const gossip = new Gossip({
-    ...{ self, identity, epoch, cluster, facts, bus, ports, log, onChange: changed },
-  });
-  for (const own of gossip.members()) changed(own);
+  const options = { self, identity, epoch, cluster, facts, bus, ports, log, onChange: changed };
+  const actor = { definition: gossipActor, args: { options, tellMain } };
+  const gossip = treeOf(system).add('services', { name: 'gossip', actor });
   onControl<ToGossip>(control, (message) => {
     switch (message.kind) {
       case 'describe':
-        return gossip.describe(message.facts);
-      case 'report': {
-        const { counts, healthScore } = gossip;
-        const [refused, mismatches] = [gossip.refused(), gossip.mismatches()];
-        const report = { counts, healthScore, refused, mismatches, peers: gossip.peerHealth() };
-        return tell({ kind: 'report', id: message.id, report });
-      }
+        return void system.tell(gossip, 'describe', message.facts);
+      case 'report':
+        return void system.tell(gossip, 'report', message.id);
+      case 'kill':
+        return system.signal(gossip, { kind: 'fail', reason: message.reason });
       case 'leave':
-        gossip.close();
-        return end();
+        return void system.shutdown({ drainMs: DRAIN_MS });
     }
   });
-  tell({ kind: 'ready' });
-  await ended;
+  tellMain({ kind: 'ready' });
+  const { reason } = await system.terminated;
+  if (reason.kind !== 'shutdown') throw new Error(describeExit(reason));
 }

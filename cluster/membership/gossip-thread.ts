@@ -12,9 +12,12 @@ const main: ThreadMain = async (start) => {
   const bus = await connectNats({ ...nats, name, log, isPatient: true, isSecond: true });
   if (!bus.ok) throw new Error(bus.error.message);
   const identity = { key: nodeKeyOf(keySeed), book: knownKeysOf(memberKeysFile) };
-  await liveGossip(start, { log, bus: bus.value, identity });
-  // What was said last has to leave before the connection does.
-  await bus.value.close();
+  try {
+    await liveGossip(start, { log, bus: bus.value, identity });
+  } finally {
+    // What was said last has to leave before the connection does.
+    await bus.value.close();
+  }
 };
 
 export default main;

@@ -38,7 +38,16 @@ export interface GossipOptions {
   readonly times?: MembershipTimes;
   /** Default: what this build speaks. */
   readonly wire?: WireRange;
+  /** Queues an event, which must then be passed to `handle`. By default each event is handled at once. */
+  readonly dispatch?: (event: GossipEvent) => void;
 }
+
+/** Everything that drives the protocol from outside. */
+export type GossipEvent =
+  | { readonly kind: 'packet'; readonly from: NodeId; readonly body: Uint8Array }
+  | { readonly kind: 'call'; readonly from: NodeId; readonly said: unknown }
+  | { readonly kind: 'met'; readonly node: NodeId }
+  | { readonly kind: 'reconnected' | 'timer' };
 
 export interface GossipCounts {
   readonly sentPackets: number;
@@ -62,7 +71,8 @@ export const gossipSubject = (cluster: string, to: NodeId | 'all'): string =>
 /** Runs the protocol of membership over a bus. */
 export class Gossip {
   readonly #options: GossipOptions;
-  readonly #membership: Membership;
+  readonly #dispatch: (event: GossipEvent) => void;
+  #membership: Membership;
   readonly #datagrams: SealedDatagrams;
   readonly #refused: RefusedPackets;
   readonly #health = new PeerHealth();
@@ -73,17 +83,10 @@ export class Gossip {
   /** Begins at once. */
   constructor(options: GossipOptions) {
     this.#options = options;
-    const { self, identity, epoch, cluster, facts, bus, ports, times, log, wire } = options;
+    const { self, identity, epoch, cluster, facts, bus, ports, log, wire } = options;
     const { clock, timers, random } = ports;
-    this.#membership = new Membership({
-      self,
-      voice: voiceOf(self, identity, cluster),
-      facts,
-      incarnation: epoch * INCARNATIONS_PER_EPOCH,
-      random,
-      nowMs: clock.monotonicMs(),
-      times,
-    });
+    this.#dispatch = options.dispatch ?? ((event) => this.handle(event));
+    this.#membership = this.#newMembership(epoch * INCARNATIONS_PER_EPOCH, facts);
     this.#refused = new RefusedPackets({ timers, log });
     this.#datagrams = new SealedDatagrams({
       self: { node: self, thread: THREAD },
@@ -99,15 +102,44 @@ export class Gossip {
       useOf: (node, said, isMet) =>
         this.#membership.useOf({ node, said, isMet }, clock.monotonicMs()),
       isWelcome: () => this.#membership.isWelcome(clock.monotonicMs()),
-      onMet: (node) => this.#carryOut(this.#membership.met(node)),
-      onPacket: (node, body) => this.#receive(node, body),
-      onCall: (node, said) => this.#receiveCall(node, said),
+      onMet: (node) => this.#dispatch({ kind: 'met', node }),
+      onPacket: (from, body) => this.#dispatch({ kind: 'packet', from, body }),
+      onCall: (from, said) => this.#dispatch({ kind: 'call', from, said }),
     });
-    bus.onReturn(() => {
-      if (this.#isClosed) return;
-      this.#carryOut(this.#membership.returned(clock.monotonicMs()));
-      this.#advance();
-    });
+    bus.onReturn(() => this.#dispatch({ kind: 'reconnected' }));
+    this.#advance();
+  }
+
+  handle(event: GossipEvent): void {
+    if (this.#isClosed) return;
+    switch (event.kind) {
+      case 'packet':
+        return this.#receive(event.from, event.body);
+      case 'call':
+        return this.#receiveCall(event.from, event.said);
+      case 'met':
+        return this.#carryOut(this.#membership.met(event.node));
+      case 'reconnected':
+        this.#carryOut(this.#membership.returned(this.#options.ports.clock.monotonicMs()));
+        return this.#advance();
+      case 'timer':
+        return this.#advance();
+    }
+  }
+
+  /**
+   * Discards probes, suspicions and rumours. The members' signed statements are verified again and carried over, so that a
+   * member that dies at this moment is still probed and found dead.
+   */
+  restart(): void {
+    const { own, others } = this.#membership.statements();
+    const nowMs = this.#options.ports.clock.monotonicMs();
+    this.#membership = this.#newMembership(own.incarnation, own.facts);
+    this.describe(own.facts);
+    for (const said of others) {
+      const sync = { kind: 'sync', said: [said], known: null, isReply: true } as const;
+      this.#carryOut(this.#membership.receive(said.node, sync, nowMs));
+    }
     this.#advance();
   }
 
@@ -152,6 +184,19 @@ export class Gossip {
     this.#datagrams.close();
   }
 
+  #newMembership(incarnation: number, facts: MemberFacts): Membership {
+    const { self, identity, cluster, ports, times } = this.#options;
+    return new Membership({
+      self,
+      voice: voiceOf(self, identity, cluster),
+      facts,
+      incarnation,
+      random: ports.random,
+      nowMs: ports.clock.monotonicMs(),
+      times,
+    });
+  }
+
   #advance(): void {
     const { clock, timers } = this.#options.ports;
     const nowMs = clock.monotonicMs();
@@ -159,7 +204,7 @@ export class Gossip {
     this.#timer?.cancel();
     if (this.#isClosed) return;
     const waitMs = Math.max(MIN_WAIT_MS, this.#membership.nextMs - nowMs);
-    this.#timer = timers.after(waitMs, () => this.#advance());
+    this.#timer = timers.after(waitMs, () => this.#dispatch({ kind: 'timer' }));
   }
 
   #receive(from: NodeId, body: Uint8Array): void {

@@ -1,6 +1,6 @@
 /**
- * The members of the cluster as a node's main thread knows them. Gossip has a thread of its own, which an actor keeps as others keep the
- * worker threads: its supervisor starts it again when it ends or hangs.
+ * The members of the cluster as a node's main thread knows them. The gossip actor runs on a thread of its own, under a supervisor
+ * there. A keeper in the node's tree restarts that thread when it ends or hangs.
  */
 
 import {
@@ -8,6 +8,7 @@ import {
   type NodeId,
   type ThreadExit,
   type ThreadHandle,
+  type ThreadName,
   type Threads,
   type Timers,
 } from '../../contracts/index.ts';
@@ -17,8 +18,8 @@ import {
   type KeptThreads,
   onControl,
   postControl,
-  supervisor,
   threadKeeper,
+  treeOf,
 } from '../../supervisor/index.ts';
 import type { FromGossip, GossipReport, ToGossip } from './gossip-control.ts';
 import type { GossipBoot } from './gossip-life.ts';
@@ -44,19 +45,15 @@ const LEAVE_MS = 2_000;
 /** For a new life of the thread to hear of all who are there. */
 const CONFIRM_MS = 30_000;
 
-/** Without it the node would know nobody: it is started again for as long as it takes. */
-const STRATEGY = {
-  scope: 'one-for-one',
-  intensity: { maxRestarts: 1_000, windowMs: 60_000 },
-  backoff: { minMs: 500, maxMs: 5_000, jitterRatio: 0 },
-} as const;
-
 /** Who is in the cluster, for the main thread of a node. */
 export class Members implements KeptThreads {
   readonly #options: MembersOptions;
   readonly #reports = new Map<NodeId, MemberReport>();
   readonly #waiting = new Map<number, (report: GossipReport | undefined) => void>();
+  readonly #onRestart: (reason: string) => void;
   #thread: ThreadHandle | undefined;
+  /** True from the thread's unexpected end until the next one is ready. */
+  #isThreadLost = false;
   #facts: MemberFacts;
   #asked = 0;
   #lives = 0;
@@ -66,9 +63,13 @@ export class Members implements KeptThreads {
     this.#options = options;
     this.#facts = options.boot.facts;
     const args = { group: this, thread: 'gossip', drainMs: LEAVE_MS } as const;
-    const children = [{ name: 'gossip', actor: { definition: threadKeeper, args } }];
-    const wanted = { strategy: STRATEGY, children };
-    options.system.spawn(supervisor, wanted, { name: 'membership' });
+    const tree = treeOf(options.system);
+    tree.add('membership', { name: 'gossip-thread', actor: { definition: threadKeeper, args } });
+    this.#onRestart = tree.attach('membership', 'gossip', {
+      thread: 'gossip' as ThreadName,
+      isRunning: () => !this.#isThreadLost,
+      kill: (reason) => this.#say({ kind: 'kill', reason }),
+    });
   }
 
   /** Everybody who is not gone, this node included, by name. */
@@ -136,6 +137,7 @@ export class Members implements KeptThreads {
     });
     void thread.exited.then((exit) => {
       this.#thread = undefined;
+      this.#isThreadLost = !this.#isClosed;
       if (this.#isClosed) resolve();
       else if (isReady) onExit(exit);
       else reject(new Error(`the thread ${describeThreadExit(exit)} before it was ready`));
@@ -175,7 +177,10 @@ export class Members implements KeptThreads {
   #hear(message: FromGossip): void {
     switch (message.kind) {
       case 'ready':
+        this.#isThreadLost = false;
         return;
+      case 'restarted':
+        return this.#onRestart(message.reason);
       case 'changed':
         this.#reports.set(message.member.node, message.member);
         this.#options.onChange?.(message.member);

@@ -99,6 +99,12 @@ export class Membership {
     return [reportOf(this.#own), ...this.#members.living()];
   }
 
+  /** What this node and each member that is not gone last said about themselves. */
+  statements(): { readonly own: SelfStatement; readonly others: readonly SelfStatement[] } {
+    const living = [...this.#members.all()].filter(({ report }) => !isGone(report));
+    return { own: this.#own, others: living.map(({ said }) => said) };
+  }
+
   statusOf(node: NodeId): MemberReport | undefined {
     return node === this.#self ? reportOf(this.#own) : this.#members.get(node)?.report;
   }

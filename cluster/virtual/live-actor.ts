@@ -3,6 +3,7 @@
  * once; one whose write is certain to have failed leaves the state as it was; after any other failed write the activation ends,
  * since nobody knows then what the state is.
  */
+
 import {
   failure,
   LIMITS,
@@ -25,6 +26,7 @@ import {
   defineActor,
   type Handlers,
 } from '../../kernel/index.ts';
+import { treeOf } from '../../supervisor/index.ts';
 import type { Hold } from '../ownership/activation.ts';
 import { type Image, imageOf } from './actor-record.ts';
 import type { ActorStore, Written } from './actor-store.ts';
@@ -122,7 +124,7 @@ export class LiveActor {
     this.#reminders = reminders;
     this.#restore();
     this.#lastActiveMs = options.ports.clock.monotonicMs();
-    this.ref = options.system.spawn(options.kernelDefinition, this);
+    this.ref = treeOf(options.system).spawn('activations', options.kernelDefinition, this);
     this.#watchIdle();
     this.#planReminder();
   }

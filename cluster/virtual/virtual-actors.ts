@@ -28,6 +28,7 @@ import {
   notDelivered,
   type ProtocolOf,
 } from '../../kernel/index.ts';
+import { treeOf } from '../../supervisor/index.ts';
 import { type ClaimPatience, DEFAULT_PATIENCE } from '../ownership/claim.ts';
 import { acceptTerms, type LeaseTerms } from '../ownership/lease-terms.ts';
 import { patienceOf } from '../ownership/ownership.ts';
@@ -90,7 +91,7 @@ export class VirtualActors {
     const actors = new VirtualActors(options, terms.value);
     try {
       const hostOf = (kind: string): KindHost | undefined => actors.#hosts.get(kind);
-      options.system.spawn(virtualAgent, { hostOf }, { name: AGENT_NAME });
+      treeOf(options.system).start('peers', AGENT_NAME, virtualAgent, { hostOf });
       return success(actors);
     } catch (thrown) {
       if (thrown instanceof SkeinException) return { ok: false, error: thrown.error };

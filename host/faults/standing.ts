@@ -13,9 +13,12 @@ import {
 } from '../../contracts/index.ts';
 import { realClock } from '../clock.ts';
 
+/** A blow that a thread deals itself. System actors are killed through their tree instead. */
+type ThreadBlow = Extract<Blow, { readonly thread: string }>;
+
 type Told =
   | { readonly kind: 'stand'; readonly faults: StandingFaults; readonly forMs: number }
-  | { readonly kind: 'blow'; readonly blow: Blow; readonly chance: number }
+  | { readonly kind: 'blow'; readonly blow: ThreadBlow; readonly chance: number }
   /** Of a thread, since it last said so. */
   | { readonly kind: 'hits'; readonly hits: FaultHits };
 
@@ -110,7 +113,7 @@ export function letStand(faults: StandingFaults, forMs: number): void {
 }
 
 /** `chance`, 0 to 1, chooses among several that it could hit. Of the main thread. */
-export function strike(blow: Blow, chance: number): void {
+export function strike(blow: ThreadBlow, chance: number): void {
   if (blow.kind === 'kill-thread') faultHit('threads killed');
   say({ kind: 'blow', blow, chance });
 }
@@ -177,7 +180,7 @@ function standStill(): void {
 const pulled = (): Told | undefined =>
   channel && (receiveMessageOnPort(channel as never)?.message as Told | undefined);
 
-function suffer({ kind, thread: wanted }: Blow, chance: number): void {
+function suffer({ kind, thread: wanted }: ThreadBlow, chance: number): void {
   if (wanted !== thread) return;
   if (kind === 'kill-thread' && thread !== MAIN_THREAD) process.exit(1);
   if (kind === 'kill-thread') return;

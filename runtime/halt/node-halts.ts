@@ -1,4 +1,5 @@
 /** The kill switch among the parts of a node: what it stops, where its orders come from, and what an operator may ask of it. */
+
 import { resolve } from 'node:path';
 import type { effectsActor, SandboxKeeperArgs, skillPoolActor } from '../../actors/index.ts';
 import type { VirtualActors } from '../../cluster/index.ts';
@@ -30,6 +31,7 @@ import {
   type Stopped,
   unreadOrder,
 } from '../../sandbox/index.ts';
+import { treeOf } from '../../supervisor/index.ts';
 import { keyText, type NodeKey } from '../../transport/index.ts';
 import { auditTo } from '../audit.ts';
 import type { NodeCluster } from '../node-cluster.ts';
@@ -137,7 +139,7 @@ export class NodeHalts implements HaltControl {
     this.#killSwitch.watchFolder();
     const args = { killSwitch: this.#killSwitch, trusts: this.#trusts };
     if (cluster) {
-      system.spawn(haltsActor, args, { name: HALTS });
+      treeOf(system).start('peers', HALTS, haltsActor, args);
       this.#channel = new ControlChannel({
         ...{ killSwitch: this.#killSwitch, trusts: this.#trusts, leaseMs, log: system.log },
         ...ports,

@@ -16,10 +16,12 @@ import {
   auditActor,
   type Decision,
   type NamedPolicy,
+  type PolicyInForce,
   type PolicyKind,
   type PolicyRefs,
   policyActor,
 } from '../../sandbox/index.ts';
+import { treeOf } from '../../supervisor/index.ts';
 import { groupDirOf } from '../last-start.ts';
 import { countDenials } from '../node-metrics.ts';
 import type { NodeOptions } from '../node-options.ts';
@@ -100,14 +102,15 @@ export class NodePolicy {
     this.#system = system;
     this.#options = options;
     this.#file = fileOf(options);
-    this.#policy = system.spawn(policyActor, this.#loaded, { name: 'policy' });
+    const tree = treeOf(system);
+    this.#policy = tree.start('services', 'policy', policyActor, () => this.#current());
     const onDenied = (count: number, code: string): void => {
       this.#denials += count;
       options.onDenied(count, code);
     };
     const onWritten = (isWritten: boolean): void => this.#auditing(isWritten);
     const { journal } = options;
-    this.#audit = system.spawn(auditActor, { journal, onDenied, onWritten }, { name: 'audit' });
+    this.#audit = tree.start('services', 'audit', auditActor, { journal, onDenied, onWritten });
     const parts = {
       node: system.node,
       journal,
@@ -118,7 +121,7 @@ export class NodePolicy {
         options.onApproval(event);
       },
     };
-    const approvals = system.spawn(approvalActor, parts, { name: 'approvals' });
+    const approvals = tree.start('services', 'approvals', approvalActor, parts);
     this.refs = { policy: this.#policy, audit: this.#audit, approvals };
     this.approvals = approvalsOf(system, approvals);
   }
@@ -219,7 +222,11 @@ export class NodePolicy {
   async #install(next: PolicyKind): Promise<void> {
     this.#loaded = next;
     this.#generation++;
-    await this.#system.ask(this.#policy, 'install', this.inForce);
+    await this.#system.ask(this.#policy, 'install', this.#current());
+  }
+
+  #current(): PolicyInForce {
+    return { ...this.inForce, generation: this.#generation };
   }
 
   /** No record, no effect: while the log cannot be written nothing is permitted. */

@@ -1,6 +1,6 @@
 /** The approvals of a node, for its threads, its runs and whoever approves. */
 
-import { type ActorContext, defineActor } from '../../kernel/index.ts';
+import { type ActorContext, defineActor, keptAcrossRestarts } from '../../kernel/index.ts';
 import type { ApprovalEvent, Vote } from './approval.ts';
 import { ApprovalBook, type ApprovalBookParts } from './approval-book.ts';
 import type { ActionFacts } from './gate.ts';
@@ -8,7 +8,9 @@ import type { ActionFacts } from './gate.ts';
 /** Keeps the approvals of a node. */
 export const approvalActor = defineActor({
   kind: 'approvals',
-  initial: (parts: ApprovalBookParts) => new ApprovalBook(parts),
+  // One book serializes all writes. A second one could read the journal before a write of the first had landed.
+  initial: (parts: ApprovalBookParts, ctx: ActorContext) =>
+    keptAcrossRestarts(ctx, () => new ApprovalBook(parts)),
   receive: {
     claim: (book, action: ActionFacts, ctx: ActorContext) => ctx.replyLater(book.claim(action)),
     take: (book, events: readonly ApprovalEvent[], ctx: ActorContext) =>
@@ -23,4 +25,5 @@ export const approvalActor = defineActor({
     ) => ctx.replyLater(book.list(most, tenant)),
     show: (book, approval: string, ctx: ActorContext) => ctx.replyLater(book.show(approval)),
   },
+  signals: { restarting: (book) => book.reload() },
 });

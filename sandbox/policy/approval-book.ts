@@ -157,6 +157,13 @@ export class ApprovalBook {
     return this.#next(async (terms) => this.#view(approval, terms));
   }
 
+  /** Rebuilds the projection from the journal, after the operations that are already queued. */
+  reload(): void {
+    void this.#inTurn(async () => {
+      this.#loaded = undefined;
+    });
+  }
+
   /** Newest first. */
   #of(action: ActionFacts): readonly Approval[] {
     const { hash, decision } = action;

@@ -1,6 +1,12 @@
 /** The audit log of a node: one durable, hash-chained stream, written in the order in which things are told. */
 
-import { AUDIT_STREAM, type Journal, type JournalEvent, type Json } from '../../contracts/index.ts';
+import {
+  AUDIT_STREAM,
+  describeExit,
+  type Journal,
+  type JournalEvent,
+  type Json,
+} from '../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import { storableAuditEvent } from './audit-event.ts';
 import type { AuditBatch } from './audit-window.ts';
@@ -20,21 +26,28 @@ export const auditActor = defineActor({
   receive: {
     /** Decisions of a thread. */
     decisions: (args, { records, more }: AuditBatch, ctx: ActorContext) => {
-      for (const { allowed, count, code = 'POLICY_DENIED' } of records)
-        if (!allowed) args.onDenied(count, code);
-      if (more > 0) args.onDenied(more, 'POLICY_DENIED');
       const events = records.map((record) => ({
         type: record.allowed ? 'policy.permitted' : 'policy.denied',
         body: record as unknown as Json,
       }));
-      return write(
+      const written = write(
         args,
         [...events, ...(more > 0 ? [{ type: 'policy.denied-more', body: { count: more } }] : [])],
         ctx,
       );
+      // Counting comes second, so that a failure in it cannot cost the records.
+      for (const { allowed, count, code = 'POLICY_DENIED' } of records)
+        if (!allowed) args.onDenied(count, code);
+      if (more > 0) args.onDenied(more, 'POLICY_DENIED');
+      return written;
     },
     /** Anything else that belongs here: policies that are loaded, approvals. Answers when it is written. */
     event: (args, event: JournalEvent, ctx: ActorContext) => write(args, [event], ctx),
+  },
+  signals: {
+    /** Queued records survive a restart. The message that the actor failed on may not, so the log marks the place. */
+    restarting: (args, reason, ctx) =>
+      void write(args, [{ type: 'audit.restarted', body: { reason: describeExit(reason) } }], ctx),
   },
 });
 

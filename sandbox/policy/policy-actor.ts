@@ -6,7 +6,7 @@
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import type { PolicySource } from './policy-source.ts';
 
-/** Plain data: it crosses threads. */
+/** A policy and its generation. It is plain data, because it crosses threads. */
 export type PolicyInForce = { readonly generation: number } & PolicyKind;
 /** What decides on a node: grants, a file, or nothing. */
 export type PolicyKind =
@@ -28,10 +28,8 @@ const WAITING_MAX = 64;
 /** Tells every thread which policy is in force. */
 export const policyActor = defineActor({
   kind: 'policy',
-  initial: (first: PolicyKind): PolicyState => ({
-    inForce: { ...first, generation: 1 },
-    waiting: [],
-  }),
+  // The owner holds the loaded policy, so a restart begins with the current one and never with an earlier generation.
+  initial: (current: () => PolicyInForce): PolicyState => ({ inForce: current(), waiting: [] }),
   receive: {
     inForce: ({ inForce }): PolicyInForce => inForce,
     /** Answers when a policy later than `generation` is in force. */
@@ -42,10 +40,18 @@ export const policyActor = defineActor({
       if (state.waiting.length > WAITING_MAX) state.waiting.shift()?.(state.inForce);
       return ctx.replyLater(promise);
     },
-    install: (state, next: PolicyKind): number => {
-      state.inForce = { ...next, generation: state.inForce.generation + 1 };
-      for (const tell of state.waiting.splice(0)) tell(state.inForce);
-      return state.inForce.generation;
+    install: (state, next: PolicyInForce): void => {
+      if (next.generation <= state.inForce.generation) return;
+      state.inForce = next;
+      answerWaiting(state);
     },
   },
+  signals: {
+    /** Threads then ask the new incarnation. Otherwise they would miss changes until their open question timed out. */
+    restarting: (state) => answerWaiting(state),
+  },
 });
+
+function answerWaiting({ waiting, inForce }: PolicyState): void {
+  for (const tell of waiting.splice(0)) tell(inForce);
+}

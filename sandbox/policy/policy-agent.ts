@@ -94,6 +94,8 @@ export class PolicyAgent {
     this.#usedAtMs = this.#system.clock.monotonicMs();
     if (this.#inForce && this.#isFollowing && this.#inForce.generation >= generation) return;
     this.#take(await this.#system.ask(this.#ref, 'inForce', undefined, { timeoutMs: FETCH_MS }));
+    // A policy that is known to be outdated must not decide: it may permit what the new one forbids.
+    if (this.#inForce && this.#inForce.generation < generation) this.#inForce = undefined;
     if (!this.#isFollowing) void this.#follow();
   }
 

@@ -141,7 +141,7 @@ const GATES: readonly Rule[] = [
       'actors/skill-pool-actor.ts': 'hands the call to a skill actor',
       'actors/module/module-turn.ts': 'a turn of a packaged actor, as a call of the pool',
       'actors/delegation/audits.ts': 'what another node did, from its tape, through the same pool',
-      'actors/verifier-actor.ts': 're-execution from the tape, through the same pool',
+      'actors/verification.ts': 're-execution from the tape, through the same pool',
     },
   },
   {

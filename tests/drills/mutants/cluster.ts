@@ -10,13 +10,13 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'start: a node reads the halt orders before it has links',
-    file: 'runtime/running-node.ts',
-    from: `    const joined = await this.#place?.join();
+    file: 'runtime/node-lifecycle.ts',
+    from: `    const joined = await place?.join();
     if (joined?.ok === false) return joined;
 `,
     to: '',
     early: {
-      step: `    const joined = await this.#place?.join();
+      step: `    const joined = await place?.join();
     if (joined?.ok === false) return joined;
 `,
       before: '    this.#enter(phase);\n',

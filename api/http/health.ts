@@ -1,0 +1,47 @@
+/** The answer to `GET /v1/health`. */
+import { within } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { ACTORS_DOWN, DEGRADED, type GroupStatus, type NodeStatus } from '../../runtime/index.ts';
+import type { ControlClient } from '../control-client.ts';
+
+interface Health {
+  readonly ready: boolean;
+  readonly degraded?: true;
+  readonly reason?: string;
+}
+
+/** Anybody may ask, so the status is fetched at most once a second and is not waited for any longer. */
+const STATUS_MS = 1_000;
+const latest = new WeakMap<ControlClient, Promise<Health>>();
+
+export async function healthOf(node: ControlClient): Promise<Health> {
+  if (!(await node.isAnswering(true))) return { ready: false };
+  const { timers } = realPorts;
+  const asked =
+    latest.get(node) ??
+    node.get<GroupStatus | NodeStatus>('/v1/status').then((status) => {
+      timers.after(STATUS_MS, () => latest.delete(node));
+      return status.ok ? judge(status.value) : { ready: true };
+    });
+  latest.set(node, asked);
+  const health = await within(timers, STATUS_MS, asked);
+  return health === 'late' ? { ready: true } : health;
+}
+
+/**
+ * Of the reasons that make a node unready, only its own actors being down counts here. A halted or drained node must stay behind its
+ * load balancer, or the operator could not reach it to undo that. A group is ready while one of its nodes can work.
+ */
+function judge(status: GroupStatus | NodeStatus): Health {
+  const nodes =
+    'nodes' in status
+      ? status.nodes.flatMap(({ facts }) => facts ?? [])
+      : [{ troubles: status.readiness.troubles, warnings: [status.readiness.degraded ?? ''] }];
+  const down = nodes.map(({ troubles }) => troubles.find((each) => each.startsWith(ACTORS_DOWN)));
+  const [reason] = down;
+  if (reason !== undefined && !down.includes(undefined)) return { ready: false, reason };
+  const isDegraded = nodes.some(({ warnings }) =>
+    warnings.some((each) => each.startsWith(DEGRADED)),
+  );
+  return isDegraded ? { ready: true, degraded: true } : { ready: true };
+}

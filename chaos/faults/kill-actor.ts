@@ -1,0 +1,15 @@
+/** One of a node's own actors fails, and its supervisor restarts it. */
+import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+
+export const killActor: Fault = {
+  name: 'kill-actor',
+  title: 'A system actor fails: the one that `actor` names, or a random one',
+  target: 'node',
+  ...NO_ATTRIBUTES,
+  // Adding it to the default sweep would change which faults every existing seed draws.
+  isRare: true,
+  inject: ({ node }, { node: id, actor }) => {
+    node(id)?.killActor(actor);
+    return undefined;
+  },
+};

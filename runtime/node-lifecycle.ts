@@ -1,0 +1,196 @@
+/** The order in which the parts of a node start and stop. */
+import { type Result, skeinError, success, within } from '../contracts/index.ts';
+import { NodeActors, termsOfActors } from './node-actors.ts';
+import { DRAIN_MS } from './node-main.ts';
+import type { NodeParts } from './node-parts.ts';
+import { sandboxStatuses } from './node-status.ts';
+import { type NodeVirtual, openNodeVirtual } from './node-virtual.ts';
+import { ScheduledRuns } from './schedules.ts';
+import type { SkeinNode } from './skein-node.ts';
+import { closeStores } from './stores.ts';
+import { startExport } from './telemetry-export.ts';
+
+/** How long calls in flight may take when the node stops. A group's supervisor waits 10 s in all. */
+const CALLS_MS = 7_000;
+
+type OnPhase = (name: string) => void;
+
+export class NodeLifecycle {
+  readonly #parts: NodeParts;
+  #endExport: () => Promise<void> = async () => undefined;
+
+  constructor(parts: NodeParts) {
+    this.#parts = parts;
+  }
+
+  /** Starts everything that the first run needs. @returns why the node cannot work */
+  async start(node: Pick<SkeinNode, 'execute' | 'query'>, phase: OnPhase): Promise<Result<void>> {
+    const parts = this.#parts;
+    const { place, services } = parts;
+    const { options, ports, main } = parts.base;
+    const linked = await main.linked();
+    if (!linked.ok) return linked;
+    const prepared = await services.effects.prepare();
+    if (!prepared.ok) return prepared;
+    phase(`threads ${main.names.join(', ')}`);
+    await services.rules.begin();
+    await parts.accounts.open();
+    const joined = await place?.join();
+    if (joined?.ok === false) return joined;
+    if (place) phase('its place in the cluster');
+    const virtual = this.#openVirtual();
+    if (!virtual.ok) return virtual;
+    await this.#openHalts(virtual.value);
+    if (place) phase('the halt orders of the cluster');
+    this.#enter(phase);
+    const hosted = await this.#hostActors(virtual.value);
+    if (!hosted.ok) return hosted;
+    const { schedules = new Map() } = options;
+    parts.schedules = new ScheduledRuns(virtual.value.actors, {
+      schedules,
+      node,
+      timers: ports.timers,
+      log: main.system.log,
+    });
+    for (const status of await sandboxStatuses(parts)) if (!status.ok) return status;
+    phase('sandbox hosts');
+    if (schedules.size > 0) {
+      const opened = await parts.schedules.open();
+      if (!opened.ok) return opened;
+    }
+    await this.#startExport();
+    return this.#resumeRuns().finally(() => void parts.accounts.sweep());
+  }
+
+  async stop(): Promise<void> {
+    const parts = this.#parts;
+    const { place } = parts;
+    const { ports, main } = parts.base;
+    const { skills, metrics, cluster, stores, values } = parts.base.opened;
+    const { rules, halts, effects } = parts.services;
+    parts.isClosing = true;
+    // Other nodes stop sending work. What they have already delegated is finished first, if that is quick.
+    place?.describe('draining');
+    const idle = place?.delegation.idle();
+    if (idle) await within(ports.timers, DRAIN_MS, idle);
+    rules.close();
+    await parts.runs.close(CALLS_MS);
+    parts.peers.close();
+    await parts.traces.settle();
+    await this.#endExport();
+    await parts.virtual?.close();
+    await halts.close();
+    await parts.homes?.close();
+    await main.system.shutdown({ drainMs: DRAIN_MS * 2 });
+    await parts.accounts.close();
+    await skills.close();
+    await place?.leave();
+    await metrics?.close();
+    await main.close();
+    await effects.close();
+    await values.close();
+    await cluster?.close();
+    parts.retention.close();
+    parts.index.close();
+    await closeStores(stores);
+  }
+
+  #openVirtual(): Result<NodeVirtual> {
+    const parts = this.#parts;
+    const { options, ports, opened, main } = parts.base;
+    const virtual = openNodeVirtual({
+      system: main.system,
+      ports,
+      cluster: opened.cluster,
+      settings: options.virtual ?? {},
+      dataDir: options.dataDir,
+      recovers: options.recoverJournal ?? false,
+      halted: parts.services.halts.whole,
+      members: parts.members,
+    });
+    if (!virtual.ok) return virtual;
+    parts.virtual = virtual.value;
+    parts.gate.onDrain(() => virtual.value.actors.yieldAll());
+    return virtual;
+  }
+
+  #openHalts({ actors }: NodeVirtual): Promise<void> {
+    const parts = this.#parts;
+    const { halts, pool, keepers, effects } = parts.services;
+    return halts.open({
+      pool,
+      keepers,
+      effects: effects.poolArgs.effects,
+      place: parts.place,
+      runs: parts.runs,
+      virtual: actors,
+      onWhole: () => {
+        parts.advertise();
+        actors.reconsider();
+      },
+    });
+  }
+
+  /** The node becomes a member only after it has read the cluster's halt orders, so that it gets no work before. */
+  #enter(phase: OnPhase): void {
+    const { place } = this.#parts;
+    const { cluster, skills, stores } = this.#parts.base.opened;
+    if (!place || !cluster) return;
+    this.#parts.advertise();
+    place.enter();
+    phase(`cluster ${place.name}`);
+    skills.follow((log) => cluster.openPackages(log, stores.journal.store));
+  }
+
+  #hostActors(virtual: NodeVirtual): Promise<Result<void>> {
+    const parts = this.#parts;
+    const { options, opened, main } = parts.base;
+    const { pool, effects, rules } = parts.services;
+    const actors = new NodeActors({
+      system: main.system,
+      registry: opened.skills.registry,
+      pool,
+      log: opened.log,
+      virtual: virtual.actors,
+      isAlone: parts.place === undefined,
+      terms: termsOfActors(effects.tenants, options, () => rules.hasFile),
+    });
+    parts.actors = actors;
+    opened.skills.onTaken(() => actors.host());
+    return actors.host();
+  }
+
+  async #startExport(): Promise<void> {
+    const { options, ports, opened, main } = this.#parts.base;
+    this.#endExport = await startExport(opened.otlp, main.system.node, {
+      dataDir: options.dataDir,
+      journal: opened.stores.journal,
+      keyValue: opened.stores.keyValue,
+      runs: this.#parts.index,
+      log: main.system.log,
+      clock: ports.clock,
+      timers: ports.timers,
+    });
+  }
+
+  /** Resumes the runs that were unfinished when the node last stopped. */
+  async #resumeRuns(): Promise<Result<void>> {
+    const { peers, index, homes, runs, base } = this.#parts;
+    if (base.options.resumesRuns === false) return success(undefined);
+    void peers.withdrawAll(index);
+    const { damage: reason } = base.opened;
+    // If the journal has lost its tail, it is unknown what such a run has already done.
+    const damage = reason && skeinError('RUN_INTERRUPTED', { runId: 'the run', reason });
+    if (homes) {
+      await homes.open(damage || undefined);
+      return success(undefined);
+    }
+    const open = await index.open();
+    if (damage && open.ok) await runs.giveUpAll(open.value, damage);
+    const unfinished = await index.unfinished();
+    if (!unfinished.ok) return unfinished;
+    runs.resume(unfinished.value);
+    void runs.wakeDue();
+    return success(undefined);
+  }
+}

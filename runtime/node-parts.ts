@@ -1,0 +1,303 @@
+/** Wires the parts of a node together. They do nothing until `NodeLifecycle.start`. */
+import { join } from 'node:path';
+import { VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
+import type { MemberReport } from '../cluster/index.ts';
+import type { NodeId, Result, RunId } from '../contracts/index.ts';
+import type { ActorRef } from '../kernel/index.ts';
+import { Contents } from '../store/index.ts';
+import { OWN_OPERATOR } from '../transport/index.ts';
+import { NodeAccounts } from './accounts/node-accounts.ts';
+import type { PrepareParts } from './execute.ts';
+import { failureRules } from './failure-rules.ts';
+import { Forwarder } from './federation/forwarder.ts';
+import { KeptTraces, traceIn } from './kept-traces.ts';
+import type { NodeActors } from './node-actors.ts';
+import { NodeCluster } from './node-cluster.ts';
+import { NodeFaults } from './node-faults.ts';
+import { countRuns } from './node-metrics.ts';
+import { type NodeBase, type NodeServices, startServices } from './node-services.ts';
+import { startTraces, type Trace } from './node-traces.ts';
+import type { NodeVirtual } from './node-virtual.ts';
+import type { Cluster } from './open-cluster.ts';
+import { hearApprovals, type NodeApprovals } from './policy/node-approvals.ts';
+import { answerQuery, type Query, type QueryAnswers, type QueryParts } from './query.ts';
+import { Retention } from './retention.ts';
+import { type RunControl, RunController } from './run-control.ts';
+import { RunGate } from './run-gate.ts';
+import { RunHomes } from './run-homes.ts';
+import { RunIndex } from './run-index.ts';
+import { NodeRuns } from './runs.ts';
+import { RunsOfAll } from './runs-of-all.ts';
+import { keepersGiveUp } from './sandbox-keepers.ts';
+import type { ScheduledRuns } from './schedules.ts';
+import { Witnesses } from './witnesses.ts';
+
+/** The run index. It is rebuilt from the journal when it is missing. */
+const RUNS_FILE = 'runs.db';
+
+const listOf = async <T>(found: Promise<Result<readonly T[]>>): Promise<readonly T[]> => {
+  const list = await found;
+  return list.ok ? list.value : [];
+};
+
+export class NodeParts {
+  readonly base: NodeBase;
+  readonly durability: 'memory' | 'fsynced';
+  readonly services: NodeServices;
+  readonly faults: NodeFaults;
+  readonly gate: RunGate;
+  readonly accounts: NodeAccounts;
+  /** Undefined for a node that is in no cluster, as are `runsOfAll` and `homes`. */
+  readonly place: NodeCluster | undefined;
+  readonly index: RunIndex;
+  readonly trace: Trace;
+  readonly traces: KeptTraces;
+  readonly peers: Forwarder;
+  readonly runs: NodeRuns;
+  readonly runsOfAll: RunsOfAll | undefined;
+  /** Reaches the runs of the whole cluster, as does `approvals`. */
+  readonly control: RunControl;
+  readonly approvals: NodeApprovals;
+  readonly retention: Retention;
+  readonly homes: RunHomes | undefined;
+  /** These three are set during startup. */
+  virtual: NodeVirtual | undefined;
+  actors: NodeActors | undefined;
+  schedules: ScheduledRuns | undefined;
+  isClosing = false;
+  readonly #node: QueryParts['node'];
+  readonly #contents: Contents;
+  readonly #prepare: PrepareParts;
+  readonly #ownControl: RunController;
+  readonly #witnesses: Witnesses;
+
+  constructor(base: NodeBase, node: QueryParts['node']) {
+    const { options, ports, opened } = base;
+    const { system } = base.main;
+    const { dataDir } = options;
+    const { journal } = opened.stores;
+    const { clock, timers } = ports;
+    const { members } = this;
+    this.base = base;
+    this.#node = node;
+    this.durability = dataDir === 'memory' ? 'memory' : 'fsynced';
+    this.services = startServices(base, {
+      members,
+      actors: () => this.actors,
+      runs: () => this.index,
+      hear: (run, line) => this.runs.heard(run, line),
+      onApproval: (event) => this.runs.approvalChanged(event),
+    });
+    const { rules } = this.services;
+    this.faults = new NodeFaults(dataDir, system, journal, rules.refs);
+    this.gate = new RunGate({
+      node: system.node,
+      clock,
+      timers,
+      onWork: () => this.advertise(),
+      hasRoom: () => this.homes?.hasRoom() ?? true,
+    });
+    this.accounts = new NodeAccounts({ system, options, opened, runs: () => this.#ownControl });
+    this.place = opened.cluster && this.#openPlace(opened.cluster);
+    const file = dataDir === 'memory' ? undefined : join(dataDir, RUNS_FILE);
+    this.index = new RunIndex(journal, timers, file);
+    this.#contents = new Contents(journal, clock);
+    const kept = (id: string) => traceIn(journal, this.index, id, clock.wallMs());
+    const { trace, collect } = startTraces({ system, members, live: base.main.spans, kept });
+    this.trace = trace;
+    this.traces = new KeptTraces({ journal, timers, log: system.log, collect });
+    this.peers = this.#openPeers();
+    this.#prepare = {
+      registry: opened.skills.registry,
+      policy: options.policy,
+      hasPolicyFile: () => rules.hasFile,
+      findElsewhere: this.place?.delegation.find,
+      peers: this.peers,
+    };
+    this.runs = this.#openRuns();
+    this.#ownControl = this.#openControl();
+    this.runsOfAll = opened.cluster && this.#openRunsOfAll(opened.cluster);
+    this.control = this.runsOfAll ?? this.#ownControl;
+    this.approvals = this.runsOfAll?.approvals ?? rules.approvals;
+    this.#witnesses = new Witnesses({ system, members, key: opened.secret.key, clock, dataDir });
+    this.retention = this.#openRetention();
+    this.homes = opened.cluster && this.#openHomes(opened.cluster);
+  }
+
+  readonly members = (): readonly MemberReport[] => this.place?.members() ?? [];
+
+  /** Tells the other nodes whether this one takes work. */
+  advertise(): void {
+    const takesWork = this.gate.work === 'ready' && !this.services.halts.whole();
+    this.place?.describe(takesWork ? 'ready' : 'draining');
+  }
+
+  /** Answers a query from this node's own data. */
+  readonly answer = <Q extends Query>(query: Q): Promise<Result<QueryAnswers[Q['kind']]>> => {
+    const { options, opened } = this.base;
+    const { journal } = opened.stores;
+    const { rules } = this.services;
+    return answerQuery(query, {
+      dataDir: options.dataDir,
+      policy: options.policy,
+      journal,
+      keyValue: opened.values,
+      rules,
+      node: this.#node,
+      runs: this.index,
+      simulated: { ...this.#prepare, journal, rules, runs: this.index, options },
+      witnesses: this.#witnesses,
+      awaitsNats: (run: RunId) =>
+        this.place?.isConnected() === false && this.homes?.shared()?.isBehind(run) === true,
+    });
+  };
+
+  #openPlace(cluster: Cluster): NodeCluster {
+    const { options, ports, opened, main } = this.base;
+    const { pool, kv, capacity } = this.services;
+    const place = new NodeCluster(cluster, {
+      system: main.system,
+      group: main.group,
+      pool,
+      kv,
+      capacity,
+      registry: opened.skills.registry,
+      policy: options.policy,
+      logging: opened.logging,
+      threads: ports.threads,
+      timers: ports.timers,
+      tasksMax: ports.tasksMax,
+      labels: options.cluster?.labels ?? {},
+      jobs: this.accounts.jobs,
+      activeRuns: () => this.gate.active,
+      onChange: () => {
+        this.virtual?.actors.reconsider();
+        this.homes?.reconsider();
+      },
+    });
+    this.gate.onDrain(place.delegation.idle);
+    return place;
+  }
+
+  #openPeers(): Forwarder {
+    const { options, ports, opened, main } = this.base;
+    return new Forwarder({
+      dataDir: options.dataDir,
+      clock: ports.clock,
+      timers: ports.timers,
+      random: ports.random,
+      http: ports.http,
+      log: main.system.log,
+      journal: opened.stores.journal,
+      halted: this.services.halts.judge,
+      permit: this.services.rules.permitForward,
+    });
+  }
+
+  #startVerifiers(pool: ActorRef): ActorRef {
+    const { tree, names } = this.base.main;
+    const workers = names.map((thread) =>
+      tree.startOn('verifiers', 'verifier', { module: VERIFIER_WORKER, thread }),
+    );
+    return tree.start('services', 'verifier', verifierActor, { pool, workers });
+  }
+
+  #openRuns(): NodeRuns {
+    const { options, ports, opened } = this.base;
+    const { system, names } = this.base.main;
+    const { halts, rules, effects, keepers } = this.services;
+    const pool = this.place?.delegation.delegator ?? this.services.pool;
+    return new NodeRuns({
+      ...this.#prepare,
+      system,
+      pool,
+      verifier: this.#startVerifiers(pool),
+      approvals: rules.refs.approvals,
+      effects: effects.poolArgs.effects,
+      peers: this.peers,
+      journal: opened.stores.journal,
+      contents: this.#contents,
+      index: this.index,
+      gate: this.gate,
+      traces: this.traces,
+      halted: halts.judge,
+      counter: opened.metrics && countRuns(opened.metrics, ports.clock),
+      shared: () => this.homes?.shared(),
+      knowsOthers: () => !this.homes || this.homes.shared() !== undefined,
+      giveUpCalls: (run) => keepersGiveUp(system, keepers, names, run),
+      resumes: options.resumesRuns ?? true,
+      failureRules: failureRules(options.dataDir, system.log),
+      ceilingOf: (tenant) => effects.tenants.ceilingOf(tenant),
+    });
+  }
+
+  #openControl(): RunController {
+    const { options, opened, main } = this.base;
+    return new RunController({
+      ...this.#prepare,
+      system: main.system,
+      journal: opened.stores.journal,
+      contents: this.#contents,
+      index: this.index,
+      halted: this.services.halts.judge,
+      runs: this.runs,
+      accounts: this.accounts,
+      durability: this.durability,
+      resumesRuns: options.resumesRuns,
+    });
+  }
+
+  #openRunsOfAll(cluster: Cluster): RunsOfAll {
+    return new RunsOfAll({
+      system: this.base.main.system,
+      members: this.members,
+      control: this.#ownControl,
+      query: this.answer,
+      approvals: this.services.rules.approvals,
+      keepsRuns: () => this.gate.work === 'ready',
+      isOwn: (node: NodeId) => cluster.operatorOf(node) === OWN_OPERATOR,
+    });
+  }
+
+  #openRetention(): Retention {
+    const { options, ports, opened, main } = this.base;
+    const { journal } = opened.stores;
+    // A node that runs for one command, or keeps nothing, only reads from the operator's store.
+    const onlyReads = this.durability === 'memory' || options.resumesRuns === false;
+    return new Retention({
+      node: main.system.node,
+      journal,
+      contents: this.#contents,
+      index: this.index,
+      store: onlyReads ? undefined : journal.store,
+      keep: options.keep,
+      clock: ports.clock,
+      timers: ports.timers,
+      random: ports.random,
+      log: main.system.log,
+    });
+  }
+
+  #openHomes(cluster: Cluster): RunHomes {
+    const { system } = this.base.main;
+    const { journal } = this.base.opened.stores;
+    const { approvals } = this.services.rules.refs;
+    return new RunHomes({
+      system,
+      ports: this.base.ports,
+      journal,
+      contents: this.#contents,
+      hearApprovals: () => hearApprovals({ system, approvals, index: this.index, journal }),
+      members: this.members,
+      runs: () => this.runs,
+      open: () => listOf(this.index.open()),
+      unfinished: () => listOf(this.index.unfinished()),
+      control: () => this.control,
+      openState: () => cluster.openState('runs', system.log),
+      takesWork: () => this.gate.work === 'ready' && !this.isClosing,
+      // A node already declared dead is not probed: that would delay failover of its runs.
+      answers: async (node) =>
+        !this.place?.dead().includes(node) && ((await this.runsOfAll?.answers(node)) ?? false),
+    });
+  }
+}

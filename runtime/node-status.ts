@@ -1,0 +1,110 @@
+/** What a node reports about itself: its readiness, its status, and the facts that its group's supervisor receives. */
+import { cpus } from 'node:os';
+import type { SandboxStatus } from '../actors/index.ts';
+import type { Result, ThreadName } from '../contracts/index.ts';
+import type { NodeFacts, TreeReport } from '../supervisor/index.ts';
+import { poolCounts } from './node-activity.ts';
+import type { NodeParts } from './node-parts.ts';
+import { reportOf } from './node-threads.ts';
+import { judgeReadiness, type Readiness } from './readiness.ts';
+import { loadOf } from './run-gate.ts';
+import { keeperStatus } from './sandbox-keepers.ts';
+import type { NodeStatus } from './skein-node.ts';
+
+/** While actors are down, the status waits only this long for the others: it is needed most then. */
+const DOWN_ANSWER_MS = 250;
+
+export function readinessOf({ base, services, gate, place, retention }: NodeParts): Readiness {
+  const { system, tree, names } = base.main;
+  const { haltedBy, channel } = services.halts.status();
+  const report = tree.report();
+  return judgeReadiness({
+    work: gate.work,
+    threads: { wanted: names.length, linked: system.remote.threads.length },
+    actorsDown: actorsDown(report, names, system.remote.threads),
+    hasGivenUp: report.failure !== null,
+    isConnected: place?.isConnected() ?? null,
+    isRefused: place?.isRefused() ?? false,
+    isStateAway: channel === 'away',
+    haltedBy: haltedBy ?? undefined,
+    journalProblem: base.opened.stores.journalProblem(),
+    storeProblem: retention.storeProblem,
+    policy: services.rules.status,
+  });
+}
+
+/**
+ * A missing worker thread is a reason of its own, which covers the actors on it. Peer actors do not count: they restart at
+ * once, and another node could make them fail at will.
+ */
+function actorsDown(
+  { branches }: TreeReport,
+  wanted: readonly ThreadName[],
+  linked: readonly ThreadName[],
+): readonly string[] {
+  const missing = new Set<string>(wanted.filter((thread) => !linked.includes(thread)));
+  return branches
+    .filter(({ name }) => name !== 'threads' && name !== 'peers')
+    .flatMap(({ actors }) => actors)
+    .filter(({ state, thread }) => state !== 'running' && !missing.has(thread))
+    .map(({ name }) => name);
+}
+
+export function sandboxStatuses(
+  { base, services }: NodeParts,
+  timeoutMs?: number,
+): Promise<readonly Result<SandboxStatus>[]> {
+  const { system, names } = base.main;
+  return Promise.all(
+    names.map((thread) => keeperStatus(system, services.keepers, thread, timeoutMs)),
+  );
+}
+
+export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
+  const { base, services, gate } = parts;
+  const { system, tree, group, names, supervisor } = base.main;
+  const isAnyDown = actorsDown(tree.report(), names, system.remote.threads).length > 0;
+  const timeoutMs = isAnyDown ? DOWN_ANSWER_MS : undefined;
+  const [sandboxes, pool, supervision, cluster] = await Promise.all([
+    sandboxStatuses(parts, timeoutMs),
+    poolCounts(system, services.pool, timeoutMs),
+    reportOf(system, supervisor),
+    parts.place?.status(),
+  ]);
+  return {
+    node: system.node,
+    pid: process.pid,
+    uptimeMs: base.ports.clock.monotonicMs() - base.opened.startedMs,
+    durability: parts.durability,
+    threads: group.names.map((name) => ({ name, life: group.epochOf(name) })),
+    sandboxes: sandboxes.flatMap((each) => (each.ok ? [each.value] : [])),
+    skills: base.opened.skills.registry.list().length,
+    actors: system.actorCount,
+    activeRuns: gate.active,
+    work: gate.work,
+    readiness: readinessOf(parts),
+    halts: services.halts.status(),
+    deadLetters: system.deadLetters.total,
+    quarantined: pool?.quarantined ?? [],
+    supervision,
+    tree: tree.report(),
+    processors: cpus().length,
+    faults: parts.faults.warnings(),
+    cluster: cluster ?? null,
+    policy: services.rules.status,
+  };
+}
+
+export function factsOf(parts: NodeParts): NodeFacts {
+  const { active, work } = parts.gate;
+  const { troubles, degraded = [] } = readinessOf(parts);
+  return {
+    work,
+    troubles,
+    warnings: [degraded, parts.services.rules.warnings, parts.faults.warnings()].flat(),
+    activeRuns: active,
+    load: loadOf(active),
+    threads: parts.base.main.group.names.length,
+    members: parts.members().map((member) => member.node),
+  };
+}

@@ -1,0 +1,77 @@
+/** Faults kill the system actors of simulated nodes while the nodes work for each other. */
+import { expect, it } from 'vitest';
+import { type FaultPlan, loadProfile, readFaultPlan, simulate } from '../../chaos/index.ts';
+import { PEER_ACTORS, SERVICE_ACTORS, valueIn } from '../../contracts/index.ts';
+
+const planOf = (faults: NonNullable<FaultPlan['faults']>): FaultPlan => ({
+  version: 1,
+  title: 'a test',
+  workload: 'cluster',
+  faults,
+});
+/** The checks after the healing crash nodes of their own. */
+const beforeHealing = (lines: readonly string[]): readonly string[] =>
+  lines.slice(
+    0,
+    lines.findIndex((line) => line.includes('all faults end')),
+  );
+const restartsIn = (lines: readonly string[], actor: string): number =>
+  lines.filter((line) => line.includes(`"action":"restarted ${actor}"`)).length;
+
+it('every system actor can be killed without breaking an invariant', async () => {
+  const actors = [...SERVICE_ACTORS, ...PEER_ACTORS, 'sandbox-t1', 'verifier-t1', 'gossip'];
+  const faults = actors.map((actor, at) => ({
+    fault: 'kill-actor',
+    actor,
+    atMs: 1_500 + at * 150,
+    target: { any: 2 },
+  }));
+  const options = { seed: 1, nodes: 2, threads: 1, forMs: 5_000, plan: planOf(faults) };
+  const { violations, lines } = await simulate(options);
+  expect(violations).toEqual([]);
+  expect(actors.filter((actor) => restartsIn(lines, actor) !== 2)).toEqual([]);
+});
+
+it('killing gossip gets no healthy node suspected, even in a cluster of two', async () => {
+  const plan = { ...valueIn(await loadProfile('crashing-gossip')), workload: 'cluster' } as const;
+  const { violations, lines } = await simulate({
+    seed: 2,
+    nodes: 2,
+    threads: 0,
+    forMs: 13_000,
+    plan,
+  });
+  expect(violations).toEqual([]);
+  expect(restartsIn(lines, 'gossip')).toBeGreaterThanOrEqual(6);
+  expect(beforeHealing(lines).filter((line) => /member seen .*(suspect|dead)/.test(line))).toEqual(
+    [],
+  );
+});
+
+it('a restarted gossip actor finds a node dead that crashed just before', async () => {
+  const plan = planOf([
+    { fault: 'crash-node', atMs: 2_000, forMs: 60_000, target: { names: ['n-2'] } },
+    { fault: 'kill-actor', actor: 'gossip', atMs: 2_100, target: { names: ['n-1'] } },
+  ]);
+  const { violations, lines } = await simulate({
+    seed: 3,
+    nodes: 2,
+    threads: 0,
+    forMs: 6_000,
+    plan,
+  });
+  expect(violations).toEqual([]);
+  expect(beforeHealing(lines)).toContainEqual(
+    expect.stringContaining('member seen n-1#1 n-2 dead'),
+  );
+});
+
+it.each([
+  ['{ fault: kill-actor, actor: gosip }', /\/faults\/0\/actor.*gosip.*one of kv, /],
+  ['{ fault: crash-node, actor: gossip }', /only kill-actor takes an actor/],
+])('a profile with %s is refused', (line, message) => {
+  const read = readFaultPlan(`version: 1\ntitle: t\nfaults:\n  - ${line}\n`, 'plan.yaml');
+  expect(read).toMatchObject({
+    error: { code: 'FAULT_PLAN_INVALID', message: expect.stringMatching(message) },
+  });
+});
