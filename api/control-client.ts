@@ -16,7 +16,7 @@ import {
   sleep,
   success,
 } from '../contracts/index.ts';
-import { processOver, realPorts } from '../host/index.ts';
+import { currentWorkingDir, processOver, realPorts } from '../host/index.ts';
 import type { ExecuteRequest, RedeployRequest } from '../runtime/index.ts';
 import type { RolloutReport, RolloutStep } from '../supervisor/index.ts';
 import {
@@ -27,6 +27,7 @@ import {
   type RedeployLine,
   type RunLine,
   SUPERVISE_PATH,
+  WORKING_DIR_HEADER,
 } from './control-protocol.ts';
 
 /** How a run ended. */
@@ -343,7 +344,8 @@ export class ControlClient {
     }: SendOptions & { readonly waitMs?: number; readonly socket?: ControlSocket },
   ): Promise<Result<void>> {
     return new Promise((resolve) => {
-      const options = { socketPath: socket.path, method, path, signal: left, ...TLS };
+      const headers = { [WORKING_DIR_HEADER]: Buffer.from(currentWorkingDir()).toString('base64') };
+      const options = { socketPath: socket.path, method, path, headers, signal: left, ...TLS };
       const sent = request(options, (response) => {
         patience?.cancel();
         response.setEncoding('utf8');

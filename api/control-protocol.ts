@@ -13,6 +13,9 @@ export const ALIVE_PATH = '/v1/alive';
 /** By an `Upgrade` a node's next supervisor gets a stream to it there, as the first had a pipe. */
 export const SUPERVISE_PATH = '/v1/supervisor';
 
+/** The working directory of the command, as base64 of UTF-8. It is a header because older nodes refuse unknown body fields. */
+export const WORKING_DIR_HEADER = 'skein-working-dir';
+
 /** On top of the time that receipts of a release have: sandbox hosts begin anew, and a node may be long busy with them. */
 export const RELEASE_GRACE_MS = 8_000;
 

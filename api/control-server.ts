@@ -1,6 +1,7 @@
 /** The control endpoint of a node, and of a group: the table of routes, for the commands of the same user on the same machine. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { failure, type Ports, type Result } from '../contracts/index.ts';
+import { withWorkingDir } from '../host/index.ts';
 import type { GroupOperator, SkeinNode } from '../runtime/index.ts';
 import { AnswersOut } from './answers-out.ts';
 import {
@@ -11,6 +12,7 @@ import {
   sendResult,
   startLines,
 } from './control-http.ts';
+import { WORKING_DIR_HEADER } from './control-protocol.ts';
 import type { Call } from './group-answers.ts';
 import { GroupRuns } from './group-runs.ts';
 import { calledOn, type Route, routeOf } from './routes.ts';
@@ -50,6 +52,11 @@ const GONE = new Error('whoever asked is gone');
 
 const pathOf = ({ url }: IncomingMessage): string => new URL(url ?? '/', 'http://skein').pathname;
 
+function workingDirOf({ headers }: IncomingMessage): string | undefined {
+  const encoded = headers[WORKING_DIR_HEADER];
+  return typeof encoded === 'string' ? Buffer.from(encoded, 'base64').toString() : undefined;
+}
+
 async function serve(
   request: IncomingMessage,
   response: ServerResponse,
@@ -67,12 +74,8 @@ async function serve(
   const write = route.isLines ? startLines(response) : () => undefined;
   const left = new AbortController();
   response.once('close', () => left.abort(GONE));
-  const result = await answer({
-    ...calledOn(route, path),
-    body: body.value,
-    write,
-    left: left.signal,
-  });
+  const call = { ...calledOn(route, path), body: body.value, write, left: left.signal };
+  const result = await withWorkingDir(workingDirOf(request), () => answer(call));
   if (!result) return;
   if (!route.isLines) return sendResult(response, result);
   write(result.ok ? (result.value as object) : { error: result.error });

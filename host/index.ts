@@ -61,3 +61,4 @@ export { fingerprintOf } from './fingerprint.ts';
 export { askKubo } from './kubo.ts';
 export { moduleBeside } from './module-beside.ts';
 export { signalProcess } from './signal-process.ts';
+export { currentWorkingDir, withWorkingDir } from './working-dir.ts';

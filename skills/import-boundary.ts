@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, extname, join, relative, resolve, sep } from 'node:path';
+import { currentWorkingDir } from '../host/index.ts';
 import {
   ancestorsOf,
   declaredPackages,
@@ -49,10 +50,10 @@ export class ImportBoundary {
     this.#scope = scope;
   }
 
-  /** `workingDir` is the working directory of the command that named the folder. */
-  static async of(path: string, workingDir: string = process.cwd()): Promise<ImportBoundary> {
+  /** The boundary of the folder at `path`, for the command that is being served. */
+  static async of(path: string): Promise<ImportBoundary> {
     const folder = await nearestRealPath(resolve(path));
-    const project = await workingProjectOf(workingDir);
+    const project = await workingProjectOf(currentWorkingDir());
     return new ImportBoundary(folder, project, await scopeOf(folder, project));
   }
 

@@ -17,7 +17,7 @@ import {
   success,
 } from '../contracts/index.ts';
 import { checkManifest, readDocument } from '../contracts/schemas.ts';
-import { realClock } from '../host/index.ts';
+import { currentWorkingDir, realClock } from '../host/index.ts';
 import { type Bundle, bundleSkill } from './bundle.ts';
 import { ImportBoundary } from './import-boundary.ts';
 import { isWithin, realPathOf } from './npm-project.ts';
@@ -34,28 +34,21 @@ const MADE_MAX = 50;
 /** What has changed so lately may change again within the same tick of the file system's clock. */
 const SETTLED_MS = 2_000;
 
-/** How a skill folder is loaded. */
-export interface LoadOptions {
-  /** The working directory of the command that named the folder. It decides what the folder may import. Default: that of this process. */
-  readonly workingDir?: string | undefined;
-  readonly clock?: Pick<Clock, 'wallMs'>;
-}
-
 /** Built anew when one of its files, or a folder that they are in, has changed. Failures: FILE_UNREADABLE, MANIFEST_INVALID, SKILL_BUILD_FAILED with file and line. */
 export async function loadSkillPackage(
   path: string,
-  { workingDir = process.cwd(), clock = realClock }: LoadOptions = {},
+  clock: Pick<Clock, 'wallMs'> = realClock,
 ): Promise<Result<SkillPackage>> {
   const folder = resolve(path);
   // What one project may import, another may not.
-  const key = `${workingDir}\0${folder}`;
+  const key = `${currentWorkingDir()}\0${folder}`;
   const known = made.get(key);
   made.delete(key);
   if (known && isAsSeen(known.seen, await lookAt([...known.seen.keys()], clock))) {
     made.set(key, known);
     return success(known.skill);
   }
-  const loaded = await bundleFolder(folder, workingDir);
+  const loaded = await bundleFolder(folder);
   if (!loaded.ok) return loaded;
   const skill = packageOf(loaded.value.manifest, loaded.value.source);
   const files = ['skill.json', ...loaded.value.inputs].map((input) => resolve(folder, input));
@@ -93,16 +86,13 @@ export interface BundledFolder extends Bundle {
 }
 
 /** The one way from a folder to what is run. Failures: as of `loadSkillPackage`. */
-export async function bundleFolder(
-  path: string,
-  workingDir?: string,
-): Promise<Result<BundledFolder>> {
+export async function bundleFolder(path: string): Promise<Result<BundledFolder>> {
   const folder = resolve(path);
-  const manifest = await readManifest(folder, workingDir);
+  const manifest = await readManifest(folder);
   if (!manifest.ok) return manifest;
   const entry = await findEntry(folder, manifest.value);
   if (!entry.ok) return entry;
-  const boundary = await ImportBoundary.of(folder, workingDir);
+  const boundary = await ImportBoundary.of(folder);
   const refused = await boundary.whyNotImportable(entry.value);
   if (refused !== undefined)
     return failure('FILE_UNREADABLE', { file: entry.value, reason: refused });
@@ -115,12 +105,9 @@ export async function bundleFolder(
 }
 
 /** The `skill.json` of a folder. Failures: FILE_UNREADABLE, MANIFEST_INVALID with line and pointer. */
-export async function readManifest(
-  folder: string,
-  workingDir?: string,
-): Promise<Result<SkillManifest>> {
+export async function readManifest(folder: string): Promise<Result<SkillManifest>> {
   const file = join(folder, 'skill.json');
-  const refused = await whyLinkIsRefused(file, workingDir);
+  const refused = await whyLinkIsRefused(file);
   if (refused !== undefined) return failure('FILE_UNREADABLE', { file, reason: refused });
   const text = await readBounded(file, LIMITS.manifestBytes);
   if (!text.ok) return text;
@@ -133,14 +120,11 @@ export async function readManifest(
 }
 
 /** An error about an invalid manifest quotes it, so a linked skill.json must not lead to an arbitrary host file. */
-async function whyLinkIsRefused(
-  file: string,
-  workingDir: string | undefined,
-): Promise<string | undefined> {
+async function whyLinkIsRefused(file: string): Promise<string | undefined> {
   const found = await lstat(file).catch(() => undefined);
   const target = found?.isSymbolicLink() ? await realPathOf(file) : undefined;
   if (target === undefined) return undefined;
-  const boundary = await ImportBoundary.of(dirname(file), workingDir);
+  const boundary = await ImportBoundary.of(dirname(file));
   const refused = await boundary.whyRefused(target);
   if (refused !== undefined || basename(target) === 'skill.json') return refused;
   if (isWithin(target, boundary.folder) && target.endsWith('.json')) return undefined;

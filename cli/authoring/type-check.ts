@@ -14,7 +14,7 @@ import {
   type SkillManifest,
   success,
 } from '../../contracts/index.ts';
-import { packageFile, runProgram } from '../../host/index.ts';
+import { currentWorkingDir, packageFile, runProgram } from '../../host/index.ts';
 import { insteadOf } from '../../sandbox/index.ts';
 import { declaredExports, ImportBoundary } from '../../skills/index.ts';
 import { TYPES_FILE } from './skill-types.ts';
@@ -41,7 +41,7 @@ export async function checkTypes(
 ): Promise<Result<TypeCheck>> {
   const boundary = await ImportBoundary.of(folder);
   // The compiler runs on the host, so a folder from outside the project must not supply its own.
-  const trusted = boundary.isInWorkingProject ? folder : process.cwd();
+  const trusted = boundary.isInWorkingProject ? folder : currentWorkingDir();
   const compiler = nearest(trusted, COMPILER) ?? nearest(HERE, COMPILER);
   if (compiler === undefined) {
     const reason = 'there is no TypeScript here: npm install --save-dev typescript';

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { writeSkillTypes } from '../../cli/authoring/index.ts';
 import { valueIn } from '../../contracts/index.ts';
+import { withWorkingDir } from '../../host/index.ts';
 import { loadSkillPackage } from '../../skills/index.ts';
 import { type FileTree, writeTree } from '../support/file-tree.ts';
 import { manifestOf } from '../support/packages.ts';
@@ -47,7 +48,9 @@ async function build({
     [`${folder}/index.ts`]: (source ?? '').replaceAll('ROOT', root),
     ...files,
   });
-  const loaded = await loadSkillPackage(join(root, folder), { workingDir: join(root, workingDir) });
+  const loaded = await withWorkingDir(join(root, workingDir), () =>
+    loadSkillPackage(join(root, folder)),
+  );
   // Everything that a caller gets to see, with the source map decoded.
   const map = loaded.ok
     ? Buffer.from(loaded.value.source.split('base64,').at(-1) ?? '', 'base64')
@@ -329,9 +332,9 @@ describe('a skill folder is refused', () => {
       source: importing('../app/lib.ts'),
       files: { 'app/lib.ts': SECRET_CODE, 'app/linked': { link: '../download' } },
     });
-    const loaded = await loadSkillPackage(join(root, 'app/linked'), {
-      workingDir: join(root, 'app'),
-    });
+    const loaded = await withWorkingDir(join(root, 'app'), () =>
+      loadSkillPackage(join(root, 'app/linked')),
+    );
     expect(json(loaded)).toContain(CONFINED);
   });
 
@@ -342,7 +345,7 @@ describe('a skill folder is refused', () => {
     });
     const clock = { wallMs: () => Number.MAX_SAFE_INTEGER };
     const load = (from: string) =>
-      loadSkillPackage(join(root, 'app/skill'), { workingDir: join(root, from), clock });
+      withWorkingDir(join(root, from), () => loadSkillPackage(join(root, 'app/skill'), clock));
     expect([(await load('app')).ok, (await load('host')).ok]).toEqual([true, false]);
   });
 });

@@ -13,7 +13,7 @@ const manifest = { name: 'a', version: '1.0.0', description: 'A.', input: true, 
 
 it('a folder is built once, and anew when something of it has changed', async () => {
   const later = { wallMs: () => realClock.wallMs() + 60_000 };
-  const load = async (clock = later) => valueIn(await loadSkillPackage(folder, { clock }));
+  const load = async (clock = later) => valueIn(await loadSkillPackage(folder, clock));
   write('skill.json', JSON.stringify(manifest));
   mkdirSync(join(folder, 'parts'));
   write('parts/word.js', `export const word = 'one';`);

@@ -1,9 +1,13 @@
-/** Packing type-checks a folder on the host. That check reads no more than the bundler may, and runs nothing from the folder. */
+/** The import boundary where it takes a compiler or a node: the type check of `pack`, and commands that a node serves. */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { ControlClient, startControlServer } from '../../api/index.ts';
 import { packSkill } from '../../cli/authoring/index.ts';
+import { valueIn } from '../../contracts/index.ts';
+import { withWorkingDir } from '../../host/index.ts';
+import { startNode } from '../../runtime/index.ts';
 import { type FileTree, writeTree } from '../support/file-tree.ts';
 import { manifestOf } from '../support/packages.ts';
 
@@ -45,4 +49,28 @@ it('does not run a compiler that a folder from outside the project brings along'
   });
   expect(packed).toMatchObject({ value: { types: { kind: 'checked' } } });
   expect(existsSync(join(root, 'skill/ran'))).toBe(false);
+});
+
+it('a node that was started elsewhere judges a folder by the project of the command', async () => {
+  const root = mkdtempSync(join(base, 'case-'));
+  writeTree(root, {
+    'projekt-ü/lib.ts': 'export default () => 1;',
+    'projekt-ü/skill/skill.json': JSON.stringify(manifestOf('shared', '1.0.0')),
+    'projekt-ü/skill/index.ts': `export { default } from '../lib.ts';`,
+    'other/README.md': '',
+  });
+  const dataDir = join(root, 'data');
+  const node = valueIn(await startNode({ dataDir, threads: 1 }));
+  const server = valueIn(await startControlServer(node, dataDir));
+  onTestFinished(async () => {
+    await server.close();
+    await node.close();
+  });
+  const body = { folder: join(root, 'projekt-ü/skill') };
+  const addFrom = (directory: string) =>
+    withWorkingDir(join(root, directory), () =>
+      new ControlClient(dataDir).post('/v1/skills', body),
+    );
+  expect(await addFrom('other')).toMatchObject({ error: { code: 'SKILL_BUILD_FAILED' } });
+  expect(await addFrom('projekt-ü')).toMatchObject({ ok: true });
 });
