@@ -1,9 +1,12 @@
 /**
- * `npm run drill -- cohorts`: a cluster grows to a thousand nodes on virtual time, after seven days of a hundred that do each other's jobs; then 20 real nodes
- * join one, and the next is refused. `--simulated` and `--real` do one of the two; with `--idle` the links live through the time between jobs too. Ends with 1 when a count is not as it has to be.
+ * `npm run drill -- cohorts`: a cluster grows by cohorts, simulated and real. Simulated: 100 nodes run each other's jobs on virtual time
+ * until their cohort has been kept for `--hours` (2 or more), through a bad version and an outage, and then 1,000 guests are admitted.
+ * Real: `--nodes` processes (default 20) fill a cohort, the next node is refused, and it is admitted once the cohort has been kept for
+ * 30 s. `--simulated` and `--real` do one of the two. Ends with 1 when a count is wrong.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import {
   portsOf,
@@ -14,6 +17,7 @@ import {
 } from '../../chaos/world/index.ts';
 import { MemberLists } from '../../cluster/index.ts';
 import { valueIn } from '../../contracts/index.ts';
+import { defineActor } from '../../kernel/index.ts';
 import * as cohorts from '../../runtime/cohorts.ts';
 import { settled } from '../../testing.ts';
 import { keyText, type MemberLine, nodeKeyOf, RefusedPackets } from '../../transport/index.ts';
@@ -23,13 +27,23 @@ import { recordingLog } from '../support/systems.ts';
 import { until } from '../support/until.ts';
 
 const { values } = parseArgs({
-  options: { simulated: { type: 'boolean' }, real: { type: 'boolean' }, idle: { type: 'boolean' } },
+  options: {
+    simulated: { type: 'boolean' },
+    real: { type: 'boolean' },
+    hours: { type: 'string', default: '2' },
+    nodes: { type: 'string', default: '20' },
+  },
 });
 const say = (line: string, isSo = true): void => {
   if (!isSo) process.exitCode = 1;
   process.stdout.write(`${isSo ? '' : 'WRONG: '}${line}\n`);
 };
-const DAY_MS = 86_400_000;
+const MINUTE_MS = 60_000;
+/** In minutes from the start. The bad version restarts the watch, and the outage comes after that. */
+const BAD_VERSION = { from: 5, until: 7 };
+const OUTAGE = { from: 115, until: 125, nodes: 60 };
+
+const pinged = defineActor({ kind: 'pinged', initial: () => null, receive: { ping: () => true } });
 
 /** The signed lists of a host and its guests, of one node each, on a simulated shared state. */
 function simulatedGuests(file: cohorts.Cohorts) {
@@ -87,7 +101,7 @@ async function simulated(): Promise<void> {
     { name: 'canary', nodes: 100 },
     { name: 'open', nodes: 1_000 },
   ];
-  const file = { cohorts: steps, keptFor: '7d' };
+  const file = { cohorts: steps, keptFor: `${values.hours}h` };
   const guests = simulatedGuests(file);
   let seen = cohorts.NOTHING_SEEN;
   await guests.fill(seen);
@@ -97,35 +111,60 @@ async function simulated(): Promise<void> {
     return input as number;
   };
   const world = await delegationWorld({ echo: { body } }, { nodes: 100, seed: 1 });
+  const { cluster } = world;
+  const { system } = cluster.node('n-1');
+  const refs = cluster.names.map((name) => cluster.node(name).system.spawn(pinged, undefined));
+  /** These nodes have no gossip, so a node is alive when it answers the first one over the simulated network. */
+  const countAlive = async (): Promise<number> => {
+    const pings = refs.map((ref) => system.ask(ref, 'ping', undefined, { timeoutMs: 2_000 }));
+    const answers = await settled(cluster, Promise.all(pings), { withinMs: 5_000 });
+    return answers.filter(({ kind }) => kind === 'answered').length;
+  };
+  const { clock } = cluster.time;
+  const startMs = clock.wallMs();
+  const deadlineMs = startMs + (Number(values.hours) + 3) * 60 * MINUTE_MS;
+  const paused = cluster.names.slice(-OUTAGE.nodes);
+  const aliveCounts = new Set<number>();
   let ends: Record<string, number> = {};
-  let [nowMs, jobs] = [0, 0];
-  while (seen.kept.length === 0) {
-    nowMs += cohorts.LOOK_EVERY_MS;
-    isIll = nowMs > DAY_MS && nowMs <= DAY_MS + 3_600_000;
-    if (nowMs % 60_000 === 0) {
-      const job = { input: jobs, task: `run-${jobs++}/echo/0`, place: { elsewhere: true } };
-      const answer = await settled(world.cluster, world.call('n-1', 'echo', job), {
-        withinMs: 60_000,
-      });
-      const result =
-        answer.kind === 'answered' ? answer.value.result : { ...answer, ok: false as const };
-      const code = result.ok ? 'OK' : result.error.code;
-      ends[code] = (ends[code] ?? 0) + 1;
+  let [minute, jobs] = [-1, 0];
+  while (seen.kept.length === 0 && clock.wallMs() < deadlineMs) {
+    if (clock.wallMs() - startMs >= (minute + 1) * MINUTE_MS) {
+      minute++;
+      isIll = minute >= BAD_VERSION.from && minute < BAD_VERSION.until;
+      if (minute === OUTAGE.from) for (const name of paused) cluster.hang(name);
+      if (minute === OUTAGE.until) for (const name of paused) cluster.wake(name);
+      // Jobs pause around the outage, so that only the count of live nodes can explain the time that it costs.
+      if (minute < OUTAGE.from || minute > OUTAGE.until) {
+        const job = { input: jobs, task: `run-${jobs++}/echo/0`, place: { elsewhere: true } };
+        const answer = await settled(cluster, world.call('n-1', 'echo', job), { withinMs: 60_000 });
+        const result =
+          answer.kind === 'answered' ? answer.value.result : { ...answer, ok: false as const };
+        const code = result.ok ? 'OK' : result.error.code;
+        ends[code] = (ends[code] ?? 0) + 1;
+      }
     }
-    // Links that only say that they are there would take an hour for a week.
-    if (values.idle) await world.cluster.advance(cohorts.LOOK_EVERY_MS);
-    seen = cohorts.afterLook(file, seen, { nowMs, alive: 100, ends });
+    const alive = await countAlive();
+    aliveCounts.add(alive);
+    const nowMs = clock.wallMs();
+    seen = cohorts.afterLook(file, seen, { nowMs, alive, ends });
     if (seen.watch?.sinceMs === nowMs) ends = {};
-    if (nowMs % DAY_MS === 0) process.stderr.write(`  day ${nowMs / DAY_MS}\n`);
+    await cluster.advance(cohorts.LOOK_EVERY_MS);
   }
-  const [{ keptMs = 0, runs, notWell, misses } = {}] = seen.kept;
+  const [{ sinceMs = 0, lookedMs = 0, keptMs = 0, runs, notWell, misses } = {}] = seen.kept;
+  const minutes = (ms: number): number => Math.round(ms / MINUTE_MS);
+  const uncounted = minutes(lookedMs - sinceMs - keptMs);
+  const [fewest, most] = [Math.min(...aliveCounts), Math.max(...aliveCounts)];
   say(
-    `  100 nodes, a job each minute, all failing for an hour of day 2: the time began anew (${misses} x)`,
-    Boolean(misses),
+    `  a job each minute, and a bad version: the watch restarted ${misses} time(s)`,
+    misses === 1,
   );
   say(
-    `  after ${(nowMs / DAY_MS).toFixed(2)} days ${keptMs / DAY_MS} were kept: ${runs} jobs, ${notWell} not well`,
-    keptMs === 7 * DAY_MS,
+    `  ${fewest} to ${most} nodes answered; ${uncounted} min of an outage did not count`,
+    fewest === 100 - OUTAGE.nodes && most === 100 && uncounted === OUTAGE.until - OUTAGE.from,
+  );
+  say(
+    `  after ${minutes(lookedMs - startMs)} min, ${minutes(keptMs)} min were kept: ${runs} jobs, ${notWell} failed`,
+    minutes(keptMs) === Number(values.hours) * 60,
   );
   await guests.fill(seen);
 }
@@ -135,21 +174,41 @@ async function real(): Promise<void> {
   const folder = dataDir();
   const data = join(folder.path, 'host');
   mkdirSync(data);
-  const file = { cohorts: [{ name: 'canary', nodes: 20 }], keptFor: '7d', nodesPerDevice: 20 };
+  const count = Number(values.nodes);
+  const steps = [
+    { name: 'canary', nodes: count, aliveMin: count },
+    { name: 'open', nodes: count + 1 },
+  ];
+  const file = { cohorts: steps, keptFor: '30s', runsMin: 3, nodesPerDevice: count + 1 };
   writeFileSync(join(data, 'cohorts.yaml'), JSON.stringify(file));
   const small = ['--threads', '1', '--share-device'];
   const ups: Up[] = [await startSkeinUp(data, ['--nodes', '1', ...small])];
+  process.once('exit', () => {
+    for (const { up } of ups) up.kill('SIGINT');
+  });
   const joining = async (name: string) => [
     '--join',
     (await skein(['invite', name], data)).stdout.trim(),
     ...small,
   ];
-  for (let guest = 1; guest < 20; guest++)
+  for (let guest = 1; guest < count; guest++)
     ups.push(await startSkeinUp(join(folder.path, `g${guest}`), await joining(`g${guest}`)));
-  const late = await skein(['up', ...(await joining('late'))], join(folder.path, 'late'));
-  say(`  node 21: ${/^error (.*)/m.exec(late.stderr)?.[1]}`, late.code === 2);
+  const [lateData, invited] = [join(folder.path, 'late'), await joining('late')];
+  const late = await skein(['up', ...invited], lateData);
+  say(`  node ${count + 1}: ${/^error (.*)/m.exec(late.stderr)?.[1]}`, late.code === 2);
   const status = async () => JSON.parse((await skein(['cohort', 'status', '--json'], data)).stdout);
-  await until('all are alive', async () => (await status()).alive === 20, 120_000);
+  const untilStatus = (what: string, holds: (now: Awaited<ReturnType<typeof status>>) => boolean) =>
+    until(what, async () => holds(await delay(2_000).then(status)), 300_000);
+  await untilStatus('all are alive', ({ alive }) => alive === count);
+  await untilStatus('30 s have counted', ({ watch }) => watch?.keptMs >= 30_000);
+  const { open } = await status();
+  say(`  after 30 s without a run, cohort ${open.name} is open`, open.name === 'canary');
+  for (let run = 0; run < file.runsMin; run++)
+    await skein(['run', 'hello', '--input', '{"name":"you"}'], data);
+  await untilStatus('the next cohort opens', (now) => now.open.name === 'open');
+  ups.push(await startSkeinUp(lateData, invited));
+  await untilStatus('the late node is alive', ({ alive }) => alive === count + 1);
+  say(`  after ${file.runsMin} runs, node ${count + 1} is admitted with the same invitation`);
   say((await skein(['cohort', 'status'], data)).stdout.trimEnd().replace(/^/gm, '  '));
   for (const { up, ended } of ups.reverse()) {
     up.kill('SIGINT');
