@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import type { HttpClient } from '../../host/index.ts';
+import { type HttpClient, withWorkingDir } from '../../host/index.ts';
 import { loadSkillPackage } from '../../skills/index.ts';
 import { sandboxWorld } from '../support/sandbox.ts';
 
@@ -27,7 +27,7 @@ async function moduleOf(body: string, imports = ''): Promise<string> {
     join(own, 'index.js'),
     `${imports}\nexport default async (input, ctx) => {${body}};`,
   );
-  const loaded = await loadSkillPackage(own);
+  const loaded = await withWorkingDir(folder, () => loadSkillPackage(own));
   if (!loaded.ok) throw new Error(loaded.error.message);
   return loaded.value.source;
 }
