@@ -14,6 +14,7 @@ import type { LogLineView } from './api/http/run-details.ts';
 import type { CallView, RunSummaryView, RunView } from './api/http/run-views.ts';
 import type { SpanView, StretchView, TraceView } from './api/http/traces.ts';
 import { canonicalJson } from './contracts/canonical-json.ts';
+import { nearest } from './contracts/nearest.ts';
 
 export type {
   AlertView,
@@ -130,22 +131,33 @@ export interface Verdict {
 const AGAIN_MS = 1_000;
 const OVER: ReadonlySet<string> = new Set(['succeeded', 'failed']);
 
+/** The node refuses unknown fields in what it is sent. These options never reach it, so the client refuses them in the same way. */
+function refuseUnknown(of: string, options: object, known: readonly string[]): void {
+  const given = Object.entries(options).filter(([, value]) => value !== undefined);
+  const [name] = given.find(([each]) => !known.includes(each)) ?? [];
+  if (name === undefined) return;
+  const near = nearest(name, known);
+  const expected = near ? `${near}, the nearest known option` : `one of ${known.join(', ')}`;
+  const detail = `argument ${name}: found an option that ${of} does not have, expected ${expected}`;
+  throw new SkeinHttpError({ code: 'ARGUMENT_INVALID', status: 400, detail, retryable: false });
+}
+
 /** The runs of one tenant. Every method rejects with a SkeinHttpError when the node refuses. */
 export class SkeinClient {
   readonly #options: ClientOptions;
 
   constructor(options: ClientOptions) {
+    refuseUnknown('SkeinClient', options, ['url', 'key', 'fetch']);
     this.#options = options;
   }
 
   /** Begins one. `waitMs`: for its end; `idempotencyKey`: however often it is asked for by that key, it is begun once. */
-  run(
+  async run(
     wish: RunWish,
-    {
-      waitMs = 0,
-      idempotencyKey,
-    }: { readonly waitMs?: number; readonly idempotencyKey?: string } = {},
+    options: { readonly waitMs?: number; readonly idempotencyKey?: string } = {},
   ): Promise<RunView> {
+    refuseUnknown('run', options, ['waitMs', 'idempotencyKey']);
+    const { waitMs = 0, idempotencyKey } = options;
     const headers: Record<string, string> =
       idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey };
     return this.#ask(`/v1/runs?waitMs=${waitMs}`, wish, headers);
@@ -358,10 +370,9 @@ export class SkeinClient {
   }
 
   /** Says it to exactly the action that was shown. */
-  async vote(
-    shown: ApprovalOfCaller,
-    { key, by, verdict, reason }: Verdict,
-  ): Promise<ApprovalOfCaller> {
+  async vote(shown: ApprovalOfCaller, given: Verdict): Promise<ApprovalOfCaller> {
+    refuseUnknown('vote', given, ['verdict', 'by', 'reason', 'key']);
+    const { key, by, verdict, reason } = given;
     const { id: approval, arguments: args, call, contentHash, tenant } = shown;
     const encoder = new TextEncoder();
     const action = encoder.encode(
