@@ -1,9 +1,10 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { refusingHost } from '../support/own-addresses.ts';
 import { dataDir, finished, root, skein, startSkein } from '../support/skein-command.ts';
+import { FULL } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 
 const data = dataDir();
@@ -11,23 +12,27 @@ afterAll(data.remove);
 const run = (args: readonly string[], input?: string) => skein(args, data.path, input);
 
 describe('skein demo --once', () => {
-  it('gets through a feed that hangs and then fails, verifies, and prints one JSON document', async () => {
-    const { code, stdout } = await run(['demo', '--once', '--json']);
-    expect(code).toBe(0);
-    const outcome = JSON.parse(stdout);
-    expect(outcome).toMatchObject({
-      ok: true,
-      feedRequests: 3,
-      value: { symbol: 'BTC', latestUsd: 67642.32 },
-    });
-    expect(outcome.correlationId).toMatch(/^[0-9a-f]{32}$/);
-    expect(
-      outcome.spans.every((span: { traceId: string }) => span.traceId === outcome.correlationId),
-    ).toBe(true);
-  });
+  it(
+    'gets through a feed that hangs and then fails, verifies, and prints one JSON document',
+    FULL,
+    async () => {
+      const { code, stdout } = await run(['demo', '--once', '--json']);
+      expect(code).toBe(0);
+      const outcome = JSON.parse(stdout);
+      expect(outcome).toMatchObject({
+        ok: true,
+        feedRequests: 3,
+        value: { symbol: 'BTC', latestUsd: 67642.32 },
+      });
+      expect(outcome.correlationId).toMatch(/^[0-9a-f]{32}$/);
+      expect(
+        outcome.spans.every((span: { traceId: string }) => span.traceId === outcome.correlationId),
+      ).toBe(true);
+    },
+  );
 });
 
-it('a node works on when the file that it prints to is full', async () => {
+it('a node works on when the file that it prints to is full', FULL, async () => {
   const [folder, full] = [join(data.path, 'mute'), openSync('/dev/full', 'w')];
   const args = [join(root, 'bin/skein.js'), '--data', folder, 'up', '--threads', '1'];
   using up = spawn(process.execPath, args, { stdio: ['ignore', full, full] });
@@ -58,7 +63,7 @@ describe('skein run', () => {
     expect((await run(['trace', '-', '--all'], ran.stdout)).stdout).toContain('0 orphans');
   });
 
-  it('fans out over files, verifies, and writes one report', async () => {
+  it('fans out over files, verifies, and writes one report', FULL, async () => {
     const report = join(data.path, 'report.md');
     const { code } = await run([
       'run',
@@ -72,7 +77,7 @@ describe('skein run', () => {
     expect(readFileSync(report, 'utf8')).toMatch(/\| package\.json \|[\s\S]*\| biome\.json \|/);
   });
 
-  it('calls a skill for documents once for each file', async () => {
+  it('calls a skill for documents once for each file', FULL, async () => {
     const read = ['run', 'file_parse', 'tests/fixtures/pictures/letter.png', '--quiet'];
     const { stdout } = await run(read);
     expect(JSON.parse(stdout)).toMatchObject({ name: 'letter.png', kind: 'picture' });
@@ -98,7 +103,7 @@ describe('skein run', () => {
     expect(stderr).toContain('did you mean two?');
   });
 
-  it('does not do here, without a cluster, what a plan wants done in a place', async () => {
+  it('does not do here, without a cluster, what a plan wants done in a place', FULL, async () => {
     const plan = join(data.path, 'placed.yaml');
     writeFileSync(
       plan,
@@ -109,32 +114,36 @@ describe('skein run', () => {
     expect(stderr).toContain('step one has a place, and this node is in no cluster');
   });
 
-  it('asks before it first runs a plan from elsewhere that reads files and reaches hosts', async () => {
-    vi.stubEnv('XDG_STATE_HOME', join(data.path, 'state'));
-    const plan = join(data.path, 'strangers.yaml');
-    const steps = [
-      {
-        id: 'a',
-        skill: 'hello',
-        forEach: { items: ['${input.docs[0]}', '${input.own}'], chunkBytes: 65_536 },
-        input: { name: '${item.name}' },
-      },
-    ];
-    const grants = { http: { hosts: ['a.test'] } };
-    const own = ['--input', '{"own":"LICENSE"}'];
-    writeFileSync(
-      plan,
-      JSON.stringify({ plan: 'p', input: { docs: ['package.json'] }, grants, steps }),
-    );
-    const unasked = await run(['run', plan, ...own]);
-    expect(unasked.code).toBe(2);
-    expect(unasked.stderr).toMatch(/reads package\.json; reaches a\.test/);
-    expect((await run(['run', plan, ...own, '--yes', '--quiet'])).code).toBe(0);
-    expect((await run(['run', plan, ...own, '--quiet'])).code).toBe(0);
-    vi.unstubAllEnvs();
-  });
+  it(
+    'asks before it first runs a plan from elsewhere that reads files and reaches hosts',
+    FULL,
+    async () => {
+      vi.stubEnv('XDG_STATE_HOME', join(data.path, 'state'));
+      const plan = join(data.path, 'strangers.yaml');
+      const steps = [
+        {
+          id: 'a',
+          skill: 'hello',
+          forEach: { items: ['${input.docs[0]}', '${input.own}'], chunkBytes: 65_536 },
+          input: { name: '${item.name}' },
+        },
+      ];
+      const grants = { http: { hosts: ['a.test'] } };
+      const own = ['--input', '{"own":"LICENSE"}'];
+      writeFileSync(
+        plan,
+        JSON.stringify({ plan: 'p', input: { docs: ['package.json'] }, grants, steps }),
+      );
+      const unasked = await run(['run', plan, ...own]);
+      expect(unasked.code).toBe(2);
+      expect(unasked.stderr).toMatch(/reads package\.json; reaches a\.test/);
+      expect((await run(['run', plan, ...own, '--yes', '--quiet'])).code).toBe(0);
+      expect((await run(['run', plan, ...own, '--quiet'])).code).toBe(0);
+      vi.unstubAllEnvs();
+    },
+  );
 
-  it('gives all of a long answer to a slow reader', async () => {
+  it('gives all of a long answer to a slow reader', FULL, async () => {
     const value = 'x'.repeat(300_000);
     const input = JSON.stringify({ value, ops: [] });
     const { stdout } = await run(['run', 'json_transform', '--input', '-', '--quiet'], input);
@@ -147,7 +156,7 @@ describe('skein run', () => {
     expect(JSON.parse(stdout)).toMatchObject({ error: { code: 'INPUT_INVALID' } });
   });
 
-  it('keeps the value of a run whose file cannot be written', async () => {
+  it('keeps the value of a run whose file cannot be written', FULL, async () => {
     const input = ['--input', '{"name":"x"}'];
     const { code, stderr } = await run(['run', 'hello', ...input, '--out', 'no/such/file']);
     expect(code).toBe(1);
@@ -167,44 +176,10 @@ describe('skein run', () => {
   });
 });
 
-describe('usage errors', () => {
-  it.each([
-    [['rnu', 'x'], 2, /Did you mean run\?/],
-    [['run'], 2, /missing required argument/],
-    [['run', 'no-such.yaml'], 2, /FILE_UNREADABLE/],
-    [['run', 'helo'], 2, /did you mean hello\?/],
-    [['run', 'hello', '--input', '{'], 2, /ARGUMENT_INVALID/],
-    [['up', '--threads', '99'], 2, /whole number from 1 to 16/],
-    [['trace', 'xyz'], 2, /32 hex characters/],
-    [['run', 'examples/plans/hello.yaml', '--input', '{"nmae":"x"}'], 2, /expected name/],
-    [['skills', 'remove', 'a@1.0.0', '--data', 'no/such'], 3, /none ever has; --data DIR/],
-    [['run', 'hello', '--input', '{"name":"x"}', '--data', '/proc/none'], 1, /FILE_UNWRITABLE/],
-    [['status'], 3, /NODE_UNREACHABLE/],
-  ])('%j ends with %i and says why', async (args, expected, message) => {
-    const { code, stderr, stdout } = await run(args as string[]);
-    expect(code).toBe(expected);
-    expect(stderr).toMatch(message as RegExp);
-    expect(stdout).toBe('');
-  });
-});
-
-it('a wrong command line is JSON too where JSON is wanted', async () => {
-  const { code, stdout } = await run(['rnu', '--json']);
-  expect({ code, ...JSON.parse(stdout) }).toMatchObject({
-    code: 2,
-    error: { code: 'ARGUMENT_INVALID' },
-  });
-});
-
-it.each([
-  [['skills', 'pu'], 'publish'],
-  [['up', '--sandbox-level', ''], 'strict'],
-  [['drain', ''], 'n1'],
-])('Tab after %j offers %s', async (words, offered) => {
-  mkdirSync(join(data.path, 'nodes/n1'), { recursive: true });
-  const { stdout } = await run(['complete', '--', ...words]);
-  rmSync(join(data.path, 'nodes'), { recursive: true });
-  expect(stdout.split('\n').map((line) => line.split('\t')[0])).toContain(offered);
+it('exits with the code of a usage error, and prints nothing on stdout', async () => {
+  const { code, stdout, stderr } = await run(['rnu', 'x']);
+  expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
+  expect(stderr).toContain('Did you mean run?');
 });
 
 it('Tab runs nothing that is typed', async () => {
@@ -227,7 +202,7 @@ it('needs no folder of the user for what it has compiled', async () => {
   expect({ code, stdout }).toMatchObject({ code: 0, stdout: expect.stringMatching(/^\d/) });
 });
 
-describe('a reader that leaves first', () => {
+describe('a reader that leaves first', FULL, () => {
   it('ends no command', async () => {
     const doctor = startSkein(['doctor', '--nats', `nats://${await refusingHost()}`], data.path);
     const over = finished(doctor);

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { KeyValue } from '../../contracts/index.ts';
 import type { LogLine } from '../../sandbox/index.ts';
 import { handlerOf, sandboxWorld } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 interface Write {
   readonly space: string;
@@ -162,7 +163,7 @@ describe('host calls', () => {
     expect(report.usage.hostCalls).toBeLessThanOrEqual(10);
   });
 
-  test('made on the brink of the stack leave the host in order', async () => {
+  test('made on the brink of the stack leave the host in order', FULL, async () => {
     const report = await world.attack(
       handlerOf(
         "const f = () => { try { f(); } catch {} ctx.kv.get('k').catch(() => {}); }; try { f(); } catch {} await ctx.kv.get('k').catch(() => {}); return 1;",

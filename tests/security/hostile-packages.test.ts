@@ -27,6 +27,7 @@ import {
   signersFile,
   unsignedPackage,
 } from '../support/packages.ts';
+import { FULL } from '../support/tiers.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-hostile-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -169,7 +170,7 @@ it.each([
   ['nested brackets', `x=${'('.repeat(5_000)}a${')'.repeat(5_000)}`],
   ['functions in functions', `x=${'(a='.repeat(5_000)}b${')=>1'.repeat(5_000)}`],
   ['types in types', `type A=${'('.repeat(5_000)}a${')'.repeat(5_000)}`],
-])('an author’s TypeScript with %s breaks the parser of no other', async (_, source) => {
+])('an author’s TypeScript with %s breaks the parser of no other', FULL, async (_, source) => {
   const folderOf = (text: string): string => {
     const place = mkdtempSync(join(folder, 'typed-'));
     writeFileSync(join(place, 'skill.json'), JSON.stringify(manifestOf('typed', '1.0.0')));

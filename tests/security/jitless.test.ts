@@ -1,25 +1,19 @@
 /** Hosts without V8's compilers: the same results to the byte, the same walls, and no compiler inside. */
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { SkillManifest, TenantId } from '../../contracts/index.ts';
-import { tierOf } from '../../sandbox/index.ts';
-import { type BuiltPackage, buildPackage } from '../support/built-package.ts';
-import { type Attack, handlerOf, sandboxWorld, testAttacks } from '../support/sandbox.ts';
+import { startSandbox, tierOf } from '../../sandbox/index.ts';
+import {
+  type Attack,
+  handlerOf,
+  sandboxWorld,
+  startBundledSandbox,
+  testAttacks,
+} from '../support/sandbox.ts';
 
-let built: BuiltPackage;
-beforeAll(async () => {
-  built = await buildPackage();
-});
-afterAll(() => built.remove());
-
-const world = sandboxWorld();
-/** Node strips types by WebAssembly, which --jitless takes away: such hosts are of the compiled package alone. */
-const jitless = sandboxWorld(async (options) => {
-  const { startSandbox } = (await built.load(
-    'sandbox/index',
-  )) as typeof import('../../sandbox/index.ts');
-  return startSandbox(options);
-}, 'jitless');
+const world = sandboxWorld(startSandbox);
+/** Node strips types with WebAssembly, which --jitless removes, so these hosts exist only in the bundle. */
+const jitless = sandboxWorld(startBundledSandbox, 'jitless');
 
 /** Floats, integers, strings, sorting, regular expressions, big integers: what compiled code could round or order otherwise. */
 const COMPUTE = handlerOf(`

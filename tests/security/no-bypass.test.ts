@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { loadedBy, ROOT, sourceFiles } from '../support/sources.ts';
+import { FULL } from '../support/tiers.ts';
 
 /** Every source file without its comments. */
 const sources = new Map(
@@ -285,7 +286,7 @@ describe('the module that compiles a skill', () => {
   });
 });
 
-describe('a node that may not start processes', () => {
+describe('a node that may not start processes', FULL, () => {
   const runHello = (...flags: readonly string[]) => {
     const program = fileURLToPath(new URL('../support/fault-run-hello.ts', import.meta.url));
     const allowed = ['--allow-fs-read=*', '--allow-worker', '--allow-addons', ...flags];

@@ -10,6 +10,7 @@ import {
 import { Gossip, isGone, type MemberReport } from '../../cluster/index.ts';
 import type { Log, NodeId } from '../../contracts/index.ts';
 import { rounds } from '../support/rounds.ts';
+import { FULL } from '../support/tiers.ts';
 
 const silent: Log = {
   debug: () => undefined,
@@ -99,6 +100,7 @@ describe('membership', () => {
     [20, 5_000, rounds(50)],
   ])(
     'of %i nodes knows of a death everywhere within %i ms, and in four fifths of that 99 times of 100',
+    FULL,
     async (size, withinMs, seeds) => {
       let late = 0;
       for (let seed = 1; seed <= seeds; seed++) {
@@ -116,23 +118,32 @@ describe('membership', () => {
     },
   );
 
-  it('declares nobody dead who is alive, at a loss of 10 % and with pauses of half a second', async () => {
-    // Before suspects were asked by all, seeds 13, 68 and 94 had a death each.
-    for (const seed of [13, 68, 94, ...Array.from({ length: rounds(27) }, (_, at) => 1_000 + at)]) {
-      const { time, bus, gone, alive, random, views, truth } = cluster(10, seed);
-      bus.add({ loss: 0.1, jitterMs: 20 });
-      for (let round = 0; round < 60; round++) {
-        const { life } = alive()[Math.floor(random.next() * 10)] as Node;
-        life.hang();
-        time.timers.after(500, () => life.wake());
-        await time.advance(1_000);
+  it(
+    'declares nobody dead who is alive, at a loss of 10 % and with pauses of half a second',
+    FULL,
+    async () => {
+      // Before suspects were asked by all, seeds 13, 68 and 94 had a death each.
+      for (const seed of [
+        13,
+        68,
+        94,
+        ...Array.from({ length: rounds(27) }, (_, at) => 1_000 + at),
+      ]) {
+        const { time, bus, gone, alive, random, views, truth } = cluster(10, seed);
+        bus.add({ loss: 0.1, jitterMs: 20 });
+        for (let round = 0; round < 60; round++) {
+          const { life } = alive()[Math.floor(random.next() * 10)] as Node;
+          life.hang();
+          time.timers.after(500, () => life.wake());
+          await time.advance(1_000);
+        }
+        expect([seed, gone]).toEqual([seed, []]);
+        bus.heal();
+        await time.advance(10_000);
+        expect([...views()]).toEqual([truth()]);
       }
-      expect([seed, gone]).toEqual([seed, []]);
-      bus.heal();
-      await time.advance(10_000);
-      expect([...views()]).toEqual([truth()]);
-    }
-  });
+    },
+  );
 
   it('hears of a leave at once, and does not suspect the one that left', async () => {
     const { time, nodes, gone } = cluster(5, 'leave');
@@ -197,7 +208,7 @@ describe('membership', () => {
     }
   });
 
-  it('does not flood itself when all start at once', async () => {
+  it('does not flood itself when all start at once', FULL, async () => {
     const size = 80;
     const { time, alive, views, truth, gone } = cluster(size, 'flood');
     await time.advance(5_000);
@@ -211,12 +222,16 @@ describe('membership', () => {
     expect(gone).toEqual([]);
   });
 
-  it('lets a hundred who start one after the other know each other three seconds after the last', async () => {
-    const { time, views, truth, gone } = cluster(100, 'join', 1_500);
-    await time.advance(4_500);
-    expect([...views()]).toEqual([truth()]);
-    expect(gone).toEqual([]);
-  });
+  it(
+    'lets a hundred who start one after the other know each other three seconds after the last',
+    FULL,
+    async () => {
+      const { time, views, truth, gone } = cluster(100, 'join', 1_500);
+      await time.advance(4_500);
+      expect([...views()]).toEqual([truth()]);
+      expect(gone).toEqual([]);
+    },
+  );
 
   it('brings what rumours did not to whoever missed them, by digests', async () => {
     const { time, bus, nodes, ids, gone } = cluster(8, 'missed');
@@ -243,7 +258,7 @@ describe('membership', () => {
     expect(known?.facts).toEqual(facts);
   });
 
-  it('sends each node no more in a large cluster than in a small one', async () => {
+  it('sends each node no more in a large cluster than in a small one', FULL, async () => {
     const bytesASecond: number[] = [];
     for (const size of [5, 20, 50]) {
       const { time, alive } = cluster(size, 'traffic');

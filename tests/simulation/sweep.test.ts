@@ -8,36 +8,42 @@ import {
   sweep,
   sweepPool,
 } from '../../chaos/index.ts';
+import { FULL } from '../support/tiers.ts';
 
 /** tests/long/sweeps.test.ts has ten times as many. */
 const SEEDS = 8;
 const SEEDS_TWICE = 3;
 
 describe('a simulated cluster', () => {
-  it('breaks no invariant', async () => {
+  it('breaks no invariant and repeats itself, on one seed', async () => {
+    const report = await sweep({ first: 2_001, last: 2_001, isTwice: true, forMs: 5_000 });
+    expect(report).toMatchObject({ failed: [], equalHashes: 1 });
+  });
+
+  it('breaks no invariant', FULL, async () => {
     const report = await sweep({ first: 1, last: SEEDS });
     expect(report.failed).toEqual([]);
     expect(report.seeds).toBe(SEEDS);
   });
 
-  it('does the same, event by event, whenever a seed is run', async () => {
+  it('does the same, event by event, whenever a seed is run', FULL, async () => {
     const report = await sweep({ first: 1_001, last: 1_000 + SEEDS_TWICE, isTwice: true });
     expect(report).toMatchObject({ failed: [], equalHashes: SEEDS_TWICE });
   });
 
-  it.each(Object.keys(FAULTS))('bears "%s" alone, again and again', async (fault) => {
+  it.each(Object.keys(FAULTS))('bears "%s" alone, again and again', FULL, async (fault) => {
     const { violations, lines } = await simulate({ seed: 7, faults: [fault], forMs: 20_000 });
     expect(violations).toEqual([]);
     expect(lines.filter((line) => line.includes(' FAULT ')).length).toBeGreaterThan(2);
   });
 
-  it('grows: more nodes and threads', async () => {
+  it('grows: more nodes and threads', FULL, async () => {
     const { violations, events } = await simulate({ seed: 3, nodes: 6, threads: 2, forMs: 5_000 });
     expect(violations).toEqual([]);
     expect(events).toBeGreaterThan(15_000);
   });
 
-  it('does the same on several threads as on one', async () => {
+  it('does the same on several threads as on one', FULL, async () => {
     const range = { first: 1, last: 4, forMs: 2_000 };
     const pool = sweepPool(2);
     const [one, several] = [await sweep(range), await sweep({ ...range, jobs: 2, run: pool.run })];
@@ -76,7 +82,7 @@ faults:
     expect(again.hash).toBe(result.hash);
   });
 
-  it('that breaks something shrinks to what matters', async () => {
+  it('that breaks something shrinks to what matters', FULL, async () => {
     const text = `
 version: 1
 title: two crashes among much else

@@ -1,6 +1,7 @@
 /** Virtual actors under partitions, pauses, crashes, lost answers and clocks of different rates: one at a time, and nothing lost. */
 import { describe, expect, it } from 'vitest';
 import { type Json, type SharedState, success } from '../../contracts/index.ts';
+import { FULL } from '../support/tiers.ts';
 import { judgeVirtual, troubleVirtual, type Verdict } from '../support/virtual-troubles.ts';
 import {
   type VirtualMachine,
@@ -25,26 +26,31 @@ async function live(
 }
 
 describe('virtual actors', () => {
-  it('act one at a time, lose nothing acknowledged, do nothing twice and answer again after the healing', async () => {
-    const total = {
-      asked: 0,
-      acknowledged: 0,
-      unknown: 0,
-      refused: 0,
-      activations: 0,
-      reminders: 0,
-    };
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-      const terms = { isStateForgetful: seed % 4 === 0 };
-      const { violations, silent, counts } = await live({ seed, nodes: 2 + (seed % 3), terms });
-      expect({ seed, violations, silent }).toEqual({ seed, violations: [], silent: [] });
-      for (const name of Object.keys(total) as (keyof typeof total)[]) total[name] += counts[name];
-    }
-    expect(total.acknowledged).toBeGreaterThan(SEEDS * 50);
-    expect(total.unknown).toBeGreaterThan(SEEDS / 2);
-    expect(total.activations).toBeGreaterThan(SEEDS * 10);
-    expect(total.reminders).toBeGreaterThan(SEEDS * 5);
-  });
+  it(
+    'act one at a time, lose nothing acknowledged, do nothing twice and answer again after the healing',
+    FULL,
+    async () => {
+      const total = {
+        asked: 0,
+        acknowledged: 0,
+        unknown: 0,
+        refused: 0,
+        activations: 0,
+        reminders: 0,
+      };
+      for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+        const terms = { isStateForgetful: seed % 4 === 0 };
+        const { violations, silent, counts } = await live({ seed, nodes: 2 + (seed % 3), terms });
+        expect({ seed, violations, silent }).toEqual({ seed, violations: [], silent: [] });
+        for (const name of Object.keys(total) as (keyof typeof total)[])
+          total[name] += counts[name];
+      }
+      expect(total.acknowledged).toBeGreaterThan(SEEDS * 50);
+      expect(total.unknown).toBeGreaterThan(SEEDS / 2);
+      expect(total.activations).toBeGreaterThan(SEEDS * 10);
+      expect(total.reminders).toBeGreaterThan(SEEDS * 5);
+    },
+  );
 
   it('act one at a time when the state loses what it acknowledged, and answer again', async () => {
     const terms = { isStateForgetful: true };
@@ -91,14 +97,18 @@ describe('an actor that is asked without a pause', () => {
       });
   });
 
-  it('goes on answering when the better node does not take it, and is offered ever more rarely', async () => {
-    for (let seed = 1; seed <= 6; seed++) {
-      const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
-      expect(outcomes).toEqual(['answered']);
-      // After 1, 2, 4, 8 and 16 s; once more where it goes to n-3 first.
-      expect(activations).toBeLessThanOrEqual(7);
-    }
-  });
+  it(
+    'goes on answering when the better node does not take it, and is offered ever more rarely',
+    FULL,
+    async () => {
+      for (let seed = 1; seed <= 6; seed++) {
+        const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
+        expect(outcomes).toEqual(['answered']);
+        // After 1, 2, 4, 8 and 16 s; once more where it goes to n-3 first.
+        expect(activations).toBeLessThanOrEqual(7);
+      }
+    },
+  );
 });
 
 it('a node that begins to drain while it takes a key gives it back unused', async () => {

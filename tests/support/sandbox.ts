@@ -1,5 +1,7 @@
 /** A sandbox with real host processes for the tests in `tests/security`, and one line to run hostile code in it. */
 
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type {
   CapabilityGrants,
@@ -20,9 +22,10 @@ import {
   type RunReport,
   type RunRequest,
   type Sandbox,
-  startSandbox,
+  type startSandbox,
   type Tier,
 } from '../../sandbox/index.ts';
+import { bundledSources } from '../../scripts/bundle.js';
 import { until } from './until.ts';
 import { classify } from './verdicts.ts';
 
@@ -73,6 +76,14 @@ export const runRequest = (source: string, options: AttackOptions = {}): RunRequ
   ...(options.beforeCalls ? { beforeCalls: options.beforeCalls } : {}),
 });
 
+/** The sandbox as it is shipped. A bundled host starts in a quarter of the time, and most tests start one. */
+export const startBundledSandbox: typeof startSandbox = async (options) => {
+  const bundled = await import(
+    pathToFileURL(join(await bundledSources(), 'sandbox/index.js')).href
+  );
+  return bundled.startSandbox(options);
+};
+
 export interface SandboxWorld {
   readonly sandbox: () => Sandbox;
   readonly lease: (tenant?: string, resources?: ResourceContract) => Promise<HostProcess>;
@@ -85,7 +96,7 @@ export interface SandboxWorld {
  * right answers, no prototype of the node has changed, and no process is left.
  */
 export function sandboxWorld(
-  start: typeof startSandbox = startSandbox,
+  start: typeof startSandbox = startBundledSandbox,
   tier: Tier = 'jit',
 ): SandboxWorld {
   let started: Sandbox | undefined;

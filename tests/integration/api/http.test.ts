@@ -18,6 +18,7 @@ import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-http-'));
@@ -509,43 +510,52 @@ it('has a client with types', async () => {
   await expect(client.get('run-0000000000000000')).rejects.toBeInstanceOf(SkeinHttpError);
 });
 
-it('takes no more than there is room for, and tells a second listener all of a long run', async () => {
-  const deep = `{"skill":"hello","input":${'['.repeat(20_000)}${']'.repeat(20_000)}}`;
-  const post = (path: string, body: string, headers = {}) =>
-    fetch(`${server.url}${path}`, {
-      ...{ method: 'POST', body },
-      headers: { authorization: `Bearer ${ada}`, ...headers },
+it(
+  'takes no more than there is room for, and tells a second listener all of a long run',
+  FULL,
+  async () => {
+    const deep = `{"skill":"hello","input":${'['.repeat(20_000)}${']'.repeat(20_000)}}`;
+    const post = (path: string, body: string, headers = {}) =>
+      fetch(`${server.url}${path}`, {
+        ...{ method: 'POST', body },
+        headers: { authorization: `Bearer ${ada}`, ...headers },
+      });
+    expect((await post('/v1/runs', deep, { 'idempotency-key': 'deep' })).status).toBe(400);
+    const id = 'run-0123456789abcdef';
+    expect(
+      (await post(`/v1/runs/${id}/cancel`, JSON.stringify({ a: 'x'.repeat(2e6) }))).status,
+    ).toBe(400);
+    expect((await post('/v1/runs', 'x'.repeat(17 * 1024 * 1024))).status).toBe(400);
+    const trace = await fetch(`${server.url}/mcp`, {
+      ...{ method: 'PUT', body: '{}', headers: { authorization: `Bearer ${ada}` } },
     });
-  expect((await post('/v1/runs', deep, { 'idempotency-key': 'deep' })).status).toBe(400);
-  const id = 'run-0123456789abcdef';
-  expect((await post(`/v1/runs/${id}/cancel`, JSON.stringify({ a: 'x'.repeat(2e6) }))).status).toBe(
-    400,
-  );
-  expect((await post('/v1/runs', 'x'.repeat(17 * 1024 * 1024))).status).toBe(400);
-  const trace = await fetch(`${server.url}/mcp`, {
-    ...{ method: 'PUT', body: '{}', headers: { authorization: `Bearer ${ada}` } },
-  });
-  expect(trace.status).toBe(405);
+    expect(trace.status).toBe(405);
 
-  const items = Array.from({ length: 700 }, (_, at) => ({ name: `${at}` }));
-  const steps = [
-    { id: 'a', skill: 'json_transform', forEach: { items }, input: { value: '${item}', ops: [] } },
-    { id: 'go', skill: 'signal', input: { name: 'go' }, needs: ['a'] },
-  ];
-  const client = new SkeinClient({ url: server.url, key: ada });
-  const run = await client.run({ plan: { plan: 'long', steps } });
-  await until('it waits', async () => (await client.get(run.id)).state === 'waiting');
-  const listen = async () => {
-    let last = 0;
-    for await (const { number } of client.events(run.id)) {
-      expect(number).toBe(last + 1);
-      last++;
-    }
-    return last;
-  };
-  const both = [listen(), listen()];
-  await client.signal(run.id, 'go');
-  const [one, other] = await Promise.all(both);
-  expect(one).toBeGreaterThan(2 * items.length);
-  expect(other).toBe(one);
-});
+    const items = Array.from({ length: 700 }, (_, at) => ({ name: `${at}` }));
+    const steps = [
+      {
+        id: 'a',
+        skill: 'json_transform',
+        forEach: { items },
+        input: { value: '${item}', ops: [] },
+      },
+      { id: 'go', skill: 'signal', input: { name: 'go' }, needs: ['a'] },
+    ];
+    const client = new SkeinClient({ url: server.url, key: ada });
+    const run = await client.run({ plan: { plan: 'long', steps } });
+    await until('it waits', async () => (await client.get(run.id)).state === 'waiting');
+    const listen = async () => {
+      let last = 0;
+      for await (const { number } of client.events(run.id)) {
+        expect(number).toBe(last + 1);
+        last++;
+      }
+      return last;
+    };
+    const both = [listen(), listen()];
+    await client.signal(run.id, 'go');
+    const [one, other] = await Promise.all(both);
+    expect(one).toBeGreaterThan(2 * items.length);
+    expect(other).toBe(one);
+  },
+);

@@ -132,7 +132,9 @@ it('installs the next beside the last, runs no code of it, and finds what is cha
 
 it('lists in the bill of materials what is installed or bundled, and no tool', () => {
   const lock = JSON.parse(fs.readFileSync(join(root, 'package-lock.json'), 'utf8'));
-  const bundled = `preact ${lock.packages['node_modules/preact'].version}, MIT`;
+  const bundled = ['preact', 'isolated-vm']
+    .map((name) => `${name} ${lock.packages[`node_modules/${name}`].version}, MIT`)
+    .join('\n');
   const { components } = JSON.parse(billOfMaterials(lock, bundled));
   const names = components.map(({ name }: { name: string }) => name);
   expect(names).toEqual(expect.arrayContaining(['isolated-vm', '@nats-io/jetstream', 'preact']));

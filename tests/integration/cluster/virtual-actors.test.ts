@@ -6,6 +6,7 @@ import type { AskResult } from '../../../kernel/index.ts';
 import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { counterOf } from '../../drills/activation/counter.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -39,6 +40,7 @@ const isAnswered = <T>(result: AskResult<T>): result is AskResult<T> & { kind: '
 
 withNats.it(
   'spreads keys over the nodes, answers from each, and hands them over when a node ends',
+  FULL,
   async () => {
     const alpha = await begin();
     const beta = await begin(alpha);

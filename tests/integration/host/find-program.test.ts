@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { findProgram, hasProgram } from '../../../host/index.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const cacheDir = mkdtempSync(join(tmpdir(), 'skein-programs-'));
 afterAll(() => rmSync(cacheDir, { recursive: true }));
@@ -17,6 +18,7 @@ it('finds a program on PATH', async () => {
 
 it.runIf(hasDebianTools)(
   'unpacks a Debian package into the cache, twice at once, and finds it again',
+  FULL,
   async () => {
     const wanted = { program: 'hello', debianPackage: 'hello', cacheDir };
     const found = await Promise.all([findProgram(wanted), findProgram(wanted)]);
@@ -28,7 +30,7 @@ it.runIf(hasDebianTools)(
   },
 );
 
-it('says which command installs a program that it cannot get', async () => {
+it('says which command installs a program that it cannot get', FULL, async () => {
   const wanted = { program: 'no-such-program', debianPackage: 'no-such-package', cacheDir };
   const found = await findProgram(wanted);
   expect(found).toMatchObject({ ok: false, error: { code: 'PROGRAM_MISSING' } });

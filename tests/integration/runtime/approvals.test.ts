@@ -17,6 +17,7 @@ import { makeSignerKey } from '../../../skills/index.ts';
 import { keyText } from '../../../transport/index.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { handlerOf } from '../../support/sandbox.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -197,6 +198,7 @@ it('on a group: audit logs in one order, approvals and decisions wherever they a
 
 withNats.it(
   'any node shows what waits for people and takes their votes, also for runs of a node that is gone',
+  FULL,
   async () => {
     const log = { level: 'silent', format: 'json' } as const;
     const begin = async (name: string, cluster: NodeOptions['cluster']) => {

@@ -24,6 +24,7 @@ import { closeStores, openStores } from '../../../runtime/stores.ts';
 import { HaltFolder, signOrder } from '../../../sandbox/index.ts';
 import { newSeed, nodeKeyOf } from '../../../transport/index.ts';
 import { finished, startSkein } from '../../support/skein-command.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const folders: string[] = [];
 const nodes: SkeinNode[] = [];
@@ -153,7 +154,7 @@ describe('a start', () => {
     return stderr + stdout;
   };
 
-  it('keeps the rules of the one before, unless it is told to forget them', async () => {
+  it('keeps the rules of the one before, unless it is told to forget them', FULL, async () => {
     const data = folder();
     const policy = join(folder(), 'ceiling.yaml');
     writeFileSync(policy, 'name: careful\n');
@@ -207,7 +208,7 @@ describe('a node for one command', () => {
   });
 });
 
-it('a run that is resumed while no node runs goes on with the next', async () => {
+it('a run that is resumed while no node runs goes on with the next', FULL, async () => {
   const dataDir = folder();
   const first = valueIn(await startNode({ dataDir, threads: 1 }));
   const begun = Promise.withResolvers<string>();

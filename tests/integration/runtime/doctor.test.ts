@@ -30,6 +30,7 @@ import { jetStreamIn, LOCALHOST, startOperated, TLS } from '../../support/operat
 import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
 import { recordingLog } from '../../support/systems.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -166,7 +167,7 @@ describe('the doctor names as failing', () => {
     expect(diagnosis.checks.find(({ layer }) => layer === 'clock')?.found).toMatch(found);
   });
 
-  withNats.it('wire version: a member speaks none that this node speaks', async () => {
+  withNats.it('wire version: a member speaks none that this node speaks', FULL, async () => {
     const data = await folder();
     const node = await startedNode(data);
     const keySeed = newSeed(realPorts.random);
@@ -190,7 +191,7 @@ describe('the doctor names as failing', () => {
     peer.close();
   });
 
-  withNats.it('slow consumer: the server has just cut one off', async () => {
+  withNats.it('slow consumer: the server has just cut one off', FULL, async () => {
     const data = await folder();
     await valueIn(await startNode({ dataDir: data, threads: 1, cluster: { name: 'ill' } })).close();
     const file = join(data, 'nats/nats-server.conf');

@@ -27,6 +27,7 @@ let count = 0;
 const SKILLS = {
   fetcher: 'return (await ctx.http.request({ url: input.url })).body;',
   keeper: "await ctx.kv.set('k', input); return await ctx.kv.get('k');",
+  hoarder: "await ctx.kv.set('k', input);",
   twice: `const first = (await ctx.http.request({ url: input.first })).body;
     try { await ctx.kv.set('k', 1); return first + ' and kept'; } catch (error) { return first + ' and ' + error.code; }`,
   quiet: "ctx.log.error('a line'); return 'said';",
@@ -140,7 +141,7 @@ describe('with a policy file', () => {
       'permit (principal == Skill::"keeper", action in Action::"kv", resource);',
     );
     expect(codeOf(await run('keeper', 7))).toBe(7);
-    expect(codeOf(await run('twice', { first: url() }))).toBe('POLICY_DENIED');
+    expect(codeOf(await run('hoarder', 7))).toBe('POLICY_DENIED');
   });
 
   it('the file decides within the grants, when the run brings some', async () => {

@@ -15,6 +15,7 @@ import {
 } from '../../../runtime/index.ts';
 import { keyText, newSeed, nodeKeyOf } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -181,38 +182,42 @@ it('is the same whenever it is asked for, and there for a step alone', async () 
   );
 });
 
-withNats.it('is seen by the other nodes of a cluster, which sign for no second log', async () => {
-  const begin = async (name: string, from?: SkeinNode) => {
-    const began = valueIn(
-      await startNode({
-        ...{ dataDir: join(folder, name), threads: 1, log: { level: 'silent', format: 'json' } },
-        cluster: from ? { join: valueIn(from.invite(name)) } : { name: 'seen' },
-      }),
+withNats.it(
+  'is seen by the other nodes of a cluster, which sign for no second log',
+  FULL,
+  async () => {
+    const begin = async (name: string, from?: SkeinNode) => {
+      const began = valueIn(
+        await startNode({
+          ...{ dataDir: join(folder, name), threads: 1, log: { level: 'silent', format: 'json' } },
+          cluster: from ? { join: valueIn(from.invite(name)) } : { name: 'seen' },
+        }),
+      );
+      open.push(began.close);
+      return began;
+    };
+    const first = await begin('first');
+    const second = await begin('second', first);
+    await until('they know each other', () =>
+      [first, second].every((each) => each.facts().members.length > 1),
     );
-    open.push(began.close);
-    return began;
-  };
-  const first = await begin('first');
-  const second = await begin('second', first);
-  await until('they know each other', () =>
-    [first, second].every((each) => each.facts().members.length > 1),
-  );
-  const receiptOf = async (): Promise<Receipt> => {
-    const { runId } = await first.execute({ target: { kind: 'plan', plan } });
-    return valueIn(await first.query({ kind: 'receipt', run: runId }));
-  };
-  for (const size of [1, 2, 3]) {
-    const seen = await receiptOf();
-    expect(verifyReceipt(seen)).toMatchObject({ logSize: size, seenBy: [second.id] });
-    const witnesses = [keyText(nodeKeyOf(newSeed(seededRandom('another'))).publicKey)];
-    expect(() => verifyReceipt({ ...seen, witnesses })).toThrow(/did not sign/);
-    expect(() => verifyReceipt({ ...seen, witnesses: [] })).toThrow(/nobody knows who/);
-  }
-  // Another log under the same name: first it is too short, then as long as the one that was seen.
-  rmSync(join(folder, 'first', 'receipts'), { recursive: true });
-  for (const size of [1, 2, 3, 4]) {
-    const unseen = await receiptOf();
-    expect(unseen.lacks).toContain('no other node signs');
-    expect(verifyReceipt(unseen)).toMatchObject({ logSize: size, seenBy: [] });
-  }
-});
+    const receiptOf = async (): Promise<Receipt> => {
+      const { runId } = await first.execute({ target: { kind: 'plan', plan } });
+      return valueIn(await first.query({ kind: 'receipt', run: runId }));
+    };
+    for (const size of [1, 2, 3]) {
+      const seen = await receiptOf();
+      expect(verifyReceipt(seen)).toMatchObject({ logSize: size, seenBy: [second.id] });
+      const witnesses = [keyText(nodeKeyOf(newSeed(seededRandom('another'))).publicKey)];
+      expect(() => verifyReceipt({ ...seen, witnesses })).toThrow(/did not sign/);
+      expect(() => verifyReceipt({ ...seen, witnesses: [] })).toThrow(/nobody knows who/);
+    }
+    // Another log under the same name: first it is too short, then as long as the one that was seen.
+    rmSync(join(folder, 'first', 'receipts'), { recursive: true });
+    for (const size of [1, 2, 3, 4]) {
+      const unseen = await receiptOf();
+      expect(unseen.lacks).toContain('no other node signs');
+      expect(verifyReceipt(unseen)).toMatchObject({ logSize: size, seenBy: [] });
+    }
+  },
+);

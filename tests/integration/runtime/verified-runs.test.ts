@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { type ExecuteRequest, type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-verified-'));
 const nodes: SkeinNode[] = [];
@@ -37,7 +38,7 @@ it('a node with one thread verifies there, run after run', async () => {
     expect(await node.execute(verified())).toMatchObject({ ok: true });
 });
 
-it('a node with two threads verifies on the other', async () => {
+it('a node with two threads verifies on the other', FULL, async () => {
   const node = await start(2);
   for (let round = 0; round < 3; round++) {
     const threads: string[] = [];

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { FULL } from '../../support/tiers.ts';
 import { codeIn, everything, open, temporaryFolder, valueIn } from './journals.ts';
 
 const PROCESS = path.join(import.meta.dirname, 'appending-process.ts');
@@ -47,6 +48,7 @@ async function numbersIn(file: string): Promise<number[]> {
 describe('a process that is killed while it appends', () => {
   test.each([1, 50])(
     'has every acknowledged event in its journal, %i together, again and again',
+    FULL,
     async (together) => {
       const file = path.join(folder, `killed-${together}.db`);
       let acknowledged: readonly number[] = [];

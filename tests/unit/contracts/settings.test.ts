@@ -62,7 +62,8 @@ describe('a setting', () => {
   });
 
   it('has a flag and a variable of its own', () => {
-    for (const of of [flagOf, variableOf]) expect(new Set(names.map(of)).size).toBe(names.length);
+    for (const nameOf of [flagOf, variableOf])
+      expect(new Set(names.map(nameOf)).size).toBe(names.length);
     expect(names.map(variableOf)).toContain('SKEIN_NATS_URL');
   });
 });

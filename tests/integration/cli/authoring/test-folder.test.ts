@@ -13,6 +13,7 @@ import { readManifest } from '../../../../skills/index.ts';
 import { codeIn, valueIn } from '../../../conformance/journal-suite.ts';
 import { refusingHost } from '../../../support/own-addresses.ts';
 import { skillFolders } from '../../../support/skill-folder.ts';
+import { FULL } from '../../../support/tiers.ts';
 import { until } from '../../../support/until.ts';
 
 const folders = skillFolders();
@@ -45,30 +46,34 @@ describe('a folder that was just made', () => {
     expect(existsSync(join(folder, 'tapes/example-1.json'))).toBe(true);
   });
 
-  it('plays examples by the platform of skills, and leaves out those that need a network', async () => {
-    const folder = await init('platform');
-    const uses = `new TextEncoder().encode(new URL('https://localhost/b').pathname).length + Buffer.from(btoa(name)).length + String(new Headers({ a: 'b' }).get('a')).length`;
-    edit(folder, 'index.ts', 'Hello, ${name}!', `\${${uses}}`);
-    edit(folder, 'skill.json', 'Hello, Ada!', '7');
-    rmSync(join(folder, 'index.test.ts'));
-    expect(valueIn(await testSkillFolder(folder)).cases).toMatchObject([{ ok: true }]);
-    edit(
-      folder,
-      'skill.json',
-      '"effects"',
-      `"capabilities": { "http": { "hosts": ["${await refusingHost()}"] } },\n  "effects"`,
-    );
-    edit(
-      folder,
-      'index.ts',
-      'ctx.log',
-      `await ctx.http.request({ url: 'https://${await refusingHost()}/' });\n  ctx.log`,
-    );
-    const report = valueIn(await testSkillFolder(folder));
-    expect(report).toMatchObject({ ok: true, cases: [{ isSkipped: true }] });
-  });
+  it(
+    'plays examples by the platform of skills, and leaves out those that need a network',
+    FULL,
+    async () => {
+      const folder = await init('platform');
+      const uses = `new TextEncoder().encode(new URL('https://localhost/b').pathname).length + Buffer.from(btoa(name)).length + String(new Headers({ a: 'b' }).get('a')).length`;
+      edit(folder, 'index.ts', 'Hello, ${name}!', `\${${uses}}`);
+      edit(folder, 'skill.json', 'Hello, Ada!', '7');
+      rmSync(join(folder, 'index.test.ts'));
+      expect(valueIn(await testSkillFolder(folder)).cases).toMatchObject([{ ok: true }]);
+      edit(
+        folder,
+        'skill.json',
+        '"effects"',
+        `"capabilities": { "http": { "hosts": ["${await refusingHost()}"] } },\n  "effects"`,
+      );
+      edit(
+        folder,
+        'index.ts',
+        'ctx.log',
+        `await ctx.http.request({ url: 'https://${await refusingHost()}/' });\n  ctx.log`,
+      );
+      const report = valueIn(await testSkillFolder(folder));
+      expect(report).toMatchObject({ ok: true, cases: [{ isSkipped: true }] });
+    },
+  );
 
-  it('plays WebAssembly as the sandbox does: it is there at once', async () => {
+  it('plays WebAssembly as the sandbox does: it is there at once', FULL, async () => {
     const folder = await init('assembly');
     const module = 'Uint8Array.from([0, 0x61, 0x73, 0x6d, 1, 0, 0, 0])';
     const made = `await WebAssembly.instantiate(${module})`;
@@ -80,7 +85,7 @@ describe('a folder that was just made', () => {
     expect(cases).toMatchObject([{ name: 'example 1', ok: true }]);
   });
 
-  it('says, once it is broken, which test, example and tape fail, and where', async () => {
+  it('says, once it is broken, which test, example and tape fail, and where', FULL, async () => {
     const folder = join(folders.root, 'fresh-one');
     edit(folder, 'index.ts', 'Hello', 'Hi');
     writeFileSync(join(folder, 'odd.test.ts'), "throw new Error('no test at all');\n");
@@ -100,7 +105,7 @@ describe('a folder that was just made', () => {
     expect(messages).toContain('the replay gave {"greeting":"Hi, Ada!"}');
   });
 
-  it('names what never ends, and runs no test that would not end either', async () => {
+  it('names what never ends, and runs no test that would not end either', FULL, async () => {
     const folder = await init('endless');
     edit(folder, 'index.ts', 'return {', 'for (;;);\n  return {');
     const report = valueIn(await testSkillFolder(folder));
@@ -110,7 +115,7 @@ describe('a folder that was just made', () => {
     expect(report.fault).toMatch(/^no test of yours was run/);
   });
 
-  it('is told what the wall does not let through, though the test kit does', async () => {
+  it('is told what the wall does not let through, though the test kit does', FULL, async () => {
     const folder = await init('greedy');
     edit(
       folder,
@@ -155,37 +160,41 @@ function isAlive(pid: number): boolean {
 }
 
 describe('developing', () => {
-  it('tests again at each save, and ends when it is told to, though a test never would', async () => {
-    const folder = await init('dev');
-    const rounds: string[] = [];
-    const stop = new AbortController();
-    const ended = atEachSave({
-      folder,
-      timers: realTimers,
-      signal: stop.signal,
-      round: async (signal) => {
-        const result = await testSkillFolder(folder, { signal });
-        if (!signal.aborted) rounds.push(result.ok ? String(result.value.ok) : result.error.code);
-      },
-    });
-    const saw = (what: string) => until(what, () => rounds.at(-1) === what, 60_000);
-    await saw('true');
-    edit(folder, 'index.ts', 'greeting:', 'greetings:');
-    await saw('SKILL_BUILD_FAILED');
-    edit(folder, 'index.ts', 'greetings:', 'greeting:');
-    await saw('true');
-    const alive = join(folder, 'alive.txt');
-    const endless = `import { writeFileSync } from 'node:fs';\nwriteFileSync(${JSON.stringify(alive)}, String(process.pid));\nfor (;;);\n`;
-    writeFileSync(join(folder, 'endless.test.ts'), endless);
-    const pid = Number(
-      await until(
-        'the endless test runs',
-        () => existsSync(alive) && readFileSync(alive, 'utf8'),
-        60_000,
-      ),
-    );
-    stop.abort();
-    valueIn(await ended);
-    await until('no process is left', () => !isAlive(pid));
-  });
+  it(
+    'tests again at each save, and ends when it is told to, though a test never would',
+    FULL,
+    async () => {
+      const folder = await init('dev');
+      const rounds: string[] = [];
+      const stop = new AbortController();
+      const ended = atEachSave({
+        folder,
+        timers: realTimers,
+        signal: stop.signal,
+        round: async (signal) => {
+          const result = await testSkillFolder(folder, { signal });
+          if (!signal.aborted) rounds.push(result.ok ? String(result.value.ok) : result.error.code);
+        },
+      });
+      const saw = (what: string) => until(what, () => rounds.at(-1) === what, 60_000);
+      await saw('true');
+      edit(folder, 'index.ts', 'greeting:', 'greetings:');
+      await saw('SKILL_BUILD_FAILED');
+      edit(folder, 'index.ts', 'greetings:', 'greeting:');
+      await saw('true');
+      const alive = join(folder, 'alive.txt');
+      const endless = `import { writeFileSync } from 'node:fs';\nwriteFileSync(${JSON.stringify(alive)}, String(process.pid));\nfor (;;);\n`;
+      writeFileSync(join(folder, 'endless.test.ts'), endless);
+      const pid = Number(
+        await until(
+          'the endless test runs',
+          () => existsSync(alive) && readFileSync(alive, 'utf8'),
+          60_000,
+        ),
+      );
+      stop.abort();
+      valueIn(await ended);
+      await until('no process is left', () => !isAlive(pid));
+    },
+  );
 });
