@@ -177,7 +177,11 @@ export const FaultPlanSchema = Type.Object(
       Type.Object(
         {
           failedShare: Type.Optional(
-            Type.Number({ minimum: 0, maximum: 1, description: 'Of the runs, at most.' }),
+            Type.Number({
+              minimum: 0,
+              maximum: 1,
+              description: 'Of the runs, at most; default: no run may fail.',
+            }),
           ),
           p99Ms: Type.Optional(
             Type.Integer({ minimum: 1, maximum: 600_000, description: 'Of the runs, at most.' }),

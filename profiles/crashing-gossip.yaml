@@ -4,5 +4,4 @@ title: the gossip actor of a node fails, again and again
 steadyState: { answersWithinMs: 5000 }
 faults:
   - { fault: kill-actor, actor: gossip, atMs: 0, everyMs: 4000, target: { any: 2 } }
-expect: { failedShare: 0 }
 rollback: { withinMs: 40000 }

@@ -6,6 +6,7 @@ import {
   describeExit,
   type ExitReason,
   invariant,
+  MAIN_THREAD,
   type PEER_ACTORS,
   type SERVICE_ACTORS,
   type SkeinError,
@@ -76,7 +77,7 @@ interface RegisteredNames {
   readonly peers: (typeof PEER_ACTORS)[number];
 }
 
-/** The tree of the node whose main thread runs `system`. Only the first call's `limit` counts. */
+/** The tree of a node's main thread, or its subtree on the gossip thread. Only the first call's `limit` counts. */
 export const treeOf = (system: ActorSystem, limit = RESTART_LIMIT): NodeTree =>
   system.extension('tree', () => ({
     value: new NodeTree(system, limit),
@@ -97,7 +98,8 @@ export class NodeTree {
     this.#strategies = strategiesOf(limit);
     const onEscalation = (reason: ExitReason): void => {
       this.#failure = describeExit(reason);
-      system.log.error('the node ends: a supervisor gave up', { reason: this.#failure });
+      const what = system.thread === MAIN_THREAD ? 'the node' : 'the thread';
+      system.log.error(`${what} ends: a supervisor gave up`, { reason: this.#failure });
     };
     this.#root = handedOver<ActorContext>((onStart) =>
       system.spawn(rootSupervisor, { onStart, onEscalation }, { name: TREE_ROOT }),

@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { type FaultPlan, loadProfile, readFaultPlan, simulate } from '../../chaos/index.ts';
 import { PEER_ACTORS, SERVICE_ACTORS, valueIn } from '../../contracts/index.ts';
+import { FULL } from '../support/tiers.ts';
 
 const planOf = (faults: NonNullable<FaultPlan['faults']>): FaultPlan => ({
   version: 1,
@@ -18,7 +19,7 @@ const beforeHealing = (lines: readonly string[]): readonly string[] =>
 const restartsIn = (lines: readonly string[], actor: string): number =>
   lines.filter((line) => line.includes(`"action":"restarted ${actor}"`)).length;
 
-it('every system actor can be killed without breaking an invariant', async () => {
+it('every system actor can be killed without breaking an invariant', FULL, async () => {
   const actors = [...SERVICE_ACTORS, ...PEER_ACTORS, 'sandbox-t1', 'verifier-t1', 'gossip'];
   const faults = actors.map((actor, at) => ({
     fault: 'kill-actor',
@@ -48,7 +49,7 @@ it('killing gossip gets no healthy node suspected, even in a cluster of two', as
   );
 });
 
-it('a restarted gossip actor finds a node dead that crashed just before', async () => {
+it('a restarted gossip actor finds a node dead that crashed just before', FULL, async () => {
   const plan = planOf([
     { fault: 'crash-node', atMs: 2_000, forMs: 60_000, target: { names: ['n-2'] } },
     { fault: 'kill-actor', actor: 'gossip', atMs: 2_100, target: { names: ['n-1'] } },
@@ -65,6 +66,33 @@ it('a restarted gossip actor finds a node dead that crashed just before', async 
     expect.stringContaining('member seen n-1#1 n-2 dead'),
   );
 });
+
+it(
+  'gossip that keeps failing takes its thread down, and the next thread rejoins',
+  FULL,
+  async () => {
+    const kills = Array.from({ length: 21 }, (_, at) => ({
+      fault: 'kill-actor',
+      actor: 'gossip',
+      atMs: 2_000 + at * 20,
+      target: { names: ['n-1'] },
+    }));
+    const { violations, lines } = await simulate({
+      seed: 4,
+      nodes: 2,
+      threads: 0,
+      forMs: 5_000,
+      plan: planOf(kills),
+    });
+    expect(violations).toEqual([]);
+    const before = beforeHealing(lines);
+    expect(before).toContainEqual(expect.stringMatching(/gossip-thread.*more than 20 restarts/));
+    // The node itself has lived on, so the other one must not give up the calls that it delegated to it.
+    expect(
+      before.filter((line) => /member seen .*(dead|left)|lives another life/.test(line)),
+    ).toEqual([]);
+  },
+);
 
 it.each([
   ['{ fault: kill-actor, actor: gosip }', /\/faults\/0\/actor.*gosip.*one of kv, /],

@@ -189,6 +189,15 @@ export function liveFaults(cluster: LiveCluster) {
         return async () => (await life()) !== before;
       },
     },
+    'kill-actor': {
+      target: 'n-1',
+      isAtOnce: true,
+      look: async () => {
+        const restarts = async () => (await status()).tree.restarts;
+        const before = await restarts();
+        return async () => (await restarts()) > before;
+      },
+    },
     'kill-sandbox': {
       target: 'n-1/t1',
       isAtOnce: true,

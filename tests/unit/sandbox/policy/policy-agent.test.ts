@@ -18,3 +18,19 @@ it('a change reaches a call that has lasted as long as calls may', async () => {
   const decision = await ofCall?.decide({ principal, action: 'run', ...WHOLE_RUN });
   expect(JSON.stringify(decision)).toContain('no more');
 });
+
+it('a thread denies while it cannot get the policy that a call was sent under', async () => {
+  const kit = testSystem({ seed: 1 });
+  const policy = kit.system.spawn(policyActor, () => ({ kind: 'grants', generation: 1 }));
+  const refs = { policy, audit: policy, approvals: policy };
+  await settled(kit, runPolicyOf(kit.system, refs, { grants: {}, policyGeneration: 1 }));
+  // A blocked actor takes no messages, like one that waits for its restart.
+  policy.cell?.block();
+  const asked = runPolicyOf(kit.system, refs, { grants: {}, policyGeneration: 2 });
+  const ofCall = await settled(kit, asked, { withinMs: 10_000 });
+  const principal = { name: 'any', version: '1.0.0', contentHash: '', tenant: 'ada' };
+  expect(await ofCall?.decide({ principal, action: 'run', ...WHOLE_RUN })).toMatchObject({
+    allowed: false,
+    reasons: [expect.stringContaining('cannot be reached')],
+  });
+});
