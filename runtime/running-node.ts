@@ -1,7 +1,7 @@
 /** A node as programs see it. `node-parts.ts` wires its parts, `node-lifecycle.ts` starts and stops them, `node-status.ts` reports on them. */
 import { contractOf } from '../actors/index.ts';
 import type { VirtualActors } from '../cluster/index.ts';
-import { invariant, type NodeId, type Result } from '../contracts/index.ts';
+import { invariant, type NodeId, type Result, reasonOf } from '../contracts/index.ts';
 import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
 import { loadSkillPackage } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
@@ -71,8 +71,10 @@ export class RunningNode implements SkeinNode {
   }
 
   /** Starts everything that the first run needs. @returns why the node cannot work */
-  begin(phase: (name: string) => void): Promise<Result<void>> {
-    return this.#lifecycle.start(this, phase);
+  async begin(phase: (name: string) => void): Promise<Result<void>> {
+    const started = await this.#lifecycle.start(this, phase);
+    if (started.ok) void this.#closeAfterFailure();
+    return started;
   }
 
   get virtual(): VirtualActors {
@@ -168,6 +170,15 @@ export class RunningNode implements SkeinNode {
     this.#closing ??= this.#lifecycle.stop();
     return this.#closing;
   };
+
+  /** A node whose actors have ended must not keep its threads, or go on telling its cluster that it is alive. */
+  async #closeAfterFailure(): Promise<void> {
+    const { reason } = await this.ended;
+    if (reason.kind === 'shutdown') return;
+    await this.close().catch((thrown: unknown) =>
+      this.system.log.error('the failed node did not close', { reason: reasonOf(thrown) }),
+    );
+  }
 
   #openAlerts(): Alerts {
     const { base, place, services } = this.#parts;

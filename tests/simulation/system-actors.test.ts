@@ -87,10 +87,7 @@ it(
     expect(violations).toEqual([]);
     const before = beforeHealing(lines);
     expect(before).toContainEqual(expect.stringMatching(/gossip-thread.*more than 20 restarts/));
-    // The node itself has lived on, so the other one must not give up the calls that it delegated to it.
-    expect(
-      before.filter((line) => /member seen .*(dead|left)|lives another life/.test(line)),
-    ).toEqual([]);
+    expect(before.filter((line) => /member seen .*(dead|left)/.test(line))).toEqual([]);
   },
 );
 

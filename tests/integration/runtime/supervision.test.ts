@@ -352,5 +352,6 @@ it('a node ends with a clear error when an actor keeps failing', FULL, async () 
   expect((await own.status()).readiness.reasons).toContainEqual(
     expect.stringContaining('a restart limit was exceeded'),
   );
+  await until('the node has stopped its threads', () => own.threads.names.length === 0);
   await own.close();
 });
