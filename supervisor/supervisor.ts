@@ -57,7 +57,7 @@ export interface SupervisorReport {
   readonly totalRestarts: number;
 }
 
-interface SupervisorState {
+export interface SupervisorState {
   readonly strategy: Strategy;
   readonly remoteModules: readonly ActorModule[];
   readonly children: Map<string, Supervised>;

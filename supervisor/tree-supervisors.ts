@@ -6,7 +6,7 @@ import type { ExitReason } from '../contracts/index.ts';
 import { type ActorContext, type ActorRef, type ChildExit, defineActor } from '../kernel/index.ts';
 import type { ChildSpec } from './child-spec.ts';
 import type { Strategy } from './strategy.ts';
-import { supervisor } from './supervisor.ts';
+import { type SupervisorState, supervisor } from './supervisor.ts';
 
 interface RootArgs {
   readonly onStart: (ctx: ActorContext) => void;
@@ -41,13 +41,11 @@ interface PermanentArgs {
   readonly onExit: (exit: ChildExit) => void;
 }
 
-type Supervising = Awaited<ReturnType<typeof supervisor.initial>>;
-
 /** The ordinary supervisor, which also reports each exit to the tree. */
 export const permanentSupervisor = defineActor({
   kind: 'supervisor',
   initial: ({ strategy, onStart, onExit }: PermanentArgs, ctx: ActorContext) => {
-    const inner = supervisor.initial({ strategy }, ctx) as Supervising;
+    const inner = supervisor.initial({ strategy }, ctx) as SupervisorState;
     onStart({
       ref: ctx.self,
       startChild: (spec) => supervisor.receive.startChild(inner, spec, ctx),
