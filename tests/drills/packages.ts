@@ -40,6 +40,8 @@ spawnSync('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund', ...n
   cwd: folder,
   stdio: 'inherit',
 });
+// A skill can import packages only from the working project.
+process.chdir(folder);
 const log = { level: 'silent', format: 'json' } as const;
 const started = await startNode({ dataDir: 'memory', threads: 1, log });
 if (!started.ok) throw new Error(started.error.message);

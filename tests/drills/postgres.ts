@@ -36,6 +36,8 @@ process.env.SKEIN_SECRET_ORDERS_DB = postgres.url;
 const signers = ['--signers', join(folder, 'signers.yaml')];
 const { up, ended } = await startSkeinGroup(dataDir, signers);
 
+// A skill can import packages only from the working project, which the client tells the group.
+process.chdir(project);
 const client = new ControlClient(dataDir);
 const { readPlan } = await import('../../runtime/index.ts');
 const { readFileSync } = await import('node:fs');
