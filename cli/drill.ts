@@ -56,6 +56,8 @@ const DATA = '.skein';
 const PREFIX = 'skein-drill-';
 const DAY_MS = 86_400_000;
 const COMMAND_MS = 180_000;
+const COMMAND_ATTEMPTS = 3;
+const UNRESPONSIVE = /^error\s+NODE_UNRESPONSIVE/m;
 const TOLD_MS = 180_000;
 const LOOK_MS = 500;
 const END_MS = 60_000;
@@ -135,7 +137,7 @@ class Drill {
     this.#say(`${bold(title)}`);
     this.#tell(`three nodes begin in ${this.#folder}`);
     this.#group = this.#start('skein up --nodes 3 --threads 1 --unsupervised 5s');
-    if ((await this.#do('skein status --wait 1m')).exitCode !== 0) {
+    if ((await this.#do('skein status --wait 2m')).exitCode !== 0) {
       this.#problems.push(`the nodes did not begin: ${this.#group.said()}`);
       return none;
     }
@@ -145,7 +147,7 @@ class Drill {
     if (isByHand) await this.#letMend();
     else
       for (const step of [...Look, ...Mend])
-        if (!this.#stop.signal.aborted) await this.#follow(step);
+        if (!this.#stop.signal.aborted) await this.#follow(step, Mend.includes(step));
     if (this.#stop.signal.aborted) {
       this.#problems.push('somebody interrupted it');
       return { ...none, toldAfterMs };
@@ -210,7 +212,7 @@ class Drill {
     return null;
   }
 
-  async #follow(step: RunbookStep): Promise<void> {
+  async #follow(step: RunbookStep, isRepair: boolean): Promise<void> {
     if ('byHand' in step) {
       this.#tell(`by hand: ${step.byHand}`);
       // What people mend outside is the fault here.
@@ -219,9 +221,14 @@ class Drill {
     }
     const { command, expected } = step;
     this.#tell(`$ ${command}`);
-    const { output, fault } = await this.#do(command);
+    const { exitCode, output, fault } = await this.#do(command);
     if (fault && !this.#stop.signal.aborted) {
       this.#problems.push(`"${command}" did not end: ${fault}`);
+      return;
+    }
+    // A diagnosis may exit with an error by design. A repair with no expected output has only its exit code to show that it worked.
+    if (isRepair && expected.length === 0 && exitCode !== 0 && !this.#stop.signal.aborted) {
+      this.#problems.push(`"${command}" failed with exit code ${exitCode}: ${output.trim()}`);
       return;
     }
     const missing = expected.filter((line) => !saysSo(output, line));
@@ -281,9 +288,15 @@ class Drill {
     return { PATH: `${this.#folder}:${process.env.PATH}`, NO_COLOR: '1' };
   }
 
-  #do(command: string) {
+  /** On a busy machine a healthy node can miss the liveness check of a command. An operator would repeat the command, so the drill does. */
+  async #do(command: string) {
     const run = { file: 'sh', args: ['-c', `${command} 2>&1`], cwd: this.#folder, env: this.#env };
-    return runProgram({ ...run, timeoutMs: COMMAND_MS, signal: this.#stop.signal });
+    for (let attempt = 1; ; attempt++) {
+      const ran = await runProgram({ ...run, timeoutMs: COMMAND_MS, signal: this.#stop.signal });
+      const isUnheard =
+        ran.exitCode !== 0 && command.startsWith('skein ') && UNRESPONSIVE.test(ran.output);
+      if (!isUnheard || attempt === COMMAND_ATTEMPTS) return ran;
+    }
   }
 
   #start(command: string): Started {

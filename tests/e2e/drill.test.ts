@@ -1,56 +1,32 @@
-/** A runbook is carried out on a cluster that falls ill for it. */
+/** `skein drill` checks its arguments and runbooks before it starts a node. `drill.full.test.ts` executes the runbooks. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect } from 'vitest';
-import { dataDir, skein } from '../support/skein-command.ts';
-import { withNats } from '../support/with-nats.ts';
+import { afterAll, expect, it, vi } from 'vitest';
+import { drillCommand } from '../../cli/drill.ts';
+import { loadRunbook } from '../../cli/runbook.ts';
+import { valueIn } from '../../contracts/index.ts';
+import { dataDir } from '../support/skein-command.ts';
 
 const data = dataDir();
 afterAll(data.remove);
+const withoutLoad = join(data.path, 'without-load.md');
+writeFileSync(withoutLoad, valueIn(loadRunbook('full-disk')).text.replace('--yes &', '--yes'));
 
-const PAGE = `# A node has a damaged journal
-
-Alert: \`n2 does not run: …damaged…\`
-
-## Look
-
-\`\`\`console
-$ skein status
-n2: … the journal is damaged
-$ skein alerts
-a green elephant
-\`\`\`
-
-## Mend
-
-\`\`\`console
-$ skein redeploy --recover-journal
-n2 ready
-\`\`\`
-
-## Practise
-
-\`\`\`console
-$ skein chaos run noop --for 10m --yes &
-$ printf damaged | dd of=.skein/nodes/n2/journal.db-wal bs=1 seek=30000 conv=notrunc
-$ kill -9 $(pgrep -f "$PWD/.skein/nodes/n2")
-\`\`\`
-`;
-
-withNats.it(
-  'people are told, its commands mend the cluster, and what it says wrongly is named',
-  async () => {
-    const file = join(data.path, 'own.md');
-    writeFileSync(file, PAGE);
-    const { code, stdout } = await skein(['drill', file, '--json'], data.path);
-    const [result] = JSON.parse(stdout);
-    expect(result).toEqual({
-      name: 'own',
-      toldAfterMs: expect.any(Number),
-      wellAfterMs: expect.any(Number),
-      problems: ['"skein alerts" does not say: a green elephant'],
-    });
-    expect(code).toBe(1);
-  },
-  240_000,
-);
+it.each([
+  ['no runbook', [], false, { code: 'ARGUMENT_INVALID', details: { found: 'none' } }],
+  ['a runbook and --all', ['full-disk'], true, { details: { found: 'both' } }],
+  [
+    'a misspelt second name',
+    ['partition', 'ful-disk'],
+    false,
+    { details: { expected: 'full-disk' } },
+  ],
+  ['a runbook without a load', [withoutLoad], false, { details: { pointer: '## Practise' } }],
+])('refuses %s', async (_what, names, all, error) => {
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  const code = await drillCommand({ data: data.path, json: true, all }, names);
+  const printed = write.mock.calls.map(([text]) => text).join('');
+  write.mockRestore();
+  expect(JSON.parse(printed)).toMatchObject({ error });
+  expect(code).toBe(2);
+});

@@ -1,0 +1,68 @@
+/** Every shipped runbook is executed by `skein drill NAME` on three real nodes, and a wrong runbook fails its drill. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, it, vi } from 'vitest';
+import { runbookNames } from '../../cli/runbook.ts';
+import { dataDir, skein } from '../support/skein-command.ts';
+import { withNats } from '../support/with-nats.ts';
+
+const data = dataDir();
+afterAll(data.remove);
+// A drill mostly waits for its alert, so two share two cores. More would starve each other's nodes.
+vi.setConfig({ maxConcurrency: 2 });
+const DRILL_MS = 600_000;
+
+const PAGE = `# A node has a damaged journal
+
+Alert: \`n2 does not run: …damaged…\`
+
+## Look
+
+\`\`\`console
+$ skein status
+n2: … the journal is damaged
+$ skein alerts
+a green elephant
+\`\`\`
+
+## Mend
+
+\`\`\`console
+$ skein redeploy --recover-journal
+n2 ready
+$ skein redeploy n9
+\`\`\`
+
+## Practise
+
+\`\`\`console
+$ skein chaos run noop --for 10m --yes &
+$ printf damaged | dd of=.skein/nodes/n2/journal.db-wal bs=1 seek=30000 conv=notrunc
+$ kill -9 $(pgrep -f "$PWD/.skein/nodes/n2")
+\`\`\`
+`;
+
+withNats.describe('skein drill', { concurrent: true, timeout: DRILL_MS }, () => {
+  it.each(runbookNames())('%s passes', async (name) => {
+    const { code, stdout, stderr } = await skein(['drill', name], data.path);
+    expect(code, stdout + stderr).toBe(0);
+    expect(stdout).toMatch(new RegExp(`^${name} +passed +told after .+, well after `, 'm'));
+  });
+
+  it('names wrong output and a failing repair in a runbook of the user', async () => {
+    const file = join(data.path, 'own.md');
+    writeFileSync(file, PAGE);
+    const { code, stdout } = await skein(['drill', file, '--json'], data.path);
+    const [result] = JSON.parse(stdout);
+    expect(result).toEqual({
+      name: 'own',
+      toldAfterMs: expect.any(Number),
+      wellAfterMs: expect.any(Number),
+      problems: [
+        '"skein alerts" does not say: a green elephant',
+        expect.stringContaining('"skein redeploy n9" failed with exit code'),
+      ],
+    });
+    expect(code).toBe(1);
+  });
+});
