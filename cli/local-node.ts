@@ -41,6 +41,11 @@ async function drainAndClose(node: SkeinNode): Promise<void> {
   await node.close();
 }
 
+/** A command that shows no start phases still has to say why its start takes long. */
+const noteMigration: NonNullable<NodeOptions['onPhase']> = ({ name }) => {
+  if (name.startsWith('migration')) printNote(name);
+};
+
 export async function startLocalNode(options: LocalNodeOptions): Promise<Result<SkeinNode>> {
   let node: SkeinNode | undefined;
   const stop = (signal: StopSignal, isAgain: boolean): void => {
@@ -63,7 +68,7 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     isMember = false,
     keepsRules = false,
     log,
-    onPhase,
+    onPhase = noteMigration,
     resumesRuns,
   } = options;
   const told = await nodeOptionsOf(settings);

@@ -30,6 +30,7 @@ export { assertNever, invariant } from './invariant.ts';
 export {
   type AppendReceipt,
   AUDIT_STREAM,
+  DATA_FORMAT,
   type Durability,
   type Journal,
   type JournalEvent,

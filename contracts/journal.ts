@@ -1,6 +1,9 @@
 /** The journal port: an append-only log in streams with gap-free sequences, and the key-value store beside it. */
 import type { Json, Result } from './outcome.ts';
 
+/** The format of the data directories and event bodies that this release writes. docs/upgrading.md lists all formats. */
+export const DATA_FORMAT = 2;
+
 /** How sure a write is: lost with the process, copied to peers, or on the disk. */
 export type Durability = 'memory' | 'replicated' | 'fsynced';
 
@@ -18,6 +21,8 @@ export interface RecordedEvent extends JournalEvent {
   /** Within the stream, from 1, without gaps. */
   readonly streamSequence: number;
   readonly atMs: number;
+  /** The data format in which the body was written. Events from before formats were recorded have none. */
+  readonly format?: number;
   /** SHA-256, hex, over the hash before it and this event's canonical bytes. */
   readonly hash: string;
 }

@@ -1,5 +1,5 @@
 /** Errors of journals, and of the state and the leases that nodes share. */
-import { badInput, journal, missing, outrun, row, undelivered } from './error-row.ts';
+import { badInput, journal, missing, outrun, row, runFault, undelivered } from './error-row.ts';
 
 export const STATE_ERRORS = {
   JOURNAL_CORRUPT: journal<{ file: string; sequence: number; reason: string }>(
@@ -17,8 +17,13 @@ export const STATE_ERRORS = {
   ),
   DATA_TOO_NEW: badInput<{ file: string; format: number; known: number }>(
     (d) =>
-      `${d.file} is whole, and written by a later release of Skein: its format is ${d.format}, and this release reads up to ${d.known}`,
-    'Start that release again. To stay with this one go on from a `skein backup` that was made before the other came.',
+      `${d.file} was written by a newer release of Skein: its format is ${d.format}, and this release reads formats up to ${d.known}`,
+    'The data was not changed. Use the newer release, or restore a `skein backup` from before the upgrade.',
+  ),
+  RUN_HISTORY_INCOMPLETE: runFault<{ runId: string; format: number; lacks: string }>(
+    (d) =>
+      `run ${d.runId} was recorded in data format ${d.format}, which did not store its ${d.lacks}`,
+    'Such a run can be inspected, but not resumed, retried, forked, replayed, exported or given a receipt. Check what it has done with `skein runs ID`, then start a new run.',
   ),
   JOURNAL_CONFLICT: outrun<{ stream: string; expected: number; current: number }>(
     (d) => `${d.stream} is at sequence ${d.current}, the writer expected ${d.expected}`,

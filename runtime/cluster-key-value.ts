@@ -1,6 +1,7 @@
 /** What skills remember in a cluster: all its nodes have it together, so that a run may go on wherever it likes. */
 import { type Clock, type KeyValue, type Log, success } from '../contracts/index.ts';
 import { SharedKeyValue } from '../store/index.ts';
+import { withAdoptedSpaces } from './data-format/format-1/folder-values.ts';
 import type { Cluster } from './open-cluster.ts';
 import type { Stores } from './stores.ts';
 
@@ -17,12 +18,20 @@ export function keyValueOfCluster(
     const state = await cluster.openState('values', log);
     if (!state.ok || !own.moveTo) return state;
     const values = new SharedKeyValue({ clock, openState: async () => success(state.value) });
-    const moved = await own.moveTo(values, SKILL_SPACES);
+    const moved = await own.moveTo(values, SKILL_SPACES, ({ space, key }) =>
+      log.warn(
+        'the cluster has another value for a key; the value of this node stays in its kv.db',
+        {
+          space: `displaced/${space}`,
+          key,
+        },
+      ),
+    );
     if (moved.ok && moved.value > 0)
       log.info('what skills remembered here is now known to the cluster', { keys: moved.value });
     if (moved.ok) return state;
     await state.value.close();
     return moved;
   };
-  return new SharedKeyValue({ clock, openState });
+  return withAdoptedSpaces(new SharedKeyValue({ clock, openState }));
 }

@@ -16,6 +16,8 @@ import {
   success,
 } from '../contracts/index.ts';
 import { writeFileDurably } from '../store/index.ts';
+import { format1NodesIn } from './data-format/format-1/layout.ts';
+import { refuseNewerData } from './data-format/marker.ts';
 import { makeDataDir } from './make-data-dir.ts';
 import { settingFields } from './settings.ts';
 
@@ -55,15 +57,17 @@ export const lastingOf = (settings: Settings): Settings => ({
   ...settingsOf({ schedules: settings.schedules }, 'node'),
 });
 
-/** Undefined: nothing was ever started there. Failure: CONFIG_INVALID, FILE_UNREADABLE. */
+/** Undefined: nothing was ever started there. Failures: CONFIG_INVALID, DATA_TOO_NEW, FILE_UNREADABLE. */
 export function readLastStart(dataDir: string): Result<LastStart | undefined> {
+  const accepted = refuseNewerData(dataDir);
+  if (!accepted.ok) return accepted;
   const file = join(dataDir, LAST_START_FILE);
   let text: string;
   try {
     text = fs.readFileSync(file, 'utf8');
   } catch (thrown) {
     const { code } = thrown as { readonly code?: string };
-    if (code === 'ENOENT' || code === 'ENOTDIR') return success(undefined);
+    if (code === 'ENOENT' || code === 'ENOTDIR') return success(format1Group(dataDir));
     return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
   }
   try {
@@ -73,6 +77,12 @@ export function readLastStart(dataDir: string): Result<LastStart | undefined> {
   } catch {
     return failure('CONFIG_INVALID', { file, found: 'no JSON', expected: 'what `skein up` wrote' });
   }
+}
+
+/** Format 1 had no `last-start.json`. If a single node has also run in such a directory, the flags of the next start decide. */
+function format1Group(dataDir: string): LastStart | undefined {
+  const nodes = format1NodesIn(dataDir);
+  return nodes.length > 0 && !fs.existsSync(join(dataDir, 'journal.db')) ? { nodes } : undefined;
 }
 
 /** Failure: FILE_UNWRITABLE. */

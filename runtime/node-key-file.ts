@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import { failure, type Random, type Result, reasonOf, success } from '../contracts/index.ts';
 import { writeFileDurably } from '../store/index.ts';
 import { newSeed } from '../transport/index.ts';
+import { refuseNewerData } from './data-format/marker.ts';
 import { makeDataDir } from './make-data-dir.ts';
 
 export interface NodeSecret {
@@ -49,8 +50,10 @@ function write(file: string, secret: NodeSecret): Result<NodeSecret> {
   }
 }
 
-/** Reads the key without beginning a life; undefined: there is none. Failure: NODE_KEY_UNUSABLE. */
+/** Reads the key without beginning a life; undefined: there is none. Failures: DATA_TOO_NEW, NODE_KEY_UNUSABLE. */
 export function inspectNodeKey(dataDir: string, name = KEY_FILE): Result<NodeSecret | undefined> {
+  const accepted = refuseNewerData(dataDir);
+  if (!accepted.ok) return accepted;
   const file = join(dataDir, name);
   try {
     const found = read(file);

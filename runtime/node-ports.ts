@@ -29,7 +29,11 @@ import { openStores, type Stores } from './stores.ts';
 export interface NodePorts extends Ports {
   /** Begins the next life of the node. */
   readonly openKey: (dataDir: string | 'memory') => Result<NodeSecret & { readonly key: NodeKey }>;
-  readonly openStores: (dataDir: string | 'memory', recovers: boolean) => Promise<Result<Stores>>;
+  readonly openStores: (
+    dataDir: string | 'memory',
+    recovers: boolean,
+    onProgress?: (line: string) => void,
+  ) => Promise<Result<Stores>>;
   readonly openRegistry: typeof openRegistry;
   readonly openCluster: typeof openCluster;
   /** Each kind of thread by its main module. */
@@ -63,7 +67,8 @@ export const realNode: NodePorts = {
       ? { ok: true, value: { ...secret.value, key: nodeKeyOf(secret.value.seed) } }
       : secret;
   },
-  openStores: (dataDir, recovers) => openStores(dataDir, realPorts, recovers),
+  openStores: (dataDir, recovers, onProgress) =>
+    openStores(dataDir, realPorts, recovers, onProgress),
   openRegistry,
   openCluster,
   threads: realThreads,

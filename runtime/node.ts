@@ -118,7 +118,7 @@ export async function startNode(
     return failure;
   };
   const { dataDir, recoverJournal = false } = options;
-  const stores = await ports.openStores(dataDir, recoverJournal);
+  const stores = await ports.openStores(dataDir, recoverJournal, phase);
   if (!stores.ok) return stores;
   opened.push(() => closeStores(stores.value));
   const { journal, recovered } = stores.value;

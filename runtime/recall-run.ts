@@ -34,8 +34,21 @@ export interface Recalled {
   readonly context: TraceContext | undefined;
 }
 
-/** A run as its journal has it. Undefined: it is over. Failures: those of the journal. */
+/** A run as its journal has it. Undefined: it is over. Failures: RUN_HISTORY_INCOMPLETE, and those of the journal. */
 export async function recallRun(
+  runId: RunId,
+  journal: JournalReading,
+  isOver = false,
+): Promise<Result<Recalled | undefined>> {
+  const recalled = await recallForReport(runId, journal, isOver);
+  const imported = recalled.ok ? recalled.value?.past.record.started.imported : undefined;
+  if (!imported) return recalled;
+  const lacks = 'plan, input or step outputs';
+  return failure('RUN_HISTORY_INCOMPLETE', { runId, format: imported.format, lacks });
+}
+
+/** Like `recallRun`, but also returns an imported run, whose definition is only an outline. */
+export async function recallForReport(
   runId: RunId,
   journal: JournalReading,
   isOver = false,

@@ -88,7 +88,7 @@ const SCHEMA = `
   CREATE TABLE runs (
     run TEXT PRIMARY KEY, correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL,
-    heard INTEGER NOT NULL DEFAULT 0
+    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0
   ) STRICT;
   CREATE INDEX newest ON runs (started);
   CREATE INDEX unfinished ON runs (state) WHERE state IN ('running', 'waiting', 'paused');
@@ -100,7 +100,7 @@ const SCHEMA = `
   CREATE INDEX large ON spoken (run) WHERE large;
   CREATE INDEX speakers ON spoken (run);
   CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
-const VIEW = { schema: SCHEMA, version: 8 };
+const VIEW = { schema: SCHEMA, version: 9 };
 
 const SUMMARY = `run AS runId, plan, correlation AS correlationId, tenant, node, started AS startedAtMs, state, code, elapsed AS elapsedMs, changed AS changedAtMs`;
 const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
@@ -217,14 +217,14 @@ export class RunIndex {
     );
   }
 
-  /** Runs that have been over for longer than they are kept, oldest first. */
+  /** Runs that have been over for longer than they are kept, oldest first. For an imported run that time starts at the migration. */
   async expired(
     { succeededMs, failedMs }: Keeping,
     nowMs: number,
     limit: number,
   ): Promise<Result<readonly Pick<RunSummary, 'runId' | 'correlationId'>[]>> {
-    const select = `SELECT run AS runId, correlation AS correlationId FROM runs WHERE (state IN ('succeeded', '${MOVED}') AND changed < ?1)
-      OR (state = 'failed' AND changed < ?2) ORDER BY changed LIMIT ?3`;
+    const select = `SELECT run AS runId, correlation AS correlationId FROM runs WHERE (state IN ('succeeded', '${MOVED}') AND changed < ?1 AND imported < ?1)
+      OR (state = 'failed' AND changed < ?2 AND imported < ?2) ORDER BY changed LIMIT ?3`;
     return this.#ask(
       () => this.#sql(select).all(nowMs - succeededMs, nowMs - failedMs, limit) as never,
     );
@@ -402,9 +402,10 @@ export class RunIndex {
           JSON.stringify(Object.entries(labels).map((pair) => pair.join('='))),
           atMs,
           atMs,
+          event.imported?.atMs ?? 0,
         ] as const;
         this.#sql(
-          `INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?, ?, ?, ?, ?, 'running', NULL, NULL, NULL, ?, 0)`,
+          `INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?, ?, ?, ?, ?, 'running', NULL, NULL, NULL, ?, 0, ?)`,
         ).run(...row);
         return;
       }

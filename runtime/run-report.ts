@@ -20,7 +20,7 @@ import {
   whyFailed,
 } from '../contracts/index.ts';
 import { type JournalReading, loadValue, type StoredValue } from '../store/index.ts';
-import { type Recalled, recallRun } from './recall-run.ts';
+import { type Recalled, recallForReport } from './recall-run.ts';
 import { CallInputs } from './recording.ts';
 import type { RunIndex, RunSummary } from './run-index.ts';
 
@@ -134,7 +134,7 @@ async function reportOf(
   const key = `${run.runId} ${run.changedAtMs}`;
   const before = known.get(key);
   if (before) return success(before);
-  const recalled = await recallRun(run.runId, journal, true);
+  const recalled = await recallForReport(run.runId, journal, true);
   if (!recalled.ok) return recalled;
   if (!recalled.value) return failure('RUN_NOT_FOUND', { runId: run.runId });
   const { definition, past } = recalled.value;
@@ -231,6 +231,7 @@ async function failedIn(
   const { item = null } = outcome;
   const step = inputs.steps.find(({ id }) => id === outcome.step);
   if (!step) return null;
+  if (past.record.started.imported) return { step: step.id, item, skill: step.skill, input: null };
   const given = await inputs.of(step, item ?? 0);
   const { skill: wanted, input } = given.ok ? given.value : { skill: step.skill, input: null };
   return { step: step.id, item, skill: versionOf(wanted, definition), input };

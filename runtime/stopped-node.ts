@@ -4,6 +4,8 @@ import { type Result, success, type Timers } from '../contracts/index.ts';
 import { realClock } from '../host/index.ts';
 import { ContentStore, type JournalReading, openStoppedJournal } from '../store/index.ts';
 import { type SpanRecord, silentLog } from '../telemetry/index.ts';
+import { refuseNewerData } from './data-format/marker.ts';
+import { upcasting } from './data-format/upcast.ts';
 import { readLastStart } from './last-start.ts';
 import { answerFromJournal, type JournalQuery } from './query.ts';
 import { RunIndex, type RunSummary } from './run-index.ts';
@@ -14,6 +16,8 @@ export async function askStoppedNode(
   query: JournalQuery,
   timers: Timers,
 ): Promise<Result<unknown>> {
+  const accepted = refuseNewerData(dataDir);
+  if (!accepted.ok) return accepted;
   const opened = await openStoppedJournal(join(dataDir, 'journal.db'), timers);
   if (!opened.ok) return opened;
   const last = readLastStart(dataDir);
@@ -22,7 +26,7 @@ export async function askStoppedNode(
     address === undefined
       ? undefined
       : new ContentStore(address, { timers, log: silentLog(realClock) });
-  const journal = { ...(opened.value ?? NOTHING), store };
+  const journal = { ...upcasting(opened.value ?? NOTHING, dataDir), store };
   const runs = new RunIndex(journal, timers);
   try {
     // What is written down as running is interrupted there.

@@ -19,6 +19,9 @@ import {
   openSqliteKeyValue,
   type SqliteKeyValue,
 } from '../store/index.ts';
+import { withAdoptedSpaces } from './data-format/format-1/folder-values.ts';
+import { prepareDataDir } from './data-format/migrate.ts';
+import { upcasting } from './data-format/upcast.ts';
 import { watchJournal } from './journal-health.ts';
 import { makeDataDir } from './make-data-dir.ts';
 
@@ -34,11 +37,14 @@ export interface Stores {
   readonly recovered: readonly string[];
 }
 
+/** Migrates the directory first when its format is older, and reports that to `onProgress`. */
 export async function openStores(
   dataDir: string | 'memory',
-  { clock, timers }: Ports,
+  ports: Ports,
   recover: boolean,
+  onProgress?: (line: string) => void,
 ): Promise<Result<Stores>> {
+  const { clock, timers } = ports;
   if (dataDir === 'memory') {
     return success({
       journal: memoryJournal({ clock }),
@@ -47,6 +53,8 @@ export async function openStores(
       recovered: [],
     });
   }
+  const prepared = await prepareDataDir(dataDir, { ports, recovers: recover, onProgress });
+  if (!prepared.ok) return prepared;
   try {
     makeDataDir(dataDir);
   } catch (thrown) {
@@ -76,10 +84,13 @@ export async function openStores(
       ({ sequence, reason, setAside }) =>
         `${reason} (sequence ${sequence}); set aside as ${setAside}`,
     );
-  const { journal: watched, problem } = watchJournal(journal.value, { clock, timers });
+  const { journal: watched, problem } = watchJournal(upcasting(journal.value, dataDir), {
+    clock,
+    timers,
+  });
   return success({
     journal: watched,
-    keyValue: keyValue.value,
+    keyValue: { ...withAdoptedSpaces(keyValue.value), moveTo: keyValue.value.moveTo },
     // What is written to a file without a name nobody ever reads.
     journalProblem: () => problem() ?? (fs.existsSync(file) ? undefined : `${file} was removed`),
     recovered,

@@ -13,6 +13,7 @@ import {
 } from '../transport/index.ts';
 import { ClusterMembers } from './cluster-members.ts';
 import { type ClusterPlace, keepPlace, PLACE_FILE, placeOf, readPlace } from './cluster-state.ts';
+import { migrateClusterState } from './data-format/migrate-cluster.ts';
 import { ALL_MEMBERS, type Invitation, OWN_LIST, readInvitation, ticketOf } from './invitation.ts';
 import { nodeDirsIn } from './last-start.ts';
 import { ownServer } from './operator/own-nats.ts';
@@ -116,6 +117,17 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
     // Else the next start, without the invitation, would begin a cluster of the same name.
     if (!before.value) for (const file of made) fs.rmSync(join(dataDir, file), { force: true });
     return entered;
+  }
+  const migrated = await migrateClusterState({
+    dataDir,
+    cluster,
+    access: { ...access, keySeed },
+    replicas,
+    log,
+  });
+  if (!migrated.ok) {
+    await close();
+    return migrated;
   }
   return success({ cluster, access, server: server.value, members, close });
 }

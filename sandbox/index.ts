@@ -68,6 +68,7 @@ export {
   haltedError,
   isSame,
   mergeRecords,
+  namesNode,
   orderOver,
   standingIn,
   withRecord,

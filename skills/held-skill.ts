@@ -7,6 +7,7 @@ export interface Publication extends Pick<SignedPackage, 'sbom' | 'signatures'> 
   readonly yanked?: string;
 }
 
+/** A package in a registry, with its origin. */
 export interface HeldSkill {
   readonly skill: SkillPackage;
   /** It comes with Skein. */

@@ -3,6 +3,7 @@ export { loadBuiltIns } from './built-ins.ts';
 export { declaredExports, globalsIn } from './bundle.ts';
 export { SkillCatalog } from './catalog.ts';
 export { type Comparison, compareVersions, type Sample } from './fitness.ts';
+export { type HeldSkill, merged } from './held-skill.ts';
 export { ImportBoundary } from './import-boundary.ts';
 export { type Generation, Lineages, type Promotion, PromotionSchema } from './lineage.ts';
 export {

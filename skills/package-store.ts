@@ -6,8 +6,16 @@
 import { existsSync } from 'node:fs';
 import { open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { checker, failure, type Result, reasonOf, success } from '../contracts/index.ts';
-import { checkManifest } from '../contracts/schemas.ts';
+import Type from 'typebox';
+import {
+  checker,
+  failure,
+  type Result,
+  reasonOf,
+  type SkillManifest,
+  success,
+} from '../contracts/index.ts';
+import { VersionSchema } from '../contracts/schemas.ts';
 import { makeFolder } from '../host/index.ts';
 import type { HeldSkill } from './held-skill.ts';
 import { Lineages } from './lineage.ts';
@@ -55,6 +63,11 @@ const fileName = ({ skill: { manifest } }: HeldSkill): string =>
   `${manifest.name}@${manifest.version}.json`;
 
 const checkPublication = checker(PublicationSchema);
+/**
+ * A manifest was checked in full when it was stored, and the content hash shows that it has not changed. The rules for new manifests
+ * get stricter over time, and must not lock a node out of its own registry.
+ */
+const checkStoredManifest = checker(Type.Object({ name: Type.String(), version: VersionSchema }));
 
 /** Packages as files in a folder, which the nodes of a group have together. */
 export function folderPackageStore(folder: string): PackageStore {
@@ -136,9 +149,9 @@ async function loadFile(file: string): Promise<Result<HeldSkill>> {
   } catch (thrown) {
     return damaged(reasonOf(thrown));
   }
-  const manifest = checkManifest(stored?.manifest);
+  const manifest = checkStoredManifest(stored?.manifest);
   if (!manifest.ok || typeof stored?.source !== 'string') return damaged('it holds no package');
-  const skill = packageOf(manifest.value, stored.source);
+  const skill = packageOf(manifest.value as SkillManifest, stored.source);
   if (skill.contentHash !== stored.contentHash)
     return damaged('its content does not have the hash that was stored with it');
   if (stored.published === undefined) return success({ skill, isBuiltIn: false, isAdded: true });

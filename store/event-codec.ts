@@ -1,8 +1,8 @@
 /**
  * An event as text and back. The text is the canonical JSON (RFC 8785) of
- * `{ atMs, body, sequence, stream, streamSequence, type }`: what is hashed is what is stored, byte for byte.
+ * `{ atMs, body, format, sequence, stream, streamSequence, type }`: what is hashed is what is stored, byte for byte.
  */
-import type { Json, RecordedEvent } from '../contracts/index.ts';
+import { DATA_FORMAT, type RecordedEvent } from '../contracts/index.ts';
 
 /** An event that passed its limits: type and body are canonical JSON already, place and time are not known yet. */
 export interface EncodedEvent {
@@ -20,14 +20,14 @@ export interface EventPlace {
 /** Keys stand in canonical order; a stream name needs no escape, since its pattern has no character that would. */
 export function eventText({ typeText, bodyText }: EncodedEvent, place: EventPlace): string {
   const { atMs, sequence, stream, streamSequence } = place;
-  return `{"atMs":${atMs},"body":${bodyText},"sequence":${sequence},"stream":"${stream}","streamSequence":${streamSequence},"type":${typeText}}`;
+  return `{"atMs":${atMs},"body":${bodyText},"format":${DATA_FORMAT},"sequence":${sequence},"stream":"${stream}","streamSequence":${streamSequence},"type":${typeText}}`;
 }
 
 /** Only for a text whose hash has been verified: then it is what `eventText` wrote, and no field needs a check. */
 export function recordedEvent(text: string, hash: string): RecordedEvent {
-  const event = JSON.parse(text) as EventPlace & { readonly type: string; readonly body: Json };
-  const { sequence, stream, streamSequence, atMs, type, body } = event;
-  return { sequence, stream, streamSequence, atMs, type, body, hash };
+  const event = JSON.parse(text) as Omit<RecordedEvent, 'hash'>;
+  const { sequence, stream, streamSequence, atMs, type, body, format } = event;
+  return { sequence, stream, streamSequence, atMs, type, body, format, hash };
 }
 
 /** Stands in the place of events that were forgotten, from this sequence to that of its row, whose hash it leaves as it was. */

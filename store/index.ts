@@ -14,11 +14,12 @@ export {
 } from './content/contents.ts';
 export { MovedValues } from './content/moved-values.ts';
 export { copyDatabase } from './copy-database.ts';
-export { writeFileDurably } from './database-file.ts';
+export { syncFolder, writeFileDurably } from './database-file.ts';
 export type { JournalReading } from './durable-journal.ts';
 export { durableJournal } from './durable-journal.ts';
 export { forgottenText } from './event-codec.ts';
 export type { EventStore } from './event-store.ts';
+export { tryLock } from './file-lock.ts';
 export type { ChainHead } from './hash-chain.ts';
 export { GENESIS } from './hash-chain.ts';
 export { headRecord, parseHeadRecord } from './head-file.ts';
@@ -28,12 +29,14 @@ export {
   inspectKeyValue,
   inspectState,
   isInUse,
+  journalOrigin,
 } from './inspect.ts';
 export { openJetStreamObjects } from './jetstream-objects.ts';
 export { type JetStreamProbed, probeJetStream } from './jetstream-probe.ts';
 export { type JetStreamStateOptions, openJetStreamState } from './jetstream-state.ts';
 export type { Judgement } from './judgement.ts';
 export { judge } from './judgement.ts';
+export { readKeyValueFile, type StoredKeyValue } from './key-value-file.ts';
 export { disputeIdOf, type Entry } from './ledger/books.ts';
 export {
   type Checkpoint,
@@ -81,4 +84,10 @@ export { openSqliteState } from './sqlite-state.ts';
 export type { BucketWrite } from './state-bucket.ts';
 export { changeOf, StateBucket } from './state-bucket.ts';
 export { openStoppedJournal } from './stopped-journal.ts';
+export {
+  readStreamExport,
+  type StreamExport,
+  type StreamExports,
+  streamExports,
+} from './stream-export.ts';
 export { openView } from './view-file.ts';

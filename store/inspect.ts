@@ -1,12 +1,13 @@
 /** Judges a journal, a key-value store or the state of actors where it lies, without opening it for writing: nothing is made, moved or locked. */
 import fs from 'node:fs';
+import type { DatabaseSync } from 'node:sqlite';
 import { failure, type Result, success, type Timers } from '../contracts/index.ts';
 import type { Damage } from './chain-verifier.ts';
-import { openUntouched } from './database-file.ts';
+import { openUntouched, refuseLater } from './database-file.ts';
 import { readHeadFile } from './head-file.ts';
-import { judgeJournal } from './journal-file.ts';
+import { isFirst, JOURNAL_SHAPE, judgeJournal } from './journal-file.ts';
 import { judgeKeyValue } from './key-value-file.ts';
-import { isBusy, notOpened } from './sqlite-errors.ts';
+import { isBusy, notOpened, speaksOfContent } from './sqlite-errors.ts';
 import { readStateFile } from './state-file.ts';
 
 /** `missing`: there is none yet. `in use`: a process writes it. */
@@ -55,6 +56,34 @@ export async function isInUse(file: string): Promise<boolean> {
     return { kind: 'sound' };
   });
   return seen.ok && seen.value.kind === 'in use';
+}
+
+/**
+ * Whether a journal was created in data format 1. Its table version does not tell, because the first release of format 2 upgraded the
+ * tables before it failed on the events. Failures: DATA_TOO_NEW, JOURNAL_UNAVAILABLE.
+ */
+export async function journalOrigin(
+  file: string,
+): Promise<Result<'format 1' | 'later' | 'in use'>> {
+  let isOld = false;
+  const seen = await inspect(file, async () => {
+    try {
+      using database = openUntouched(file);
+      refuseLater(database, JOURNAL_SHAPE);
+      isOld = isFirst(database) || isFirstRunWithoutTenant(database);
+    } catch (thrown) {
+      // Whoever opens the journal reports its damage.
+      if (!speaksOfContent(thrown)) throw thrown;
+    }
+    return { kind: 'sound' };
+  });
+  if (!seen.ok) return seen;
+  return success(seen.value.kind === 'in use' ? 'in use' : isOld ? 'format 1' : 'later');
+}
+
+function isFirstRunWithoutTenant(database: DatabaseSync): boolean {
+  const select = `SELECT event ->> '$.body.tenant' AS tenant FROM events WHERE event GLOB '*"type":"run.started"}' LIMIT 1`;
+  return database.prepare(select).get()?.tenant === null;
 }
 
 const GONE: Damage = { sequence: 1, reason: 'the database file is missing' };

@@ -34,7 +34,7 @@ export const JOURNAL_SHAPE: DatabaseShape = {
   tables: { ...FIRST_SHAPE.tables, ...PLACES_TABLES },
 };
 
-const isFirst = (database: DatabaseSync): boolean =>
+export const isFirst = (database: DatabaseSync): boolean =>
   database.prepare('PRAGMA user_version').get()?.user_version === FIRST_SHAPE.version;
 
 /** Gives a journal of an earlier version what it lacks. @throws what SQLite threw */

@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import fs from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
-import { reasonOf } from '../contracts/index.ts';
+import { type Json, reasonOf } from '../contracts/index.ts';
 import type { Damage } from './chain-verifier.ts';
 import {
   createDatabase,
@@ -16,6 +16,7 @@ import {
   refuseLater,
   structuralDefect,
   syncFolder,
+  writerOf,
 } from './database-file.ts';
 import { type KeyPlace, NEW_SPACE, type SpaceFacts, type StoredEntry } from './key-value-rules.ts';
 import { newFileOf, type Recovered, removeUnfinished, replaceDamaged } from './set-aside.ts';
@@ -133,6 +134,23 @@ export function createIfMissing(file: string): Damage | undefined {
   fs.renameSync(newFileOf(file), file);
   syncFolder(file);
   return undefined;
+}
+
+/** A key that exists, as its file has it. */
+export interface StoredKeyValue extends KeyPlace {
+  readonly value: Json;
+  readonly revision: number;
+}
+
+/** Reads all keys of a store that is closed, or that this process has open. @throws what SQLite threw, and for a damaged entry */
+export function readKeyValueFile(file: string): readonly StoredKeyValue[] {
+  const writer = writerOf(file);
+  using reader = writer ? undefined : openUntouched(file);
+  return [...entriesOf(writer ?? (reader as DatabaseSync))].flatMap(({ place, entry }) => {
+    if (!entry) throw new Error(`${file}: the entry ${place.space}/${place.key} is damaged`);
+    const { text, revision } = entry;
+    return text === undefined ? [] : { ...place, value: JSON.parse(text) as Json, revision };
+  });
 }
 
 /** Under its provisional name. */

@@ -4,6 +4,7 @@
  * read. There is no chain: an older copy of a row, put back whole, is not noticed.
  */
 import type { DatabaseSync } from 'node:sqlite';
+import { isDeepStrictEqual } from 'node:util';
 import {
   type Clock,
   failure,
@@ -60,7 +61,11 @@ export interface SqliteKeyValue extends KeyValue {
   /** There when opening met damage; `sequence` counts entries in key order. */
   readonly recovered?: Recovered;
   /** Gives another store what stands in spaces that begin with `prefix`, unless it has such a key, and forgets it here. @returns how many keys */
-  readonly moveTo: (other: KeyValue, prefix: string) => Promise<Result<number>>;
+  readonly moveTo: (
+    other: KeyValue,
+    prefix: string,
+    onDisplaced?: (place: KeyPlace) => void,
+  ) => Promise<Result<number>>;
 }
 
 /** Failures: JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE (unreadable, or another process has it). Never rejects. */
@@ -167,7 +172,8 @@ function storeOver(
       await commits.close();
       if (database.isOpen) database.close();
     },
-    moveTo: (other, prefix) => moveAll({ store, rows, clock }, other, prefix),
+    moveTo: (other, prefix, onDisplaced) =>
+      moveAll({ store, rows, clock }, other, prefix, onDisplaced),
   };
   return store;
 }
@@ -176,6 +182,7 @@ async function moveAll(
   { store, rows, clock }: { store: KeyValue; rows: Rows; clock: Clock },
   other: KeyValue,
   prefix: string,
+  onDisplaced: (place: KeyPlace) => void = () => undefined,
 ): Promise<Result<number>> {
   let moved = 0;
   for (let found = rows.some(prefix); found.length > 0; found = rows.some(prefix)) {
@@ -185,7 +192,11 @@ async function moveAll(
       const options = { expectedRevision: 0, ...(leftMs !== undefined && { expiresInMs: leftMs }) };
       if (leftMs === undefined || leftMs > 0) {
         const given = await other.put(space, key, JSON.parse(text), options);
-        if (!given.ok && given.error.code !== 'JOURNAL_CONFLICT') return given;
+        // Another node has written the key. This node's value is not in use any more, but it is not destroyed.
+        const isTaken = !given.ok && given.error.code === 'JOURNAL_CONFLICT';
+        const kept = isTaken ? await keepDisplaced({ space, key }, text, store, other) : given;
+        if (!kept.ok) return kept;
+        if (kept.value === 'displaced') onDisplaced({ space, key });
       }
       const removed = await store.delete(space, key);
       if (!removed.ok) return removed;
@@ -193,6 +204,21 @@ async function moveAll(
     }
   }
   return success(moved);
+}
+
+/** Keeps a value that differs from the other store's under `displaced/SPACE`. */
+async function keepDisplaced(
+  { space, key }: KeyPlace,
+  text: string,
+  store: KeyValue,
+  other: KeyValue,
+): Promise<Result<'displaced' | 'equal'>> {
+  const theirs = await other.get(space, key);
+  if (!theirs.ok) return theirs;
+  const value = JSON.parse(text) as Json;
+  if (isDeepStrictEqual(theirs.value?.value, value)) return success('equal');
+  const kept = await store.put(`displaced/${space}`, key, value);
+  return kept.ok ? success('displaced') : kept;
 }
 
 /** How a decided write is stored, and how a new key takes the place of those that have expired. */

@@ -51,6 +51,11 @@ export interface RunStarted {
   readonly parentSpanId?: string;
   /** What was done there before a step is taken over from it. */
   readonly forkOf?: { readonly run: RunId; readonly from: string; readonly by: string };
+  /**
+   * The run was recorded in a data format without plan, input, step outputs and `attempt.started` events, so it can only be inspected.
+   * `definition` then has just the outline of its steps. Its retention period starts at `atMs`, the time of the migration.
+   */
+  readonly imported?: { readonly format: number; readonly atMs: number };
 }
 
 /** What has happened in the run of a peer, as far as it says. */

@@ -172,6 +172,7 @@ function keepTime(record: RunRecord, { type }: RunEvent, atMs: number): void {
 /** Takes one event into the record. */
 export function take(record: RunRecord, event: RunEvent, atMs: number): void {
   keepTime(record, event, atMs);
+  if (record.started.imported) startImportedAttempt(record, event);
   switch (event.type) {
     case 'step.started': {
       const { step, calls } = event;
@@ -236,6 +237,13 @@ export function take(record: RunRecord, event: RunEvent, atMs: number): void {
     default:
       return takeTurn(record, event, atMs);
   }
+}
+
+/** An imported run records only the end of each attempt. */
+function startImportedAttempt(record: RunRecord, event: RunEvent): void {
+  if (event.type !== 'attempt.succeeded' && event.type !== 'attempt.failed') return;
+  spend(record, event.step, { attempts: 1, usage: NO_USAGE });
+  change(record, event, { attempt: event.attempt });
 }
 
 /** What happens to steps, and to the run as a whole. */

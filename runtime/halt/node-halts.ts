@@ -28,11 +28,12 @@ import {
   KillSwitch,
   LEASE,
   NOTHING_STOPPED,
+  namesNode,
   type Stopped,
   unreadOrder,
 } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import { keyText, type NodeKey } from '../../transport/index.ts';
+import { keyText, type NodeKey, nodeIdOf } from '../../transport/index.ts';
 import { auditTo } from '../audit.ts';
 import type { NodeCluster } from '../node-cluster.ts';
 import type { NodeOptions } from '../node-options.ts';
@@ -199,9 +200,13 @@ export class NodeHalts implements HaltControl {
     const members = place?.members().map(({ node }) => node) ?? [];
     // Of those who were put out nobody waits for a receipt.
     const dead = place?.dead().filter((node) => cluster?.operatorOf(node)) ?? [];
-    const named = record.order?.scope.kind === 'node' ? [record.order.scope.name as NodeId] : [];
+    const known = [self, ...members, ...dead];
+    const { scope } = record.order ?? {};
+    const isElsewhere =
+      scope?.kind === 'node' && !known.some((node) => namesNode(scope.name, node));
+    const named = isElsewhere ? [scope.name as NodeId] : [];
     const isLocal = record.order?.reach === 'local';
-    const nodes = isLocal ? [self] : [...new Set([self, ...members, ...dead, ...named])];
+    const nodes = isLocal ? [self] : [...new Set([...known, ...named])];
     const trusts = this.#trusts;
     const collecting = { system, killSwitch: this.#killSwitch, ...ports, timeoutMs, trusts };
     const confirmations = await collectReceipts(record, nodes, collecting);
@@ -210,8 +215,11 @@ export class NodeHalts implements HaltControl {
 
   readonly #trusts = (key: string, node: string): boolean => {
     const { key: own, cluster } = this.#parts;
-    if (node === own.id) return keyText(own.publicKey) === key;
-    return cluster?.book.accepts(node as NodeId, Buffer.from(key, 'base64url')) ?? false;
+    const publicKey = Buffer.from(key, 'base64url');
+    // An order of data format 1 is signed under the short form of the node's ID.
+    const signer = namesNode(node, nodeIdOf(publicKey)) ? nodeIdOf(publicKey) : (node as NodeId);
+    if (signer === own.id) return keyText(own.publicKey) === key;
+    return cluster?.book.accepts(signer, publicKey) ?? false;
   };
 
   /** Ends what may not run, on the main thread and on all others. */

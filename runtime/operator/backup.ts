@@ -8,6 +8,7 @@ import { join, relative } from 'node:path';
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { makeFolder, pidIn, whilePaused } from '../../host/index.ts';
 import { copyDatabase } from '../../store/index.ts';
+import { refuseNewerData } from '../data-format/marker.ts';
 
 /** What came of it. */
 export interface BackedUp {
@@ -23,7 +24,7 @@ export interface NodeBackup {
 
 /** What is made anew, speaks of processes, or stands beside a database. */
 const LEFT_OUT =
-  /^(nodes|logs|reports|(runs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
+  /^(nodes|logs|reports|migration\.lock|(runs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
 const DATABASE = /\.db$/;
 
 /** `folder` must not be there, and is not when it fails. Failures: FILE_UNWRITABLE, and those of the nodes. */
@@ -32,6 +33,9 @@ export async function backUp(
   folder: string,
   nodes: readonly NodeBackup[] = [],
 ): Promise<Result<BackedUp>> {
+  // A newer format may have files that this release would copy wrongly, or leave out.
+  const accepted = refuseNewerData(dataDir);
+  if (!accepted.ok) return accepted;
   if (!relative(dataDir, folder).startsWith('..'))
     return unwritable(folder, 'it is inside the folder that is to be copied');
   try {

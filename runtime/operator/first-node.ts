@@ -1,8 +1,9 @@
 /** A directory that one node had to itself becomes that of a group. */
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
+import { DATA_FORMAT, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { readPlace } from '../cluster-state.ts';
+import { writeMarker } from '../data-format/marker.ts';
 import { readLastStart } from '../last-start.ts';
 import { makeDataDir } from '../make-data-dir.ts';
 
@@ -30,9 +31,14 @@ export function makeFirstOfGroup(
   if (first === undefined || !hasNode || isOfOthers) return success(undefined);
   try {
     const folder = join(dataDir, 'nodes', first);
+    // In format 1 a group and a single node could share a directory. Their files must not be mixed.
+    if (fs.existsSync(join(folder, 'node.key'))) return success(undefined);
     makeDataDir(folder);
+    writeMarker(folder, { format: DATA_FORMAT });
     // Each database before its log: one without a log would pass for whole.
-    for (const file of fs.readdirSync(dataDir).sort()) {
+    // The key moves last, because it marks the move as finished.
+    const files = fs.readdirSync(dataDir).filter((file) => file !== 'node.key');
+    for (const file of [...files.sort(), 'node.key']) {
       const target = join(folder, file);
       if (OF_NODE.test(file) && !fs.existsSync(target)) fs.renameSync(join(dataDir, file), target);
     }

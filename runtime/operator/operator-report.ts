@@ -11,6 +11,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { makeFolder } from '../../host/index.ts';
+import { refuseNewerData } from '../data-format/marker.ts';
 
 /** What a command of the operator did, and how long each part took. */
 export interface OperatorReport {
@@ -39,12 +40,14 @@ export interface ReportFiles {
 
 /**
  * Writes `<dataDir>/reports/<command>-<time>.{md,json}`, each whole or not at all, with the same facts; of older reports the newest
- * LIMITS.operatorReports stay. Failure: FILE_UNWRITABLE.
+ * LIMITS.operatorReports stay. Failures: DATA_TOO_NEW, FILE_UNWRITABLE.
  */
 export async function writeOperatorReport(
   dataDir: string,
   report: OperatorReport,
 ): Promise<Result<ReportFiles>> {
+  const accepted = refuseNewerData(dataDir);
+  if (!accepted.ok) return accepted;
   const folder = join(dataDir, 'reports');
   const time = new Date(report.startedAtMs).toISOString().replaceAll(':', '-');
   const base = join(folder, `${report.command}-${time}`);

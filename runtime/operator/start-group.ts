@@ -34,6 +34,7 @@ import {
 import { createLog, LOG_FOLDER } from '../../telemetry/index.ts';
 import { type MemberLine, type SlowConsumerCount, withoutPassword } from '../../transport/index.ts';
 import type { ClusterMembers } from '../cluster-members.ts';
+import { prepareDataDir } from '../data-format/migrate.ts';
 import { keepLastStart, lastingOf, nodeDirsIn } from '../last-start.ts';
 import { makeDataDir } from '../make-data-dir.ts';
 import { KEY_FILE, keySeedOf } from '../node-key-file.ts';
@@ -112,6 +113,12 @@ export async function startNodeGroup(options: StartGroupOptions): Promise<Result
     bindings: { node: 'supervisor', thread: 'main' },
   });
   const names = nodes.map(({ name }) => name);
+  const prepared = await prepareDataDir(dataDir, {
+    ports: realPorts,
+    recovers: settings.recoverJournal,
+    onProgress: (line) => log.warn(line),
+  });
+  if (!prepared.ok) return prepared;
   const before = await takeDirectory(dataDir, names);
   if (!before.ok) return before;
   const keySeed = keySeedOf(dataDir, realPorts.random);

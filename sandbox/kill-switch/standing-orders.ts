@@ -51,6 +51,13 @@ export const standingIn = (records: HaltRecords): readonly HaltOrder[] =>
     .flatMap(({ order, release }) => (order && !release ? [order] : []))
     .sort((a, b) => a.atMs - b.atMs || (a.id < b.id ? -1 : 1));
 
+/** `n-` and 8 characters: an ID of data format 1, which is a prefix of the ID that the same key has today. */
+const SHORT_NODE_ID = /^n-[a-z2-7]{8}$/;
+
+/** Whether `name` is the ID of `node`, or the short ID under which stored orders may know it. */
+export const namesNode = (name: string, node: string): boolean =>
+  name === node || (SHORT_NODE_ID.test(name) && node.startsWith(name));
+
 /** The oldest order under which `subject` may not run on `node`. */
 export const orderOver = (
   standing: readonly HaltOrder[],
@@ -62,7 +69,7 @@ export const orderOver = (
       case 'all':
         return true;
       case 'node':
-        return scope.name === node;
+        return namesNode(scope.name, node);
       case 'skill':
         return scope.name === skill;
       case 'tenant':

@@ -171,8 +171,8 @@ export class ApprovalBook {
     return [...this.#approvals.values()]
       .reverse()
       .filter(
-        ({ facts: { actionHash, risk, askedBy } }) =>
-          actionHash === hash && risk === decision.risk && askedBy === asker,
+        ({ facts: { actionHash, risk, askedBy, isForAnyRun } }) =>
+          actionHash === hash && risk === decision.risk && (isForAnyRun || askedBy === asker),
       );
   }
 

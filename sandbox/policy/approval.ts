@@ -32,6 +32,8 @@ export interface ApprovalFacts {
   readonly correlationId: string;
   /** The call of a run that asked, as `run/step/call`: it is for no other. Undefined: for whoever does the same, as an actor that is asked again. */
   readonly askedBy?: string;
+  /** It was requested in data format 1, where a repeated run found the approval of the same action. */
+  readonly isForAnyRun?: true;
   readonly requestedAtMs: number;
   /** It has to be given and used before. */
   readonly expiresAtMs: number;

@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   type Clock,
+  DATA_FORMAT,
   type Durability,
   type Journal,
   type JournalEvent,
@@ -161,6 +162,7 @@ export function journalSuite(body: JournalBody): void {
         await append('runs/run-1', event(value, 'step-done'));
         const [read] = valueIn(await journal.read('runs/run-1'));
         expect(read).toEqual({
+          format: DATA_FORMAT,
           sequence: 1,
           stream: 'runs/run-1',
           streamSequence: 1,

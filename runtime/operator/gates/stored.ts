@@ -20,6 +20,7 @@ import {
 } from '../../../store/index.ts';
 import { CONFIG_FILE, nodeKeyOf, openMemberList } from '../../../transport/index.ts';
 import { COHORTS_FILE, readCohorts } from '../../cohorts.ts';
+import { describeFormat } from '../../data-format/describe.ts';
 import { FAILURE_RULES_FILE, readFailureRules } from '../../failure-rules.ts';
 import { readFederation } from '../../federation/peers-file.ts';
 import { OWN_LIST } from '../../invitation.ts';
@@ -43,7 +44,10 @@ export const dataDirectoryGate: Gate = {
   id: 'data-directory',
   look: async ({ dataDir }) => {
     const found = await stat(dataDir).catch(() => undefined);
-    if (found?.isDirectory()) return pass(`${dataDir} is there`);
+    if (found?.isDirectory()) {
+      const format = await describeFormat(dataDir);
+      return format.ok ? pass(`${dataDir} exists, ${format.value.summary}`) : failed(format.error);
+    }
     return fail(
       `there is no folder ${dataDir}`,
       'Name the data directory with --data, or let `skein up` make it.',

@@ -83,6 +83,12 @@ const ANYTHING: readonly Made[] = [
   folder(/./s, 'files of runs', () => ANYTHING),
 ];
 
+/** What a migration has exported or moved away. */
+const ORIGINALS: readonly Made[] = [
+  file(/./s, 'data format'),
+  folder(/./s, 'data format', () => ORIGINALS),
+];
+
 const REPORT_TIME = '\\d{4}-\\d\\d-\\d\\dT[\\d.-]+Z';
 
 export const DATA_DIRECTORY: readonly Made[] = [
@@ -93,6 +99,8 @@ export const DATA_DIRECTORY: readonly Made[] = [
   database('runs'),
   database('state'),
   file(/^node\.key(\.partial)?$/, 'node key'),
+  file(/^format\.json(\.partial)?$|^migration\.lock$/, 'data format'),
+  folder(/^format-\d+$/, 'data format', () => ORIGINALS),
   file(/^peer\.key(\.partial)?$/, 'peers'),
   file(/^api-keys\.json(\.partial)?$/, 'keys for HTTP'),
   file(/^cluster\.json(\..+)?$/, 'cluster'),
@@ -110,11 +118,13 @@ export const DATA_DIRECTORY: readonly Made[] = [
   ]),
   folder(/^skills$/, 'registry', () => [
     file(/^[^/@]+@[^/@]+\.json((\.\d+)?\.new)?$/, 'registry'),
+    file(/^format-1\.names(\.partial)?$/, 'registry'),
     file(/^[\w-]+\.lineage(\.partial)?$/, 'registry'),
   ]),
   folder(/^nats$/, 'nats-server of our own', () => [
     file(/^nats-server\.conf$/, 'nats-server of our own', `${CONFIG_FIRST_LINE}\n`),
     file(/^users\.conf(\.new)?$/, 'nats-server of our own'),
+    file(/^node\.nk$/, 'nats-server of our own'),
     file(/^nats-server\.pid$/, 'nats-server of our own'),
     folder(/^jetstream$/, 'nats-server', () => JETSTREAM),
   ]),

@@ -3,6 +3,7 @@ import type { Dirent } from 'node:fs';
 import { lstat, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { failure, type Result, reasonOf, success } from '../../../contracts/index.ts';
+import { readMarker } from '../../data-format/marker.ts';
 import { DATA_DIRECTORY, type Made } from './manifest.ts';
 
 export interface PlannedFile {
@@ -23,8 +24,11 @@ export interface NukePlan {
 /** So many entries and no more are looked at. */
 const ENTRIES_MAX = 1_000_000;
 
-/** Failures: ARGUMENT_INVALID (no folder, or a symbolic link), FILE_UNREADABLE. Changes nothing. */
+/** Failures: ARGUMENT_INVALID (no folder, or a symbolic link), DATA_TOO_NEW, FILE_UNREADABLE. Changes nothing. */
 export async function planNuke(dataDir: string): Promise<Result<NukePlan>> {
+  // This release does not know all files of a newer format, and would remove only a part.
+  const marker = readMarker(dataDir);
+  if (!marker.ok && marker.error.code === 'DATA_TOO_NEW') return marker;
   const files: PlannedFile[] = [];
   const folders: string[] = [];
   const foreign: string[] = [];

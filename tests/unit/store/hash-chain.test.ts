@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import canonicalize from 'canonicalize';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { checkedCanonicalJson } from '../../../contracts/index.ts';
+import { checkedCanonicalJson, DATA_FORMAT } from '../../../contracts/index.ts';
 import { chainVerifier, type StoredRow } from '../../../store/chain-verifier.ts';
 import { chainWriter } from '../../../store/chain-writer.ts';
 import { eventText, recordedEvent } from '../../../store/event-codec.ts';
@@ -65,9 +65,9 @@ describe('event codec', () => {
         const bodyText = checkedCanonicalJson(body, 'body');
         if (!typeText.ok || !bodyText.ok) return;
         const text = eventText({ typeText: typeText.value, bodyText: bodyText.value }, at);
-        expect(text).toBe(canonicalize({ ...at, type, body }));
+        expect(text).toBe(canonicalize({ ...at, type, body, format: DATA_FORMAT }));
         expect(canonicalize(recordedEvent(text, 'h'))).toBe(
-          canonicalize({ ...at, type, body, hash: 'h' }),
+          canonicalize({ ...at, type, body, format: DATA_FORMAT, hash: 'h' }),
         );
       }),
     );

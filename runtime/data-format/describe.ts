@@ -1,0 +1,31 @@
+/** What `doctor` and `validate` say about the format of a data directory. Nothing is changed. */
+import fs from 'node:fs';
+import { DATA_FORMAT, type Result, success } from '../../contracts/index.ts';
+import { detectFormat } from './detect.ts';
+import { CONFLICT_KINDS, conflictsFile, hasClusterOriginals } from './format-1/layout.ts';
+
+export interface FormatReport {
+  /** A phrase such as `data format 2`. */
+  readonly summary: string;
+  readonly isPending: boolean;
+  /** Files that list data which a migration could not put in use. */
+  readonly conflictFiles: readonly string[];
+}
+
+/** Failures: DATA_TOO_NEW, FILE_UNREADABLE. */
+export async function describeFormat(dataDir: string): Promise<Result<FormatReport>> {
+  const detected = await detectFormat(dataDir);
+  if (!detected.ok) return detected;
+  const conflictFiles = CONFLICT_KINDS.map((kind) => conflictsFile(dataDir, kind)).filter((file) =>
+    fs.existsSync(file),
+  );
+  const report = (summary: string, isPending: boolean) =>
+    success({ summary, isPending, conflictFiles });
+  if (!detected.value) return report('data format not recorded by the running release', false);
+  const { format, clusterFormat = format } = detected.value;
+  if (format < DATA_FORMAT)
+    return report(`data format ${format}, migration to format ${DATA_FORMAT} pending`, true);
+  if (clusterFormat < format && hasClusterOriginals(dataDir))
+    return report(`data format ${format}, migration of the cluster state pending`, true);
+  return report(`data format ${format}`, false);
+}

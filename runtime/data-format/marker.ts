@@ -1,0 +1,53 @@
+/** The file `format.json`, which names the format of a data directory. */
+import fs from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { DATA_FORMAT, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
+import { writeFileDurably } from '../../store/index.ts';
+
+export const FORMAT_FILE = 'format.json';
+
+export interface FormatMarker {
+  readonly format: number;
+  /** The format of the state in NATS, while that is behind the directory's. It is migrated at the next start in a cluster. */
+  readonly clusterFormat?: number;
+}
+
+const isFormat = (value: unknown): value is number =>
+  Number.isSafeInteger(value) && (value as number) >= 1;
+
+/** Returns undefined for a directory without a marker. Failures: DATA_TOO_NEW, FILE_UNREADABLE. */
+export function readMarker(dataDir: string): Result<FormatMarker | undefined> {
+  const file = join(dataDir, FORMAT_FILE);
+  let stored: Partial<FormatMarker>;
+  try {
+    stored = Object(JSON.parse(fs.readFileSync(file, 'utf8')));
+  } catch (thrown) {
+    const { code } = thrown as { readonly code?: string };
+    if (code === 'ENOENT' || code === 'ENOTDIR') return success(undefined);
+    return damaged(file, reasonOf(thrown));
+  }
+  const { format, clusterFormat } = stored;
+  if (!isFormat(format)) return damaged(file, 'it names no format');
+  if (format > DATA_FORMAT)
+    return failure('DATA_TOO_NEW', { file: dataDir, format, known: DATA_FORMAT });
+  return success(isFormat(clusterFormat) ? { format, clusterFormat } : { format });
+}
+
+const damaged = (file: string, reason: string): Result<never> =>
+  failure('FILE_UNREADABLE', { file, reason: `${reason}. Restore the file from a backup` });
+
+/** Fails when a newer release has written the directory, or the group that it is a node of. Failures: those of `readMarker`. */
+export function refuseNewerData(dataDir: string): Result<void> {
+  const parent = dirname(resolve(dataDir));
+  const dirs = basename(parent) === 'nodes' ? [dataDir, dirname(parent)] : [dataDir];
+  for (const dir of dirs) {
+    const marker = readMarker(dir);
+    if (!marker.ok) return marker;
+  }
+  return success(undefined);
+}
+
+/** Replaces the marker atomically. @throws what the file system threw */
+export function writeMarker(dataDir: string, marker: FormatMarker): void {
+  writeFileDurably(join(dataDir, FORMAT_FILE), `${JSON.stringify(marker)}\n`);
+}

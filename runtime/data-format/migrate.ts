@@ -1,0 +1,134 @@
+/**
+ * Brings a data directory to the current format. The marker is the only commit point: it names the old format until every step of a
+ * migration has finished, so a process that is killed at any moment leaves work that the next start repeats.
+ */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import {
+  DATA_FORMAT,
+  failure,
+  type Ports,
+  type Result,
+  reasonOf,
+  sleep,
+  success,
+} from '../../contracts/index.ts';
+import { isInUse, tryLock } from '../../store/index.ts';
+import { groupDirOf, nodeDirsIn } from '../last-start.ts';
+import { makeDataDir } from '../make-data-dir.ts';
+import { detectFormat } from './detect.ts';
+import {
+  FORMAT_FILE,
+  type FormatMarker,
+  readMarker,
+  refuseNewerData,
+  writeMarker,
+} from './marker.ts';
+import type { MigrationStep, StepContext } from './migration.ts';
+
+const LOCK_FILE = 'migration.lock';
+const LOCK_RETRY_MS = 50;
+const PROGRESS_EVERY_MS = 1_000;
+
+export interface MigrateOptions {
+  readonly ports: Ports;
+  /** Whether a damaged database may be quarantined. Default: the migration fails on it. */
+  readonly recovers?: boolean | undefined;
+  /** Receives one line for each step, and one each second during a long step. Every line starts with `migration`. */
+  readonly onProgress?: ((line: string) => void) | undefined;
+}
+
+/**
+ * Creates the directory, or migrates it. The directory of a node in a group is migrated together with the whole group.
+ * Failures: DATA_TOO_NEW, NODE_RUNNING, FILE_UNREADABLE, FILE_UNWRITABLE, and those of the stores that a migration opens.
+ */
+export async function prepareDataDir(
+  dataDir: string,
+  options: MigrateOptions,
+): Promise<Result<void>> {
+  const accepted = refuseNewerData(dataDir);
+  if (!accepted.ok) return accepted;
+  const group = groupDirOf(dataDir);
+  for (const dir of group === undefined ? [dataDir] : [group, dataDir]) {
+    const marker = readMarker(dir);
+    if (!marker.ok) return marker;
+    if (marker.value?.format === DATA_FORMAT) continue;
+    const migrated = await underLock(dir, options, () => migrate(dir, options));
+    if (!migrated.ok) return migrated;
+  }
+  return success(undefined);
+}
+
+async function migrate(dataDir: string, options: MigrateOptions): Promise<Result<void>> {
+  const detected = await detectFormat(dataDir);
+  if (!detected.ok) return detected;
+  const running = failure('NODE_RUNNING', { dataDir, pid: 0 });
+  if (!detected.value) return running;
+  const { format, clusterFormat = format } = detected.value;
+  const isMarked = fs.existsSync(join(dataDir, FORMAT_FILE));
+  if (format === DATA_FORMAT)
+    return success(isMarked ? undefined : writeMarker(dataDir, detected.value));
+  const nodeDirs = nodeDirsIn(dataDir).filter((dir) => fs.existsSync(join(dir, 'journal.db')));
+  for (const dir of nodeDirs) if (await isInUse(join(dir, 'journal.db'))) return running;
+  // The steps remove the evidence by which a directory without a marker is recognised.
+  if (!isMarked) writeMarker(dataDir, detected.value);
+  const { migrationsFrom } = await import('./migrations.ts');
+  for (const { from, diskSteps } of migrationsFrom(format)) {
+    const context = { dataDir, recovers: options.recovers ?? false };
+    const done = await runSteps(`migration to format ${from + 1}`, diskSteps, context, options);
+    if (!done.ok) return done;
+    const next: FormatMarker = { format: from + 1, clusterFormat };
+    for (const dir of nodeDirs) if (dir !== dataDir) writeMarker(dir, { format: next.format });
+    writeMarker(dataDir, next);
+  }
+  return success(undefined);
+}
+
+/** Runs the steps in order, and stops at the first failure. */
+export async function runSteps<Given extends { readonly dataDir: string }>(
+  title: string,
+  steps: readonly MigrationStep<Given & StepContext>[],
+  given: Given,
+  { ports, onProgress }: MigrateOptions,
+): Promise<Result<void>> {
+  for (const [at, { name, run }] of steps.entries()) {
+    const heading = `${title}, step ${at + 1} of ${steps.length}: ${name}`;
+    onProgress?.(heading);
+    let reportedAtMs = ports.clock.monotonicMs();
+    const progress = (detail: string): void => {
+      if (ports.clock.monotonicMs() - reportedAtMs < PROGRESS_EVERY_MS) return;
+      reportedAtMs = ports.clock.monotonicMs();
+      onProgress?.(`${heading}: ${detail}`);
+    };
+    const notice = (text: string): void => onProgress?.(`${title}: ${text}`);
+    const done = await run({ ...given, ports, progress, notice });
+    if (!done.ok) return done;
+  }
+  return success(undefined);
+}
+
+/** Waits for any other process that migrates the directory. `work` must therefore read the marker again. */
+export async function underLock(
+  dataDir: string,
+  { ports, onProgress }: MigrateOptions,
+  work: () => Promise<Result<void>>,
+): Promise<Result<void>> {
+  const file = join(dataDir, LOCK_FILE);
+  try {
+    makeDataDir(dataDir);
+    let lock = tryLock(file);
+    for (let waitedMs = 0; !lock; waitedMs += LOCK_RETRY_MS) {
+      if (waitedMs === PROGRESS_EVERY_MS)
+        onProgress?.(`migration: waiting for another process that migrates ${dataDir}`);
+      await sleep(ports.timers, LOCK_RETRY_MS);
+      lock = tryLock(file);
+    }
+    using _held = lock;
+    const done = await work();
+    // From now on two processes could hold different lock files, but both would find the work done.
+    if (done.ok) fs.rmSync(file, { force: true });
+    return done;
+  } catch (thrown) {
+    return failure('FILE_UNWRITABLE', { file: dataDir, reason: reasonOf(thrown) });
+  }
+}

@@ -1,0 +1,54 @@
+/** What a migration from one data format to the next consists of. docs/upgrading.md explains how to add one. */
+import type { NodeId, Ports, RecordedEvent, Result } from '../../contracts/index.ts';
+import type { JournalReading } from '../../store/index.ts';
+import type { Nats } from '../../transport/index.ts';
+
+export interface StepContext {
+  /** The data directory of a single node, or of a group. */
+  readonly dataDir: string;
+  readonly ports: Ports;
+  /** Reports how far a long step is. Calls are throttled, so a step may call it for every item. */
+  readonly progress: (detail: string) => void;
+  /** Reports something that the operator has to know. */
+  readonly notice: (text: string) => void;
+}
+
+export interface DiskContext extends StepContext {
+  /** Whether the operator allows a damaged database to be quarantined. */
+  readonly recovers: boolean;
+}
+
+export interface ClusterContext extends StepContext {
+  readonly nats: Nats;
+  readonly cluster: string;
+  /** The key that encrypts the cluster's state. */
+  readonly secret: Uint8Array;
+  readonly replicas: number | undefined;
+}
+
+/** A step must be idempotent: after a crash every step of the migration runs again from the first. */
+export interface MigrationStep<Context> {
+  readonly name: string;
+  readonly run: (context: Context) => Promise<Result<unknown>>;
+}
+
+export interface UpcastContext {
+  /** The journal as it is stored, without upcasting. */
+  readonly journal: JournalReading;
+  /** The node that the journal belongs to. */
+  readonly node: NodeId;
+}
+
+export interface Migration {
+  /** The format that it reads. It produces the next one. */
+  readonly from: number;
+  /** These run before any store is opened, while no node uses the directory. */
+  readonly diskSteps: readonly MigrationStep<DiskContext>[];
+  /** These run once NATS is reachable, before any node of the directory reads the cluster's state. */
+  readonly clusterSteps?: readonly MigrationStep<ClusterContext>[];
+  /** Converts an event as it is read. The stored event, and with it the hash chain, never changes. */
+  readonly upcast?: (
+    event: RecordedEvent,
+    context: UpcastContext,
+  ) => Promise<Result<RecordedEvent>>;
+}

@@ -1,0 +1,9 @@
+/** Every migration, oldest first. The last one produces DATA_FORMAT. */
+import { fromFormat1 } from './format-1/migration.ts';
+import type { Migration } from './migration.ts';
+
+const MIGRATIONS: readonly Migration[] = [fromFormat1];
+
+/** The migrations that lead from `format` to the current one. */
+export const migrationsFrom = (format: number): readonly Migration[] =>
+  MIGRATIONS.filter(({ from }) => from >= format);

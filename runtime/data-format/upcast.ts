@@ -1,0 +1,66 @@
+/** A view of a journal in which every event has the body of the current format. */
+import {
+  DATA_FORMAT,
+  failure,
+  type NodeId,
+  type RecordedEvent,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
+import type { JournalReading } from '../../store/index.ts';
+import { nodeKeyOf } from '../../transport/index.ts';
+import { inspectNodeKey } from '../node-key-file.ts';
+import type { UpcastContext } from './migration.ts';
+
+/** Names the node of old runs when its key is lost. */
+const UNKNOWN_NODE = 'n-unknown' as NodeId;
+
+/** Reads fail with DATA_TOO_NEW at an event of a newer format. */
+export function upcasting<J extends JournalReading>(journal: J, dataDir: string): J {
+  let context: UpcastContext | undefined;
+  const upcastAll = async (events: readonly RecordedEvent[]) => {
+    if (events.every(({ format }) => format === DATA_FORMAT)) return success(events);
+    context ??= { journal, node: nodeIdIn(dataDir) };
+    return upcast(events, context, dataDir);
+  };
+  const reading: JournalReading = {
+    read: async (stream, options) => {
+      const events = await journal.read(stream, options);
+      return events.ok ? upcastAll(events.value) : events;
+    },
+    follow: async (prefix, afterSequence, limit) => {
+      const page = await journal.follow(prefix, afterSequence, limit);
+      if (!page.ok) return page;
+      const events = await upcastAll(page.value.events);
+      return events.ok ? success({ ...page.value, events: events.value }) : events;
+    },
+  };
+  return { ...journal, ...reading };
+}
+
+async function upcast(
+  events: readonly RecordedEvent[],
+  context: UpcastContext,
+  dataDir: string,
+): Promise<Result<readonly RecordedEvent[]>> {
+  // Migrations load NATS and more, which a command that reads a current journal does not need.
+  const { migrationsFrom } = await import('./migrations.ts');
+  const current: RecordedEvent[] = [];
+  for (let event of events) {
+    const { format = 1 } = event;
+    if (format > DATA_FORMAT)
+      return failure('DATA_TOO_NEW', { file: dataDir, format, known: DATA_FORMAT });
+    for (const migration of migrationsFrom(format)) {
+      const next = (await migration.upcast?.(event, context)) ?? success(event);
+      if (!next.ok) return next;
+      event = next.value;
+    }
+    current.push(event);
+  }
+  return success(current);
+}
+
+function nodeIdIn(dataDir: string): NodeId {
+  const secret = inspectNodeKey(dataDir);
+  return secret.ok && secret.value ? nodeKeyOf(secret.value.seed).id : UNKNOWN_NODE;
+}

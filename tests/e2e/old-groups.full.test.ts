@@ -1,0 +1,281 @@
+/** Data directories of groups that released commits wrote, opened with the command as an operator would. */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { jetstream } from '@nats-io/jetstream';
+import { expect, it, onTestFinished } from 'vitest';
+import { DATA_FORMAT, valueIn } from '../../contracts/index.ts';
+import { findProgram, realPorts, realProcesses } from '../../host/index.ts';
+import { prepareDataDir } from '../../runtime/data-format/migrate.ts';
+import { migrationsFrom } from '../../runtime/data-format/migrations.ts';
+import { silentLog } from '../../telemetry/index.ts';
+import { dialNats, startNatsServer } from '../../transport/index.ts';
+import {
+  type Answer,
+  crashImages,
+  digestsOf,
+  expectApprovals,
+  expectAudit,
+  expectRuns,
+  expectSkills,
+  type Fixture,
+  KEEP_DAYS,
+  unpack,
+} from '../support/data-fixtures.ts';
+import { finished, skein, startSkein } from '../support/skein-command.ts';
+import { until } from '../support/until.ts';
+import { withNats } from '../support/with-nats.ts';
+
+const KEEP = ['--keep-runs', `${KEEP_DAYS}d`, '--keep-failed-runs', `${KEEP_DAYS}d`];
+const SLOW_MS = 900_000;
+
+async function lines({ dataDir }: Fixture, ...args: string[]): Promise<Answer[]> {
+  const { code, stdout, stderr } = await skein([...args, '--json'], dataDir);
+  expect(code, `${args.join(' ')}: ${stdout}${stderr}`).toBe(0);
+  return stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+}
+const ask = async (fixture: Fixture, ...args: string[]): Promise<Answer> =>
+  (await lines(fixture, ...args)).at(-1);
+
+/** Starts `skein up` without naming the nodes: the directory has to know them. */
+function up({ dataDir }: Fixture, ...more: string[]) {
+  const child = startSkein(['up', '--threads', '1', ...KEEP, ...more], dataDir);
+  const ended = finished(child);
+  const started = { child, ended, said: '' };
+  for (const stream of [child.stdout, child.stderr])
+    stream?.on('data', (chunk) => {
+      started.said += chunk;
+    });
+  onTestFinished(async () => {
+    child.kill('SIGINT');
+    await ended;
+  });
+  return started;
+}
+type Started = ReturnType<typeof up>;
+
+const isReady = ({ said }: Started): boolean => said.includes('Ctrl-C ends');
+const settled = (started: Started) =>
+  until(
+    'it is ready or has ended',
+    () => isReady(started) || (started.child.exitCode ?? started.child.signalCode) !== null,
+    SLOW_MS,
+  );
+
+/** `halt --list` groups the orders by node only while the group runs. */
+const orderIdsIn = (list: Answer) => new Set(JSON.stringify(list).match(/h-[0-9a-f]{16}/g));
+
+async function expectHistory(fixture: Fixture): Promise<void> {
+  expectRuns(await ask(fixture, 'runs', '--limit', '1000'), fixture);
+  expectAudit(await lines(fixture, 'audit', '--limit', '1000'), fixture);
+  expectSkills(await ask(fixture, 'skills', 'ls'), fixture);
+  expect(orderIdsIn(fixture.expected.halts).size).toBe(2);
+  expect(orderIdsIn(await ask(fixture, 'halt', '--list'))).toEqual(
+    orderIdsIn(fixture.expected.halts),
+  );
+}
+
+async function expectWhole(fixture: Fixture, started: Started): Promise<void> {
+  const { expected, folder, dataDir } = fixture;
+  await settled(started);
+  expect(started.said).toContain('Ctrl-C ends');
+  await expectHistory(fixture);
+  expectApprovals(await ask(fixture, 'approvals', 'ls'), fixture);
+
+  const onNode = (name: string): Fixture => ({ ...fixture, dataDir: join(dataDir, 'nodes', name) });
+  const third = await ask(onNode('n3'), 'status');
+  expect(third.node.startsWith(expected.nodes[2])).toBe(true);
+  expect(third.halts.haltedBy).toMatch(/^h-/);
+  const release = await ask(fixture, 'halt', '--release', 'all', '--timeout', '30s');
+  expect(release.ok).toBe(true);
+  expect(release.orders.map(({ nodes }: Answer) => nodes.length)).toEqual([3, 3]);
+
+  // The third node had only its own values, and none of the registered skills.
+  for (const { skill, key, value } of expected.values) {
+    const target = skill.startsWith('./') ? join(folder, skill) : skill;
+    const outcome = await ask(onNode('n3'), 'run', target, '--input', JSON.stringify({ key }));
+    expect(outcome.value).toEqual(value);
+  }
+  expect((await ask(fixture, 'run', 'greeter')).value).toBe('hello from 1.0.0');
+  await until(
+    'the overdue reminder has woken its actor',
+    async () => JSON.stringify(await ask(fixture, 'actors', 'ls')).includes('alarm'),
+    SLOW_MS,
+  );
+  const read = (key: string) => ask(fixture, 'actors', 'ask', 'tally', key, 'read');
+  expect([await read('north'), await read('south'), await read('alarm')]).toEqual([
+    expected.actors.north,
+    expected.actors.south,
+    { ...expected.actors.alarm, rung: true },
+  ]);
+  expect(started.said).not.toMatch(/not to be believed|index had lost|is not taken/);
+}
+
+withNats.it(
+  'a group of format 1 opens whole after kill -9 at every step, and two starts at once',
+  async () => {
+    const fixture = unpack(1, 'group');
+    const { dataDir } = fixture;
+    await expectHistory(fixture);
+    await ask(fixture, 'validate');
+    const stores = async () =>
+      (await ask(fixture, 'doctor')).checks.find(({ layer }: Answer) => layer === 'stores');
+    expect(await stores()).toMatchObject({
+      verdict: 'warn',
+      found: expect.stringContaining('data format 1, migration to format 2 pending'),
+    });
+    expect(fs.existsSync(join(dataDir, 'format.json'))).toBe(false);
+
+    const steps = migrationsFrom(1).flatMap((each) => [
+      ...each.diskSteps,
+      ...(each.clusterSteps ?? []),
+    ]);
+    for (const { name } of steps) {
+      const started = up(fixture);
+      started.child.stderr?.on('data', () => {
+        if (started.said.includes(name)) started.child.kill('SIGKILL');
+      });
+      // On a busy machine the kill can come after the last step. Then no step is left to interrupt.
+      await settled(started);
+      if (isReady(started)) {
+        started.child.kill('SIGINT');
+        await started.ended;
+        break;
+      }
+      expect(started.child.signalCode).toBe('SIGKILL');
+    }
+
+    const both = [up(fixture), up(fixture)];
+    await Promise.all(both.map(settled));
+    const [winner, loser] = both.sort((a, b) => Number(isReady(b)) - Number(isReady(a)));
+    expect(loser?.said).toContain('NODE_RUNNING');
+    await expectWhole(fixture, winner as Started);
+
+    const conflicts = JSON.parse(
+      fs.readFileSync(join(dataDir, 'format-1/conflicts-values.json'), 'utf8'),
+    );
+    expect(conflicts).toMatchObject([
+      { node: 'n1', key: 'shared', value: 'first on node 1' },
+      { node: 'n3', key: 'shared', value: 'first on node 3' },
+    ]);
+    expect((await stores()).advice).toContain('conflicts-values.json');
+  },
+  SLOW_MS,
+);
+
+withNats.it(
+  'a group of format 1 has the same files after a crash at any point of its migration',
+  async () => {
+    const { dataDir } = unpack(1, 'group');
+    const migrate = async (dir: string, onProgress?: () => void) =>
+      valueIn(await prepareDataDir(dir, { ports: realPorts, onProgress }));
+    const images = await crashImages(dataDir, (snapshot) => migrate(dataDir, snapshot));
+    expect(images.length).toBeGreaterThan(40);
+    // Databases differ in the time of the migration and in their pages; their content is checked by the test above.
+    const comparable = (dir: string) =>
+      Object.entries(digestsOf(dir)).flatMap(([name, digest]) =>
+        /\.new$/.test(name) ? [] : [[name, /\.db(-head)?$/.test(name) ? 'a database' : digest]],
+      );
+    for (const image of images) {
+      await migrate(image);
+      expect(comparable(image).filter(([name]) => name !== 'migration.lock')).toEqual(
+        comparable(dataDir),
+      );
+    }
+  },
+  SLOW_MS,
+);
+
+withNats.it(
+  'a group of format 1 on an external NATS opens whole once its old nodes have stopped',
+  async () => {
+    const fixture = unpack(1, 'group');
+    const external = join(fixture.folder, 'external-nats');
+    fs.renameSync(join(fixture.dataDir, 'nats'), external);
+    const program = valueIn(
+      await findProgram({ program: 'nats-server', debianPackage: 'nats-server' }),
+    );
+    const log = silentLog(realPorts.clock);
+    const server = valueIn(
+      await startNatsServer({
+        ...realPorts,
+        processes: realProcesses,
+        program,
+        dataDir: external,
+        log,
+      }),
+    );
+    onTestFinished(server.close);
+    const flags = ['--nats', server.url, '--cluster', 'shop'];
+
+    // A node of format 1 follows the halt orders with such a consumer.
+    const oldNode = valueIn(await dialNats({ url: server.url, name: 'old node', log }));
+    const consumer = await jetstream(oldNode.connection).consumers.get('KV_SKEIN_shop_HALTS');
+    const messages = await consumer.consume({ callback: () => undefined });
+    await until('the consumer waits', async () => (await consumer.info()).num_waiting > 0);
+    const refused = up(fixture, ...flags);
+    await settled(refused);
+    expect(refused.said).toContain('nodes of an older release still use it');
+    await messages.close();
+    await oldNode.close();
+
+    await expectWhole(fixture, up(fixture, ...flags));
+  },
+  SLOW_MS,
+);
+
+withNats.it(
+  'a group of format 2 opens whole, and resumes its runs',
+  async () => {
+    const fixture = unpack(2, 'group');
+    await expectHistory(fixture);
+    await expectWhole(fixture, up(fixture));
+    const runOf = (plan: string): string =>
+      fixture.expected.runs.find((run: Answer) => run.plan === plan).runId;
+    await ask(fixture, 'runs', 'signal', runOf('waits for a signal'), 'go', '"now"');
+    for (const plan of ['waits for a signal', 'sleeps briefly'])
+      await until(
+        `${plan} has succeeded`,
+        async () => (await ask(fixture, 'runs', runOf(plan))).run.state === 'succeeded',
+        SLOW_MS,
+      );
+    expect((await ask(fixture, 'memory', 'clerk')).facts).toEqual(fixture.expected.memory.facts);
+  },
+  SLOW_MS,
+);
+
+it(
+  'commands refuse a group of a newer format, and leave it untouched',
+  async () => {
+    const { dataDir, folder } = unpack(DATA_FORMAT, 'group');
+    fs.writeFileSync(join(dataDir, 'format.json'), JSON.stringify({ format: DATA_FORMAT + 1 }));
+    const before = digestsOf(dataDir);
+    const commands = [
+      'up',
+      'run hello',
+      'runs',
+      'audit',
+      'doctor',
+      'validate',
+      'skills ls',
+      'approvals ls',
+      'halt --local --all',
+      'halt --release all',
+      'keys create other',
+      'invite other',
+      'nuke --yes',
+      `backup ${join(folder, 'backup')}`,
+    ];
+    for (const command of commands) {
+      const { code, stdout, stderr } = await skein([...command.split(' '), '--json'], dataDir);
+      expect(code, command).not.toBe(0);
+      expect(stdout + stderr, command).toContain(
+        `its format is ${DATA_FORMAT + 1}, and this release reads formats up to ${DATA_FORMAT}`,
+      );
+    }
+    expect(digestsOf(dataDir)).toEqual(before);
+  },
+  SLOW_MS,
+);
