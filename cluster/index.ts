@@ -29,6 +29,7 @@ export { forgetLeases, Ownership, type OwnershipOptions } from './ownership/owne
 export { type Candidate, place, weightUnderLoad } from './ownership/placement.ts';
 export { imageOf } from './virtual/actor-record.ts';
 export { moveActors } from './virtual/move-actors.ts';
+export { LEASE_TERM_OPTIONS } from './virtual/option-names.ts';
 export { earliest, type Reminder, withoutFired, withReminder } from './virtual/reminders.ts';
 export { NO_HOST } from './virtual/router.ts';
 export {

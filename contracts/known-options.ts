@@ -25,7 +25,8 @@ function firstIn(
   check: (name: string, inner: unknown) => UnknownOption | undefined,
 ): UnknownOption | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
-  for (const [name, inner] of Object.entries(value)) {
+  for (const name of Object.keys(value)) {
+    const inner = (value as Readonly<Record<string, unknown>>)[name];
     const found = inner === undefined ? undefined : check(name, inner);
     if (found) return { path: [name, ...found.path], known: found.known };
   }
@@ -35,12 +36,12 @@ function firstIn(
 /** Checks an object that has exactly these options. */
 export function knownOptions<T>(names: OptionNames<T>): OptionCheck {
   const checks = new Map<string, true | OptionCheck>(Object.entries(names));
-  return (value) =>
-    firstIn(value, (name, inner) => {
-      const check = checks.get(name);
-      if (check === undefined) return { path: [], known: [...checks.keys()] };
-      return check === true ? undefined : check(inner);
-    });
+  const checkOne = (name: string, inner: unknown): UnknownOption | undefined => {
+    const check = checks.get(name);
+    if (check === undefined) return { path: [], known: [...checks.keys()] };
+    return check === true ? undefined : check(inner);
+  };
+  return (value) => firstIn(value, checkOne);
 }
 
 /** Checks every item of a list, or every value of a record whose keys the caller chooses. */

@@ -20,6 +20,8 @@ export type ExitReason =
   | { readonly kind: 'normal' }
   | { readonly kind: 'failed'; readonly error: SkeinError; readonly stack?: string }
   | { readonly kind: 'thread'; readonly thread: string; readonly exit: ThreadExit }
+  /** For a program's own actors. Skein restarts a lost sandbox host without ending an actor. */
+  | { readonly kind: 'sandbox'; readonly exit: SandboxExit }
   | { readonly kind: 'shutdown' };
 
 /** What a parent orders for a failed child. `resume` keeps its state, `restart` makes it anew, both keep the mailbox. */
@@ -35,6 +37,8 @@ export const describeExit = (reason: ExitReason): string => {
       return reason.error.message;
     case 'thread':
       return `thread ${reason.thread} ${describeThreadExit(reason.exit)}`;
+    case 'sandbox':
+      return `sandbox host: ${describeSandboxExit(reason.exit)}`;
   }
 };
 

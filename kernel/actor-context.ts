@@ -3,6 +3,7 @@
  * what it sends carries the turn's deadline and correlation ID. Work that goes on after the turn takes `ctx.detached()`.
  */
 import {
+  assertKnownOptions,
   type Clock,
   type CorrelationId,
   type ExitReason,
@@ -12,15 +13,17 @@ import {
   type Random,
   type ThreadName,
   type TraceContext,
+  unknownOption,
 } from '../contracts/index.ts';
 import { type ActorDefinition, DeferredReply, type Handlers, type ProtocolOf } from './actor.ts';
 import type { ActorRef, Protocol } from './actor-ref.ts';
 import type { ActorSystem } from './actor-system.ts';
-import type { AskResult } from './ask.ts';
+import { type AskResult, notDelivered } from './ask.ts';
 import type { Cell } from './cell.ts';
 import { type ActorModule, FarChild } from './children.ts';
 import { correlated } from './correlated-log.ts';
 import { Envelope, NO_DEADLINE, RemoteAsker } from './envelope.ts';
+import { ACTOR_ASK_OPTIONS, SPAWN_ON_OPTIONS, SPAWN_OPTIONS } from './option-names.ts';
 import type { SendResult } from './send.ts';
 
 /** A handler without payload is sent to without one; behind a ref of unknown protocol anything goes. */
@@ -151,6 +154,8 @@ export class ActorContext {
     options?: AskOptions,
   ): Promise<AskResult<P[T]['reply']>> {
     const { system, ref: sender, trace, current } = this.#cell;
+    const unknown = options && unknownOption('ask', ACTOR_ASK_OPTIONS, options);
+    if (unknown) return Promise.resolve(notDelivered(unknown.error));
     const timeoutMs = options?.timeoutMs;
     return system.askFrom(ref, type, payload, timeoutMs, sender, current?.deadlineMs, trace);
   }
@@ -218,6 +223,7 @@ export class ActorContext {
     args: A,
     options: SpawnOptions = {},
   ): ActorRef<ProtocolOf<H>> {
+    assertKnownOptions('spawn', SPAWN_OPTIONS, options);
     return this.system.spawnChild(this.#cell, { kind: 'local', definition, args }, options.name);
   }
 
@@ -230,6 +236,7 @@ export class ActorContext {
     args: unknown,
     options: SpawnOnOptions,
   ): ActorRef<P> {
+    assertKnownOptions('spawnOn', SPAWN_ON_OPTIONS, options);
     const origin = { kind: 'module', module, args } as const;
     return this.system.spawnChild(this.#cell, origin, options.name, options.thread);
   }

@@ -4,6 +4,7 @@
  */
 import {
   type Address,
+  assertKnownOptions,
   type Clock,
   type ExitReason,
   failure,
@@ -24,6 +25,7 @@ import {
   type ThreadName,
   type Timers,
   type TraceContext,
+  unknownOption,
 } from '../contracts/index.ts';
 import type { Peer } from '../transport/index.ts';
 import type { ActorDefinition, ChildExit, Handlers, ProtocolOf } from './actor.ts';
@@ -47,6 +49,7 @@ import { Deadlines } from './deadlines.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { Envelope, NO_DEADLINE } from './envelope.ts';
 import { loadActor } from './load-actor.ts';
+import { ASK_OPTIONS, SPAWN_OPTIONS, SYSTEM_OPTIONS } from './option-names.ts';
 import { Passivation } from './passivation.ts';
 import { Remote } from './remote.ts';
 import { rootGuardian } from './root-guardian.ts';
@@ -114,6 +117,7 @@ export class ActorSystem {
   #end: (end: SystemEnd) => void = () => undefined;
 
   constructor(options: SystemOptions) {
+    assertKnownOptions('ActorSystem', SYSTEM_OPTIONS, options);
     this.node = options.node;
     this.thread = options.thread ?? MAIN_THREAD;
     this.clock = options.ports.clock;
@@ -141,6 +145,7 @@ export class ActorSystem {
     args: A,
     options: SpawnOptions = {},
   ): ActorRef<ProtocolOf<H>> {
+    assertKnownOptions('spawn', SPAWN_OPTIONS, options);
     return this.spawnChild(this.#root, { kind: 'local', definition, args }, options.name);
   }
 
@@ -171,6 +176,8 @@ export class ActorSystem {
       const error = skeinError('SYSTEM_STOPPING', { thread: this.thread });
       return Promise.resolve(notDelivered(error));
     }
+    const unknown = options && unknownOption('ask', ASK_OPTIONS, options);
+    if (unknown) return Promise.resolve(notDelivered(unknown.error));
     const { timeoutMs, trace } = options ?? NO_OPTIONS;
     const result = this.askFrom(ref, type, payload, timeoutMs, undefined, NO_DEADLINE, trace);
     if (ref.thread !== this.thread || ref.node !== this.node) this.#remote.flushSoon();
@@ -349,15 +356,15 @@ export class ActorSystem {
     else if (asker) this.#remote.answer(asker, result, target, type);
   }
 
-  answerLater(envelope: Envelope, reply: Promise<unknown>, answering: () => void): void {
+  answerLater(envelope: Envelope, reply: Promise<unknown>, answering?: () => void): void {
     reply.then(
       (value) => {
-        answering();
+        answering?.();
         this.answer(envelope, answered(value));
         this.#remote.flushSoon();
       },
       (thrown) => {
-        answering();
+        answering?.();
         const facts = {
           actor: envelope.target.address,
           type: envelope.type,

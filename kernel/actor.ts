@@ -2,9 +2,15 @@
  * What an actor is: a kind, a state, and a handler for each type of message. The protocol that refs are typed by is
  * inferred from the handlers, so a wrong message type, payload or reply does not compile.
  */
-import type { ExitReason, NodeId, SkeinError } from '../contracts/index.ts';
+import {
+  assertKnownOptions,
+  type ExitReason,
+  type NodeId,
+  type SkeinError,
+} from '../contracts/index.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { ActorRef } from './actor-ref.ts';
+import { DEFINITION_OPTIONS } from './option-names.ts';
 
 /** What a handler returns when its answer comes later: made by `ctx.replyLater` and `ctx.forward`. */
 export class DeferredReply<R> {
@@ -115,6 +121,7 @@ export type RefOf<D> =
 export function defineActor<S, A, H extends Handlers<S>>(
   definition: ActorDefinition<S, A, H>,
 ): ActorDefinition<S, A, H> {
+  assertKnownOptions('defineActor', DEFINITION_OPTIONS, definition);
   return definition;
 }
 

@@ -1,7 +1,10 @@
-/** The names of all options of `startNode`, by which an unknown one is refused. */
+/** The names of all options of `startNode` and of a node's methods, by which an unknown one is refused. */
+import { LEASE_TERM_OPTIONS } from '../cluster/index.ts';
 import { knownOptions, optionsOfSchema } from '../contracts/index.ts';
 import { CeilingSchema, EffectsFileSchema, GrantSchema } from '../contracts/schemas.ts';
 import type { ClusterMembership, EffectSettings, NodeOptions } from './node-options.ts';
+import type { Query } from './query.ts';
+import type { SkeinNode } from './skein-node.ts';
 
 type Nested<Name extends keyof NodeOptions> = NonNullable<NodeOptions[Name]>;
 
@@ -55,12 +58,62 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     patienceMs: true,
     handOverAfterMs: true,
     replicas: true,
-    terms: knownOptions<NonNullable<Nested<'virtual'>['terms']>>({
-      ttlMs: true,
-      driftRatio: true,
-      stopMs: true,
-      isStateForgetful: true,
-    }),
+    terms: LEASE_TERM_OPTIONS,
   }),
   onPhase: true,
+});
+
+type OptionsOf<
+  Method extends 'drain' | 'publish' | 'resourceContract',
+  At extends number,
+> = NonNullable<Parameters<SkeinNode[Method]>[At]>;
+type FieldOf<Union> = Union extends unknown ? keyof Union : never;
+
+export const DRAIN_OPTIONS = knownOptions<OptionsOf<'drain', 0>>({ timeoutMs: true });
+export const PUBLISH_OPTIONS = knownOptions<OptionsOf<'publish', 1>>({ allowOlder: true });
+export const CONTRACT_OPTIONS = knownOptions<OptionsOf<'resourceContract', 1>>({
+  grants: optionsOfSchema(GrantSchema),
+  profile: optionsOfSchema(CeilingSchema),
+});
+/** The fields of all kinds of query together. */
+export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
+  agent: true,
+  args: true,
+  by: true,
+  call: true,
+  code: true,
+  day: true,
+  decision: true,
+  denied: true,
+  goal: true,
+  isHere: true,
+  isOpen: true,
+  isOver: true,
+  isWhole: true,
+  key: true,
+  kind: true,
+  label: true,
+  level: true,
+  limit: true,
+  longer: true,
+  maxTokens: true,
+  of: true,
+  on: true,
+  operation: true,
+  plan: true,
+  prefix: true,
+  profile: true,
+  request: true,
+  role: true,
+  run: true,
+  runId: true,
+  sinceMs: true,
+  skill: true,
+  state: true,
+  step: true,
+  tenant: true,
+  trace: true,
+  untilMs: true,
+  withOutput: true,
+  withoutExperiments: true,
 });

@@ -6,10 +6,12 @@
 import {
   failure,
   type Json,
+  knownOptions,
   type Plan,
   type Result,
   type SkillManifest,
   success,
+  unknownOption,
 } from '../contracts/index.ts';
 
 /** What somebody wants done, in words. */
@@ -42,7 +44,10 @@ const FILLER = new Set([
 ]);
 
 /** Failures: ARGUMENT_INVALID (no or too many clauses), SKILL_NOT_FOUND for a clause that no skill fits. */
-export function planFor({ goal, input }: Goal, skills: readonly SkillManifest[]): Result<Plan> {
+export function planFor(given: Goal, skills: readonly SkillManifest[]): Result<Plan> {
+  const unknown = unknownOption('planFor', knownOptions<Goal>({ goal: true, input: true }), given);
+  if (unknown) return unknown;
+  const { goal, input } = given;
   const clauses = goal
     .slice(0, GOAL_CHARACTERS_MAX)
     .split(/\bthen\b|[;\n]/i)

@@ -1,7 +1,7 @@
 /** A node as programs see it. `node-parts.ts` wires its parts, `node-lifecycle.ts` starts and stops them, `node-status.ts` reports on them. */
 import { contractOf } from '../actors/index.ts';
 import type { VirtualActors } from '../cluster/index.ts';
-import { invariant, type NodeId, type Result, reasonOf } from '../contracts/index.ts';
+import { invariant, type NodeId, type Result, reasonOf, unknownOption } from '../contracts/index.ts';
 import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
 import { loadSkillPackage } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
@@ -12,6 +12,12 @@ import type { NodeActors } from './node-actors.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
 import { startMain } from './node-main.ts';
 import { observeNode } from './node-metrics.ts';
+import {
+  CONTRACT_OPTIONS,
+  DRAIN_OPTIONS,
+  PUBLISH_OPTIONS,
+  QUERY_OPTIONS,
+} from './node-option-names.ts';
 import type { NodeOptions } from './node-options.ts';
 import { NodeParts } from './node-parts.ts';
 import type { NodePorts } from './node-ports.ts';
@@ -104,7 +110,8 @@ export class RunningNode implements SkeinNode {
     return hosted?.ok === false ? hosted : registered;
   };
 
-  readonly publish: SkeinNode['publish'] = (text, options) =>
+  readonly publish: SkeinNode['publish'] = async (text, options) =>
+    unknownOption('publish', PUBLISH_OPTIONS, options) ??
     this.#opened.skills.publish(text, options);
   readonly remove: SkeinNode['remove'] = (name, version) =>
     this.#opened.skills.registry.remove(name, version);
@@ -116,7 +123,8 @@ export class RunningNode implements SkeinNode {
   readonly skills: SkeinNode['skills'] = () => this.#opened.skills.registry.list();
 
   readonly resourceContract: SkeinNode['resourceContract'] = async (skill, terms = {}) => {
-    const found = await this.describe(skill);
+    const found =
+      unknownOption('resourceContract', CONTRACT_OPTIONS, terms) ?? (await this.describe(skill));
     if (!found.ok) return found;
     const ceilings = [this.#options.policy, terms.profile].filter((each) => each !== undefined);
     const left = this.#parts.services.rules.hasFile ? 'to-policy' : {};
@@ -124,6 +132,8 @@ export class RunningNode implements SkeinNode {
   };
 
   readonly query: SkeinNode['query'] = <Q extends Query>(query: Q) => {
+    const unknown = unknownOption('query', QUERY_OPTIONS, query);
+    if (unknown) return Promise.resolve(unknown);
     const { runsOfAll, answer } = this.#parts;
     const found = runsOfAll && isOfCluster(query) ? runsOfAll.query(query) : answer(query);
     return found as Promise<Result<QueryAnswers[Q['kind']]>>;
@@ -152,8 +162,10 @@ export class RunningNode implements SkeinNode {
 
   readonly deadLetters: SkeinNode['deadLetters'] = () => this.system.deadLetters.list();
   readonly resend: SkeinNode['resend'] = (letter) => this.system.resend(letter) !== undefined;
-  readonly drain: SkeinNode['drain'] = ({ timeoutMs }) => {
-    const drained = this.#parts.gate.drain(timeoutMs);
+  readonly drain: SkeinNode['drain'] = (options) => {
+    const unknown = unknownOption('drain', DRAIN_OPTIONS, options);
+    if (unknown) return Promise.resolve(unknown);
+    const drained = this.#parts.gate.drain(options.timeoutMs);
     this.#parts.runs.rest();
     return drained;
   };

@@ -3,6 +3,7 @@
  * decisions are pure functions in `strategy.ts` and `restart-intensity.ts`; this file carries them out.
  */
 import {
+  assertKnownOptions,
   describeExit,
   type ExitReason,
   LIMITS,
@@ -18,6 +19,7 @@ import {
 } from '../kernel/index.ts';
 import { backoffDelayMs } from '../transport/index.ts';
 import type { ChildSpec } from './child-spec.ts';
+import { CHILD_OPTIONS, SUPERVISOR_OPTIONS } from './option-names.ts';
 import { refuseRemoteControl } from './remote-control.ts';
 import { judgeRestart } from './restart-intensity.ts';
 import { affectedBy, DEFAULT_STRATEGY, type Strategy } from './strategy.ts';
@@ -70,6 +72,7 @@ export interface SupervisorState {
 export const supervisor = defineActor({
   kind: 'supervisor',
   initial: (args: SupervisorArgs, ctx): SupervisorState => {
+    assertKnownOptions('supervisor', SUPERVISOR_OPTIONS, args);
     const state: SupervisorState = {
       strategy: args.strategy ?? DEFAULT_STRATEGY,
       remoteModules: args.remoteModules ?? [],
@@ -83,7 +86,10 @@ export const supervisor = defineActor({
   },
   refuseRemote: refuseRemoteControl,
   receive: {
-    startChild: (state, spec: ChildSpec, ctx): ActorRef => startChild(state, spec, ctx),
+    startChild: (state, spec: ChildSpec, ctx): ActorRef => {
+      assertKnownOptions('startChild', CHILD_OPTIONS, spec);
+      return startChild(state, spec, ctx);
+    },
     /** Ends a child for good; its spec is forgotten. Answers whether there was one. */
     stopChild: (state, name: string, ctx): boolean => {
       const child = state.children.get(name);

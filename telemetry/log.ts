@@ -3,7 +3,14 @@
  * stderr, so that stdout stays an answer. Every line of a request carries its correlation ID.
  */
 import { type DestinationStream, destination, pino } from 'pino';
-import { type Clock, type Log, type LogLevel, printable } from '../contracts/index.ts';
+import {
+  assertKnownOptions,
+  type Clock,
+  knownOptions,
+  type Log,
+  type LogLevel,
+  printable,
+} from '../contracts/index.ts';
 import { logFiles } from './log-files.ts';
 
 /** What a log writes, and where to. */
@@ -24,12 +31,23 @@ export interface LogOptions extends Logging {
   readonly sink?: DestinationStream;
 }
 
+const LOG_OPTIONS = knownOptions<LogOptions>({
+  level: true,
+  format: true,
+  folder: true,
+  clock: true,
+  bindings: true,
+  sink: true,
+});
+
 const ORDER: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'silent'];
 /** Lines as important are kept, however few are shown: what skills say is among them. */
 const KEPT = 'info';
 
 /** A log of JSON lines, or of plain ones for a terminal. */
-export function createLog({ level, format, folder, clock, bindings, sink }: LogOptions): Log {
+export function createLog(options: LogOptions): Log {
+  assertKnownOptions('createLog', LOG_OPTIONS, options);
+  const { level, format, folder, clock, bindings, sink } = options;
   const stderr = sink ?? standardError();
   const shown = format === 'json' ? stderr : plainLines(stderr);
   const kept = folder === undefined ? undefined : logFiles(folder, clock);

@@ -3,7 +3,7 @@
  * thread. A seed decides how long each packet takes and which are lost; actors of other nodes are reached by ref or address.
  */
 
-import { isSafeName, type Log, type Random } from '../../contracts/index.ts';
+import { assertKnownOptions, isSafeName, type Log, type Random } from '../../contracts/index.ts';
 import {
   type SimulatedBus,
   type SimulatedTime,
@@ -13,6 +13,7 @@ import {
 } from '../world/index.ts';
 import { requireArgument } from './expectation.ts';
 import { type DelayRange, FaultLinks, type LinkFaults } from './fault-links.ts';
+import { CLUSTER_OPTIONS } from './option-names.ts';
 import { TestNode } from './test-node.ts';
 import { SILENT } from './test-system.ts';
 import { settled } from './waiting.ts';
@@ -43,7 +44,9 @@ export class TestCluster {
   readonly #nodes = new Map<string, TestNode>();
 
   /** @throws ARGUMENT_INVALID as a `SkeinException` */
-  constructor({ nodes = NODES, seed = 1, faults = {}, log }: TestClusterOptions = {}) {
+  constructor(options: TestClusterOptions = {}) {
+    assertKnownOptions('testCluster', CLUSTER_OPTIONS, options);
+    const { nodes = NODES, seed = 1, faults = {}, log } = options;
     this.#random = seededRandom(seed);
     this.random = this.#random.fork('test');
     this.#bus = simulatedBus(this.time, this.#random.fork('bus'));

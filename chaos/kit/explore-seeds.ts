@@ -1,7 +1,8 @@
 /** A test body run for one seed after the other, until one fails: how races are found that a single run does not meet. */
-import { reasonOf } from '../../contracts/index.ts';
+import { assertKnownOptions, reasonOf } from '../../contracts/index.ts';
 import { closeWorld } from './closed-world.ts';
 import { requireArgument } from './expectation.ts';
+import { SEED_OPTIONS } from './option-names.ts';
 
 export interface SeedRange {
   readonly from: number;
@@ -43,9 +44,11 @@ const SEEDS_MAX = 100_000;
  * @throws SeedFailed at the first seed that fails, with the call that runs it again; ARGUMENT_INVALID as a `SkeinException`
  */
 export async function exploreSeeds(
-  { from, to, ambient = 'refuse' }: SeedRange,
+  range: SeedRange,
   body: (seed: number) => Promise<void> | void,
 ): Promise<SeedReport> {
+  assertKnownOptions('exploreSeeds', SEED_OPTIONS, range);
+  const { from, to, ambient = 'refuse' } = range;
   const isRange = Number.isInteger(from) && Number.isInteger(to) && from <= to;
   requireArgument(isRange && to - from < SEEDS_MAX, 'from, to', {
     found: { from, to },

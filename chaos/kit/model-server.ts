@@ -2,8 +2,11 @@
  * A language model for tests and for trying things out: a server that speaks as real ones do, chat completions or Anthropic's messages, whole or as a stream, and
  * says what a test tells it. Whoever asks it asks the real one in the same way.
  */
+
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { assertKnownOptions } from '../../contracts/index.ts';
+import { MODEL_SERVER_OPTIONS } from './option-names.ts';
 
 /** What a model is asked, whatever the protocol. */
 export interface ModelAsked {
@@ -46,8 +49,10 @@ export interface ModelServer {
 /** Starts one on this machine. `port`: default any that is free. */
 export async function startModelServer(
   says: (asked: ModelAsked) => ModelSays | Promise<ModelSays>,
-  { port = 0 }: { readonly port?: number } = {},
+  options: { readonly port?: number } = {},
 ): Promise<ModelServer> {
+  assertKnownOptions('startModelServer', MODEL_SERVER_OPTIONS, options);
+  const { port = 0 } = options;
   const asked: ModelAsked[] = [];
   const server = createServer(async (request, response) => {
     const given = JSON.parse(await textOf(request)) as Body & { readonly text_input?: string };

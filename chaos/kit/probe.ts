@@ -2,7 +2,7 @@
  * A probe: an actor that keeps what it is sent, and helpers that move virtual time on until the next message is there. After
  * Akka's TestProbe.
  */
-import type { ExitReason } from '../../contracts/index.ts';
+import { assertKnownOptions, type ExitReason } from '../../contracts/index.ts';
 import {
   type ActorContext,
   type ActorRef,
@@ -11,8 +11,9 @@ import {
   type SendResult,
 } from '../../kernel/index.ts';
 import { ExpectationFailed, shown } from './expectation.ts';
+import { PROBE_OPTIONS } from './option-names.ts';
 import type { TestSystem } from './test-system.ts';
-import { advanceUntil, type WaitOptions, WITHIN_MS } from './waiting.ts';
+import { advanceUntil, type WaitOptions, withinMsOf } from './waiting.ts';
 
 export interface ProbedMessage {
   readonly type: string;
@@ -46,6 +47,7 @@ export class Probe<T extends string = string> {
   #taken = 0;
 
   constructor(kit: TestSystem, types: readonly T[], options: ProbeOptions) {
+    assertKnownOptions('probe', PROBE_OPTIONS, options);
     this.#kit = kit;
     const definition = defineActor({
       kind: 'probe',
@@ -82,7 +84,8 @@ export class Probe<T extends string = string> {
    * The next message that was not taken yet. Moves time on until there is one.
    * @throws ExpectationFailed when none comes `withinMs`, or one of another type comes first; that one is not taken
    */
-  async next(type?: T, { withinMs = WITHIN_MS }: WaitOptions = {}): Promise<ProbedMessage> {
+  async next(type?: T, options: WaitOptions = {}): Promise<ProbedMessage> {
+    const withinMs = withinMsOf(options);
     const { time } = this.#kit;
     await advanceUntil(time, () => this.#received.length > this.#taken, withinMs);
     const message = this.#received[this.#taken];
@@ -118,10 +121,8 @@ export class Probe<T extends string = string> {
    * Moves time on until `ref` has ended. Watches it when nobody did.
    * @throws ExpectationFailed when it lives on
    */
-  async expectTerminated(
-    ref: ActorRef,
-    { withinMs = WITHIN_MS }: WaitOptions = {},
-  ): Promise<ExitReason> {
+  async expectTerminated(ref: ActorRef, options: WaitOptions = {}): Promise<ExitReason> {
+    const withinMs = withinMsOf(options);
     if (!this.#watched.has(keyOf(ref))) this.watch(ref);
     await advanceUntil(this.#kit.time, () => this.#ends.has(keyOf(ref)), withinMs);
     const reason = this.#ends.get(keyOf(ref));

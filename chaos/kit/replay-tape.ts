@@ -10,12 +10,17 @@ export class ReplayDiffered extends Error {
   /** The replay, with what the skill threw. */
   readonly run: SkillRun;
 
-  constructor(recorded: string, replayed: string, run: SkillRun) {
+  constructor(recorded: string, replayed: string, run: SkillRun);
+  /** The earlier form, which leaves `run` undefined. */
+  constructor(texts: Texts);
+  constructor(first: string | Texts, second = '', run?: SkillRun) {
+    const { recorded, replayed } =
+      typeof first === 'string' ? { recorded: first, replayed: second } : first;
     super(`the replay gave ${replayed}; recorded was ${recorded}`);
     this.name = 'ReplayDiffered';
     this.recorded = recorded;
     this.replayed = replayed;
-    this.run = run;
+    this.run = run as SkillRun;
   }
 }
 
@@ -40,3 +45,8 @@ export async function replayTape(
 
 const textOf = (result: SkillRecording['result']): string =>
   result.ok ? canonicalJson(result.value) : `${result.error.code} (${result.error.message})`;
+
+interface Texts {
+  readonly recorded: string;
+  readonly replayed: string;
+}

@@ -10,6 +10,7 @@ import {
   withReminder,
 } from '../../cluster/index.ts';
 import {
+  assertKnownOptions,
   DEFAULT_TENANT,
   failure,
   type Json,
@@ -26,6 +27,7 @@ import { ACTOR_TURN, effectiveGrants, keyValueSpace } from '../../sandbox/index.
 import { requireArgument } from './expectation.ts';
 import { keyValueOf } from './fake-effects.ts';
 import { loadModule } from './load-handler.ts';
+import { ACTOR_OPTIONS } from './option-names.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRun } from './skill-run.ts';
 import { manifestOf, type SkillTest, START_WALL_MS } from './test-skill.ts';
@@ -57,6 +59,7 @@ const RETRY_MS = 1_000;
 
 /** @throws MANIFEST_INVALID, ARGUMENT_INVALID as a `SkeinException` */
 export async function testActor(options: ActorTestOptions): Promise<ActorTest> {
+  assertKnownOptions('testActor', ACTOR_OPTIONS, options);
   const manifest = manifestOf(options.manifest);
   const isActor = manifest.actor !== undefined;
   requireArgument(isActor, 'manifest', {

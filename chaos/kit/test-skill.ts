@@ -3,6 +3,7 @@
  * in a sandbox. There is no wall: no isolate keeps the skill from the process, and nothing bounds its processor time or memory.
  */
 import {
+  assertKnownOptions,
   type Ceiling,
   type Json,
   plainCopy,
@@ -14,6 +15,7 @@ import { checkManifest, grantsFrom } from '../../contracts/schemas.ts';
 import { effectiveGrants } from '../../sandbox/index.ts';
 import { requireArgument } from './expectation.ts';
 import type { SkillFakes } from './fake-effects.ts';
+import { SKILL_OPTIONS } from './option-names.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRun } from './skill-run.ts';
 
@@ -59,6 +61,7 @@ const ANY_MANIFEST = {
  * @throws what a fake threw; MANIFEST_INVALID and ARGUMENT_INVALID (an input that is no JSON) as a `SkeinException`
  */
 export async function testSkill(test: SkillTest): Promise<SkillRun> {
+  assertKnownOptions('testSkill', SKILL_OPTIONS, test);
   const { skill, grants, fakes = {}, seed = 'skein', startWallMs = START_WALL_MS } = test;
   const manifest = manifestOf(test.manifest ?? anyManifest(grants));
   return runSkill({

@@ -1,8 +1,14 @@
 /** One actor system on virtual time: what a test of timeouts, restarts and backoff runs on. */
 
-import type { Log, NodeId, ThreadName } from '../../contracts/index.ts';
+import {
+  assertKnownOptions,
+  type Log,
+  type NodeId,
+  type ThreadName,
+} from '../../contracts/index.ts';
 import { ActorSystem } from '../../kernel/index.ts';
 import { type SimulatedTime, seededRandom, simulatedTime } from '../world/index.ts';
+import { SYSTEM_OPTIONS } from './option-names.ts';
 
 /** A system and the time that it runs on. `TestNode` of a cluster is one too. */
 export interface TestSystem {
@@ -26,6 +32,7 @@ export const SILENT: Log = {
 
 /** Nothing happens until `time.advance(ms)` or `time.settle()`. The same seed gives the same run. */
 export function testSystem(options: TestSystemOptions = {}): TestSystem {
+  assertKnownOptions('testSystem', SYSTEM_OPTIONS, options);
   const time = simulatedTime();
   const ports = {
     clock: time.clock,

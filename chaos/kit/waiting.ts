@@ -1,6 +1,8 @@
 /** Waiting on virtual time: time moves on in steps until something has happened, and no further than a bound. */
+import { assertKnownOptions } from '../../contracts/index.ts';
 import type { SimulatedTime } from '../world/index.ts';
 import { ExpectationFailed, requireArgument } from './expectation.ts';
+import { WAIT_OPTIONS } from './option-names.ts';
 
 export interface WaitOptions {
   /** Virtual time; default 3,000, at most 600,000. */
@@ -10,6 +12,12 @@ export interface WaitOptions {
 export const WITHIN_MS = 3_000;
 const WITHIN_MS_MAX = 600_000;
 const STEP_MS = 1;
+
+/** @throws SkeinException ARGUMENT_INVALID for an unknown option */
+export function withinMsOf(options: WaitOptions): number {
+  assertKnownOptions('a wait', WAIT_OPTIONS, options);
+  return options.withinMs ?? WITHIN_MS;
+}
 
 /**
  * Moves time on, a millisecond a step, until `hasHappened` or `withinMs` have passed.
@@ -41,8 +49,9 @@ export async function advanceUntil(
 export async function settled<T>(
   { time }: { readonly time: SimulatedTime },
   promise: Promise<T>,
-  { withinMs = WITHIN_MS }: WaitOptions = {},
+  options: WaitOptions = {},
 ): Promise<T> {
+  const withinMs = withinMsOf(options);
   let isSettled = false;
   const note = (): void => {
     isSettled = true;

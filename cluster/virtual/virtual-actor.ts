@@ -2,9 +2,17 @@
  * What a virtual actor is: a kind, a state by key, a handler for each type of message. It is addressed before it exists and has
  * no place: the cluster activates it somewhere when it is needed, with the state that it left.
  */
-import type { Clock, Log, Random, SkeinError, TraceContext } from '../../contracts/index.ts';
+import {
+  assertKnownOptions,
+  type Clock,
+  type Log,
+  type Random,
+  type SkeinError,
+  type TraceContext,
+} from '../../contracts/index.ts';
 import type { AskResult, ProtocolOf } from '../../kernel/index.ts';
 import type { FencingToken } from '../ownership/fence.ts';
+import { DEFINITION_OPTIONS } from './option-names.ts';
 
 /** When a reminder comes: once, or again and again from one period on. */
 export type ReminderTime = { readonly afterMs: number } | { readonly everyMs: number };
@@ -90,6 +98,7 @@ export type AnyVirtualDefinition = VirtualActorDefinition<any, any>;
 export function defineVirtualActor<S extends object, H extends VirtualHandlers<S>>(
   definition: VirtualActorDefinition<S, H>,
 ): VirtualActorDefinition<S, H> {
+  assertKnownOptions('defineVirtualActor', DEFINITION_OPTIONS, definition);
   return definition;
 }
 

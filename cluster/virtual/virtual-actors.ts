@@ -21,6 +21,7 @@ import {
   SkeinException,
   skeinError,
   success,
+  unknownOption,
 } from '../../contracts/index.ts';
 import {
   type ActorSystem,
@@ -35,6 +36,7 @@ import { patienceOf } from '../ownership/ownership.ts';
 import type { Candidate } from '../ownership/placement.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
 import { KindHost } from './kind-host.ts';
+import { ASK_OPTIONS, OPEN_OPTIONS, REGISTER_OPTIONS } from './option-names.ts';
 import { Router } from './router.ts';
 import type {
   AnyVirtualDefinition,
@@ -86,6 +88,8 @@ export class VirtualActors {
 
   /** Failures: ARGUMENT_INVALID, and NAME_TAKEN when the system has virtual actors already. */
   static open(options: VirtualActorsOptions): Result<VirtualActors> {
+    const unknown = unknownOption('VirtualActors.open', OPEN_OPTIONS, options);
+    if (unknown) return unknown;
     const terms = acceptTerms({ ...VIRTUAL_TERMS, ...options.terms });
     if (!terms.ok) return terms;
     const actors = new VirtualActors(options, terms.value);
@@ -111,10 +115,12 @@ export class VirtualActors {
    */
   async register<S, H extends VirtualHandlers<S>>(
     definition: VirtualActorDefinition<S, H>,
-    { host: isHost = true }: RegisterOptions = {},
+    options: RegisterOptions = {},
   ): Promise<Result<void>> {
+    const { host: isHost = true } = options;
     const { kind } = definition;
-    const refused = this.#whyNot(definition);
+    const refused =
+      unknownOption('register', REGISTER_OPTIONS, options) ?? this.#whyNot(definition);
     if (refused) return refused;
     const state = await this.#openedState();
     if (!state.ok) return state;
@@ -228,8 +234,11 @@ export class VirtualActors {
     const ask = (
       type: string,
       given?: unknown,
-      { timeoutMs = LIMITS.askTimeoutMs, trace }: VirtualAskOptions = {},
+      options: VirtualAskOptions = {},
     ): Promise<AskResult<unknown>> => {
+      const unknown = unknownOption('ask', ASK_OPTIONS, options);
+      if (unknown) return Promise.resolve(notDelivered(unknown.error));
+      const { timeoutMs = LIMITS.askTimeoutMs, trace } = options;
       const halted = this.#options.halted?.();
       if (halted) return Promise.resolve(notDelivered(halted));
       const payload = plainCopy(given);

@@ -62,3 +62,22 @@ it.each([
     expect(await add()).toMatchObject({ error: { code: 'VERSION_REFUSED' } });
   },
 );
+
+it.each<[string, string, () => Promise<unknown>]>([
+  [
+    'execute',
+    'labels',
+    () => node.execute({ target: { kind: 'skill', skill: 'hello' }, label: {} } as never),
+  ],
+  ['drain', 'timeoutMs', () => node.drain({ timeout: 1 } as never)],
+  ['publish', 'allowOlder', () => node.publish('', { allowOld: true } as never)],
+  ['resourceContract', 'grants', () => node.resourceContract('hello', { grant: {} } as never)],
+  ['query', 'limit', () => node.query({ kind: 'runs', limits: 1 } as never)],
+])('node.%s refuses an unknown option and suggests %s', async (_method, nearest, call) => {
+  expect(await call()).toMatchObject({
+    error: {
+      code: 'ARGUMENT_INVALID',
+      details: { expected: expect.stringMatching(`^${nearest}`) },
+    },
+  });
+});
