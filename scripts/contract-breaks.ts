@@ -3,7 +3,7 @@
  * and what was read has to be there yet.
  */
 
-interface Schema {
+export interface Schema {
   readonly type?: string | readonly string[];
   readonly enum?: readonly unknown[];
   readonly const?: unknown;
@@ -90,7 +90,7 @@ const contentBreaks = (before: Content = {}, now: Content = {}, way: Way): reado
   });
 
 /** What fits the narrow one has to fit the wide one. */
-function schemaBreaks(before: Schema, now: Schema, way: Way, at: string): readonly string[] {
+export function schemaBreaks(before: Schema, now: Schema, way: Way, at: string): readonly string[] {
   const [narrow, wide] = way === 'sent' ? [before, now] : [now, before];
   if (wide.anyOf || narrow.anyOf) {
     const [some, others] = [narrow, wide].map((schema) => schema.anyOf ?? [schema]) as Schema[][];
@@ -135,6 +135,10 @@ function schemaBreaks(before: Schema, now: Schema, way: Way, at: string): readon
     if (twin) complaints.push(...schemaBreaks(schema, twin, way, `${at}/${name}`));
     else complain(way === 'read' || isClosed, `${name} is gone`);
   }
+  const [values, newValues] = [before, now].map(
+    (each) => Object.values(each.patternProperties ?? {})[0],
+  );
+  if (values && newValues) complaints.push(...schemaBreaks(values, newValues, way, `${at}/*`));
   if (before.items && now.items)
     complaints.push(...schemaBreaks(before.items, now.items, way, `${at}[]`));
   complain(way === 'sent' && !before.items && now.items !== undefined, 'only some items are taken');

@@ -41,12 +41,11 @@ const TenantSchema = Type.Object(
   },
   closed,
 );
-const check = checker(
-  Type.Object(
-    { tenants: Type.Record(Type.String({ minLength: 1, maxLength: 64 }), TenantSchema) },
-    { ...closed, $id: 'https://skein.dev/schemas/tenants.json', title: 'Tenants' },
-  ),
+export const TenantsSchema = Type.Object(
+  { tenants: Type.Record(Type.String({ minLength: 1, maxLength: 64 }), TenantSchema) },
+  { ...closed, $id: 'https://skein.dev/schemas/tenants.json', title: 'Tenants' },
 );
+const check = checker(TenantsSchema);
 /** What one tenant may have; what is not said is not bounded. */
 export type Tenant = Static<typeof TenantSchema>;
 

@@ -1,22 +1,12 @@
-/** What programs of others rely on stays: the HTTP API is held to the document of the last release, and what holds it finds planted breaks. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** The comparison of OpenAPI documents finds planted breaks. tests/unit/compatibility/released-surface.test.ts applies it to each release. */
 import { expect, it } from 'vitest';
 import { exampleOf } from '../../../api/http/examples.ts';
 import { openApi } from '../../../api/http/openapi.ts';
 import { OPERATIONS } from '../../../api/http/operations.ts';
 import { checker } from '../../../contracts/index.ts';
 import { breaksIn, type Contract } from '../../../scripts/contract-breaks.ts';
-import { root } from '../../support/skein-command.ts';
 
 const now = JSON.parse(JSON.stringify(openApi('0.0.0'))) as Contract;
-/** Of the last release; at the next one remove it, and this test writes it anew. */
-const file = join(root, 'tests/fixtures/openapi.json');
-
-it('has nothing less than at the last release', () => {
-  if (!existsSync(file)) writeFileSync(file, `${JSON.stringify(now, null, 1)}\n`);
-  expect(breaksIn(JSON.parse(readFileSync(file, 'utf8')), now)).toEqual([]);
-});
 
 it.each(OPERATIONS)('$id has an example of what it takes and answers', ({ body, answer }) => {
   for (const schema of [body, answer]) {
@@ -28,7 +18,7 @@ it.each(OPERATIONS)('$id has an example of what it takes and answers', ({ body, 
 
 // biome-ignore lint/suspicious/noExplicitAny: a document is changed at any place.
 type Part = any;
-type Change = readonly [string, (document: Part) => void];
+type Change = readonly [what: string, change: (document: Part) => void, path?: string];
 
 const operations = Object.entries(now.paths).flatMap(([path, methods]) =>
   Object.keys(methods).map((method) => [path, method] as const),
@@ -37,7 +27,7 @@ const [breaking, harmless]: [Change[], Change[]] = [[], []];
 for (const [path, method] of operations) {
   const at = (document: Part): Part => document.paths[path][method];
   const plan = (list: Change[], what: string, change: (operation: Part) => void) =>
-    list.push([`${method} ${path}: ${what}`, (document) => change(at(document))]);
+    list.push([`${method} ${path}: ${what}`, (document) => change(at(document)), path]);
   breaking.push([`${method} ${path} is gone`, ({ paths }) => delete paths[path][method]]);
   plan(breaking, 'another parameter has to be there', (operation) => {
     operation.parameters = [
@@ -98,17 +88,17 @@ harmless.push([
 ]);
 
 it('finds what would break a client, and lets it grow', () => {
-  const changed = (change: Change[1]): readonly string[] => {
-    const document = structuredClone(now);
+  const changed = ([, change, path]: Change): readonly string[] => {
+    // Copying and comparing the whole document for each of hundreds of changes takes seconds.
+    const before = path === undefined ? now : { paths: { [path]: now.paths[path] ?? {} } };
+    const document = structuredClone(before);
     change(document);
-    return breaksIn(now, document);
+    return breaksIn(before, document);
   };
   expect(breaking.length).toBeGreaterThan(60);
   expect(harmless.length).toBeGreaterThan(40);
-  expect(
-    breaking.filter(([, change]) => changed(change).length === 0).map(([what]) => what),
-  ).toEqual([]);
-  expect(harmless.flatMap(([what, change]) => changed(change).map((each) => [what, each]))).toEqual(
+  expect(breaking.filter((each) => changed(each).length === 0).map(([what]) => what)).toEqual([]);
+  expect(harmless.flatMap((change) => changed(change).map((each) => [change[0], each]))).toEqual(
     [],
   );
 });

@@ -1,0 +1,75 @@
+/** Today's commands, HTTP operations, file formats, errors and names include those of every release, and each guard finds planted breaks. */
+import { describe, expect, it } from 'vitest';
+import { RELEASES, readBaseline } from '../../../scripts/compatibility/baselines.ts';
+import { readSurface, type Surface } from '../../../scripts/compatibility/surface.ts';
+import { GUARDS } from '../../../scripts/compatibility/surface-breaks.ts';
+import { ROOT } from '../../support/sources.ts';
+import { withoutAccepted } from './accepted-differences.ts';
+
+const now = await readSurface(ROOT);
+const guards = Object.keys(GUARDS) as (keyof Surface)[];
+
+describe.each(RELEASES)('release %s', (release) => {
+  it.each(guards)('keeps its %s', (guard) => {
+    expect(withoutAccepted(release, GUARDS[guard](readBaseline(release), now))).toEqual([]);
+  });
+});
+
+it('pins all 49 HTTP operations of 7ea7b46b', () => {
+  const methods = Object.values(readBaseline('7ea7b46b').http.paths).flatMap(Object.keys);
+  expect(methods).toHaveLength(49);
+});
+
+it('fails when a baseline is missing', () => {
+  expect(() => readBaseline('0000000')).toThrow('ENOENT');
+});
+
+describe('a planted break is found', () => {
+  const baseline = readBaseline('7ea7b46b');
+  /** Replaces the value at a path of a copy of today's surface; undefined removes it. */
+  function breaksAfter(guard: keyof Surface, path: readonly (string | number)[], value?: unknown) {
+    const part = JSON.parse(JSON.stringify(now[guard]));
+    const parent = path.slice(0, -1).reduce((at, name) => at[name], part);
+    if (value === undefined) delete parent[path.at(-1) ?? ''];
+    else parent[path.at(-1) ?? ''] = value;
+    return GUARDS[guard](baseline, { ...now, [guard]: part });
+  }
+  const threads = ['skein up', 'flags', '--threads'];
+  const group = ['ClusterFileSchema', 'properties', 'groups', 'items', 'properties'];
+  const model = ['EffectsFileSchema', 'properties', 'llm', 'patternProperties'];
+  const [anyName = ''] = Object.keys(
+    now.files.EffectsFileSchema?.properties?.llm?.patternProperties ?? {},
+  );
+
+  it.each<[string, keyof Surface, readonly (string | number)[], unknown]>([
+    ['skein skills add is gone', 'commands', ['skein skills add'], undefined],
+    ['skein up --threads is gone', 'commands', threads, undefined],
+    ['variable was SKEIN_THREADS', 'commands', [...threads, 'variable'], 'SKEIN_WORKERS'],
+    ['takes was a value', 'commands', [...threads, 'takes'], 'nothing'],
+    ['--threads refuses 16', 'commands', [...threads, 'accepts'], ['1']],
+    ['--threads is now required', 'commands', [...threads, 'isRequired'], true],
+    ['short was -f', 'commands', ['skein up', 'flags', '--file', 'short'], undefined],
+    ['--new is now required', 'commands', ['skein up', 'flags', '--new'], { isRequired: true }],
+    ['argument 2 takes only one value', 'commands', ['skein run', 'arguments', 1], {}],
+    ['argument 1 is gone', 'commands', ['skein trace', 'arguments'], []],
+    ['needs another argument', 'commands', ['skein up', 'arguments'], [{ isRequired: true }]],
+    ['threads is gone', 'files', [...group, 'threads'], undefined],
+    ['maximum 16 is 8', 'files', [...group, 'threads', 'maximum'], 8],
+    ['llm/*: url is gone', 'files', [...model, anyName, 'properties', 'url'], undefined],
+    ['HALTED is gone', 'errors', ['HALTED'], undefined],
+    ['PLAN_INVALID: exitCode was 2', 'errors', ['PLAN_INVALID', 'exitCode'], 1],
+    ['skein_runs_total is gone', 'names', ['metrics'], []],
+    ['SKEIN_SECRET_ is gone', 'names', ['variables'], []],
+  ])('%s', (expected, guard, path, value) => {
+    expect(breaksAfter(guard, path, value)).toContainEqual(expect.stringContaining(expected));
+  });
+
+  it('for each HTTP operation that is removed', () => {
+    for (const [path, methods] of Object.entries(baseline.http.paths))
+      for (const method of Object.keys(methods)) {
+        const paths = { ...now.http.paths, [path]: {} };
+        const breaks = GUARDS.http(baseline, { ...now, http: { ...now.http, paths } });
+        expect(breaks).toContain(`${method.toUpperCase()} ${path} is gone`);
+      }
+  });
+});
