@@ -65,7 +65,7 @@ describe('when a sandbox host cannot start', () => {
     ['npx skein skills test skills/visits'],
   ])('%s fails with the error of the host', async (command) => {
     const { code, stdout, stderr } = await attempt(command.split(' '));
-    expect(stdout + stderr).toContain(reason);
+    expect((stdout + stderr).replaceAll(/\s+/g, ' ')).toContain(reason);
     expect(code).toBe(1);
   });
 });
