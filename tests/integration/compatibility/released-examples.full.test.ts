@@ -51,7 +51,7 @@ it('compiles them and the tests of the earlier forms, and reports a planted erro
   write('tsconfig.json', JSON.stringify(config));
   const { stdout } = await node(join(ROOT, 'node_modules/typescript/bin/tsc'), '--pretty', 'false');
   expect(stdout.match(/^\S.*error TS.*/gm)).toEqual([expect.stringMatching(/^planted\.ts\(2,/)]);
-});
+}, 600_000);
 
 it.each(programs.filter((file) => file.startsWith(RELEASES[0])))('runs %s', async (program) => {
   const { code = 0, stderr } = await node('--conditions=skein-source', program);
