@@ -1,22 +1,25 @@
 /**
- * `npm run drill -- ten-nodes`: ten nodes, each a process with a data directory of its own, run skills without a pause. Ends by itself
- * after `--minutes` (default 10). Prints one JSON object; exit 1 when a node died, a run failed, or memory kept growing.
+ * `npm run drill -- ten-nodes`: ten node processes form one cluster and run each other's steps without a pause. Ends by itself after
+ * `--minutes` (default 10). Prints one JSON object. Exits with 1 when a node died, lost sight of a member or ran no step for another,
+ * when a run failed, or when memory kept growing.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
-import { readPlan } from '../../runtime/index.ts';
-import { root } from '../../scripts/run.ts';
+import { valueIn } from '../../contracts/index.ts';
+import { type GroupStatus, type NodeStatus, readPlan } from '../../runtime/index.ts';
+import { dataDir, root, startSkeinUp } from '../support/skein-command.ts';
 
 interface Node {
-  readonly process: ChildProcess;
   readonly client: ControlClient;
   readonly name: string;
+  readonly pid: number | null;
   readonly residentMiB: number[];
-  exit: string | undefined;
+  /** The fewest members that it reported in any sample, itself included. */
+  membersMin: number;
+  isDead: boolean;
 }
 
 const { values } = parseArgs({
@@ -27,35 +30,46 @@ const { values } = parseArgs({
   },
 });
 const nodeCount = Number(values.nodes);
-const endMs = Date.now() + Number(values.minutes) * 60_000;
 /** Memory in the last third of the time may be over that of the middle third by this much and no more. */
 const GROWTH_RATIO_MAX = 1.2;
 const GROWTH_MIB_MAX = 24;
 const SAMPLE_MS = 5_000;
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-stress-'));
 const file = join(root, values.plan);
-const plan = readPlan(readFileSync(file, 'utf8'), file);
-if (!plan.ok) throw new Error(plan.error.message);
+const plan = valueIn(readPlan(readFileSync(file, 'utf8'), file));
+// A step that may not run on the node of its run succeeds only in a working cluster.
+const steps = plan.steps.map((step) => ({ ...step, place: { elsewhere: true } }));
 const request = {
-  target: { kind: 'plan', plan: plan.value, folder: dirname(file) },
+  target: { kind: 'plan', plan: { ...plan, steps }, folder: dirname(file) },
 } as const;
 const counts = { runs: 0, failed: 0 };
 const failures = new Map<string, number>();
 const latenciesMs: number[] = [];
 
-const nodes = await Promise.all(
-  Array.from({ length: nodeCount }, (_, i) => startNode(`n${i + 1}`)),
+const data = dataDir();
+const { up, ended } = await startSkeinUp(data.path, ['--nodes', `${nodeCount}`, '--threads', '1']);
+process.once('exit', () => up.kill('SIGINT'));
+const group = new ControlClient(data.path);
+const nodes = valueIn(await group.get<GroupStatus>('/v1/status')).nodes.map(
+  ({ name, pid, dataDir: own }): Node => ({
+    client: new ControlClient(own),
+    name,
+    pid,
+    residentMiB: [],
+    membersMin: Number.POSITIVE_INFINITY,
+    isDead: false,
+  }),
 );
-process.stderr.write(`${nodeCount} nodes are up; ${values.minutes} minutes of load\n`);
-const sampler = setInterval(sample, SAMPLE_MS);
-await Promise.all(nodes.map(load));
-clearInterval(sampler);
-sample();
-const died = nodes.filter(({ exit }) => exit !== undefined);
-await Promise.all(nodes.map(stop));
-rmSync(folder, { recursive: true, force: true });
+process.stderr.write(`${nodes.length} nodes are up; ${values.minutes} minutes of load\n`);
+const endMs = Date.now() + Number(values.minutes) * 60_000;
+await Promise.all([watch(), ...nodes.map(load)]);
+const stepsForOthers = await Promise.all(nodes.map(stepsRunForOthers));
+up.kill('SIGINT');
+await ended;
+data.remove();
 
+const died = nodes.filter(({ isDead }) => isDead);
+const membersMin = Math.min(...nodes.map((node) => node.membersMin));
 const growing = nodes.filter(isGrowing);
 latenciesMs.sort((a, b) => a - b);
 const report = {
@@ -63,7 +77,9 @@ const report = {
   minutes: Number(values.minutes),
   ...counts,
   failures: Object.fromEntries(failures),
-  nodeDeaths: died.map(({ name, exit }) => `${name}: ${exit}`),
+  nodeDeaths: died.map(({ name }) => name),
+  membersMin,
+  stepsForOthers,
   runMsP50: at(0.5),
   runMsP99: at(0.99),
   residentMiB: Object.fromEntries(
@@ -75,51 +91,46 @@ const report = {
   growing: growing.map(({ name }) => name),
 };
 process.stdout.write(`${JSON.stringify(report)}\n`);
-process.exit(died.length + counts.failed + growing.length > 0 || counts.runs === 0 ? 1 : 0);
+const isCluster = membersMin === nodeCount && stepsForOthers.every((count) => count > 0);
+const isSound = died.length + counts.failed + growing.length === 0 && counts.runs > 0;
+process.exit(isCluster && isSound ? 0 : 1);
 
-async function startNode(name: string): Promise<Node> {
-  const data = join(folder, name);
-  const args = ['--disable-warning=ExperimentalWarning', join(root, 'bin/skein.js')];
-  const child = spawn(process.execPath, [...args, 'up', '--json', '--log', 'error'], {
-    env: { ...process.env, SKEIN_DATA_DIR: data },
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const node: Node = {
-    process: child,
-    client: new ControlClient(data),
-    name,
-    residentMiB: [],
-    exit: undefined,
-  };
-  const ready = new Promise<void>((resolve, reject) => {
-    child.stdout?.on('data', (chunk) => String(chunk).includes('"ready"') && resolve());
-    child.once('exit', (code, signal) => {
-      node.exit = `${signal ?? `exit code ${code}`}`;
-      reject(new Error(`${name} ended before it was ready: ${node.exit}`));
-    });
-  });
-  await ready;
-  return node;
+async function stepsRunForOthers({ client }: Node): Promise<number> {
+  const status = await client.get<NodeStatus>('/v1/status');
+  return status.ok ? (status.value.cluster?.delegation?.acceptedForOthers ?? 0) : 0;
 }
 
 async function load(node: Node): Promise<void> {
-  while (Date.now() < endMs && node.exit === undefined) {
+  while (Date.now() < endMs && !node.isDead) {
     const startMs = performance.now();
     const answer = await node.client.run(request, () => undefined);
     counts.runs++;
     latenciesMs.push(performance.now() - startMs);
-    if (answer.ok && answer.value.outcome.ok) continue;
+    const outcome = answer.ok ? answer.value.outcome : answer;
+    if (outcome.ok) continue;
     counts.failed++;
-    const code =
-      answer.ok && !answer.value.outcome.ok ? answer.value.outcome.error.code : 'NO_ANSWER';
+    const { code } = outcome.error;
     failures.set(code, (failures.get(code) ?? 0) + 1);
   }
 }
 
-function sample(): void {
+async function watch(): Promise<void> {
+  await sample();
+  while (Date.now() < endMs) {
+    await delay(SAMPLE_MS);
+    await sample();
+  }
+}
+
+async function sample(): Promise<void> {
+  const { nodes: reported } = valueIn(await group.get<GroupStatus>('/v1/status'));
   for (const node of nodes) {
-    if (node.exit !== undefined) continue;
-    const status = readFileSync(`/proc/${node.process.pid}/status`, 'utf8');
+    const { pid, facts } = reported.find(({ name }) => name === node.name) ?? {};
+    // The supervisor restarts a node that dies, so a death shows as another process ID.
+    node.isDead ||= pid !== node.pid;
+    node.membersMin = Math.min(node.membersMin, facts?.members.length ?? 0);
+    if (node.isDead) continue;
+    const status = readFileSync(`/proc/${pid}/status`, 'utf8');
     node.residentMiB.push(Math.round(Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1_024));
   }
   const leftS = Math.max(0, Math.round((endMs - Date.now()) / 1_000));
@@ -135,14 +146,6 @@ function isGrowing({ residentMiB }: Node): boolean {
   const middle = Math.max(...residentMiB.slice(third, 2 * third));
   const last = Math.max(...residentMiB.slice(2 * third));
   return last > middle * GROWTH_RATIO_MAX && last > middle + GROWTH_MIB_MAX;
-}
-
-function stop(node: Node): Promise<void> {
-  if (node.exit !== undefined) return Promise.resolve();
-  return new Promise((resolve) => {
-    node.process.removeAllListeners('exit').once('exit', () => resolve());
-    node.process.kill('SIGINT');
-  });
 }
 
 function at(share: number): number {
