@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { type ModelServer, startModelServer } from '../../chaos/kit/index.ts';
-import { type Json, valueIn } from '../../contracts/index.ts';
+import { type Json, type TenantId, valueIn } from '../../contracts/index.ts';
 import { type SkeinNode, startNode } from '../../runtime/index.ts';
 
 export interface MemoryWorld {
@@ -37,6 +37,11 @@ export function memoryWorld(): MemoryWorld {
     start: async () => {
       models = await startModelServer((asked) => world.says(asked));
       await open();
+      // The first text loads the embedding model, which on a busy machine takes longer than a skill may wait.
+      await node.memories.remember(
+        { tenant: 'warm-up' as TenantId, agent: 'a' },
+        { text: 'Hello.' },
+      );
     },
     restart: async () => {
       await node.close();

@@ -69,6 +69,7 @@ it('takes what models say around their answer, and keeps what is new whatever th
   });
   expect(await recall('chat', 'tea', 1)).toEqual(['Tea is out.']);
   expect(valueIn(await world.node.query({ kind: 'agents' }))).toMatchObject([
+    { tenant: 'warm-up' },
     { agent: 'chat', facts: 5 },
     { agent: 'list' },
     { agent: 'support' },
