@@ -290,7 +290,12 @@ class Drill {
 
   /** On a busy machine a healthy node can miss the liveness check of a command. An operator would repeat the command, so the drill does. */
   async #do(command: string) {
-    const run = { file: 'sh', args: ['-c', `${command} 2>&1`], cwd: this.#folder, env: this.#env };
+    const run = {
+      file: 'sh',
+      args: ['-c', `exec 2>&1; ${command}`],
+      cwd: this.#folder,
+      env: this.#env,
+    };
     for (let attempt = 1; ; attempt++) {
       const ran = await runProgram({ ...run, timeoutMs: COMMAND_MS, signal: this.#stop.signal });
       const isUnheard =

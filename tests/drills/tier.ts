@@ -6,12 +6,7 @@ const FAST = [
   npm('run', 'check'),
   npm('test', '--', '--project', 'unit', '--project', 'conformance'),
 ];
-const FULL = [
-  npm('run', 'check'),
-  npm('run', 'examples'),
-  npm('test'),
-  npm('test', '--', '--project', 'long'),
-];
+const FULL = [npm('run', 'check'), npm('run', 'examples'), npm('test'), npm('run', 'test:full')];
 const TIERS = {
   fast: { limitMinutes: 3, steps: FAST },
   full: { limitMinutes: 40, steps: FULL },

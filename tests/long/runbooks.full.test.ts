@@ -1,4 +1,7 @@
-/** Every shipped runbook is executed by `skein drill NAME` on three real nodes, and a wrong runbook fails its drill. */
+/**
+ * Every shipped runbook is executed by `skein drill NAME` on three real nodes, and a wrong runbook fails its drill. Nodes that get no
+ * CPU time raise alerts of their own, so this file is in the project whose files have the machine to themselves.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
@@ -11,6 +14,8 @@ afterAll(data.remove);
 // A drill mostly waits for its alert, so two share two cores. More would starve each other's nodes.
 vi.setConfig({ maxConcurrency: 2 });
 const DRILL_MS = 600_000;
+/** Their cause uses all the CPU time there is, so they run one at a time. */
+const CPU_BOUND = ['forged-packets', 'runaway-skill', 'slow-consumer'];
 
 const PAGE = `# A node has a damaged journal
 
@@ -42,12 +47,18 @@ $ kill -9 $(pgrep -f "$PWD/.skein/nodes/n2")
 \`\`\`
 `;
 
-withNats.describe('skein drill', { concurrent: true, timeout: DRILL_MS }, () => {
-  it.each(runbookNames())('%s passes', async (name) => {
-    const { code, stdout, stderr } = await skein(['drill', name], data.path);
-    expect(code, stdout + stderr).toBe(0);
-    expect(stdout).toMatch(new RegExp(`^${name} +passed +told after .+, well after `, 'm'));
-  });
+async function expectToPass(name: string): Promise<void> {
+  const { code, stdout, stderr } = await skein(['drill', name], data.path);
+  expect(code, stdout + stderr).toBe(0);
+  expect(stdout).toMatch(new RegExp(`^${name} +passed +told after .+, well after `, 'm'));
+}
+
+withNats.describe('skein drill, one at a time', { timeout: DRILL_MS }, () => {
+  it.each(CPU_BOUND)('%s passes', expectToPass);
+});
+
+withNats.describe('skein drill, two at a time', { concurrent: true, timeout: DRILL_MS }, () => {
+  it.each(runbookNames().filter((name) => !CPU_BOUND.includes(name)))('%s passes', expectToPass);
 
   it('names wrong output and a failing repair in a runbook of the user', async () => {
     const file = join(data.path, 'own.md');
