@@ -27,6 +27,12 @@ export async function runCommandLine(
   try {
     const program = await buildProgram();
     program.hook('preSubcommand', (_program, chosen) => onCommand?.(chosen.name()));
+    program.hook('preAction', async (_program, action) => {
+      if (!EDIT_DATA_FILES.includes(program.args[0] ?? '')) return;
+      const { valueIn } = await import('../contracts/index.ts');
+      const { refuseNewerData } = await import('../runtime/data-format/marker.ts');
+      valueIn(refuseNewerData(action.optsWithGlobals().data));
+    });
     if (args[0] === 'complete') (await import('./completion.ts')).addComplete(program);
     await program.parseAsync([...args], { from: 'user' });
     // Commands report their result as the exit code of the process.
@@ -54,6 +60,8 @@ async function exitCodeOf(thrown: unknown, isJson: boolean): Promise<number> {
   return reportError(isFolderGone ? skeinError('FILE_UNREADABLE', gone) : errorOf(thrown), isJson);
 }
 
+/** These commands change files of the data directory without opening its stores, which would refuse a newer format. */
+const EDIT_DATA_FILES = ['keys', 'invite', 'peers', 'cohort', 'chaos', 'serve'];
 /** What they print is no answer: they work on when the file that it goes to is full. */
 const STAYING = ['up', 'node', 'serve'];
 const NOBODY_READS: ReadonlySet<string | undefined> = new Set(['EPIPE', 'ERR_STREAM_DESTROYED']);

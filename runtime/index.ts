@@ -17,6 +17,7 @@ export {
   seatsTaken,
   type Watch,
 } from './cohorts.ts';
+export { refuseNewerData } from './data-format/marker.ts';
 export { checkTarget, type ExecuteRequest } from './execute.ts';
 export { rulesInForce } from './failure-rules.ts';
 export {

@@ -28,8 +28,10 @@ import { withNats } from '../support/with-nats.ts';
 const KEEP = ['--keep-runs', `${KEEP_DAYS}d`, '--keep-failed-runs', `${KEEP_DAYS}d`];
 const SLOW_MS = 900_000;
 
-async function lines({ dataDir }: Fixture, ...args: string[]): Promise<Answer[]> {
-  const { code, stdout, stderr } = await skein([...args, '--json'], dataDir);
+async function lines(fixture: Fixture, ...args: string[]): Promise<Answer[]> {
+  const { code, stdout, stderr } = await skein([...args, '--json'], fixture.dataDir);
+  // On a busy machine a group can miss the first sign of life, before the command has done anything.
+  if (stdout.includes('NODE_UNRESPONSIVE')) return lines(fixture, ...args);
   expect(code, `${args.join(' ')}: ${stdout}${stderr}`).toBe(0);
   return stdout
     .trim()

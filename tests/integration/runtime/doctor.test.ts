@@ -16,6 +16,7 @@ import {
   type SkeinNode,
   startNode,
 } from '../../../runtime/index.ts';
+import { keySeedOf } from '../../../runtime/node-key-file.ts';
 import {
   connectNats,
   dialNats,
@@ -213,7 +214,7 @@ describe('the doctor names as failing', () => {
 
   it('data directory: others can read the key of the node', async () => {
     const data = await folder();
-    await writeFile(join(data, 'node.key'), 'key', { mode: 0o600 });
+    valueIn(keySeedOf(data, realPorts.random));
     expect((await diagnose({ dataDir: data })).failing).toBeNull();
     await chmod(join(data, 'node.key'), 0o644);
     const diagnosis = await diagnose({ dataDir: data });
