@@ -3,10 +3,12 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { jetstream } from '@nats-io/jetstream';
 import { expect, it, onTestFinished } from 'vitest';
-import { DATA_FORMAT, valueIn } from '../../contracts/index.ts';
+import { BUCKETS, DATA_FORMAT, valueIn } from '../../contracts/index.ts';
 import { findProgram, realPorts, realProcesses } from '../../host/index.ts';
 import { prepareDataDir } from '../../runtime/data-format/migrate.ts';
 import { migrationsFrom } from '../../runtime/data-format/migrations.ts';
+import { inspectNodeKey, readPlace } from '../../runtime/index.ts';
+import { openJetStreamState, SealedValues } from '../../store/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
 import { dialNats, startNatsServer } from '../../transport/index.ts';
 import {
@@ -79,6 +81,28 @@ async function expectHistory(fixture: Fixture): Promise<void> {
   );
 }
 
+/** Reads the actor's record from NATS. A message would activate the actor, and so hide a reminder that the cluster has lost. */
+async function reminderHasFired({ dataDir }: Fixture, url: string): Promise<void> {
+  const log = silentLog(realPorts.clock);
+  const keySeed = valueIn(inspectNodeKey(dataDir))?.seed;
+  const { cluster = '', secret = '' } = valueIn(readPlace(dataDir)) ?? {};
+  const nats = valueIn(await dialNats({ url, keySeed, name: 'test', log }));
+  onTestFinished(nats.close);
+  const values = new SealedValues({
+    secret: Buffer.from(secret, 'base64url'),
+    random: realPorts.random,
+    onForeign: () => undefined,
+  });
+  const { timers } = realPorts;
+  const bucket = { nats, cluster, name: BUCKETS.actors, values, timers, log, timeoutMs: SLOW_MS };
+  const state = valueIn(await openJetStreamState(bucket));
+  const hasRung = async () => {
+    const record = valueIn(await state.get('act.tally.default=2falarm'));
+    return JSON.stringify(record?.value ?? null).includes('"rung":true');
+  };
+  await until('the overdue reminder has fired', hasRung, 120_000);
+}
+
 async function expectWhole(fixture: Fixture, started: Started): Promise<void> {
   const { expected, folder, dataDir } = fixture;
   await settled(started);
@@ -101,11 +125,7 @@ async function expectWhole(fixture: Fixture, started: Started): Promise<void> {
     expect(outcome.value).toEqual(value);
   }
   expect((await ask(fixture, 'run', 'greeter')).value).toBe('hello from 1.0.0');
-  await until(
-    'the overdue reminder has woken its actor',
-    async () => JSON.stringify(await ask(fixture, 'actors', 'ls')).includes('alarm'),
-    SLOW_MS,
-  );
+  await reminderHasFired(fixture, third.cluster.nats);
   const read = (key: string) => ask(fixture, 'actors', 'ask', 'tally', key, 'read');
   expect([await read('north'), await read('south'), await read('alarm')]).toEqual([
     expected.actors.north,

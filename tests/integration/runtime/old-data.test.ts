@@ -103,7 +103,14 @@ async function expectWhole(node: SkeinNode, fixture: Fixture): Promise<void> {
     { kind: 'node', name: expected.nodes[0] },
   ]);
   expect(haltedBy).toBe(standing[1]?.id);
-  const { released } = valueIn(await node.halts.release('all', SAID, 30_000));
+  // An actor that a reminder has woken stays active only briefly, so the test watches from the release on.
+  const [release] = await Promise.all([
+    node.halts.release('all', SAID, 30_000),
+    until('the overdue reminder has woken its actor', () =>
+      node.actors.active().some(({ key }) => key === 'alarm'),
+    ),
+  ]);
+  const { released } = valueIn(release);
   const confirmations = released.flatMap((each) => each.confirmations);
   expect(confirmations.map(({ node: id, reason }) => [id, reason])).toEqual([
     [node.id, null],
@@ -115,9 +122,6 @@ async function expectWhole(node: SkeinNode, fixture: Fixture): Promise<void> {
     expect(await run(node, target, { key })).toEqual(value);
   }
   expect(await run(node, 'greeter')).toBe('hello from 1.0.0');
-  await until('the overdue reminder has woken its actor', () =>
-    node.actors.active().some(({ key }) => key === 'alarm'),
-  );
   const read = async (key: string): Promise<Answer> =>
     valueIn(await node.actors.ask({ skill: 'tally', key, type: 'read', payload: null }));
   expect(expected.actors.alarm.rung).toBe(false);
