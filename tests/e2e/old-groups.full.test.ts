@@ -254,15 +254,17 @@ withNats.it(
     const fixture = unpack(2, 'group');
     await expectHistory(fixture);
     await expectWhole(fixture, up(fixture));
-    const runOf = (plan: string): string =>
-      fixture.expected.runs.find((run: Answer) => run.plan === plan).runId;
-    await ask(fixture, 'runs', 'signal', runOf('waits for a signal'), 'go', '"now"');
-    for (const plan of ['waits for a signal', 'sleeps briefly'])
-      await until(
-        `${plan} has succeeded`,
-        async () => (await ask(fixture, 'runs', runOf(plan))).run.state === 'succeeded',
-        SLOW_MS,
+    // The signal's run was on the halted node, so it is listed only after the release.
+    const runIn = (plan: string, state: string): Promise<Answer> =>
+      until(
+        `the run of "${plan}" is ${state}`,
+        async () => (await ask(fixture, 'runs', '--plan', plan, '--state', state))[0],
+        120_000,
       );
+    const { runId } = await runIn('waits for a signal', 'waiting');
+    await ask(fixture, 'runs', 'signal', runId, 'go', '"now"');
+    await runIn('waits for a signal', 'succeeded');
+    await runIn('sleeps briefly', 'succeeded');
     expect((await ask(fixture, 'memory', 'clerk')).facts).toEqual(fixture.expected.memory.facts);
   },
   SLOW_MS,
