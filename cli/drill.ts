@@ -212,7 +212,7 @@ class Drill {
     return null;
   }
 
-  async #follow(step: RunbookStep, isRepair: boolean): Promise<void> {
+  async #follow(step: RunbookStep, isRepair: boolean, attempt = 1): Promise<void> {
     if ('byHand' in step) {
       this.#tell(`by hand: ${step.byHand}`);
       // What people mend outside is the fault here.
@@ -232,6 +232,10 @@ class Drill {
       return;
     }
     const missing = expected.filter((line) => !saysSo(output, line));
+    // A diagnosis changes nothing, so it is repeated when a busy node was left out of its output.
+    const isIncomplete = !isRepair && missing.length > 0 && output.includes('does not answer');
+    if (isIncomplete && attempt < COMMAND_ATTEMPTS)
+      return this.#follow(step, isRepair, attempt + 1);
     for (const line of expected) if (!missing.includes(line)) this.#say(dim(`            ${line}`));
     if (missing.length === 0) return;
     this.#say(output.trimEnd());
