@@ -42,6 +42,7 @@ $ skein redeploy n9
 
 \`\`\`console
 $ skein chaos run noop --for 10m --yes &
+$ skein drain n2
 $ printf damaged | dd of=.skein/nodes/n2/journal.db-wal bs=1 seek=30000 conv=notrunc
 $ kill -9 $(pgrep -f "$PWD/.skein/nodes/n2")
 \`\`\`
