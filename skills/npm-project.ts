@@ -33,9 +33,11 @@ export async function workingProjectOf(workingDir: string): Promise<string | und
   if (start === undefined) return undefined;
   const isShared = await sharedDirectories();
   const candidates = ancestorsOf(start).filter((directory) => !isShared(directory));
-  const nearestWith = (name: string) => candidates.find((each) => existsSync(join(each, name)));
-  const nearest = nearestWith('package.json');
-  if (nearest === undefined) return nearestWith('.git') ?? candidates[0];
+  const packages = candidates.filter((each) => existsSync(join(each, 'package.json')));
+  // `skein skills init` writes a package.json into a skill folder. That does not separate the skill from the project around it.
+  const nearest = packages.find((each) => !existsSync(join(each, 'skill.json'))) ?? packages[0];
+  if (nearest === undefined)
+    return candidates.find((each) => existsSync(join(each, '.git'))) ?? candidates[0];
   for (const above of candidates.slice(candidates.indexOf(nearest) + 1))
     if (await isWorkspaceMember(above, nearest)) return above;
   return nearest;

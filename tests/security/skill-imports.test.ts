@@ -388,6 +388,14 @@ const WORKSPACE = {
 it.each<[string, Layout]>([
   ['a shared ../lib without a package.json', LIB],
   [
+    'a shared ../lib from inside a skill folder that has its own package.json',
+    {
+      ...LIB,
+      workingDir: 'app/skill',
+      files: { ...LIB.files, 'app/package.json': '{}', 'app/skill/package.json': '{}' },
+    },
+  ],
+  [
     'a shared ../lib, run from the skill folder',
     { ...LIB, workingDir: 'app/skill', files: { ...LIB.files, 'app/package.json': '{}' } },
   ],
