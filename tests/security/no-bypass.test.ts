@@ -127,7 +127,7 @@ const RUNS_TEXT: readonly Rule[] = [
 const GATES: readonly Rule[] = [
   {
     what: 'a run is started',
-    pattern: /\bspawn\(runActor\b/,
+    pattern: /\bspawn\(('\w+', )?runActor\b/,
     allowed: { 'runtime/runs.ts': 'behind the gate, with what it was prepared with' },
   },
   {
@@ -142,7 +142,7 @@ const GATES: readonly Rule[] = [
       'actors/skill-pool-actor.ts': 'hands the call to a skill actor',
       'actors/module/module-turn.ts': 'a turn of a packaged actor, as a call of the pool',
       'actors/delegation/audits.ts': 'what another node did, from its tape, through the same pool',
-      'actors/verification.ts': 're-execution from the tape, through the same pool',
+      'actors/verifier-actor.ts': 're-execution from the tape, through the same pool',
     },
   },
   {
@@ -150,8 +150,9 @@ const GATES: readonly Rule[] = [
     pattern: /\.spawnOn\(|\bmodule: [A-Z]{2}/,
     allowed: {
       'actors/skill-pool-actor.ts': 'SKILL_ACTOR, a constant',
+      'runtime/node-parts.ts': 'VERIFIER_WORKER, a constant',
       'runtime/sandbox-keepers.ts': 'SANDBOX_KEEPER, a constant',
-      'supervisor/supervisor.ts': 'the module of a child spec, which is one of the two',
+      'supervisor/supervisor.ts': 'the module of a child spec, which is one of these',
     },
   },
   {
@@ -192,6 +193,7 @@ const GATES: readonly Rule[] = [
       'cli/authoring/import-tools.ts':
         'is written into the folders of new skills, for people to read',
       'skills/package-store.ts': 'compares it with its content hash',
+      'skills/unbundled-source.ts': 'compares a stored package with the entry file of a folder',
       'skills/skill-package.ts': 'a folder’s bundle becomes a package',
       'skills/registry.ts': 'the same, before each call: what was changed gets no host process',
     },
