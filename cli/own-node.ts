@@ -107,7 +107,7 @@ export async function askAlone<T>(
   if (!node.ok) return node;
   if (!isQuestion)
     printNote(
-      `no node runs on ${resolve(dataDir)}: what you ask for is kept there, for the next one that starts`,
+      `no node runs on ${resolve(dataDir)}: a temporary one serves this command, and stores its changes there`,
     );
   const answer = await alone(node.value);
   await node.value.close();
