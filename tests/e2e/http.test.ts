@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
 import { freePort } from '../../cli/front-door.ts';
 import { dataDir, skein, startSkein, startSkeinUp } from '../support/skein-command.ts';
+import { FULL } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 
 const data = dataDir();
@@ -41,7 +42,7 @@ it('shows a renewed certificate without a restart', async () => {
   door.kill('SIGINT');
 });
 
-it('goes on where it was, whoever is killed', async () => {
+it('goes on where it was, whoever is killed', FULL, async () => {
   const port = await freePort(0);
   const { stdout } = await skein(['keys', 'create', 'shop'], data.path);
   const headers = { authorization: `Bearer ${stdout.trim()}`, 'idempotency-key': 'order-1' };

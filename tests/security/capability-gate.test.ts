@@ -20,6 +20,7 @@ import { CapabilitySchema } from '../../contracts/skill.ts';
 import { type SkeinNode, startNode } from '../../runtime/index.ts';
 import { handlerOf } from '../support/sandbox.ts';
 import { skein } from '../support/skein-command.ts';
+import { FULL } from '../support/tiers.ts';
 
 type Capability = keyof Required<Capabilities>;
 
@@ -290,16 +291,20 @@ describe.each(gates)('%s', (capability, gate) => {
   });
 });
 
-it('a line that was denied is not in the log of the node; one that was granted is', async () => {
-  const run = (asking: 'asked' | 'not_asked') =>
-    skein(['run', join(folder, skillName('log', asking)), '--json'], join(folder, 'data'));
-  const denied = await run('not_asked');
-  expect(JSON.parse(denied.stdout)).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
-  expect(denied.stderr).not.toContain('a line of the gate');
-  const granted = await run('asked');
-  expect(JSON.parse(granted.stdout)).toMatchObject({ ok: true });
-  expect(granted.stderr).toContain('a line of the gate');
-});
+it(
+  'a line that was denied is not in the log of the node; one that was granted is',
+  FULL,
+  async () => {
+    const run = (asking: 'asked' | 'not_asked') =>
+      skein(['run', join(folder, skillName('log', asking)), '--json'], join(folder, 'data'));
+    const denied = await run('not_asked');
+    expect(JSON.parse(denied.stdout)).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
+    expect(denied.stderr).not.toContain('a line of the gate');
+    const granted = await run('asked');
+    expect(JSON.parse(granted.stdout)).toMatchObject({ ok: true });
+    expect(granted.stderr).toContain('a line of the gate');
+  },
+);
 
 it('a plan that names no grants gives logging alone', () => {
   expect(grantsFrom(undefined)).toEqual({ log: true, kv: false });

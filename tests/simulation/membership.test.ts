@@ -168,7 +168,7 @@ describe('membership', () => {
     expect([...views()]).toEqual([truth()]);
   });
 
-  it('agrees again after whatever went wrong is over', async () => {
+  it('agrees again after whatever went wrong is over', FULL, async () => {
     for (let seed = 1; seed <= rounds(60); seed++) {
       const { time, bus, nodes, start, views, truth, ids, alive, random } = cluster(6, seed);
       const some = <T>(list: readonly T[]): T => list[Math.floor(random.next() * list.length)] as T;

@@ -59,8 +59,11 @@ describe('a plan', () => {
     return read.value;
   };
 
-  it('decides what happens: targets by the seed, no more nodes than its blast radius', async () => {
-    const text = `
+  it(
+    'decides what happens: targets by the seed, no more nodes than its blast radius',
+    FULL,
+    async () => {
+      const text = `
 version: 1
 title: one node after the other
 steadyState: { answersWithinMs: 5000 }
@@ -69,18 +72,19 @@ faults:
   - { fault: crash-node, everyMs: 2000, forMs: 1500, target: { any: 1 } }
   - { fault: hang-thread, atMs: 500, everyMs: 2000, forMs: 1000, target: { names: [n-2/t1] } }
 `;
-    const result = await simulate({ seed: 5, forMs: 8_000, plan: plan(text) });
-    expect(result.violations).toEqual([]);
-    const crashes = result.schedule.filter(({ fault }) => fault === 'crash-node');
-    expect(crashes.map(({ atMs }) => atMs)).toEqual([0, 2_000, 4_000, 6_000]);
-    const hangs = result.schedule.filter(({ fault }) => fault === 'hang-thread');
-    const besideCrash = hangs.filter(({ atMs }) =>
-      crashes.some((each) => each.target !== 'n-2' && Math.abs(each.atMs + 500 - atMs) < 1),
-    );
-    expect(besideCrash).toEqual([]);
-    const again = await simulate({ seed: 5, forMs: 8_000, plan: plan(text) });
-    expect(again.hash).toBe(result.hash);
-  });
+      const result = await simulate({ seed: 5, forMs: 8_000, plan: plan(text) });
+      expect(result.violations).toEqual([]);
+      const crashes = result.schedule.filter(({ fault }) => fault === 'crash-node');
+      expect(crashes.map(({ atMs }) => atMs)).toEqual([0, 2_000, 4_000, 6_000]);
+      const hangs = result.schedule.filter(({ fault }) => fault === 'hang-thread');
+      const besideCrash = hangs.filter(({ atMs }) =>
+        crashes.some((each) => each.target !== 'n-2' && Math.abs(each.atMs + 500 - atMs) < 1),
+      );
+      expect(besideCrash).toEqual([]);
+      const again = await simulate({ seed: 5, forMs: 8_000, plan: plan(text) });
+      expect(again.hash).toBe(result.hash);
+    },
+  );
 
   it('that breaks something shrinks to what matters', FULL, async () => {
     const text = `

@@ -89,7 +89,7 @@ async function handOver(seed: number, { slowMs = 0, isRefused = false, forMs = 6
   return { seed, holders, activations: world.counts.activations, outcomes: [...outcomes] };
 }
 
-describe('an actor that is asked without a pause', () => {
+describe('an actor that is asked without a pause', FULL, () => {
   it.each([0, 700])('moves to the better node at the first try; turns of %i ms', async (slowMs) => {
     for (let seed = 1; seed <= 30; seed++)
       expect(await handOver(seed, { slowMs })).toEqual({
@@ -97,18 +97,14 @@ describe('an actor that is asked without a pause', () => {
       });
   });
 
-  it(
-    'goes on answering when the better node does not take it, and is offered ever more rarely',
-    FULL,
-    async () => {
-      for (let seed = 1; seed <= 6; seed++) {
-        const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
-        expect(outcomes).toEqual(['answered']);
-        // After 1, 2, 4, 8 and 16 s; once more where it goes to n-3 first.
-        expect(activations).toBeLessThanOrEqual(7);
-      }
-    },
-  );
+  it('goes on answering when the better node does not take it, and is offered ever more rarely', async () => {
+    for (let seed = 1; seed <= 6; seed++) {
+      const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
+      expect(outcomes).toEqual(['answered']);
+      // After 1, 2, 4, 8 and 16 s; once more where it goes to n-3 first.
+      expect(activations).toBeLessThanOrEqual(7);
+    }
+  });
 });
 
 it('a node that begins to drain while it takes a key gives it back unused', async () => {

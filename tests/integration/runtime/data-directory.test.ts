@@ -80,7 +80,7 @@ it('what a node keeps is its owner’s alone, whoever made the folder and howeve
   expect(others).toEqual([]);
 });
 
-describe('where a group is stopped', () => {
+describe('where a group is stopped', FULL, () => {
   it('no node stands in for it, unless the user asks for a local one', async () => {
     const data = stoppedGroup();
     expect(await startOwnNode({ data })).toMatchObject({ error: { code: 'NODE_UNREACHABLE' } });
@@ -145,7 +145,7 @@ describe('where a group is stopped', () => {
   });
 });
 
-describe('a start', () => {
+describe('a start', FULL, () => {
   const started = async (args: readonly string[], data: string): Promise<string> => {
     const child = startSkein(['up', '--threads', '1', '--log', 'silent', ...args], data);
     const over = finished(child);
@@ -228,7 +228,7 @@ it('a run that is resumed while no node runs goes on with the next', FULL, async
   expect(valueIn(await next.runs.follow(run)).ok).toBe(true);
 });
 
-it('a forecast knows the earlier runs of its own tenant alone', async () => {
+it('a forecast knows the earlier runs of its own tenant alone', FULL, async () => {
   const node = valueIn(await startNode({ dataDir: 'memory', threads: 1 }));
   nodes.push(node);
   const as = (tenant: string) => ({ ...HELLO, tenant: tenant as TenantId });

@@ -109,7 +109,7 @@ describe('the doctor names as failing', () => {
     expect(verdictOf(known, 'tls')).toBe('ok');
   });
 
-  withNats.it('credentials: none, those of another, or a file that holds none', async () => {
+  withNats.it('credentials: none, those of another, or a file that holds none', FULL, async () => {
     const data = await folder();
     const { access } = await statusOf(await startedNode(data), data);
     const { url } = access;

@@ -17,6 +17,7 @@ import { refusingHost } from '../../support/own-addresses.ts';
 import { heardIn, type PeerCluster, startPeerCluster } from '../../support/peer-clusters.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -278,7 +279,7 @@ describe('work goes to a peer', () => {
   });
 });
 
-describe('a run that was forwarded', () => {
+describe('a run that was forwarded', FULL, () => {
   const slow = () => home.run('mill:http_call', post('/slow'));
   const isAsked = () => until('the service is asked', () => service.keys.length > 0);
 
@@ -464,7 +465,7 @@ describe('nothing is done', () => {
   });
 });
 
-describe('a peer is reached', () => {
+describe('a peer is reached', FULL, () => {
   it('by what was sound while peers.yaml is broken', async () => {
     expect(await home.run('mill:double', { n: 1 })).toMatchObject({ value: 2 });
     for (const { dataDir } of [home, mill]) writeFileSync(join(dataDir, 'peers.yaml'), 'peers: [');

@@ -9,14 +9,18 @@ import { readEffects, startNode } from '../../../runtime/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
 import { expectDialoguesToReplace, memoryWorld, promptIn } from '../../support/memory-world.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const world = memoryWorld();
 const { dataDir, run, recall } = world;
 beforeAll(world.start);
 afterAll(world.end);
 
-it('shows the model the facts that a new one outdates, and replaced facts never come back', () =>
-  expectDialoguesToReplace(world, dialogues.slice(0, 2)));
+it(
+  'shows the model the facts that a new one outdates, and replaced facts never come back',
+  FULL,
+  () => expectDialoguesToReplace(world, dialogues.slice(0, 2)),
+);
 
 it('replaces exactly the facts whose numbers the model gives', async () => {
   const remember = (text: string, model?: string) =>
@@ -113,45 +117,49 @@ it('is there after a restart, and what was forgotten is nowhere in it', async ()
   expect(bytes()).not.toContain('Zeppelin');
 });
 
-it('an operator’s own embeddings find it in any language, and have to be named rightly', async () => {
-  const asked: string[] = [];
-  // Of a model that knows two matters.
-  const server = createServer(async (request, response) => {
-    const { input } = JSON.parse(await textOf(request)) as { readonly input: string[] };
-    asked.push(...input);
-    const data = input.map((text, index) => ({
-      ...{ index, embedding: /tee|tea|thé/i.test(text) ? [1, 0, 0, 0] : [0, 1, 0, 0] },
-    }));
-    response.end(JSON.stringify({ data }));
-  });
-  await new Promise<void>((ready) => void server.listen(0, '127.0.0.1', ready));
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1/embeddings`;
-  const file = join(dataDir, 'effects.yaml');
-  const write = (name: string) =>
-    writeFileSync(
-      file,
-      `llm: { near: { url: '${url}', privateAddresses: true } }\nmemory: { embeddings: ${name} }\n`,
+it(
+  'an operator’s own embeddings find it in any language, and have to be named rightly',
+  FULL,
+  async () => {
+    const asked: string[] = [];
+    // Of a model that knows two matters.
+    const server = createServer(async (request, response) => {
+      const { input } = JSON.parse(await textOf(request)) as { readonly input: string[] };
+      asked.push(...input);
+      const data = input.map((text, index) => ({
+        ...{ index, embedding: /tee|tea|thé/i.test(text) ? [1, 0, 0, 0] : [0, 1, 0, 0] },
+      }));
+      response.end(JSON.stringify({ data }));
+    });
+    await new Promise<void>((ready) => void server.listen(0, '127.0.0.1', ready));
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1/embeddings`;
+    const file = join(dataDir, 'effects.yaml');
+    const write = (name: string) =>
+      writeFileSync(
+        file,
+        `llm: { near: { url: '${url}', privateAddresses: true } }\nmemory: { embeddings: ${name} }\n`,
+      );
+    write('neer');
+    expect(await readEffects(file)).toMatchObject({
+      error: { code: 'CONFIG_INVALID', message: expect.stringContaining('near') },
+    });
+    write('near');
+    const effects = valueIn(await readEffects(file));
+    const other = valueIn(
+      await startNode({
+        ...{ dataDir: 'memory', threads: 1, log: { level: 'silent', format: 'json' }, effects },
+      }),
     );
-  write('neer');
-  expect(await readEffects(file)).toMatchObject({
-    error: { code: 'CONFIG_INVALID', message: expect.stringContaining('near') },
-  });
-  write('near');
-  const effects = valueIn(await readEffects(file));
-  const other = valueIn(
-    await startNode({
-      ...{ dataDir: 'memory', threads: 1, log: { level: 'silent', format: 'json' }, effects },
-    }),
-  );
-  const owner = { tenant: DEFAULT_TENANT, agent: 'clerk' };
-  for (const text of ['Das Lager ist zu.', 'Der Tee ist aus.'])
-    valueIn(await other.memories.remember(owner, { text }));
-  const { facts } = valueIn(await other.memories.recall(owner, { goal: 'du thé?', limit: 1 }));
-  expect(facts.map(({ text }) => text)).toEqual(['Der Tee ist aus.']);
-  expect(asked).toContain('du thé?');
-  await other.close();
-  server.close();
-});
+    const owner = { tenant: DEFAULT_TENANT, agent: 'clerk' };
+    for (const text of ['Das Lager ist zu.', 'Der Tee ist aus.'])
+      valueIn(await other.memories.remember(owner, { text }));
+    const { facts } = valueIn(await other.memories.recall(owner, { goal: 'du thé?', limit: 1 }));
+    expect(facts.map(({ text }) => text)).toEqual(['Der Tee ist aus.']);
+    expect(asked).toContain('du thé?');
+    await other.close();
+    server.close();
+  },
+);
 
 async function textOf(request: AsyncIterable<unknown>): Promise<string> {
   let text = '';
@@ -159,7 +167,7 @@ async function textOf(request: AsyncIterable<unknown>): Promise<string> {
   return text;
 }
 
-it('vector_search finds what means the same, by the model that each node has', async () => {
+it('vector_search finds what means the same, by the model that each node has', FULL, async () => {
   const find = (texts: Json, query: string, offline = ['offline']) =>
     world.node.execute({
       target: { kind: 'skill', skill: 'vector_search' },

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { type OtlpReceiver, startOtlpReceiver } from '../../support/otlp-receiver.ts';
 import { dataDir as commandData, skein, startSkeinUp } from '../../support/skein-command.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-otlp-'));
@@ -75,13 +76,21 @@ it('gets them once after an outage of its own, and after a restart of the node',
   }
 });
 
-it('gets them from the command too, which loads packages in another way', async () => {
-  const data = commandData();
-  const { up, ended } = await startSkeinUp(data.path, ['--threads', '1']);
-  const { stdout } = await skein(['run', 'hello', '--json', '--input', '{"name":"me"}'], data.path);
-  const { correlationId } = JSON.parse(stdout);
-  await until('the trace has come', () => received(correlationId));
-  up.kill('SIGINT');
-  await ended;
-  data.remove();
-}, 120_000);
+it(
+  'gets them from the command too, which loads packages in another way',
+  FULL,
+  async () => {
+    const data = commandData();
+    const { up, ended } = await startSkeinUp(data.path, ['--threads', '1']);
+    const { stdout } = await skein(
+      ['run', 'hello', '--json', '--input', '{"name":"me"}'],
+      data.path,
+    );
+    const { correlationId } = JSON.parse(stdout);
+    await until('the trace has come', () => received(correlationId));
+    up.kill('SIGINT');
+    await ended;
+    data.remove();
+  },
+  120_000,
+);

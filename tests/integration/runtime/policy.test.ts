@@ -9,6 +9,7 @@ import type { CapabilityGrants, Json } from '../../../contracts/index.ts';
 import { NO_FAULTS } from '../../../host/index.ts';
 import { type NodeOptions, type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { handlerOf } from '../../support/sandbox.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-policy-'));
@@ -97,7 +98,7 @@ describe('without a policy file', () => {
   });
 });
 
-describe('with a policy file', () => {
+describe('with a policy file', FULL, () => {
   it('that is empty, everything is denied: grants alone permit nothing', async () => {
     const { run } = await nodeWith('// nothing yet\n');
     const before = requests;

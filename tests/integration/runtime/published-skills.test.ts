@@ -9,6 +9,7 @@ import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { startTestNats, type TestNats } from '../../support/nats.ts';
 import { signedPackage, signerKey, signerLine, signersFile } from '../../support/packages.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -79,7 +80,7 @@ describe('one node', () => {
   });
 });
 
-withNats.describe('nodes of a cluster', () => {
+withNats.describe('nodes of a cluster', FULL, () => {
   let server: TestNats;
   let nodes: readonly SkeinNode[];
   beforeAll(async () => {

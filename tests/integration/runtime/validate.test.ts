@@ -26,6 +26,7 @@ import { dialNats } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { recordingLog } from '../../support/systems.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { beginNode, tempFolder, use } from '../../support/used-data.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -165,7 +166,7 @@ withNats.describe('the gates of a data directory', () => {
   });
 });
 
-withNats.describe('the gates of a running node', () => {
+withNats.describe('the gates of a running node', FULL, () => {
   let node: SkeinNode;
   let data = '';
   let server: Awaited<ReturnType<typeof startTestNats>>;

@@ -4,6 +4,7 @@ import type { ActorRef, RefOf } from '../../../kernel/index.ts';
 import { type ChildSpec, type Strategy, supervisor } from '../../../supervisor/index.ts';
 import { type echo, FIXTURE_ACTORS, type mourner } from '../../fixtures/actors.ts';
 import { startThreadWorld, type ThreadWorld } from '../../support/real-threads.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 let world: ThreadWorld;
@@ -103,7 +104,7 @@ it.each([
   },
 );
 
-describe('a lost thread', () => {
+describe('a lost thread', FULL, () => {
   const losses = [
     ['exits', 'exit', 'exited with code 7'],
     ['throws where nobody catches', 'throwLater', 'RangeError: nobody catches this'],

@@ -11,6 +11,7 @@ import { amongCheats } from '../../support/cheats.ts';
 import { delegationWorld, only } from '../../support/delegation-world.ts';
 import { deposit } from '../../support/ledger-world.ts';
 import { manifestOf } from '../../support/packages.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const add: SimulatedSkill = async (input) => {
   if (input === null) throw new Error('no number');
@@ -299,7 +300,7 @@ describe('a contradiction', () => {
     expect(found).toEqual({ known: 'false', wrong: ['lie'] });
   });
 
-  it('finds liars and lazy verifiers among eight nodes, and nobody else', async () => {
+  it('finds liars and lazy verifiers among eight nodes, and nobody else', FULL, async () => {
     const terms = { audit: { low: 0.3 }, probationCalls: 2 };
     const found = await amongCheats({
       nodes: 8,

@@ -7,6 +7,7 @@ import { seededRandom } from '../../../chaos/world/index.ts';
 import { hasGrownFrom, TransparencyLog } from '../../../store/index.ts';
 import { newSeed, nodeKeyOf } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const key = nodeKeyOf(newSeed(seededRandom('log')));
 const folders: string[] = [];
@@ -55,7 +56,7 @@ it('has the roots of the published test tree', () => {
   }
 });
 
-it('proves every entry at every size, across the borders of tiles', () => {
+it('proves every entry at every size, across the borders of tiles', FULL, () => {
   const folder = folderOf();
   const log = valueIn(open(folder));
   const entries: Buffer[] = [];

@@ -7,6 +7,7 @@ import { type SkeinNode, startNode } from '../../../../runtime/index.ts';
 import { loadSkillPackage } from '../../../../skills/index.ts';
 import { codeIn, valueIn } from '../../../conformance/journal-suite.ts';
 import { skillFolders } from '../../../support/skill-folder.ts';
+import { FULL } from '../../../support/tiers.ts';
 
 const folders = skillFolders();
 const nodes: SkeinNode[] = [];
@@ -35,25 +36,29 @@ async function node(): Promise<SkeinNode> {
   return started;
 }
 
-it('a folder whose skill imports runs by its path, in a plan and by its name, as it is packed', async () => {
-  const folder = folders.make(fields, ADDER);
-  const { execute, register } = await node();
-  const given = { a: 1, b: 2 };
-  const three = { ok: true, value: 3 };
-  expect(await execute({ target: { kind: 'skill', skill: folder }, input: given })).toMatchObject(
-    three,
-  );
-  const steps = [{ id: 'sum', skill: folder, input: given }];
-  const plan = { kind: 'plan', plan: { plan: 'sums', steps } } as const;
-  expect(await execute({ target: plan })).toMatchObject(three);
-  const added = valueIn(await register(valueIn(await loadSkillPackage(folder))));
-  const byName = { kind: 'skill', skill: 'adder' } as const;
-  expect(await execute({ target: byName, input: given })).toMatchObject(three);
-  expect(valueIn(await packSkill(folder)).signed.skill.contentHash).toBe(added.contentHash);
-  expect(await execute({ target: byName, input: { a: -1, b: 2 } })).toMatchObject({
-    error: { code: 'SKILL_THREW', details: { at: 'index.ts:3:20' } },
-  });
-});
+it(
+  'a folder whose skill imports runs by its path, in a plan and by its name, as it is packed',
+  FULL,
+  async () => {
+    const folder = folders.make(fields, ADDER);
+    const { execute, register } = await node();
+    const given = { a: 1, b: 2 };
+    const three = { ok: true, value: 3 };
+    expect(await execute({ target: { kind: 'skill', skill: folder }, input: given })).toMatchObject(
+      three,
+    );
+    const steps = [{ id: 'sum', skill: folder, input: given }];
+    const plan = { kind: 'plan', plan: { plan: 'sums', steps } } as const;
+    expect(await execute({ target: plan })).toMatchObject(three);
+    const added = valueIn(await register(valueIn(await loadSkillPackage(folder))));
+    const byName = { kind: 'skill', skill: 'adder' } as const;
+    expect(await execute({ target: byName, input: given })).toMatchObject(three);
+    expect(valueIn(await packSkill(folder)).signed.skill.contentHash).toBe(added.contentHash);
+    expect(await execute({ target: byName, input: { a: -1, b: 2 } })).toMatchObject({
+      error: { code: 'SKILL_THREW', details: { at: 'index.ts:3:20' } },
+    });
+  },
+);
 
 it('a version that was added from a folder can be forgotten, and then names other content', async () => {
   const { register, remove } = await node();
