@@ -46,7 +46,11 @@ export const realProcesses: Processes = {
     };
     // `close` comes after the pipes are drained; `error` alone means that the process never started.
     child.once('close', (exitCode, signal) => ended({ exitCode, signal }));
-    child.once('error', () => ended({ exitCode: null, signal: null }));
+    child.once('error', (error) => {
+      // A shell would report this on stderr too, and callers look there for the reason.
+      child.stderr?.emit('data', Buffer.from(`${error.message}\n`));
+      ended({ exitCode: null, signal: null });
+    });
     pipe.on('error', () => undefined);
     child.stderr?.on('error', () => undefined);
 

@@ -48,6 +48,12 @@ describe('a host that fails to start', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-host-start-'));
   afterAll(() => rmSync(folder, { recursive: true }));
 
+  it('is reported with the cause when its program cannot be executed', async () => {
+    const tools = { nice: join(folder, 'missing') };
+    const started = await startSandbox({ ports: realPorts, processes: realProcesses, tools });
+    expect(started).toMatchObject({ error: { message: expect.stringMatching(/missing ENOENT$/) } });
+  });
+
   it.each([
     ['throws', "throw new TypeError('größer als 7');", /TypeError: größer als 7$/],
     ['misses a module', "import 'no-such-package';", /ERR_MODULE_NOT_FOUND.*no-such-package/],
