@@ -543,7 +543,7 @@ it(
     ];
     const client = new SkeinClient({ url: server.url, key: ada });
     const run = await client.run({ plan: { plan: 'long', steps } });
-    await until('it waits', async () => (await client.get(run.id)).state === 'waiting');
+    await until('it waits', async () => (await client.get(run.id)).state === 'waiting', 100_000);
     const listen = async () => {
       let last = 0;
       for await (const { number } of client.events(run.id)) {

@@ -86,7 +86,8 @@ describe('a folder that was just made', () => {
   });
 
   it('says, once it is broken, which test, example and tape fail, and where', FULL, async () => {
-    const folder = join(folders.root, 'fresh-one');
+    const folder = await init('broken');
+    valueIn(await testSkillFolder(folder, { isRecording: true }));
     edit(folder, 'index.ts', 'Hello', 'Hi');
     writeFileSync(join(folder, 'odd.test.ts'), "throw new Error('no test at all');\n");
     const report = valueIn(await testSkillFolder(folder));
