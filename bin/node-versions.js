@@ -1,7 +1,7 @@
 /** The Node versions that Skein runs on. The launcher loads this file on any Node, so it uses no recent syntax. */
 
 /** The first major version on which the library loads. */
-export const LIBRARY_MAJOR_MIN = 24;
+const LIBRARY_MAJOR_MIN = 24;
 
 /**
  * For each major version that has a packaged isolated-vm binary, the first minor version with `process.permission.drop`.

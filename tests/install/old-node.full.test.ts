@@ -17,7 +17,7 @@ beforeAll(() => machine.install(artifacts.tarball));
 it.each(['skein', 'skein/testing'])('refuses to import %s, in one sentence', async (entry) => {
   write('load.mjs', `await import('${entry}').catch((error) => console.log(error.stack));`);
   expect((await run(['node', 'load.mjs'])).stdout).toBe(
-    `Error: Importing skein needs Node 24 or newer, but this is Node ${machine.node.version}; skein/client and the skein command work on this version.\n`,
+    `Error: Importing skein needs Node 24 (24.20 or later) or 26 (26.3 or later), but this is Node ${machine.node.version}; skein/client and the skein command work on this version.\n`,
   );
 });
 
