@@ -159,12 +159,17 @@ export function liveSchedule(
 const WORDS = { failed: 'failed', unknown: 'has an end that nobody knows' } as const;
 const percent = (share: number): string => `${Math.round(share * 1_000) / 10} %`;
 
-function describeFailures(codes: readonly string[]): string {
+function describeFailures(codes: readonly string[], report: ExperimentReport): string {
   const counts = [...Map.groupBy(codes, (code) => code)].map(
     ([code, all]) => `${all.length} ${code}`,
   );
   const runs = codes.length === 1 ? '1 run' : `${codes.length} runs`;
-  return `${runs} failed (${counts.join(', ')}) and the plan allows none; set expect.failedShare in the plan to allow some`;
+  const { count, answered } = figuresOf(report, 'run', 'before');
+  const advice =
+    count > answered
+      ? `${count - answered} did not succeed before the first fault, so the cluster was already unhealthy`
+      : 'set expect.failedShare in the plan to allow some';
+  return `${runs} failed (${counts.join(', ')}) and the plan allows none; ${advice}`;
 }
 
 /** One experiment, from the first look to the report. */
@@ -355,7 +360,10 @@ export class Experiment {
     if (this.#stopped !== undefined) return { verdict: 'stopped', reasons: this.#whyStopped() };
     // A plan that states no share of failed runs allows none.
     if (this.#wish.plan.expect?.failedShare === undefined && this.#failures.size > 0)
-      return { verdict: 'failed', reasons: [describeFailures([...this.#failures.values()])] };
+      return {
+        verdict: 'failed',
+        reasons: [describeFailures([...this.#failures.values()], report)],
+      };
     const isIdle = Object.values(hits).every((each) => Object.keys(each).length === 0);
     if (isIdle && faults.some(({ fault }) => fault !== 'noop'))
       return {

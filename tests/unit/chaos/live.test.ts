@@ -118,8 +118,9 @@ it.each([
   ['before', 5_100],
   ['during', 11_100],
   ['after', 18_150],
-])('fails when a single run fails %s the faults and the plan allows none', async (_when, atMs) => {
+])('fails when a single run fails %s the faults and the plan allows none', async (when, atMs) => {
   const { report } = await experimentIn({ run: oneRun(atMs, FAILED) });
+  expect(report.reasons[0].includes('already unhealthy')).toBe(when === 'before');
   expect(report).toMatchObject({
     verdict: 'failed',
     reasons: [expect.stringContaining('1 run failed (1 NODE_UNRESPONSIVE)')],
