@@ -35,3 +35,16 @@ export function keyValueOfCluster(
   };
   return withAdoptedSpaces(new SharedKeyValue({ clock, openState }));
 }
+
+/** Whether the node still has values from before it shared them with a cluster. */
+export const hasOwnValues = (own: Stores['keyValue']): boolean =>
+  own.hasAny?.(SKILL_SPACES) ?? false;
+
+/** Any read moves the node's values. Without this one, other nodes would miss them until a skill on this node used `ctx.kv`. */
+export async function shareOwnValues(values: KeyValue, log: Log): Promise<void> {
+  const read = await values.get(`${SKILL_SPACES}_start`, 'none');
+  if (!read.ok)
+    log.warn('the ctx.kv values of this node are not in the cluster yet; they move at first use', {
+      error: read.error,
+    });
+}

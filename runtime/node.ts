@@ -23,7 +23,7 @@ import {
   startMetrics,
 } from '../telemetry/index.ts';
 import { type NodeKey, withoutPassword } from '../transport/index.ts';
-import { keyValueOfCluster } from './cluster-key-value.ts';
+import { hasOwnValues, keyValueOfCluster, shareOwnValues } from './cluster-key-value.ts';
 import { inheritOrders } from './halt/kin-orders.ts';
 import { damageIn } from './journal-health.ts';
 import type { NodeSecret } from './node-key-file.ts';
@@ -149,6 +149,7 @@ export async function startNode(
   const values = cluster.value
     ? keyValueOfCluster(cluster.value, keyValue, { clock, log })
     : keyValue;
+  if (cluster.value && hasOwnValues(keyValue)) await shareOwnValues(values, log);
   if (cluster.value) phase(`NATS at ${withoutPassword(cluster.value.options.natsUrl)}`);
   const node = new RunningNode(options, ports, {
     ...{ startedMs, log, logging, secret: secret.value, values, damage, skills: skills.value },

@@ -30,7 +30,7 @@ export interface Stores {
   /** `store`: the operator's, to which large values of it move. */
   readonly journal: Journal & { readonly store?: ContentStore | undefined };
   /** Of this node alone. */
-  readonly keyValue: KeyValue & Partial<Pick<SqliteKeyValue, 'moveTo'>>;
+  readonly keyValue: KeyValue & Partial<Pick<SqliteKeyValue, 'hasAny' | 'moveTo'>>;
   /** Why the journal takes nothing now. */
   readonly journalProblem: () => string | undefined;
   /** What was set aside at opening, for the person who starts the node. */
@@ -90,7 +90,11 @@ export async function openStores(
   });
   return success({
     journal: watched,
-    keyValue: { ...withAdoptedSpaces(keyValue.value), moveTo: keyValue.value.moveTo },
+    keyValue: {
+      ...withAdoptedSpaces(keyValue.value),
+      hasAny: keyValue.value.hasAny,
+      moveTo: keyValue.value.moveTo,
+    },
     // What is written to a file without a name nobody ever reads.
     journalProblem: () => problem() ?? (fs.existsSync(file) ? undefined : `${file} was removed`),
     recovered,

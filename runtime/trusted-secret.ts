@@ -13,7 +13,7 @@ import {
   valueIn,
 } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
-import { openJetStreamState, SealedValues } from '../store/index.ts';
+import { openJetStreamState, SealedValues, streamExports } from '../store/index.ts';
 import {
   dialNats,
   keyText,
@@ -23,6 +23,7 @@ import {
   pairSecret,
 } from '../transport/index.ts';
 import { type ClusterPlace, keepPlace, readPlace } from './cluster-state.ts';
+import { isClaimedWith } from './data-format/format-1/claim.ts';
 import type { TrustedKeysOptions } from './trusted-keys.ts';
 
 /** What only the shared state holds. Runs are also in their node's journal. */
@@ -88,7 +89,7 @@ class Agreement {
     const secrets = [...new Set([own, ...offers.values()])];
     if (secrets.length === 1) return success(undefined);
     const inUse: string[] = [];
-    for (const secret of secrets) if (await this.#hasData(secret)) inUse.push(secret);
+    for (const secret of secrets) if (await this.#hasData(state, secret)) inUse.push(secret);
     const chosen = await oldestOf(state, inUse.length > 0 ? inUse : secrets);
     if (chosen !== own && inUse.includes(own))
       return failure('ARGUMENT_INVALID', {
@@ -131,8 +132,13 @@ class Agreement {
     return offers;
   }
 
-  async #hasData(secret: string): Promise<boolean> {
+  async #hasData(members: SharedState, secret: string): Promise<boolean> {
+    if (valueIn(await isClaimedWith(members, Buffer.from(secret, 'base64url')))) return true;
+    const streams = streamExports(this.#nats);
     for (const bucket of DATA_BUCKETS) {
+      // A bucket of format 1 is not encrypted, and cannot be opened until the migration has replaced it.
+      const config = valueIn(await streams.configOf(`KV_SKEIN_${this.#place.cluster}_${bucket}`));
+      if (!config?.republish) continue;
       const state = await this.#open(bucket, sealedBy(Buffer.from(secret, 'base64url')));
       // A value of another secret reads as null.
       for (const key of valueIn(await state.keys('')))

@@ -60,6 +60,8 @@ export interface SqliteKeyValueOptions {
 export interface SqliteKeyValue extends KeyValue {
   /** There when opening met damage; `sequence` counts entries in key order. */
   readonly recovered?: Recovered;
+  /** Whether any space that begins with `prefix` has a key. */
+  readonly hasAny: (prefix: string) => boolean;
   /** Gives another store what stands in spaces that begin with `prefix`, unless it has such a key, and forgets it here. @returns how many keys */
   readonly moveTo: (
     other: KeyValue,
@@ -172,8 +174,8 @@ function storeOver(
       await commits.close();
       if (database.isOpen) database.close();
     },
-    moveTo: (other, prefix, onDisplaced) =>
-      moveAll({ store, rows, clock }, other, prefix, onDisplaced),
+    hasAny: (prefix) => rows.some(prefix).length > 0,
+    moveTo: (...given) => moveAll({ store, rows, clock }, ...given),
   };
   return store;
 }

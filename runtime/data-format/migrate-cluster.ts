@@ -1,7 +1,7 @@
 /** Brings the state in NATS to the current format. This is the second half of a migration, for directories that are in a cluster. */
 import { DATA_FORMAT, type Log, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { dialNats, type NatsAccess } from '../../transport/index.ts';
+import { dialNats, keyText, type NatsAccess, nodeKeyOf } from '../../transport/index.ts';
 import { placeOf } from '../cluster-state.ts';
 import { readMarker, writeMarker } from './marker.ts';
 import { runSteps, underLock } from './migrate.ts';
@@ -10,12 +10,12 @@ export interface MigrateClusterOptions {
   readonly dataDir: string;
   readonly cluster: string;
   /** Includes the key with which the directory is a member. */
-  readonly access: NatsAccess;
+  readonly access: NatsAccess & { readonly keySeed: Uint8Array };
   readonly replicas: number | undefined;
   readonly log: Log;
 }
 
-/** Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, STATE_UNAVAILABLE, FILE_UNREADABLE, FILE_UNWRITABLE. */
+/** Failures: ARGUMENT_INVALID, NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, STATE_UNAVAILABLE, FILE_UNREADABLE, FILE_UNWRITABLE. */
 export async function migrateClusterState(options: MigrateClusterOptions): Promise<Result<void>> {
   const { dataDir, cluster, access, replicas, log } = options;
   const pending = pendingFormat(dataDir);
@@ -32,7 +32,8 @@ export async function migrateClusterState(options: MigrateClusterOptions): Promi
     if (!nats.ok) return nats;
     try {
       const { migrationsFrom } = await import('./migrations.ts');
-      const context = { dataDir, nats: nats.value, cluster, secret, replicas };
+      const key = keyText(nodeKeyOf(access.keySeed).publicKey);
+      const context = { dataDir, nats: nats.value, cluster, key, secret, replicas };
       for (const { from, clusterSteps = [] } of migrationsFrom(format.value)) {
         const title = `migration of the cluster state to format ${from + 1}`;
         const done = await runSteps(title, clusterSteps, context, reporting);

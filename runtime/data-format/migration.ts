@@ -21,6 +21,8 @@ export interface DiskContext extends StepContext {
 export interface ClusterContext extends StepContext {
   readonly nats: Nats;
   readonly cluster: string;
+  /** The public key with which the directory is a member. */
+  readonly key: string;
   /** The key that encrypts the cluster's state. */
   readonly secret: Uint8Array;
   readonly replicas: number | undefined;

@@ -1,5 +1,6 @@
 /** The migration from format 1 (commit 10e3ca1) to format 2. docs/upgrading.md lists the differences. */
 import type { Migration } from '../migration.ts';
+import { finishClaim } from './claim.ts';
 import { upcastEvent } from './events.ts';
 import { upgradeJournals } from './journals.ts';
 import { importSharedState } from './shared-state.ts';
@@ -19,7 +20,13 @@ export const fromFormat1: Migration = {
   clusterSteps: [
     { name: 'replace the buckets of an external NATS', run: exportExternalStreams },
     { name: 'import actors, published skills and halt orders', run: importSharedState },
-    { name: 'import the key-value stores', run: importValues },
+    {
+      name: 'import the key-value stores',
+      run: async (context) => {
+        const imported = await importValues(context);
+        return imported.ok ? finishClaim(context) : imported;
+      },
+    },
   ],
   upcast: upcastEvent,
 };

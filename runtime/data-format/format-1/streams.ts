@@ -9,7 +9,9 @@ import { findProgram, makeFolder, realProcesses } from '../../../host/index.ts';
 import { type StreamExports, streamExports } from '../../../store/index.ts';
 import { silentLog } from '../../../telemetry/index.ts';
 import { CONFIG_FILE, dialNats, keyText, startNatsServer } from '../../../transport/index.ts';
+import { memberListsOf } from '../../invitation.ts';
 import type { ClusterContext, DiskContext, StepContext } from '../migration.ts';
+import { claimStreams } from './claim.ts';
 import { namesIn, ORIGINALS } from './layout.ts';
 
 const STREAM_NAME = /^(?:KV|OBJ)_SKEIN_(.+)_(?:ACTORS|HALTS|SKILLS|PACKAGES)$/;
@@ -90,8 +92,29 @@ async function exportAll(
 
 /** On a server that the operator runs, the old streams have the names that the new ones need. Each is deleted once its export is durable. */
 export async function exportExternalStreams(context: ClusterContext): Promise<Result<unknown>> {
-  const { nats, cluster } = context;
+  const { nats, cluster, dataDir, key, notice } = context;
   const server = streamExports(nats);
+  const streams = await claimStreams(context, () => oldStreams(server, cluster));
+  if (!streams.ok) return streams;
+  const exported = await exportAll(server, streams.value, context);
+  if (!exported.ok) return exported;
+  for (const stream of streams.value) {
+    const deleted = await server.delete(stream);
+    if (!deleted.ok) return deleted;
+  }
+  const admitsOthers = memberListsOf(dataDir).own.some(({ kind }) => kind === 'group');
+  if (streams.value.length > 0 && !admitsOthers)
+    notice(
+      `cluster ${cluster} now admits only listed members. If it has nodes in other data directories, give all nodes each other's keys with --trusted-key, or invite them. The key of this one is ${key}`,
+    );
+  return success(undefined);
+}
+
+/** Fails while a node of format 1 uses them. */
+async function oldStreams(
+  server: StreamExports,
+  cluster: string,
+): Promise<Result<readonly string[]>> {
   const streams: string[] = [];
   for (const bucket of ['HALTS', 'ACTORS', 'SKILLS']) {
     const stream = streamName(cluster, bucket);
@@ -108,11 +131,5 @@ export async function exportExternalStreams(context: ClusterContext): Promise<Re
     }
     streams.push(stream);
   }
-  const exported = await exportAll(server, streams, context);
-  if (!exported.ok) return exported;
-  for (const stream of streams) {
-    const deleted = await server.delete(stream);
-    if (!deleted.ok) return deleted;
-  }
-  return success(undefined);
+  return success(streams);
 }
