@@ -34,7 +34,7 @@ import {
 import { createLog, LOG_FOLDER } from '../../telemetry/index.ts';
 import { type MemberLine, type SlowConsumerCount, withoutPassword } from '../../transport/index.ts';
 import type { ClusterMembers } from '../cluster-members.ts';
-import { prepareDataDir } from '../data-format/migrate.ts';
+import { prepareDataDir, underLock } from '../data-format/migrate.ts';
 import { keepLastStart, lastingOf, nodeDirsIn } from '../last-start.ts';
 import { makeDataDir } from '../make-data-dir.ts';
 import { KEY_FILE, keySeedOf } from '../node-key-file.ts';
@@ -94,10 +94,16 @@ async function takeDirectory(
   }
   // One that begins or ends there answers nobody, and its nats-server is not to be taken for a leftover.
   const noted = join(dataDir, SUPERVISOR_FILE);
-  const pid = notedIn(noted);
+  let pid = notedIn(noted);
   if (pid !== undefined || (await isInUse(join(dataDir, 'journal.db'))))
     return failure('NODE_RUNNING', { dataDir, pid: pid ?? 0 });
-  noteProcess(noted);
+  // Without the lock, two processes that start at once could both find the directory free.
+  const locked = await underLock(dataDir, { ports: realPorts }, async () => {
+    pid = notedIn(noted);
+    return success(pid === undefined ? noteProcess(noted) : undefined);
+  });
+  if (!locked.ok) return locked;
+  if (pid !== undefined) return failure('NODE_RUNNING', { dataDir, pid });
   return makeFirstOfGroup(dataDir, names);
 }
 
