@@ -40,7 +40,12 @@ export default defineConfig({
         testTimeout: 900_000,
         hookTimeout: 900_000,
       }),
-      project('long', { testTimeout: 900_000, maxWorkers: 1, sequence: { groupOrder: 1 } }),
+      project('long', {
+        testTimeout: 900_000,
+        maxWorkers: 3,
+        isolate: true,
+        sequence: { groupOrder: 1 },
+      }),
     ],
   },
 });

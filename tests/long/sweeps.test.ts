@@ -1,8 +1,11 @@
 /** The simulator over so many seeds that all is met which a cluster can meet. tests/simulation has a few seeds of the same. */
+import { constants, setPriority } from 'node:os';
 import { afterAll, expect, it } from 'vitest';
 import { loadProfile, type SeedOptions, sweep, sweepPool } from '../../chaos/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 
+// The sweeps use the CPU time that the live clusters of the other long tests leave over. Threads inherit the priority.
+setPriority(constants.priority.PRIORITY_LOW);
 const pool = sweepPool(2);
 afterAll(() => pool.close());
 
