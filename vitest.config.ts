@@ -1,6 +1,8 @@
 import { defineConfig } from 'vitest/config';
 
 const SEED = 'tests/support/property-seed.ts';
+/** Nodes that lack CPU time raise alerts of their own, so the runbooks run after all else, with only the low-priority sweeps beside them. */
+const LAST = ['tests/long/runbooks.full.test.ts', 'tests/long/sweeps.test.ts'];
 
 /**
  * One project for each kind of test. `scripts/test-tiers.ts` divides them between `npm test` and `npm run test:full`. `long` holds tests
@@ -40,9 +42,10 @@ export default defineConfig({
         testTimeout: 900_000,
         hookTimeout: 900_000,
       }),
-      project('long', {
-        testTimeout: 900_000,
-        maxWorkers: 3,
+      project('long', { exclude: LAST, testTimeout: 900_000 }),
+      project('last', {
+        include: LAST,
+        testTimeout: 1_200_000,
         isolate: true,
         sequence: { groupOrder: 1 },
       }),

@@ -4,7 +4,7 @@ import { afterAll, expect, it } from 'vitest';
 import { loadProfile, type SeedOptions, sweep, sweepPool } from '../../chaos/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 
-// The sweeps use the CPU time that the live clusters of the other long tests leave over. Threads inherit the priority.
+// The sweeps use the CPU time that the runbook drills leave over. Threads inherit the priority.
 setPriority(constants.priority.PRIORITY_LOW);
 const pool = sweepPool(2);
 afterAll(() => pool.close());
