@@ -1,7 +1,13 @@
 /** A node as programs see it. `node-parts.ts` wires its parts, `node-lifecycle.ts` starts and stops them, `node-status.ts` reports on them. */
 import { contractOf } from '../actors/index.ts';
 import type { VirtualActors } from '../cluster/index.ts';
-import { invariant, type NodeId, type Result, reasonOf, unknownOption } from '../contracts/index.ts';
+import {
+  invariant,
+  type NodeId,
+  type Result,
+  reasonOf,
+  unknownOption,
+} from '../contracts/index.ts';
 import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
 import { loadSkillPackage } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';

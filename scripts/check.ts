@@ -1,8 +1,12 @@
-/** `npm run check`: types, lint and format, and the rules of the house (floors, sizes, ambient calls, docs in step). */
+/**
+ * `npm run check`: type-checks the source, lints all code, and runs the tests of the project's rules (imports, sizes, generated pages).
+ * `npm test` includes those tests, so CI passes `--no-tests`.
+ */
 import { run } from './run.ts';
 
 run('types', 'tsc', ['-p', '.']);
 run('types of the console', 'tsc', ['-p', 'api/console/app']);
 run('lint and format', 'biome', ['check', '--error-on-warnings', '.']);
-run('rules of the house', 'vitest', ['run', '--project', 'unit', 'tests/unit/house']);
+if (!process.argv.includes('--no-tests'))
+  run('project rules', 'vitest', ['run', '--project', 'unit', 'tests/unit/house']);
 process.stdout.write('\nall checks passed\n');
