@@ -155,50 +155,46 @@ it('a run that waits for a person outlives its node, and goes on when they appro
   expect(await running.query({ kind: 'last-outcome' })).toMatchObject({ value: { value: 1 } });
 });
 
-it(
-  'on a group: audit logs in one order, approvals and decisions wherever they are, and no log with a hole',
-  FULL,
-  async () => {
-    const { running, run } = await start();
-    const otherDir = join(folder, 'other');
-    mkdirSync(otherDir);
-    const log = { level: 'silent', format: 'json' } as const;
-    const other = await startNode({ dataDir: otherDir, threads: 1, log, skillFolders: [skill] });
-    if (!other.ok) throw new Error(other.error.message);
-    const input = { key: 'c', value: 1 };
-    await other.value.execute({ target: { kind: 'skill', skill: 'writer' }, input });
-    expect(await run('prod', 1)).toMatchObject({ ok: false });
-    const controls = [
-      await startControlServer(running, dataDir),
-      await startControlServer(other.value, otherDir),
-    ];
-    try {
-      const clients = [otherDir, dataDir].map((each) => new ControlClient(each));
-      const audit = await until('both have written', async () => {
-        const found = await askAll(clients, { kind: 'audit', denied: true });
-        if (!found.ok) throw new Error(found.error.message);
-        const entries = found.value as readonly AuditEntry[];
-        const codes = new Set(entries.map(({ body }) => (body as { code?: string }).code));
-        return codes.has('APPROVAL_REFUSED') && codes.has('CAPABILITY_DENIED') && entries;
-      });
-      const times = audit.map(({ atMs }) => atMs);
-      expect(times).toEqual(times.toSorted((a, b) => a - b));
-      const approvals = await approvalsOfAll(clients);
-      const own = await running.approvals.list();
-      expect(approvals).toEqual(own);
-      const id = own.ok ? (own.value[0]?.approval ?? '') : '';
-      const shown = await ofWhoeverHas(clients, (client) => client.get(`/v1/approvals/${id}`));
-      expect(shown).toMatchObject({ ok: true, value: { approval: id } });
-      const nobody = [...clients, new ControlClient(join(folder, 'nobody'))];
-      expect(await askAll(nobody, { kind: 'audit' })).toMatchObject({
-        error: { code: 'NODE_UNREACHABLE' },
-      });
-    } finally {
-      for (const control of controls) if (control.ok) await control.value.close();
-      await other.value.close();
-    }
-  },
-);
+it('on a group: audit logs in one order, approvals and decisions wherever they are, and no log with a hole', async () => {
+  const { running, run } = await start();
+  const otherDir = join(folder, 'other');
+  mkdirSync(otherDir);
+  const log = { level: 'silent', format: 'json' } as const;
+  const other = await startNode({ dataDir: otherDir, threads: 1, log, skillFolders: [skill] });
+  if (!other.ok) throw new Error(other.error.message);
+  const input = { key: 'c', value: 1 };
+  await other.value.execute({ target: { kind: 'skill', skill: 'writer' }, input });
+  expect(await run('prod', 1)).toMatchObject({ ok: false });
+  const controls = [
+    await startControlServer(running, dataDir),
+    await startControlServer(other.value, otherDir),
+  ];
+  try {
+    const clients = [otherDir, dataDir].map((each) => new ControlClient(each));
+    const audit = await until('both have written', async () => {
+      const found = await askAll(clients, { kind: 'audit', denied: true });
+      if (!found.ok) throw new Error(found.error.message);
+      const entries = found.value as readonly AuditEntry[];
+      const codes = new Set(entries.map(({ body }) => (body as { code?: string }).code));
+      return codes.has('APPROVAL_REFUSED') && codes.has('CAPABILITY_DENIED') && entries;
+    });
+    const times = audit.map(({ atMs }) => atMs);
+    expect(times).toEqual(times.toSorted((a, b) => a - b));
+    const approvals = await approvalsOfAll(clients);
+    const own = await running.approvals.list();
+    expect(approvals).toEqual(own);
+    const id = own.ok ? (own.value[0]?.approval ?? '') : '';
+    const shown = await ofWhoeverHas(clients, (client) => client.get(`/v1/approvals/${id}`));
+    expect(shown).toMatchObject({ ok: true, value: { approval: id } });
+    const nobody = [...clients, new ControlClient(join(folder, 'nobody'))];
+    expect(await askAll(nobody, { kind: 'audit' })).toMatchObject({
+      error: { code: 'NODE_UNREACHABLE' },
+    });
+  } finally {
+    for (const control of controls) if (control.ok) await control.value.close();
+    await other.value.close();
+  }
+});
 
 withNats.it(
   'any node shows what waits for people and takes their votes, also for runs of a node that is gone',
