@@ -8,42 +8,36 @@ import {
   sweep,
   sweepPool,
 } from '../../chaos/index.ts';
-import { FULL } from '../support/tiers.ts';
 
 /** tests/long/sweeps.test.ts has ten times as many. */
 const SEEDS = 8;
 const SEEDS_TWICE = 3;
 
 describe('a simulated cluster', () => {
-  it('breaks no invariant and repeats itself, on one seed', async () => {
-    const report = await sweep({ first: 2_001, last: 2_001, isTwice: true, forMs: 5_000 });
-    expect(report).toMatchObject({ failed: [], equalHashes: 1 });
-  });
-
-  it('breaks no invariant', FULL, async () => {
+  it('breaks no invariant', async () => {
     const report = await sweep({ first: 1, last: SEEDS });
     expect(report.failed).toEqual([]);
     expect(report.seeds).toBe(SEEDS);
   });
 
-  it('does the same, event by event, whenever a seed is run', FULL, async () => {
+  it('does the same, event by event, whenever a seed is run', async () => {
     const report = await sweep({ first: 1_001, last: 1_000 + SEEDS_TWICE, isTwice: true });
     expect(report).toMatchObject({ failed: [], equalHashes: SEEDS_TWICE });
   });
 
-  it.each(Object.keys(FAULTS))('bears "%s" alone, again and again', FULL, async (fault) => {
+  it.each(Object.keys(FAULTS))('bears "%s" alone, again and again', async (fault) => {
     const { violations, lines } = await simulate({ seed: 7, faults: [fault], forMs: 20_000 });
     expect(violations).toEqual([]);
     expect(lines.filter((line) => line.includes(' FAULT ')).length).toBeGreaterThan(2);
   });
 
-  it('grows: more nodes and threads', FULL, async () => {
+  it('grows: more nodes and threads', async () => {
     const { violations, events } = await simulate({ seed: 3, nodes: 6, threads: 2, forMs: 5_000 });
     expect(violations).toEqual([]);
     expect(events).toBeGreaterThan(15_000);
   });
 
-  it('does the same on several threads as on one', FULL, async () => {
+  it('does the same on several threads as on one', async () => {
     const range = { first: 1, last: 4, forMs: 2_000 };
     const pool = sweepPool(2);
     const [one, several] = [await sweep(range), await sweep({ ...range, jobs: 2, run: pool.run })];
@@ -59,11 +53,8 @@ describe('a plan', () => {
     return read.value;
   };
 
-  it(
-    'decides what happens: targets by the seed, no more nodes than its blast radius',
-    FULL,
-    async () => {
-      const text = `
+  it('decides what happens: targets by the seed, no more nodes than its blast radius', async () => {
+    const text = `
 version: 1
 title: one node after the other
 steadyState: { answersWithinMs: 5000 }
@@ -72,21 +63,20 @@ faults:
   - { fault: crash-node, everyMs: 2000, forMs: 1500, target: { any: 1 } }
   - { fault: hang-thread, atMs: 500, everyMs: 2000, forMs: 1000, target: { names: [n-2/t1] } }
 `;
-      const result = await simulate({ seed: 5, forMs: 8_000, plan: plan(text) });
-      expect(result.violations).toEqual([]);
-      const crashes = result.schedule.filter(({ fault }) => fault === 'crash-node');
-      expect(crashes.map(({ atMs }) => atMs)).toEqual([0, 2_000, 4_000, 6_000]);
-      const hangs = result.schedule.filter(({ fault }) => fault === 'hang-thread');
-      const besideCrash = hangs.filter(({ atMs }) =>
-        crashes.some((each) => each.target !== 'n-2' && Math.abs(each.atMs + 500 - atMs) < 1),
-      );
-      expect(besideCrash).toEqual([]);
-      const again = await simulate({ seed: 5, forMs: 8_000, plan: plan(text) });
-      expect(again.hash).toBe(result.hash);
-    },
-  );
+    const result = await simulate({ seed: 5, forMs: 8_000, plan: plan(text) });
+    expect(result.violations).toEqual([]);
+    const crashes = result.schedule.filter(({ fault }) => fault === 'crash-node');
+    expect(crashes.map(({ atMs }) => atMs)).toEqual([0, 2_000, 4_000, 6_000]);
+    const hangs = result.schedule.filter(({ fault }) => fault === 'hang-thread');
+    const besideCrash = hangs.filter(({ atMs }) =>
+      crashes.some((each) => each.target !== 'n-2' && Math.abs(each.atMs + 500 - atMs) < 1),
+    );
+    expect(besideCrash).toEqual([]);
+    const again = await simulate({ seed: 5, forMs: 8_000, plan: plan(text) });
+    expect(again.hash).toBe(result.hash);
+  });
 
-  it('that breaks something shrinks to what matters', FULL, async () => {
+  it('that breaks something shrinks to what matters', async () => {
     const text = `
 version: 1
 title: two crashes among much else
