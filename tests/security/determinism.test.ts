@@ -41,7 +41,7 @@ describe('a run', () => {
     const source =
       handlerOf(`return [Date(), Date.now(), new Date().toISOString(), Reflect.construct(Date, []).getTime(),
       new Date().constructor.now(), new Intl.DateTimeFormat('en', { timeStyle: 'full' }).format(),
-      new Intl.DateTimeFormat('en').formatToParts().length, String(Temporal.Now.instant()), String(Temporal.Now.plainDateTimeISO()),
+      new Intl.DateTimeFormat('en').formatToParts().length,
       new Date(0).getTimezoneOffset(), (1234.5).toLocaleString(), Math.random(), Math.random(),
       typeof WeakRef, typeof FinalizationRegistry, new Error('x').stack];`);
     const reports = await Promise.all(
@@ -49,6 +49,15 @@ describe('a run', () => {
     );
     expect(new Set(reports.map(({ outputHash }) => outputHash)).size).toBe(1);
     expect(JSON.stringify(reports[0]?.result)).toContain('2023-11-14T22:13:20');
+  });
+
+  // Node 24 has no Temporal.
+  test.runIf('Temporal' in globalThis)('sees the same clock through Temporal', async () => {
+    const source = handlerOf(
+      'return [String(Temporal.Now.instant()), String(Temporal.Now.plainDateTimeISO())];',
+    );
+    const { result } = await world.attack(source, { resources: { cpuMs: 20_000, wallMs: 60_000 } });
+    expect(result).toEqual({ ok: true, value: ['2023-11-14T22:13:20Z', '2023-11-14T22:13:20'] });
   });
 
   test('has other chance with another seed', async () => {
