@@ -11,6 +11,7 @@ import { ControlClient } from '../../api/index.ts';
 import { valueIn } from '../../contracts/index.ts';
 import { type GroupStatus, type NodeStatus, readPlan } from '../../runtime/index.ts';
 import { dataDir, root, startSkeinUp } from '../support/skein-command.ts';
+import { until } from '../support/until.ts';
 
 interface Node {
   readonly client: ControlClient;
@@ -60,6 +61,11 @@ const nodes = valueIn(await group.get<GroupStatus>('/v1/status')).nodes.map(
     isDead: false,
   }),
 );
+// A node reports ready before the supervisor has heard that it knows the last one to join.
+await until('every node reports all members', async () => {
+  const { nodes: reported } = valueIn(await group.get<GroupStatus>('/v1/status'));
+  return reported.every(({ facts }) => facts?.members.length === nodeCount);
+});
 process.stderr.write(`${nodes.length} nodes are up; ${values.minutes} minutes of load\n`);
 const endMs = Date.now() + Number(values.minutes) * 60_000;
 await Promise.all([watch(), ...nodes.map(load)]);
