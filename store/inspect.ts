@@ -72,7 +72,7 @@ export async function journalOrigin(
       refuseLater(database, JOURNAL_SHAPE);
       isOld = isFirst(database) || isFirstRunWithoutTenant(database);
     } catch (thrown) {
-      // Whoever opens the journal reports its damage.
+      // The code that opens the journal reports its damage.
       if (!speaksOfContent(thrown)) throw thrown;
     }
     return { kind: 'sound' };

@@ -64,7 +64,7 @@ export const runActor = defineActor({
     rest: (run) => run.turn(() => run.rest(), false),
   },
   signals: {
-    /** Whoever started the run is told at once, and the run resumes from its event history. */
+    /** The caller is notified at once, and the run resumes from its event history. */
     stopped: (run, reason) => {
       // There is no state if the constructor threw.
       if (reason.kind === 'failed') run?.interrupt(reason.error);

@@ -15,7 +15,7 @@ export interface Scenario {
 /** The reminder and the sleeping run must still be pending when the release stops. */
 const TIMER_MS = 180_000;
 const DATA = ['--data', 'data'];
-/** The default would record the user and host name of whoever makes the fixture. */
+/** The default would record the user and host name of the machine that makes the fixture. */
 const BY = ['--by', 'operator'];
 const PATIENT = ['--timeout', '30s'];
 
