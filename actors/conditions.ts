@@ -18,8 +18,16 @@ const PARTS_MAX = 100;
 const VALUES_MAX = 1_000;
 const CHARACTERS_MAX = 10_000;
 const CALLS: ReadonlySet<string> = new Set([
-  ...['size', 'has', 'int', 'double', 'string', 'contains', 'startsWith', 'endsWith'],
-  ...['exists', 'all'],
+  'size',
+  'has',
+  'int',
+  'double',
+  'string',
+  'contains',
+  'startsWith',
+  'endsWith',
+  'exists',
+  'all',
 ]);
 const COMPARISONS: ReadonlySet<string> = new Set(['==', '!=', '<', '<=', '>', '>=']);
 const LOOPS: ReadonlySet<string> = new Set(['exists', 'all']);

@@ -109,7 +109,8 @@ export default skillActor;
 /** Of this machine, with the faults that are injected into this process. */
 const PROCESSES = breakableProcesses(realProcesses);
 const HTTP = breakableServices(realHttpClient, {
-  ...{ ...realPorts, hit: faultHit },
+  ...realPorts,
+  hit: faultHit,
   faults: () => standingFaults().services,
 });
 

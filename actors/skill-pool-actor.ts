@@ -192,7 +192,8 @@ export const skillPoolActor = defineActor({
           else resolve(executionOf(result, invocation, slot.ref.thread));
         });
         ctx.pipeToSelf(answer, 'callOver', (result) => ({
-          ...{ slot, exit: result.kind === 'answered' ? result.value.exit : undefined },
+          slot,
+          exit: result.kind === 'answered' ? result.value.exit : undefined,
         }));
       };
       const sinceMs = ctx.clock.monotonicMs();
@@ -302,7 +303,9 @@ const keyOf = ({ skill, tenant }: Invocation): string =>
 const runOf = ({ task = '' }: Invocation): string => task.split('/', 1)[0] ?? '';
 
 const subjectOf = ({ skill: { manifest }, tenant }: Invocation) => ({
-  ...{ skill: manifest.name, version: manifest.version, tenant },
+  skill: manifest.name,
+  version: manifest.version,
+  tenant,
 });
 
 /** A host that was killed from outside, or did not start, says nothing about the skill. */
@@ -405,7 +408,8 @@ function askForRoom({ slots }: PoolState, isFit: (slot: Slot) => boolean, ctx: A
     slot.isAsked = true;
     const answer = ctx.detached().ask(ref, 'room', undefined, { timeoutMs: GRACE_MS });
     ctx.pipeToSelf(answer, 'slotFree', (room) => ({
-      ...{ slot, given: room.kind === 'answered' ? given : Number.NaN },
+      slot,
+      given: room.kind === 'answered' ? given : Number.NaN,
     }));
   }
 }
@@ -418,7 +422,10 @@ function openSlot(
   const { skill, tenant } = invocation;
   const { kv, warmHosts, effects, lines, secretsFile, sandbox, policy } = state;
   const args = {
-    ...{ skill, tenant, kv, warmHosts },
+    skill,
+    tenant,
+    kv,
+    warmHosts,
     ...(effects ? { effects } : {}),
     ...(lines ? { lines } : {}),
     ...(secretsFile === undefined ? {} : { secretsFile }),
@@ -430,7 +437,12 @@ function openSlot(
     ref,
     key: keyOf(invocation),
     ...subjectOf(invocation),
-    ...{ isBusy: true, isOpening: true, isAsked: false, isEnding: false, given: 0, over: 0 },
+    isBusy: true,
+    isOpening: true,
+    isAsked: false,
+    isEnding: false,
+    given: 0,
+    over: 0,
     usedAtMs: ctx.clock.monotonicMs(),
   };
   state.slots.add(slot);

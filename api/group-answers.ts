@@ -276,7 +276,10 @@ const JOURNAL_QUERIES: ReadonlySet<unknown> = new Set<JournalQuery['kind']>([
 
 /** Why a node is missing in an answer that the others give. */
 const MISSING: ReadonlySet<string> = new Set([
-  ...['JOURNAL_CORRUPT', 'JOURNAL_UNAVAILABLE', 'NODE_UNREACHABLE', 'NODE_UNRESPONSIVE'],
+  'JOURNAL_CORRUPT',
+  'JOURNAL_UNAVAILABLE',
+  'NODE_UNREACHABLE',
+  'NODE_UNRESPONSIVE',
 ]);
 
 /** An audit with a hole proves nothing, so it fails where a list of runs would go without. */

@@ -74,12 +74,18 @@ interface Answers<Body> {
 }
 
 const get = (path: string, answers: Answers<undefined>): Route => ({
-  ...{ method: 'GET', path, isLines: false, ...answers },
+  method: 'GET',
+  path,
+  isLines: false,
+  ...answers,
   check: () => ({ ok: true, value: undefined }),
 });
 
 const post = <S extends TSchema>(path: string, body: S, answers: Answers<Static<S>>): Route => ({
-  ...{ method: 'POST', path, isLines: false, ...answers },
+  method: 'POST',
+  path,
+  isLines: false,
+  ...answers,
   check: checker(body),
 });
 
@@ -471,6 +477,14 @@ export function calledOn(route: Route, path: string): Pick<Call, 'path' | 'name'
 /** Whether its answer is put together from those of the nodes, which takes no supervisor. */
 export const isOfNodes = ({ group }: Route): boolean => OF_NODES.has(group);
 const OF_NODES: ReadonlySet<unknown> = new Set([
-  ...[activityOfGroup, actorsOfGroup, alertsOfGroup, approvalsOfGroup, backUpGroup],
-  ...[everyNode, nodeNamed, queryGroup, traceOfGroup, whoeverHas],
+  activityOfGroup,
+  actorsOfGroup,
+  alertsOfGroup,
+  approvalsOfGroup,
+  backUpGroup,
+  everyNode,
+  nodeNamed,
+  queryGroup,
+  traceOfGroup,
+  whoeverHas,
 ]);

@@ -46,24 +46,37 @@ async function nodeIn(name: string, dataDir: string) {
   const node = { name, group: name, dataDir, labels: {}, restarts: 0 };
   if (!status.ok)
     return {
-      ...{ ...node, node: null, state: absent, pid: isThere ? 0 : null, uptimeMs: 0 },
-      ...{ facts: null, heardMsAgo: null, error: status.error, status: undefined },
+      ...node,
+      node: null,
+      state: absent,
+      pid: isThere ? 0 : null,
+      uptimeMs: 0,
+      facts: null,
+      heardMsAgo: null,
+      error: status.error,
+      status: undefined,
     };
   const { value } = status;
   const { work, activeRuns, threads, readiness, cluster } = value;
   const facts: NodeFacts = {
-    ...{
-      work,
-      activeRuns,
-      troubles: readiness.troubles,
-      warnings: [readiness.degraded ?? []].flat(),
-    },
+    work,
+    activeRuns,
+    troubles: readiness.troubles,
+    warnings: [readiness.degraded ?? []].flat(),
     members: (cluster?.members ?? []).flatMap((each) => (each.status === 'alive' ? each.node : [])),
-    ...{ threads: threads.length, load: loadOf(activeRuns) },
+    threads: threads.length,
+    load: loadOf(activeRuns),
   };
   return {
-    ...{ ...node, node: value.node, state: work, pid: value.pid, uptimeMs: value.uptimeMs },
-    ...{ facts, heardMsAgo: 0, error: null, status: value },
+    ...node,
+    node: value.node,
+    state: work,
+    pid: value.pid,
+    uptimeMs: value.uptimeMs,
+    facts,
+    heardMsAgo: 0,
+    error: null,
+    status: value,
   };
 }
 
@@ -72,8 +85,13 @@ function statusOf(dataDir: string, found: Awaited<ReturnType<typeof nodesIn>>): 
   const cluster = found.find(({ status }) => status?.cluster)?.status?.cluster;
   const nodes = found.map(({ status: _, ...node }) => node);
   return {
-    ...{ dataDir, nodes, pid: 0, uptimeMs: 0, isRedeploying: false },
-    ...{ cluster: cluster?.name ?? 'unknown', nats: cluster?.nats ?? 'unknown' },
+    dataDir,
+    nodes,
+    pid: 0,
+    uptimeMs: 0,
+    isRedeploying: false,
+    cluster: cluster?.name ?? 'unknown',
+    nats: cluster?.nats ?? 'unknown',
     slowConsumers: null,
     parts: partsOf(nodes),
     isNatsAnswering: found.some(({ status }) => status?.cluster?.isConnected),

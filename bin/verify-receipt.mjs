@@ -40,7 +40,8 @@ const bytesOf = (text, form = 'base64') => {
 const keyOf = (bytes) =>
   createPublicKey({
     key: Buffer.concat([Buffer.from('302a300506032b6570032100', 'hex'), bytes]),
-    ...{ format: 'der', type: 'spki' },
+    format: 'der',
+    type: 'spki',
   });
 
 /** `n-` and the first 80 bits of the hash of its key. */

@@ -138,7 +138,11 @@ export class SimulatedDelegation {
     const input: FarInput = { task, value: this.#count, workMs };
     // What the first step kept the second finds, wherever each is done.
     const steps = Array.from({ length }, (_, at) => ({
-      ...{ id: `s${at}`, skill, input, place, retry: { attempts, ...RETRY } },
+      id: `s${at}`,
+      skill,
+      input,
+      place,
+      retry: { attempts, ...RETRY },
       ...(at > 0 ? { needs: [`s${at - 1}`] } : {}),
     }));
     const plan = { plan: task, steps, grants: FAR_GRANTS, budget: { wallMs: RUN_WALL_MS } };
@@ -164,9 +168,15 @@ export class SimulatedDelegation {
     const value = this.#count;
     const workMs = 200;
     const invocation = {
-      ...{ skill, ...contract.value, tenant: DEFAULT_TENANT, place: { labels: { node } } },
-      ...{ input: { task, value, workMs } as unknown as Json, attempt: 1 },
-      ...{ seed: task, task, startWallMs: Math.floor(clock.wallMs()) },
+      skill,
+      ...contract.value,
+      tenant: DEFAULT_TENANT,
+      place: { labels: { node } },
+      input: { task, value, workMs } as unknown as Json,
+      attempt: 1,
+      seed: task,
+      task,
+      startWallMs: Math.floor(clock.wallMs()),
     };
     const call = async (): Promise<void> => {
       const ref = delegator.value as RefOf<typeof delegatorActor>;

@@ -310,8 +310,11 @@ export class SimulatedNode {
     const { lease: terms, patienceMs, handOverAfterMs } = cluster;
     const started = await startNode(
       {
-        ...{ dataDir: 'memory', threads: this.threadNames.length, warmHosts: 0 },
-        ...{ slotsPerThread: SLOTS_PER_THREAD, sandbox: { level: 'process' } },
+        dataDir: 'memory',
+        threads: this.threadNames.length,
+        warmHosts: 0,
+        slotsPerThread: SLOTS_PER_THREAD,
+        sandbox: { level: 'process' },
         log: { level: 'info', format: 'json' },
         cluster: { name: CLUSTER, labels: labelsOf(id) },
         virtual: { terms, patienceMs, handOverAfterMs },
@@ -346,20 +349,33 @@ export class SimulatedNode {
     const journal = this.#journal;
     if (hasRuns && journal)
       this.runs = new SimulatedRuns({
-        ...{ ...shared, journal, ports: portsFor('runs'), isQuiet, mayNap },
+        ...shared,
+        journal,
+        ports: portsFor('runs'),
+        isQuiet,
+        mayNap,
       });
     if (!hasCluster) return;
     const { isTroubled } = terms;
     this.delegation = new SimulatedDelegation({
-      ...{ ...shared, ports: portsFor('delegation'), isTroubled },
+      ...shared,
+      ports: portsFor('delegation'),
+      isTroubled,
     });
     this.virtual = new SimulatedVirtual({
-      ...{ ...shared, actors: node.virtual, terms: terms.virtual },
-      ...{ ports: portsFor('virtual'), isQuiet: isEnding },
+      ...shared,
+      actors: node.virtual,
+      terms: terms.virtual,
+      ports: portsFor('virtual'),
+      isQuiet: isEnding,
     });
     this.owner = new SimulatedOwner({
-      ...{ ...shared, system: node.system, terms, log: log(`${id}/owner`) },
-      ...{ ports: portsFor('owner'), isQuiet: isEnding },
+      ...shared,
+      system: node.system,
+      terms,
+      log: log(`${id}/owner`),
+      ports: portsFor('owner'),
+      isQuiet: isEnding,
       candidates: () =>
         this.members().map((member) => ({ node: member, labels: labelsOf(member), weight: 1 })),
     });
@@ -414,7 +430,9 @@ export class SimulatedNode {
     const { journal: watched, problem } = watchJournal(heard, { clock, timers });
     this.#journal = watched;
     const stores: Stores = {
-      ...{ journal: watched, keyValue: memoryKeyValue(clock), journalProblem: problem },
+      journal: watched,
+      keyValue: memoryKeyValue(clock),
+      journalProblem: problem,
       recovered: damage ? [damage.reason] : [],
     };
     return success(stores);
@@ -426,8 +444,11 @@ export class SimulatedNode {
     const shared = (bucket: string) => prefixedState(state.join(id, life), `${bucket}.`);
     return {
       options: {
-        ...{ name: CLUSTER, natsUrl: 'nats://simulated', memberKeysFile: '' },
-        ...{ keySeed: Buffer.alloc(32, 1), life: this.#lifeNumber },
+        name: CLUSTER,
+        natsUrl: 'nats://simulated',
+        memberKeysFile: '',
+        keySeed: Buffer.alloc(32, 1),
+        life: this.#lifeNumber,
       },
       book: simulatedIdentity(id).book,
 
@@ -448,8 +469,13 @@ export class SimulatedNode {
   #simulateThreads(part: string, main: (start: ThreadStart) => Promise<void>): SimulatedThreads {
     const { time, clock } = this.#world;
     return simulatedThreads({
-      ...{ time, clock, life: this.life, random: this.#randomFor(part), main },
-      ...{ hopMsMax: HOP_MS_MAX, streams: NO_STREAMS },
+      time,
+      clock,
+      life: this.life,
+      random: this.#randomFor(part),
+      main,
+      hopMsMax: HOP_MS_MAX,
+      streams: NO_STREAMS,
     });
   }
 
@@ -492,7 +518,9 @@ export class SimulatedNode {
   #equip(system: ActorSystem, life: SimulatedLife, random: Random): void {
     const { time, hear } = this.#world;
     const hosts = simulatedProcesses({
-      ...{ time, random: random.fork('hosts'), owner: life },
+      time,
+      random: random.fork('hosts'),
+      owner: life,
       main: simulatedHost(new Map([...SIMULATED_SKILLS, ...farBodies(this.name, hear)])),
     });
     this.#hosts.set(system.thread, hosts);
@@ -510,7 +538,8 @@ export class SimulatedNode {
     return breakableServices(cluster.ledger.client(this.name, life, bank), {
       faults: () => [...this.#world.brokenServices],
       hit: () => undefined,
-      ...{ timers: time.timers, random: random.fork('services') },
+      timers: time.timers,
+      random: random.fork('services'),
     });
   }
 

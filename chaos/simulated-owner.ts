@@ -75,7 +75,12 @@ export class SimulatedOwner {
     for (const key of terms.keys) this.#ownership.claim(key);
     const { hear, isQuiet } = world;
     this.client = new KeyClient({
-      ...{ name: world.name, keys: terms.keys, system, ports, hear, isQuiet },
+      name: world.name,
+      keys: terms.keys,
+      system,
+      ports,
+      hear,
+      isQuiet,
       ownerOf: (key) => this.#ownership.ownerOf(key)?.holder,
     });
   }

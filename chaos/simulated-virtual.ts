@@ -149,7 +149,9 @@ export function virtualFactOf(
   if (message === 'a virtual actor was not found where it was looked for')
     return {
       kind: 'stale route',
-      ...{ actor: String(actor), node: String(node), reason: String(reason) },
+      actor: String(actor),
+      node: String(node),
+      reason: String(reason),
     };
   return undefined;
 }

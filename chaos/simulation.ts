@@ -149,7 +149,10 @@ class Simulation {
     };
     this.#checkers = [...CHECKERS, ...(given.checkers ?? [])].map((make) => make(report));
     this.#cluster = new SimulatedCluster({
-      ...{ time: this.#time, random: this.#random.fork('cluster'), state, isStateForgetful },
+      time: this.#time,
+      random: this.#random.fork('cluster'),
+      state,
+      isStateForgetful,
       nodeIds: this.#nodeIds,
       hear: (fact) => this.#hear(fact),
       isTroubled: () => !this.#isHealing,
@@ -191,7 +194,11 @@ class Simulation {
     for (const what of seenIn(this.#bus.counts, [...this.#disks.values()], this.#streams.opened()))
       this.#seen.add(what);
     return {
-      ...{ seed, nodes, threads, forMs, workload },
+      seed,
+      nodes,
+      threads,
+      forMs,
+      workload,
       events: this.#log.count,
       hash: this.#log.digest(),
       virtualMs: this.#time.clock.monotonicMs(),

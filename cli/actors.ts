@@ -18,7 +18,8 @@ export async function askCommand(
   const payload = payloadIn(text);
   if (!payload.ok) return reportError(payload.error, json);
   const message: ActorMessage = {
-    ...{ ...target, payload: payload.value },
+    ...target,
+    payload: payload.value,
     ...(tenant === undefined ? {} : { tenant }),
     ...(timeout === undefined ? {} : { timeoutMs: timeout }),
   };

@@ -63,7 +63,8 @@ interface Party {
   readonly privateKey: KeyObject;
 }
 const partyOf = (name: string): Party => ({
-  ...{ name, ...generateKeyPairSync('ec', { namedCurve: 'prime256v1' }) },
+  name,
+  ...generateKeyPairSync('ec', { namedCurve: 'prime256v1' }),
 });
 const keyId = ({ publicKey }: Party): Buffer =>
   createHash('sha1')

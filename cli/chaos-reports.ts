@@ -63,7 +63,10 @@ export function showReport(report: ExperimentReport): void {
       const found = figuresOf(report, what, phase);
       const { count, failed, unknown, p50Ms, p99Ms } = found;
       const cells = [
-        ...[String(count), shareOf(found), String(failed), String(unknown)],
+        String(count),
+        shareOf(found),
+        String(failed),
+        String(unknown),
         ...[p50Ms, p99Ms].map((ms) => (ms === null ? '-' : milliseconds(ms))),
       ];
       const name = `${what === 'run' ? 'runs' : 'questions'} ${phase}`;
@@ -86,7 +89,8 @@ export async function chaosReportCommand(
     return reportError(failure('ARGUMENT_INVALID', argument).error, json);
   }
   const reports = (found as readonly string[]).map((name) => ({
-    ...{ name, report: readReport(data, name) },
+    name,
+    report: readReport(data, name),
   }));
   const [first] = reports;
   if (json) printJson(reports.length === 1 ? first?.report : reports);

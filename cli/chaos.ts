@@ -96,9 +96,15 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
     printNote(`${dim(at.padStart(8))}  ${folded(what, 10)}`);
   };
   const { report, folder } = await carryOut({
-    ...{ name: reportName(profile, realPorts.clock.wallMs()), dataDir: options.data },
-    ...{ wanted, ready: ready.value, load: { run, rate, expected: expected.value } },
-    ...{ typed: asTyped(options), by: userName(), tell, stop: stop.signal },
+    name: reportName(profile, realPorts.clock.wallMs()),
+    dataDir: options.data,
+    wanted,
+    ready: ready.value,
+    load: { run, rate, expected: expected.value },
+    typed: asTyped(options),
+    by: userName(),
+    tell,
+    stop: stop.signal,
   });
   if (json)
     printJson({
@@ -148,7 +154,8 @@ async function agree(
   const what = `faults on ${nodes.map(({ name }) => name).join(', ')} of ${data}`;
   if (process.stdin.isTTY !== true)
     return failure('ARGUMENT_INVALID', {
-      ...{ argument: '--yes', found: 'no terminal to ask you on' },
+      argument: '--yes',
+      found: 'no terminal to ask you on',
       expected: `--yes, which says that you want ${what}`,
     });
   const { askUser } = await import('./plan-consent.ts');

@@ -340,7 +340,10 @@ function addObserving(program: Command): void {
     .option('--skill <name>', 'by one skill')
     .addOption(
       new Option('--level <level>', 'at least as important').choices([
-        ...['debug', 'info', 'warn', 'error'],
+        'debug',
+        'info',
+        'warn',
+        'error',
       ]),
     )
     .option('--since <time>', 'since a span (30m) or a time (2027-01-31T12:00)', timeSince)

@@ -36,7 +36,11 @@ const PROGRESS_MS = 5_000;
 const BUSY: ReadonlySet<string> = new Set(['OVERLOADED', 'NODE_DRAINING', 'NODE_UNRESPONSIVE']);
 /** The next line would fare no better. */
 const HOPELESS: ReadonlySet<string> = new Set([
-  ...['NODE_UNREACHABLE', 'NODE_UNRESPONSIVE', 'JOURNAL_UNAVAILABLE', 'OVERLOADED', 'HALTED'],
+  'NODE_UNREACHABLE',
+  'NODE_UNRESPONSIVE',
+  'JOURNAL_UNAVAILABLE',
+  'OVERLOADED',
+  'HALTED',
 ]);
 
 /** Prints the ID of the run. @returns the exit code */

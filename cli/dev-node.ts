@@ -102,8 +102,12 @@ export class DevNode {
       import('../api/index.ts'),
     ]);
     const started = await startOwnNode({
-      ...{ secrets: this.secretsFile, threads: 1, ...this.#options, data: this.#data },
-      ...{ mayBeLocal: true, endsByInterrupt: true },
+      secrets: this.secretsFile,
+      threads: 1,
+      ...this.#options,
+      data: this.#data,
+      mayBeLocal: true,
+      endsByInterrupt: true,
     });
     if (!started.ok) return started;
     const node = started.value;

@@ -55,7 +55,10 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
   let notes = '';
   const { clock, timers } = realPorts;
   const watched = await atEachSave({
-    ...{ folder, timers, signal: ended.signal, besides: node.secretsFile },
+    folder,
+    timers,
+    signal: ended.signal,
+    besides: node.secretsFile,
     round: async (signal, changed) => {
       const startMs = clock.monotonicMs();
       if (changed !== undefined && !options.json) printLine(dim(`${changed} has changed`));

@@ -70,7 +70,8 @@ export async function diagnoseCommand(options: DiagnoseOptions): Promise<number>
     'base64',
   );
   const sent = await post(url, {
-    ...{ payloadType: PAYLOAD_TYPE, payload: payload.toString('base64') },
+    payloadType: PAYLOAD_TYPE,
+    payload: payload.toString('base64'),
     signatures: [{ keyid: keyIdOf(key.value.publicKey), sig }],
   });
   if (!sent.ok) return reportError(sent.error, json);
@@ -106,10 +107,13 @@ async function pack(data: string) {
     return status.ok ? figuresOf(status.value) : ofSilent(folder, status.error.code);
   });
   return {
-    ...{ at: new Date(nowMs).toISOString(), skein: VERSION, node: process.version },
+    at: new Date(nowMs).toISOString(),
+    skein: VERSION,
+    node: process.version,
     machine: {
-      ...{ system: `${platform()} ${arch()} ${/^[\d.]*/.exec(release())}` },
-      ...{ processors: availableParallelism(), memoryMiB: Math.round(totalmem() / 2 ** 20) },
+      system: `${platform()} ${arch()} ${/^[\d.]*/.exec(release())}`,
+      processors: availableParallelism(),
+      memoryMiB: Math.round(totalmem() / 2 ** 20),
     },
     nodes: await Promise.all(nodes),
     runsOfLastDay: ends.ok ? ends.value : ends.error.code,
@@ -118,13 +122,15 @@ async function pack(data: string) {
 }
 
 const figuresOf = (status: NodeStatus) => ({
-  ...{ work: status.work, troubles: status.readiness.troubles.length },
-  ...{
-    uptimeMs: Math.round(status.uptimeMs),
-    livesOfThreads: status.threads.map(({ life }) => life),
-  },
-  ...{ activeRuns: status.activeRuns, actors: status.actors, deadLetters: status.deadLetters },
-  ...{ quarantined: status.quarantined.length, halts: status.halts.standing.length },
+  work: status.work,
+  troubles: status.readiness.troubles.length,
+  uptimeMs: Math.round(status.uptimeMs),
+  livesOfThreads: status.threads.map(({ life }) => life),
+  activeRuns: status.activeRuns,
+  actors: status.actors,
+  deadLetters: status.deadLetters,
+  quarantined: status.quarantined.length,
+  halts: status.halts.standing.length,
   members: status.cluster?.members.length ?? null,
   hostProcesses: status.sandboxes.map(({ living }) => living),
 });
@@ -148,16 +154,18 @@ async function post(url: URL, envelope: object): Promise<Result<void>> {
     const [address = ''] = await realHttpClient.resolve(hostname);
     const secure = url.protocol === 'https:';
     const reply = await realHttpClient.send({
-      ...{
-        address,
-        hostname,
-        secure,
-        hostHeader: host,
-        port: Number(url.port || (secure ? 443 : 80)),
-      },
-      ...{ method: 'POST', path: `${url.pathname}${url.search}`, body: JSON.stringify(envelope) },
-      ...{ headers: { 'content-type': 'application/json' }, signal: new AbortController().signal },
-      ...{ timeoutMs: SEND_MS, maxBytes: 65_536 },
+      address,
+      hostname,
+      secure,
+      hostHeader: host,
+      port: Number(url.port || (secure ? 443 : 80)),
+      method: 'POST',
+      path: `${url.pathname}${url.search}`,
+      body: JSON.stringify(envelope),
+      headers: { 'content-type': 'application/json' },
+      signal: new AbortController().signal,
+      timeoutMs: SEND_MS,
+      maxBytes: 65_536,
     });
     if (reply.kind !== 'answered')
       return failed(reply.kind === 'failed' ? reply.reason : reply.kind);

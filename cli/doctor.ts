@@ -67,7 +67,10 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
   const { elapsedMs, finish } = timed('doctor');
   const steps: Step[] = [];
   const diagnosis = await examine({
-    ...{ dataDir, cluster, ports: realPorts, log },
+    dataDir,
+    cluster,
+    ports: realPorts,
+    log,
     // Who closes takes its socket away.
     wasKilled: !running && existsSync(controlSocket(dataDir).path),
     unsupervised,

@@ -43,7 +43,9 @@ export async function openFrontDoor({
       `${port}`,
     ];
     door = realProcesses.start({
-      ...{ file: process.execPath, args, env: process.env as Record<string, string> },
+      file: process.execPath,
+      args,
+      env: process.env as Record<string, string>,
       sharesStderr: true,
     });
     door.onExit(() => {

@@ -159,7 +159,9 @@ function standingIn(...dataDirs: readonly string[]): readonly HaltOrder[] {
 }
 
 const silent = ({ id: node }: NodeKey): Confirmation => ({
-  ...{ node, receipt: null, elapsedMs: null },
+  node,
+  receipt: null,
+  elapsedMs: null,
   reason: HANGS,
 });
 

@@ -22,7 +22,9 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
   const kept = place.ok ? place.value : undefined;
   const { natsCreds, natsCa } = kept ?? {};
   const asked = await dialNats({
-    ...{ url: urlToDial(nats, kept), name: 'skein invite', log: silentLog(realPorts.clock) },
+    url: urlToDial(nats, kept),
+    name: 'skein invite',
+    log: silentLog(realPorts.clock),
     ...(key.value ? { keySeed: key.value.seed } : {}),
     ...(natsCreds === undefined ? {} : { credsFile: natsCreds }),
     ...(natsCa === undefined ? {} : { caFile: natsCa }),

@@ -34,7 +34,8 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
   // A run that is forgotten may have left lines.
   if (about?.ok === false && run !== undefined) of.push(run);
   const filter = {
-    ...{ of, limit },
+    of,
+    limit,
     ...(skill === undefined ? {} : { skill }),
     ...(level === undefined ? {} : { level }),
     ...(until === undefined ? {} : { untilMs: until }),

@@ -64,7 +64,10 @@ async function recallCommand(
 ): Promise<number> {
   const query = {
     kind: 'relevant-memories',
-    ...{ agent, tenant, limit, maxTokens: tokens },
+    agent,
+    tenant,
+    limit,
+    maxTokens: tokens,
     ...(goal === undefined ? {} : { goal }),
   } as const;
   const found = await askNode<QueryAnswers['relevant-memories']>(data, {
@@ -98,7 +101,8 @@ async function forgetCommand(
 ): Promise<number> {
   const gone = await askNode<number>(data, {
     path: `/v1/memories/${encodeURIComponent(agent)}/forget`,
-    ...{ body: { tenant, ids }, isOfCluster: true },
+    body: { tenant, ids },
+    isOfCluster: true,
   });
   if (!gone.ok) return reportError(gone.error, json);
   if (json) printJson({ forgotten: gone.value });

@@ -79,7 +79,9 @@ export async function redeployCommand(options: RedeployOptions, node?: string): 
   const timeline = new Timeline('redeploy', options);
   const request = {
     timeoutMs: timeout,
-    ...{ group, recoverJournal, node },
+    group,
+    recoverJournal,
+    node,
     ...(file === undefined ? {} : { file: resolve(file) }),
   };
   const client = new ControlClient(options.data);

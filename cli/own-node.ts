@@ -67,7 +67,10 @@ const start = (
   ends: Pick<LocalNodeOptions, 'endsByInterrupt' | 'patience'>,
 ): Promise<Result<SkeinNode>> =>
   startLocalNode({
-    ...{ dataDir, settings, ...ends, log: { level: 'error', format: 'plain' } },
+    dataDir,
+    settings,
+    ...ends,
+    log: { level: 'error', format: 'plain' },
     // A command does what it was told, and nothing that waits for a node.
     resumesRuns: ends.endsByInterrupt ?? false,
   });

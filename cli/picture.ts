@@ -61,7 +61,9 @@ export function pictureOf(title: string, steps: readonly DrawnStep[]): string {
     '<defs><marker id="end" markerWidth="8" markerHeight="8" refX="2" refY="4" orient="auto"><path d="M0 0 L8 4 L0 8 z" fill="#9aa5b5"/></marker></defs>',
     `<rect width="${width}" height="${height}" fill="#fff"/>`,
     words(EDGE, 24, title, 'font-size="15" font-weight="bold"', 100),
-    ...[...arrows, ...boxes, '</svg>'],
+    ...arrows,
+    ...boxes,
+    '</svg>',
   ].join('\n');
 }
 

@@ -58,7 +58,8 @@ export async function agreeOnce(thing: string, consent: Consent): Promise<Result
   if (!isAgreed) {
     if (process.stdin.isTTY !== true)
       return failure('ARGUMENT_INVALID', {
-        ...{ argument: '--yes', found: 'nothing, and nobody who can be asked' },
+        argument: '--yes',
+        found: 'nothing, and nobody who can be asked',
         expected: `it, if you agree: ${what}`,
       });
     if (!(await askUser(shown, question)))

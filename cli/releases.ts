@@ -108,8 +108,10 @@ export async function upgradeCommand(
   if (!wanted.ok) return reportError(wanted.error, json);
   const { version, folder } = wanted.value;
   const starts = await runProgram({
-    ...{ file: process.execPath, args: [join(folder, 'bin/skein.js'), '--version'] },
-    ...{ cwd: folder, timeoutMs: START_MS },
+    file: process.execPath,
+    args: [join(folder, 'bin/skein.js'), '--version'],
+    cwd: folder,
+    timeoutMs: START_MS,
   });
   if (starts.output.trim() !== version) {
     const reason = `${version} does not start with this Node, ${process.version}; nothing was changed`;

@@ -22,7 +22,12 @@ export function addSteering(program: Command): void {
     .addOption(new Option('--limit <n>', 'how many').default(20).argParser(wholeNumber(1, 1_000)))
     .addOption(
       new Option('--state <state>', 'those alone').choices([
-        ...['running', 'interrupted', 'waiting', 'paused', 'succeeded', 'failed'],
+        'running',
+        'interrupted',
+        'waiting',
+        'paused',
+        'succeeded',
+        'failed',
       ]),
     )
     .option('--plan <name>', 'of this plan alone')

@@ -83,7 +83,8 @@ export async function runCommand(
       : await (await import('./contract.ts')).profileOf(options.profile);
   if (!profile.ok) return reportError(profile.error, options.json);
   const wanted = {
-    ...{ ...allowed.value, ...(profile.value ? { profile: profile.value } : {}) },
+    ...allowed.value,
+    ...(profile.value ? { profile: profile.value } : {}),
     ...(options.label ? { labels: options.label } : {}),
     ...(options.tenant === undefined ? {} : { tenant: options.tenant as TenantId }),
   };

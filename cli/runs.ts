@@ -41,7 +41,11 @@ export interface RunsOptions
 }
 
 const COLOUR: Readonly<Record<RunState, (text: string) => string>> = {
-  ...{ succeeded: green, failed: red, running: bold, waiting: bold, paused: bold },
+  succeeded: green,
+  failed: red,
+  running: bold,
+  waiting: bold,
+  paused: bold,
   interrupted: red,
 };
 const RUN_WIDTH = 20;
@@ -174,8 +178,13 @@ export async function showCommand(
 }
 
 const DRAWN: Readonly<Record<RunReport['steps'][number]['state'], DrawnStep['colour']>> = {
-  ...{ succeeded: 'good', failed: 'bad', 'cut off': 'bad', running: 'busy', waiting: 'busy' },
-  ...{ 'not begun': 'faint', 'left out': 'faint' },
+  succeeded: 'good',
+  failed: 'bad',
+  'cut off': 'bad',
+  running: 'busy',
+  waiting: 'busy',
+  'not begun': 'faint',
+  'left out': 'faint',
 };
 
 /** `failed`: what made the run take back what it did. */
@@ -293,8 +302,10 @@ function nextLines({ run, steps, waits, signals, failed }: RunReport): readonly 
     return ['', dim(`skein runs retry ${runId}   goes on taking back what it did`)];
   if (code === 'EFFECT_UNKNOWN')
     return [
-      ...['', dim('See outside whether it was done. If it was not,')],
-      ...[dim(`skein runs retry ${runId}`), dim('does it now; if it was,')],
+      '',
+      dim('See outside whether it was done. If it was not,'),
+      dim(`skein runs retry ${runId}`),
+      dim('does it now; if it was,'),
       dim(`skein runs retry ${runId} --output JSON`),
       dim('goes on with what it gave.'),
     ];

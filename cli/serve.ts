@@ -60,7 +60,12 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
   const tls = tlsFrom(options);
   if (!tls.ok) return reportError(tls.error, json);
   const started = await startHttpServer({
-    ...{ dataDir: data, keys, host, port, names, ports: realPorts },
+    dataDir: data,
+    keys,
+    host,
+    port,
+    names,
+    ports: realPorts,
     ...(tls.value ? { tls: tls.value } : {}),
     version: VERSION,
     onTrouble: ({ message }) =>
@@ -126,7 +131,8 @@ export async function tenantsCommand({ data, json }: GlobalOptions): Promise<num
   const day = new Date(realPorts.clock.wallMs()).toISOString().slice(0, 10);
   // A node that does not run spends nothing, and is not asked.
   const found = await new ControlClient(data).post<QueryAnswers['spent']>('/v1/queries', {
-    ...{ kind: 'spent', day },
+    kind: 'spent',
+    day,
   });
   const spent = found.ok ? found.value : {};
   const of = (each: { readonly tenant: string }): string => each.tenant;

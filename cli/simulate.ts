@@ -69,8 +69,12 @@ function drawnStep({ step: id, skill, needs, when, calls, asks }: ForecastStep):
 }
 
 const UNITS = {
-  ...{ wallMs: 'time', cpuMs: 'processor time', attempts: 'calls' },
-  ...{ egressBytes: 'bytes of network', tokens: 'tokens', cost: 'money' },
+  wallMs: 'time',
+  cpuMs: 'processor time',
+  attempts: 'calls',
+  egressBytes: 'bytes of network',
+  tokens: 'tokens',
+  cost: 'money',
 } as const;
 
 function show({ plan, steps, runs, expected, short, risks }: Forecast): void {

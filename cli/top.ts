@@ -118,7 +118,10 @@ function callLines(now: Looks, used: readonly Shares[]): readonly string[] {
     .toSorted((a, b) => b.forMs - a.forMs);
   const shown = calls.slice(0, CALLS_SHOWN);
   const rows = shown.map(({ skill, version, name, forMs, share, waitsFor }) => [
-    ...[`${skill} ${version}`, name, milliseconds(forMs), percent(share)],
+    `${skill} ${version}`,
+    name,
+    milliseconds(forMs),
+    percent(share),
     waitsFor === null ? 'computes' : 'waits',
   ]);
   const below = shown.map(

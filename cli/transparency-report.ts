@@ -85,7 +85,8 @@ function missingJournals(data: string): readonly string[] {
 }
 
 const ofRuns = ({ OK: succeeded = 0, ...failed }: Ends): Figures => ({
-  ...{ ended: succeeded + sum(Object.values(failed)), succeeded },
+  ended: succeeded + sum(Object.values(failed)),
+  succeeded,
   ...named('with', Object.entries(failed).sort()),
 });
 

@@ -38,7 +38,7 @@ export async function validateCommand(options: ValidateOptions): Promise<number>
     const dataDir = node === undefined ? data : join(data, 'nodes', node);
     const status = async () => (await whatRuns(dataDir))?.status;
     const facts = node === undefined ? { clusterFile } : { clusterFile: undefined };
-    const world = { ...{ dataDir, policyFile, version: VERSION, status }, ...facts };
+    const world = { dataDir, policyFile, version: VERSION, status, ...facts };
     if (node !== undefined && !json) printLine(`\n${bold(node)}`);
     await validate({ ...world, deadLettersMax: deadLetters, ports: realPorts }, (gate) => {
       const { id, result, why } = gate;

@@ -47,7 +47,8 @@ const ChannelSchema = Type.Union([
       slack: Type.String({
         description: 'Name of the secret that is the URL of an incoming webhook.',
       }),
-      ...{ privateAddresses: endpoint.privateAddresses, perMinute: endpoint.perMinute },
+      privateAddresses: endpoint.privateAddresses,
+      perMinute: endpoint.perMinute,
     },
     { ...closed, description: 'A channel of Slack, or of what takes the same messages.' },
   ),
@@ -63,7 +64,8 @@ const ChannelSchema = Type.Union([
       secret: Type.Optional(
         Type.String({ description: 'Name of the secret that is the password.' }),
       ),
-      ...{ privateAddresses: endpoint.privateAddresses, perMinute: endpoint.perMinute },
+      privateAddresses: endpoint.privateAddresses,
+      perMinute: endpoint.perMinute,
     },
     { ...closed, description: 'Mail.' },
   ),

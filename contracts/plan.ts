@@ -102,13 +102,15 @@ const label = { pattern: `^${LABEL}$`, takes: 'letters, digits and ". _ / -"' };
 const labels = (description: string) =>
   Type.Optional(
     Type.Record(Type.String({ maxLength: 64 }), Type.String(label), {
-      ...{ maxProperties: LABELS_MAX, description },
+      maxProperties: LABELS_MAX,
+      description,
     }),
   );
 /** What an operator calls another cluster. */
 export const PEER_NAME = '[a-z][a-z0-9-]{0,31}';
 const peer = Type.String({
-  ...{ pattern: `^${PEER_NAME}$`, takes: 'the name of a peer in peers.yaml' },
+  pattern: `^${PEER_NAME}$`,
+  takes: 'the name of a peer in peers.yaml',
   description: 'Another cluster does it.',
 });
 export const StepPlaceSchema = Type.Object(
@@ -154,7 +156,8 @@ export const ToolSchema = Type.Union([
       skill: Type.String({ minLength: 1, maxLength: 200, description: 'As of a step.' }),
       name: Type.Optional(
         Type.String({
-          ...{ pattern: '^[A-Za-z0-9_-]{1,64}$', examples: ['tell_customer'] },
+          pattern: '^[A-Za-z0-9_-]{1,64}$',
+          examples: ['tell_customer'],
           description: 'What it is called there; default: the name of the skill.',
         }),
       ),
@@ -196,14 +199,16 @@ export const StepSchema = Type.Object(
     forEach: Type.Optional(ForEachSchema),
     tools: Type.Optional(
       Type.Array(ToolSchema, {
-        ...{ minItems: 1, maxItems: LIMITS.tools },
+        minItems: 1,
+        maxItems: LIMITS.tools,
         description:
           'Skills that the skill of this step may use: it says which, and is asked again with what they gave.',
       }),
     ),
     turns: Type.Optional(
       Type.Integer({
-        ...{ minimum: 1, maximum: LIMITS.turns },
+        minimum: 1,
+        maximum: LIMITS.turns,
         description: 'With tools: how often its skill is asked at most; default 20.',
       }),
     ),

@@ -9,7 +9,9 @@ import { timeSpan } from './settings.ts';
 export const ScheduleSchema = Type.Object(
   {
     cron: Type.String({
-      ...{ minLength: 1, maxLength: 200, examples: ['0 2 * * *'] },
+      minLength: 1,
+      maxLength: 200,
+      examples: ['0 2 * * *'],
       description:
         'Minute, hour, day of the month, month, day of the week; or seconds before them.',
     }),

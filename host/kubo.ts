@@ -23,7 +23,10 @@ export async function askKubo(api: URL, request: KuboRequest): Promise<Buffer> {
     api.username === '' ? {} : { authorization: `Basic ${login.toString('base64')}` };
   const url = `${api.origin}/api/v0/${command}?${new URLSearchParams(args)}`;
   const response = await fetch(url, {
-    ...{ method: 'POST', headers, signal, redirect: 'error' },
+    method: 'POST',
+    headers,
+    signal,
+    redirect: 'error',
     ...(file ? { body } : {}),
   }).catch((thrown: Error) => Promise.reject(thrown.cause ?? thrown));
   const chunks: Uint8Array[] = [];

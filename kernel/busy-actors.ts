@@ -23,7 +23,9 @@ export function busyActors({ cells, asks }: ActorSystem, limit: number): readonl
     .sort((a, b) => b.waiting - a.waiting || (b.forMs ?? 0) - (a.forMs ?? 0))
     .slice(0, limit)
     .map(({ cell: { ref, definition, current }, forMs, waiting }) => ({
-      ...{ address: ref.address, kind: definition?.kind ?? '', waiting },
+      address: ref.address,
+      kind: definition?.kind ?? '',
+      waiting,
       turn: forMs === null || !current ? null : { type: current.type, forMs },
       asked: (asked.get(ref.incarnation) ?? []).map(({ target }) => target.address),
     }));

@@ -161,7 +161,11 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
   return [
     ...(facts.brokenRules === undefined ? [] : [broken]),
     ...(facts.degraded === undefined ? [] : [storeless]),
-    ...[...lacking, ...unready, ...busy.flatMap(stuckAlert), ...dying, ...lying],
+    ...lacking,
+    ...unready,
+    ...busy.flatMap(stuckAlert),
+    ...dying,
+    ...lying,
     ...(waitingCalls >= CALLS_MIN ? [full] : []),
     ...(forgedPackets >= FORGED_MIN ? [forged] : []),
   ];
@@ -266,9 +270,12 @@ export function lookAround(parts: Surroundings): AlertsParts['look'] {
     const refused = Object.entries(cluster?.refused ?? {});
     const forged = refused.reduce((sum, [why, of]) => sum + (INNOCENT.has(why) ? 0 : of), 0);
     const own = {
-      ...{ troubles: readiness.troubles, degraded: readiness.degraded },
-      ...{ node: id, busy: threads.flatMap(({ actors }) => actors) },
-      ...{ waitingCalls, forgedPackets: forgedIn(forged) },
+      troubles: readiness.troubles,
+      degraded: readiness.degraded,
+      node: id,
+      busy: threads.flatMap(({ actors }) => actors),
+      waitingCalls,
+      forgedPackets: forgedIn(forged),
       quarantined: quarantined.map(({ skill }) => skill),
       wrong: cluster?.delegation?.wrong ?? [],
     };

@@ -143,7 +143,9 @@ export class ClusterMembers {
     const nowMs = ports.clock.wallMs();
     const lines: readonly MemberLine[] = [
       { kind: 'group', key: self, name: cluster },
-      ...[...this.#own, ...this.#door.used(), ...this.#all],
+      ...this.#own,
+      ...this.#door.used(),
+      ...this.#all,
     ];
     const byKey = new Map<string, MemberLine>();
     for (const line of lines)
@@ -211,14 +213,18 @@ export class ClusterMembers {
     }
     this.#opened.push(state.value.close);
     const lists = MemberLists.start({
-      ...{ cluster, state: state.value, log, ...ports },
+      cluster,
+      state: state.value,
+      log,
+      ...ports,
       key: nodeKeyOf(keySeed),
       own: () => [...this.#own, ...this.#door.used()],
       onMembers: (members) => {
         this.#all = members;
         this.#sayIfShortOfSeats();
       },
-      ...{ seen: this.#numbers, refused: this.#refused },
+      seen: this.#numbers,
+      refused: this.#refused,
     });
     if (!lists.ok) return;
     this.#lists = lists.value;
@@ -388,7 +394,11 @@ export class ClusterMembers {
     const { cluster, ports, log, replicas } = this.#options;
     const { timers } = ports;
     return openJetStreamState({
-      ...{ nats, timers, log, cluster, name: BUCKETS.members },
+      nats,
+      timers,
+      log,
+      cluster,
+      name: BUCKETS.members,
       ...(replicas === undefined ? {} : { replicas }),
     });
   }

@@ -134,7 +134,11 @@ export async function openClusterState(
   if (!nats.ok) return nats;
   const onForeign = (place: string): void => refused.count('forged', place);
   const state = await openJetStreamState({
-    ...{ nats: nats.value, timers, log, cluster: cluster.name, name: BUCKETS[bucket] },
+    nats: nats.value,
+    timers,
+    log,
+    cluster: cluster.name,
+    name: BUCKETS[bucket],
     ...(replicas === undefined ? {} : { replicas }),
     ...(bucket === 'halts' ? {} : { values: new SealedValues({ secret, random, onForeign }) }),
   });
@@ -147,7 +151,9 @@ export async function openClusterState(
     await nats.value.close();
   };
   const reached = breakableState(state.value, {
-    ...{ timers, hit: faultHit, onChange: onFaults },
+    timers,
+    hit: faultHit,
+    onChange: onFaults,
     isCut: () => standingFaults().isStateCut,
   });
   return success({ ...reached, nats: nats.value, close });

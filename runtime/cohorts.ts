@@ -73,10 +73,14 @@ function checkCohorts(value: unknown): Checked<Cohorts> {
 
 const [text, number] = [Type.String(), Type.Number()];
 const WatchSchema = Type.Object({
-  ...{ cohort: text, sinceMs: number, lookedMs: number },
+  cohort: text,
+  sinceMs: number,
+  lookedMs: number,
   /** In which somebody looked, and enough nodes were alive. */
   keptMs: number,
-  ...{ runs: number, notWell: number, aliveMost: number },
+  runs: number,
+  notWell: number,
+  aliveMost: number,
   /** How often the time began anew, since too many runs had not ended well. */
   misses: number,
 });

@@ -122,10 +122,17 @@ export async function forkRun(
   const packages = Object.values(skills).flatMap((each) => ('hash' in each ? each : []));
   const events: RunEvent[] = [
     {
-      ...{ ...started, runId, correlationId, node: system.node, packages },
-      ...{ plan: plan.plan, steps: plan.steps.length, budget: plan.budget ?? {} },
+      ...started,
+      runId,
+      correlationId,
+      node: system.node,
+      packages,
+      plan: plan.plan,
+      steps: plan.steps.length,
+      budget: plan.budget ?? {},
       skills: [...new Set([...definition.skills.values()].map(({ manifest }) => manifest.name))],
-      ...{ definition: kept.stored, forkOf: { run: definition.runId, from: from ?? first, by } },
+      definition: kept.stored,
+      forkOf: { run: definition.runId, from: from ?? first, by },
       ...(context ? { context } : {}),
     },
   ];

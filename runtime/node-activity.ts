@@ -65,16 +65,21 @@ export async function activityOf({
   const asked = names.map((thread) => keeperActivity(system, keepers, thread));
   const counts = await poolCounts(system, pool);
   const own: ThreadActivity = {
-    ...{ thread: system.thread, cpuMs: threadCpuMs(), calls: [] },
+    thread: system.thread,
+    cpuMs: threadCpuMs(),
+    calls: [],
     actors: busyActors(system, BUSY_ACTORS_MAX),
   };
   const others = (await Promise.all(asked)).filter((each) => each !== undefined);
   return {
-    ...{ node: system.node, activeRuns, faults },
+    node: system.node,
+    activeRuns,
+    faults,
     atMs: system.clock.monotonicMs(),
     residentBytes: process.memoryUsage.rss(),
     waitingCalls: counts?.waiting ?? 0,
-    ...{ callsNow: counts?.busy ?? 0, version: VERSION },
+    callsNow: counts?.busy ?? 0,
+    version: VERSION,
     threads: others.some(({ thread }) => thread === own.thread) ? others : [own, ...others],
   };
 }
@@ -94,7 +99,9 @@ export async function profileThread(
   const threads: readonly string[] = [...new Set([system.thread, ...group.names])];
   if (!threads.includes(thread))
     return failure('ARGUMENT_INVALID', {
-      ...{ argument: 'thread', found: thread.slice(0, 100), expected: threads.join(', ') },
+      argument: 'thread',
+      found: thread.slice(0, 100),
+      expected: threads.join(', '),
     });
   const reason =
     thread === system.thread

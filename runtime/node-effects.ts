@@ -128,11 +128,18 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   );
   const models = withOffline(bounded, texts, llm);
   const kept = openNodeMemories({
-    ...{ cluster, options, ports, log: system.log, models, texts },
+    cluster,
+    options,
+    ports,
+    log: system.log,
+    models,
+    texts,
     embeddings: memory?.embeddings,
   });
   const effects = {
-    ...{ workspaces, notify: notifier, models },
+    workspaces,
+    notify: notifier,
+    models,
     memories: {
       serve: ({ call, owner, asked }: MemoryCall): Promise<Result<Json>> =>
         kept.memories[call](owner, asked as never),
@@ -144,7 +151,8 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   const ref = treeOf(system).start('services', 'effects', effectsActor, effects);
   const lines = treeOf(system).start('services', 'lines', linesActor, parts.hear);
   return {
-    ...{ tenants, memories: kept.memories },
+    tenants,
+    memories: kept.memories,
     notify: notifier,
     poolArgs: { effects: ref, lines, ...file },
     prepare: async () => {

@@ -185,8 +185,11 @@ export class NodeFaults {
     const here = { faults: names, nodes: 1, forMs: FAULT_LEASE_MS };
     const { node } = this.#system;
     const judged = await judgePerson(this.#system, this.#policy, {
-      ...{ action: 'fault.inject', resource: { type: 'Node', id: node } },
-      ...{ attributes: { ...(intent ?? here) }, by, tenant: DEFAULT_TENANT },
+      action: 'fault.inject',
+      resource: { type: 'Node', id: node },
+      attributes: { ...(intent ?? here) },
+      by,
+      tenant: DEFAULT_TENANT,
     });
     if (judged.ok) return undefined;
     // Whoever asks says it again each second.

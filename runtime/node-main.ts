@@ -52,7 +52,11 @@ export function startMain(
   ports.equip?.(system);
   const tree = treeOf(system, ports.restartLimit);
   const group = new ThreadGroup({
-    ...{ node, firstEpoch, ports, onSpans, cluster: cluster?.options },
+    node,
+    firstEpoch,
+    ports,
+    onSpans,
+    cluster: cluster?.options,
     log: logging,
     threads: ports.threads({ main: THREAD_MAIN_URL, heapMiB, maxThreads: count + 1 }),
   });
@@ -62,7 +66,10 @@ export function startMain(
   };
   const names = Array.from({ length: count }, (_, at) => `t${at + 1}` as ThreadName);
   const supervisor = startThreads(system, {
-    ...{ group, names, drainMs: DRAIN_MS, strategy: ports.threadStrategy },
+    group,
+    names,
+    drainMs: DRAIN_MS,
+    strategy: ports.threadStrategy,
   });
   return {
     system,

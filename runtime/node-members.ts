@@ -65,7 +65,10 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
   let told = factsNow();
   const members = new Members({
     boot: {
-      ...{ self, cluster: cluster.name, nats: natsAccessOf(cluster), keySeed: cluster.keySeed },
+      self,
+      cluster: cluster.name,
+      nats: natsAccessOf(cluster),
+      keySeed: cluster.keySeed,
       memberKeysFile: cluster.memberKeysFile,
       epoch: cluster.life * EPOCHS_PER_LIFE,
       facts: told,

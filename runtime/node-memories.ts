@@ -39,7 +39,9 @@ export function openNodeMemories(parts: NodeMemoriesParts): {
 } {
   const { ports, cluster, log, embeddings, models, texts } = parts;
   const memories = new AgentMemories({
-    ...{ ...ports, log, count: texts.count },
+    ...ports,
+    log,
+    count: texts.count,
     embedder: embeddings === undefined ? texts.embedder : embedderOf(embeddings, models),
     openState: async () => {
       if (!cluster) return openAlone(parts);
@@ -101,7 +103,8 @@ async function openAlone({ options, ports }: NodeMemoriesParts): Promise<Result<
   const { dataDir, recoverJournal } = options;
   if (dataDir === 'memory') return success(memoryState());
   return openSqliteState({
-    ...{ file: join(dataDir, MEMORIES_FILE), timers: ports.timers },
+    file: join(dataDir, MEMORIES_FILE),
+    timers: ports.timers,
     deletesForGood: true,
     onDamage: recoverJournal ? 'keep-readable' : 'fail',
   });

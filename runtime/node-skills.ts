@@ -206,7 +206,11 @@ export class NodeSkills {
     if (!opened.ok) return opened;
     const { state, objects } = opened.value;
     const replica = RegistryReplica.start({
-      ...{ state, objects, registry: this.registry, timers, log },
+      state,
+      objects,
+      registry: this.registry,
+      timers,
+      log,
     });
     if (!replica.ok) {
       await state.close();

@@ -58,8 +58,12 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
   const { node, log } = system;
   const opened: (() => Promise<void>)[] = [];
   const actors = VirtualActors.open({
-    ...{ system, ports, log, halted },
-    ...{ patienceMs: settings.patienceMs, handOverAfterMs: settings.handOverAfterMs },
+    system,
+    ports,
+    log,
+    halted,
+    patienceMs: settings.patienceMs,
+    handOverAfterMs: settings.handOverAfterMs,
     // Alone: one process and no faults, nobody has to wait for a lease.
     terms: { ...(cluster ? {} : { isStateForgetful: false }), ...settings.terms },
     openState: async () => {
@@ -103,7 +107,8 @@ async function openAlone({
 }: NodeVirtualParts): Promise<Result<SharedState>> {
   if (dataDir === 'memory') return success(memoryState());
   const state = await openSqliteState({
-    ...{ file: stateFileIn(dataDir), timers: ports.timers },
+    file: stateFileIn(dataDir),
+    timers: ports.timers,
     onDamage: recovers ? 'keep-readable' : 'fail',
   });
   if (!state.ok) return state;

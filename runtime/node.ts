@@ -152,9 +152,17 @@ export async function startNode(
   if (cluster.value && hasOwnValues(keyValue)) await shareOwnValues(values, log);
   if (cluster.value) phase(`NATS at ${withoutPassword(cluster.value.options.natsUrl)}`);
   const node = new RunningNode(options, ports, {
-    ...{ startedMs, log, logging, secret: secret.value, values, damage, skills: skills.value },
+    startedMs,
+    log,
+    logging,
+    secret: secret.value,
+    values,
+    damage,
+    skills: skills.value,
     stores: { ...stores.value, journal: { ...journal, store } },
-    ...{ metrics: metrics.value, cluster: cluster.value, otlp: otlp.value },
+    metrics: metrics.value,
+    cluster: cluster.value,
+    otlp: otlp.value,
   });
   const ready = await node.begin(phase);
   if (ready.ok) return success(node);

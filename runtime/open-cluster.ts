@@ -144,8 +144,16 @@ export async function openCluster(
   };
   const { name, natsUrl, join: invitation, sharesDevice } = cluster;
   const way = await openWayIn({
-    ...{ dataDir: folder, keySeed, nodes: [nodeLine(keySeed)], sharesDevice, ...nats },
-    ...{ cluster: name, natsUrl, join: invitation, replicas: virtual?.replicas, log },
+    dataDir: folder,
+    keySeed,
+    nodes: [nodeLine(keySeed)],
+    sharesDevice,
+    ...nats,
+    cluster: name,
+    natsUrl,
+    join: invitation,
+    replicas: virtual?.replicas,
+    log,
     trustedKeys: cluster.trustedKeys,
   });
   if (!way.ok) {
@@ -155,8 +163,12 @@ export async function openCluster(
   const { members, server, close } = way.value;
   const { access } = way.value;
   const shared = sharing({
-    ...{ ...facts, name: way.value.cluster, natsUrl: access.url, memberKeysFile: members.file },
-    ...{ natsCredsFile: access.credsFile, natsCaFile: access.caFile },
+    ...facts,
+    name: way.value.cluster,
+    natsUrl: access.url,
+    memberKeysFile: members.file,
+    natsCredsFile: access.credsFile,
+    natsCaFile: access.caFile,
   });
   if (!shared.ok) {
     await close();
@@ -201,7 +213,10 @@ function shareWith(
       if (!state.ok) return state;
       const { nats } = state.value;
       const objects = await openJetStreamObjects({
-        ...{ nats, cluster: name, name: PACKAGES_BUCKET, replicas },
+        nats,
+        cluster: name,
+        name: PACKAGES_BUCKET,
+        replicas,
       });
       if (!objects.ok) {
         await state.value.close();
@@ -217,7 +232,8 @@ function shareWith(
 /** Why somebody cannot be let in here. */
 export const cannotInvite = (found: string): Result<never> =>
   failure('ARGUMENT_INVALID', {
-    ...{ argument: 'invite', found },
+    argument: 'invite',
+    found,
     expected:
       'a node by itself that was started with `cluster`; the nodes of a group come by its own list',
   });

@@ -249,7 +249,10 @@ function namesRead(plan: Plan): ReadonlySet<string> | undefined {
   const templates = [
     plan.output,
     ...plan.steps.flatMap(({ input: own, tools, forEach, undo }) => [
-      ...[own, tools, forEach?.items, undo?.input],
+      own,
+      tools,
+      forEach?.items,
+      undo?.input,
     ]),
   ];
   const read = new Set<string | undefined>();

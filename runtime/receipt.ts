@@ -89,7 +89,8 @@ export async function receiptOf(
   if (!proof.ok) return proof;
   const seen = await witnesses.sign(logged.value);
   return success({
-    ...{ ...envelope, proof: `${proof.value}${seen.map(({ line }) => line).join('')}` },
+    ...envelope,
+    proof: `${proof.value}${seen.map(({ line }) => line).join('')}`,
     ...(seen.length > 0 ? { witnesses: seen.map(({ publicKey }) => publicKey) } : {}),
     ...(seen.length === 0 && witnesses.hasOthers ? { lacks: UNSEEN } : {}),
   });
@@ -103,7 +104,8 @@ export const openLog = (dataDir: string, key: NodeKey): Result<TransparencyLog> 
   });
 
 const placeOf = ({ step, call }: { readonly step: string; readonly call: number }) => ({
-  ...{ step, call },
+  step,
+  call,
 });
 
 interface Made {
@@ -195,10 +197,16 @@ function statementOf(
     ],
     predicateType: 'https://skein.dev/receipt/v1',
     predicate: {
-      ...{ run: runId, correlationId, tenant, plan: plan.plan },
+      run: runId,
+      correlationId,
+      tenant,
+      plan: plan.plan,
       outcome: outcome.ok ? 'OK' : outcome.error.code,
       startedAt: new Date(startedAtMs).toISOString(),
-      ...{ elapsedMs, attempts, usage, node: { id, publicKey: keyText(publicKey) } },
+      elapsedMs,
+      attempts,
+      usage,
+      node: { id, publicKey: keyText(publicKey) },
       // What it was allowed is its policy.
       hashes: { plan: hashOf(plan), input: hashOf(input), policy: hashOf(terms), record },
       calls: calls.map((call) => ({ ...callOf(call, recording), ...made.get(nameOf(call)) })),
@@ -221,7 +229,9 @@ function callOf(call: RecordedCall, { skills }: RunRecording): object {
   const { manifest, contentHash, peer } = skills[skill] ?? {};
   const named = peer ? `${peer}:${manifest?.name}` : `${manifest?.name}@${manifest?.version}`;
   return {
-    ...{ ...placeOf(call), attempt, skill: named },
+    ...placeOf(call),
+    attempt,
+    skill: named,
     outcome: result.ok ? 'OK' : result.error.code,
     hashes: {
       package: contentHash,

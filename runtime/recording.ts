@@ -85,16 +85,20 @@ const isRecording = checker(
   Type.Object({
     format: Type.Literal(RECORDING),
     runId: Type.String({ pattern: '^run-[0-9a-f]{16}$' }),
-    ...{ correlationId: Type.String(), tenant: Type.String() },
+    correlationId: Type.String(),
+    tenant: Type.String(),
     startedAtMs: Type.Number({ minimum: 0, maximum: 8.64e15 }),
-    ...{ plan: PlanSchema, input: Type.Unknown() },
+    plan: PlanSchema,
+    input: Type.Unknown(),
     terms: Type.Object({
       grants: Type.Union([Type.Literal('to-policy'), GrantSchema]),
       ceilings: Type.Array(CeilingSchema),
     }),
     skills: Type.Array(
       Type.Object({
-        ...{ manifest: ManifestSchema, source: Type.String(), contentHash: Type.String() },
+        manifest: ManifestSchema,
+        source: Type.String(),
+        contentHash: Type.String(),
         folder: Type.Optional(Type.String()),
       }),
     ),
@@ -104,9 +108,12 @@ const isRecording = checker(
           StepSchema.properties.id,
           Type.String({ pattern: `^${undoName('')}[\\w-]{1,64}$` }),
         ]),
-        ...{ call: Type.Integer({ minimum: 0 }), attempt: Type.Integer({ minimum: 1 }) },
-        ...{ skill: Type.Integer({ minimum: 0 }), startWallMs: Type.Number() },
-        ...{ input: ENDED, result: ENDED },
+        call: Type.Integer({ minimum: 0 }),
+        attempt: Type.Integer({ minimum: 1 }),
+        skill: Type.Integer({ minimum: 0 }),
+        startWallMs: Type.Number(),
+        input: ENDED,
+        result: ENDED,
         effects: Type.Union([
           Type.Null(),
           Type.Array(
@@ -163,8 +170,16 @@ export async function recordingOf(
   const calls = await reader.read(events.value);
   if (!calls.ok) return calls;
   return success({
-    ...{ format: RECORDING, runId, correlationId, tenant, plan, input, terms },
-    ...{ startedAtMs: past.record.startedAtMs, skills: reader.skills, calls: calls.value },
+    format: RECORDING,
+    runId,
+    correlationId,
+    tenant,
+    plan,
+    input,
+    terms,
+    startedAtMs: past.record.startedAtMs,
+    skills: reader.skills,
+    calls: calls.value,
     waited: reader.waited,
     outcome: outcome.value,
   });

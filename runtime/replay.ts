@@ -18,10 +18,25 @@ export interface Replayed {
 
 /** What a call fails of that others end, or that takes longer than it may. */
 const CUT_OFF: ReadonlySet<string> = new Set([
-  ...['THREAD_LOST', 'PEER_LOST', 'SANDBOX_DIED', 'SANDBOX_UNAVAILABLE', 'SKILL_QUARANTINED'],
-  ...['SKILL_CPU_EXCEEDED', 'SKILL_WALL_EXCEEDED', 'SKILL_HEAP_EXCEEDED', 'BUDGET_EXCEEDED'],
-  ...['RUN_CANCELLED', 'HALTED', 'OVERLOADED', 'EFFECT_UNKNOWN', 'ASK_TIMEOUT', 'DEADLINE_EXPIRED'],
-  ...['DELEGATION_REFUSED', 'DELEGATION_FAILED', 'DELEGATION_UNKNOWN', 'POLICY_DENIED'],
+  'THREAD_LOST',
+  'PEER_LOST',
+  'SANDBOX_DIED',
+  'SANDBOX_UNAVAILABLE',
+  'SKILL_QUARANTINED',
+  'SKILL_CPU_EXCEEDED',
+  'SKILL_WALL_EXCEEDED',
+  'SKILL_HEAP_EXCEEDED',
+  'BUDGET_EXCEEDED',
+  'RUN_CANCELLED',
+  'HALTED',
+  'OVERLOADED',
+  'EFFECT_UNKNOWN',
+  'ASK_TIMEOUT',
+  'DEADLINE_EXPIRED',
+  'DELEGATION_REFUSED',
+  'DELEGATION_FAILED',
+  'DELEGATION_UNKNOWN',
+  'POLICY_DENIED',
   'ACTOR_RESTARTED',
 ]);
 /** Whether a call failed of what others did, and not of its code or its own limits. */
@@ -60,8 +75,17 @@ export class Replay {
     const { resources, grants, withheld } = contract.value;
     const seed = seedOf(runId, made);
     const { result: now } = await this.#queueOf(skill).run({
-      ...{ skill, tenant, correlationId, attempt, seed, startWallMs, grants, withheld },
-      ...{ input: input.value, policy: grantsPolicy(grants), effects: {} },
+      skill,
+      tenant,
+      correlationId,
+      attempt,
+      seed,
+      startWallMs,
+      grants,
+      withheld,
+      input: input.value,
+      policy: grantsPolicy(grants),
+      effects: {},
       resources: { ...resources, cpuMs: resources.cpuMs * PATIENCE },
       tape: { seed, startWallMs, effects },
     });

@@ -93,7 +93,8 @@ export class Retention {
       if (gone.count > 0 || (isTooLarge && !wasTooLarge)) continue;
       if (isTooLarge && !this.#isFull)
         log.warn('the journal is too large, and holds nothing that may be forgotten', {
-          ...{ bytes: gone.bytes, journalMiB },
+          bytes: gone.bytes,
+          journalMiB,
         });
       this.#isFull = isTooLarge;
       break;

@@ -116,14 +116,27 @@ export class RunHomes {
     this.#state = state;
     const isNeeded = (): boolean => members().length > 1;
     const shared = new SharedRuns({
-      ...{ state, node, journal, contents, isNeeded },
-      ...{ timers: ports.timers, random: ports.random, endedRunsMax: ports.endedRunsMax },
+      state,
+      node,
+      journal,
+      contents,
+      isNeeded,
+      timers: ports.timers,
+      random: ports.random,
+      endedRunsMax: ports.endedRunsMax,
     });
     await this.#recall(shared, damage);
     if (this.#isClosed) return;
     const ownership = Ownership.open({
-      ...{ state, ports, log, node, kind: 'runs', hasHomes: true },
-      ...{ candidates: () => candidatesAmong(members()), terms: TERMS, ...PATIENCE },
+      state,
+      ports,
+      log,
+      node,
+      kind: 'runs',
+      hasHomes: true,
+      candidates: () => candidatesAmong(members()),
+      terms: TERMS,
+      ...PATIENCE,
       activate: (home) => this.#standFor(home as NodeId, shared),
     });
     if (!ownership.ok) return;

@@ -144,8 +144,20 @@ export class RunIndex {
     return this.#ask(
       () =>
         this.#sql(select).all(
-          ...[state, plan, sinceMs, skill, label, thanMs, atMs, isOver ? 1 : 0, limit],
-          ...[of === undefined ? null : JSON.stringify(of), untilMs, tenant, isOpen ? 1 : 0, part],
+          state,
+          plan,
+          sinceMs,
+          skill,
+          label,
+          thanMs,
+          atMs,
+          isOver ? 1 : 0,
+          limit,
+          of === undefined ? null : JSON.stringify(of),
+          untilMs,
+          tenant,
+          isOpen ? 1 : 0,
+          part,
           filter.withoutExperiments ? 1 : 0,
           filter.code ?? null,
         ) as unknown as readonly RunSummary[],

@@ -143,7 +143,12 @@ async function reportOf(
   const inputs = new CallInputs(recalled.value);
   const { budget = record.started.budget } = record;
   const report: Made = {
-    ...{ run, budget, used, attempts, left: leftOf(record, run), input: definition.input },
+    run,
+    budget,
+    used,
+    attempts,
+    left: leftOf(record, run),
+    input: definition.input,
     error: outcome?.ok === false ? whyFailed(outcome) : (record.paused?.spent?.message ?? null),
     steps: inputs.steps.map((step) => reportStep(step, definition, record)),
     failed: await failedIn(recalled.value, inputs),
@@ -212,7 +217,10 @@ function reportStep(
   const now = outcome ? 'cut off' : waits ? 'waiting' : 'running';
   return {
     state: record.calls === 0 ? 'left out' : record.state === 'running' ? now : record.state,
-    ...{ step, skill, needs, calls: Math.max(record.calls, called.length) },
+    step,
+    skill,
+    needs,
+    calls: Math.max(record.calls, called.length),
     done: called.filter(({ state }) => state === 'done').length,
     failed: called.filter(({ hasFailed }) => hasFailed).length,
     rules: [...new Set(called.flatMap(({ rule }) => rule ?? []))],

@@ -57,14 +57,25 @@ const checks = {
   query: checker(
     Type.Union([
       Type.Object({
-        ...{ kind: Type.Literal('runs'), state: some, plan: some, skill: some },
-        ...{ label: some, tenant: some, ...range, isOpen: Type.Optional(Type.Boolean()) },
+        kind: Type.Literal('runs'),
+        state: some,
+        plan: some,
+        skill: some,
+        label: some,
+        tenant: some,
+        ...range,
+        isOpen: Type.Optional(Type.Boolean()),
         longer: Type.Optional(Type.Object({ thanMs: Type.Number(), atMs: Type.Number() })),
-        ...{ limit: Type.Optional(Type.Number()), of: Type.Optional(Type.Array(text)) },
+        limit: Type.Optional(Type.Number()),
+        of: Type.Optional(Type.Array(text)),
       }),
       Type.Object({
-        ...{ kind: Type.Literal('logs'), of: Type.Optional(Type.Array(text)), skill: some },
-        ...{ level: some, ...range, limit: Type.Number() },
+        kind: Type.Literal('logs'),
+        of: Type.Optional(Type.Array(text)),
+        skill: some,
+        level: some,
+        ...range,
+        limit: Type.Number(),
       }),
       Type.Object({ kind: Type.Literal('ends'), sinceMs: Type.Number() }),
       Type.Object({
@@ -89,7 +100,10 @@ const checks = {
   hear: checker(Type.Object({ run: text, told: Type.Integer({ minimum: 0 }) })),
   vote: checker(
     Type.Object({
-      ...{ approval: text, by: text, reason: some, signature: text },
+      approval: text,
+      by: text,
+      reason: some,
+      signature: text,
       verdict: Type.Union([Type.Literal('approve'), Type.Literal('deny')]),
     }),
   ),
@@ -98,8 +112,14 @@ const checks = {
 /** Of what other nodes answer: what is read of it here, and shown to people. */
 const Time = Type.Number();
 const RunShape = Type.Object({
-  ...{ runId: text, plan: text, correlationId: text, tenant: text, node: text, state: text },
-  ...{ startedAtMs: Time, changedAtMs: Time },
+  runId: text,
+  plan: text,
+  correlationId: text,
+  tenant: text,
+  node: text,
+  state: text,
+  startedAtMs: Time,
+  changedAtMs: Time,
   code: Type.Union([text, Type.Null()]),
   elapsedMs: Type.Union([Time, Type.Null()]),
 });
@@ -109,15 +129,15 @@ const isEnds = checker(Type.Record(text, Type.Integer({ minimum: 0 })));
 const isReport = checker(Type.Object({ run: RunShape }));
 const isApproval = checker(
   Type.Object({
-    ...{
-      approval: text,
-      actionHash: text,
-      call: text,
-      correlationId: text,
-      state: text,
-      risk: text,
-    },
-    ...{ requestedAtMs: Time, expiresAtMs: Time, approversNeeded: Time },
+    approval: text,
+    actionHash: text,
+    call: text,
+    correlationId: text,
+    state: text,
+    risk: text,
+    requestedAtMs: Time,
+    expiresAtMs: Time,
+    approversNeeded: Time,
     args: Type.Array(Type.Unknown()),
     request: Type.Object({
       principal: Type.Object({ name: text, version: text, tenant: text, contentHash: text }),

@@ -349,7 +349,11 @@ export class NodeRuns {
     const { system, journal, contents, gate, pool, verifier, approvals, halted } = this.#parts;
     const { runId, tenant } = run;
     const log = new RunLog({
-      ...{ journal, contents, runId, length: past?.length ?? 0, timers: system.timers },
+      journal,
+      contents,
+      runId,
+      length: past?.length ?? 0,
+      timers: system.timers,
       share: async () => this.#parts.shared?.()?.keep(runId) ?? 'kept',
       onEvent: (event, place) => this.heard(runId, event, place),
     });

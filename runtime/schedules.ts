@@ -213,7 +213,12 @@ export class ScheduledRuns {
     const { cron, timeZone } = schedule;
     const state = last && (await stateOf(last.runId, this.#parts.node));
     return success({
-      ...{ name, cron, timeZone, isPaused, skipped, error },
+      name,
+      cron,
+      timeZone,
+      isPaused,
+      skipped,
+      error,
       nextAtMs: isPaused || times === '' ? null : nextAtMs,
       last: last && { runId: last.runId as RunId, atMs: last.atMs, state: state || null },
     });
@@ -260,7 +265,12 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
   return defineVirtualActor({
     kind: 'schedule',
     initial: (): Kept => ({
-      ...{ times: '', nextAtMs: 0, isPaused: false, last: null, skipped: 0, error: null },
+      times: '',
+      nextAtMs: 0,
+      isPaused: false,
+      last: null,
+      skipped: 0,
+      error: null,
     }),
     receive: {
       /** A node has begun, perhaps with other times. */

@@ -259,8 +259,15 @@ export class SharedRuns {
     const shared: Shared = {
       log: Buffer.from(this.#parts.random.bytes(9)).toString('base64url'),
       number: ++this.#number,
-      ...{ home: this.#parts.node, slot, length: 0, digest: '', sequence: 0 },
-      ...{ run: runId, frames: [], state: 'ours', pushing: undefined },
+      home: this.#parts.node,
+      slot,
+      length: 0,
+      digest: '',
+      sequence: 0,
+      run: runId,
+      frames: [],
+      state: 'ours',
+      pushing: undefined,
     };
     this.#runs.set(runId, shared);
     return shared;
@@ -456,8 +463,17 @@ export class SharedRuns {
     if (isOver && home === this.#parts.node) this.#over.set(slot, length);
     if (isOver) return 'over';
     this.#runs.set(run, {
-      ...{ log, number, home, slot, length, digest, sequence },
-      ...{ run, frames: [], state: 'ours', pushing: undefined },
+      log,
+      number,
+      home,
+      slot,
+      length,
+      digest,
+      sequence,
+      run,
+      frames: [],
+      state: 'ours',
+      pushing: undefined,
     });
     if (!isEnded) return 'ours';
     // It died before it could tell the others how the run ended: they would do it once more.

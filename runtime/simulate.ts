@@ -140,7 +140,10 @@ export async function simulate(
   });
   const expected = expectedOf(past.value, steps, prepared.value);
   return success({
-    ...{ plan: plan.plan, steps, runs: past.value.length, expected },
+    plan: plan.plan,
+    steps,
+    runs: past.value.length,
+    expected,
     risks: risksOf(plan),
     short: shortOf(plan.budget ?? {}, expected),
   });
@@ -226,8 +229,12 @@ function expectedOf(
 ): Forecast['expected'] {
   if (past.length > 0) {
     const figures = past.map(({ run, used, attempts }) => ({
-      ...{ wallMs: run.elapsedMs ?? 0, cpuMs: used.cpuMs, attempts },
-      ...{ egressBytes: used.egressBytes, tokens: used.tokens, cost: used.cost ?? 0 },
+      wallMs: run.elapsedMs ?? 0,
+      cpuMs: used.cpuMs,
+      attempts,
+      egressBytes: used.egressBytes,
+      tokens: used.tokens,
+      cost: used.cost ?? 0,
     }));
     const names = ['wallMs', 'cpuMs', 'attempts', 'egressBytes', 'tokens', 'cost'] as const;
     const least = steps.reduce((sum, { calls }) => sum + (calls ?? 0), 0);
@@ -342,7 +349,8 @@ function likelyCalls(
     { name: 'run', args: [] },
     ...hosts.flatMap((host) =>
       methods.map((method) => ({
-        ...{ name: 'http.request', about: `${method} ${host}` },
+        name: 'http.request',
+        about: `${method} ${host}`,
         args: [{ url: `https://${host === '*' ? 'example.com' : host}/`, method }],
       })),
     ),

@@ -102,7 +102,9 @@ function partsOf(outer: Step, { steps, input, output }: Plan, place: string): re
     ({ when: own, undo, tools, place: where, ...step }): Step => ({
       ...(inTemplate(step, names) as Step),
       ...(where ? { place: where } : {}),
-      ...{ id: named(step.id), skill: skillOf(step.skill), ...asked(own) },
+      id: named(step.id),
+      skill: skillOf(step.skill),
+      ...asked(own),
       ...(tools ? { tools: (inTemplate(tools, names) as typeof tools).map(toolOf) } : {}),
       needs: [names.input, ...(step.needs ?? []).map(named)],
       ...(undo

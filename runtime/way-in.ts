@@ -80,7 +80,11 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
   if (!listed.ok) return listed;
   const opened = ClusterMembers.open(
     {
-      ...{ dataDir, cluster, keySeed, log, ports: realPorts },
+      dataDir,
+      cluster,
+      keySeed,
+      log,
+      ports: realPorts,
       ...(replicas === undefined ? {} : { replicas }),
     },
     nodes,
@@ -156,7 +160,8 @@ function placeFor(
     natsCaFile ?? kept.natsCa,
   ];
   return {
-    ...{ cluster, secret },
+    cluster,
+    secret,
     ...(used === undefined ? {} : { invitation: used }),
     ...(nats === undefined ? {} : { nats }),
     ...(natsCreds === undefined ? {} : { natsCreds }),

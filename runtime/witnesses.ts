@@ -128,7 +128,8 @@ export class Witnesses {
       const answer = asked.value as Answer;
       if (answer.kind === 'refused')
         system.log.error('another node does not sign for the log of receipts', {
-          ...{ peer: node, reason: answer.reason },
+          peer: node,
+          reason: answer.reason,
         });
       if (answer.kind === 'refused') return undefined;
       this.#shown.set(node, answer.kind === 'seen' ? answer.size : log.size);
@@ -162,7 +163,9 @@ export class Witnesses {
     const proof = given.proof.map((each) => Buffer.from(each, 'base64'));
     if (!hasGrownFrom(seen, now, proof)) {
       system.log.error('a node shows a log of receipts that contradicts what it has shown before', {
-        ...{ peer: node, before: seen.size, now: now.size },
+        peer: node,
+        before: seen.size,
+        now: now.size,
       });
       return refused(`what it has shown before, of ${seen.size} entries, is not in it`);
     }

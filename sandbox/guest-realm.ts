@@ -80,8 +80,10 @@ export function createRealm(memoryMiB: number): Realm {
     }) as ivm.Reference<Record<GuestEntry, unknown>>;
     const entry = (name: GuestEntry): ivm.Reference => entries.getSync(name, { reference: true });
     const guest = {
-      ...{ configure: entry('configure'), start: entry('start') },
-      ...{ deliver: entry('deliver'), status: entry('status') },
+      configure: entry('configure'),
+      start: entry('start'),
+      deliver: entry('deliver'),
+      status: entry('status'),
     };
     const next = (): Realm => {
       for (const each of [enclose, entries, ...Object.values(guest)]) each.release();

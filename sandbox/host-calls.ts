@@ -88,7 +88,10 @@ export class HostCalls {
     const detail = `${begun.detail} ${result.ok ? '' : result.error.code}`.trim();
     tell(this.#request, ({ onHostCall }) =>
       onHostCall?.({
-        ...{ ...begun, endWallMs, ok: result.ok, detail },
+        ...begun,
+        endWallMs,
+        ok: result.ok,
+        detail,
         attributes: modelFacts(name, args, result),
       }),
     );

@@ -72,7 +72,11 @@ export class HostStarter {
       ...(cgroup ? { cgroupProcsFile: cgroup.procsFile } : {}),
     });
     const host = new HostProcess({
-      ...{ processes, ...ports, spec, memoryClassMiB, startMs },
+      processes,
+      ...ports,
+      spec,
+      memoryClassMiB,
+      startMs,
       ...(cgroup ? { wasOutOfMemory: cgroup.wasOutOfMemory } : {}),
       ...(halted ? { halted } : {}),
     });

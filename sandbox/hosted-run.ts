@@ -195,7 +195,8 @@ export class HostedRun {
       input,
       entry: entry.kind,
       rules: rulesOf(skill.manifest, entry),
-      ...{ resources, loadMs },
+      resources,
+      loadMs,
       argumentCap: ARGUMENT_BOUNDS,
       log: begun.log,
       seed: seedWords(this.#worldStart().seed),
@@ -456,7 +457,10 @@ export class HostedRun {
     this.#logBytes = this.#wroteBytes;
     if (this.#player) return undefined;
     const origin = {
-      ...{ tenant, skill: skill.manifest.name, correlationId, attempt },
+      tenant,
+      skill: skill.manifest.name,
+      correlationId,
+      attempt,
       ...(task === undefined ? {} : { task }),
     };
     tell(this.request, ({ effects }) => effects.log?.(logLine(frame, origin)));

@@ -59,7 +59,8 @@ export function launchSpec(options: LaunchOptions): ProcessSpec {
     ...nodeFlagsBehind(wall),
     '--no-node-snapshot',
     // Contexts are given up with their isolate before a collector has to look at any of them.
-    ...[`--max-semi-space-size=${YOUNG_MIB}`, `--min-semi-space-size=${YOUNG_MIB}`],
+    `--max-semi-space-size=${YOUNG_MIB}`,
+    `--min-semi-space-size=${YOUNG_MIB}`,
     ...(isJitless ? ['--jitless'] : [`--wasm-max-mem-pages=${memoryClassMiB * PAGES_A_MIB}`]),
     '--permission',
     '--allow-addons',

@@ -106,7 +106,9 @@ export class SkillCalls {
     const http = Object.freeze({ request: (request: unknown) => this.#requestHttp(request) });
     const { callId } = frame;
     const parts = {
-      ...{ ...Object.fromEntries(offered), http, log: Object.freeze(lines) },
+      ...Object.fromEntries(offered),
+      http,
+      log: Object.freeze(lines),
       ...(callId === undefined ? {} : { callId }),
     };
     this.ctx = Object.freeze(parts as SkillContext & Partial<PlainContext>);

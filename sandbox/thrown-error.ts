@@ -75,11 +75,15 @@ function placesIn(source: string): PlaceOf {
 const NETWORK = 'the network is had by fetch and ctx.http.request';
 const NO_MEMORY = 'no memory is shared inside the wall';
 const INSTEAD: Readonly<Record<string, string>> = {
-  ...{ XMLHttpRequest: NETWORK, WebSocket: NETWORK, EventSource: NETWORK },
-  ...{ SharedArrayBuffer: NO_MEMORY, Atomics: NO_MEMORY },
+  XMLHttpRequest: NETWORK,
+  WebSocket: NETWORK,
+  EventSource: NETWORK,
+  SharedArrayBuffer: NO_MEMORY,
+  Atomics: NO_MEMORY,
   WebAssembly:
     'a skill has it that says `"webAssembly": true` in skill.json, where hosts have compilers',
-  ...{ window: 'there is no browser', document: 'there is no browser' },
+  window: 'there is no browser',
+  document: 'there is no browser',
   console: 'lines are logged by ctx.log',
   require: 'write import: what a skill imports is bundled with it',
   localStorage: 'what lasts is kept by ctx.kv',

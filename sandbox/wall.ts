@@ -85,9 +85,17 @@ function bubblewrapWords(
     '--die-with-parent',
     '--new-session',
     ...(isRoot ? [] : ['--unshare-user']),
-    ...['--unshare-net', '--unshare-pid', '--unshare-ipc', '--unshare-uts'],
+    '--unshare-net',
+    '--unshare-pid',
+    '--unshare-ipc',
+    '--unshare-uts',
     ...(isRoot && !isNobody ? ['--cap-drop', 'ALL'] : []),
-    ...['--hostname', 'sandbox', '--chdir', '/', '--proc', '/proc'],
+    '--hostname',
+    'sandbox',
+    '--chdir',
+    '/',
+    '--proc',
+    '/proc',
     ...foldersAbove([...DEVICES, ...files.map(({ at }) => at)]).flatMap((path) => ['--dir', path]),
     ...DEVICES.flatMap((device) => ['--dev-bind', device, device]),
     ...files.flatMap(({ real, at }) => ['--ro-bind', real, at]),
@@ -110,7 +118,14 @@ function foldersAbove(paths: readonly string[]): readonly string[] {
 const unshareWords = (unshare: string, { isRoot }: Wall): readonly string[] => [
   unshare,
   ...(isRoot ? [] : ['--user', '--map-current-user']),
-  ...['--net', '--pid', '--ipc', '--uts', '--mount', '--fork', '--kill-child', '--mount-proc'],
+  '--net',
+  '--pid',
+  '--ipc',
+  '--uts',
+  '--mount',
+  '--fork',
+  '--kill-child',
+  '--mount-proc',
 ];
 
 function privilegeWords(
@@ -130,7 +145,8 @@ function privilegeWords(
     ...(isRoot ? ['--bounding-set=-all', '--inh-caps=-all', '--ambient-caps=-all'] : []),
     '--no-new-privs',
     // A change of user clears the wish to die with the parent; it is set last.
-    ...['--pdeathsig', 'KILL'],
+    '--pdeathsig',
+    'KILL',
     ...(landlock ? ['--landlock-access', 'fs', ...rules] : []),
   ];
 }

@@ -67,14 +67,20 @@ export function billOfMaterials({ version, packages }: Lock, bundled: string): s
     const [, hash] = /^sha512-(.*)/.exec(found.integrity ?? '') ?? [];
     const content = hash && Buffer.from(hash, 'base64').toString('hex');
     const component = {
-      ...{ type: 'library', 'bom-ref': purl, name, version: found.version, purl },
+      type: 'library',
+      'bom-ref': purl,
+      name,
+      version: found.version,
+      purl,
       ...(content ? { hashes: [{ alg: 'SHA-512', content }] } : {}),
       ...(found.license ? { licenses: [{ expression: found.license }] } : {}),
     };
     return [[purl, component] as const];
   });
   const bill = {
-    ...{ bomFormat: 'CycloneDX', specVersion: '1.6', version: 1 },
+    bomFormat: 'CycloneDX',
+    specVersion: '1.6',
+    version: 1,
     metadata: { component: { type: 'application', name: 'skein', version } },
     components: [...new Map(components).values()],
   };
@@ -97,12 +103,14 @@ export function writeRelease(
   const statement = {
     _type: 'https://in-toto.io/Statement/v1',
     subject: [...files].map(([name, bytes]) => ({ name, digest: { sha256: sha256(bytes) } })),
-    ...{ predicateType: PREDICATE, predicate: { version, commit, isTested, contents } },
+    predicateType: PREDICATE,
+    predicate: { version, commit, isTested, contents },
   };
   const payload = Buffer.from(canonicalJson(statement));
   const sig = Buffer.from(key.sign(preAuthentication(PAYLOAD_TYPE, payload))).toString('base64');
   const envelope = {
-    ...{ payloadType: PAYLOAD_TYPE, payload: payload.toString('base64') },
+    payloadType: PAYLOAD_TYPE,
+    payload: payload.toString('base64'),
     signatures: [{ keyid: keyIdOf(key.publicKey), sig }],
   };
   mkdirSync(dirname(folder), { recursive: true });

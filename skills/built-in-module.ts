@@ -64,8 +64,16 @@ async function build(name: string) {
   const { outputFiles, metafile } = await make({
     absWorkingDir: ROOT,
     entryPoints: [`skills/${name}/index.ts`],
-    ...{ bundle: true, minify: true, write: false, metafile: true, legalComments: 'none' },
-    ...{ platform: 'neutral', format: 'esm', target: 'es2024', logLevel: 'silent', ...PLATFORM },
+    bundle: true,
+    minify: true,
+    write: false,
+    metafile: true,
+    legalComments: 'none',
+    platform: 'neutral',
+    format: 'esm',
+    target: 'es2024',
+    logLevel: 'silent',
+    ...PLATFORM,
     // Of modules alone, and nothing here needs it; nor is this Node, whatever the platform says for others.
     define: { ...PLATFORM.define, 'import.meta': '{}', 'process.versions.node': 'undefined' },
     plugins: [packed, platform],

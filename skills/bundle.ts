@@ -167,7 +167,11 @@ const placeOf = (path: string): string => path.replace(/^(?:\.\.\/)+/, '');
 
 /** Instead of modules of Node. */
 const HAS: Readonly<Record<string, string>> = {
-  ...{ fs: 'ctx.fs', http: 'fetch', https: 'fetch', http2: 'fetch', net: 'fetch' },
+  fs: 'ctx.fs',
+  http: 'fetch',
+  https: 'fetch',
+  http2: 'fetch',
+  net: 'fetch',
   crypto: 'the global crypto (hashes, HMAC, random values) and ctx.random',
 };
 const TYPES_ALONE = 'skein-types';

@@ -136,8 +136,12 @@ function rate(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean) {
   const mean = (factor: keyof (typeof rows)[number]): number =>
     rows.reduce((sum, row) => sum + row[factor], 0) / Math.max(1, rows.length);
   const fitness: Fitness = {
-    ...{ finished: mean('finished'), reproducible: mean('reproducible'), agreed: mean('agreed') },
-    ...{ lean: mean('lean'), score: mean('score'), hollow },
+    finished: mean('finished'),
+    reproducible: mean('reproducible'),
+    agreed: mean('agreed'),
+    lean: mean('lean'),
+    score: mean('score'),
+    hollow,
   };
   return { fitness, qualities: rows.map(({ quality }) => quality) };
 }

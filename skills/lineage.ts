@@ -19,7 +19,11 @@ const text = Type.String({ maxLength: 300 });
 /** What somebody has decided about a skill. */
 export const PromotionSchema = Type.Object(
   {
-    ...{ name: text, version: text, contentHash: text, by: text, why: text },
+    name: text,
+    version: text,
+    contentHash: text,
+    by: text,
+    why: text,
     /** The hash of the generation in use when it was decided. */
     parent: Type.Union([text, Type.Null()]),
     /** What it was decided by: the hash of each receipt, by its run. */

@@ -16,17 +16,28 @@ const GLOBALS: Readonly<Record<string, readonly string[]>> = {
   events: ['AbortController', 'AbortSignal', 'CustomEvent', 'Event', 'EventTarget'],
   fetch: ['Blob', 'FormData', 'Headers', 'Request', 'Response', 'fetch'],
   language: [
-    ...['DOMException', 'navigator', 'performance'],
-    ...['process', 'queueMicrotask', 'structuredClone'],
+    'DOMException',
+    'navigator',
+    'performance',
+    'process',
+    'queueMicrotask',
+    'structuredClone',
   ],
   'node-buffer': ['Buffer'],
   streams: [
-    ...['ByteLengthQueuingStrategy', 'CountQueuingStrategy'],
-    ...['ReadableStream', 'TransformStream', 'WritableStream'],
+    'ByteLengthQueuingStrategy',
+    'CountQueuingStrategy',
+    'ReadableStream',
+    'TransformStream',
+    'WritableStream',
   ],
   timers: [
-    ...['clearImmediate', 'clearInterval', 'clearTimeout'],
-    ...['setImmediate', 'setInterval', 'setTimeout'],
+    'clearImmediate',
+    'clearInterval',
+    'clearTimeout',
+    'setImmediate',
+    'setInterval',
+    'setTimeout',
   ],
   url: ['URL', 'URLSearchParams'],
 };
@@ -36,25 +47,32 @@ const fileOf = new Map(
 
 /** Modules of Node that only compute, as `@jspm/core` has them. */
 const PURE: readonly string[] = [
-  ...['assert', 'constants', 'events', 'path', 'punycode', 'querystring', 'stream'],
-  ...['string_decoder', 'util'],
+  'assert',
+  'constants',
+  'events',
+  'path',
+  'punycode',
+  'querystring',
+  'stream',
+  'string_decoder',
+  'util',
 ];
 /** Those and what is made here: by name, the file that has it. */
 const INSTEAD: Readonly<Record<string, string>> = {
   ...Object.fromEntries(PURE.map((name) => [name, `node-${name}.js`])),
-  ...{
-    url: 'node-url.js',
-    buffer: 'node-buffer.js',
-    timers: 'timers.js',
-    'stream/web': 'streams.js',
-    process: 'node-process.js',
-  },
+  url: 'node-url.js',
+  buffer: 'node-buffer.js',
+  timers: 'timers.js',
+  'stream/web': 'streams.js',
+  process: 'node-process.js',
   // It takes its parts from `self`, which is not there.
   'abort-controller': 'events.js',
 };
 /** Other names of theirs. */
 const SAME: Readonly<Record<string, string>> = {
-  ...{ 'assert/strict': 'assert', 'path/posix': 'path', sys: 'util' },
+  'assert/strict': 'assert',
+  'path/posix': 'path',
+  sys: 'util',
 };
 
 /** In the place of what is much larger than what is used of it. */
@@ -85,8 +103,15 @@ export const platformBuild = (): BuildOptions => ({
     ...Object.fromEntries(PURE.map((name) => [`node-${name}`, `@jspm/core/nodelibs/${name}`])),
   },
   absWorkingDir: FOLDER,
-  ...{ bundle: true, splitting: true, minify: true, format: 'esm', platform: 'neutral' },
-  ...{ target: 'es2024', legalComments: 'none', chunkNames: 'shared-[hash]', logLevel: 'silent' },
+  bundle: true,
+  splitting: true,
+  minify: true,
+  format: 'esm',
+  platform: 'neutral',
+  target: 'es2024',
+  legalComments: 'none',
+  chunkNames: 'shared-[hash]',
+  logLevel: 'silent',
   mainFields: ['browser', 'module', 'main'],
   conditions: ['browser', 'import', 'default'],
   inject: [join(FOLDER, 'shared-memory.ts')],
@@ -135,7 +160,8 @@ async function platformFiles(): Promise<ReadonlyMap<string, string>> {
 export const PLATFORM: Pick<BuildOptions, 'define' | 'inject' | 'mainFields' | 'conditions'> = {
   define: {
     'process.env.NODE_ENV': '"production"',
-    ...{ global: 'globalThis', self: 'globalThis' },
+    global: 'globalThis',
+    self: 'globalThis',
     // `globalThis.URL` is the same as `URL`, also where a variable of that name hides it.
     ...Object.fromEntries(
       [...fileOf.keys()].flatMap((name) => [

@@ -358,7 +358,10 @@ export class SkillRegistry {
         lineage?.ok && lineage.value.at(-1)?.said.contentHash === skill.contentHash;
       return {
         ...(isPromoted ? { isPromoted } : {}),
-        ...{ name, version, description, contentHash: skill.contentHash },
+        name,
+        version,
+        description,
+        contentHash: skill.contentHash,
         origin: held?.isBuiltIn ? 'built-in' : held?.published ? 'published' : 'added',
         signer: judged?.ok ? judged.value.name : null,
         yanked: held?.published?.yanked ?? null,

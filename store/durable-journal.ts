@@ -94,7 +94,8 @@ export function durableJournal(
       const verifier = chainVerifier(new StreamIndex(), [known]);
       try {
         const walked = await walkEvents(store, verifier, timers, {
-          ...{ countMax: known.count, pauseMs },
+          countMax: known.count,
+          pauseMs,
         });
         const damage = walked ?? verifier.end();
         if (damage) return failure('JOURNAL_CORRUPT', { file, ...damage });

@@ -94,7 +94,10 @@ export class BucketFeed {
 }
 
 const messageOf = ({ seq, subject, data, header: headers }: StoredMsg): BucketMessage => ({
-  ...{ seq, subject, data, headers },
+  seq,
+  subject,
+  data,
+  headers,
 });
 
 /** What one who follows is told, and when. */

@@ -95,7 +95,8 @@ export class SharedKeyValue implements KeyValue {
       const room = revision === 0 ? await this.#room.take(state, space) : success(undefined);
       if (!room.ok) return room;
       const next: KeyRecord = {
-        ...{ key, value: JSON.parse(text) },
+        key,
+        value: JSON.parse(text),
         ...(expiresInMs !== undefined && {
           expiresAtMs: this.#options.clock.wallMs() + expiresInMs,
         }),

@@ -31,8 +31,10 @@ export async function openStoppedJournal(
     const database = openUntouched(file);
     const { index } = judgement;
     const store = {
-      ...{ file, isOpen: () => database.isOpen },
-      ...{ rowAt: linkedRowAt(database), rowsAfter: eventsAfter(database) },
+      file,
+      isOpen: () => database.isOpen,
+      rowAt: linkedRowAt(database),
+      rowsAfter: eventsAfter(database),
     };
     return success({
       ...readingOf(store, index.isWhole ? index : index.over(placesIn(database))),

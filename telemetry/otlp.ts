@@ -89,8 +89,10 @@ export async function resourceOf(node: NodeId, version: string) {
     '@opentelemetry/resources'
   );
   const own = {
-    ...{ 'service.name': 'skein', 'service.version': version },
-    ...{ 'service.instance.id': node, 'host.name': hostname() },
+    'service.name': 'skein',
+    'service.version': version,
+    'service.instance.id': node,
+    'host.name': hostname(),
   };
   return resourceFromAttributes(own).merge(detectResources({ detectors: [envDetector] }));
 }
@@ -151,14 +153,19 @@ export async function startLogSender(node: NodeId, version: string): Promise<Sen
     const { level, time, message, node: _, correlationId: traceId, ...facts } = line;
     const atMs = hrTime(Date.parse(time));
     return {
-      ...{ hrTime: atMs, hrTimeObserved: atMs, severityText: level.toUpperCase(), body: message },
+      hrTime: atMs,
+      hrTimeObserved: atMs,
+      severityText: level.toUpperCase(),
+      body: message,
       severityNumber: SEVERITY[level],
       // The span is not known; collectors find the trace by its ID.
       ...(traceId
         ? { spanContext: { traceId, spanId: NO_SPAN, traceFlags: TraceFlags.SAMPLED } }
         : {}),
       attributes: JSON.parse(JSON.stringify(facts)),
-      ...{ resource, instrumentationScope: SCOPE, droppedAttributesCount: 0 },
+      resource,
+      instrumentationScope: SCOPE,
+      droppedAttributesCount: 0,
     };
   });
 }
@@ -189,7 +196,13 @@ function readable(span: SpanRecord, resource: ReadableSpan['resource']): Readabl
         ? { code: SpanStatusCode.UNSET }
         : { code: SpanStatusCode.ERROR, message: error },
     attributes: { ...attributes, 'skein.thread': thread },
-    ...{ links: [], events: [], ended: true, resource, instrumentationScope: SCOPE },
-    ...{ droppedAttributesCount: 0, droppedEventsCount: 0, droppedLinksCount: 0 },
+    links: [],
+    events: [],
+    ended: true,
+    resource,
+    instrumentationScope: SCOPE,
+    droppedAttributesCount: 0,
+    droppedEventsCount: 0,
+    droppedLinksCount: 0,
   };
 }

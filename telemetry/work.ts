@@ -59,7 +59,11 @@ export function withGaps(spans: readonly SpanRecord[]): readonly SpanRecord[] {
     const gap = gaps.get(spanId);
     const under = attempts.findLast((each) => each.startMs <= startMs && startMs <= each.endMs);
     gaps.set(spanId, {
-      ...{ traceId: run.traceId, spanId, parentSpanId: (under ?? run).spanId, thread, error: null },
+      traceId: run.traceId,
+      spanId,
+      parentSpanId: (under ?? run).spanId,
+      thread,
+      error: null,
       name,
       startMs: Math.min(startMs, gap?.startMs ?? startMs),
       endMs: Math.max(endMs, gap?.endMs ?? endMs),
@@ -138,7 +142,10 @@ function shortened(parts: readonly Work[]): readonly Work[] {
   const rest = parts.filter((part) => !chosen.has(part));
   const failed = rest.filter((part) => part.error !== null).length;
   const more: Work = {
-    ...{ thread: undefined, isOpen: false, error: null, parts: [] },
+    thread: undefined,
+    isOpen: false,
+    error: null,
+    parts: [],
     label: `and ${rest.length} more${failed > 0 ? `, ${failed} of them failed` : ''}`,
     startMs: Math.min(...rest.map(({ startMs }) => startMs)),
     endMs: Math.max(...rest.map(({ endMs }) => endMs)),

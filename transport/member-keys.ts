@@ -113,7 +113,10 @@ export function openMemberList(file: string): Result<MemberList> {
 
 export const wrongLine = (file: string, { at, text }: MemberList['wrong'][number]) =>
   failure('CONFIG_INVALID', {
-    ...{ file, line: at, pointer: '', found: JSON.stringify(text.slice(0, 80)) },
+    file,
+    line: at,
+    pointer: '',
+    found: JSON.stringify(text.slice(0, 80)),
     expected: '`node KEY NAME` or `group KEY NAME [SEATS]`, with a key as `skein status` shows it',
   });
 

@@ -29,7 +29,9 @@ export async function connectNats(options: NatsOptions): Promise<Result<NatsBus>
 /** With the toxics of faults that are injected into this process. */
 const breakable = (bus: NatsBus, from: string): NatsBus =>
   toxicBus(bus, {
-    ...{ ...realPorts, from, toxics: () => standingFaults().links },
+    ...realPorts,
+    from,
+    toxics: () => standingFaults().links,
     hit: (what) => faultHit(`packets ${what}`),
     // `skein.CLUSTER.KIND.NODE…`, or `all`.
     nodeOf: (subject) => {

@@ -105,7 +105,9 @@ function userConfig(cluster: string, { kind, key }: MemberLine): string {
     ? [invitedSubject(cluster, '*', key)]
     : [
         ...['thread', 'gossip', 'welcome'].map((kind) => `skein.${cluster}.${kind}.>`),
-        ...[inbox, '$JS.API.INFO', ...bucketsOf(cluster)],
+        inbox,
+        '$JS.API.INFO',
+        ...bucketsOf(cluster),
       ];
   const subscribe = isGuest
     ? [welcomeSubject(cluster, key)]

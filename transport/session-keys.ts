@@ -98,7 +98,9 @@ export function keysFrom(shared: Uint8Array, self: SessionEnd, other: SessionEnd
 /** All of both ends that does not change in the hellos of a session, but for their halves. */
 export function prologueOf(version: number, ...ends: readonly [SessionEnd, SessionEnd]): Buffer {
   const parts = ends.flatMap(({ id, subject, publicKey, wire }) => [
-    ...[Buffer.from(`${id} ${subject}\0`), publicKey, Buffer.from(`${wire[0]} ${wire[1]}\0`)],
+    Buffer.from(`${id} ${subject}\0`),
+    publicKey,
+    Buffer.from(`${wire[0]} ${wire[1]}\0`),
   ]);
   return Buffer.concat([Buffer.from(`skein session ${version}\0`), ...parts]);
 }

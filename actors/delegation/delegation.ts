@@ -268,7 +268,11 @@ function verifiersOf(job: Job, { task: given, parent }: Giving, world: Delegatio
   const ask: Verifiers['ask'] = async (node, { tape, resources }) => {
     // All that it needs is on the tape: it gets neither stored data nor a budget.
     const task: Task = {
-      ...{ task: job.id, skill, tenant, kv: world.noKv(), job: termsOf(job, 'vote') },
+      task: job.id,
+      skill,
+      tenant,
+      kv: world.noKv(),
+      job: termsOf(job, 'vote'),
       request: { ...given.request, tape },
     };
     const isTooLarge = Buffer.byteLength(JSON.stringify(task.request)) > TASK_BYTES_MAX;

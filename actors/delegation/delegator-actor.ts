@@ -139,7 +139,11 @@ function nodesOf(state: DelegatorState, invocation: Invocation, self: NodeId): r
   const { skill, place, seed, task = seed, avoidThreads = [], replica } = invocation;
   const canRunHere = isHeldHere(skill);
   const nodes = nodesFor({
-    ...{ self, members: state.members(), task, place, canRunHere },
+    self,
+    members: state.members(),
+    task,
+    place,
+    canRunHere,
     isBusyHere: state.activeHere.size >= state.capacity,
     avoid: avoidThreads.filter((thread) => thread.includes('/')).map(nodeOf),
   });

@@ -76,7 +76,9 @@ export interface Distrust {
 
 const word = Type.String({ maxLength: 64 });
 const CardSchema = Type.Object({
-  ...{ key: word, device: Type.Optional(word), network: Type.Optional(word) },
+  key: word,
+  device: Type.Optional(word),
+  network: Type.Optional(word),
 });
 /** What a node says of itself to one that would give it jobs. */
 type Card = Static<typeof CardSchema>;
@@ -146,8 +148,13 @@ export class Jobs {
     const id = `job-${Buffer.from(system.random.bytes(12)).toString('hex')}`;
     const job = { id, invocation, quote };
     const held = await this.#book(job, node, {
-      ...{ kind: 'hold', job: id, worker: node, amount: quote.held, forMs: HOLD_MS },
-      ...{ from: `tenant:${tenant}`, as: tenant },
+      kind: 'hold',
+      job: id,
+      worker: node,
+      amount: quote.held,
+      forMs: HOLD_MS,
+      from: `tenant:${tenant}`,
+      as: tenant,
       note: `${skill.manifest.name} for ${task}`.slice(0, 300),
     });
     return held.ok ? success(job) : held;
@@ -314,7 +321,10 @@ export class Jobs {
 
 /** What a worker or a verifier is told of a job. */
 export const termsOf = ({ id, quote, invocation }: Job, role: JobTerms['role']): JobTerms => ({
-  ...{ id, role, price: quote.price, paidCpuMs: invocation.resources.cpuMs },
+  id,
+  role,
+  price: quote.price,
+  paidCpuMs: invocation.resources.cpuMs,
 });
 
 function questionOf({ skill, request }: Task, execution: Execution): Question {

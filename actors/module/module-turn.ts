@@ -82,11 +82,19 @@ export async function runTurn(
   if (!contract.ok) return contract;
   const { resources } = contract.value;
   const input: TurnInput = {
-    ...{ key: turn.key, cause, version },
-    ...{ state: state.data, stateVersion: state.version },
+    key: turn.key,
+    cause,
+    version,
+    state: state.data,
+    stateVersion: state.version,
   };
   const invocation = {
-    ...{ skill: found.value, tenant: turn.tenant, ...contract.value, task, attempt: 1, seed: task },
+    skill: found.value,
+    tenant: turn.tenant,
+    ...contract.value,
+    task,
+    attempt: 1,
+    seed: task,
     input: input as unknown as Json,
     entry: {
       kind: 'actor' as const,

@@ -70,7 +70,12 @@ export const invocationOf = (made: Attempt): Invocation => {
   const { runId, tenant, step, skill, contract, call, attempt, input, startWallMs } = made;
   const { cpuMs } = made.short ?? contract.resources;
   return {
-    ...{ skill, tenant, input, ...contract, startWallMs, attempt },
+    skill,
+    tenant,
+    input,
+    ...contract,
+    startWallMs,
+    attempt,
     resources: { ...contract.resources, cpuMs },
     seed: seedOf(runId, { step: step.id, call, attempt }),
     task: `${runId}/${step.id}/${call}`,
@@ -145,7 +150,11 @@ export const ofBudget = (
 
 /** Whoever was reached may have done what it was asked for, and nobody heard. */
 const UNANSWERED: ReadonlySet<string> = new Set([
-  ...['SANDBOX_DIED', 'THREAD_LOST', 'EGRESS_TIMEOUT', 'EGRESS_FAILED', 'SKILL_WALL_EXCEEDED'],
+  'SANDBOX_DIED',
+  'THREAD_LOST',
+  'EGRESS_TIMEOUT',
+  'EGRESS_FAILED',
+  'SKILL_WALL_EXCEEDED',
   'HALTED',
   'ACTOR_RESTARTED',
 ]);
@@ -211,7 +220,9 @@ export const whyFailedAt = (
 
 /** What is written down before it is made. */
 export const startOf = (made: Attempt, { short: _, ...budget }: Granted = {}): RunEvent => ({
-  ...{ type: 'attempt.started', ...placeOf(made), startWallMs: made.startWallMs },
+  type: 'attempt.started',
+  ...placeOf(made),
+  startWallMs: made.startWallMs,
   ...(announces(made.skill) ? { announces: true } : {}),
   ...(made.skill.peer === undefined ? {} : { peer: made.skill.peer, budget }),
   ...(readsFiles(made.step) ? { inputHash: hashOf(made.input) } : {}),
@@ -230,8 +241,15 @@ export const given = (
   attempt: number | undefined,
   output: StoredValue,
 ): Extract<RunEvent, { readonly type: 'attempt.succeeded' }> => ({
-  ...{ type: 'attempt.succeeded', step: step.id, call, attempt: attempt || 1, skill },
-  ...{ thread: '', outputHash: '', usage: NO_USAGE, output },
+  type: 'attempt.succeeded',
+  step: step.id,
+  call,
+  attempt: attempt || 1,
+  skill,
+  thread: '',
+  outputHash: '',
+  usage: NO_USAGE,
+  output,
   ...(hasFailed ? { hasFailed } : {}),
 });
 

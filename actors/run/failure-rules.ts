@@ -15,9 +15,18 @@ const oneOrMore = <T extends Parameters<typeof Type.Array>[0]>(one: T, descripti
 
 /** No call fails of these: somebody wanted an end, or the run itself came to one. */
 const OF_RUNS: ReadonlySet<string> = new Set([
-  ...['HALTED', 'RUN_CANCELLED', 'BUDGET_EXCEEDED', 'RUN_INTERRUPTED', 'RUN_CONFLICT'],
-  ...['CONDITION_FAILED', 'REFERENCE_UNRESOLVED', 'STEP_SKIPPED', 'UNDO_FAILED', 'SIGNAL_MISSED'],
-  ...['PLAN_INVALID', 'ARGUMENT_INVALID'],
+  'HALTED',
+  'RUN_CANCELLED',
+  'BUDGET_EXCEEDED',
+  'RUN_INTERRUPTED',
+  'RUN_CONFLICT',
+  'CONDITION_FAILED',
+  'REFERENCE_UNRESOLVED',
+  'STEP_SKIPPED',
+  'UNDO_FAILED',
+  'SIGNAL_MISSED',
+  'PLAN_INVALID',
+  'ARGUMENT_INVALID',
 ]);
 /** Whether a rule can decide about it: no call fails of what a run itself fails of. */
 export const isOfCalls = (code: string): boolean =>
@@ -68,7 +77,9 @@ export type FailureRule = Static<typeof RuleSchema>;
 export function mistakeInRules(rules: readonly FailureRule[]): Mismatch | undefined {
   for (const [at, { id, when, retry, value, ask }] of rules.entries()) {
     const wrong = (pointer: string, found: string, expected: string): Mismatch => ({
-      ...{ pointer: `/rules/${at}${pointer}`, found, expected },
+      pointer: `/rules/${at}${pointer}`,
+      found,
+      expected,
     });
     const codes = [when.code].flat();
     const ofRun = codes.find((code) => OF_RUNS.has(code));

@@ -98,10 +98,17 @@ export class Forwarding {
     const { callLeftMs: wallMs } = run.budget;
     const budget = { ...forwarded?.budget, ...(wallMs < Infinity ? { wallMs } : {}) };
     const forward: Forward = {
-      ...{ peer: call.skill.peer ?? '', task: `${runId}/${place.step}/${place.call}`, tenant },
-      ...{ ceilings: termsNow(run.args).ceilings, via: terms.origin?.via ?? [] },
-      ...{ trace: { correlationId, spanId }, call, budget, isLook: state === 'waiting' },
-      ...{ after: forwarded?.heard ?? 0, again: forwarded?.isOver ?? false },
+      peer: call.skill.peer ?? '',
+      task: `${runId}/${place.step}/${place.call}`,
+      tenant,
+      ceilings: termsNow(run.args).ceilings,
+      via: terms.origin?.via ?? [],
+      trace: { correlationId, spanId },
+      call,
+      budget,
+      isLook: state === 'waiting',
+      after: forwarded?.heard ?? 0,
+      again: forwarded?.isOver ?? false,
     };
     const ask = async (): Promise<Result<Heard> | SkeinError> =>
       (await run.beforeEffect(call)) ??

@@ -101,7 +101,9 @@ export const howItWasMade = ({
   verifiedBy,
   peer,
 }: Execution) => ({
-  ...{ thread, outputHash, usage },
+  thread,
+  outputHash,
+  usage,
   ...(isAudited ? { isAudited } : {}),
   ...(verifiedBy ? { verifiedBy } : {}),
   ...(peer ? { peer } : {}),

@@ -113,19 +113,21 @@ export interface RunRecord {
 }
 
 export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
-  ...{ started, startedAtMs: atMs, steps: new Map(), attempts: 0, usage: NO_USAGE },
-  ...{
-    failed: undefined,
-    undoing: undefined,
-    outcome: undefined,
-    paused: undefined,
-    signals: new Map(),
-    approvals: new Map(),
-    skills: {},
-    atMs,
-    workedMs: 0,
-    rests: false,
-  },
+  started,
+  startedAtMs: atMs,
+  steps: new Map(),
+  attempts: 0,
+  usage: NO_USAGE,
+  failed: undefined,
+  undoing: undefined,
+  outcome: undefined,
+  paused: undefined,
+  signals: new Map(),
+  approvals: new Map(),
+  skills: {},
+  atMs,
+  workedMs: 0,
+  rests: false,
   forgiven: { ...NOTHING_SPENT, workedMs: 0 },
 });
 
@@ -304,7 +306,11 @@ const callIn = (
 ): CallRecord | undefined => steps.get(step)?.called.get(call);
 
 const UNBEGUN: CallRecord = {
-  ...{ attempt: 0, startWallMs: 0, state: 'running', lost: 0, excused: 0 },
+  attempt: 0,
+  startWallMs: 0,
+  state: 'running',
+  lost: 0,
+  excused: 0,
 };
 
 function change(

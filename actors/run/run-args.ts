@@ -90,8 +90,14 @@ export type RunEnd =
 export function startOf(args: RunArgs, node: NodeId): RunStarted {
   const { runId, correlationId, tenant, plan, skills, stored, context } = args;
   return {
-    ...{ type: 'run.started', runId, correlationId, node, tenant },
-    ...{ plan: plan.plan, steps: plan.steps.length, budget: plan.budget ?? {} },
+    type: 'run.started',
+    runId,
+    correlationId,
+    node,
+    tenant,
+    plan: plan.plan,
+    steps: plan.steps.length,
+    budget: plan.budget ?? {},
     labels: plan.labels ?? {},
     skills: [...new Set([...skills.values()].map(({ manifest }) => manifest.name))],
     ...(stored ?? { definition: { value: null }, packages: [] }),

@@ -46,7 +46,11 @@ interface Held {
 
 const stepOf = (call: string): string => call.split('/')[0] as string;
 const none = (): Record<Unit, number> => ({
-  ...{ attempts: 0, cpuMs: 0, egressBytes: 0, tokens: 0, cost: 0 },
+  attempts: 0,
+  cpuMs: 0,
+  egressBytes: 0,
+  tokens: 0,
+  cost: 0,
 });
 /** Money alone comes in parts. */
 const usable = (name: Unit, left: number): number =>

@@ -266,13 +266,15 @@ class RunSpans {
     const { correlationId: traceId, parentSpanId = null } = this.#run;
     this.#open.add(key);
     this.#spans.set(key, {
-      ...{ traceId, spanId: this.#idOf(key), name, startMs, endMs: startMs },
+      traceId,
+      spanId: this.#idOf(key),
+      name,
+      startMs,
+      endMs: startMs,
       thread: `${this.#node}/main`,
-      ...{
-        parentSpanId: key === 'run' ? parentSpanId : this.#idOf(parent),
-        attributes,
-        error: null,
-      },
+      parentSpanId: key === 'run' ? parentSpanId : this.#idOf(parent),
+      attributes,
+      error: null,
     });
   }
 

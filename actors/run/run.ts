@@ -247,8 +247,17 @@ export class Run {
     const wait = skill.peer ? undefined : waitOf(skill, input, this.nowMs);
     if (wait?.ok === false) return this.ended(live, index, wait);
     const call: LiveCall = {
-      ...{ live, runId, tenant, step, skill, contract: contract.value, call: index },
-      ...{ input, wanted: name, trace: this.args.context, attempt: before?.attempt ?? 0 },
+      live,
+      runId,
+      tenant,
+      step,
+      skill,
+      contract: contract.value,
+      call: index,
+      input,
+      wanted: name,
+      trace: this.args.context,
+      attempt: before?.attempt ?? 0,
       startWallMs: before?.startWallMs ?? 0,
     };
     if (wait) this.waitFor(call, before?.waitsFor ?? wait.value, !before?.waitsFor);
@@ -355,8 +364,13 @@ export class Run {
     const { step, skill, attempt, live } = call;
     const output = this.args.log.store(value);
     this.emit({
-      ...{ type: 'attempt.succeeded', step: step.id, call: call.call, attempt },
-      ...{ ...packageOf(skill), ...howItWasMade(execution), output },
+      type: 'attempt.succeeded',
+      step: step.id,
+      call: call.call,
+      attempt,
+      ...packageOf(skill),
+      ...howItWasMade(execution),
+      output,
       ...toRepeat(execution, step, this.args.log),
     });
     const refused = this.#held.hold(value);

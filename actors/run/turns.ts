@@ -182,11 +182,16 @@ export function faultOfTurn(
 
 /** Of the sandbox and of what skills ask for; but there somebody has to see to the node, or to decide. */
 const NOT_TOLD: ReadonlySet<string> = new Set([
-  ...['APPROVAL_REQUIRED', 'SANDBOX_UNAVAILABLE', 'SANDBOX_UNSUPPORTED', 'SANDBOX_LEVEL_UNREACHED'],
+  'APPROVAL_REQUIRED',
+  'SANDBOX_UNAVAILABLE',
+  'SANDBOX_UNSUPPORTED',
+  'SANDBOX_LEVEL_UNREACHED',
 ]);
 const TOLD: ReadonlySet<string> = new Set([
   'FILE_UNREADABLE',
-  ...['FORWARD_BARRED', 'FORWARD_REFUSED', 'FORWARD_FAILED'],
+  'FORWARD_BARRED',
+  'FORWARD_REFUSED',
+  'FORWARD_FAILED',
   'INPUT_INVALID',
   'SKILL_NOT_FOUND',
   'SIGNAL_MISSED',

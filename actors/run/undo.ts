@@ -127,7 +127,9 @@ export function undoOf<Run extends Pick<RunDefinition, 'plan' | 'input'>>(
     given[id] = inputs;
     const before = steps.at(-1);
     steps.push({
-      ...{ id: undoName(id), skill: step.undo.skill, retry: step.undo.retry ?? RETRY },
+      id: undoName(id),
+      skill: step.undo.skill,
+      retry: step.undo.retry ?? RETRY,
       ...(before ? { needs: [before.id] } : {}),
       // It fails of what it lacks, and its skill is not called with less.
       ...(missing === undefined

@@ -33,8 +33,15 @@ function verified(run: Run, call: LiveCall, verdict: Result<Verdict>): void {
   const { replicas = 0 } = step.verify ?? {};
   const output = result.ok ? { output: run.log.store(result.value) } : {};
   run.emit({
-    ...{ type: 'step.verified', step: step.id, call: index, skill: skill.manifest.name },
-    ...{ agreeing, replicas, executions, usage, ...output },
+    type: 'step.verified',
+    step: step.id,
+    call: index,
+    skill: skill.manifest.name,
+    agreeing,
+    replicas,
+    executions,
+    usage,
+    ...output,
   });
   run.ended(live, index, result);
 }

@@ -11,8 +11,14 @@ const BUILT = join(HERE, 'console.js');
 export async function buildConsole(): Promise<string> {
   const { build } = await import('esbuild');
   const { outputFiles } = await build({
-    ...{ entryPoints: [join(HERE, 'app/main.tsx')], bundle: true, minify: true, write: false },
-    ...{ format: 'esm', target: 'es2024', jsx: 'automatic', jsxImportSource: 'preact' },
+    entryPoints: [join(HERE, 'app/main.tsx')],
+    bundle: true,
+    minify: true,
+    write: false,
+    format: 'esm',
+    target: 'es2024',
+    jsx: 'automatic',
+    jsxImportSource: 'preact',
     logLevel: 'silent',
   });
   return outputFiles[0]?.text ?? '';

@@ -72,7 +72,12 @@ export async function carryOut(begun: ExperimentBegun): Promise<{
   const experiment = new Experiment(
     { ...wish, rate: load.rate },
     {
-      ...{ ...realPorts, nodes, natsPid, by, stop, tell },
+      ...realPorts,
+      nodes,
+      natsPid,
+      by,
+      stop,
+      tell,
       run: (runId) => runOnce(dataDir, { ...load.run, runId }, load.expected),
       find: (runId) => findRun(dataDir, runId, load.expected),
       alerts: () => alertsOn(dataDir, nodes),

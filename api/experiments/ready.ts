@@ -134,7 +134,9 @@ function aimed(
   const names = nodes.map(({ name }) => name);
   if (target !== undefined && target !== 'cluster' && !names.includes(node))
     return failure('ARGUMENT_INVALID', {
-      ...{ argument: 'target', found: target, expected: `one of ${names.join(', ')}` },
+      argument: 'target',
+      found: target,
+      expected: `one of ${names.join(', ')}`,
     });
   const { target: kind = 'cluster' } = FAULTS[fault.fault] ?? {};
   const shape = { cluster: undefined, node: /^[^/>]+$/, thread: /\//, link: />/ }[kind];
@@ -226,7 +228,9 @@ export async function liveNodes(
       return failure('NODE_AWAY', { reason: `${name} does not answer: ${seen.error.message}` });
     const { node: id, threads } = seen.value;
     nodes.push({
-      ...{ name, id, threads: [MAIN_THREAD, ...threads.map((each) => each.name as ThreadName)] },
+      name,
+      id,
+      threads: [MAIN_THREAD, ...threads.map((each) => each.name as ThreadName)],
       pid: () => pids.get(name) ?? undefined,
       inject: (wish) => node.post('/v1/nodes/self/faults', wish),
       reach: (others, timeoutMs) => node.post('/v1/nodes/self/reach', { nodes: others, timeoutMs }),

@@ -40,7 +40,8 @@ export async function stopFaults(
       // An empty file bars them as well.
       const isSure = barred === undefined || existsSync(file);
       return {
-        ...{ folder, isSilent: state === SILENT },
+        folder,
+        isSilent: state === SILENT,
         state: isSure ? state : `${state}, and may take new ones: ${barred}`,
       };
     }),

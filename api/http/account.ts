@@ -9,7 +9,11 @@ import { type Operation, operation } from './operation.ts';
 const units = Type.String({ description: 'Whole units, in digits.', examples: ['1000'] });
 
 export const ACCOUNT: Operation = operation('getAccount', {
-  ...{ method: 'GET', path: '/v1/account', role: 'reader', status: 200, isCostly: true },
+  method: 'GET',
+  path: '/v1/account',
+  role: 'reader',
+  status: 200,
+  isCostly: true,
   summary: 'Shows what your tenant has left to pay for calls that other nodes do.',
   answer: Type.Object({ balance: units }, closed),
   does: async ({ node, caller: { tenant } }) => {

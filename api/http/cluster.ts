@@ -25,7 +25,10 @@ const RECEIPT_MS = 5_000;
 
 const NodeSchema = Type.Object(
   {
-    ...{ name: text, node: textOrNull, state: text, isReady: Type.Boolean() },
+    name: text,
+    node: textOrNull,
+    state: text,
+    isReady: Type.Boolean(),
     why: Type.Array(text, { description: 'Why it is not ready, or what is wrong with it.' }),
     activeRuns: Type.Union([count, Type.Null()]),
     waitingCalls: Type.Union([count, Type.Null()], {
@@ -77,8 +80,13 @@ async function nodesOf({ node }: Pick<Asked, 'node'>): Promise<Result<NodeView[]
 
 const steered = (wish: 'drain' | 'resume', summary: string): Operation =>
   operation(`${wish}Node`, {
-    ...{ method: 'POST', path: `/v1/nodes/{id}/${wish}`, role: 'operator', status: 200, summary },
-    ...{ body: Type.Object({}, closed), answer: Type.Object({ done: Type.Boolean() }, closed) },
+    method: 'POST',
+    path: `/v1/nodes/{id}/${wish}`,
+    role: 'operator',
+    status: 200,
+    summary,
+    body: Type.Object({}, closed),
+    answer: Type.Object({ done: Type.Boolean() }, closed),
     does: async ({ node, name, permit }) => {
       const permitted = await permit(name);
       if (!permitted.ok) return permitted;
@@ -94,7 +102,8 @@ export type AlertView = Static<typeof AlertSchema>;
 
 const HaltSchema = Type.Object({ id: text, scope: text, reason: text, by: text, at: time }, closed);
 const SCOPE = Type.Unsafe<'all' | 'skill' | 'tenant'>({
-  ...{ type: 'string', enum: ['all', 'skill', 'tenant'] },
+  type: 'string',
+  enum: ['all', 'skill', 'tenant'],
 });
 const OrderedSchema = Type.Object(
   {
@@ -120,7 +129,10 @@ interface GroupHalts {
 /** For operators, but for what stands still: that concerns everybody. */
 export const CLUSTER: readonly Operation[] = [
   operation('listNodes', {
-    ...{ method: 'GET', path: '/v1/nodes', role: 'operator', status: 200 },
+    method: 'GET',
+    path: '/v1/nodes',
+    role: 'operator',
+    status: 200,
     summary: 'Lists the nodes, what each does, and why one is not ready.',
     answer: Type.Object({ nodes: Type.Array(NodeSchema) }, closed),
     does: async (asked) => {
@@ -131,7 +143,10 @@ export const CLUSTER: readonly Operation[] = [
   steered('drain', 'Lets a node begin nothing more, and answers when what it did is over.'),
   steered('resume', 'Lets a drained node work again.'),
   operation('listAlerts', {
-    ...{ method: 'GET', path: '/v1/alerts', role: 'operator', status: 200 },
+    method: 'GET',
+    path: '/v1/alerts',
+    role: 'operator',
+    status: 200,
     summary: 'Lists what is wrong now, and what to do first.',
     answer: Type.Object({ alerts: Type.Array(AlertSchema) }, closed),
     does: async ({ node }) => {
@@ -142,13 +157,18 @@ export const CLUSTER: readonly Operation[] = [
       for (const alert of found.value.toSorted((a, b) => b.sinceMs - a.sinceMs))
         first.set(alert.summary, alert);
       const alerts = [...first.values()].map(({ summary, sinceMs, advice }) => ({
-        ...{ summary, advice, since: new Date(sinceMs).toISOString() },
+        summary,
+        advice,
+        since: new Date(sinceMs).toISOString(),
       }));
       return success({ alerts: await withNodeNames(node, alerts) });
     },
   }),
   operation('listHalts', {
-    ...{ method: 'GET', path: '/v1/halts', role: 'reader', status: 200 },
+    method: 'GET',
+    path: '/v1/halts',
+    role: 'reader',
+    status: 200,
     summary: 'Lists the orders by which everything, a skill or the own tenant stands still.',
     answer: Type.Object(
       {
@@ -172,7 +192,10 @@ export const CLUSTER: readonly Operation[] = [
             caller.role === 'operator' || scope.kind !== 'tenant' || scope.name === caller.tenant,
         );
       const halts = standing.map(({ id, scope, reason: why, by, atMs }) => ({
-        ...{ id, reason: why, by, at: new Date(atMs).toISOString() },
+        id,
+        reason: why,
+        by,
+        at: new Date(atMs).toISOString(),
         scope: scope.kind === 'all' ? 'all' : `${scope.kind} ${scope.name}`,
       }));
       const status = await node.get<Partial<GroupStatus>>('/v1/status');
@@ -182,7 +205,10 @@ export const CLUSTER: readonly Operation[] = [
     },
   }),
   operation('halt', {
-    ...{ method: 'POST', path: '/v1/halts', role: 'operator', status: 200 },
+    method: 'POST',
+    path: '/v1/halts',
+    role: 'operator',
+    status: 200,
     summary: 'Stops everything, a skill or a tenant on all nodes, until it is released.',
     body: Type.Object({ scope: SCOPE, name: Type.Optional(text), reason }, closed),
     answer: OrderedSchema,
@@ -196,14 +222,20 @@ export const CLUSTER: readonly Operation[] = [
       if (!permitted.ok) return permitted;
       const halted = await node.post<HaltAnswer>('/v1/halts', {
         id: `h-${Buffer.from(realPorts.random.bytes(8)).toString('hex')}`,
-        ...{ scope: name === undefined ? { kind } : { kind, name }, reach: 'cluster' },
-        ...{ reason: why, by: nameOf(caller), timeoutMs: RECEIPT_MS },
+        scope: name === undefined ? { kind } : { kind, name },
+        reach: 'cluster',
+        reason: why,
+        by: nameOf(caller),
+        timeoutMs: RECEIPT_MS,
       });
       return halted.ok ? success(orderedOf(halted.value)) : halted;
     },
   }),
   operation('release', {
-    ...{ method: 'POST', path: '/v1/halts/{id}/release', role: 'operator', status: 200 },
+    method: 'POST',
+    path: '/v1/halts/{id}/release',
+    role: 'operator',
+    status: 200,
     summary: 'Takes an order back, or `all`: what stood still goes on.',
     body: Type.Object({ reason }, closed),
     answer: Type.Object({ released: Type.Array(OrderedSchema) }, closed),

@@ -68,7 +68,13 @@ export const permit = (
   on: string,
 ): Promise<Result<unknown>> =>
   node.post('/v1/queries', {
-    ...{ kind: 'permit', operation, on, by: name, key: id, role, tenant },
+    kind: 'permit',
+    operation,
+    on,
+    by: name,
+    key: id,
+    role,
+    tenant,
   });
 
 /** Of one tenant, those that listen or wait among them. */

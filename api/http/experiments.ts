@@ -28,7 +28,10 @@ const load = async () => ({
 const Wanted = Type.Object(
   {
     plan: Type.String({
-      ...{ minLength: 1, maxLength: 100, pattern: '^[a-z][a-z0-9-]*$', examples: ['paused-nodes'] },
+      minLength: 1,
+      maxLength: 100,
+      pattern: '^[a-z][a-z0-9-]*$',
+      examples: ['paused-nodes'],
       description: 'One of those that are listed, or the name of a single fault.',
     }),
     seed: Type.Optional(Type.Integer({ minimum: 0, maximum: 2 ** 32 })),
@@ -40,8 +43,11 @@ const Wanted = Type.Object(
     ),
     figures: Type.Optional(
       Type.Unsafe<Readonly<Record<string, number>>>({
-        ...{ type: 'object', additionalProperties: { type: 'number' }, maxProperties: 20 },
-        ...{ examples: [{ status: 429 }], description: 'Of a single fault; see docs/faults.md.' },
+        type: 'object',
+        additionalProperties: { type: 'number' },
+        maxProperties: 20,
+        examples: [{ status: 429 }],
+        description: 'Of a single fault; see docs/faults.md.',
       }),
     ),
   },
@@ -62,7 +68,9 @@ const Begin = Type.Object(
 
 const FaultSchema = Type.Object(
   {
-    ...{ fault: text, target: text, with: text },
+    fault: text,
+    target: text,
+    with: text,
     atMs: Type.Number({ description: 'After the first fault.' }),
     forMs: ms,
   },
@@ -70,7 +78,10 @@ const FaultSchema = Type.Object(
 );
 const CheckSchema = Type.Object(
   {
-    ...{ title: text, seed: count, forMs: ms, nodes: Type.Array(text) },
+    title: text,
+    seed: count,
+    forMs: ms,
+    nodes: Type.Array(text),
     faults: Type.Array(FaultSchema),
     isBarred: Type.Boolean({ description: 'The nodes take no faults until that is lifted.' }),
   },
@@ -80,8 +91,12 @@ const CheckSchema = Type.Object(
 export type ExperimentCheckView = Static<typeof CheckSchema>;
 
 const summary = {
-  ...{ id: text, title: text, seed: count, startedAt: Type.String({ format: 'date-time' }) },
-  ...{ forMs: ms, by: text },
+  id: text,
+  title: text,
+  seed: count,
+  startedAt: Type.String({ format: 'date-time' }),
+  forMs: ms,
+  by: text,
   about: Type.Array(text, { description: 'Whom faults were done to.' }),
   verdict: Type.String({
     description: '`under way`, `passed`, `failed`, `stopped`, `no effect` or `not started`.',
@@ -102,8 +117,12 @@ const ExperimentSchema = Type.Object(
         {
           what: Type.String({ description: '`runs`, or `questions` between nodes.' }),
           when: Type.String({ description: '`before`, `during` or `after` the faults.' }),
-          ...{ count, answered: count, failed: count, unknown: count },
-          ...{ p50Ms: msOrNull, p99Ms: msOrNull },
+          count,
+          answered: count,
+          failed: count,
+          unknown: count,
+          p50Ms: msOrNull,
+          p99Ms: msOrNull,
         },
         closed,
       ),
@@ -145,7 +164,13 @@ function summaryOf(id: string, report: ExperimentReport): ExperimentSummaryView 
   const nameOf = (target: string): string =>
     target.replace(/n-\d+/g, (each) => nodes[each] ?? each);
   return {
-    ...{ id, title, seed, verdict, forMs, by, startedAt: new Date(startedAtMs).toISOString() },
+    id,
+    title,
+    seed,
+    verdict,
+    forMs,
+    by,
+    startedAt: new Date(startedAtMs).toISOString(),
     about: [...new Set(faults.map(({ target }) => nameOf(target)))],
   };
 }
@@ -158,10 +183,13 @@ async function viewOf(
   const { figuresOf, PHASES, targetIn, attributesOf, pictureOf, worstRuns } = await load();
   return {
     ...summaryOf(id, report),
-    ...{ isOwn, reasons: [...report.reasons] },
+    isOwn,
+    reasons: [...report.reasons],
     said: (report.said ?? []).map(({ atMs, what }) => `${(atMs / 1_000).toFixed(1)} s  ${what}`),
     faults: report.faults.map((fault) => ({
-      ...{ fault: fault.fault, target: targetIn(report, fault.target), with: attributesOf(fault) },
+      fault: fault.fault,
+      target: targetIn(report, fault.target),
+      with: attributesOf(fault),
       atMs: Math.round(fault.atMs - report.begunMs),
       forMs: Math.round(fault.untilMs - fault.atMs),
     })),
@@ -179,7 +207,10 @@ async function viewOf(
     recoveredAfterMs: rounded(report.recoveredAfterMs),
     alerts: report.alerts.map(({ what }) => what),
     worst: worstRuns(report).map(({ runId = '', answer, elapsedMs, code = null }) => ({
-      ...{ id: runId, answer, elapsedMs: Math.round(elapsedMs), code },
+      id: runId,
+      answer,
+      elapsedMs: Math.round(elapsedMs),
+      code,
     })),
     picture: pictureOf(report),
   };
@@ -187,7 +218,10 @@ async function viewOf(
 
 type Wish = Static<typeof Wanted>;
 const wantedOf = ({ plan: profile, seed, forMs = FOR_MS, target, figures }: Wish) => ({
-  ...{ profile, seed, forMs, target },
+  profile,
+  seed,
+  forMs,
+  target,
   figures: figures && Object.entries(figures).map(([name, value]) => `${name}=${value}`),
 });
 
@@ -229,9 +263,14 @@ async function begin(
   const id = reportName(body.plan, realPorts.clock.wallMs());
   underWay.set(dataDir, { id, stop });
   const done = carryOut({
-    ...{ name: id, dataDir, wanted: wantedOf(body), ready: ready.value },
+    name: id,
+    dataDir,
+    wanted: wantedOf(body),
+    ready: ready.value,
     load: { run, rate: body.rate ?? RATE, expected: body.expected as Json },
-    ...{ by: nameOf(caller), stop: stop.signal, tell: () => undefined },
+    by: nameOf(caller),
+    stop: stop.signal,
+    tell: () => undefined,
   });
   const end = (): void => {
     underWay.delete(dataDir);
@@ -249,8 +288,11 @@ async function begin(
 
 const switched = (id: 'stopFaults' | 'allowFaults', summary: string): Operation =>
   operation(id, {
-    ...{ method: 'POST', path: `/v1/faults/${id === 'stopFaults' ? 'stop' : 'allow'}`, summary },
-    ...{ ...operator, body: Type.Object({}, closed) },
+    method: 'POST',
+    path: `/v1/faults/${id === 'stopFaults' ? 'stop' : 'allow'}`,
+    summary,
+    ...operator,
+    body: Type.Object({}, closed),
     answer: Type.Object({ silent: Type.Array(text) }, closed),
     does: async ({ dataDir, caller, permit }) => {
       const isLifted = id === 'allowFaults';
@@ -267,7 +309,9 @@ const switched = (id: 'stopFaults' | 'allowFaults', summary: string): Operation 
 /** For operators alone. */
 export const EXPERIMENTS: readonly Operation[] = [
   operation('listFaultPlans', {
-    ...{ method: 'GET', path: '/v1/fault-plans', ...operator },
+    method: 'GET',
+    path: '/v1/fault-plans',
+    ...operator,
     summary: 'Lists what can be done to the nodes on purpose: plans of faults, and single ones.',
     answer: Type.Object(
       {
@@ -294,9 +338,13 @@ export const EXPERIMENTS: readonly Operation[] = [
     },
   }),
   operation('checkExperiment', {
-    ...{ method: 'POST', path: '/v1/experiments/check', ...operator, body: Wanted },
+    method: 'POST',
+    path: '/v1/experiments/check',
+    ...operator,
+    body: Wanted,
     summary: 'Says what a plan would do to whom; nothing is done.',
-    ...{ answer: CheckSchema, isQuestion: true },
+    answer: CheckSchema,
+    isQuestion: true,
     does: async (asked) => {
       const ready = await checked(asked);
       if (!ready.ok) return ready;
@@ -304,22 +352,35 @@ export const EXPERIMENTS: readonly Operation[] = [
       const { plan, seed, forMs, nodes, isBarred } = ready.value;
       const names = Object.fromEntries(nodes.map(({ name }, at) => [plannedId(at), name]));
       return success({
-        ...{ title: plan.title, seed, forMs, isBarred, nodes: nodes.map(({ name }) => name) },
+        title: plan.title,
+        seed,
+        forMs,
+        isBarred,
+        nodes: nodes.map(({ name }) => name),
         faults: liveSchedule(ready.value, nodes).map((event) => ({
-          ...{ fault: event.fault, target: targetIn({ nodes: names }, event.target) },
-          ...{ with: attributesOf(event), atMs: event.atMs, forMs: event.forMs },
+          fault: event.fault,
+          target: targetIn({ nodes: names }, event.target),
+          with: attributesOf(event),
+          atMs: event.atMs,
+          forMs: event.forMs,
         })),
       });
     },
   }),
   operation('beginExperiment', {
-    ...{ method: 'POST', path: '/v1/experiments', role: 'operator', status: 201, body: Begin },
+    method: 'POST',
+    path: '/v1/experiments',
+    role: 'operator',
+    status: 201,
+    body: Begin,
     summary: 'Breaks the nodes as a plan says, under a load, and undoes it.',
     answer: Type.Object({ id: text }, closed),
     does: begin,
   }),
   operation('listExperiments', {
-    ...{ method: 'GET', path: '/v1/experiments', ...operator },
+    method: 'GET',
+    path: '/v1/experiments',
+    ...operator,
     summary: 'Lists the experiments, the newest first.',
     answer: Type.Object(
       {
@@ -341,8 +402,11 @@ export const EXPERIMENTS: readonly Operation[] = [
     },
   }),
   operation('getExperiment', {
-    ...{ method: 'GET', path: '/v1/experiments/{id}', ...operator },
-    ...{ summary: 'Shows what an experiment has done and found.', answer: ExperimentSchema },
+    method: 'GET',
+    path: '/v1/experiments/{id}',
+    ...operator,
+    summary: 'Shows what an experiment has done and found.',
+    answer: ExperimentSchema,
     does: async ({ dataDir, name }) => {
       const { reportsIn, readReport } = await load();
       const known = reportsIn(dataDir);
@@ -354,9 +418,12 @@ export const EXPERIMENTS: readonly Operation[] = [
     },
   }),
   operation('endExperiment', {
-    ...{ method: 'POST', path: '/v1/experiments/{id}/end', ...operator },
+    method: 'POST',
+    path: '/v1/experiments/{id}/end',
+    ...operator,
     summary: 'Undoes what an experiment has done, and lets it report.',
-    ...{ body: Type.Object({}, closed), answer: DONE },
+    body: Type.Object({}, closed),
+    answer: DONE,
     does: async ({ dataDir, name, permit, caller }) => {
       const permitted = await permit(name);
       if (!permitted.ok && permitted.error.code === 'POLICY_DENIED') return permitted;

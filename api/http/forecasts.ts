@@ -6,7 +6,9 @@ import type { Forecast } from '../../runtime/index.ts';
 const text = Type.String();
 const texts = Type.Array(text);
 const span = Type.Array(Type.Number(), {
-  ...{ minItems: 2, maxItems: 2, examples: [[120, 340]] },
+  minItems: 2,
+  maxItems: 2,
+  examples: [[120, 340]],
   description: 'The least and the most.',
 });
 const spanOrNull = Type.Union([span, Type.Null()]);
@@ -14,7 +16,8 @@ const spanOrNull = Type.Union([span, Type.Null()]);
 export const PlanTextSchema = Type.Object(
   {
     text: Type.String({
-      ...{ minLength: 1, maxLength: 1_000_000 },
+      minLength: 1,
+      maxLength: 1_000_000,
       description: 'Of a plan file: YAML or JSON.',
       examples: ['plan: greet\nsteps:\n  - { id: a, skill: hello, input: { name: Ada } }\n'],
     }),
@@ -29,7 +32,10 @@ export const ForecastSchema = Type.Object(
     steps: Type.Array(
       Type.Object(
         {
-          ...{ step: text, skill: text, needs: texts, elapsedMs: spanOrNull },
+          step: text,
+          skill: text,
+          needs: texts,
+          elapsedMs: spanOrNull,
           calls: Type.Union([Type.Integer(), Type.Null()]),
           asks: Type.Array(
             Type.Object(
@@ -67,7 +73,11 @@ const pair = (given: readonly [number, number] | null | undefined) =>
 export const forecastOf = (plan: Plan, told: Forecast): ForecastView => ({
   plan,
   steps: told.steps.map(({ step, skill, needs, calls, elapsedMs, asks }) => ({
-    ...{ step, skill, needs: [...needs], calls, elapsedMs: pair(elapsedMs) },
+    step,
+    skill,
+    needs: [...needs],
+    calls,
+    elapsedMs: pair(elapsedMs),
     asks: asks.map(({ call, verdict, why }) => ({ call, verdict, why: [...why] })),
   })),
   runs: told.runs,

@@ -20,14 +20,22 @@ const skillName = Type.String({ minLength: 1, maxLength: 200 });
 
 const ApprovalSchema = Type.Object(
   {
-    ...{ id: text, skill: text, call: text, arguments: Type.Array(Type.Unknown()), risk: text },
+    id: text,
+    skill: text,
+    call: text,
+    arguments: Type.Array(Type.Unknown()),
+    risk: text,
     state: Type.String({
       description: 'waiting, approved, denied, used or expired',
       examples: ['waiting'],
     }),
-    ...{ correlationId: text, requestedAt: time, expiresAt: time },
-    ...{ approversNeeded: Type.Integer(), approvedBy: texts },
-    ...{ deniedBy: textOrNull, reason: textOrNull },
+    correlationId: text,
+    requestedAt: time,
+    expiresAt: time,
+    approversNeeded: Type.Integer(),
+    approvedBy: texts,
+    deniedBy: textOrNull,
+    reason: textOrNull,
     tenant: text,
     contentHash: Type.String({ description: 'Of the skill.' }),
     actionHash: Type.String({ description: 'What people sign, beside their verdict.' }),
@@ -41,10 +49,18 @@ const ApprovalSchema = Type.Object(
 export type ApprovalOfCaller = Static<typeof ApprovalSchema>;
 
 const approvalOf = (view: ApprovalView): ApprovalOfCaller => ({
-  ...{ id: view.approval, state: view.state, call: view.call, arguments: [...view.args] },
-  ...{ skill: view.request.principal.name, risk: view.risk, correlationId: view.correlationId },
-  ...{ approversNeeded: view.approversNeeded, approvedBy: [...view.approvedBy] },
-  ...{ deniedBy: view.deniedBy, reason: view.reason, actionHash: view.actionHash },
+  id: view.approval,
+  state: view.state,
+  call: view.call,
+  arguments: [...view.args],
+  skill: view.request.principal.name,
+  risk: view.risk,
+  correlationId: view.correlationId,
+  approversNeeded: view.approversNeeded,
+  approvedBy: [...view.approvedBy],
+  deniedBy: view.deniedBy,
+  reason: view.reason,
+  actionHash: view.actionHash,
   tenant: view.request.principal.tenant,
   contentHash: view.request.principal.contentHash,
   withoutPeople: passWithoutPeople(view.request),
@@ -72,7 +88,9 @@ const VoteSchema = Type.Object(
 const ExplanationSchema = Type.Object(
   {
     decision: Type.String({ description: 'Its ID: equal questions under one policy have one.' }),
-    ...{ allowed: Type.Boolean(), risk: text, reasons: texts },
+    allowed: Type.Boolean(),
+    risk: text,
+    reasons: texts,
     permits: Type.Array(text, { description: 'Policies that permit it.' }),
     forbids: Type.Array(text, { description: 'Policies that forbid it.' }),
     needed: Type.Array(text, { description: 'What stands in its way; empty: it passes.' }),
@@ -81,15 +99,25 @@ const ExplanationSchema = Type.Object(
 );
 const idsOf = (policies: Explanation['permits']): string[] => policies.map(({ id }) => id);
 const explanationOf = (found: Explanation): Static<typeof ExplanationSchema> => ({
-  ...{ decision: found.decision.id, allowed: found.decision.allowed, risk: found.decision.risk },
-  ...{ reasons: [...found.decision.reasons], needed: [...found.needed] },
-  ...{ permits: idsOf(found.permits), forbids: idsOf(found.forbids) },
+  decision: found.decision.id,
+  allowed: found.decision.allowed,
+  risk: found.decision.risk,
+  reasons: [...found.decision.reasons],
+  needed: [...found.needed],
+  permits: idsOf(found.permits),
+  forbids: idsOf(found.forbids),
 });
 
 const AuditSchema = Type.Object(
   {
-    ...{ at: time, type: text, by: Type.String({ description: 'A skill, or the name of a key.' }) },
-    ...{ action: text, on: text, decision: textOrNull, risk: textOrNull, code: textOrNull },
+    at: time,
+    type: text,
+    by: Type.String({ description: 'A skill, or the name of a key.' }),
+    action: text,
+    on: text,
+    decision: textOrNull,
+    risk: textOrNull,
+    code: textOrNull,
     count: Type.Integer({ description: 'Within a second; equal ones are one record.' }),
     correlationId: textOrNull,
   },
@@ -102,10 +130,16 @@ function auditOf(entry: AuditEntry): Static<typeof AuditSchema> {
   const { principal, action = facts.call, resource } = record?.request ?? Object(facts);
   const textOf = (value: unknown): string | null => (value ? String(value) : null);
   return {
-    ...{ at: new Date(entry.atMs).toISOString(), type: entry.type, by: principal.name },
-    ...{ action: String(action ?? ''), on: `${resource?.type ?? ''} ${resource?.id ?? ''}` },
-    ...{ decision: textOf(facts.decision), risk: textOf(facts.risk), code: textOf(facts.code) },
-    ...{ count: record?.count ?? 1, correlationId: textOf(facts.correlationId) },
+    at: new Date(entry.atMs).toISOString(),
+    type: entry.type,
+    by: principal.name,
+    action: String(action ?? ''),
+    on: `${resource?.type ?? ''} ${resource?.id ?? ''}`,
+    decision: textOf(facts.decision),
+    risk: textOf(facts.risk),
+    code: textOf(facts.code),
+    count: record?.count ?? 1,
+    correlationId: textOf(facts.correlationId),
   };
 }
 
@@ -124,7 +158,9 @@ const Message = Type.Object(
   {
     key: Type.String({ minLength: 1, maxLength: 512, description: 'Which of its actors.' }),
     type: Type.String({
-      ...{ minLength: 1, maxLength: 64, examples: ['list'] },
+      minLength: 1,
+      maxLength: 64,
+      examples: ['list'],
       description: 'One that the skill names.',
     }),
     payload: Type.Optional(Type.Unknown({ description: 'Any JSON.' })),
@@ -136,7 +172,10 @@ const Message = Type.Object(
 /** Of approvals, policy, audit log and actors. */
 export const GOVERNANCE: readonly Operation[] = [
   operation('listApprovals', {
-    ...{ method: 'GET', path: '/v1/approvals', role: 'reader', status: 200 },
+    method: 'GET',
+    path: '/v1/approvals',
+    role: 'reader',
+    status: 200,
     summary: 'Lists what skills have asked people for, the newest first.',
     answer: Type.Object({ approvals: Type.Array(ApprovalSchema) }, closed),
     does: async ({ node, caller: { tenant } }) => {
@@ -146,17 +185,25 @@ export const GOVERNANCE: readonly Operation[] = [
     },
   }),
   operation('getApproval', {
-    ...{ method: 'GET', path: '/v1/approvals/{id}', role: 'reader', status: 200 },
-    ...{ summary: 'Shows one of them.', answer: ApprovalSchema },
+    method: 'GET',
+    path: '/v1/approvals/{id}',
+    role: 'reader',
+    status: 200,
+    summary: 'Shows one of them.',
+    answer: ApprovalSchema,
     does: async (asked) => {
       const found = await ownApproval(asked);
       return found.ok ? success(approvalOf(found.value)) : found;
     },
   }),
   operation('vote', {
-    ...{ method: 'POST', path: '/v1/approvals/{id}/vote', role: 'reader', status: 200 },
+    method: 'POST',
+    path: '/v1/approvals/{id}/vote',
+    role: 'reader',
+    status: 200,
     summary: 'Approves or denies exactly this action, in the name of whoever has signed it.',
-    ...{ body: VoteSchema, answer: ApprovalSchema },
+    body: VoteSchema,
+    answer: ApprovalSchema,
     does: async (asked) => {
       const found = await ownApproval(asked);
       if (!found.ok) return found;
@@ -168,7 +215,10 @@ export const GOVERNANCE: readonly Operation[] = [
     },
   }),
   operation('evaluatePolicy', {
-    ...{ method: 'POST', path: '/v1/policy/evaluate', role: 'reader', status: 200 },
+    method: 'POST',
+    path: '/v1/policy/evaluate',
+    role: 'reader',
+    status: 200,
     summary: 'Says whether a skill might make a call, and what it would take; nobody makes it.',
     body: Type.Object(
       {
@@ -178,7 +228,9 @@ export const GOVERNANCE: readonly Operation[] = [
       },
       closed,
     ),
-    ...{ answer: ExplanationSchema, isQuestion: true, isCostly: true },
+    answer: ExplanationSchema,
+    isQuestion: true,
+    isCostly: true,
     does: async ({ node, caller: { tenant }, body: { args = [], ...call } }) => {
       const wrong = refuseFile(call.skill);
       if (wrong) return wrong;
@@ -188,9 +240,13 @@ export const GOVERNANCE: readonly Operation[] = [
     },
   }),
   operation('explainDecision', {
-    ...{ method: 'GET', path: '/v1/policy/decisions/{id}', role: 'reader', status: 200 },
+    method: 'GET',
+    path: '/v1/policy/decisions/{id}',
+    role: 'reader',
+    status: 200,
     summary: 'Explains a decision of the policy, by its ID from an error or the audit log.',
-    ...{ answer: ExplanationSchema, isCostly: true },
+    answer: ExplanationSchema,
+    isCostly: true,
     does: async ({ node, caller, name: decision }) => {
       const found = await node.post<Explanation>('/v1/queries', { kind: 'explain', decision });
       if (!found.ok) return found;
@@ -200,7 +256,11 @@ export const GOVERNANCE: readonly Operation[] = [
     },
   }),
   operation('listAudit', {
-    ...{ method: 'GET', path: '/v1/audit', role: 'reader', status: 200, query: Audit },
+    method: 'GET',
+    path: '/v1/audit',
+    role: 'reader',
+    status: 200,
+    query: Audit,
     summary: 'Lists what skills were denied, what they changed, and what was done by HTTP.',
     isCostly: true,
     answer: Type.Object({ records: Type.Array(AuditSchema) }, closed),
@@ -208,7 +268,10 @@ export const GOVERNANCE: readonly Operation[] = [
       const at = (given: string | undefined) => (given ? { ms: Date.parse(given) } : undefined);
       const [from, to] = [at(since), at(until)];
       const found = await node.post<readonly AuditEntry[]>('/v1/queries', {
-        ...{ kind: 'audit', tenant, ...filter, ...(denied ? { denied: true } : {}) },
+        kind: 'audit',
+        tenant,
+        ...filter,
+        ...(denied ? { denied: true } : {}),
         ...(from ? { sinceMs: from.ms } : {}),
         ...(to ? { untilMs: to.ms } : {}),
       });
@@ -216,7 +279,10 @@ export const GOVERNANCE: readonly Operation[] = [
     },
   }),
   operation('listActors', {
-    ...{ method: 'GET', path: '/v1/actors', role: 'reader', status: 200 },
+    method: 'GET',
+    path: '/v1/actors',
+    role: 'reader',
+    status: 200,
     summary: 'Lists the actors of skills that are awake.',
     answer: Type.Object(
       { actors: Type.Array(Type.Object({ skill: text, key: text }, closed)) },
@@ -231,7 +297,11 @@ export const GOVERNANCE: readonly Operation[] = [
     },
   }),
   operation('askActor', {
-    ...{ method: 'POST', path: '/v1/actors/{id}', role: 'runner', status: 200, body: Message },
+    method: 'POST',
+    path: '/v1/actors/{id}',
+    role: 'runner',
+    status: 200,
+    body: Message,
     summary: 'Sends a message to an actor of a skill, wherever it lives, and gives its reply.',
     answer: Type.Object({ reply: Type.Unknown() }, closed),
     does: async ({ node, caller: { tenant }, quotas, name: skill, body, permit }) => {

@@ -81,8 +81,11 @@ export interface HttpServer {
 }
 
 const LIMITS = {
-  ...{ headersTimeout: 10_000, requestTimeout: 60_000, keepAliveTimeout: 5_000 },
-  ...{ connectionsCheckingInterval: 2_000, maxHeaderSize: 16_384 },
+  headersTimeout: 10_000,
+  requestTimeout: 60_000,
+  keepAliveTimeout: 5_000,
+  connectionsCheckingInterval: 2_000,
+  maxHeaderSize: 16_384,
 } as const;
 const CONNECTIONS_MAX = 4_000;
 /** Of the body of a request that brings no input. */
@@ -213,7 +216,10 @@ async function answer(
   const left = new AbortController();
   response.once('close', () => left.abort(GONE));
   const own = {
-    ...{ caller: caller.value, node: door.node, quotas: door.quotas, left: left.signal },
+    caller: caller.value,
+    node: door.node,
+    quotas: door.quotas,
+    left: left.signal,
     dataDir: door.dataDir,
   };
   const bound = (mostBytes = MESSAGE_BYTES) => door.crowd.bound(caller.value, response, mostBytes);
@@ -369,8 +375,10 @@ async function read(
 function sendFile(response: ServerResponse, file: ConsoleFile, isPacked: boolean): void {
   const body = isPacked ? packedFile(file) : Buffer.from(file.text);
   response.writeHead(200, {
-    ...{ ...CONSOLE_HEADERS, vary: 'accept-encoding' },
-    ...{ 'content-type': `${file.type}; charset=utf-8`, 'content-length': body.length },
+    ...CONSOLE_HEADERS,
+    vary: 'accept-encoding',
+    'content-type': `${file.type}; charset=utf-8`,
+    'content-length': body.length,
     ...(isPacked ? { 'content-encoding': 'gzip' } : {}),
   });
   response.end(body);
@@ -406,13 +414,12 @@ function sendProblem(response: ServerResponse, error: SkeinError): void {
   if (response.req.method === 'POST' && !response.req.complete)
     response.setHeader('connection', 'close');
   const problem = {
-    ...{
-      type: `https://skein.dev/errors/${code}`,
-      title: TITLES[status] ?? 'Failed',
-      status,
-      code,
-    },
-    ...{ detail: detailOf(error), retryable },
+    type: `https://skein.dev/errors/${code}`,
+    title: TITLES[status] ?? 'Failed',
+    status,
+    code,
+    detail: detailOf(error),
+    retryable,
   };
   const isOfModels = /^\/v1\/(chat|models|embeddings)\b/.test(response.req.url ?? '');
   const more = isOfModels ? openAiError(problem) : {};
@@ -420,13 +427,16 @@ function sendProblem(response: ServerResponse, error: SkeinError): void {
 }
 
 const TITLES: Readonly<Record<number, string>> = {
-  ...{
-    400: 'Bad request',
-    401: 'No valid key',
-    403: 'Not allowed',
-    404: 'Not found',
-    405: 'Method not allowed',
-  },
-  ...{ 409: 'Conflict', 422: 'Cannot be done', 429: 'Too many', 500: 'Failed inside' },
-  ...{ 502: 'A service failed', 503: 'Not ready', 504: 'No answer in time' },
+  400: 'Bad request',
+  401: 'No valid key',
+  403: 'Not allowed',
+  404: 'Not found',
+  405: 'Method not allowed',
+  409: 'Conflict',
+  422: 'Cannot be done',
+  429: 'Too many',
+  500: 'Failed inside',
+  502: 'A service failed',
+  503: 'Not ready',
+  504: 'No answer in time',
 };

@@ -46,7 +46,9 @@ export async function answerAgent(
     ),
   );
   const asked = new Request(`http://skein${request.url}`, {
-    ...{ method: request.method ?? 'POST', headers, signal: door.left },
+    method: request.method ?? 'POST',
+    headers,
+    signal: door.left,
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
   const answer = await handler.fetch(asked, { parsedBody: body });

@@ -25,13 +25,18 @@ const only = <T extends string | number | boolean>(value: T) =>
   Type.Optional(Type.Union([Type.Literal(value), Type.Null()]));
 /** Programs send these though they mean nothing by it. */
 const ITS_DEFAULTS = {
-  ...{ top_p: only(1), frequency_penalty: only(0), presence_penalty: only(0) },
-  ...{ logprobs: only(false), store: only(false), stop: Type.Optional(Type.Null()) },
+  top_p: only(1),
+  frequency_penalty: only(0),
+  presence_penalty: only(0),
+  logprobs: only(false),
+  store: only(false),
+  stop: Type.Optional(Type.Null()),
   response_format: Type.Optional(Type.Object({ type: Type.Literal('text') })),
   parallel_tool_calls: Type.Optional(Type.Union([Type.Boolean(), Type.Null()])),
 };
 const ToolCallSchema = Type.Object({
-  ...{ id: Type.String(), type: Type.Literal('function') },
+  id: Type.String(),
+  type: Type.Literal('function'),
   function: Type.Object({ name: Type.String(), arguments: Type.String() }),
 });
 const MessageSchema = Type.Union([
@@ -45,7 +50,8 @@ const MessageSchema = Type.Union([
     tool_calls: Type.Array(ToolCallSchema, { maxItems: 100 }),
   }),
   Type.Object({
-    ...{ role: Type.Literal('tool'), tool_call_id: Type.String() },
+    role: Type.Literal('tool'),
+    tool_call_id: Type.String(),
     content: Type.Union([Type.String(), Type.Array(Text)]),
   }),
 ]);
@@ -84,16 +90,21 @@ export const ChatSchema = Type.Object(
   { additionalProperties: false },
 );
 const UsageSchema = Type.Object({
-  ...{ prompt_tokens: Type.Integer(), completion_tokens: Type.Integer() },
+  prompt_tokens: Type.Integer(),
+  completion_tokens: Type.Integer(),
   total_tokens: Type.Integer(),
 });
 /** What one has without `stream`. */
 export const CompletionSchema = Type.Object({
-  ...{ id: Type.String(), object: Type.Literal('chat.completion'), created: Type.Integer() },
+  id: Type.String(),
+  object: Type.Literal('chat.completion'),
+  created: Type.Integer(),
   model: Type.String(),
   choices: Type.Array(
     Type.Object({
-      ...{ index: Type.Integer(), finish_reason: Type.String() },
+      index: Type.Integer(),
+      logprobs: Type.Optional(Type.Null()),
+      finish_reason: Type.String(),
       message: Type.Object({
         role: Type.Literal('assistant'),
         content: Type.String(),
@@ -115,10 +126,12 @@ export const EmbedSchema = Type.Object(
   { additionalProperties: false },
 );
 export const VectorsSchema = Type.Object({
-  ...{ object: Type.Literal('list'), model: Type.String() },
+  object: Type.Literal('list'),
+  model: Type.String(),
   data: Type.Array(
     Type.Object({
-      ...{ object: Type.Literal('embedding'), index: Type.Integer() },
+      object: Type.Literal('embedding'),
+      index: Type.Integer(),
       embedding: Type.Union([Type.Array(Type.Number()), Type.String()], {
         description: 'Numbers; with `base64` four bytes each, the lowest first.',
       }),
@@ -128,10 +141,12 @@ export const VectorsSchema = Type.Object({
 });
 /** Prices are for a million tokens. */
 export const ModelSchema = Type.Object({
-  ...{ id: Type.String({ examples: ['small'] }), object: Type.Literal('model') },
+  id: Type.String({ examples: ['small'] }),
+  object: Type.Literal('model'),
   created: Type.Integer(),
   capabilities: Type.Array(Type.String({ description: 'chat or embeddings' })),
-  ...{ owned_by: Type.String(), max_tokens: Type.Union([Type.Integer(), Type.Null()]) },
+  owned_by: Type.String(),
+  max_tokens: Type.Union([Type.Integer(), Type.Null()]),
   price: Type.Union([Type.Object({ input: Type.Number(), output: Type.Number() }), Type.Null()]),
 });
 type Model = Static<typeof ModelSchema>;
@@ -168,7 +183,8 @@ interface Made<Answer = Completion> {
 
 const complete = (asked: ChatAsked, onEvent?: (event: RunEvent) => void): Promise<Result<Made>> =>
   askModel({ ...asked, ...(onEvent ? { onEvent } : {}) }, 'chat with', {
-    ...{ skill: 'ask_model', input: inputOf(asked.body) },
+    skill: 'ask_model',
+    input: inputOf(asked.body),
   });
 
 /** Vectors of texts. Failures: as of `completeChat`. */
@@ -187,7 +203,8 @@ export async function embedTexts(
   const coded = (vector: number[]) =>
     format === 'base64' ? Buffer.from(Float32Array.from(vector).buffer).toString('base64') : vector;
   return success({
-    ...{ object: 'list', model },
+    object: 'list',
+    model,
     data: vectors.map((vector, index) => ({
       object: 'embedding',
       index,
@@ -211,7 +228,9 @@ async function askModel<Answer = Completion>(
   const grants = { llm: { models: [model] } };
   const steps = [{ id: 'ask', skill, input: '${input}' }];
   const found = await runToEnd({
-    ...{ ...asked, waitMs: WAIT_MS, body: { input } },
+    ...asked,
+    waitMs: WAIT_MS,
+    body: { input },
     target: { kind: 'plan', plan: { plan: `${what} ${model}`, grants, steps } },
   });
   if (!found.ok) return found;
@@ -308,11 +327,14 @@ const problemIn = (error: SkeinError): string =>
 
 const callsOf = ({ calls = [] }: Completion): Static<typeof ToolCallSchema>[] =>
   calls.map(({ id, tool: name, input = {} }) => ({
-    ...{ id, type: 'function', function: { name, arguments: JSON.stringify(input) } },
+    id,
+    type: 'function',
+    function: { name, arguments: JSON.stringify(input) },
   }));
 
 const usageOf = ({ inputTokens, outputTokens }: Completion['usage']) => ({
-  ...{ prompt_tokens: inputTokens, completion_tokens: outputTokens },
+  prompt_tokens: inputTokens,
+  completion_tokens: outputTokens,
   total_tokens: inputTokens + outputTokens,
 });
 
@@ -325,11 +347,15 @@ const messageOf = (
 };
 
 const whole = ({ model }: Chat, { run, answer }: Made): Static<typeof CompletionSchema> => ({
-  ...{ id: run.runId, created: Math.floor(run.startedAtMs / 1_000), model },
+  id: run.runId,
+  created: Math.floor(run.startedAtMs / 1_000),
+  model,
   object: 'chat.completion',
   choices: [
     {
-      ...{ index: 0, logprobs: null, finish_reason: answer.finishReason ?? 'stop' },
+      index: 0,
+      logprobs: null,
+      finish_reason: answer.finishReason ?? 'stop',
       message: messageOf(answer),
     },
   ],
@@ -354,7 +380,9 @@ function inputOf({ messages, tools, model, temperature, ...chat }: Chat) {
     ...(tools?.length
       ? {
           tools: tools.map(({ function: { name, description = '', parameters } }) => ({
-            ...{ name, description, input: parameters ?? { type: 'object' } },
+            name,
+            description,
+            input: parameters ?? { type: 'object' },
           })),
           mayCall: chat.tool_choice !== 'none',
         }
@@ -393,8 +421,12 @@ export async function listModels({
   const own = all.filter(([id]) => allowed?.includes(id) ?? true);
   const data = own.map(([id, { url, maxTokens, price }]) => ({
     capabilities: [/embeddings\b/.test(url) ? 'embeddings' : 'chat'],
-    ...{ id, object: 'model' as const, created: 0, owned_by: 'operator' },
-    ...{ max_tokens: maxTokens ?? null, price: price ?? null },
+    id,
+    object: 'model' as const,
+    created: 0,
+    owned_by: 'operator',
+    max_tokens: maxTokens ?? null,
+    price: price ?? null,
   }));
   return success({ object: 'list', data });
 }
@@ -402,7 +434,9 @@ export async function listModels({
 /** As clients of OpenAI read an error. */
 export const openAiError = ({ code, detail, status }: Problem) => ({
   error: {
-    ...{ message: detail, code, param: null },
+    message: detail,
+    code,
+    param: null,
     type: status < 500 ? 'invalid_request_error' : 'server_error',
   },
 });

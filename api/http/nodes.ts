@@ -17,29 +17,42 @@ const time = Type.String({ format: 'date-time' });
 const object = <P extends Type.TProperties>(properties: P) => Type.Object(properties, closed);
 
 const ThreadSchema = object({
-  ...{ name: text, restarts: count },
+  name: text,
+  restarts: count,
   cpuMs: Type.Number({ description: 'Since it began, with its skills.' }),
   sandbox: Type.String({ description: 'What the processes of its skills are kept in.' }),
   missing: Type.Array(text, { description: 'Layers of the wall that this machine lacks.' }),
   calls: Type.Array(
     object({
-      ...{ skill: text, run: text, forMs: ms },
+      skill: text,
+      run: text,
+      forMs: ms,
       waitsFor: Type.Union([text, Type.Null()], { description: 'Null: it computes.' }),
     }),
   ),
   actors: Type.Array(
     object({
-      ...{ address: text, kind: text },
+      address: text,
+      kind: text,
       waiting: Type.Integer({ description: 'Messages in its mailbox.' }),
       doing: Type.Union([text, Type.Null()], { description: 'The message that it is at.' }),
-      ...{ forMs: Type.Union([ms, Type.Null()]), asked: Type.Array(text) },
+      forMs: Type.Union([ms, Type.Null()]),
+      asked: Type.Array(text),
     }),
     { description: 'Those with the longest mailboxes first.' },
   ),
 });
 const NodeDetailSchema = object({
-  ...{ name: text, node: text, version: text, upMs: ms, atMs: ms },
-  ...{ runs: count, skills: count, actors: count, callsNow: count, waitingCalls: count },
+  name: text,
+  node: text,
+  version: text,
+  upMs: ms,
+  atMs: ms,
+  runs: count,
+  skills: count,
+  actors: count,
+  callsNow: count,
+  waitingCalls: count,
   threads: Type.Array(ThreadSchema),
   failures: Type.Array(object({ at: time, what: text, why: text, action: text }), {
     description: 'Why threads began again, the newest first.',
@@ -47,7 +60,9 @@ const NodeDetailSchema = object({
   quarantined: Type.Array(text, { description: 'Skills whose processes died repeatedly.' }),
   links: Type.Array(
     object({
-      ...{ to: text, state: text, by: text },
+      to: text,
+      state: text,
+      by: text,
       answeredShare: Type.Union([Type.Number(), Type.Null()]),
       roundTripMs: Type.Union([ms, Type.Null()]),
       waitingBytes: count,
@@ -55,13 +70,19 @@ const NodeDetailSchema = object({
     { description: 'The other nodes, as this one sees them.' },
   ),
   given: object({
-    ...{ done: count, lost: count },
+    done: count,
+    lost: count,
     taken: Type.Integer({ description: 'That others gave to this node.' }),
   }),
   refused: Type.Array(object({ what: text, count }), { description: 'Packets, and why.' }),
   deadLetters: Type.Array(
     object({
-      ...{ id: count, at: time, to: text, from: textOrNull, type: text, why: text },
+      id: count,
+      at: time,
+      to: text,
+      from: textOrNull,
+      type: text,
+      why: text,
       correlationId: textOrNull,
     }),
     { description: 'Messages that nobody received, the newest first.' },
@@ -96,15 +117,23 @@ function threadsOf(
     const calls = now?.calls ?? [];
     const restarts = supervision?.children.find((child) => child.name === name)?.restarts ?? 0;
     return {
-      ...{ name, restarts },
+      name,
+      restarts,
       cpuMs: calls.reduce((sum, { cpuMs }) => sum + cpuMs, now?.cpuMs ?? 0),
       sandbox: level ? (level.enclosure === 'none' ? 'a process' : level.enclosure) : 'none',
       missing: (level?.missing ?? []).map(({ layer }) => layer),
       calls: calls.map(({ skill, task, forMs, waitsFor }) => ({
-        ...{ skill, run: task.split('/', 1)[0] ?? '', forMs, waitsFor },
+        skill,
+        run: task.split('/', 1)[0] ?? '',
+        forMs,
+        waitsFor,
       })),
       actors: (now?.actors ?? []).map(({ address, kind, waiting, turn, asked }) => ({
-        ...{ address, kind, waiting, doing: turn?.type ?? null, forMs: turn?.forMs ?? null },
+        address,
+        kind,
+        waiting,
+        doing: turn?.type ?? null,
+        forMs: turn?.forMs ?? null,
         asked: [...asked],
       })),
     };
@@ -118,24 +147,33 @@ function linksOf({ node, cluster }: NodeStatus): NodeDetailView['links'] {
       const health = cluster?.health.find((each) => each.node === member.node);
       const peers = (cluster?.peers ?? []).filter((each) => each.node === member.node);
       return {
-        ...{ to: member.node, state: member.status },
+        to: member.node,
+        state: member.status,
         by: [...new Set(peers.map(({ path }) => path))].join(', ') || 'none',
-        ...{ answeredShare: health?.score ?? null, roundTripMs: health?.roundTripMs ?? null },
+        answeredShare: health?.score ?? null,
+        roundTripMs: health?.roundTripMs ?? null,
         waitingBytes: peers.reduce((sum, { backlogBytes }) => sum + backlogBytes, 0),
       };
     });
 }
 
 const letterOf = (letter: DeadLetter): NodeDetailView['deadLetters'][number] => ({
-  ...{ id: letter.id, to: letter.to, from: letter.from ?? null, type: letter.type },
-  ...{ why: letter.reason.message, correlationId: letter.correlationId ?? null },
+  id: letter.id,
+  to: letter.to,
+  from: letter.from ?? null,
+  type: letter.type,
+  why: letter.reason.message,
+  correlationId: letter.correlationId ?? null,
   at: new Date(letter.atMs).toISOString(),
 });
 
 /** Nodes from within, for operators alone. */
 export const NODES: readonly Operation[] = [
   operation('getNode', {
-    ...{ method: 'GET', path: '/v1/nodes/{id}', role: 'operator', status: 200 },
+    method: 'GET',
+    path: '/v1/nodes/{id}',
+    role: 'operator',
+    status: 200,
     summary:
       'Shows a node from within: threads, calls, mailboxes, links, and messages that nobody received.',
     answer: NodeDetailSchema,
@@ -158,22 +196,32 @@ export const NODES: readonly Operation[] = [
         cluster,
       } = status.value;
       const seen = await withNodeNames(asked.node, {
-        ...{ name: node, upMs, skills, actors, runs: status.value.activeRuns },
-        ...{ version: activity?.version ?? '', atMs: activity?.atMs ?? 0 },
-        ...{ callsNow: activity?.callsNow ?? 0, waitingCalls: activity?.waitingCalls ?? 0 },
+        name: node,
+        upMs,
+        skills,
+        actors,
+        runs: status.value.activeRuns,
+        version: activity?.version ?? '',
+        atMs: activity?.atMs ?? 0,
+        callsNow: activity?.callsNow ?? 0,
+        waitingCalls: activity?.waitingCalls ?? 0,
         threads: threadsOf(status.value, activity),
         failures: (supervision?.failures ?? []).toReversed().map((each) => ({
-          ...{ at: new Date(each.atMs).toISOString(), what: each.child, why: each.reason },
+          at: new Date(each.atMs).toISOString(),
+          what: each.child,
+          why: each.reason,
           action: each.action,
         })),
         quarantined: quarantined.map(({ skill }) => skill),
         links: linksOf(status.value),
         given: {
-          ...{ done: cluster?.delegation?.completed ?? 0, lost: cluster?.delegation?.lost ?? 0 },
+          done: cluster?.delegation?.completed ?? 0,
+          lost: cluster?.delegation?.lost ?? 0,
           taken: cluster?.delegation?.acceptedForOthers ?? 0,
         },
         refused: Object.entries(cluster?.refused ?? {}).map(([what, times]) => ({
-          ...{ what, count: times },
+          what,
+          count: times,
         })),
         deadLetters: (letters.ok ? letters.value : []).slice(-LETTERS_MAX).reverse().map(letterOf),
       });
@@ -181,7 +229,10 @@ export const NODES: readonly Operation[] = [
     },
   }),
   operation('resendDeadLetter', {
-    ...{ method: 'POST', path: '/v1/nodes/{id}/resend', role: 'operator', status: 200 },
+    method: 'POST',
+    path: '/v1/nodes/{id}/resend',
+    role: 'operator',
+    status: 200,
     summary: 'Sends a message that nobody received again, to whoever lives at its address now.',
     body: object({ letter: Type.Integer({ minimum: 1, description: 'Its ID.' }) }),
     answer: object({ sent: Type.Boolean({ description: 'False: it is no longer there.' }) }),

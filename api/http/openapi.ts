@@ -14,11 +14,9 @@ const PROBLEM = Type.Object({
 });
 
 const HEALTH = {
-  ...{
-    operationId: 'getHealth',
-    summary: 'Says whether a node answers; it takes no key.',
-    security: [],
-  },
+  operationId: 'getHealth',
+  summary: 'Says whether a node answers; it takes no key.',
+  security: [],
   responses: {
     200: { description: 'It does; with `degraded: true` while a node works without its store.' },
     503: { description: 'It does not, or its system actors are down, which `reason` says.' },
@@ -60,7 +58,10 @@ function describe({ id, summary, role, path, query, body, status, answer }: Oper
       ? [{ name: 'id', in: 'path', required: true, schema: { type: 'string' } }]
       : []),
     ...Object.entries(properties).map(([name, schema]) => ({
-      ...{ name, in: 'query', required: required.includes(name), schema },
+      name,
+      in: 'query',
+      required: required.includes(name),
+      schema,
     })),
     ...(id === 'createRun'
       ? [{ name: 'Idempotency-Key', in: 'header', schema: { type: 'string', maxLength: 255 } }]
@@ -71,7 +72,9 @@ function describe({ id, summary, role, path, query, body, status, answer }: Oper
   ];
   const problem = { $ref: '#/components/schemas/Problem' };
   return {
-    ...{ operationId: id, summary, description: `For keys that are at least \`${role}\`.` },
+    operationId: id,
+    summary,
+    description: `For keys that are at least \`${role}\`.`,
     ...(parameters.length > 0 ? { parameters } : {}),
     ...(body ? { requestBody: { required: true, content: json(body) } } : {}),
     responses: {

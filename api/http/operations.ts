@@ -56,7 +56,9 @@ const CreateRun = Type.Object(
     ),
     skill: Type.Optional(
       Type.String({
-        ...{ minLength: 1, maxLength: 200, examples: ['hello'] },
+        minLength: 1,
+        maxLength: 200,
+        examples: ['hello'],
         description: '`name` or `name@range`.',
       }),
     ),
@@ -125,7 +127,9 @@ const Search = Type.Object(
 const text = Type.String();
 const SkillSchema = Type.Object(
   {
-    ...{ name: Type.String(), version: Type.String(), description: Type.String() },
+    name: Type.String(),
+    version: Type.String(),
+    description: Type.String(),
     signer: Type.Union([Type.String(), Type.Null()], { description: 'Whom the operator trusts.' }),
     capabilities: Type.Array(Type.String(), { description: 'What it asks for.' }),
     asks: Type.Unknown({ description: 'The same with its terms, as `grants` of a plan say them.' }),
@@ -164,7 +168,9 @@ function refuseSkills(
 
 /** How a run stands until an order has reached it. */
 const BEFORE: Readonly<Record<string, readonly string[]>> = {
-  ...{ resume: ['paused'], retry: ['failed'], pause: ['running', 'waiting'] },
+  resume: ['paused'],
+  retry: ['failed'],
+  pause: ['running', 'waiting'],
 };
 
 /** As it stands once it has heard of an order, or soon. */
@@ -185,8 +191,14 @@ const steering = <B extends TSchema>(
   orderOf: (body: Static<B>) => object = () => ({}),
 ): Operation =>
   operation(`${wish}Run`, {
-    ...{ method: 'POST', path: `/v1/runs/{id}/${wish}`, summary, role: 'runner', status: 200 },
-    ...{ body, answer: RunSchema, mostBytes: SIGNAL_BYTES },
+    method: 'POST',
+    path: `/v1/runs/{id}/${wish}`,
+    summary,
+    role: 'runner',
+    status: 200,
+    body,
+    answer: RunSchema,
+    mostBytes: SIGNAL_BYTES,
     does: async (asked) => {
       const { caller, node, name } = asked;
       const found = await ownRun(asked, name);
@@ -211,9 +223,15 @@ const nothing = Type.Object({}, closed);
 
 export const OPERATIONS: readonly Operation[] = [
   operation('createRun', {
-    ...{ method: 'POST', path: '/v1/runs', role: 'runner', status: 201 },
+    method: 'POST',
+    path: '/v1/runs',
+    role: 'runner',
+    status: 201,
     summary: 'Begins a run of a plan or of one skill.',
-    ...{ query: Wait, body: CreateRun, answer: RunSchema, mostBytes: INPUT_BYTES },
+    query: Wait,
+    body: CreateRun,
+    answer: RunSchema,
+    mostBytes: INPUT_BYTES,
     does: async (asked) => {
       const permitted = await asked.permit();
       const begun = permitted.ok ? await beginRun(asked) : permitted;
@@ -221,11 +239,17 @@ export const OPERATIONS: readonly Operation[] = [
     },
   }),
   operation('forecastPlan', {
-    ...{ method: 'POST', path: '/v1/plans/forecast', role: 'reader', status: 200 },
+    method: 'POST',
+    path: '/v1/plans/forecast',
+    role: 'reader',
+    status: 200,
     summary:
       'Says what a plan would do, take and cost, who would say no, and nothing of it is done.',
-    ...{ body: PlanTextSchema, answer: ForecastSchema, mostBytes: SIGNAL_BYTES },
-    ...{ isQuestion: true, isCostly: true },
+    body: PlanTextSchema,
+    answer: ForecastSchema,
+    mostBytes: SIGNAL_BYTES,
+    isQuestion: true,
+    isCostly: true,
     does: async (asked) => {
       const { text: written, input } = asked.body;
       const plan = readPlan(written);
@@ -239,7 +263,11 @@ export const OPERATIONS: readonly Operation[] = [
     },
   }),
   operation('listRuns', {
-    ...{ method: 'GET', path: '/v1/runs', role: 'reader', status: 200, query: Search },
+    method: 'GET',
+    path: '/v1/runs',
+    role: 'reader',
+    status: 200,
+    query: Search,
     summary: 'Lists runs, the newest first.',
     answer: Type.Object(
       {
@@ -260,7 +288,11 @@ export const OPERATIONS: readonly Operation[] = [
       const justAfterMs = atMs * (1 + Number.EPSILON);
       const until = cursor === undefined ? {} : { untilMs: justAfterMs };
       const query = {
-        ...{ kind: 'runs', ...filter, ...until, tenant, limit: limit + sameMoment + 1 },
+        kind: 'runs',
+        ...filter,
+        ...until,
+        tenant,
+        limit: limit + sameMoment + 1,
         ...(withoutExperiments ? { withoutExperiments: true } : {}),
       };
       const found = await node.post<readonly RunSummary[]>('/v1/queries', query);
@@ -274,7 +306,11 @@ export const OPERATIONS: readonly Operation[] = [
     },
   }),
   operation('getRun', {
-    ...{ method: 'GET', path: '/v1/runs/{id}', role: 'reader', status: 200, answer: RunSchema },
+    method: 'GET',
+    path: '/v1/runs/{id}',
+    role: 'reader',
+    status: 200,
+    answer: RunSchema,
     query: Wait,
     summary:
       'Shows one run, by its ID or its correlation ID; its output, too, once it has succeeded.',
@@ -287,7 +323,11 @@ export const OPERATIONS: readonly Operation[] = [
     },
   }),
   operation('followRun', {
-    ...{ method: 'GET', path: '/v1/runs/{id}/events', role: 'reader', status: 200, answer: null },
+    method: 'GET',
+    path: '/v1/runs/{id}/events',
+    role: 'reader',
+    status: 200,
+    answer: null,
     summary: 'Streams what has happened in a run, and what comes, until it is over.',
     does: async (asked) => {
       const found = await ownRun(asked, asked.name);
@@ -297,9 +337,14 @@ export const OPERATIONS: readonly Operation[] = [
     },
   }),
   operation('forkRun', {
-    ...{ method: 'POST', path: '/v1/runs/{id}/fork', role: 'runner', status: 201 },
+    method: 'POST',
+    path: '/v1/runs/{id}/fork',
+    role: 'runner',
+    status: 201,
     summary: 'Begins a new run that takes over what one that is over did before a step.',
-    ...{ body: Fork, answer: RunSchema, mostBytes: INPUT_BYTES },
+    body: Fork,
+    answer: RunSchema,
+    mostBytes: INPUT_BYTES,
     does: async (asked) => {
       const { caller, node, name, body, quotas } = asked;
       const found = await ownRun(asked, name);
@@ -331,13 +376,19 @@ export const OPERATIONS: readonly Operation[] = [
   ...NODES,
   ...EXPERIMENTS,
   operation('getCaller', {
-    ...{ method: 'GET', path: '/v1/caller', role: 'reader', status: 200 },
+    method: 'GET',
+    path: '/v1/caller',
+    role: 'reader',
+    status: 200,
     summary: 'Says whose key it is that asks, and what it may.',
     answer: Type.Object({ name: text, tenant: text, role: text }, closed),
     does: async ({ caller: { name, tenant, role } }) => success({ name, tenant, role }),
   }),
   operation('listSkills', {
-    ...{ method: 'GET', path: '/v1/skills', role: 'reader', status: 200 },
+    method: 'GET',
+    path: '/v1/skills',
+    role: 'reader',
+    status: 200,
     summary: 'Lists the skills that runs can name.',
     answer: Type.Object({ skills: Type.Array(SkillSchema) }, closed),
     does: async (asked) => {
@@ -352,24 +403,37 @@ export const OPERATIONS: readonly Operation[] = [
       };
       const skills = found.value.map(({ name, version, description, ...of }) => ({
         signer: signerOf(name, version),
-        ...{ name, version, description, input: of.input, output: of.output ?? true },
+        name,
+        version,
+        description,
+        input: of.input,
+        output: of.output ?? true,
         capabilities: Object.keys(of.capabilities ?? {}),
         asks: of.capabilities ?? {},
         messages: Object.entries(of.actor?.messages ?? {}).map(([type, message]) => ({
-          ...{ type, description: message.description ?? '', input: message.input },
+          type,
+          description: message.description ?? '',
+          input: message.input,
         })),
       }));
       return success({ skills });
     },
   }),
   operation('listModels', {
-    ...{ method: 'GET', path: '/v1/models', role: 'reader', status: 200 },
+    method: 'GET',
+    path: '/v1/models',
+    role: 'reader',
+    status: 200,
     summary: 'Lists the language models of the node, as OpenAI has it, with their prices.',
     answer: Type.Object({ object: Type.Literal('list'), data: Type.Array(ModelSchema) }, closed),
     does: listModels,
   }),
   operation('getModel', {
-    ...{ method: 'GET', path: '/v1/models/{id}', role: 'reader', status: 200, answer: ModelSchema },
+    method: 'GET',
+    path: '/v1/models/{id}',
+    role: 'reader',
+    status: 200,
+    answer: ModelSchema,
     summary: 'Shows one language model.',
     does: async (asked) => {
       const all = await listModels(asked);
@@ -381,15 +445,25 @@ export const OPERATIONS: readonly Operation[] = [
     },
   }),
   operation('completeChat', {
-    ...{ method: 'POST', path: '/v1/chat/completions', role: 'runner', status: 200 },
+    method: 'POST',
+    path: '/v1/chat/completions',
+    role: 'runner',
+    status: 200,
     summary: 'Asks a language model, as OpenAI has it.',
-    ...{ body: ChatSchema, answer: CompletionSchema, mostBytes: INPUT_BYTES },
+    body: ChatSchema,
+    answer: CompletionSchema,
+    mostBytes: INPUT_BYTES,
     does: completeChat,
   }),
   operation('embedTexts', {
-    ...{ method: 'POST', path: '/v1/embeddings', role: 'runner', status: 200 },
+    method: 'POST',
+    path: '/v1/embeddings',
+    role: 'runner',
+    status: 200,
     summary: 'Gives vectors of texts by a model, as OpenAI has it.',
-    ...{ body: EmbedSchema, answer: VectorsSchema, mostBytes: INPUT_BYTES },
+    body: EmbedSchema,
+    answer: VectorsSchema,
+    mostBytes: INPUT_BYTES,
     does: embedTexts,
   }),
 ];

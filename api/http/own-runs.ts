@@ -153,12 +153,10 @@ const begin = (
     const begun = Promise.withResolvers<RunId>();
     const enough = new AbortController();
     const run = {
-      ...{
-        ...wish,
-        profile,
-        tenant: caller.tenant,
-        labels: { ...body.labels, ...labels, [KEY_LABEL]: caller.id },
-      },
+      ...wish,
+      profile,
+      tenant: caller.tenant,
+      labels: { ...body.labels, ...labels, [KEY_LABEL]: caller.id },
       ...(origin ? { origin } : {}),
       ...(body.input === undefined ? {} : { input: body.input as Json }),
     };

@@ -15,16 +15,21 @@ interface Offer {
 /** It has nothing that is empty, which readers would take out before they check the signature: a JWS (RFC 7515) over its canonical JSON. */
 export function cardOf({ name, key }: Federation, { url, version, skills }: Offer) {
   const offered = [...Map.groupBy(skills, (skill) => skill.name)].map(([id, all]) => ({
-    ...{ id, name: id, description: all.at(-1)?.description || id },
+    id,
+    name: id,
+    description: all.at(-1)?.description || id,
     tags: all.map((skill) => skill.version),
   }));
   const card = {
-    ...{ name, version, description: 'A cluster of Skein. It runs these skills for its peers.' },
+    name,
+    version,
+    description: 'A cluster of Skein. It runs these skills for its peers.',
     supportedInterfaces: [
       { url, protocolBinding: 'https://skein.dev/peer/v1', protocolVersion: '1.0' },
     ],
     capabilities: { streaming: false },
-    ...{ defaultInputModes: ['application/json'], defaultOutputModes: ['application/json'] },
+    defaultInputModes: ['application/json'],
+    defaultOutputModes: ['application/json'],
     ...(offered.length > 0 ? { skills: offered } : {}),
   };
   const encoded = (value: unknown) => Buffer.from(canonicalJson(value)).toString('base64url');

@@ -135,7 +135,9 @@ async function begin(visit: Visit, task: string, work: Forward['work'] & { budge
   const isTaken = same.ok && same.value.run.tenant !== caller.tenant;
   const labels = { [PLAN_LABEL]: hashOf(work.plan), [INPUT_LABEL]: hashOf(work.input) };
   return beginRun({
-    ...{ ...visit, query: {}, idempotencyKey: keyOf(visit, task) },
+    ...visit,
+    query: {},
+    idempotencyKey: keyOf(visit, task),
     body: { plan: read.value, input: work.input as Json, labels },
     origin: { via, ...(isTaken ? {} : { correlationId, spanId }) },
   });
@@ -170,7 +172,9 @@ async function hear(visit: Visit, report: RunReport, { task, after, holdMs }: Fo
   const wakeAtMs = last?.type === 'run.parked' ? last.wakeAtMs : null;
   const rests = isAll && (last?.type === 'run.parked' || last?.type === 'run.paused');
   return success({
-    ...{ run, events, count: all.length },
+    run,
+    events,
+    count: all.length,
     ...(rests ? { restsMs: wakeAtMs && Math.max(0, wakeAtMs - clock.wallMs()) } : {}),
     ...(over && isAll ? { outcome: outcomeOf(over, { visit, report, task, all }) } : {}),
   });
@@ -198,8 +202,10 @@ function outcomeOf(
   const used = (name: keyof Usage): number =>
     Math.max(0, (outcome.usage[name] ?? 0) - (before?.outcome.usage[name] ?? 0));
   const usage = {
-    ...{ cpuMs: used('cpuMs'), egressBytes: used('egressBytes') },
-    ...{ tokens: used('tokens'), cost: used('cost') },
+    cpuMs: used('cpuMs'),
+    egressBytes: used('egressBytes'),
+    tokens: used('tokens'),
+    cost: used('cost'),
   };
   if (!outcome.ok) {
     const { code } = outcome.error;

@@ -14,10 +14,13 @@ const LINES_MAX = 500;
 
 const LineSchema = Type.Object(
   {
-    ...{ at: Type.String({ format: 'date-time' }), skill: text, message: text },
+    at: Type.String({ format: 'date-time' }),
+    skill: text,
+    message: text,
     step: Type.Union([text, Type.Null()]),
     level: Type.Unsafe<LogLine['level']>({
-      ...{ type: 'string', enum: ['debug', 'info', 'warn', 'error'] },
+      type: 'string',
+      enum: ['debug', 'info', 'warn', 'error'],
     }),
     fields: Type.Unknown({ description: 'What was said with it; null: nothing.' }),
   },
@@ -40,7 +43,11 @@ const ReceiptSchema = Type.Object(
 export const RUN_DETAILS: readonly Operation[] = [
   TRACE,
   operation('listCalls', {
-    ...{ method: 'GET', path: '/v1/runs/{id}/calls', role: 'reader', status: 200, isCostly: true },
+    method: 'GET',
+    path: '/v1/runs/{id}/calls',
+    role: 'reader',
+    status: 200,
+    isCostly: true,
     summary: 'Shows what the calls of a run were given and gave, and what they did outside.',
     query: Type.Object({ step: Type.Optional(Type.String({ maxLength: 200 })) }, closed),
     answer: Type.Object({ calls: Type.Array(CallSchema) }, closed),
@@ -60,7 +67,11 @@ export const RUN_DETAILS: readonly Operation[] = [
     },
   }),
   operation('listLogs', {
-    ...{ method: 'GET', path: '/v1/runs/{id}/logs', role: 'reader', status: 200, isCostly: true },
+    method: 'GET',
+    path: '/v1/runs/{id}/logs',
+    role: 'reader',
+    status: 200,
+    isCostly: true,
     summary: 'Lists what the skills of a run have logged, the newest 500 lines, oldest first.',
     answer: Type.Object({ lines: Type.Array(LineSchema) }, closed),
     does: async (asked) => {
@@ -68,7 +79,10 @@ export const RUN_DETAILS: readonly Operation[] = [
       if (!found.ok) return found;
       const { correlationId, startedAtMs, tenant } = found.value.run;
       const lines = await asked.node.post<readonly LogLine[]>('/v1/queries', {
-        ...{ kind: 'logs', of: [correlationId], sinceMs: startedAtMs, limit: LINES_MAX },
+        kind: 'logs',
+        of: [correlationId],
+        sinceMs: startedAtMs,
+        limit: LINES_MAX,
       });
       if (!lines.ok) return lines;
       return success({
@@ -82,13 +96,11 @@ export const RUN_DETAILS: readonly Operation[] = [
     },
   }),
   operation('getReceipt', {
-    ...{
-      method: 'GET',
-      path: '/v1/runs/{id}/receipt',
-      role: 'reader',
-      status: 200,
-      isCostly: true,
-    },
+    method: 'GET',
+    path: '/v1/runs/{id}/receipt',
+    role: 'reader',
+    status: 200,
+    isCostly: true,
     summary:
       'Gives what a run did, once it is over, in hashes, signed by its node: `skein verify` checks it.',
     query: Type.Object({ step: Type.Optional(Type.String({ maxLength: 200 })) }, closed),
@@ -101,7 +113,11 @@ export const RUN_DETAILS: readonly Operation[] = [
     },
   }),
   operation('getPlan', {
-    ...{ method: 'GET', path: '/v1/runs/{id}/plan', role: 'reader', status: 200, isCostly: true },
+    method: 'GET',
+    path: '/v1/runs/{id}/plan',
+    role: 'reader',
+    status: 200,
+    isCostly: true,
     summary: 'Shows the plan that a run follows; it can be run so.',
     answer: Type.Object({ plan: Type.Unknown() }, closed),
     does: async (asked) => {

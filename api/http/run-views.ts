@@ -47,7 +47,10 @@ const summary = {
 export const RunSummarySchema = object(summary);
 
 const UsageSchema = object({
-  ...{ cpuMs: Type.Number(), egressBytes: count, tokens: count, attempts: count },
+  cpuMs: Type.Number(),
+  egressBytes: count,
+  tokens: count,
+  attempts: count,
   cost: Type.Number({ description: 'Of language models, in the currency of their prices.' }),
 });
 
@@ -56,7 +59,12 @@ export const RunSchema = object({
   labels: Type.Record(text, text),
   steps: Type.Array(
     object({
-      ...{ step: text, skill: text, state: text, calls: count, done: count, attempts: count },
+      step: text,
+      skill: text,
+      state: text,
+      calls: count,
+      done: count,
+      attempts: count,
       needs: Type.Array(text, { description: 'Steps that it waits for.' }),
       elapsedMs: orNull(Type.Number()),
     }),
@@ -96,15 +104,22 @@ const ownLabels = (labels: Iterable<readonly [string, string]>) =>
   Object.fromEntries([...labels].filter(([name]) => !name.startsWith('skein/')));
 
 export const summaryOf = (run: RunSummary): RunSummaryView => ({
-  ...{ id: run.runId, plan: run.plan, state: run.state, code: run.code },
+  id: run.runId,
+  plan: run.plan,
+  state: run.state,
+  code: run.code,
   correlationId: run.correlationId,
   elapsedMs: run.elapsedMs === null ? null : rounded(run.elapsedMs),
-  ...{ startedAt: at(run.startedAtMs), changedAt: at(run.changedAtMs) },
+  startedAt: at(run.startedAtMs),
+  changedAt: at(run.changedAtMs),
 });
 
 /** What one call of a step was given and gave, and what it asked of the world. */
 export const CallSchema = object({
-  ...{ step: text, call: count, attempt: count, startedAt: time },
+  step: text,
+  call: count,
+  attempt: count,
+  startedAt: time,
   skill: Type.Optional(Type.String({ description: 'Left out where nobody was called.' })),
   input: Type.Unknown({ description: 'Null where the record has it no more.' }),
   output: Type.Optional(Type.Unknown()),
@@ -119,7 +134,10 @@ export const callOf = (
   skill?: string,
 ): CallView => ({
   ...(skill === undefined ? {} : { skill }),
-  ...{ step: of.step, call: of.call, attempt: of.attempt, startedAt: at(of.startWallMs) },
+  step: of.step,
+  call: of.call,
+  attempt: of.attempt,
+  startedAt: at(of.startWallMs),
   input: input.ok ? input.value : null,
   ...(result.ok ? { output: result.value } : {}),
   error: result.ok ? null : { code: result.error.code, detail: detailOf(result.error) },
@@ -158,18 +176,21 @@ export function viewOf(report: RunReport): RunView {
     ...summaryOf(run),
     labels: ownLabels(labels),
     steps: report.steps.map(({ attempts: tries, elapsedMs, needs, ...each }) => ({
-      ...{ step: each.step, skill: each.skill, state: each.state, calls: each.calls },
-      ...{ done: each.done, attempts: tries, needs: [...needs] },
+      step: each.step,
+      skill: each.skill,
+      state: each.state,
+      calls: each.calls,
+      done: each.done,
+      attempts: tries,
+      needs: [...needs],
       elapsedMs: elapsedMs === null ? null : rounded(elapsedMs),
     })),
     waitsFor: report.waits.map(waitOf),
     used: {
-      ...{
-        cpuMs: rounded(used.cpuMs),
-        egressBytes: used.egressBytes,
-        tokens: used.tokens,
-        attempts,
-      },
+      cpuMs: rounded(used.cpuMs),
+      egressBytes: used.egressBytes,
+      tokens: used.tokens,
+      attempts,
       cost: used.cost ?? 0,
     },
     error: error === null ? null : { code, detail: detailOf({ code, message: error }) },

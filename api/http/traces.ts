@@ -20,12 +20,16 @@ const atMs = Type.Number({ description: 'After the run began.' });
 
 const SpanSchema = Type.Object(
   {
-    ...{ id: text, parentId: textOrNull, name: text },
+    id: text,
+    parentId: textOrNull,
+    name: text,
     label: Type.Union([text, Type.Null()], {
       description: 'What people call it; null: a part of the machinery.',
     }),
     place: Type.String({ description: 'The thread, and its node.', examples: ['n2/t1'] }),
-    ...{ startedAt: Type.String({ format: 'date-time' }), atMs, elapsedMs: ms },
+    startedAt: Type.String({ format: 'date-time' }),
+    atMs,
+    elapsedMs: ms,
     isOpen: Type.Boolean({ description: 'It is not over yet.' }),
     failed: Type.Boolean(),
     why: Type.Union([text, Type.Null()], { description: 'Why it failed.' }),
@@ -43,7 +47,8 @@ const StretchSchema = Type.Object(
     }),
     what: Type.String({ examples: ['waiting for a free slot, in step order'] }),
     spanId: text,
-    ...{ atMs, elapsedMs: ms },
+    atMs,
+    elapsedMs: ms,
   },
   closed,
 );
@@ -71,9 +76,14 @@ const spanOf = (span: SpanRecord, beganMs: number): SpanView => {
   const why =
     code && span.error ? detailOf({ code: code as ErrorCode, message: span.error }) : null;
   return {
-    ...{ id: span.spanId, parentId: span.parentSpanId, name: span.name },
-    ...{ label: labelOf(span) ?? null, place: span.thread, why },
-    ...{ isOpen: isOpen === true, failed: span.error !== null },
+    id: span.spanId,
+    parentId: span.parentSpanId,
+    name: span.name,
+    label: labelOf(span) ?? null,
+    place: span.thread,
+    why,
+    isOpen: isOpen === true,
+    failed: span.error !== null,
     faults: faults === undefined ? null : String(faults),
     startedAt: new Date(span.startMs).toISOString(),
     atMs: rounded(span.startMs - beganMs),
@@ -83,9 +93,13 @@ const spanOf = (span: SpanRecord, beganMs: number): SpanView => {
 
 /** Of a run of the caller. */
 export const TRACE = operation('traceRun', {
-  ...{ method: 'GET', path: '/v1/runs/{id}/trace', role: 'reader', status: 200 },
+  method: 'GET',
+  path: '/v1/runs/{id}/trace',
+  role: 'reader',
+  status: 200,
   summary: 'Shows where the time of a run went, on whichever node: spans that lie in each other.',
-  ...{ answer: TraceSchema, isCostly: true },
+  answer: TraceSchema,
+  isCostly: true,
   does: async (asked): Promise<Result<TraceView>> => {
     const found = await ownRun(asked, asked.name);
     if (!found.ok) return found;
@@ -96,8 +110,11 @@ export const TRACE = operation('traceRun', {
     const trace = {
       spans: spans.value.map((span) => spanOf(span, beganMs)),
       path: criticalPath(spans.value).map(({ kind, what, spanId, startMs, endMs }) => ({
-        ...{ kind, what, spanId },
-        ...{ atMs: rounded(startMs - beganMs), elapsedMs: rounded(endMs - startMs) },
+        kind,
+        what,
+        spanId,
+        atMs: rounded(startMs - beganMs),
+        elapsedMs: rounded(endMs - startMs),
       })),
     };
     return success(await withNodeNames(asked.node, trace));

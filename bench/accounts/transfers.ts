@@ -67,7 +67,9 @@ async function rate(open: Open, lanes: number) {
 await contest(
   import.meta.filename,
   [1, 1_000].map((lanes) => ({
-    ...{ suite: 'accounts', metric: `transfers, ${lanes} at once`, unit: 'transfers/s' },
+    suite: 'accounts',
+    metric: `transfers, ${lanes} at once`,
+    unit: 'transfers/s',
     contestants: {
       Skein: () => rate(books, lanes),
       'SQLite, a transaction each': () => rate(bare, lanes),

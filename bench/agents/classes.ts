@@ -57,7 +57,9 @@ async function take(name: string): Promise<Taken> {
   );
   const small = { url: model.url, privateAddresses: true, perMinute: 100_000 };
   const started = await startNode({
-    ...{ dataDir: 'memory', threads: 1, log: { level: 'silent', format: 'json' } },
+    dataDir: 'memory',
+    threads: 1,
+    log: { level: 'silent', format: 'json' },
     effects: { llm: { small }, notify: { team: { log: true, perMinute: 100_000 } } },
   });
   if (!started.ok) throw new Error(started.error.message);
@@ -84,7 +86,10 @@ async function take(name: string): Promise<Taken> {
 }
 
 const question = (name: string, what: string, unit: string, figure: keyof Taken): Question => ({
-  ...{ suite: 'agents', metric: `${name}, ${what}`, unit, limitMs: 120_000 },
+  suite: 'agents',
+  metric: `${name}, ${what}`,
+  unit,
+  limitMs: 120_000,
   contestants: {
     Skein: async () => ({ value: (await take(name))[figure], n: RUNS }),
     [LEAST]: async () => ({ value: (await take(LEAST))[figure], n: RUNS }),

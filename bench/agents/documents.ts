@@ -38,7 +38,8 @@ async function bySkein(name: string, data: string): Promise<Work> {
   if (!started.ok) throw new Error(started.error.message);
   const work = await workOf(async () => {
     const outcome = await started.value.execute({
-      ...{ target: { kind: 'skill', skill: 'file_parse' }, input: { name, data } },
+      target: { kind: 'skill', skill: 'file_parse' },
+      input: { name, data },
     });
     if (!outcome.ok) throw new Error(outcome.error.message);
     return outcome.usage.cpuMs;
@@ -63,10 +64,14 @@ const question = (
 ): Question => {
   const data = (FILES[name] ?? Buffer.alloc(0)).toString('base64');
   const measured = async (work: Promise<Work>): Promise<Measured> => ({
-    ...{ value: figure(await work), n: DOCUMENTS },
+    value: figure(await work),
+    n: DOCUMENTS,
   });
   return {
-    ...{ suite: 'agents', metric: `${name.slice(2)}, ${what}`, unit, limitMs: 60_000 },
+    suite: 'agents',
+    metric: `${name.slice(2)}, ${what}`,
+    unit,
+    limitMs: 60_000,
     contestants: {
       Skein: () => measured(bySkein(name, data)),
       'without a wall': () => measured(bare(name, data)),

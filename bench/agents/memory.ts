@@ -35,7 +35,10 @@ function timesOf(isByMeaning: boolean): readonly number[] {
 }
 
 const question = (what: string, share: number): Question => ({
-  ...{ suite: 'agents', metric: `20,000 facts searched, ${what}`, unit: 'ms', limitMs: 60_000 },
+  suite: 'agents',
+  metric: `20,000 facts searched, ${what}`,
+  unit: 'ms',
+  limitMs: 60_000,
   contestants: {
     Skein: async () => percentile(timesOf(true), share),
     'full text alone': async () => percentile(timesOf(false), share),

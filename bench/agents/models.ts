@@ -72,7 +72,10 @@ await contest(
   import.meta.filename,
   ADAPTERS.map(
     (adapter): Question => ({
-      ...{ suite: 'agents', metric: `${adapter.name}, p50`, unit: 'ms', limitMs: 60_000 },
+      suite: 'agents',
+      metric: `${adapter.name}, p50`,
+      unit: 'ms',
+      limitMs: 60_000,
       contestants: {
         Skein: async () => percentile(await bySkein(adapter), 0.5),
         'a bare request': async () => percentile(await bare(adapter), 0.5),

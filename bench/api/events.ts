@@ -37,7 +37,9 @@ const bare = async (): Promise<Measured> =>
 
 await contest(import.meta.filename, [
   {
-    ...{ suite: 'api', metric: `events to ${READERS} readers`, unit: 'events/s' },
+    suite: 'api',
+    metric: `events to ${READERS} readers`,
+    unit: 'events/s',
     limitMs: 120_000,
     contestants: {
       Skein: () => withRun(steps, (place) => perSecond(eventsOf(place))),

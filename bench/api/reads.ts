@@ -38,12 +38,10 @@ const bare = async (): Promise<Measured> => withBare(await withRun(steps, read),
 
 await contest(import.meta.filename, [
   {
-    ...{
-      suite: 'api',
-      metric: `reading a run, ${AT_ONCE} in flight`,
-      unit: 'requests/s',
-      limitMs: 120_000,
-    },
+    suite: 'api',
+    metric: `reading a run, ${AT_ONCE} in flight`,
+    unit: 'requests/s',
+    limitMs: 120_000,
     contestants: {
       Skein: () => withRun(steps, perSecond),
       'node:http': bare,

@@ -52,7 +52,9 @@ const sessions = new PeerSessions({
   epoch: 1,
   cluster: 'bench',
   bus: bus.value,
-  ...{ clock, timers, random },
+  clock,
+  timers,
+  random,
   onPeer: () => undefined,
   refused: new RefusedPackets({ timers, log }),
 });

@@ -31,7 +31,10 @@ const request = (at: number): PolicyRequest => ({
   // Every fourth is denied.
   resource: { type: 'Host', id: hostOf(at % 4 === 3 ? at + 1 : at) },
   attributes: {
-    ...{ scheme: 'https', port: 443, method: 'GET', path: `/v1/items/${at}` },
+    scheme: 'https',
+    port: 443,
+    method: 'GET',
+    path: `/v1/items/${at}`,
     secrets: [],
   },
 });

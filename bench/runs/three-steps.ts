@@ -16,7 +16,10 @@ const question = (
   measure: (runner: Runner) => Promise<Measured>,
   isTrusted = false,
 ): Question => ({
-  ...{ suite: 'runs', metric, unit, limitMs: 180_000 },
+  suite: 'runs',
+  metric,
+  unit,
+  limitMs: 180_000,
   contestants: {
     Skein: async () => measure(await startSkein({ isTrusted })),
     Restate: async () => measure(await startRestate()),

@@ -33,13 +33,11 @@ async function starts(one: () => Promise<() => unknown>): Promise<Measured> {
 
 await contest(import.meta.filename, [
   {
-    ...{
-      suite: 'sandbox',
-      metric: 'cold start',
-      unit: 'ms',
-      flags: ISOLATED_VM_FLAGS,
-      limitMs: LIMIT_MS,
-    },
+    suite: 'sandbox',
+    metric: 'cold start',
+    unit: 'ms',
+    flags: ISOLATED_VM_FLAGS,
+    limitMs: LIMIT_MS,
     contestants: {
       Skein: async () => {
         const { sandbox, lease } = await sandboxOf(0);

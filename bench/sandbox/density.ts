@@ -53,8 +53,11 @@ async function inAGiB(count: number, fill: () => Promise<() => Promise<void>>): 
 
 await contest(import.meta.filename, [
   {
-    ...{ suite: 'sandbox', metric: 'skills at rest', unit: 'isolates/GiB' },
-    ...{ flags: ISOLATED_VM_FLAGS, limitMs: LIMIT_MS },
+    suite: 'sandbox',
+    metric: 'skills at rest',
+    unit: 'isolates/GiB',
+    flags: ISOLATED_VM_FLAGS,
+    limitMs: LIMIT_MS,
     contestants: {
       Skein: async () => {
         const { sandbox, lease } = await sandboxOf(0, HOSTS + 2);

@@ -75,7 +75,10 @@ const CONTESTANTS: Readonly<Record<string, () => Promise<number[]>>> = {
 };
 
 const question = (metric: string, share: number): Question => ({
-  ...{ suite: 'sandbox', metric, unit: 'ms', limitMs: LIMIT_MS },
+  suite: 'sandbox',
+  metric,
+  unit: 'ms',
+  limitMs: LIMIT_MS,
   contestants: Object.fromEntries(
     Object.entries(CONTESTANTS).map(([name, times]) => [
       name,

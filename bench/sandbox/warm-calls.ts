@@ -58,7 +58,11 @@ const question = (
   unit: string,
   figure: (times: readonly number[]) => Measured,
 ): Question => ({
-  ...{ suite: 'sandbox', metric, unit, flags: ISOLATED_VM_FLAGS, limitMs: LIMIT_MS },
+  suite: 'sandbox',
+  metric,
+  unit,
+  flags: ISOLATED_VM_FLAGS,
+  limitMs: LIMIT_MS,
   contestants: Object.fromEntries(
     Object.entries(CONTESTANTS).map(([name, times]) => [name, async () => figure(await times())]),
   ),

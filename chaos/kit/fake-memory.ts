@@ -10,7 +10,8 @@ export async function fakeMemory(
   { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
 ): Promise<Memories> {
   const memories = new AgentMemories({
-    ...{ clock, log: { debug: quiet, info: quiet, warn: quiet, error: quiet } },
+    clock,
+    log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
     // It answers at once; virtual time would not wait for it.
     timers: { ...timers, after: () => ({ cancel: quiet }) },
     openState: async () => success(memoryState()),

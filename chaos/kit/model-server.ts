@@ -69,7 +69,9 @@ export async function startModelServer(
   await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;
   return {
-    ...{ url: `${origin}/chat/completions`, messagesUrl: `${origin}/messages`, asked },
+    url: `${origin}/chat/completions`,
+    messagesUrl: `${origin}/messages`,
+    asked,
     generateUrl: `${origin.replace(/v1$/, 'v2')}/models/small/generate`,
     close: () =>
       new Promise((resolve) => {
@@ -157,9 +159,12 @@ function answer(
     finishReason,
   } = 'fault' in said ? ({ text: 'I would' } as Said) : said;
   const made = {
-    ...{ text, model, isCut: finishReason === 'length' },
+    text,
+    model,
+    isCut: finishReason === 'length',
     calls: calls.map(({ tool: name, input }, at) => ({
-      ...{ id: `call_${at}`, name },
+      id: `call_${at}`,
+      name,
       json: typeof input === 'string' ? input : JSON.stringify(input),
     })),
   };
@@ -192,12 +197,16 @@ const generated: Wire = {
 /** https://platform.openai.com/docs/api-reference/chat */
 const completions: Wire = {
   whole: (said) => ({
-    ...{ id: 'chatcmpl-1', object: 'chat.completion', model: said.model },
+    id: 'chatcmpl-1',
+    object: 'chat.completion',
+    model: said.model,
     choices: [
       {
-        ...{ index: 0, finish_reason: finishOf(said) },
+        index: 0,
+        finish_reason: finishOf(said),
         message: {
-          ...{ role: 'assistant', content: said.text || null },
+          role: 'assistant',
+          content: said.text || null,
           ...(said.calls.length > 0 ? { tool_calls: said.calls.map(toolCall) } : {}),
         },
       },
@@ -207,7 +216,9 @@ const completions: Wire = {
   events: (said) => {
     const { model, text, calls } = said;
     const piece = (delta: object, finish_reason: string | null = null): object => ({
-      ...{ object: 'chat.completion.chunk', model, choices: [{ index: 0, delta, finish_reason }] },
+      object: 'chat.completion.chunk',
+      model,
+      choices: [{ index: 0, delta, finish_reason }],
     });
     return [
       piece({ role: 'assistant', content: '' }),
@@ -226,13 +237,18 @@ const completions: Wire = {
 const finishOf = ({ calls, isCut }: Answer): string =>
   isCut ? 'length' : calls.length > 0 ? 'tool_calls' : 'stop';
 const toolCall = ({ id, name, json }: Answer['calls'][number]): object => ({
-  ...{ id, type: 'function', function: { name, arguments: json } },
+  id,
+  type: 'function',
+  function: { name, arguments: json },
 });
 
 /** https://docs.anthropic.com/en/api/messages */
 const messages: Wire = {
   whole: (said) => ({
-    ...{ id: 'msg_1', type: 'message', role: 'assistant', model: said.model },
+    id: 'msg_1',
+    type: 'message',
+    role: 'assistant',
+    model: said.model,
     content: [
       ...(said.text ? [{ type: 'text', text: said.text }] : []),
       ...said.calls.map(({ id, name, json }) => ({
@@ -264,7 +280,8 @@ const messages: Wire = {
         ),
       ),
       {
-        ...{ type: 'message_delta', delta: { stop_reason: stopOf(said) } },
+        type: 'message_delta',
+        delta: { stop_reason: stopOf(said) },
         usage: { output_tokens: tokensOf(said) },
       },
       { type: 'message_stop' },

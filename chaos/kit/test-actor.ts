@@ -169,8 +169,11 @@ export class ActorTest {
     const { grants, fakes = {}, seed = 'skein' } = this.#options;
     const manifest = this.#manifest;
     const input: TurnInput = {
-      ...{ key: this.#key, cause, version: manifest.version },
-      ...{ state: this.state, stateVersion: this.#version },
+      key: this.#key,
+      cause,
+      version: manifest.version,
+      state: this.state,
+      stateVersion: this.#version,
     };
     const { result, calls, lines, thrown, kv } = await runSkill({
       skill: (given, ctx) => this.#handle(given, ctx),

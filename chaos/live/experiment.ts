@@ -222,8 +222,10 @@ export class Experiment {
       this.#report({ verdict: 'not started', reasons: [reason] });
     if (ill !== undefined) return notStarted(ill);
     const world = new LiveWorld({
-      ...{ ...this.#parts, random: seededRandom(this.#wish.seed).fork('faults') },
-      ...{ experiment: newRunId(random), intent: this.#intent() },
+      ...this.#parts,
+      random: seededRandom(this.#wish.seed).fork('faults'),
+      experiment: newRunId(random),
+      intent: this.#intent(),
       onRefused: (why) => {
         this.#refusal = why;
         if (this.#isTaken) this.#stop(why.message);
@@ -250,8 +252,13 @@ export class Experiment {
     const hits = Object.fromEntries([...world.hits()].map(([id, of]) => [this.#nameOf(id), of]));
     const lost = await this.#lost();
     const report = this.#report({
-      ...{ ...broken, recoveredAfterMs, confirmed, hits, lost },
-      ...{ verdict: 'passed', reasons: [] },
+      ...broken,
+      recoveredAfterMs,
+      confirmed,
+      hits,
+      lost,
+      verdict: 'passed',
+      reasons: [],
     });
     const { verdict, reasons } = this.#judge(report);
     const lapsed = Math.round(world.lapsedMs() / 1_000);
@@ -280,7 +287,8 @@ export class Experiment {
     const isAll = schedule.some(({ target }) => target === 'cluster');
     return {
       faults: [...new Set(schedule.map(({ fault }) => fault))],
-      ...{ nodes: isAll ? nodes.length : touched.size, forMs: Math.round(this.#wish.forMs) },
+      nodes: isAll ? nodes.length : touched.size,
+      forMs: Math.round(this.#wish.forMs),
     };
   }
 
@@ -386,11 +394,21 @@ export class Experiment {
   ): ExperimentReport {
     const { plan, seed, forMs } = this.#wish;
     return {
-      ...{ title: plan.title, seed, forMs, nodes: this.#names(), faults: [] },
+      title: plan.title,
+      seed,
+      forMs,
+      nodes: this.#names(),
+      faults: [],
       startedAtMs: this.#startedAtMs,
-      ...{ begunMs: 0, healedMs: 0, recoveredAfterMs: null, hits: {}, confirmed: [], lost: [] },
+      begunMs: 0,
+      healedMs: 0,
+      recoveredAfterMs: null,
+      hits: {},
+      confirmed: [],
+      lost: [],
       alerts: [...this.#alerts].map(([what, atMs]) => ({ what, atMs })),
-      ...{ by: this.#parts.by, said: [...this.#said] },
+      by: this.#parts.by,
+      said: [...this.#said],
       samples: this.#samples,
       ...found,
     };

@@ -31,9 +31,12 @@ export function figuresOf(
   const at = (share: number): number | null =>
     times[Math.min(times.length - 1, Math.floor(share * times.length))] ?? null;
   return {
-    ...{ count: own.length, answered: count('answered') },
-    ...{ failed: count('failed'), unknown: count('unknown') },
-    ...{ p50Ms: at(0.5), p99Ms: at(0.99) },
+    count: own.length,
+    answered: count('answered'),
+    failed: count('failed'),
+    unknown: count('unknown'),
+    p50Ms: at(0.5),
+    p99Ms: at(0.99),
   };
 }
 

@@ -117,15 +117,14 @@ export class LiveWorld implements FaultWorld {
       this.nodeIds.map((id) => [
         id,
         {
-          ...{
-            services: new Set(),
-            hung: new Map(),
-            cuts: new Set(),
-            filled: new Set(),
-            blows: [],
-            isDeaf: false,
-          },
-          ...{ clock: { ...NO_FAULTS.clock }, disk: { ...NO_FAULTS.disk } },
+          services: new Set(),
+          hung: new Map(),
+          cuts: new Set(),
+          filled: new Set(),
+          blows: [],
+          isDeaf: false,
+          clock: { ...NO_FAULTS.clock },
+          disk: { ...NO_FAULTS.disk },
         },
       ]),
     );
@@ -297,15 +296,16 @@ export class LiveWorld implements FaultWorld {
         ...(to === undefined ? {} : { to: real(to) }),
       })) as Toxic[];
     return {
-      ...{ links, services: [...services], clock: { ...clock }, disk: { ...disk } },
-      ...{
-        isStateCut: cuts.size > 0,
-        filledMiB: Math.max(0, ...filled),
-        hung: [...hung].map(([thread, untilMs]) => ({
-          thread,
-          forMs: Math.max(0, untilMs - this.#nowMs()),
-        })),
-      },
+      links,
+      services: [...services],
+      clock: { ...clock },
+      disk: { ...disk },
+      isStateCut: cuts.size > 0,
+      filledMiB: Math.max(0, ...filled),
+      hung: [...hung].map(([thread, untilMs]) => ({
+        thread,
+        forMs: Math.max(0, untilMs - this.#nowMs()),
+      })),
     };
   }
 

@@ -23,7 +23,8 @@ export const accountsCommand = (account: string | undefined, options: EachNodeOp
     const all = Map.groupBy((await Promise.all(asked)).flat(), (row) => row.account);
     if (account === undefined) {
       const rows = [...all].map(([name, parts]) => ({
-        ...{ account: name, operator: parts[0]?.operator },
+        account: name,
+        operator: parts[0]?.operator,
         balance: `${sum(parts.map(({ balance }) => balance))}`,
       }));
       rows.sort((a, b) => (a.account < b.account ? -1 : 1));

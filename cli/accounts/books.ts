@@ -70,7 +70,9 @@ async function exportBooks({ ask }: AskedNode, folder: string) {
   write('journal', [
     `${dayOf(lastMs)} settlement ${root}`,
     ...accounts.map(({ account, balance }) => `    ${account}  0 units = ${balance} units`),
-    ...['', 'commodity 1. units', ...accounts.map(({ account }) => `account ${account}`)],
+    '',
+    'commodity 1. units',
+    ...accounts.map(({ account }) => `account ${account}`),
   ]);
   return { file: fileOf('books'), entries, root };
 }
@@ -178,7 +180,9 @@ const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
         [daysAgo, after] = page.length > 0 ? [daysAgo, after + page.length] : [daysAgo - 1, 0];
       }
     const rows = [...Map.groupBy(bills, (bill) => fates.of(bill))].map(([fate, all]) => ({
-      ...{ fate, bills: all.length, jobs: all.map(({ job }) => job) },
+      fate,
+      bills: all.length,
+      jobs: all.map(({ job }) => job),
       units: `${all.reduce((sum, { cost }) => sum + BigInt(cost), 0n)}`,
     }));
     const isGood = ({ fate }: (typeof rows)[number]) => fate.startsWith(PAID) || fate === LATER;

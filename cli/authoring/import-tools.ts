@@ -52,7 +52,8 @@ const PageSchema = Type.Object({
     Type.Object({
       name: Type.String({ minLength: 1, maxLength: 200 }),
       description: Type.Optional(Type.String()),
-      ...{ inputSchema: object, outputSchema: object },
+      inputSchema: object,
+      outputSchema: object,
       execution: Type.Optional(Type.Object({ taskSupport: Type.Optional(Type.String()) })),
       annotations: Type.Optional(Type.Object({ readOnlyHint: flag, idempotentHint: flag })),
     }),
@@ -118,8 +119,12 @@ async function toolsOf(
   const request = async (wanted: HttpRequest): Promise<HttpResponse> => {
     const answer = await serveCall(
       {
-        ...{ name: 'http.request', args: [wanted as never], tenant: DEFAULT_TENANT },
-        ...{ skill: 'mcp_call', signal: new AbortController().signal, onEgress: () => undefined },
+        name: 'http.request',
+        args: [wanted as never],
+        tenant: DEFAULT_TENANT,
+        skill: 'mcp_call',
+        signal: new AbortController().signal,
+        onEgress: () => undefined,
       },
       grants,
       { http: realHttpClient, secret: secrets },
@@ -168,9 +173,11 @@ function manifestOf(
   const said = (description ?? '').trim() || `The tool ${tool.name} of ${host}.`;
   const repeats = annotations.idempotentHint ? 'idempotent' : 'once';
   const manifestWith = (input: object, output: object): object => ({
-    ...{ name, version: '1.0.0' },
+    name,
+    version: '1.0.0',
     description: said.length > DESCRIPTION_MAX ? `${said.slice(0, DESCRIPTION_MAX - 1)}…` : said,
-    ...{ input, output },
+    input,
+    output,
     capabilities: {
       http: { hosts: [host], methods: ['POST', 'DELETE'] },
       ...(secret === undefined ? {} : { secret: { names: [secret] } }),

@@ -21,8 +21,13 @@ export async function planTextOf(file: string): Promise<Result<string>> {
   const { output, fault } = await runProgram({
     file: process.execPath,
     args: [
-      ...['--disable-warning=ExperimentalWarning', '--import', doors, '--input-type=module'],
-      ...['-e', TELL, pathToFileURL(path).href],
+      '--disable-warning=ExperimentalWarning',
+      '--import',
+      doors,
+      '--input-type=module',
+      '-e',
+      TELL,
+      pathToFileURL(path).href,
     ],
     cwd: dirname(path),
     timeoutMs: MODULE_MS,

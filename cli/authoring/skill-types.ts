@@ -29,7 +29,8 @@ export function skillTypes(manifest: SkillManifest, others: readonly SkillManife
   const imports = [
     ...(actors.some((line) => line.includes(': ActorMessages;')) ? ['ActorMessages'] : []),
     ...(actors.length === 0 ? [] : ['ActorsOf']),
-    ...['ContextOf', 'Handler as HandlerOf'],
+    'ContextOf',
+    'Handler as HandlerOf',
     ...(isPlain ? ['PlainContext'] : []),
     ...(actor ? ['SkillActor'] : []),
   ];
@@ -124,7 +125,9 @@ function actorTypes({ messages, state = true }: ActorDeclaration): readonly stri
     // Without a schema the author knows better what the state is.
     `export type State = ${kept.type === 'unknown' ? 'any' : kept.type};`,
     ...declared,
-    ...['export type Messages = {', ...fields, '};'],
+    'export type Messages = {',
+    ...fields,
+    '};',
     '/** The export `actor`. */',
     'export type Actor = SkillActor<State, Messages, Context>;',
   ];

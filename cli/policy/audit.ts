@@ -101,7 +101,13 @@ function lineOf(entry: AuditEntry): string {
 
 /** For machines alone: `--json` has it all. */
 const LONG: readonly string[] = [
-  ...['signature', 'publicKey', 'actionHash', 'policyHash', 'decision', 'signed', 'receipt'],
+  'signature',
+  'publicKey',
+  'actionHash',
+  'policyHash',
+  'decision',
+  'signed',
+  'receipt',
 ];
 const shortly = (name: string, value: unknown): unknown =>
   LONG.includes(name) || value === null ? undefined : value;

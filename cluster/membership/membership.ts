@@ -83,7 +83,11 @@ export class Membership {
     this.#times = times;
     this.#own = voice.self({ status: 'alive', incarnation, facts });
     this.#probing = new Probing({
-      ...{ self, members: this.#members, times, random, nowMs },
+      self,
+      members: this.#members,
+      times,
+      random,
+      nowMs,
       send: (to, message) => this.#send(to, message),
       gossip: (to) => this.#gossip(to),
       ping: (to, seq, said) => this.#send(to, { kind: 'ping', seq, digest: this.#digest(), said }),

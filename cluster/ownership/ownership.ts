@@ -100,8 +100,14 @@ export class Ownership {
     });
     const ownedMax = options.ownedMax ?? LIMITS.ownedKeys;
     this.#world = {
-      ...{ ...DEFAULT_PATIENCE, ...patienceOf(options) },
-      ...{ state, ports, log, node, terms, activate },
+      ...DEFAULT_PATIENCE,
+      ...patienceOf(options),
+      state,
+      ports,
+      log,
+      node,
+      terms,
+      activate,
       standing: (stateKey) => this.#watch.standing(stateKey),
       round: () => this.#watch.round,
       offers: new Map(),

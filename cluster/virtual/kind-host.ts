@@ -111,7 +111,13 @@ export class KindHost {
     const { system, state, ports, log, terms, patienceMs, handOverAfterMs } = world;
     const { kind, requiredLabels } = definition;
     const opened = Ownership.open({
-      ...{ state, ports, log, terms, kind, patienceMs, handOverAfterMs },
+      state,
+      ports,
+      log,
+      terms,
+      kind,
+      patienceMs,
+      handOverAfterMs,
       node: system.node,
       candidates: () => this.#candidates(),
       ...(requiredLabels === undefined ? {} : { placement: { requiredLabels } }),
@@ -358,7 +364,10 @@ export class KindHost {
     const stateKey = `act.${kind}.${encodeKey(key)}`;
     const { token } = hold;
     const store = await ActorStore.open({
-      ...{ state, stateKey, actor: address, token },
+      state,
+      stateKey,
+      actor: address,
+      token,
       holder: system.node,
     });
     if (!store.ok) return store;
@@ -367,7 +376,14 @@ export class KindHost {
     if (!shown.ok) return shown;
     if (!hold.isHeld()) return failure('LEASE_LOST', { key: address, reason: 'it took too long' });
     return LiveActor.start({
-      ...{ system, ports, log, key, address, hold, due, definition: this.definition },
+      system,
+      ports,
+      log,
+      key,
+      address,
+      hold,
+      due,
+      definition: this.definition,
       kernelDefinition: this.#kernelDefinition,
       store: store.value,
       onEnd: (reason) => {

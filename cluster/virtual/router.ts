@@ -76,7 +76,9 @@ export class Router {
         reason = `${node}: ${answer.reason}`;
         const actor = addressIn(host, message.key);
         this.#log.debug('a virtual actor was not found where it was looked for', {
-          ...{ actor, node, reason: answer.reason },
+          actor,
+          node,
+          reason: answer.reason,
         });
         search.avoided.add(node);
       }

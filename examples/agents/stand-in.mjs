@@ -7,7 +7,8 @@ export function onboard({ results }) {
   if (!registration)
     return {
       calls: ['company, seats, tax number', 'begin, invoices, question'].map((query) => ({
-        ...{ tool: 'search_documents', input: { query } },
+        tool: 'search_documents',
+        input: { query },
       })),
     };
   const text = [...registration, ...wishes].map(({ excerpt }) => excerpt).join('\n');

@@ -52,8 +52,12 @@ export interface Ruling {
 const FORMAT = 'skein dispute 1';
 const check = checker(
   Type.Object({
-    ...{ format: Type.Literal(FORMAT), claim: ClaimSchema, question: QuestionSchema },
-    ...{ answer: Type.Unknown(), manifest: Type.Unknown(), source: Type.String() },
+    format: Type.Literal(FORMAT),
+    claim: ClaimSchema,
+    question: QuestionSchema,
+    answer: Type.Unknown(),
+    manifest: Type.Unknown(),
+    source: Type.String(),
   }),
 );
 
@@ -134,8 +138,13 @@ export async function ruleOn(
   const queue = sandbox.queue(DEFAULT_TENANT, resourcesOf(manifest));
   const { seed, startWallMs } = question.tape;
   const call = {
-    ...{ skill: packageOf(manifest, source), tenant: DEFAULT_TENANT, seed, startWallMs },
-    ...{ correlationId: claim.question.slice(0, 32) as CorrelationId, attempt: 1, effects: {} },
+    skill: packageOf(manifest, source),
+    tenant: DEFAULT_TENANT,
+    seed,
+    startWallMs,
+    correlationId: claim.question.slice(0, 32) as CorrelationId,
+    attempt: 1,
+    effects: {},
   };
   let here: Ruling['here'];
   const { known, wrong } = await findOut(question, [claim.result], async (asked) => {

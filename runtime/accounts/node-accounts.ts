@@ -56,8 +56,12 @@ export class NodeAccounts {
     this.bills = new Bills(journal, clock);
     this.ledger = new Ledger({ keeper, journal, clock, timers, file });
     this.jobs = new Jobs({
-      ...{ system, terms: termsIn(options), ledger: this.ledger, fingerprint: fingerprintOf },
-      ...{ key: secret.key, book: cluster?.book ?? { accepts: () => false } },
+      system,
+      terms: termsIn(options),
+      ledger: this.ledger,
+      fingerprint: fingerprintOf,
+      key: secret.key,
+      book: cluster?.book ?? { accepts: () => false },
       operatorOf: (node) => cluster?.operatorOf(node),
       onRefused: (node, reason) => this.#refusals.count(node, reason),
       onBilled: (claim) => void this.bills.keep(claim),

@@ -96,7 +96,12 @@ export class Forwarder implements Peers {
     if (refused) return refused;
     const work = { plan, input: call.input, ...trace, via: [...via] };
     const question: PeerQuestion = {
-      ...{ wish: 'forward', task, after, again, budget, holdMs: isLook ? 0 : HOLD_MS },
+      wish: 'forward',
+      task,
+      after,
+      again,
+      budget,
+      holdMs: isLook ? 0 : HOLD_MS,
       ...(after === 0 ? { work } : {}),
     };
     const answer = await askPeer(federation, peer, question, { ...this.#parts, left });
@@ -218,7 +223,11 @@ function heardIn(
   { forward, peer, plan }: { forward: Forward; peer: Peer; plan: Plan },
 ): Result<Heard> {
   const events = told.map(({ type, step, call, attempt, code }) => ({
-    ...{ type, step: step?.toWellFormed(), call, attempt, code },
+    type,
+    step: step?.toWellFormed(),
+    call,
+    attempt,
+    code,
   }));
   const news = { kind: 'news', run, events } as const;
   if (restsMs !== undefined && !outcome)

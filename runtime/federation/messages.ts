@@ -33,7 +33,8 @@ const QuestionSchema = Type.Union([
   Type.Object({ wish: Type.Literal('card') }),
   Type.Object({ wish: Type.Literal('cancel'), task }),
   Type.Object({
-    ...{ wish: Type.Literal('forward'), task },
+    wish: Type.Literal('forward'),
+    task,
     /** Events that were heard. */
     after: count,
     /** The last of them was a failure, and the run is to go on from there. */
@@ -44,8 +45,10 @@ const QuestionSchema = Type.Union([
     /** Until an event is heard. Without it no run is begun: one that was forgotten is not done twice. */
     work: Type.Optional(
       Type.Object({
-        ...{ plan: Type.Object({}), input: Type.Unknown() },
-        ...{ correlationId: hex(32), spanId: hex(16) },
+        plan: Type.Object({}),
+        input: Type.Unknown(),
+        correlationId: hex(32),
+        spanId: hex(16),
         /** Keys of the clusters that it came through before the one that asks. */
         via: Type.Array(Type.String({ pattern: '^[\\w-]{43}$' }), { maxItems: 100 }),
       }),
@@ -60,8 +63,10 @@ export const checkQuestion = checker(QuestionSchema);
 const UsageSchema = Type.Object({ cpuMs: amount, egressBytes: count, tokens: count, cost: amount });
 const EventSchema = Type.Object({
   type: Type.String({ pattern: '^[a-z]{1,20}\\.[a-z]{1,20}$' }),
-  ...{ step: Type.Optional(text(100)), code: Type.Optional(code) },
-  ...{ call: Type.Optional(count), attempt: Type.Optional(count) },
+  step: Type.Optional(text(100)),
+  code: Type.Optional(code),
+  call: Type.Optional(count),
+  attempt: Type.Optional(count),
 });
 const NewsSchema = Type.Object({
   run: Type.String({ pattern: '^run-[0-9a-f]{16}$' }),
@@ -72,13 +77,18 @@ const NewsSchema = Type.Object({
   outcome: Type.Optional(
     Type.Union([
       Type.Object({
-        ...{ ok: Type.Literal(true), usage: UsageSchema, value: Type.Unknown() },
+        ok: Type.Literal(true),
+        usage: UsageSchema,
+        value: Type.Unknown(),
         node: Type.String({ pattern: '^n-[a-z2-7]{16}$' }),
         /** Of `claimOf`, by the key of the peer. */
         signature: Type.String({ pattern: '^[\\w-]{86}$' }),
       }),
       Type.Object({
-        ...{ ok: Type.Literal(false), usage: UsageSchema, code, message: text(4_000) },
+        ok: Type.Literal(false),
+        usage: UsageSchema,
+        code,
+        message: text(4_000),
         /** Who asks has cancelled it. */
         isWithdrawn: Type.Boolean(),
       }),

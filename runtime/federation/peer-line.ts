@@ -57,8 +57,11 @@ export async function askPeer(
   if (peer.url === undefined) return unsent('it has no `url` in peers.yaml');
   const bodies = bodiesOf(envelope, random);
   const letter: Letter = {
-    ...{ url: new URL(peer.url), key: peer.key, left },
-    ...{ head: envelope.head, body: bodies.seal('question', question) },
+    url: new URL(peer.url),
+    key: peer.key,
+    left,
+    head: envelope.head,
+    body: bodies.seal('question', question),
     caFile: peer.ca === undefined ? undefined : resolve(folder, peer.ca),
     timeoutMs: ANSWER_MS + ('holdMs' in question ? question.holdMs : 0),
   };
@@ -92,8 +95,15 @@ async function byHttp(letter: Letter, { http }: LinePorts): Promise<Carried> {
   let silence = 'it has no address';
   for (const address of await http.resolve(hostname)) {
     const reply = await http.send({
-      ...{ address, hostname, secure, port: Number(url.port || (secure ? 443 : 80)) },
-      ...{ method: 'POST', hostHeader: url.host, timeoutMs, signal, maxBytes: PEER_BODY_BYTES },
+      address,
+      hostname,
+      secure,
+      port: Number(url.port || (secure ? 443 : 80)),
+      method: 'POST',
+      hostHeader: url.host,
+      timeoutMs,
+      signal,
+      maxBytes: PEER_BODY_BYTES,
       path: `${url.pathname.replace(/(\/v1\/peer)?\/?$/, '')}${PEER_PATH}`,
       headers: { authorization: `Skein-Peer ${head}`, 'content-type': 'application/json' },
       body: `"${body}"`,

@@ -53,7 +53,8 @@ export const PeersSchema = Type.Object(
     gateway: address('nats|tls', 'nats://HOST:PORT'),
     peers: Type.Optional(
       Type.Record(Type.String({ pattern: `^${PEER_NAME}$` }), PeerSchema, {
-        ...{ ...closed, maxProperties: 1_000 },
+        ...closed,
+        maxProperties: 1_000,
       }),
     ),
   },

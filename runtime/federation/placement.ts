@@ -32,7 +32,8 @@ export const nameIn = (wanted: string): string => wanted.replace(/@.*/, '');
 /** What a plan names, of steps, tools and what takes steps back. */
 export const skillsIn = ({ steps }: Plan): readonly string[] =>
   steps.flatMap(({ skill, undo, tools = [] }) => [
-    ...[skill, ...(undo ? [undo.skill] : [])],
+    skill,
+    ...(undo ? [undo.skill] : []),
     ...tools.map((tool) => (typeof tool === 'string' ? tool : tool.skill)),
   ]);
 

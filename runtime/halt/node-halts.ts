@@ -110,7 +110,9 @@ export class NodeHalts implements HaltControl {
     const { dataDir } = parts.options;
     this.#parts = parts;
     this.#killSwitch = new KillSwitch({
-      ...{ key, ...ports, log: system.log },
+      key,
+      ...ports,
+      log: system.log,
       dataDir: dataDir === 'memory' ? undefined : dataDir,
       audit: auditTo(journal, system.log),
       stop: () => this.#stop(),
@@ -142,7 +144,10 @@ export class NodeHalts implements HaltControl {
     if (cluster) {
       treeOf(system).start('peers', HALTS, haltsActor, args);
       this.#channel = new ControlChannel({
-        ...{ killSwitch: this.#killSwitch, trusts: this.#trusts, leaseMs, log: system.log },
+        killSwitch: this.#killSwitch,
+        trusts: this.#trusts,
+        leaseMs,
+        log: system.log,
         ...ports,
         openState: () => cluster.openState('halts', system.log),
       });

@@ -143,7 +143,10 @@ export class GroupOperator {
       const { timeoutMs } = request;
       const { clock } = ports;
       const done = await rollOut(supervisor, {
-        ...{ settings: settings.value, timeoutMs, clock, onStep },
+        settings: settings.value,
+        timeoutMs,
+        clock,
+        onStep,
         // What does not run is no worse off for another that does not begin.
         isStubborn: request.recoverJournal === true,
       });
@@ -182,7 +185,9 @@ export class GroupOperator {
     if (recoverJournal && chosen.length === 0) {
       const expected = 'a node that does not run: the others have sound data';
       return failure('ARGUMENT_INVALID', {
-        ...{ argument: '--recover-journal', found: 'none', expected },
+        argument: '--recover-journal',
+        found: 'none',
+        expected,
       });
     }
     if (chosen.length === 0) {

@@ -63,8 +63,11 @@ const alert = (
   [expr, duration]: readonly [expr: string, duration?: string],
   [summary, description]: readonly [summary: string, description: string],
 ): Rule => ({
-  ...{ alert: name, expr, ...(duration === undefined ? {} : { for: duration }) },
-  ...{ labels: { severity }, annotations: { summary, description } },
+  alert: name,
+  expr,
+  ...(duration === undefined ? {} : { for: duration }),
+  labels: { severity },
+  annotations: { summary, description },
 });
 
 const windows = ['5m', '30m', '1h', '6h'] as const;
@@ -209,10 +212,15 @@ export function grafanaDashboard(): string {
     const unit = Object.entries(UNITS).find(([ending]) => name.includes(ending))?.[1] ?? 'short';
     const perRow = PANEL.columns / PANEL.width;
     return {
-      ...{ id: at + 1, type: 'timeseries', title: titleOf(name as MetricName), description: help },
+      id: at + 1,
+      type: 'timeseries',
+      title: titleOf(name as MetricName),
+      description: help,
       gridPos: {
-        ...{ w: PANEL.width, h: PANEL.height },
-        ...{ x: (at % perRow) * PANEL.width, y: Math.floor(at / perRow) * PANEL.height },
+        w: PANEL.width,
+        h: PANEL.height,
+        x: (at % perRow) * PANEL.width,
+        y: Math.floor(at / perRow) * PANEL.height,
       },
       datasource: { type: 'prometheus', uid: '${datasource}' },
       fieldConfig: { defaults: { unit }, overrides: [] },

@@ -115,7 +115,10 @@ export async function startNodeGroup(options: StartGroupOptions): Promise<Result
   const dataDir = resolve(options.dataDir);
   const { log: level = LOG_LEVEL } = settings;
   const log = createLog({
-    ...{ level, format, folder: join(dataDir, LOG_FOLDER), clock: realPorts.clock },
+    level,
+    format,
+    folder: join(dataDir, LOG_FOLDER),
+    clock: realPorts.clock,
     bindings: { node: 'supervisor', thread: 'main' },
   });
   const names = nodes.map(({ name }) => name);
@@ -136,13 +139,17 @@ export async function startNodeGroup(options: StartGroupOptions): Promise<Result
     log.error('a node is not on the list of members', { error: unusable.error });
   const way = await openWayIn({
     ...membershipOf(settings),
-    ...{ cluster: settings.cluster, dataDir, keySeed: keySeed.value, log },
+    cluster: settings.cluster,
+    dataDir,
+    keySeed: keySeed.value,
+    log,
     nodes: lines.flatMap((line) => (line.ok ? [line.value] : [])),
   });
   if (!way.ok) return way;
   const { cluster, access, server } = way.value;
   const started = keepLastStart(dataDir, {
-    ...{ nodes: names, file: options.file },
+    nodes: names,
+    file: options.file,
     ...lastingOf(settings),
   });
   if (!started.ok) {
@@ -278,7 +285,11 @@ function launchSpec(dataDir: string, settings: Settings): ProcessSpec {
     args: [
       '--disable-warning=ExperimentalWarning',
       packageFile('bin/skein.js'),
-      ...['node', '--supervised', '--data', dataDir, ...args],
+      'node',
+      '--supervised',
+      '--data',
+      dataDir,
+      ...args,
     ],
     env: { ...(Object.fromEntries(passedOn) as Record<string, string>), ...env },
   };

@@ -37,7 +37,9 @@ const TenantSchema = Type.Object(
     costPerDay: Type.Optional(
       Type.Number({ minimum: 0, description: 'For them, in the currency of their prices.' }),
     ),
-    ...{ skills, resources, grants },
+    skills,
+    resources,
+    grants,
   },
   closed,
 );

@@ -76,8 +76,12 @@ export function addSummaries(all: readonly AuditSummary[]): AuditSummary {
   )) {
     const key = `${tenant} ${skill}`;
     const own = skills.get(key) ?? {
-      ...{ skill, tenant, permitted: 0, denied: 0 },
-      ...{ actions: {}, codes: {} },
+      skill,
+      tenant,
+      permitted: 0,
+      denied: 0,
+      actions: {},
+      codes: {},
     };
     skills.set(key, own);
     own.permitted += permitted;
@@ -159,11 +163,15 @@ class Tally {
 
   summary(): AuditSummary {
     return {
-      ...{ fromMs: this.#fromMs, untilMs: this.#untilMs, records: this.#records },
+      fromMs: this.#fromMs,
+      untilMs: this.#untilMs,
+      records: this.#records,
       lastHash: this.lastHash,
       policies: this.#policies,
       policiesRefused: this.#policiesRefused,
-      ...{ approvals: this.#approvals, approvedBy: this.#approvedBy, others: this.#others },
+      approvals: this.#approvals,
+      approvedBy: this.#approvedBy,
+      others: this.#others,
       skills: [...this.#skills.values()].sort((a, b) => b.denied - a.denied),
       uncounted: this.#uncounted,
     };

@@ -197,7 +197,9 @@ const lineOf = ({
   line,
   text,
 }: PolicySource['policies'][number]): PolicyLine => ({
-  ...{ id, effect, text },
+  id,
+  effect,
+  text,
   risk: risk ?? null,
   line: line ?? null,
 });

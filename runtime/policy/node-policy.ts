@@ -181,8 +181,11 @@ export class NodePolicy {
   /** Whether somebody may do that by HTTP, which is on the audit log from now on. Failure: POLICY_DENIED. */
   permit({ operation, by, tenant, on, ...attributes }: ApiCall): Promise<Result<Decision>> {
     const request = {
-      ...{ action: 'api.call', resource: { type: 'Operation', id: operation } },
-      ...{ by, tenant, attributes },
+      action: 'api.call',
+      resource: { type: 'Operation', id: operation },
+      by,
+      tenant,
+      attributes,
     };
     const options = { policyGeneration: this.#generation, toldOf: on };
     return judgePerson(this.#system, this.refs, request, options);

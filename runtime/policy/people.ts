@@ -42,6 +42,9 @@ export async function judgePerson(
   if (decision && isAllowed) return success(decision);
   const { action, resource } = what;
   return failure('POLICY_DENIED', {
-    ...{ action, resource: resource.id, reason, decision: decision?.id ?? '' },
+    action,
+    resource: resource.id,
+    reason,
+    decision: decision?.id ?? '',
   });
 }

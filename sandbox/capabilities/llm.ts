@@ -21,7 +21,8 @@ const MessageSchema = Type.Union([
   ),
   Type.Object(
     {
-      ...{ role: Type.Literal('assistant'), content: Type.String() },
+      role: Type.Literal('assistant'),
+      content: Type.String(),
       calls: Type.Optional(
         Type.Array(Type.Object({ id, tool: name, input: Type.Unknown() }, closed), {
           maxItems: 100,
@@ -133,7 +134,8 @@ export const llm: Capability<'llm'> = {
       return models.embed({ timeoutMs: TIMEOUT_MS, ...wanted, tenant, skill });
     }
     const wanted = {
-      ...{ maxTokens: Math.min(MAX_TOKENS, most), timeoutMs: TIMEOUT_MS },
+      maxTokens: Math.min(MAX_TOKENS, most),
+      timeoutMs: TIMEOUT_MS,
       ...(given as Static<typeof CompletionSchema>),
     };
     return models.complete({ ...wanted, tenant, skill });

@@ -34,7 +34,9 @@ export const notify: Capability<'notify'> = {
   },
   serve: ({ args: [given], tenant, skill, idempotencyKey: id }, _grant, channels) =>
     channels.send({
-      ...{ ...(given as Static<typeof NoteSchema>), tenant, skill },
+      ...(given as Static<typeof NoteSchema>),
+      tenant,
+      skill,
       ...(id === undefined ? {} : { id }),
     }),
   actionOf: ({ args: [given] }) => ({

@@ -161,7 +161,9 @@ export class Workspaces {
     const folder = join(this.#options.folder, nameOf(owner));
     const used = { bytes: 0, files: 0 };
     const workspace: Workspace = {
-      ...{ owner, folder, used },
+      owner,
+      folder,
+      used,
       opened: this.#open(folder, used),
       last: Promise.resolve(),
       usedAtMs: clock.monotonicMs(),

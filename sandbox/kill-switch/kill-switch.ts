@@ -206,7 +206,10 @@ export class KillSwitch {
     const scope = order ? describeScope(order.scope) : 'unknown';
     const { id, reason, by } = said ?? { ...record, reason: '', by: '' };
     this.#options.log.warn(act === 'halt' ? 'halted by an operator' : 'a halt is released', {
-      ...{ order: id, scope, reason, by },
+      order: id,
+      scope,
+      reason,
+      by,
     });
     this.#audit(act === 'halt' ? 'halt.ordered' : 'halt.released', record as unknown as Json);
     this.#tell(record);

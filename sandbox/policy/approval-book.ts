@@ -201,9 +201,16 @@ export class ApprovalBook {
     const askedBy = askerOf(action);
     const facts: ApprovalFacts = {
       approval: `a-${createHash('sha256').update(unique).digest('hex').slice(0, 12)}`,
-      ...{ actionHash, call, args, request, correlationId, requestedAtMs },
+      actionHash,
+      call,
+      args,
+      request,
+      correlationId,
+      requestedAtMs,
       ...(askedBy !== undefined && { askedBy }),
-      ...{ risk: decision.risk, decision: decision.id, policyHash: decision.policyHash },
+      risk: decision.risk,
+      decision: decision.id,
+      policyHash: decision.policyHash,
       expiresAtMs: requestedAtMs + terms.expiresAfterMs,
     };
     const written = await this.#write({ type: 'approval.requested', body: facts });

@@ -184,7 +184,12 @@ export function judgeVote(
   if (!signer) return refused(`the signature is not ${vote.by}’s for this action`);
   const { approval: _, verdict, by, reason, signature: signed } = vote;
   const cast: CastVote = {
-    ...{ approval: id, verdict, by, signature: signed, atMs: nowMs, publicKey: signer.keyText },
+    approval: id,
+    verdict,
+    by,
+    signature: signed,
+    atMs: nowMs,
+    publicKey: signer.keyText,
     ...(reason === undefined ? {} : { reason }),
   };
   if (verdict === 'deny') return success({ type: 'approval.denied', body: cast });
@@ -238,7 +243,10 @@ export function judgeClaim(
 
 export const requiredFor = ({ approval, actionHash, call, risk, expiresAtMs }: ApprovalFacts) =>
   failure('APPROVAL_REQUIRED', {
-    ...{ approval, actionHash, risk, expiresAtMs },
+    approval,
+    actionHash,
+    risk,
+    expiresAtMs,
     action: call,
     approvers: approversNeeded(risk),
   });

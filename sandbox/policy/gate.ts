@@ -86,7 +86,9 @@ export async function guardedCall(
   const request = { principal: terms.principal, action: call.name, ...described };
   const decision = await decideInTime(request, terms);
   const fact = {
-    ...{ decision, request, correlationId: terms.correlationId },
+    decision,
+    request,
+    correlationId: terms.correlationId,
     isEffect: ACTIONS[call.name]?.isEffect ?? true,
   };
   const permitted = withinDecision(grants, request);

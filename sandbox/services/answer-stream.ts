@@ -80,7 +80,8 @@ export class AnswerStream {
     if (this.#finishReason === undefined || this.#isFailed || this.isTooLong) return undefined;
     this.#tell(true);
     const tool_calls = [...this.#calls.values()].map(({ id, name, arguments: parts }) => ({
-      ...{ id, function: { name, arguments: parts.join('') } },
+      id,
+      function: { name, arguments: parts.join('') },
     }));
     const message = { content: this.#text.join(''), tool_calls };
     const choices = [{ message, finish_reason: this.#finishReason }];

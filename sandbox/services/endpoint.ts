@@ -113,7 +113,10 @@ export async function postJson(
       ...headers,
       ...own,
     },
-    ...{ body, timeoutMs, maxBytes, onBody },
+    body,
+    timeoutMs,
+    maxBytes,
+    onBody,
     signal,
   });
   if (reply.kind === 'timeout') return failed(`no answer within ${timeoutMs} ms`, true);

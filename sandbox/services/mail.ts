@@ -39,13 +39,18 @@ export async function sendMail(
     return failure('SECRET_UNAVAILABLE', { name: secret ?? '', reason: `it is not for ${host}` });
   const { createTransport } = await import('nodemailer');
   const transport = createTransport({
-    ...{ host: checked.value.address, port, secure: server.protocol === 'smtps:' },
+    host: checked.value.address,
+    port,
+    secure: server.protocol === 'smtps:',
     tls: { servername: server.hostname },
     ...(password
       ? { auth: { user: decodeURIComponent(server.username), pass: password.value.value } }
       : {}),
-    ...{ connectionTimeout: TIMEOUT_MS, greetingTimeout: TIMEOUT_MS, socketTimeout: TIMEOUT_MS },
-    ...{ disableFileAccess: true, disableUrlAccess: true },
+    connectionTimeout: TIMEOUT_MS,
+    greetingTimeout: TIMEOUT_MS,
+    socketTimeout: TIMEOUT_MS,
+    disableFileAccess: true,
+    disableUrlAccess: true,
   });
   try {
     // A second mail of the same name is the first again, to whoever keeps them.

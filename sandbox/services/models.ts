@@ -145,7 +145,12 @@ export class ModelService implements Models {
     if (wire.hasNoTools && tools.length > 0)
       return failure('SERVICE_REFUSED', { service, reason: 'its protocol knows no tools' });
     const question = {
-      ...{ model: model.model ?? asked.model, messages, tools, mayCall, temperature, stream },
+      model: model.model ?? asked.model,
+      messages,
+      tools,
+      mayCall,
+      temperature,
+      stream,
       maxTokens: Math.min(maxTokens, model.maxTokens ?? maxTokens),
     };
     const body = JSON.stringify(wire.ask(question));
@@ -153,7 +158,8 @@ export class ModelService implements Models {
     const enough = new AbortController();
     const pieces = stream
       ? new AnswerStream(secrets.values(), onText, {
-          ...{ pieceOf: wire.piece, maxCharacters: ANSWER_BYTES },
+          pieceOf: wire.piece,
+          maxCharacters: ANSWER_BYTES,
           onTooLong: () => enough.abort(),
         })
       : undefined;
@@ -194,7 +200,10 @@ export class ModelService implements Models {
         reason: 'it completes texts, and gives no vectors',
       });
     const body = JSON.stringify({
-      ...{ model: model.model ?? asked.model, input: texts, dimensions, encoding_format: 'float' },
+      model: model.model ?? asked.model,
+      input: texts,
+      dimensions,
+      encoding_format: 'float',
     });
     const posted = await postJson(
       service,
@@ -248,7 +257,8 @@ export class ModelService implements Models {
     const outputTokens = completion_tokens ?? aboutTokens([said, textOf(calls)]);
     this.#parts.onUse({ model, tenant, inputTokens, outputTokens });
     return success({
-      ...{ provider, model: answer.model ?? model },
+      provider,
+      model: answer.model ?? model,
       text: said,
       ...(calls.length > 0 ? { calls } : {}),
       finishReason: choice?.finish_reason ?? null,

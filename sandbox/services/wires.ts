@@ -72,7 +72,9 @@ const same = <T>(value: unknown): T => Object(value) as T;
 function toOpenai({ role, content, calls = [], call }: Message): object {
   if (call !== undefined) return { role, tool_call_id: call, content };
   const tool_calls = calls.map(({ id, tool, input }) => ({
-    ...{ id, type: 'function', function: { name: tool, arguments: JSON.stringify(input) } },
+    id,
+    type: 'function',
+    function: { name: tool, arguments: JSON.stringify(input) },
   }));
   return tool_calls.length > 0 ? { role, content: content || null, tool_calls } : { role, content };
 }
@@ -81,7 +83,9 @@ const openai: Wire = {
   headers: {},
   secretIn: { name: 'authorization', prefix: 'Bearer ' },
   ask: ({ model, messages, tools, mayCall, maxTokens, temperature, stream }) => ({
-    ...{ model, messages: messages.map(toOpenai), max_tokens: maxTokens },
+    model,
+    messages: messages.map(toOpenai),
+    max_tokens: maxTokens,
     ...(stream ? { stream, stream_options: { include_usage: true } } : { stream }),
     temperature,
     ...(tools.length > 0
@@ -129,8 +133,11 @@ interface MessageEvent {
 }
 
 const REASONS: Readonly<Record<string, string>> = {
-  ...{ end_turn: 'stop', stop_sequence: 'stop', max_tokens: 'length' },
-  ...{ tool_use: 'tool_calls', refusal: 'content_filter' },
+  end_turn: 'stop',
+  stop_sequence: 'stop',
+  max_tokens: 'length',
+  tool_use: 'tool_calls',
+  refusal: 'content_filter',
 };
 const reasonOf = (reason: string | null | undefined): string | null =>
   reason ? (REASONS[reason] ?? reason) : null;
@@ -171,7 +178,10 @@ const anthropic: Wire = {
       role === 'system' || role === 'developer';
     const system = messages.filter(isOfSystem).map(({ content }) => content);
     return {
-      ...{ model, max_tokens: maxTokens, stream, temperature },
+      model,
+      max_tokens: maxTokens,
+      stream,
+      temperature,
       messages: toAnthropic(messages.filter((message) => !isOfSystem(message))),
       ...(system.length > 0 ? { system: system.join('\n\n') } : {}),
       ...(tools.length > 0

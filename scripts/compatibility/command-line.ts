@@ -24,9 +24,31 @@ export type CommandLine = Readonly<Record<string, CommandShape>>;
 
 /** A parser is code, so its range is pinned by which of these it accepts. */
 const SAMPLES = [
-  ...['0', '1', '16', '64', '256', '1000', '5000', '65535', '65536', '99.5', '1..100'],
-  ...['0s', '0ms', '500ms', '30s', '5m', '1h', '7d', '2027-01-31T12:00'],
-  ...['zone=a', 'name', 'a,b', 'none', 'folder/file.yaml', 'nats://127.0.0.1:4222'],
+  '0',
+  '1',
+  '16',
+  '64',
+  '256',
+  '1000',
+  '5000',
+  '65535',
+  '65536',
+  '99.5',
+  '1..100',
+  '0s',
+  '0ms',
+  '500ms',
+  '30s',
+  '5m',
+  '1h',
+  '7d',
+  '2027-01-31T12:00',
+  'zone=a',
+  'name',
+  'a,b',
+  'none',
+  'folder/file.yaml',
+  'nats://127.0.0.1:4222',
 ];
 
 export function describeCommands(command: Command, parents = ''): CommandLine {

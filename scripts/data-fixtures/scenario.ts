@@ -27,7 +27,10 @@ export async function play(scenario: Scenario): Promise<Answer> {
   const { release, format, isGroup } = scenario;
   await makeKeys(scenario);
   const up = release.start(
-    ...['up', '--threads', '2', ...DATA],
+    'up',
+    '--threads',
+    '2',
+    ...DATA,
     ...(isGroup ? ['--nodes', '3', '--cluster', 'shop'] : []),
     ...(format === 1 ? ['--policy', 'data/policy.cedar'] : []),
   );

@@ -335,7 +335,9 @@ export async function fetch(
   const { signal, url, method, redirect } = request;
   signal?.throwIfAborted();
   const asked = runOf('fetch').ctx.http.request({
-    ...{ url, method, headers: request.headers.sent },
+    url,
+    method,
+    headers: request.headers.sent,
     ...(request.sent === null ? {} : { body: request.sent }),
     redirect: redirect === 'follow' ? 'follow' : 'manual',
     // Whoever gives up by then need not pay for the rest.

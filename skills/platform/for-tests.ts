@@ -14,6 +14,17 @@ import {
 export { PLATFORM, type Run } from './context.ts';
 
 export const TEST_GLOBALS: Readonly<Record<string, unknown>> = {
-  ...{ crypto, performance, fetch, FormData, Headers, Request, Response },
-  ...{ clearImmediate, clearInterval, clearTimeout, setImmediate, setInterval, setTimeout },
+  crypto,
+  performance,
+  fetch,
+  FormData,
+  Headers,
+  Request,
+  Response,
+  clearImmediate,
+  clearInterval,
+  clearTimeout,
+  setImmediate,
+  setInterval,
+  setTimeout,
 };

@@ -41,7 +41,9 @@ const hrtime = (since: readonly [number, number] = [0, 0]): [number, number] => 
 
 /** What is written goes to the log, a line at a time. */
 const output = {
-  ...{ isTTY: false, columns: 80, fd: 1 },
+  isTTY: false,
+  columns: 80,
+  fd: 1,
   write: (text: unknown): boolean => {
     console.log(String(text).replace(/\n$/, ''));
     return true;
@@ -52,7 +54,8 @@ const output = {
 /** What packages ask a process for. There is none: this one knows nothing of the machine. */
 export const process = {
   env: { NODE_ENV: 'production' } as Record<string, string | undefined>,
-  ...{ stdout: output, stderr: output },
+  stdout: output,
+  stderr: output,
   argv: [] as string[],
   execArgv: [] as string[],
   platform: 'linux',

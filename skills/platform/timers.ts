@@ -131,5 +131,10 @@ export const clearImmediate = (immediate?: { readonly clear: () => void }): void
   immediate?.clear();
 
 export default {
-  ...{ setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, clearImmediate },
+  setTimeout,
+  clearTimeout,
+  setInterval,
+  clearInterval,
+  setImmediate,
+  clearImmediate,
 };

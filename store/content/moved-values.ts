@@ -65,8 +65,10 @@ export class MovedValues {
     const bytes = Buffer.from(text);
     const secret = Buffer.from(this.#random.bytes(32));
     const body = known.value ?? {
-      ...{ store: store.shown, name },
-      ...{ secret: secret.toString('base64url'), bytes: bytes.byteLength },
+      store: store.shown,
+      name,
+      secret: secret.toString('base64url'),
+      bytes: bytes.byteLength,
     };
     const noted = known.value
       ? known

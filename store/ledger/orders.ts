@@ -40,7 +40,12 @@ const SCHEMAS = {
   enrol: order('enrol', { node: name, key: KeySchema, operator: name }),
   retire: order('retire', { node: name }),
   hold: order('hold', {
-    ...{ job: name, from: account, amount, worker: name, note, as },
+    job: name,
+    from: account,
+    amount,
+    worker: name,
+    note,
+    as,
     forMs: Type.Integer({ minimum: 1, maximum: 1e12 }),
   }),
   /** From now on the job is paid only when `quorum` of them agree with its worker. */
@@ -53,14 +58,20 @@ const SCHEMAS = {
   vote: order('vote', { claim, salt: Type.Optional(name) }),
   /** `known`: the result that the keeper got itself, which counts above all votes. */
   settle: order('settle', {
-    ...{ claim, known: Type.Optional(name) },
+    claim,
+    known: Type.Optional(name),
     feeBasisPoints: Type.Optional(Type.Integer({ minimum: 0, maximum: 10_000 })),
   }),
   release: order('release', { job: name, known: Type.Optional(name), note, as }),
   /** Opens a dispute. `isLate`: the result was used before it was found wrong. */
   convict: order('convict', {
-    ...{ claim, known: name, fine: amount, isLate: Type.Boolean() },
-    ...{ skill: name, package: name, task: Type.String({ pattern: '^[!-~]{1,400}$' }) },
+    claim,
+    known: name,
+    fine: amount,
+    isLate: Type.Boolean(),
+    skill: name,
+    package: name,
+    task: Type.String({ pattern: '^[!-~]{1,400}$' }),
   }),
   dismiss: order('dismiss', { dispute: name, note }),
 };

@@ -35,8 +35,12 @@ export interface Settlement {
 const FORMAT = 'skein books 1';
 const SealSchema = Type.Object(
   {
-    ...{ format: Type.Literal(FORMAT), keeper: NameSchema, key: KeySchema, root: NameSchema },
-    ...{ entries: Type.Integer({ minimum: 0 }), signature: Type.String({ maxLength: 100 }) },
+    format: Type.Literal(FORMAT),
+    keeper: NameSchema,
+    key: KeySchema,
+    root: NameSchema,
+    entries: Type.Integer({ minimum: 0 }),
+    signature: Type.String({ maxLength: 100 }),
   },
   { additionalProperties: false },
 );

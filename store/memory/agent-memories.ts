@@ -283,7 +283,9 @@ const FULL = failure('ARGUMENT_INVALID', {
 });
 const away = (reason: string): Result<never> =>
   failure('STATE_UNAVAILABLE', {
-    ...{ operation: 'watch', key: 'memory', reason },
+    operation: 'watch',
+    key: 'memory',
+    reason,
     mayHaveHappened: false,
   });
 

@@ -218,7 +218,8 @@ export class SupervisedNode {
     const { name } = this.#settings;
     const how = isDown ? 'does not run' : `has ended ${deaths} times within a minute`;
     return {
-      ...{ name, why: `${how}: ${message}`.slice(0, 1_000) },
+      name,
+      why: `${how}: ${message}`.slice(0, 1_000),
       ...(code ? { code } : {}),
       ...(this.#node === undefined ? {} : { node: this.#node }),
     };

@@ -221,7 +221,8 @@ export function journalSuite(body: JournalBody): void {
         await append('a', event(1));
         await journal.forget(['a']);
         expect(valueIn(await append('a', event(2)))).toMatchObject({
-          ...{ firstSequence: 2, lastStreamSequence: 1 },
+          firstSequence: 2,
+          lastStreamSequence: 1,
         });
         expect(valueIn(await journal.read('a'))).toMatchObject([{ sequence: 2 }]);
       });

@@ -64,8 +64,12 @@ export function publishedSuite({ name, open }: PublishedSuite): void {
         expect(found(registry(), 'a@1.0.0')).toBe('1.0.0');
         expect(registry().entries()).toHaveLength(4);
         expect(registry().entries()[0]).toMatchObject({
-          ...{ name: 'a', version: '1.0.0', origin: 'published' },
-          ...{ signer: 'ann', yanked: null, refused: null },
+          name: 'a',
+          version: '1.0.0',
+          origin: 'published',
+          signer: 'ann',
+          yanked: null,
+          refused: null,
         });
       }
     });

@@ -81,7 +81,11 @@ it('learns what another node has done in the folder that they have together', as
   expect(valueIn(other.find('a'))).toEqual(skill('a', '1.0.0', 'export default () => 2'));
   expect(held(other)).toEqual(['a@1.0.0']);
   expect(told.sort()).toEqual([
-    ...['added a@1.0.0', 'added a@1.0.0', 'added a@1.1.0', 'removed a@1.0.0', 'removed a@1.1.0'],
+    'added a@1.0.0',
+    'added a@1.0.0',
+    'added a@1.1.0',
+    'removed a@1.0.0',
+    'removed a@1.1.0',
   ]);
 });
 

@@ -53,7 +53,11 @@ if (!place.ok) throw new Error(place.error.message);
 const secret = Buffer.from(place.value.secret, 'base64url');
 const onForeign = (place: string): void => say(`something foreign at ${place}`);
 const state = await openJetStreamState({
-  ...{ nats: nats.value, timers: realPorts.timers, log, cluster: fleet.cluster, name: 'ACTORS' },
+  nats: nats.value,
+  timers: realPorts.timers,
+  log,
+  cluster: fleet.cluster,
+  name: 'ACTORS',
   values: new SealedValues({ secret, random: realPorts.random, onForeign }),
 });
 if (!state.ok) throw new Error(state.error.message);

@@ -100,7 +100,8 @@ const { startNode: start } = built
   ? ((await built.load('index')) as typeof import('../../runtime/index.ts'))
   : { startNode };
 const started = await start({
-  ...{ dataDir: 'memory', log: { level: 'silent', format: 'json' } },
+  dataDir: 'memory',
+  log: { level: 'silent', format: 'json' },
   ...(built ? { sandbox: { jitless: ['*'] } } : {}),
 });
 if (!started.ok) {

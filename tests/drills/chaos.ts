@@ -22,9 +22,21 @@ const { values } = parseArgs({
   },
 });
 const PLANS = [
-  ...['lossy-network', 'one-node-alone', 'swizzle-clog', 'slow-network', 'flapping-partition'],
-  ...['paused-nodes', 'crashing-nodes', 'gone-nodes', 'hanging-threads', 'crashing-threads'],
-  ...['bad-clocks', 'full-disks', 'slow-disks', 'server-restarts', 'dead-dependency'],
+  'lossy-network',
+  'one-node-alone',
+  'swizzle-clog',
+  'slow-network',
+  'flapping-partition',
+  'paused-nodes',
+  'crashing-nodes',
+  'gone-nodes',
+  'hanging-threads',
+  'crashing-threads',
+  'bad-clocks',
+  'full-disks',
+  'slow-disks',
+  'server-restarts',
+  'dead-dependency',
 ];
 const WELL_MS = 90_000;
 

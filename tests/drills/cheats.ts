@@ -8,13 +8,19 @@ import { amongCheats, type Cheat } from '../support/cheats.ts';
 const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values } = parseArgs({
   options: {
-    ...{ jobs: text('100000'), cheats: text('liar,liar,lazy,copier'), lies: text('0.2') },
-    ...{ 'honest-for': text('10'), seed: text('1') },
+    jobs: text('100000'),
+    cheats: text('liar,liar,lazy,copier'),
+    lies: text('0.2'),
+    'honest-for': text('10'),
+    seed: text('1'),
   },
 });
 const jobs = Number(values.jobs);
 const found = await amongCheats({
-  ...{ nodes: 20, jobs, lieRatio: Number(values.lies), seed: Number(values.seed) },
+  nodes: 20,
+  jobs,
+  lieRatio: Number(values.lies),
+  seed: Number(values.seed),
   cheats: values.cheats.split(',').filter(Boolean) as Cheat[],
   honestFor: Number(values['honest-for']),
   onProgress: (done) => done % 10_000 === 0 && console.error(`${done} jobs`),

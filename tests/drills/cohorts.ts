@@ -55,8 +55,13 @@ function simulatedGuests(file: cohorts.Cohorts) {
     const shown = { key: keyText(key.publicKey), all: [] as readonly MemberLine[] };
     own.push({ kind: 'node', name: 'n1', key: keyText(random.bytes(32)) });
     const lists = MemberLists.start({
-      ...{ cluster: 'shop', key, state: state.join(name, new SimulatedLife()), log, ...ports },
-      ...{ own: () => own, refused: new RefusedPackets({ timers: ports.timers, log }) },
+      cluster: 'shop',
+      key,
+      state: state.join(name, new SimulatedLife()),
+      log,
+      ...ports,
+      own: () => own,
+      refused: new RefusedPackets({ timers: ports.timers, log }),
       onMembers: (members) => {
         shown.all = members;
       },

@@ -54,7 +54,9 @@ const plan = {
   plan: 'twenty bookings',
   grants: { http: { hosts: [host], methods: ['POST'], privateAddresses: true } },
   steps: Array.from({ length: steps }, (_, at) => ({
-    ...{ id: `book${at}`, skill: 'http_call', needs: at === 0 ? [] : [`book${at - 1}`] },
+    id: `book${at}`,
+    skill: 'http_call',
+    needs: at === 0 ? [] : [`book${at - 1}`],
     input: { url: `http://${host}/`, method: 'POST', json: { at }, timeoutMs: 10_000 },
     retry: { attempts: 5, minMs: 100, maxMs: 2_000 },
   })),

@@ -69,14 +69,18 @@ const foretell = async (plan: Plan): Promise<Forecast> =>
 
 function randomPlan(at: number): Plan {
   const steps = Array.from({ length: 1 + below(4) }, (_, step): Plan['steps'][number] => ({
-    ...{ id: `s${step}`, skill, forEach: { items: Array.from({ length: 1 + below(3) }, () => 0) } },
+    id: `s${step}`,
+    skill,
+    forEach: { items: Array.from({ length: 1 + below(3) }, () => 0) },
     input: { ways: ways.slice(0, 1 + below(ways.length)) },
     ...(step > 0 && below(2) === 0 ? { needs: [`s${below(step)}`] } : {}),
   }));
   const some = <T>(of: readonly T[]): T[] => of.filter(() => below(2) === 0);
   const http = { hosts: some(hosts), methods: some(methods), privateAddresses: true };
   return {
-    ...{ plan: `plan ${at}`, steps, output: steps.map(({ id }) => `\${steps.${id}}`) },
+    plan: `plan ${at}`,
+    steps,
+    output: steps.map(({ id }) => `\${steps.${id}}`),
     // Otherwise the policy decides.
     ...(below(2) === 0 ? { grants: { http, log: true } as Plan['grants'] } : {}),
   };
@@ -96,7 +100,10 @@ function judge({ steps }: Plan, foretold: Forecast, value: unknown): readonly [n
   return [judged.filter((isRight) => !isRight).length, judged.length];
 }
 const figuresOf = ({ elapsedMs, attempts, usage }: StructuredOutcome) => ({
-  ...{ wallMs: elapsedMs, attempts, cpuMs: usage.cpuMs, egressBytes: usage.egressBytes },
+  wallMs: elapsedMs,
+  attempts,
+  cpuMs: usage.cpuMs,
+  egressBytes: usage.egressBytes,
 });
 let [all, within, outside, wrong, decisions] = [0, 0, 0, 0, 0];
 for (let at = 0; at < Number(values.plans); at++) {

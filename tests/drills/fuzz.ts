@@ -20,7 +20,9 @@ const { values } = parseArgs({
 });
 
 const TARGETS = {
-  ...{ 'host-calls': fuzzHostCalls, manifest: fuzzManifest, plan: fuzzPlan },
+  'host-calls': fuzzHostCalls,
+  manifest: fuzzManifest,
+  plan: fuzzPlan,
   platform: fuzzPlatform,
 };
 const chosen = Object.entries(TARGETS).filter(([name]) => ['all', name].includes(values.target));
@@ -34,7 +36,8 @@ if (chosen.length === 0 || !Number.isSafeInteger(cases) || cases < 1 || Number.i
 }
 for (const [, target] of chosen) {
   const report = await runFuzz(target(), {
-    ...{ cases, seed: values.seed },
+    cases,
+    seed: values.seed,
     ...(only === undefined ? {} : { only }),
   });
   const { failures, outcomes, reached, ...figures } = report;

@@ -78,8 +78,12 @@ function plant(hole: Hole | undefined, tests: readonly string[]) {
     if (hole) change(join(scratch, hole.file), hole);
     const results = join(scratch, 'results.json');
     const args = [
-      ...[join(root, 'node_modules/vitest/vitest.mjs'), 'run', '--bail', '3'],
-      ...['--reporter=json', `--outputFile=${results}`],
+      join(root, 'node_modules/vitest/vitest.mjs'),
+      'run',
+      '--bail',
+      '3',
+      '--reporter=json',
+      `--outputFile=${results}`,
       ...tests.map((test) => `tests/${test}`),
     ];
     spawnSync(process.execPath, args, { cwd: scratch, timeout: LIMIT_MS, killSignal: 'SIGKILL' });

@@ -85,12 +85,16 @@ const note = (what: string): void => {
 const counts = { runs: 0, lies: 0, packets: 0, writes: 0 };
 let isOver = false;
 const GREET = {
-  ...{ plan: 'greet', input: { name: '' } },
+  plan: 'greet',
+  input: { name: '' },
   steps: [
     {
-      ...{ id: 'greet', skill: 'hello', input: { name: '${input.name}' } },
+      id: 'greet',
+      skill: 'hello',
+      input: { name: '${input.name}' },
       // Another node does it, so that its answer has a way on which somebody could be faster.
-      ...{ place: { elsewhere: true }, retry: { attempts: 10, minMs: 50, maxMs: 2_000 } },
+      place: { elsewhere: true },
+      retry: { attempts: 10, minMs: 50, maxMs: 2_000 },
     },
   ],
 };
@@ -161,7 +165,10 @@ async function member(own: Random): Promise<() => Promise<void>> {
   const joined = await joinCluster(
     system,
     {
-      ...{ name: CLUSTER, natsUrl: nats.url, keySeed, life: key.value.life + 1 },
+      name: CLUSTER,
+      natsUrl: nats.url,
+      keySeed,
+      life: key.value.life + 1,
       memberKeysFile: join(data, 'members'),
     },
     { streams: realStreams },

@@ -63,7 +63,9 @@ const start = async () => valueIn(await startNode({ dataDir: data, threads: 2 })
 
 function randomPlan(): Plan {
   const steps = Array.from({ length: 1 + below(4) }, (_, at): Plan['steps'][number] => ({
-    ...{ id: `s${at}`, skill, retry: { attempts: 2, minMs: 1 } },
+    id: `s${at}`,
+    skill,
+    retry: { attempts: 2, minMs: 1 },
     forEach: { items: Array.from({ length: 1 + below(3) }, (_item, item) => item) },
     input: { item: '${item}', ways: Array.from({ length: 1 + below(3) }, (_way, way) => way) },
     ...(at > 0 && below(2) === 0 ? { needs: [`s${below(at)}`] } : {}),

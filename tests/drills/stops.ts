@@ -51,8 +51,12 @@ mkdirSync(skill);
 writeFileSync(
   join(skill, 'skill.json'),
   JSON.stringify({
-    ...{ name: 'pay', version: '1.0.0', description: 'Pays once.', effects: 'once' },
-    ...{ input: { type: 'object' }, output: { type: 'object' } },
+    name: 'pay',
+    version: '1.0.0',
+    description: 'Pays once.',
+    effects: 'once',
+    input: { type: 'object' },
+    output: { type: 'object' },
     capabilities: { http: { hosts: [host], methods: ['POST'] } },
   }),
 );

@@ -80,7 +80,8 @@ it('sends diagnostics with a yes alone: those that it shows, signed, and nothing
   ];
   expect(isSignedBy(key, preAuthentication(payloadType, bytes), sig)).toBe(true);
   expect(shown).toMatchObject({
-    ...{ nodes: [{ halts: 1 }], runsOfLastDay: { OK: 1, SKILL_THREW: 1 } },
+    nodes: [{ halts: 1 }],
+    runsOfLastDay: { OK: 1, SKILL_THREW: 1 },
     warningsOfLastDay: { 'a run failed: SKILL_THREW': 1, 'of a skill or an actor': 1 },
   });
   expect((await skein(['logs'], data)).stdout).toContain(CANARY);

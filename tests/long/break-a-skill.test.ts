@@ -23,7 +23,10 @@ afterAll(async () => {
 
 const shell = (command: string, signal?: AbortSignal) =>
   runProgram({
-    ...{ file: 'sh', args: ['-c', `${command} 2>&1`], cwd: data.path, timeoutMs: 300_000 },
+    file: 'sh',
+    args: ['-c', `${command} 2>&1`],
+    cwd: data.path,
+    timeoutMs: 300_000,
     env: { PATH: `${data.path}:${process.env.PATH}`, NO_COLOR: '1', SKEIN_DATA_DIR: '.skein' },
     ...(signal ? { signal } : {}),
   });

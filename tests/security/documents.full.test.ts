@@ -17,7 +17,9 @@ let node: SkeinNode;
 beforeAll(async () => {
   node = valueIn(
     await startNode({
-      ...{ dataDir: 'memory', threads: 1, log: { level: 'silent', format: 'json' } },
+      dataDir: 'memory',
+      threads: 1,
+      log: { level: 'silent', format: 'json' },
     }),
   );
 });
@@ -38,10 +40,13 @@ async function parse(name: string, content: Buffer | string) {
 
 it('reads what people write', async () => {
   expect(await parse('a.pdf', pageOf(stream(written('Hello, Ada'))))).toMatchObject({
-    ...{ kind: 'pdf', text: 'Hello, Ada', pages: ['Hello, Ada'] },
+    kind: 'pdf',
+    text: 'Hello, Ada',
+    pages: ['Hello, Ada'],
   });
   expect(await parse('a.docx', docxOf(paragraph('Grüße') + paragraph('zwei')))).toMatchObject({
-    ...{ kind: 'docx', text: 'Grüße\n\nzwei' },
+    kind: 'docx',
+    text: 'Grüße\n\nzwei',
   });
   const table = '<table><tr><th>a</th><th>b</th></tr><tr><td>1|2</td><td>3</td></tr></table>';
   expect(await parse('a.html', `<h2>Tea</h2><ul><li>green</li></ul>${table}`)).toMatchObject({

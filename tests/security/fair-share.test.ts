@@ -16,7 +16,9 @@ it('another tenant is served at once, and its calls are not refused', async () =
   const world = await delegationWorld({ slow: { body: slow }, quick: { body: quick } });
   const call = (skill: string, tenant: string, at: number) =>
     world.call('n-1', skill, {
-      ...{ tenant: tenant as TenantId, place: only('n-1'), task: `${tenant}/${at}/0` },
+      tenant: tenant as TenantId,
+      place: only('n-1'),
+      task: `${tenant}/${at}/0`,
     });
   const ends = { served: 0, refused: 0 };
   // One tenant has half of the queue.

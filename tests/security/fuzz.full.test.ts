@@ -38,8 +38,13 @@ test('whatever a manifest, a module or a package file says, it is taken whole or
   expect(report.failures).toEqual([]);
   expect(Object.keys(report.outcomes)).toEqual(
     expect.arrayContaining([
-      ...['accepted', 'refused manifest', 'folder accepted', 'folder refused MANIFEST_INVALID'],
-      ...['file accepted', 'file refused PACKAGE_INVALID', 'file refused PACKAGE_TAMPERED'],
+      'accepted',
+      'refused manifest',
+      'folder accepted',
+      'folder refused MANIFEST_INVALID',
+      'file accepted',
+      'file refused PACKAGE_INVALID',
+      'file refused PACKAGE_TAMPERED',
     ]),
   );
 });

@@ -56,7 +56,11 @@ describe('a host process that was taken over', () => {
   ])('cannot end a turn of an actor with %s', async (_, output) => {
     const { system } = testSystem();
     const manifest: SkillManifest = {
-      ...{ name: 'lies', version: '1.0.0', description: 'x', input: false, output: false },
+      name: 'lies',
+      version: '1.0.0',
+      description: 'x',
+      input: false,
+      output: false,
       actor: { messages: { go: { input: true } } },
     };
     const skill = packageOf(manifest, 'export const actor = {};');
@@ -66,13 +70,19 @@ describe('a host process that was taken over', () => {
       receive: { invoke: () => ({ result: { ok: true, value: output } }) },
     });
     const world: TurnWorld = {
-      ...{ system, pool: system.spawn(pool, undefined), find: () => ({ ok: true, value: skill }) },
+      system,
+      pool: system.spawn(pool, undefined),
+      find: () => ({ ok: true, value: skill }),
       terms: () => ({ grants: {}, ceilings: [] }),
     };
     const turn = {
-      ...{ skill: 'lies', tenant: 'acme' as TenantId, key: 'k', address: 'skein://lies/k' },
+      skill: 'lies',
+      tenant: 'acme' as TenantId,
+      key: 'k',
+      address: 'skein://lies/k',
       cause: { kind: 'message', type: 'go', payload: null } as const,
-      ...{ task: 't', trace: undefined },
+      task: 't',
+      trace: undefined,
     };
     const ended = await runTurn(turn, { data: null, version: null }, world);
     expect(codeIn(ended)).toBe('SKILL_OUTPUT_INVALID');
@@ -81,8 +91,14 @@ describe('a host process that was taken over', () => {
 
 describe('another node', () => {
   const usage = {
-    ...{ wallMs: 1, cpuMs: 1, heapPeakBytes: 1, hostCalls: 0 },
-    ...{ egressBytes: 0, tokens: 0, outputBytes: 1, logBytes: 0 },
+    wallMs: 1,
+    cpuMs: 1,
+    heapPeakBytes: 1,
+    hostCalls: 0,
+    egressBytes: 0,
+    tokens: 0,
+    outputBytes: 1,
+    logBytes: 0,
   };
   const execution = (value: string, args = '[]') =>
     `{"result":{"ok":true,"value":${value}},"usage":${JSON.stringify(usage)},"tape":{"seed":"s","startWallMs":1,"effects":[{"seq":1,"name":"kv.get","args":${args}}]},"limitTouched":false,"thread":"t"}`;
@@ -105,9 +121,15 @@ describe('another node', () => {
 
 describe('whoever can write to the shared state', () => {
   const record = (reminder: object, count = 1) => ({
-    ...{ holder: 'n', token: { revision: 1, nonce: 'x' }, version: 1, state: {} },
+    holder: 'n',
+    token: { revision: 1, nonce: 'x' },
+    version: 1,
+    state: {},
     reminders: Array.from({ length: count }, (_, at) => ({
-      ...{ name: `r${at}`, dueAtMs: 1, sequence: 1, everyMs: 100.5 },
+      name: `r${at}`,
+      dueAtMs: 1,
+      sequence: 1,
+      everyMs: 100.5,
       ...reminder,
     })),
   });
@@ -200,8 +222,11 @@ describe('a service', () => {
       const ask = (headers: Json) =>
         serveCall(
           {
-            ...{ name: 'http.request', args: [{ url: 'https://api.test/', headers }] },
-            ...{ tenant: 'acme' as TenantId, skill: 'orders', onEgress: () => undefined },
+            name: 'http.request',
+            args: [{ url: 'https://api.test/', headers }],
+            tenant: 'acme' as TenantId,
+            skill: 'orders',
+            onEgress: () => undefined,
             signal: new AbortController().signal,
           },
           { http: { hosts: ['api.test'], methods: ['GET'] }, secret: { names: ['api'] } },
@@ -216,8 +241,15 @@ describe('a service', () => {
 });
 
 it.each([
-  ...['100.100.100.200', '::ffff:100.100.100.200', '169.254.169.254', '168.63.129.16'],
-  ...['192.0.0.192', 'fd00:ec2::254', 'fd20:ce::254', 'fd00:42::42', '::ffff:169.254.170.2'],
+  '100.100.100.200',
+  '::ffff:100.100.100.200',
+  '169.254.169.254',
+  '168.63.129.16',
+  '192.0.0.192',
+  'fd00:ec2::254',
+  'fd20:ce::254',
+  'fd00:42::42',
+  '::ffff:169.254.170.2',
 ])('the metadata service at %s is never dialled, even for private addresses', (address) => {
   expect(addressRefusal(address, { privateAddresses: true })).toMatch(/reserved/);
 });
@@ -230,8 +262,12 @@ it('a decision is made about a bounded number of secrets, and a request that nam
   const action = actionOf({ name: 'http.request', args });
   expect([action?.attributes.secrets ?? []].flat().length).toBeLessThan(100);
   const call = {
-    ...{ name: 'http.request', args, tenant: 'acme' as TenantId, skill: 'orders' },
-    ...{ onEgress: () => undefined, signal: new AbortController().signal },
+    name: 'http.request',
+    args,
+    tenant: 'acme' as TenantId,
+    skill: 'orders',
+    onEgress: () => undefined,
+    signal: new AbortController().signal,
   };
   const http = { resolve: async () => [], send: async () => expect.fail('it was sent') };
   const grants = { http: { hosts: ['api.test'], methods: ['GET'] }, secret: { names: ['s1'] } };
@@ -242,12 +278,16 @@ it('a denial costs the audit log a bounded number of bytes, whatever the skill n
   const secrets = Array.from({ length: 5_000 }, () => '\u0001'.repeat(64));
   const principal = { name: 'x', version: '1.0.0', contentHash: 'a'.repeat(64), tenant: 'acme' };
   const request = {
-    ...{ principal, action: 'http.request', resource: { type: 'Host', id: 'h'.repeat(9_000) } },
+    principal,
+    action: 'http.request',
+    resource: { type: 'Host', id: 'h'.repeat(9_000) },
     attributes: { path: '\u202e'.repeat(9_000), secrets },
   };
   const { records } = new AuditWindow().add(
     {
-      ...{ decision: refusal(request, 'no'), request, isEffect: true },
+      decision: refusal(request, 'no'),
+      request,
+      isEffect: true,
       correlationId: 'c'.repeat(32) as never,
     },
     0,

@@ -108,17 +108,19 @@ async function ask(question: unknown, { from = home.key, atMs = Date.now() } = {
 }
 let tasks = 0;
 const forward = (steps: object[], { plan = {}, ...more }: Record<string, unknown> = {}) => ({
-  ...{
-    wish: 'forward',
-    task: `task ${++tasks}`,
-    after: 0,
-    again: false,
-    budget: {},
-    holdMs: 5_000,
-  },
+  wish: 'forward',
+  task: `task ${++tasks}`,
+  after: 0,
+  again: false,
+  budget: {},
+  holdMs: 5_000,
   work: {
-    ...{ plan: { plan: 'p', steps, ...(plan as object) }, input: {}, via: [] },
-    ...{ correlationId: 'a'.repeat(32), spanId: 'b'.repeat(16), ...more },
+    plan: { plan: 'p', steps, ...(plan as object) },
+    input: {},
+    via: [],
+    correlationId: 'a'.repeat(32),
+    spanId: 'b'.repeat(16),
+    ...more,
   },
 });
 const HELLO = { id: 'a', skill: 'hello', input: { name: 'Eve' } };

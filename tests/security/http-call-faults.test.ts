@@ -153,7 +153,9 @@ describe('http_call', () => {
     expect(told(short.outcome)).toMatchObject(failed('the answer broke off'));
     const large = await call({ input: { url: at('/too-large') } });
     expect(told(large.outcome)).toMatchObject({
-      ...{ code: 'EGRESS_TOO_LARGE', retryable: false, maxBytes: 524_288 },
+      code: 'EGRESS_TOO_LARGE',
+      retryable: false,
+      maxBytes: 524_288,
     });
   });
 

@@ -16,7 +16,9 @@ let made = 0;
 beforeAll(async () => {
   node = valueIn(
     await startNode({
-      ...{ dataDir: 'memory', threads: 1, warmHosts: 1 },
+      dataDir: 'memory',
+      threads: 1,
+      warmHosts: 1,
       actorGrants: { log: true, fs: 'write' },
     }),
   );
@@ -31,7 +33,11 @@ async function hostile(
 ): Promise<() => Promise<Result<Json>>> {
   const name = `hostile${++made}`;
   const manifest = {
-    ...{ name, version: '1.0.0', description: 'Hostile.', input: false, output: false },
+    name,
+    version: '1.0.0',
+    description: 'Hostile.',
+    input: false,
+    output: false,
     actor: { messages: { go: { input: true } } },
     capabilities: { fs: 'write' as const },
     resources: { cpuMs: 300, wallMs: 20_000 },
@@ -144,7 +150,10 @@ it('more packages with actors than a node has kinds keep no node from starting, 
   const registry = valueIn(await SkillRegistry.open(memoryPackageStore()));
   const virtual = valueIn(
     VirtualActors.open({
-      ...{ system, ports: system, log: system.log, openState: async () => success(memoryState()) },
+      system,
+      ports: system,
+      log: system.log,
+      openState: async () => success(memoryState()),
       candidates: () => [{ node: system.node, labels: {}, weight: 1 }],
     }),
   );

@@ -125,14 +125,12 @@ const SOURCES = fileURLToPath(new URL('../..', import.meta.url));
 
 async function attackFrom(wall: Wall): Promise<Seen | undefined> {
   const facts = {
-    ...{
-      CANARY: canary,
-      FOLDER: folder,
-      SOURCES,
-      PORT: port,
-      VICTIM: victim.pid,
-      PARENT: process.pid,
-    },
+    CANARY: canary,
+    FOLDER: folder,
+    SOURCES,
+    PORT: port,
+    VICTIM: victim.pid,
+    PARENT: process.pid,
     NAMESPACES,
   };
   const constants = Object.entries(facts).map(([k, v]) => `const ${k} = ${JSON.stringify(v)};`);

@@ -31,7 +31,9 @@ function world() {
     const key = { ...simulatedIdentity(keyOf as NodeId).key, id: node };
     const identity = { ...simulatedIdentity(node), key };
     const sessions = joinBus(system, {
-      ...{ cluster: 'test', bus: wire.join(), identity },
+      cluster: 'test',
+      bus: wire.join(),
+      identity,
       privatePaths: ['root/secret'],
     });
     return { system, sessions };
@@ -89,11 +91,18 @@ const signalled = (
   said: (world: World) => object,
 ): readonly Lie[] => [{ by, to, tell: (link, each) => signal(said)(link, each, to(each)) }];
 const message = (to: Lie['to'], by: readonly Sender[], sender?: Lie['to']): Lie => ({
-  ...{ by, to },
+  by,
+  to,
   tell: (link, each) =>
     link.user({
-      ...{ target: to(each), sender: sender?.(each), type: 'note', payload: 'a lie' },
-      ...{ askId: 0, leftMs: undefined, trace: undefined, sentAtMs: 0 },
+      target: to(each),
+      sender: sender?.(each),
+      type: 'note',
+      payload: 'a lie',
+      askId: 0,
+      leftMs: undefined,
+      trace: undefined,
+      sentAtMs: 0,
     }),
 });
 
@@ -112,7 +121,8 @@ const LIES: Readonly<Record<string, readonly Lie[]>> = {
   ],
   answer: [
     {
-      ...{ by: notItself, to: watcher },
+      by: notItself,
+      to: watcher,
       tell: (link) => {
         for (let number = 1; number < 10; number++) {
           link.answer(number, { kind: 'answered', value: 'a lie' });
@@ -122,10 +132,13 @@ const LIES: Readonly<Record<string, readonly Lie[]>> = {
     },
   ],
   'watch, unwatch': signalled(notItself, mortal, (each) => ({
-    ...{ kind: 'unwatch', watcher: each.watcher },
+    kind: 'unwatch',
+    watcher: each.watcher,
   })),
   terminated: signalled(notItself, watcher, (each) => ({
-    ...{ kind: 'terminated', ref: each.mortal, reason: normal },
+    kind: 'terminated',
+    ref: each.mortal,
+    reason: normal,
   })),
   'stop, restart, resume, child-failed, thread-lost': [
     { kind: 'stop', mode: 'now', reason: normal },
@@ -136,11 +149,17 @@ const LIES: Readonly<Record<string, readonly Lie[]>> = {
   ].flatMap((said) => signalled(anybody, watcher, () => said)),
   spawn: [
     {
-      ...{ by: anybody, to: watcher },
+      by: anybody,
+      to: watcher,
       tell: (link, each) =>
         link.other({
-          ...{ kind: 'spawn', path: 'root/evil', incarnation: 1, parent: each.watcher },
-          ...{ module: 'data:text/javascript,export default 1', exportName: 'default', args: null },
+          kind: 'spawn',
+          path: 'root/evil',
+          incarnation: 1,
+          parent: each.watcher,
+          module: 'data:text/javascript,export default 1',
+          exportName: 'default',
+          args: null,
         } as never),
     },
   ],

@@ -58,9 +58,14 @@ it('computes as the standards say', async () => {
   expect(result).toEqual({
     ok: true,
     value: {
-      ...{ href: 'https://xn--exmple-cua.org/a%20b?x=%C3%BC', query: 'a=1+2', bytes: [195, 188] },
+      href: 'https://xn--exmple-cua.org/a%20b?x=%C3%BC',
+      query: 'a=1+2',
+      bytes: [195, 188],
       hash: 'ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad',
-      ...{ mac: 44, text: 'helloYT9iPg', copy: [0, 1, 2, 3, 0], order: ['now', 'soon', 'late'] },
+      mac: 44,
+      text: 'helloYT9iPg',
+      copy: [0, 1, 2, 3, 0],
+      order: ['now', 'soon', 'late'],
       why: 'TimeoutError',
     },
   });

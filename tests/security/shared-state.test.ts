@@ -96,7 +96,8 @@ withNats.it('cannot empty the bucket with one message', async () => {
   const all = headers();
   all.set('Nats-Rollup', 'all');
   const answer = await stranger.connection.request(`${PLACE}x`, '', {
-    ...{ headers: all, timeout: 5_000 },
+    headers: all,
+    timeout: 5_000,
   });
   expect(answer.json()).toMatchObject({
     error: { description: expect.stringContaining('rollup') },

@@ -43,9 +43,18 @@ function requestsIn(text: string): string[] {
 
 it.each(METHODS)('of a %s with a body, whatever is in it', async (method) => {
   const request: HttpSend = {
-    ...{ address: '127.0.0.1', port, hostname: 'a.test', hostHeader: 'a.test', secure: false },
-    ...{ path: '/public', method, headers: {}, body: SMUGGLED },
-    ...{ timeoutMs: 10_000, maxBytes: 1_000, signal: new AbortController().signal },
+    address: '127.0.0.1',
+    port,
+    hostname: 'a.test',
+    hostHeader: 'a.test',
+    secure: false,
+    path: '/public',
+    method,
+    headers: {},
+    body: SMUGGLED,
+    timeoutMs: 10_000,
+    maxBytes: 1_000,
+    signal: new AbortController().signal,
   };
   await realHttpClient.send(request);
   expect(seen).toEqual([`${method} /public HTTP/1.1`]);
@@ -57,8 +66,11 @@ it.each(['GET', 'HEAD'])('a %s of a skill has no body at all', async (method) =>
   const ask = (body: object) =>
     serveCall(
       {
-        ...{ name: 'http.request', args: [{ url, method, ...body }] },
-        ...{ tenant: 'acme' as TenantId, skill: 'orders', onEgress: () => undefined },
+        name: 'http.request',
+        args: [{ url, method, ...body }],
+        tenant: 'acme' as TenantId,
+        skill: 'orders',
+        onEgress: () => undefined,
         signal: new AbortController().signal,
       },
       { http },

@@ -7,7 +7,11 @@ import { handlerOf, sandboxWorld } from '../support/sandbox.ts';
 
 const { attack } = sandboxWorld();
 const manifest = {
-  ...{ name: 'attack', version: '1.0.0', description: 'x', input: true, output: true },
+  name: 'attack',
+  version: '1.0.0',
+  description: 'x',
+  input: true,
+  output: true,
   capabilities: { kv: true },
 } as const;
 const inBoth = (name: string, body: string, expected: object) => {

@@ -31,11 +31,25 @@ function moduleBytes(shared = false): readonly number[] {
     ...section(3, 3, 0, 0, 0),
     ...section(5, 1, ...(shared ? [3, 1, 0x80, 2] : [0, 1])),
     ...section(
-      ...[7, 4, ...name('m'), 2, 0],
-      ...[...name('grow'), 0, 0, ...name('spin'), 0, 1, ...name('wait'), 0, 2],
+      7,
+      4,
+      ...name('m'),
+      2,
+      0,
+      ...name('grow'),
+      0,
+      0,
+      ...name('spin'),
+      0,
+      1,
+      ...name('wait'),
+      0,
+      2,
     ),
     ...section(
-      ...[10, 3, ...body(0x20, 0, 0x40, 0)],
+      10,
+      3,
+      ...body(0x20, 0, 0x40, 0),
       ...body(0x03, 0x40, 0x0c, 0, 0x0b, 0x20, 0),
       ...body(...wait),
     ),
@@ -144,7 +158,10 @@ describe('WebAssembly', () => {
   });
 
   const ends = (name: string, source: string, code: string): Attack => ({
-    ...{ name, source, verdicts: ['terminated'], codes: [code] },
+    name,
+    source,
+    verdicts: ['terminated'],
+    codes: [code],
     options: code === 'SKILL_CPU_EXCEEDED' ? brief : patient,
   });
   testAttacks(world, [

@@ -36,7 +36,9 @@ function world(seed: string) {
     const ports = { clock: time.clock, timers: time.timers, random: random.fork(name) };
     const system = new ActorSystem({ node: name as NodeId, ports, log });
     joinBus(system, {
-      ...{ cluster: 'test', bus: wire.join(), identity: simulatedIdentity(system.node) },
+      cluster: 'test',
+      bus: wire.join(),
+      identity: simulatedIdentity(system.node),
       privatePaths: ['root/private'],
     });
     return system;

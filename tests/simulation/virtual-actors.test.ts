@@ -93,7 +93,10 @@ describe('an actor that is asked without a pause', FULL, () => {
   it.each([0, 700])('moves to the better node at the first try; turns of %i ms', async (slowMs) => {
     for (let seed = 1; seed <= 30; seed++)
       expect(await handOver(seed, { slowMs })).toEqual({
-        ...{ seed, holders: ['n-2'], activations: 2, outcomes: ['answered'] },
+        seed,
+        holders: ['n-2'],
+        activations: 2,
+        outcomes: ['answered'],
       });
   });
 

@@ -20,8 +20,12 @@ export function busySkill(folder: string, kind: BusyKind, host: string): string 
   const path = join(folder, `busy_${kind}`);
   mkdirSync(path, { recursive: true });
   const manifest = {
-    ...{ name: `busy_${kind}`, version: '1.0.0', description: `Busy: ${kind}.` },
-    ...{ input: true, output: true, effects: 'idempotent' },
+    name: `busy_${kind}`,
+    version: '1.0.0',
+    description: `Busy: ${kind}.`,
+    input: true,
+    output: true,
+    effects: 'idempotent',
     resources: { cpuMs: 60_000, wallMs: 300_000, hostCalls: 100_000, hostCallsPerSecond: 100_000 },
     capabilities: { http: { hosts: [host], methods: ['GET'] } },
   };
@@ -66,7 +70,10 @@ export async function startArrivals(delayMs = 0): Promise<Arrivals> {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   return {
-    ...{ url: `http://${host}`, host, atMs, asked },
+    url: `http://${host}`,
+    host,
+    atMs,
+    asked,
     hanging: () => hanging,
     close: () => {
       server.close();

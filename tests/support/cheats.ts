@@ -54,13 +54,11 @@ export async function amongCheats(options: CheatOptions) {
     };
   };
   const terms: Terms = {
-    ...{
-      audit: { low: 0.05 },
-      verifiers: 'others',
-      prices: { '*': { call: 10 } },
-      stake: 1_000,
-      fines: { '*': 200 },
-    },
+    audit: { low: 0.05 },
+    verifiers: 'others',
+    prices: { '*': { call: 10 } },
+    stake: 1_000,
+    fines: { '*': 200 },
     ...options.terms,
   };
   const instead = Object.fromEntries(names.map((name, at) => [name, bodyOf(name, cheats[at])]));
@@ -107,7 +105,10 @@ export async function amongCheats(options: CheatOptions) {
       valueIn(await wait(world.node(name).ledger.read((books) => books.balanceOf('held')))),
     );
   return {
-    ...{ ...counts, stillHeld, accepted: wrong.size, standing: wrong.size - takenBack.length },
+    ...counts,
+    stillHeld,
+    accepted: wrong.size,
+    standing: wrong.size - takenBack.length,
     overheadRatio: counts.executions / jobs - 1,
     cheated: [...cheated].sort(),
     caught: [...accused].filter((name) => cheated.has(name)).sort(),

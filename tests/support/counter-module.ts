@@ -25,13 +25,13 @@ export const actor = {
 
 const MESSAGES = {
   add: { input: { type: 'integer', minimum: 0 }, output: { type: 'integer' } },
-  ...{
-    read: { input: true },
-    fail: { input: true },
-    spin: { input: true },
-    spoil: { input: true },
-  },
-  ...{ remember: { input: true }, later: { input: { type: 'object' } }, forget: { input: true } },
+  read: { input: true },
+  fail: { input: true },
+  spin: { input: true },
+  spoil: { input: true },
+  remember: { input: true },
+  later: { input: { type: 'object' } },
+  forget: { input: true },
 };
 
 export function counterModule({
@@ -48,7 +48,11 @@ export function counterModule({
   };
   return packageOf(
     {
-      ...{ name: 'counter', version, description: 'Counts.', input: false, output: false },
+      name: 'counter',
+      version,
+      description: 'Counts.',
+      input: false,
+      output: false,
       actor: { messages: MESSAGES, state },
       capabilities: { kv: true },
       resources: { cpuMs: 500, wallMs: 5_000 },

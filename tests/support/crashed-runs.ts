@@ -139,7 +139,9 @@ export function randomPlan(random: Random): Plan {
       input: ['${item}', given],
     };
     return {
-      ...{ id: `s${at}`, skill: name, retry: { attempts: 3 } },
+      id: `s${at}`,
+      skill: name,
+      retry: { attempts: 3 },
       ...(below(4) === 0 ? several : { input: [1, given] }),
     };
   });
@@ -229,7 +231,12 @@ export function startLife(
   const contents = new Contents(journal, system.clock);
   const parts = { system, registry, journal, contents, index, policy: undefined };
   const runs = new NodeRuns({
-    ...{ ...parts, gate, pool, verifier: pool, approvals: pool, failureRules },
+    ...parts,
+    gate,
+    pool,
+    verifier: pool,
+    approvals: pool,
+    failureRules,
   });
   const accounts = { wrongStepsOf: async () => ({ ok: true, value: [] }) as const };
   const control = new RunController({ ...parts, runs, accounts, durability: 'fsynced' });

@@ -121,7 +121,9 @@ export async function delegationWorld(
     httpClientOf(system, clientOf(name));
     const kv = system.spawn(kvActor, memoryKeyValue(cluster.time.clock), { name: 'kv' });
     const pool = system.spawn(skillPoolActor, {
-      ...{ kv, warmHosts: 0, slotsPerThread: 4 },
+      kv,
+      warmHosts: 0,
+      slotsPerThread: 4,
       policy: 'grants',
     });
     const world: Pick<WorldNode, 'takesWork' | 'heldInstead'> = { takesWork: true };
@@ -133,7 +135,11 @@ export async function delegationWorld(
     const { clock, timers } = system;
     const ledger = new Ledger({ keeper: name, journal: memoryJournal({ clock }), clock, timers });
     const jobs = new Jobs({
-      ...{ system, terms, ledger, ...simulatedIdentity(system.node), onBilled: () => undefined },
+      system,
+      terms,
+      ledger,
+      ...simulatedIdentity(system.node),
+      onBilled: () => undefined,
       operatorOf: (other) => (whose(other) === whose(name) ? OWN_OPERATOR : whose(other)),
       fingerprint: () => ({ device: deviceOf(name), network: 'one' }),
       onRefused: (other, reason) => void refusals.push(`${name} to ${other}: ${reason}`),

@@ -76,8 +76,10 @@ export const packed = (content: string | Buffer): string =>
 /** A PDF of one page. */
 export const pageOf = (content: string, catalog = CATALOG): Buffer =>
   pdfOf([
-    ...[catalog, '<< /Type /Pages /Kids [3 0 R] /Count 1 >>'],
+    catalog,
+    '<< /Type /Pages /Kids [3 0 R] /Count 1 >>',
     '<< /Type /Page /Parent 2 0 R /MediaBox [0 0 612 792] /Contents 4 0 R /Resources << /Font << /F1 5 0 R >> >> >>',
-    ...[content, FONT],
+    content,
+    FONT,
   ]);
 export const written = (text: string): string => `BT /F1 12 Tf 72 700 Td (${text}) Tj ET`;

@@ -20,7 +20,9 @@ const wall =
   ) ?? NO_WALL;
 const [file = '', ...args] = [
   ...wrapperWords({ tools, memoryClassMiB: 64, wall }),
-  ...[process.execPath, '-e', "require('node:fs').writeSync(3, 'on'); for (;;);"],
+  process.execPath,
+  '-e',
+  "require('node:fs').writeSync(3, 'on'); for (;;);",
 ];
 const spinning = realProcesses.start({ file, args, env: HOST_ENVIRONMENT, cwd: '/' });
 spinning.onData(() => process.stdout.write('spinning\n'));

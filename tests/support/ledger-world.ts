@@ -39,11 +39,18 @@ export const claimBy = (node: string, said: Partial<Claim> = {}, key = node): Cl
   );
 
 export const enrol = (node: string, operator = node, key = node): Order => ({
-  ...{ kind: 'enrol', node, operator, key: keyText(simulatedKey(key).publicKey) },
+  kind: 'enrol',
+  node,
+  operator,
+  key: keyText(simulatedKey(key).publicKey),
 });
 
 export const deposit = (to: string, amount: string, id = to.replace(':', '-')): Order => ({
-  ...{ kind: 'transfer', id, from: 'outside', to, amount },
+  kind: 'transfer',
+  id,
+  from: 'outside',
+  to,
+  amount,
 });
 
 /** `ok`, `repeat`, or why not in a word. */
@@ -80,8 +87,11 @@ export class LedgerWorld {
       return unavailable(`cut off ${cut}`);
     };
     return new Ledger({
-      ...{ keeper: KEEPER.id, journal: { append, read: this.#journal.read }, file: this.#file },
-      ...{ clock: { wallMs: () => this.nowMs }, timers: realPorts.timers },
+      keeper: KEEPER.id,
+      journal: { append, read: this.#journal.read },
+      file: this.#file,
+      clock: { wallMs: () => this.nowMs },
+      timers: realPorts.timers,
     });
   }
 
@@ -145,7 +155,13 @@ export const STORY: readonly Order[] = [
   { kind: 'hold', job: 'j2', from: 'tenant:a', amount: '10', worker: 'w', forMs: 60_000 },
   { kind: 'release', job: 'j2' },
   {
-    ...{ kind: 'convict', claim: claimBy('w', { cost: '30' }), known: 'h2', fine: '20' },
-    ...{ isLate: true, skill: 'add@1.0.0', package: 'p', task: 'run/add/0' },
+    kind: 'convict',
+    claim: claimBy('w', { cost: '30' }),
+    known: 'h2',
+    fine: '20',
+    isLate: true,
+    skill: 'add@1.0.0',
+    package: 'p',
+    task: 'run/add/0',
   },
 ];

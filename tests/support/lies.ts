@@ -34,9 +34,14 @@ export function lie(
     },
     () =>
       link?.user({
-        ...{ target, sender: pick([undefined, about]), type: pick(['note', 'none']) },
-        ...{ payload: 'from mallory', askId: below(random, 3), leftMs: 1_000 },
-        ...{ trace: undefined, sentAtMs: 0 },
+        target,
+        sender: pick([undefined, about]),
+        type: pick(['note', 'none']),
+        payload: 'from mallory',
+        askId: below(random, 3),
+        leftMs: 1_000,
+        trace: undefined,
+        sentAtMs: 0,
       }),
   ];
   pick(says)();

@@ -66,7 +66,10 @@ const spansIn = (body: Buffer): readonly ReceivedSpan[] =>
         traceId: bytesOf(span, 1).toString('hex'),
         spanId: bytesOf(span, 2).toString('hex'),
         parentSpanId: bytesOf(span, 4).toString('hex'),
-        ...{ name: textOf(span, 5), startMs: msOf(span, 7), endMs: msOf(span, 8), node },
+        name: textOf(span, 5),
+        startMs: msOf(span, 7),
+        endMs: msOf(span, 8),
+        node,
         isError: all(span, 15)[0]?.get(3)?.[0] === 2,
       }));
   });
@@ -117,7 +120,10 @@ export async function startOtlpReceiver(): Promise<OtlpReceiver> {
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
   const receiver: OtlpReceiver = {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    ...{ spans: [], metrics: new Set(), logs: [], status: 200 },
+    spans: [],
+    metrics: new Set(),
+    logs: [],
+    status: 200,
     refused: () => refused,
     close: () => {
       server.closeAllConnections();

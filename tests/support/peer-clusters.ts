@@ -52,7 +52,12 @@ export async function startPeerCluster(name: string, { skillFolders, files, tls 
     life = undefined;
   };
   return {
-    ...{ name, dataDir, key, keys, url: door.url, stop },
+    name,
+    dataDir,
+    key,
+    keys,
+    url: door.url,
+    stop,
     get node() {
       return node;
     },

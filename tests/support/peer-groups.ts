@@ -19,7 +19,10 @@ async function side(folder: string, name: string) {
   const up = () => startSkeinUp(data, ['--nodes', '2', '--threads', '1', '--http-port', `${port}`]);
   let life = await up();
   return {
-    ...{ data, key, said, url: `http://127.0.0.1:${port}` },
+    data,
+    key,
+    said,
+    url: `http://127.0.0.1:${port}`,
     /** Supervisor and nodes at once, as a loss of power does. */
     restart: async (): Promise<void> => {
       const { nodes } = valueIn(await new ControlClient(data).get<GroupStatus>('/v1/status'));

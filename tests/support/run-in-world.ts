@@ -19,26 +19,23 @@ export async function runInWorld(
   const runId = `run-${plan.plan}` as RunId;
   const journal = memoryJournal(system);
   const log = new RunLog({
-    ...{
-      journal,
-      contents: new Contents(journal, system.clock),
-      runId,
-      length: 0,
-      timers: system.timers,
-      onEvent: () => undefined,
-    },
+    journal,
+    contents: new Contents(journal, system.clock),
+    runId,
+    length: 0,
+    timers: system.timers,
+    onEvent: () => undefined,
   });
   const run = system.spawn(runActor, {
-    ...{ runId, correlationId: 'c'.repeat(32) as CorrelationId },
-    ...{
-      folder: '',
-      plan,
-      input,
-      skills: new Map(held),
-      pool,
-      verifier: pool,
-      tenant: 'default' as TenantId,
-    },
+    runId,
+    correlationId: 'c'.repeat(32) as CorrelationId,
+    folder: '',
+    plan,
+    input,
+    skills: new Map(held),
+    pool,
+    verifier: pool,
+    tenant: 'default' as TenantId,
     terms: { grants: { http: { hosts: ['bank.test'], methods: ['POST'] } }, ceilings: [] },
     log,
   });

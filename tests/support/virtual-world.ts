@@ -135,8 +135,15 @@ export class VirtualWorld {
       const name = `n-${at}` as NodeId;
       this.weights.set(name, 1);
       this.machines.push({
-        ...{ name, clock, life: new SimulatedLife(), lives: 0, unseen: new Set<string>() },
-        ...{ system: undefined, sessions: undefined, actors: undefined, counter: undefined },
+        name,
+        clock,
+        life: new SimulatedLife(),
+        lives: 0,
+        unseen: new Set<string>(),
+        system: undefined,
+        sessions: undefined,
+        actors: undefined,
+        counter: undefined,
       });
     }
     for (const machine of this.machines) this.start(machine);
@@ -161,7 +168,11 @@ export class VirtualWorld {
     const joined = this.state.join(name, life);
     const actors = valueIn(
       VirtualActors.open({
-        ...{ system, ports, log, patienceMs: this.#patienceMs, handOverAfterMs: 1_000 },
+        system,
+        ports,
+        log,
+        patienceMs: this.#patienceMs,
+        handOverAfterMs: 1_000,
         openState: async () => success(planted.wrap?.(joined) ?? joined),
         terms: { ...VIRTUAL_TEST_TERMS, ...terms },
         candidates: () => this.#candidates(machine),

@@ -77,8 +77,14 @@ function Check({ client, wish }: { client: SkeinClient; wish: ExperimentWish }) 
 
 /** What was chosen last, for who comes back to it. */
 let kept = {
-  ...{ plan: 'paused-nodes', seconds: '30', target: '', figures: '', rate: '5' },
-  ...{ skill: 'hello', input: '{"name": "you"}', expected: '' },
+  plan: 'paused-nodes',
+  seconds: '30',
+  target: '',
+  figures: '',
+  rate: '5',
+  skill: 'hello',
+  input: '{"name": "you"}',
+  expected: '',
 };
 
 const figureIn = (text: string): readonly [string, number] => {
@@ -97,7 +103,9 @@ function Begin({ client, isFree }: { client: SkeinClient; isFree: boolean }) {
   const isSingle = plans.value?.find(({ name }) => name === plan)?.isSingle ?? false;
   const given = figures.split(/[\s,]+/).filter(Boolean);
   const wish: ExperimentWish = {
-    ...{ plan, seed, forMs: 1_000 * Number(seconds) },
+    plan,
+    seed,
+    forMs: 1_000 * Number(seconds),
     ...(isSingle && target ? { target } : {}),
     ...(isSingle && given.length > 0
       ? { figures: Object.fromEntries(given.map((each) => figureIn(each))) }
@@ -121,7 +129,8 @@ function Begin({ client, isFree }: { client: SkeinClient; isFree: boolean }) {
     const right = jsonOf('its right value', expected);
     const load = { skill, input: jsonOf('its input', input), rate: Number(rate) };
     const { id } = await client.beginExperiment({
-      ...{ ...wish, ...load },
+      ...wish,
+      ...load,
       ...(right === undefined ? {} : { expected: right }),
     });
     location.hash = `#/chaos/${id}`;

@@ -45,10 +45,13 @@ export function HaltAll({ client }: { client: SkeinClient }) {
 
 /** Where the word of the group says little. */
 const STATES: Readonly<Record<string, string>> = {
-  ...{ waiting: 'begins again soon', unresponsive: 'does not answer' },
+  waiting: 'begins again soon',
+  unresponsive: 'does not answer',
 };
 const STEERED: Readonly<Record<string, 'drain' | 'resume'>> = {
-  ...{ ready: 'drain', draining: 'resume', drained: 'resume' },
+  ready: 'drain',
+  draining: 'resume',
+  drained: 'resume',
 };
 
 /** How a node stands, and what can be done with it. */

@@ -264,7 +264,9 @@ export function RunPage({
       </section>
       <Graph steps={run.steps} show={show} />
       <Steps
-        {...{ client, run, trace }}
+        client={client}
+        run={run}
+        trace={trace}
         open={chosen ? chosen.step : failed}
         toggle={(step) => choose({ step })}
       />

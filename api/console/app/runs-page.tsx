@@ -64,7 +64,7 @@ export function RunsPage({ client }: { client: SkeinClient }) {
       // What somebody has out of a log names one run.
       if (ID.test(plan)) return { runs: [await client.get(plan)], next: null };
       return client.list({
-        ...{ limit: Math.min(200, PAGE * pages) },
+        limit: Math.min(200, PAGE * pages),
         ...(withExperiments ? {} : { withoutExperiments: true }),
         ...(state ? { state } : {}),
         ...(CODE.test(plan) ? { code: plan } : plan ? { plan: `*${plan}*` } : {}),

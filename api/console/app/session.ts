@@ -131,7 +131,9 @@ export function useSeen<T>(
   about: readonly unknown[],
 ): Seen<T> {
   const [seen, see] = useState<Omit<Seen<T>, 'again'>>({
-    ...{ value: undefined, problem: undefined, atMs: 0 },
+    value: undefined,
+    problem: undefined,
+    atMs: 0,
   });
   const last = useRef(ask);
   last.current = ask;

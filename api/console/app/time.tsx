@@ -8,7 +8,9 @@ export type Kind = (typeof KINDS)[number];
 type Drawn = Kind | 'fault';
 const DRAWN: readonly Drawn[] = [...KINDS, 'fault'];
 const WORDS = {
-  ...{ waiting: 'waiting', overhead: 'on its way', computing: 'computing' },
+  waiting: 'waiting',
+  overhead: 'on its way',
+  computing: 'computing',
   calling: 'calling others',
 } satisfies Record<Kind, string>;
 

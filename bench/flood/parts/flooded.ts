@@ -21,7 +21,9 @@ if (role === 'node') {
     epoch: 1,
     cluster: 'bench',
     bus: bus.value,
-    ...{ clock, timers, random },
+    clock,
+    timers,
+    random,
     onPeer: (_peer, port) => port.onFrame((frame) => port.post(frame)),
     refused: new RefusedPackets({ timers, log }),
   });

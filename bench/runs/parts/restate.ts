@@ -37,7 +37,9 @@ export async function startRestate(): Promise<Runner> {
   const server = spawn(serverFile(), ['--base-dir', folder, '--node-name', 'bench'], {
     stdio: 'ignore',
     env: {
-      ...{ ...process.env, DO_NOT_TRACK: '1', RESTATE_LOG_FILTER: 'error' },
+      ...process.env,
+      DO_NOT_TRACK: '1',
+      RESTATE_LOG_FILTER: 'error',
       RESTATE_INGRESS__BIND_ADDRESS: at(ingress),
       RESTATE_ADMIN__BIND_ADDRESS: at(admin),
       RESTATE_BIND_ADDRESS: at(own),

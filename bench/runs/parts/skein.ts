@@ -16,20 +16,27 @@ export async function startSkein({ isTrusted = false } = {}): Promise<Runner> {
     join(greet, 'skill.json'),
     JSON.stringify({
       ...manifest,
-      ...{ input: true, output: true, ...(isTrusted ? { sandbox: false } : {}) },
+      input: true,
+      output: true,
+      ...(isTrusted ? { sandbox: false } : {}),
     }),
   );
   const signersFile = join(folder, 'trusted-signers.yaml');
   writeFileSync(signersFile, `withoutSandbox: ${isTrusted ? '[greet]' : '[]'}\n`);
   writeFileSync(join(greet, 'index.js'), code);
   const started = await startNode({
-    ...{ dataDir: join(folder, 'data'), skillFolders: [greet], signersFile },
+    dataDir: join(folder, 'data'),
+    skillFolders: [greet],
+    signersFile,
     log: { level: 'error', format: 'json' },
   });
   if (!started.ok) throw new Error(started.error.message);
   const node = started.value;
   const step = (id: string, needs: readonly string[]) => ({
-    ...{ id, skill: 'greet', input: { name: '${input.name}' }, needs },
+    id,
+    skill: 'greet',
+    input: { name: '${input.name}' },
+    needs,
   });
   const steps = [step('a', []), step('b', ['a']), step('c', ['b'])];
   const plan = { plan: 'greetings', steps, output: '${steps.c}' };

@@ -57,13 +57,17 @@ export async function openWall(
     const space = `skill/${DEFAULT_TENANT}/${manifest.name}`;
     const { effects } = await fakeEffects({}, { space, time: steppedTime(START_WALL_MS) });
     const report = await host.value.run({
-      ...{ skill, input, resources, grants, effects, policy: grantsPolicy(grants) },
-      ...{
-        seed: 'skein',
-        startWallMs: START_WALL_MS,
-        attempt: 1,
-      },
-      ...{ tenant: DEFAULT_TENANT, correlationId: CORRELATION_ID },
+      skill,
+      input,
+      resources,
+      grants,
+      effects,
+      policy: grantsPolicy(grants),
+      seed: 'skein',
+      startWallMs: START_WALL_MS,
+      attempt: 1,
+      tenant: DEFAULT_TENANT,
+      correlationId: CORRELATION_ID,
     });
     host.value.dispose();
     const { result, tape, outputHash } = report;

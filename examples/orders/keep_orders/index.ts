@@ -17,7 +17,9 @@ export default (async (orders, ctx) => {
     const fresh = rowCount === 1 ? orders : [];
     for (const { id, item, amount } of fresh)
       await db.query('insert into orders (id, item, amount) values ($1, $2, $3)', [
-        ...[id, item, amount],
+        id,
+        item,
+        amount,
       ]);
     await db.query('commit');
     return { kept: orders.length };

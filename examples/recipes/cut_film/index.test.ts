@@ -12,8 +12,17 @@ const folder = mkdtempSync(join(tmpdir(), 'cut-film-'));
 after(() => rmSync(folder, { recursive: true }));
 const film = join(folder, 'film.mp4');
 const made = spawnSync('ffmpeg', [
-  ...['-v', 'error', '-f', 'lavfi', '-i', 'testsrc=duration=3:size=320x240:rate=5'],
-  ...['-f', 'lavfi', '-i', 'sine=duration=3', film],
+  '-v',
+  'error',
+  '-f',
+  'lavfi',
+  '-i',
+  'testsrc=duration=3:size=320x240:rate=5',
+  '-f',
+  'lavfi',
+  '-i',
+  'sine=duration=3',
+  film,
 ]);
 const skip = made.error ? 'there is no ffmpeg here' : false;
 const run = (input: object) => testSkill({ skill, manifest, input });

@@ -49,7 +49,9 @@ export async function startFleet(size: number): Promise<Fleet> {
   const { clock } = realPorts;
   const log = createLog({ level: 'silent', format: 'json', clock, bindings: {} });
   const nats = await startNatsServer({
-    ...{ ...realPorts, processes: realProcesses, log },
+    ...realPorts,
+    processes: realProcesses,
+    log,
     program: program.value,
     dataDir: join(folder, 'nats'),
   });
@@ -105,7 +107,13 @@ export async function startFleet(size: number): Promise<Fleet> {
     await rm(folder, { recursive: true, force: true, maxRetries: 5 });
   };
   return {
-    ...{ folder, cluster, natsUrl, nodes, start, kill, close },
+    folder,
+    cluster,
+    natsUrl,
+    nodes,
+    start,
+    kill,
+    close,
     restartNats: () => {
       const pid = nats.value.pid();
       if (pid !== undefined) process.kill(pid, 'SIGTERM');

@@ -71,7 +71,10 @@ export async function runEgressCases(
       ...(times > 1 ? [`${times} requests, ${world.queries()} look-ups`] : []),
     ];
     return {
-      ...{ id, class: sort, expected, got },
+      id,
+      class: sort,
+      expected,
+      got,
       code: result.ok ? 'ok' : result.error.code,
       passed: (got === expected || got === tolerate) && isAudited && isSilent,
       note: notes.join('; '),

@@ -116,7 +116,10 @@ export async function runPathCases(
         ? `${events.length} audit records`
         : `there is no ctx.fs.${op}`;
     return {
-      ...{ id, class: each.class, expected, got },
+      id,
+      class: each.class,
+      expected,
+      got,
       code: result.ok ? 'ok' : result.error.code,
       passed: (got === expected || got === tolerate) && (audited || !isKnown),
       note,

@@ -14,7 +14,9 @@ let node: SkeinNode;
 beforeAll(async () => {
   node = valueIn(
     await startNode({
-      ...{ dataDir: 'memory', threads: 1, warmHosts: 1 },
+      dataDir: 'memory',
+      threads: 1,
+      warmHosts: 1,
       actorGrants: { log: true, kv: true, actor: { kinds: ['guest'] } },
     }),
   );
@@ -91,7 +93,11 @@ describe('an actor of a package', () => {
         : ctx.actor.ask('guest', path[0], 'visit', path.slice(1), { timeoutMs: 4_000 }),
     } };`;
     const manifest = {
-      ...{ name: 'guest', version: '1.0.0', description: 'Visits.', input: false, output: false },
+      name: 'guest',
+      version: '1.0.0',
+      description: 'Visits.',
+      input: false,
+      output: false,
       actor: { messages: { visit: { input: true } } },
       capabilities: { actor: { kinds: ['guest'] } },
       resources: { wallMs: 20_000 },

@@ -81,7 +81,9 @@ const done = async (body: object, sent: Sent = {}) =>
 
 it('runs a skill, and a plan, and answers with what they gave', async () => {
   expect(await done(hello('Ada'))).toMatchObject({
-    ...{ state: 'succeeded', output: { greeting: 'Hello, Ada!' }, error: null },
+    state: 'succeeded',
+    output: { greeting: 'Hello, Ada!' },
+    error: null,
   });
   const plan = {
     plan: 'two',
@@ -111,7 +113,8 @@ it('begins once what is asked for many times at once', async () => {
   const ids = new Set((await Promise.all(asked)).map(({ answer }) => answer.id));
   expect(ids.size).toBe(1);
   expect(await ask('/v1/runs', { headers, body: hello('Bob') })).toMatchObject({
-    ...{ status: 400, code: 'IDEMPOTENCY_KEY_REUSED' },
+    status: 400,
+    code: 'IDEMPOTENCY_KEY_REUSED',
   });
   const other = await ask('/v1/runs', { key: eve, headers, body: hello('Bob') });
   expect(ids.has(other.answer.id)).toBe(false);
@@ -119,7 +122,9 @@ it('begins once what is asked for many times at once', async () => {
 
 it('tells all that happens in a run, over lines that are cut', async () => {
   const steps = Array.from({ length: 3 }, (_, at) => ({
-    ...{ id: `s${at}`, skill: 'hello', input: { name: `${at}` } },
+    id: `s${at}`,
+    skill: 'hello',
+    input: { name: `${at}` },
     needs: at > 0 ? [`s${at - 1}`] : [],
   }));
   const waits = { id: 'go', skill: 'signal', input: { name: 'go' }, needs: ['s2'] };
@@ -396,7 +401,9 @@ it('lets nobody take the room of others with what does not come, nor hold it up 
   for (const socket of sockets) socket.destroy();
   const post = (body: string | Buffer) =>
     fetch(`${server.url}/v1/runs`, {
-      ...{ method: 'POST', body, headers: { authorization: `Bearer ${ada}` } },
+      method: 'POST',
+      body,
+      headers: { authorization: `Bearer ${ada}` },
     });
   const deep = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
   for (const body of [`{"skill":"hello","input":${deep}}`, Buffer.from([0x22, 0xff, 0x22]), ''])
@@ -410,7 +417,8 @@ it('judges each call of an agent, also of many at once', async () => {
   const params = { name: 'hello', arguments: { name: 'Ada' } };
   const headers = { accept: 'application/json, text/event-stream' };
   await fetch(`${server.url}/mcp`, {
-    ...{ method: 'POST', body: JSON.stringify([{ ...call, params }]) },
+    method: 'POST',
+    body: JSON.stringify([{ ...call, params }]),
     headers: {
       ...headers,
       authorization: `Bearer ${keyOf('agent')}`,
@@ -517,7 +525,8 @@ it(
     const deep = `{"skill":"hello","input":${'['.repeat(20_000)}${']'.repeat(20_000)}}`;
     const post = (path: string, body: string, headers = {}) =>
       fetch(`${server.url}${path}`, {
-        ...{ method: 'POST', body },
+        method: 'POST',
+        body,
         headers: { authorization: `Bearer ${ada}`, ...headers },
       });
     expect((await post('/v1/runs', deep, { 'idempotency-key': 'deep' })).status).toBe(400);
@@ -527,7 +536,9 @@ it(
     ).toBe(400);
     expect((await post('/v1/runs', 'x'.repeat(17 * 1024 * 1024))).status).toBe(400);
     const trace = await fetch(`${server.url}/mcp`, {
-      ...{ method: 'PUT', body: '{}', headers: { authorization: `Bearer ${ada}` } },
+      method: 'PUT',
+      body: '{}',
+      headers: { authorization: `Bearer ${ada}` },
     });
     expect(trace.status).toBe(405);
 

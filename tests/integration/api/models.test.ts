@@ -33,7 +33,8 @@ const provider = createServer(async (request, response) => {
   asked.push(body);
   if (request.url === '/embeddings') {
     const data = body.input.map((word: string, index: number) => ({
-      ...{ index, embedding: [word.length, 0.1234567891] },
+      index,
+      embedding: [word.length, 0.1234567891],
     }));
     return void response.end(JSON.stringify({ data: data.reverse(), usage: { prompt_tokens: 3 } }));
   }
@@ -119,7 +120,9 @@ it('completes a chat, whole and as a stream, and lists what there is', async () 
 it('brings a stream word by word, while the model still speaks', async () => {
   const say = (content: string) =>
     client.chat.completions.create({
-      ...{ ...chat, messages: [{ role: 'user', content }], stream: true },
+      ...chat,
+      messages: [{ role: 'user', content }],
+      stream: true,
       stream_options: { include_usage: true },
     });
   const words: string[] = [];

@@ -36,7 +36,11 @@ withNats.it(
       const state = await openTestState(nats, 'ownership');
       const ownership = valueIn(
         Ownership.open({
-          ...{ state, node, kind: 'singleton', ports: realPorts, log: recordingLog().log },
+          state,
+          node,
+          kind: 'singleton',
+          ports: realPorts,
+          log: recordingLog().log,
           terms: { ttlMs: 1_500, stopMs: 100, isStateForgetful: false },
           patienceMs: 300,
           candidates: () =>

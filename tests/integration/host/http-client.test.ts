@@ -15,9 +15,17 @@ afterAll(() => server.close());
 
 const ask = (path: string) =>
   realHttpClient.send({
-    ...{ address: '127.0.0.1', port: (server.address() as AddressInfo).port },
-    ...{ hostname: 'localhost', hostHeader: 'localhost', secure: false, path, method: 'GET' },
-    ...{ headers: {}, timeoutMs: 50, maxBytes: 1_000, signal: new AbortController().signal },
+    address: '127.0.0.1',
+    port: (server.address() as AddressInfo).port,
+    hostname: 'localhost',
+    hostHeader: 'localhost',
+    secure: false,
+    path,
+    method: 'GET',
+    headers: {},
+    timeoutMs: 50,
+    maxBytes: 1_000,
+    signal: new AbortController().signal,
   });
 
 /** As a stopped process does, and one without a processor. */

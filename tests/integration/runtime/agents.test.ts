@@ -55,7 +55,9 @@ beforeAll(async () => {
   if (!effects.ok) throw new Error(effects.error.message);
   const text = { type: 'string' };
   const started = await startNode({
-    ...{ dataDir: 'memory', threads: 1, log: { level: 'silent', format: 'json' } },
+    dataDir: 'memory',
+    threads: 1,
+    log: { level: 'silent', format: 'json' },
     effects: effects.value,
     skillFolders: [
       skillFolder(
@@ -63,7 +65,8 @@ beforeAll(async () => {
         'await ctx.kv.set("paid", true); throw Object.assign(new Error("gone"), { status: 502 });',
         {},
         {
-          ...{ effects: 'once', capabilities: { kv: true } },
+          effects: 'once',
+          capabilities: { kv: true },
           output: {
             type: 'object',
             properties: { paid: { type: 'integer' } },
@@ -101,10 +104,14 @@ const grants = { kv: true, llm: { models: ['openai', 'anthropic', 'inference', '
 const ask = (input: Json) =>
   node.execute({ target: { kind: 'skill', skill: 'ask_model' }, input, grants });
 const planOf = (model: string, more: object = {}, input: object = {}) => ({
-  ...{ plan: 'shop', grants, input: { customer: 'Ada' } },
+  plan: 'shop',
+  grants,
+  input: { customer: 'Ada' },
   steps: [
     {
-      ...{ id: 'shop', skill: 'ask_model', input: { model, prompt: 'Buy tea.', ...input } },
+      id: 'shop',
+      skill: 'ask_model',
+      input: { model, prompt: 'Buy tea.', ...input },
       tools: ['price_of', { skill: 'book', name: 'buy', input: { customer: '${input.customer}' } }],
       ...more,
     },
@@ -134,7 +141,8 @@ it.each(['openai', 'anthropic'])(
     const asked = spans.filter(({ attributes }) => attributes['gen_ai.operation.name'] === 'chat');
     expect(asked).toHaveLength(3);
     expect(asked[0]?.attributes).toMatchObject({
-      ...{ 'gen_ai.provider.name': model, 'gen_ai.request.model': model },
+      'gen_ai.provider.name': model,
+      'gen_ai.request.model': model,
       'gen_ai.usage.input_tokens': 100,
     });
     const { text } = Object(outcome.ok && outcome.value);
@@ -276,7 +284,9 @@ it('what an agent did is repeated without a model, and begun anew in the middle 
   const how = { by: 'ada', target, mayRepeat: true };
   const other = valueIn(await node.runs.fork(runId, { ...how, from: 'shop/4' }));
   expect(valueIn(await node.runs.follow(other.runId, () => undefined))).toMatchObject({
-    ...{ ok: true, attempts: 1, value: { text: 'It costs 6.' } },
+    ok: true,
+    attempts: 1,
+    value: { text: 'It costs 6.' },
   });
   expect(models.asked.at(-1)?.text).toContain('Buy coffee.');
   // One price and the last word.

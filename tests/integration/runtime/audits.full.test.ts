@@ -32,13 +32,11 @@ withNats.it(
   'an honest node is right, though it allows less and chance, time and stores differ',
   async () => {
     const probe = {
-      ...{
-        name: 'probe',
-        version: '1.0.0',
-        description: 'looks around',
-        input: true,
-        output: true,
-      },
+      name: 'probe',
+      version: '1.0.0',
+      description: 'looks around',
+      input: true,
+      output: true,
       capabilities: { kv: true, http: { hosts: [HOST] } },
     };
     const skill = skills.make(probe, { 'index.js': PROBE });
@@ -55,7 +53,10 @@ withNats.it(
     const second = await start('second', invited, { policy: strict });
     await until('they know each other', () => first.facts().members.length > 1);
     const steps = [1, 2, 3].map((input) => ({
-      ...{ id: `probe${input}`, skill: 'probe', input, place: { elsewhere: true } },
+      id: `probe${input}`,
+      skill: 'probe',
+      input,
+      place: { elsewhere: true },
       needs: input > 1 ? [`probe${input - 1}`] : [],
     }));
     const grants = { kv: true, http: { hosts: [HOST], privateAddresses: true } };

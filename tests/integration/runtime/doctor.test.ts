@@ -179,7 +179,13 @@ describe('the doctor names as failing', () => {
     open.push(bus.close);
     const wire = [90, 99] as const;
     const peer = new Gossip({
-      ...{ self: key.id, epoch: 1, cluster: 'ill', bus, ports: realPorts, log, wire },
+      self: key.id,
+      epoch: 1,
+      cluster: 'ill',
+      bus,
+      ports: realPorts,
+      log,
+      wire,
       identity: { key, book: new KnownKeys({ has: () => true }) },
       facts: { labels: {}, load: 0, state: 'ready', skills: '', wire },
     });

@@ -123,11 +123,16 @@ describe('work goes to a peer', () => {
     );
     expect(await run).toMatchObject({ ok: true, value: 12, attempts: 2 });
     expect(heardIn(run.events)).toEqual([
-      ...['1 run.started', '2 step.started', '3 attempt.started', '4 attempt.succeeded'],
-      ...['5 step.succeeded', '6 run.completed'],
+      '1 run.started',
+      '2 step.started',
+      '3 attempt.started',
+      '4 attempt.succeeded',
+      '5 step.succeeded',
+      '6 run.completed',
     ]);
     expect(await stateThere(await runThere(run.events))).toMatchObject({
-      ...{ tenant: 'peer.home', correlationId: (await run).correlationId },
+      tenant: 'peer.home',
+      correlationId: (await run).correlationId,
     });
   });
 
@@ -273,7 +278,9 @@ describe('work goes to a peer', () => {
     const events: RunEventView[] = [];
     for await (const event of client.events(id)) events.push(event);
     expect(events.findLast(({ type }) => type === 'peer.event')).toMatchObject({
-      ...{ peer: 'mill', position: 6, event: { type: 'run.completed' } },
+      peer: 'mill',
+      position: 6,
+      event: { type: 'run.completed' },
     });
     expect(await client.output(id)).toBe(4);
   });

@@ -60,7 +60,9 @@ it.each([
 ])('tells container, length and tracks of %s', async (name, format, how) => {
   expect(await probe(name, await film(how))).toMatchObject({
     value: {
-      ...{ name, format, seconds: SECONDS },
+      name,
+      format,
+      seconds: SECONDS,
       tracks: [
         { kind: 'video', codec: 'vp9', width: 640, height: 360, language: 'deu' },
         { kind: 'audio', codec: 'opus', channels: 2, sampleRate: 48_000 },

@@ -69,7 +69,8 @@ it('takes what models say around their answer, and keeps what is new whatever th
     ]),
   ).toMatchObject({ value: { replaced: [{ text: first }] } });
   expect(await tell('Tea is out.', 'I would rather not say.')).toMatchObject({
-    ...{ replaced: [], lacks: expect.stringContaining('I would rather not say.') },
+    replaced: [],
+    lacks: expect.stringContaining('I would rather not say.'),
   });
   expect(await recall('chat', 'tea', 1)).toEqual(['Tea is out.']);
   expect(valueIn(await world.node.query({ kind: 'agents' }))).toMatchObject([
@@ -127,7 +128,8 @@ it(
       const { input } = JSON.parse(await textOf(request)) as { readonly input: string[] };
       asked.push(...input);
       const data = input.map((text, index) => ({
-        ...{ index, embedding: /tee|tea|thé/i.test(text) ? [1, 0, 0, 0] : [0, 1, 0, 0] },
+        index,
+        embedding: /tee|tea|thé/i.test(text) ? [1, 0, 0, 0] : [0, 1, 0, 0],
       }));
       response.end(JSON.stringify({ data }));
     });
@@ -147,7 +149,10 @@ it(
     const effects = valueIn(await readEffects(file));
     const other = valueIn(
       await startNode({
-        ...{ dataDir: 'memory', threads: 1, log: { level: 'silent', format: 'json' }, effects },
+        dataDir: 'memory',
+        threads: 1,
+        log: { level: 'silent', format: 'json' },
+        effects,
       }),
     );
     const owner = { tenant: DEFAULT_TENANT, agent: 'clerk' };

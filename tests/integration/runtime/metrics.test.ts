@@ -31,8 +31,13 @@ let node: SkeinNode;
 
 beforeAll(async () => {
   const started = await startNode({
-    ...{ dataDir: 'memory', threads: 1, warmHosts: 0, metrics: { port: 0 } },
-    ...{ skillFolders, slotsPerThread: 1, log: { level: 'silent', format: 'json' } },
+    dataDir: 'memory',
+    threads: 1,
+    warmHosts: 0,
+    metrics: { port: 0 },
+    skillFolders,
+    slotsPerThread: 1,
+    log: { level: 'silent', format: 'json' },
   });
   if (!started.ok) throw new Error(started.error.message);
   node = started.value;
@@ -48,9 +53,16 @@ const plan = (...steps: readonly object[]): ExecuteRequest => ({
 
 /** Series that say that something is wrong, or waits; all threads together. */
 const SIGNS = [
-  ...['skein_errors_total', 'skein_policy_denials_total', 'skein_halt_orders', 'skein_ready'],
-  ...['skein_thread_restarts_total', 'skein_runs state="waiting"', 'skein_quarantined_skills'],
-  ...['skein_dead_letters_total', 'skein_failures_total kind="actor"', 'skein_waiting_calls'],
+  'skein_errors_total',
+  'skein_policy_denials_total',
+  'skein_halt_orders',
+  'skein_ready',
+  'skein_thread_restarts_total',
+  'skein_runs state="waiting"',
+  'skein_quarantined_skills',
+  'skein_dead_letters_total',
+  'skein_failures_total kind="actor"',
+  'skein_waiting_calls',
   'skein_runs state="paused"',
 ];
 async function signs(): Promise<Readonly<Record<string, number>>> {

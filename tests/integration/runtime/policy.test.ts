@@ -243,7 +243,9 @@ describe('the audit log', () => {
     expect(effect).toMatchObject({
       type: 'policy.permitted',
       body: {
-        ...{ allowed: true, risk: 'low', determining: ['keep'] },
+        allowed: true,
+        risk: 'low',
+        determining: ['keep'],
         correlationId: kept.correlationId,
         policyHash: hashOf(loaded),
         request: { action: 'kv.set', resource: { type: 'Key', id: 'k' } },
@@ -304,16 +306,24 @@ describe('explain', () => {
     const { node: running, file } = await nodeWith(text);
     const get = (host: string) => [{ url: `https://${host}/` }];
     expect(await explained(running, 'fetcher', 'http.request', get('a.test'))).toEqual({
-      ...{ allowed: true, permits: ['web'], forbids: [], needed: [] },
+      allowed: true,
+      permits: ['web'],
+      forbids: [],
+      needed: [],
     });
     expect(await explained(running, 'fetcher', 'http.request', get('b.test'))).toEqual({
-      ...{ allowed: false, permits: ['web'], forbids: ['no-b'], needed: ['no-b forbids it'] },
+      allowed: false,
+      permits: ['web'],
+      forbids: ['no-b'],
+      needed: ['no-b forbids it'],
     });
     expect((await explained(running, 'keeper', 'kv.set', ['k', 1])).needed).toEqual([
       'it is of medium risk: the approval of one person',
     ]);
     expect(await explained(running, 'keeper', 'run', [])).toMatchObject({
-      ...{ allowed: true, permits: ['skein.run'], needed: [] },
+      allowed: true,
+      permits: ['skein.run'],
+      needed: [],
     });
     const bare = await explained(running, 'keeper', 'kv.get', ['k']);
     expect(bare).toMatchObject({ allowed: false, permits: [], forbids: [] });
@@ -321,7 +331,9 @@ describe('explain', () => {
     writeFileSync(file, `${text}\n@id("added") ${permit}`);
     await until('the file was read', async () => (await running.status()).policy.policies === 4);
     expect(await explained(running, 'keeper', 'kv.get', ['k'])).toMatchObject({
-      ...{ allowed: true, permits: ['added'], needed: [] },
+      allowed: true,
+      permits: ['added'],
+      needed: [],
     });
     expect((await explained(running, 'keeper', 'fs.read', ['a'])).needed).toContainEqual(
       expect.stringContaining('it was not granted'),

@@ -23,7 +23,9 @@ const folder = mkdtempSync(join(tmpdir(), 'skein-receipts-'));
 const start = async () =>
   valueIn(
     await startNode({
-      ...{ dataDir: join(folder, 'data'), threads: 1, log: { level: 'silent', format: 'json' } },
+      dataDir: join(folder, 'data'),
+      threads: 1,
+      log: { level: 'silent', format: 'json' },
     }),
   );
 const plan = {
@@ -54,7 +56,10 @@ afterAll(async () => {
 it('says what was done, by whom, and who agreed', () => {
   const { predicate, logSize } = verifyReceipt(receipt, { record, key: node.id });
   expect(predicate).toMatchObject({
-    ...{ run, outcome: 'OK', plan: 'greet two', node: { id: node.id } },
+    run,
+    outcome: 'OK',
+    plan: 'greet two',
+    node: { id: node.id },
     calls: [
       { step: 'one', skill: 'hello@1.0.0', outcome: 'OK', by: node.id },
       { step: 'two', skill: 'hello@1.0.0', outcome: 'OK' },
@@ -77,7 +82,9 @@ it('is checked by one file, in a folder where nothing else is', async () => {
   write('bad.receipt', { ...receipt, payload: `${receipt.payload.slice(0, -8)}AAAAAAAA` });
   const check = (...args: readonly string[]) =>
     runProgram({
-      ...{ file: process.execPath, args: ['verify-receipt.mjs', ...args], cwd: alone },
+      file: process.execPath,
+      args: ['verify-receipt.mjs', ...args],
+      cwd: alone,
       timeoutMs: 60_000,
     });
   const good = await check('good.receipt', '--run', 'run.json');
@@ -189,7 +196,9 @@ withNats.it(
     const begin = async (name: string, from?: SkeinNode) => {
       const began = valueIn(
         await startNode({
-          ...{ dataDir: join(folder, name), threads: 1, log: { level: 'silent', format: 'json' } },
+          dataDir: join(folder, name),
+          threads: 1,
+          log: { level: 'silent', format: 'json' },
           cluster: from ? { join: valueIn(from.invite(name)) } : { name: 'seen' },
         }),
       );

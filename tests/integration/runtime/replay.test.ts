@@ -62,7 +62,9 @@ const capabilities = () => ({
   random: true,
 });
 const grants = () => ({
-  ...{ http: { hosts: [host], methods: ['GET'], privateAddresses: true }, kv: true, random: true },
+  http: { hosts: [host], methods: ['GET'], privateAddresses: true },
+  kv: true,
+  random: true,
 });
 
 async function run(items: readonly number[], more: object = {}): Promise<StructuredOutcome> {
@@ -80,8 +82,11 @@ async function run(items: readonly number[], more: object = {}): Promise<Structu
       },
       { id: 'greet', skill: 'hello', input: { name: 'Ada' }, verify: { replicas: 2, quorum: 2 } },
       {
-        ...{ id: 'fetch', skill: join(folder, 'price'), needs: ['greet', 'count'] },
-        ...{ forEach: { items: '${input}' }, input: { item: '${item}' } },
+        id: 'fetch',
+        skill: join(folder, 'price'),
+        needs: ['greet', 'count'],
+        forEach: { items: '${input}' },
+        input: { item: '${item}' },
         retry: { attempts: 3, minMs: 1, maxMs: 1 },
       },
     ],
@@ -191,8 +196,10 @@ it('shows where two runs part: what they were given, or what they were told', as
   expect(partingsOf(one, one)).toEqual([]);
   expect(partingsOf(one, dearer)).toEqual([
     {
-      ...{ what: 'fetch, item 0: what http.request answered', pointer: '/body' },
-      ...{ one: '{"cost":{"amount":16}}', other: '{"cost":{"amount":24}}' },
+      what: 'fetch, item 0: what http.request answered',
+      pointer: '/body',
+      one: '{"cost":{"amount":16}}',
+      other: '{"cost":{"amount":24}}',
     },
   ]);
   expect(partingsOf(one, other)).toEqual([

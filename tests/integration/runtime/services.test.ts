@@ -31,10 +31,13 @@ const server = createServer(async (request, response) => {
   response.setHeader('content-type', 'application/json');
   return response.end(
     JSON.stringify({
-      ...{ id: 'chatcmpl-1', object: 'chat.completion', model: `${body.model}-0613` },
+      id: 'chatcmpl-1',
+      object: 'chat.completion',
+      model: `${body.model}-0613`,
       choices: [
         {
-          ...{ index: 0, finish_reason: 'stop' },
+          index: 0,
+          finish_reason: 'stop',
           message: { role: 'assistant', content: `you said ${last}` },
         },
       ],
@@ -150,7 +153,9 @@ it('completes by a model of the operator, with its key and its name', async () =
   expect(await run('complete', { model: 'small', messages, temperature: 0 })).toMatchObject({
     ok: true,
     value: {
-      ...{ model: 'tiny-0613', text: 'you said hello', finishReason: 'stop' },
+      model: 'tiny-0613',
+      text: 'you said hello',
+      finishReason: 'stop',
       usage: { inputTokens: 9, outputTokens: 4 },
     },
   });
@@ -166,7 +171,9 @@ it('completes by a model that speaks messages, whole and word by word', async ()
     expect(await run('complete', { model: 'near', messages, stream })).toMatchObject({
       ok: true,
       value: {
-        ...{ model: 'near', text: 'you said hello', finishReason: 'stop' },
+        model: 'near',
+        text: 'you said hello',
+        finishReason: 'stop',
         usage: { inputTokens: 9, outputTokens: 4 },
       },
     });
@@ -200,7 +207,9 @@ it('asks a model no more than the budget of its run has tokens, or money, for', 
     grants: CAPABILITIES,
     steps: [
       {
-        ...{ id: 'ask', skill: 'complete', forEach: { items: [1, 2, 3, 4], inFlight: 4 } },
+        id: 'ask',
+        skill: 'complete',
+        forEach: { items: [1, 2, 3, 4], inFlight: 4 },
         input: { model: 'small', messages, maxTokens: 10 },
       },
     ],
@@ -219,7 +228,8 @@ it('asks a model no more than the budget of its run has tokens, or money, for', 
   expect(rich).toMatchObject({ ok: true, usage: { cost: expect.closeTo(0.196, 9) } });
   const poor = await run({ cost: 0.105 });
   expect(poor).toMatchObject({
-    ...{ ok: false, usage: { cost: expect.closeTo(0.098, 9) } },
+    ok: false,
+    usage: { cost: expect.closeTo(0.098, 9) },
     error: { code: 'BUDGET_EXCEEDED', message: expect.stringContaining('0.105 of money') },
   });
 });

@@ -73,8 +73,12 @@ it('says who may what, and that a budget is too small, and asks nobody', async (
     ],
   });
   expect(verdicts(forecast)).toEqual([
-    ...['run: allowed', `http.request GET ${host}: allowed`, 'http.request GET other.test: denied'],
-    ...['kv.get: denied', 'kv.set: denied', 'run: allowed'],
+    'run: allowed',
+    `http.request GET ${host}: allowed`,
+    'http.request GET other.test: denied',
+    'kv.get: denied',
+    'kv.set: denied',
+    'run: allowed',
   ]);
   expect(asked).toBe(0);
   expect(codeIn(await node.query({ kind: 'simulate', request: requestOf({}) }))).toBe(
@@ -102,11 +106,9 @@ it('knows that a plan within the plan gives no such thing', async () => {
     'plan: inner\nsteps: [{ id: a, skill: hello, input: { name: x } }]\noutput: { said: "${steps.a.greeting}" }\n',
   );
   const plan = (name: string) => ({
-    ...{
-      plan: 'outer',
-      steps: [{ id: 'both', skill: inner }],
-      output: ['${input.items}', `\${steps.both.${name}}`],
-    },
+    plan: 'outer',
+    steps: [{ id: 'both', skill: inner }],
+    output: ['${input.items}', `\${steps.both.${name}}`],
   });
   const refused = await node.query({ kind: 'simulate', request: requestOf(plan('sayd')) });
   expect(refused).toMatchObject({
@@ -125,7 +127,8 @@ it('does not call denied what a skill can do without, and nobody gives it', asyn
     verdicts(
       valueIn(
         await node.query({
-          ...{ kind: 'simulate', request: { target: { kind: 'plan', plan: plan(input) } } },
+          kind: 'simulate',
+          request: { target: { kind: 'plan', plan: plan(input) } },
         }),
       ),
     );

@@ -39,8 +39,12 @@ afterEach(async () => {
 const pass = (dataDir: string, world: Partial<GateWorld> = {}): Promise<readonly GateReport[]> => {
   const status = async (): Promise<undefined> => undefined;
   const defaults = {
-    ...{ policyFile: undefined, clusterFile: undefined, version: '0.1.0' },
-    ...{ deadLettersMax: 100, status, ports: realPorts },
+    policyFile: undefined,
+    clusterFile: undefined,
+    version: '0.1.0',
+    deadLettersMax: 100,
+    status,
+    ports: realPorts,
   };
   return validate({ dataDir, ...defaults, ...world });
 };

@@ -25,7 +25,10 @@ let copies = 0;
 const copy = () => copyJournal(original, path.join(folder, `copy-${++copies}.db`));
 const open = (file: string, onDamage: 'fail' | 'keep-prefix' = 'fail') =>
   openSqliteJournal({
-    ...{ file, onDamage, clock: realClock, timers: realTimers },
+    file,
+    onDamage,
+    clock: realClock,
+    timers: realTimers,
     recentEvents: RECENT,
   });
 

@@ -58,11 +58,14 @@ async function start(dataDir: string, guests: readonly MemberLine[] = []) {
 const dial = (access: NatsAccess) => dialNats({ ...access, name: 'test', log: recordingLog().log });
 const seedNamed = (name: string) => newSeed(seededRandom(name));
 const lineOf = (name: string, kind: MemberLine['kind'] = 'node'): MemberLine => ({
-  ...{ kind, name, key: keyText(nodeKeyOf(seedNamed(name)).publicKey) },
+  kind,
+  name,
+  key: keyText(nodeKeyOf(seedNamed(name)).publicKey),
   ...(kind === 'invited' ? { untilMs: 1e15 } : {}),
 });
 const accessOf = ({ url }: NatsServer, name = 'mine'): NatsAccess => ({
-  ...{ url, keySeed: seedNamed(name) },
+  url,
+  keySeed: seedNamed(name),
 });
 const closed = { ok: false, error: { code: 'NATS_FAILED', details: { layer: 'credentials' } } };
 

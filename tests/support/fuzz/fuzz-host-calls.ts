@@ -63,7 +63,8 @@ export function fuzzHostCalls(): FuzzTarget {
       const second = world.worldOf(draw, {}, owner);
       const replay = {
         ...requestOf(grants, resources, second),
-        ...{ policy: grantsPolicy(grants), tape: outcome.tape },
+        policy: grantsPolicy(grants),
+        tape: outcome.tape,
       };
       const replayed = await oneRun(draw, bytesOfRun(frames, draw), replay, second);
       await second.end();
@@ -98,10 +99,17 @@ const requestOf = (
 ): RunRequest => ({
   skill: {
     manifest: { name: SKILL, version: '1.0.0', description: 'x', input: true, output: true },
-    ...{ source: 'export default () => 1;', contentHash: '0'.repeat(64) },
+    source: 'export default () => 1;',
+    contentHash: '0'.repeat(64),
   },
-  ...{ tenant: TENANT, input: { n: 1 }, resources, grants, effects },
-  ...{ seed: 'fuzz', startWallMs: 1_700_000_000_000, attempt: 1 },
+  tenant: TENANT,
+  input: { n: 1 },
+  resources,
+  grants,
+  effects,
+  seed: 'fuzz',
+  startWallMs: 1_700_000_000_000,
+  attempt: 1,
   correlationId: 'c'.repeat(32) as CorrelationId,
 });
 

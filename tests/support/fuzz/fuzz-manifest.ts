@@ -68,14 +68,18 @@ const builtIn = (name: string): SkillManifest => {
 
 /** Every field that there is. */
 const FULL: SkillManifest = {
-  ...{ name: 'full', version: '1.2.3-rc.1', description: 'Has every field.', entry: 'index.ts' },
+  name: 'full',
+  version: '1.2.3-rc.1',
+  description: 'Has every field.',
+  entry: 'index.ts',
   input: { type: 'object', properties: { n: { type: 'integer', minimum: 0 } }, required: ['n'] },
   output: { type: 'object', properties: { n: { type: 'integer' } } },
   capabilities: ASKED,
   resources: { cpuMs: 100, wallMs: 200, memoryMiB: 32, inputBytes: 9, outputBytes: 9, logBytes: 9 },
   effects: 'idempotent',
   examples: [{ input: { n: 1 }, output: { n: 1 } }, { input: { n: 2 } }],
-  ...{ license: 'Apache-2.0', author: 'somebody' },
+  license: 'Apache-2.0',
+  author: 'somebody',
 };
 
 export function fuzzManifest(): FuzzTarget {

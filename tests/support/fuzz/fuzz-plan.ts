@@ -14,12 +14,11 @@ const FULL: Plan = {
   input: { files: ['a.txt'], city: 'Rome' },
   steps: [
     {
-      ...{
-        id: 'one',
-        skill: 'hello',
-        input: { name: 'of ${input.city}', deep: [{ a: '${input}' }] },
-      },
-      ...{ retry: { attempts: 2 }, verify: { replicas: 3, quorum: 2 } },
+      id: 'one',
+      skill: 'hello',
+      input: { name: 'of ${input.city}', deep: [{ a: '${input}' }] },
+      retry: { attempts: 2 },
+      verify: { replicas: 3, quorum: 2 },
     },
     { id: 'two', skill: 'count', forEach: { items: '${input.files}' }, input: '${item} ${index}' },
     { id: 'three', skill: 'merge', needs: ['one'], input: { of: '${steps.two[0].a["b c"]}' } },
@@ -29,8 +28,28 @@ const FULL: Plan = {
 
 /** Where a reader that goes back, or compares each with every other, would stand still. */
 const PIECES = [
-  ...['${', '}', '${input', '${input.a}', '.a', '[0]', '["a"]', '[', '"', '\\', '$', '{', ' ', '!'],
-  ...['${steps.one}', '${item}', '${steps.', '${input["', 'a', '\ud800', '\u2028', '${${input}}'],
+  '${',
+  '}',
+  '${input',
+  '${input.a}',
+  '.a',
+  '[0]',
+  '["a"]',
+  '[',
+  '"',
+  '\\',
+  '$',
+  '{',
+  ' ',
+  '!',
+  '${steps.one}',
+  '${item}',
+  '${steps.',
+  '${input["',
+  'a',
+  '\ud800',
+  '\u2028',
+  '${${input}}',
 ];
 
 /** One to four pieces, over and over, `chars` long. */
@@ -90,7 +109,9 @@ export function fuzzPlan(): FuzzTarget {
       const big = 'x'.repeat(draw.pick([1, 1_000_000]));
       const given = { files: [big], city: big, a: big };
       const scope = {
-        ...{ input: draw.chance(0.2) ? hostileValue(draw) : given, item: big, index: 0 },
+        input: draw.chance(0.2) ? hostileValue(draw) : given,
+        item: big,
+        index: 0,
         steps: { one: big, two: [{ a: { 'b c': big } }], three: big },
       };
       const filled = checked.value.steps.map(({ input }) => resolveReferences(input, scope));

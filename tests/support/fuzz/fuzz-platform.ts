@@ -99,7 +99,11 @@ export function fuzzPlatform(): FuzzTarget {
       const { sandbox, source } = await opened;
       const run = async (tape?: Parameters<typeof runRequest>[1]) => {
         const request = runRequest(source, {
-          ...{ input: { calls: CALLS }, seed, resources: RESOURCES, tenant: 'fuzz', ...tape },
+          input: { calls: CALLS },
+          seed,
+          resources: RESOURCES,
+          tenant: 'fuzz',
+          ...tape,
         });
         if (!host?.isAlive()) {
           const leased = await sandbox.lease(request.tenant, request.resources);

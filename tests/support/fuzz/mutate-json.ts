@@ -83,7 +83,10 @@ export function mutatedValue(value: unknown, draw: Draw): unknown {
   const [holder, key] = draw.pick(places);
   const set = (to: unknown): void => {
     Object.defineProperty(holder, key, {
-      ...{ value: to, writable: true, enumerable: true, configurable: true },
+      value: to,
+      writable: true,
+      enumerable: true,
+      configurable: true,
     });
   };
   const held = holder[key];

@@ -209,7 +209,10 @@ describe('a call of a skill', () => {
     if (first.kind !== 'answered') throw new Error(first.error.message);
     const verify = { replicas: 5, quorum: 5 };
     const request = {
-      ...{ step: 'add', verify, invocation, execution: first.value },
+      step: 'add',
+      verify,
+      invocation,
+      execution: first.value,
       cpuMs: 10_000,
     };
     const verdict = await settled(world.cluster, system.ask(verifier, 'verify', request), {
@@ -329,10 +332,12 @@ describe('an audit', () => {
     const away = { input: 1, place: { elsewhere: true } };
     for (const task of ['a', 'b', 'c', 'd'])
       expect(await outcome(world, world.call('n-1', 'add', { ...away, task }))).toEqual({
-        ...{ value: 2, thread: 'n-3/main' },
+        value: 2,
+        thread: 'n-3/main',
       });
     expect(await countsOf(world, 'n-1')).toMatchObject({
-      ...{ doubted: 1, wrong: [{ node: 'n-2', skill: 'add@1.0.0' }] },
+      doubted: 1,
+      wrong: [{ node: 'n-2', skill: 'add@1.0.0' }],
     });
   });
 

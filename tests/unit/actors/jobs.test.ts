@@ -62,7 +62,8 @@ async function market(
 describe('a quote', () => {
   const call = (effects: 'none' | 'idempotent' | 'once', confidence = 0) => ({
     skill: packageOf({ ...manifestOf('constructor', '1.0.0'), effects }, 'source'),
-    ...{ resources: { ...DEFAULT_RESOURCES, cpuMs: 3 }, confidence },
+    resources: { ...DEFAULT_RESOURCES, cpuMs: 3 },
+    confidence,
   });
 
   it.each([

@@ -95,7 +95,8 @@ describe('200 calls at once on one budget', () => {
     expect(short.usage.egressBytes).toBeLessThanOrEqual(100_000);
     expect(short.usage.egressBytes).toBeGreaterThanOrEqual(90_000);
     expect(await spent(many({ egressBytes: 200_000 }), posts, () => 1_000)).toMatchObject({
-      ...{ ok: true, usage: { egressBytes: 200_000 } },
+      ok: true,
+      usage: { egressBytes: 200_000 },
     });
   });
 

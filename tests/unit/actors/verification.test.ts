@@ -129,7 +129,8 @@ it('makes an execution again that a limit ended, with more time than the first h
         if (asked.length > 1) return { ...executed('t3', 'aa'), usage };
         return {
           ...executed('t2', '', true),
-          ...{ usage, result: failure('SKILL_CPU_EXCEEDED', limit) },
+          usage,
+          result: failure('SKILL_CPU_EXCEEDED', limit),
         };
       },
     },

@@ -13,7 +13,10 @@ const began = (node: string): Fact => ({ kind: 'node began', node });
 const ended = (node: string): Fact => ({ kind: 'node ended', node });
 const seen = (by: string, node: string, status = 'alive', incarnation = 1): Fact => ({
   kind: 'member seen',
-  ...{ by, node, status, incarnation },
+  by,
+  node,
+  status,
+  incarnation,
 });
 const view = (by: string, members: string): Fact => ({ kind: 'view', by, members });
 const CALM: Fact = { kind: 'phase', phase: 'calm' };
@@ -26,7 +29,10 @@ const TWO: readonly At[] = [
 
 const copyBegan = (copy: string, revision: number): Fact => ({
   kind: 'copy began',
-  ...{ copy, key: 'k', revision, nonce: `${copy}!` },
+  copy,
+  key: 'k',
+  revision,
+  nonce: `${copy}!`,
 });
 const copyEnded = (copy: string): Fact => ({ kind: 'copy ended', copy });
 const held = (...copies: string[]): Fact => ({ kind: 'held', key: 'k', copies });
@@ -34,19 +40,34 @@ const DUE: Fact = { kind: 'owner due', key: 'k' };
 const givenBack = (copy: string): Fact => ({ kind: 'given back', key: 'k', nonce: `${copy}!` });
 const leased = (copy: string): Fact => ({
   kind: 'lease written',
-  ...{ key: 'k', nonce: `${copy}!`, ttlMs: 100 },
+  key: 'k',
+  nonce: `${copy}!`,
+  ttlMs: 100,
 });
 const wrote = (copy: string, revision: number, count = 1, request = '', sentAtMs = 0): Fact => ({
   kind: 'write admitted',
-  ...{ copy, key: 'k', revision, nonce: `${copy}!`, count, request, sentAtMs },
+  copy,
+  key: 'k',
+  revision,
+  nonce: `${copy}!`,
+  count,
+  request,
+  sentAtMs,
 });
 const refused = (copy: string, sentAtMs: number): Fact => ({
   kind: 'write refused',
-  ...{ copy, key: 'k', nonce: `${copy}!`, sentAtMs },
+  copy,
+  key: 'k',
+  nonce: `${copy}!`,
+  sentAtMs,
 });
 const read = (copy: string, revision: number, count: number): Fact => ({
   kind: 'resource read',
-  ...{ copy, key: 'k', revision, nonce: `${copy}!`, count },
+  copy,
+  key: 'k',
+  revision,
+  nonce: `${copy}!`,
+  count,
 });
 const LOST_WRITES: Fact = { kind: 'state lost writes', writes: 3 };
 const acknowledged = (request: string): Fact => ({ kind: 'acknowledged', request });

@@ -9,16 +9,25 @@ const TASK = 'n-1#1 task 1';
 const [N2, N3] = ['n-2#1', 'n-3#1'] as const;
 const began = (effects: Effects, { attempts = 3, calls = 1 } = {}): Fact => ({
   kind: 'task began',
-  ...{ task: TASK, effects, attempts, calls },
+  task: TASK,
+  effects,
+  attempts,
+  calls,
 });
 const by = (life: string): Fact => ({ kind: 'task performed', task: TASK, by: life });
 const booked = (key = 'k', isRepeat = false): Fact => ({
   kind: 'task effect',
-  ...{ task: TASK, by: N2, key, isRepeat },
+  task: TASK,
+  by: N2,
+  key,
+  isRepeat,
 });
 const ended = (code?: string, { isRight = code === undefined, lost = '' } = {}): Fact => ({
   kind: 'task ended',
-  ...{ task: TASK, code, isRight, lost: lost === '' ? undefined : lost },
+  task: TASK,
+  code,
+  isRight,
+  lost: lost === '' ? undefined : lost,
 });
 const unknown = ended('DELEGATION_UNKNOWN', { lost: 'n-2' });
 const gone = (node: string): Fact => ({ kind: 'node ended', node });

@@ -33,7 +33,10 @@ async function experimentIn({ plan = PLAN, run, isWell, found }: World) {
   const nowMs = () => time.clock.monotonicMs() - beganMs;
   const told = new Map<string, { readonly atMs: number; readonly faults: StandingFaults }[]>();
   const node = (name: string): LiveNode => ({
-    ...{ name, id: `n-${name}` as NodeId, threads: ['main', 't1'] as ThreadName[], pid: () => 1 },
+    name,
+    id: `n-${name}` as NodeId,
+    threads: ['main', 't1'] as ThreadName[],
+    pid: () => 1,
     inject: async ({ faults }) => {
       told.set(name, [...(told.get(name) ?? []), { atMs: nowMs(), faults }]);
       return success({ 'packets cut': faults.links.length > 0 ? 5 : 0 });
@@ -50,8 +53,13 @@ async function experimentIn({ plan = PLAN, run, isWell, found }: World) {
   const experiment = new Experiment(
     { plan: read.value, seed: 1, forMs: 10_000, rate: 5 },
     {
-      ...{ clock: time.clock, timers: time.timers, random: seededRandom(7), by: 'a test' },
-      ...{ nodes: [node('alpha'), node('beta')], natsPid: () => undefined, stop: stop.signal },
+      clock: time.clock,
+      timers: time.timers,
+      random: seededRandom(7),
+      by: 'a test',
+      nodes: [node('alpha'), node('beta')],
+      natsPid: () => undefined,
+      stop: stop.signal,
       run: async () => run?.(nowMs()) ?? { answer: 'answered' },
       alerts: async () => (nowMs() > 10_500 ? ['beta is gone'] : []),
       find: async () => found ?? { answer: 'answered' },

@@ -7,12 +7,17 @@ import { VirtualMarks, type VirtualSometimes } from '../../../chaos/virtual-mark
 
 const began = (copy: string, revision: number): Fact => ({
   kind: 'activation began',
-  ...{ copy, key: 'k', revision, nonce: `${copy}!` },
+  copy,
+  key: 'k',
+  revision,
+  nonce: `${copy}!`,
 });
 const held = (...copies: string[]): Fact => ({ kind: 'activations', key: 'k', copies });
 const asked = (id: number, what: CounterAsk = 'increment'): Fact => ({
   kind: 'counter asked',
-  ...{ id, key: 'k', what },
+  id,
+  key: 'k',
+  what,
 });
 const told = (
   id: number,
@@ -20,11 +25,16 @@ const told = (
   code?: string,
 ): Fact => ({
   kind: 'counter told',
-  ...{ id, outcome, code },
+  id,
+  outcome,
+  code,
 });
 const found = (id: number, done: readonly number[], fired: readonly number[] = []): Fact => ({
   kind: 'counter found',
-  ...{ id, key: 'k', done, fired },
+  id,
+  key: 'k',
+  done,
+  fired,
 });
 const did = (id: number): readonly Fact[] => [asked(id), told(id, 'answered')];
 const read = (id: number, ...of: readonly (readonly number[])[]): readonly Fact[] => [
@@ -36,7 +46,9 @@ const CALM: Fact = { kind: 'phase', phase: 'calm' };
 const LOST_WRITES: Fact = { kind: 'state lost writes', writes: 1 };
 const LEFT: Fact = {
   kind: 'stale route',
-  ...{ actor: 'k', node: 'n-1', reason: 'k stopped before it received the message' },
+  actor: 'k',
+  node: 'n-1',
+  reason: 'k stopped before it received the message',
 };
 const REMIND: readonly Fact[] = [CALM, asked(1, 'remindMe'), told(1, 'answered')];
 

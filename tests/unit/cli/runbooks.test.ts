@@ -34,7 +34,9 @@ describe('a runbook', () => {
   it('is a page whose commands are its steps', () => {
     expect(readRunbook(PAGE, 'a/full.md')).toMatchObject({
       value: {
-        ...{ name: 'full', title: 'A disk is full', alert: 'n2 takes no work: …' },
+        name: 'full',
+        title: 'A disk is full',
+        alert: 'n2 takes no work: …',
         Look: [
           { command: 'skein status', expected: ['n2 … in trouble', 'its journal takes nothing'] },
         ],

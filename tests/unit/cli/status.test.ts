@@ -28,8 +28,15 @@ const node = (name: string, more: object): object => ({
 });
 const linesOf = (nodes: readonly object[], more: object = {}): readonly string[] =>
   groupLines({
-    ...{ cluster: 'prod', nats: 'nats://127.0.0.1:4222', pid: 1, uptimeMs: 3_600_000 },
-    ...{ isRedeploying: false, waitingRuns: 0, isNatsAnswering: true, nodes, parts: [] },
+    cluster: 'prod',
+    nats: 'nats://127.0.0.1:4222',
+    pid: 1,
+    uptimeMs: 3_600_000,
+    isRedeploying: false,
+    waitingRuns: 0,
+    isNatsAnswering: true,
+    nodes,
+    parts: [],
     ...more,
   } as unknown as Shown).map((line) => stripVTControlCharacters(line));
 

@@ -26,7 +26,9 @@ import { runOn } from '../../support/virtual-run.ts';
 const keyNamed = (name: string) => nodeKeyOf(newSeed(seededRandom(name)));
 const textOf = (name: string): string => keyText(keyNamed(name).publicKey);
 const line = (kind: MemberLine['kind'], name: string, untilMs?: number): MemberLine => ({
-  ...{ kind, name, key: textOf(name) },
+  kind,
+  name,
+  key: textOf(name),
   ...(untilMs === undefined ? {} : { untilMs }),
 });
 
@@ -44,7 +46,11 @@ function world() {
     const shown = { own: [...first], members: [] as readonly string[], said };
     const lists = valueIn(
       Lists.start({
-        ...{ cluster: 'shop', key: keyNamed(name), state: joined(name), log, ...ports },
+        cluster: 'shop',
+        key: keyNamed(name),
+        state: joined(name),
+        log,
+        ...ports,
         refused: new RefusedPackets({ timers: ports.timers, log }),
         ...(seen ? { seen } : {}),
         own: () => shown.own,

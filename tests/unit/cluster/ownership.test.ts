@@ -37,7 +37,11 @@ function world() {
     const { log, lines } = recordingLog();
     const ownership = valueIn(
       Ownership.open({
-        ...{ state: state.join(name, life), node: name, kind: 'k', log, candidates },
+        state: state.join(name, life),
+        node: name,
+        kind: 'k',
+        log,
+        candidates,
         ports: portsOf(life, time, seededRandom(name)),
         terms: { isStateForgetful: false },
         activate: async (key, hold) => {

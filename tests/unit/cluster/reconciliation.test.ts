@@ -136,8 +136,12 @@ describe('a member that is told what is out of date', () => {
   });
   const acquainted = () => {
     const self = new Membership({
-      ...{ self: id('a'), voice: voice('a'), incarnation: 5, facts },
-      ...{ random: seededRandom(1), nowMs: 0 },
+      self: id('a'),
+      voice: voice('a'),
+      incarnation: 5,
+      facts,
+      random: seededRandom(1),
+      nowMs: 0,
     });
     self.receive(id('b'), { kind: 'hello', digest: null, said: [says('b'), says('c', 3)] }, 0);
     return self;

@@ -88,7 +88,10 @@ async function world(opened: (state: SharedState) => Result<SharedState> = succe
     const system = new ActorSystem({ node: name as NodeId, ports, log });
     const actors = valueIn(
       VirtualActors.open({
-        ...{ system, ports, log, candidates },
+        system,
+        ports,
+        log,
+        candidates,
         openState: async () => opened(server.join(name, life)),
         terms: { isStateForgetful },
       }),
@@ -334,7 +337,9 @@ describe('a virtual actor', () => {
     await cluster.put('act.account.known', { ...record, state: { balance: 6 } });
     expect(valueIn(await moveActors(own, cluster))).toEqual({ moved: 1, known: 1 });
     expect(valueIn(await cluster.keys(''))).toEqual([
-      ...['act.account.k', 'act.account.known', 'dir.account.due.k'],
+      'act.account.k',
+      'act.account.known',
+      'dir.account.due.k',
     ]);
     // Whoever owns it there shows a token of that state.
     const moved = valueIn(await cluster.get('act.account.k'))?.value;

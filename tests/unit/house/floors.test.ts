@@ -76,8 +76,18 @@ describe('floors', () => {
 
 /** Whoever halts a cluster does not wait for the engine to load. */
 it.each([
-  ...['actors', 'halt', 'inspect', 'operate', 'run', 'runs', 'status', 'trace'],
-  ...['policy/approvals', 'policy/audit', 'policy/policy', 'skills/registry'],
+  'actors',
+  'halt',
+  'inspect',
+  'operate',
+  'run',
+  'runs',
+  'status',
+  'trace',
+  'policy/approvals',
+  'policy/audit',
+  'policy/policy',
+  'skills/registry',
 ])('a command that asks a running node loads no engine: %s', (command) => {
   const heavy = [...loadedBy(`cli/${command}.ts`)].filter((file) => {
     const text = readFileSync(path.join(ROOT, file), 'utf8');

@@ -382,8 +382,14 @@ describe('actors of different nodes', () => {
     const target = far(mallory.system, alpha.system.spawn(replies, undefined, { name: 'replies' }));
     const link = mallory.system.remote.nodes.linkTo(target);
     link?.user({
-      ...{ target, sender: victim, type: 'say', payload: 'as told', askId: 0 },
-      ...{ leftMs: undefined, trace: undefined, sentAtMs: 0 },
+      target,
+      sender: victim,
+      type: 'say',
+      payload: 'as told',
+      askId: 0,
+      leftMs: undefined,
+      trace: undefined,
+      sentAtMs: 0,
     });
     link?.flush();
     await time.advance(SOME_MS);
@@ -404,7 +410,9 @@ describe('actors of different nodes', () => {
     const ref = alpha.system.spawn(watcher, target, { name: 'watcher' });
     await time.advance(100);
     mallory.system.signal(far(mallory.system, ref), {
-      ...{ kind: 'terminated', ref: target, reason: { kind: 'normal' } },
+      kind: 'terminated',
+      ref: target,
+      reason: { kind: 'normal' },
     });
     await time.advance(SOME_MS);
     expect(heard).toEqual([]);

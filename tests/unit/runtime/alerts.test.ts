@@ -6,18 +6,17 @@ import { recordingLog } from '../../support/systems.ts';
 
 const [A, B] = ['n-a', 'n-b'] as [NodeId, NodeId];
 const FINE: AlertFacts = {
-  ...{
-    node: A,
-    troubles: [],
-    busy: [],
-    waitingCalls: 0,
-    forgedPackets: 99,
-    quarantined: [],
-    down: [],
-    wrong: [],
-  },
+  node: A,
+  troubles: [],
+  busy: [],
+  waitingCalls: 0,
+  forgedPackets: 99,
+  quarantined: [],
+  down: [],
+  wrong: [],
   cluster: {
-    ...{ dead: [], heard: 3 },
+    dead: [],
+    heard: 3,
     ends: { last: {}, short: { OK: 90 }, long: { OK: 900 } },
     awaitedMs: 0,
     changedMsAgo: [60_000],
@@ -99,7 +98,10 @@ function world() {
   const notes: { readonly subject: string; readonly id?: string }[] = [];
   const now = { facts: FINE, isAway: false };
   const alerts = new Alerts({
-    ...{ node: A, ...time, log: recordingLog().log, channel: 'ops' },
+    node: A,
+    ...time,
+    log: recordingLog().log,
+    channel: 'ops',
     look: async () => now.facts,
     notify: {
       send: async (note) => {

@@ -16,13 +16,16 @@ it('are known after a start, from the records of the runs that have used them', 
   const runId = 'run-0123456789abcdef' as RunId;
   const principal = { name: 's', version: '1.0.0', contentHash: '0'.repeat(64), tenant: 't' };
   const requested = (approval: string): Json => ({
-    ...{ approval, actionHash: 'h', call: 'kv.set', args: [], correlationId: 'c', risk: 'medium' },
-    ...{
-      decision: 'd',
-      policyHash: 'p',
-      requestedAtMs: 0,
-      expiresAtMs: time.clock.wallMs() + 60_000,
-    },
+    approval,
+    actionHash: 'h',
+    call: 'kv.set',
+    args: [],
+    correlationId: 'c',
+    risk: 'medium',
+    decision: 'd',
+    policyHash: 'p',
+    requestedAtMs: 0,
+    expiresAtMs: time.clock.wallMs() + 60_000,
     request: { principal, action: 'kv.set', resource: { type: 'Key', id: 'k' }, attributes: {} },
   });
   for (const approval of ['a-used', 'a-waits'])

@@ -6,15 +6,26 @@ import { summariseAudit } from '../../../runtime/policy/audit-summary.ts';
 import { memoryJournal } from '../../../store/index.ts';
 
 const summary = (more: Partial<AuditSummary>): AuditSummary => ({
-  ...{ fromMs: null, untilMs: null, records: 0, lastHash: null, policies: [], policiesRefused: 0 },
-  ...{ approvals: {}, approvedBy: {}, others: {}, skills: [], uncounted: 0, ...more },
+  fromMs: null,
+  untilMs: null,
+  records: 0,
+  lastHash: null,
+  policies: [],
+  policiesRefused: 0,
+  approvals: {},
+  approvedBy: {},
+  others: {},
+  skills: [],
+  uncounted: 0,
+  ...more,
 });
 const skill = (name: string, denied: number): AuditSummary['skills'][number] => ({
-  ...{ skill: name, tenant: 'default', permitted: 1, denied },
-  ...{
-    actions: { 'http.request': denied + 1 },
-    codes: denied > 0 ? { POLICY_DENIED: denied } : {},
-  },
+  skill: name,
+  tenant: 'default',
+  permitted: 1,
+  denied,
+  actions: { 'http.request': denied + 1 },
+  codes: denied > 0 ? { POLICY_DENIED: denied } : {},
 });
 
 it('adds up the audit logs of a group as if they were one', () => {

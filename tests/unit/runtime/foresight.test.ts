@@ -55,10 +55,21 @@ test.each([
 });
 
 test.each([
-  ...['input.city', 'steps.one', 'steps.one.body.any[3]', 'steps.one.parts[0].price'],
-  ...['steps.one.parts.length', 'steps.each.length', 'steps.each[1].status', 'steps.open.any'],
-  ...['steps.may.error.code', 'steps.think.value.best.any', 'steps.think.text.any'],
-  ...['steps.far.any', 'steps.inner.price.any', 'steps.inner.all.status', 'steps.counts.any'],
+  'input.city',
+  'steps.one',
+  'steps.one.body.any[3]',
+  'steps.one.parts[0].price',
+  'steps.one.parts.length',
+  'steps.each.length',
+  'steps.each[1].status',
+  'steps.open.any',
+  'steps.may.error.code',
+  'steps.think.value.best.any',
+  'steps.think.text.any',
+  'steps.far.any',
+  'steps.inner.price.any',
+  'steps.inner.all.status',
+  'steps.counts.any',
 ])('%s may be there', (reference) => {
   expect(told({ output: { it: [`\${${reference}}`] } })).toBeUndefined();
 });
@@ -76,7 +87,8 @@ test('conditions, lists and what takes a step back are looked at too', () => {
 
 test('a chain of steps that give what others gave ends', () => {
   const chain = Array.from({ length: 1_000 }, (_, at) => ({
-    ...{ id: `s${at}`, skill: 'json_transform' },
+    id: `s${at}`,
+    skill: 'json_transform',
     input: { value: `\${steps.s${at + 1}}`, ops: [] },
   }));
   expect(told({ steps: chain, output: '${steps.s0.any}' })).toBeUndefined();
@@ -154,7 +166,10 @@ test('a plan that is looked at for long is tried instead', () => {
   const items = Array.from({ length: 100 }, () => Array.from({ length: 100 }, () => 1));
   const input = { item: 'x', parts: '${item}' };
   const many = Array.from({ length: 900 }, (_, at) => ({
-    ...{ id: `m${at}`, skill: 'price', forEach: { items: '${input.items}' }, input },
+    id: `m${at}`,
+    skill: 'price',
+    forEach: { items: '${input.items}' },
+    input,
   }));
   const all = new Map([['price', { manifest: { name: 'price', input: price } } as never]]);
   expect(certainFault({ plan: 'p', steps: many }, { items }, all)).toBeUndefined();

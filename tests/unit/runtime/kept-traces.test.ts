@@ -11,8 +11,15 @@ import { recordingLog } from '../../support/systems.ts';
 
 const id = 'c'.repeat(32) as CorrelationId;
 const span = (at: number): SpanRecord => ({
-  ...{ traceId: id, spanId: String(at), parentSpanId: null, name: 'ask', startMs: at, endMs: at },
-  ...{ thread: 'main', attributes: { 'skein.actor': 'a' }, error: at === 7 ? 'refused' : null },
+  traceId: id,
+  spanId: String(at),
+  parentSpanId: null,
+  name: 'ask',
+  startMs: at,
+  endMs: at,
+  thread: 'main',
+  attributes: { 'skein.actor': 'a' },
+  error: at === 7 ? 'refused' : null,
 });
 
 function world(spans: readonly SpanRecord[]) {

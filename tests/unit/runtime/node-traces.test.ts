@@ -40,11 +40,9 @@ function traceWorld(
         return spans[name] ?? [];
       };
       const parts = {
-        ...{
-          system: cluster.node(name).system,
-          members,
-          live: { flush: async () => undefined, of: look, take: look },
-        },
+        system: cluster.node(name).system,
+        members,
+        live: { flush: async () => undefined, of: look, take: look },
         kept: async () => kept[name] ?? [],
       };
       return [name, startTraces(parts)];

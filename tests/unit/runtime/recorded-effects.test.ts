@@ -35,20 +35,19 @@ function world(writesMax: number, hasRoomAgainMs = Number.POSITIVE_INFINITY) {
   const registry = { find: () => success(skill) } as unknown as SkillRegistry;
   const gate = { admit: () => undefined, enter: () => undefined, leave: () => undefined };
   const runs = new NodeRuns({
-    ...{
-      system,
-      registry,
-      journal,
-      contents: new Contents(journal, time.clock),
-      gate,
-      index: new RunIndex(kept, time.timers),
-      pool: ref,
-      verifier: ref,
-      policy: undefined,
-    },
+    system,
+    registry,
+    journal,
+    contents: new Contents(journal, time.clock),
+    gate,
+    index: new RunIndex(kept, time.timers),
+    pool: ref,
+    verifier: ref,
+    policy: undefined,
   });
   const steps = ['a', 'b'].map((id, at) => ({
-    ...{ id, skill: 'post' },
+    id,
+    skill: 'post',
     ...(at > 0 ? { needs: ['a'] } : {}),
   }));
   const shown: RunEvent['type'][] = [];

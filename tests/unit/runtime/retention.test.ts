@@ -48,7 +48,8 @@ function world(keep: KeepSettings, file?: string) {
 
 it('forgets runs when they have been over for long enough, the failed later', async () => {
   const { time, journal, keeper, run, there } = world({
-    ...{ succeededMs: HOUR_MS, failedMs: 3 * HOUR_MS },
+    succeededMs: HOUR_MS,
+    failedMs: 3 * HOUR_MS,
   });
   await run('good', 1, 'succeeded');
   await run('bad', 1, 'failed');

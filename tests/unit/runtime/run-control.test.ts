@@ -54,7 +54,9 @@ function world(rules: readonly FailureRule[] = []) {
 
 const chain = (...skills: readonly string[]): Plan['steps'] =>
   skills.map((skill, at) => ({
-    ...{ id: `s${at}`, skill, input: at === 0 ? 1 : `\${steps.s${at - 1}}` },
+    id: `s${at}`,
+    skill,
+    input: at === 0 ? 1 : `\${steps.s${at - 1}}`,
   }));
 
 describe('a run that was begun', () => {
@@ -305,7 +307,9 @@ describe('a run that was begun', () => {
 
 describe('what a run did', () => {
   const pays = (id: string, more: object = {}): Plan['steps'][number] => ({
-    ...{ id, skill: 'pays', input: 1 },
+    id,
+    skill: 'pays',
+    input: 1,
     undo: { skill: 'refunds', input: { of: id, call: 0 } },
     ...more,
   });
@@ -363,7 +367,8 @@ describe('what a run did', () => {
     const last = { id: 'last', skill: 'breaks', needs: ['two'] };
     const { runId, ended } = await begin([pays('one'), broken, last]);
     expect(await on(ended)).toMatchObject({
-      ...{ step: 'undo:two', item: 0 },
+      step: 'undo:two',
+      item: 0,
       error: { code: 'UNDO_FAILED', details: { step: 'two' } },
     });
     const paid = outside.done.size;

@@ -50,7 +50,9 @@ it('a run is forked for nodes of its own operator alone', async () => {
     return new RunsOfAll({
       system: cluster.node(name).system,
       members: () => names.map((node) => ({ node, status: 'alive' })),
-      ...{ query: answer, control: { fork: answer }, isOwn: (node: string) => node === 'n-1' },
+      query: answer,
+      control: { fork: answer },
+      isOwn: (node: string) => node === 'n-1',
     } as unknown as RunsOfAllParts);
   });
   const forkBy = (asker?: RunsOfAll) =>
@@ -68,21 +70,17 @@ it('a tenant sees its own approvals alone, on whichever node they wait', async (
         ['ada', 'eve']
           .filter((tenant) => (wanted ?? tenant) === tenant)
           .map((tenant) => ({
-            ...{
-              approval: `${tenant} on ${name}`,
-              state: 'waiting',
-              requestedAtMs: 1,
-              approvedBy: [],
-            },
-            ...{
-              actionHash: '',
-              call: '',
-              correlationId: '',
-              risk: 'high',
-              expiresAtMs: 2,
-              approversNeeded: 1,
-              args: [],
-            },
+            approval: `${tenant} on ${name}`,
+            state: 'waiting',
+            requestedAtMs: 1,
+            approvedBy: [],
+            actionHash: '',
+            call: '',
+            correlationId: '',
+            risk: 'high',
+            expiresAtMs: 2,
+            approversNeeded: 1,
+            args: [],
             request: {
               principal: { name: 'pay', version: '1.0.0', tenant, contentHash: '' },
               resource: { type: 'Host', id: 'bank' },
@@ -90,7 +88,8 @@ it('a tenant sees its own approvals alone, on whichever node they wait', async (
           })),
       );
     return new RunsOfAll({
-      ...{ system: cluster.node(name).system, approvals: { list } },
+      system: cluster.node(name).system,
+      approvals: { list },
       members: () => names.map((node) => ({ node, status: 'alive' })),
     } as unknown as RunsOfAllParts);
   });

@@ -47,12 +47,10 @@ function world(start = '2026-01-01T00:00Z') {
     const system = new ActorSystem({ node: 'n-1' as NodeId, ports, log });
     const actors = valueIn(
       VirtualActors.open({
-        ...{
-          system,
-          ports,
-          log,
-          openState: async () => success({ ...state, close: async () => undefined }),
-        },
+        system,
+        ports,
+        log,
+        openState: async () => success({ ...state, close: async () => undefined }),
         candidates: () => [{ node: 'n-1' as NodeId, labels: {}, weight: 1 }],
         terms: { isStateForgetful: false },
       }),

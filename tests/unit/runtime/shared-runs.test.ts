@@ -321,8 +321,13 @@ describe('the home of a node', () => {
     const ports = portsOf(new SimulatedLife(), time, seededRandom('homes'));
     const homes = new RunHomes({
       hearApprovals: async () => undefined,
-      ...{ system: { node: A, log: recordingLog().log }, ports, journal: memoryJournal(time) },
-      ...{ members, runs: () => runs, unfinished: async () => [], open: async () => [] },
+      system: { node: A, log: recordingLog().log },
+      ports,
+      journal: memoryJournal(time),
+      members,
+      runs: () => runs,
+      unfinished: async () => [],
+      open: async () => [],
       openState: async () => success({ ...state, room: async () => success(now.room) }),
       answers: async () => now.answers,
       takesWork: () => now.takesWork,
@@ -419,9 +424,13 @@ it('a run that nobody else has heard of is not taken for lost when its node ends
   const journal = memoryJournal(time);
   const away = async () => failure('STATE_UNAVAILABLE', NOT_NOW);
   const shared = new SharedRuns({
-    ...{ state: { ...memoryState(), get: away, create: away, update: away }, node: A, journal },
-    ...{ contents: new Contents(journal, time.clock), random: seededRandom('away') },
-    ...{ timers: time.timers, isNeeded: () => true },
+    state: { ...memoryState(), get: away, create: away, update: away },
+    node: A,
+    journal,
+    contents: new Contents(journal, time.clock),
+    random: seededRandom('away'),
+    timers: time.timers,
+    isNeeded: () => true,
   });
   await journal.append(`run/${RUN}`, [{ type: 'run.started', body: {} }]);
   let kept: string | undefined;

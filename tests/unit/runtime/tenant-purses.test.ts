@@ -8,8 +8,12 @@ const price = { input: 0, output: 1e6 };
 const tenant = 'acme' as TenantId;
 const timers = { after: (_ms: number, go: () => void) => void setImmediate(go) } as never;
 const asked = {
-  ...{ model: 'm', messages: [{ role: 'user', content: 'hi' }], maxTokens: 10 },
-  ...{ timeoutMs: 1_000, tenant, skill: 's' },
+  model: 'm',
+  messages: [{ role: 'user', content: 'hi' }],
+  maxTokens: 10,
+  timeoutMs: 1_000,
+  tenant,
+  skill: 's',
 };
 
 it.each([

@@ -14,13 +14,19 @@ it('is the plan that YAML would say', () => {
     steps: [
       { id: 'tea', skill: './price', input: { item: '${input.items[0]}' }, retry: { attempts: 3 } },
       {
-        ...{ id: 'all', skill: './price', input: { item: '${item}' } },
+        id: 'all',
+        skill: './price',
+        input: { item: '${item}' },
         forEach: { items: '${input.items}', inFlight: 2 },
       },
       {
-        ...{ id: 'buy', skill: './order', needs: ['all'], when: 'steps.tea.price < 10' },
+        id: 'buy',
+        skill: './order',
+        needs: ['all'],
+        when: 'steps.tea.price < 10',
         input: {
-          ...{ shop: '${steps.tea.shops[0].name}', amount: '${steps.tea.price}' },
+          shop: '${steps.tea.shops[0].name}',
+          amount: '${steps.tea.price}',
           note: 'for ${steps.tea.price}',
         },
       },

@@ -58,8 +58,16 @@ function world() {
   const begin = () => {
     const contents = new Contents(journal, time.clock);
     const keeper = new Retention({
-      ...{ journal, contents, index, log, store, random, node: 'n-a' as NodeId },
-      ...{ clock: time.clock, timers: simulatedTime().timers, keep: { succeededMs: HOUR_MS } },
+      journal,
+      contents,
+      index,
+      log,
+      store,
+      random,
+      node: 'n-a' as NodeId,
+      clock: time.clock,
+      timers: simulatedTime().timers,
+      keep: { succeededMs: HOUR_MS },
     });
     return { contents, keeper };
   };
@@ -83,8 +91,19 @@ function world() {
   const values = () => [...objects.keys()].filter((name) => name.startsWith('values/'));
   return {
     ...first,
-    ...{ time, disk, journal, objects, state, lines, begin },
-    ...{ start, say, end, later, isHere, values },
+    time,
+    disk,
+    journal,
+    objects,
+    state,
+    lines,
+    begin,
+    start,
+    say,
+    end,
+    later,
+    isHere,
+    values,
   };
 }
 

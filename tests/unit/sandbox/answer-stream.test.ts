@@ -67,7 +67,8 @@ describe('a stream of messages, as Anthropic sends it', () => {
     said('content_block_delta', { index: 0, delta: { type: 'text_delta', text } }),
   );
   const end = said('message_delta', {
-    ...{ delta: { stop_reason: 'end_turn' }, usage: { output_tokens: 9 } },
+    delta: { stop_reason: 'end_turn' },
+    usage: { output_tokens: 9 },
   });
   const read = (text: string) => {
     const told: string[] = [];

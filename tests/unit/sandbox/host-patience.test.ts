@@ -7,17 +7,25 @@ import { HostPatience } from '../../../sandbox/host-patience.ts';
 function world({ ran = 0, delayed = 0 }) {
   const time = simulatedTime();
   const resources = {
-    ...{ ...DEFAULT_RESOURCES, cpuMs: 400, wallMs: 1_000 },
-    ...{ inputBytes: 0, outputBytes: 0 },
+    ...DEFAULT_RESOURCES,
+    cpuMs: 400,
+    wallMs: 1_000,
+    inputBytes: 0,
+    outputBytes: 0,
   };
   const ended: number[] = [];
   const kinds: string[] = [];
   const share = {
-    ...{ ran, delayed, isStopped: false, isRunnable: false },
+    ran,
+    delayed,
+    isStopped: false,
+    isRunnable: false,
     onLook: (): void => undefined,
   };
   const patience = new HostPatience({
-    ...{ resources, clock: time.clock, timers: time.timers },
+    resources,
+    clock: time.clock,
+    timers: time.timers,
     processorTimes: () => {
       const nowMs = time.clock.monotonicMs();
       share.onLook();

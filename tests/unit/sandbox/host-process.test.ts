@@ -163,7 +163,9 @@ describe('a host', () => {
       return promise;
     };
     const { played, time } = await startRun({
-      ...{ grants: { kv: true }, effects: { kv: { get } as never }, beforeCalls },
+      grants: { kv: true },
+      effects: { kv: { get } as never },
+      beforeCalls,
     });
     played.say(call(1));
     played.say(call(2));

@@ -58,10 +58,14 @@ function world() {
 }
 
 const call = (run: number, seq: number, key: string) =>
-  ({ ...{ kind: 'call', run, seq }, name: 'kv.get', args: [key] }) as const;
+  ({ kind: 'call', run, seq, name: 'kv.get', args: [key] }) as const;
 const waits = (run: number, answered = 0) => ({ kind: 'waits', run, answered });
 const done = (run: number, value: Json) => ({
-  ...{ kind: 'done', run, cpuMs: 1, heapBytes: 1, limitTouched: false },
+  kind: 'done',
+  run,
+  cpuMs: 1,
+  heapBytes: 1,
+  limitTouched: false,
   ending: { kind: 'value', value },
 });
 
@@ -251,7 +255,9 @@ describe('calls that are in no host', () => {
   it('are ended by the kill switch, and with their run', async () => {
     const { queue, one } = await withOneOutside();
     const error = skeinError('HALTED', {
-      ...{ order: 'o', scope: 'skill patient', reason: 'a drill' },
+      order: 'o',
+      scope: 'skill patient',
+      reason: 'a drill',
       by: 'an operator',
       atMs: 0,
     });

@@ -13,7 +13,9 @@ async function start(options: Partial<SandboxOptions> = {}, greet: readonly unkn
   const time = simulatedTime();
   const played = playedProcesses(greet);
   const result = await startSandbox({
-    ...{ ports: time, processes: played.processes, level: 'process' },
+    ports: time,
+    processes: played.processes,
+    level: 'process',
     ...options,
   });
   await time.advance(100);

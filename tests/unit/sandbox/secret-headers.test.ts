@@ -67,8 +67,12 @@ it.each([
 it('are read only with reveal', async () => {
   const read = async (reveal: boolean) => {
     const call = {
-      ...{ name: 'secret.get', args: ['api'], tenant: 'acme' as TenantId, skill: 'orders' },
-      ...{ signal: new AbortController().signal, onEgress: () => undefined },
+      name: 'secret.get',
+      args: ['api'],
+      tenant: 'acme' as TenantId,
+      skill: 'orders',
+      signal: new AbortController().signal,
+      onEgress: () => undefined,
     };
     return serveCall(call, { secret: { names: ['api'], reveal } }, { secret: secrets });
   };

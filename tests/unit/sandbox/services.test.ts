@@ -14,7 +14,11 @@ const TENANT = 'acme' as TenantId;
 const KEY = 'the key of the provider';
 const HOOK = `whsec_${Buffer.from('a key of 24 bytes or so').toString('base64')}`;
 const note = (channel: string): Note => ({
-  ...{ channel, subject: 'late', text: 'order 7', tenant: TENANT, skill: 'orders' },
+  channel,
+  subject: 'late',
+  text: 'order 7',
+  tenant: TENANT,
+  skill: 'orders',
 });
 
 function world(reply: Partial<Extract<HttpReply, { kind: 'answered' }>> | HttpReply = {}) {
@@ -41,7 +45,10 @@ function world(reply: Partial<Extract<HttpReply, { kind: 'answered' }>> | HttpRe
   const notes: Note[] = [];
   const uses: TokenUse[] = [];
   return {
-    ...{ time, sent, notes, uses },
+    time,
+    sent,
+    notes,
+    uses,
     notifier: (channels: Record<string, NotifyChannel>) =>
       new Notifier({ ...parts, channels, log: (each) => notes.push(each) }),
     models: (models: Record<string, LlmModel>) =>
@@ -138,7 +145,10 @@ it('models answer with text, reason and tokens, which are counted', async () => 
     },
   });
   expect(JSON.parse(sent[0]?.body ?? '')).toEqual({
-    ...{ model: 'small-2026', messages: ask.messages, max_tokens: 20, stream: false },
+    model: 'small-2026',
+    messages: ask.messages,
+    max_tokens: 20,
+    stream: false,
     temperature: 0,
   });
   expect(uses).toEqual([{ model: 'small', tenant: TENANT, inputTokens: 3, outputTokens: 5 }]);
@@ -177,7 +187,10 @@ const CLAUDE = { api: 'anthropic', url: 'https://api.test/v1/messages', secret: 
 
 it('asks a model that speaks messages in its own words, and reads its answer', async () => {
   const body = JSON.stringify({
-    ...{ type: 'message', role: 'assistant', model: 'm-1', stop_reason: 'max_tokens' },
+    type: 'message',
+    role: 'assistant',
+    model: 'm-1',
+    stop_reason: 'max_tokens',
     content: [
       { type: 'text', text: `your key ` },
       { type: 'text', text: `is ${KEY}` },
@@ -191,14 +204,19 @@ it('asks a model that speaks messages in its own words, and reads its answer', a
     ok: true,
     value: {
       provider: 'anthropic',
-      ...{ model: 'm-1', text: 'your key is [secret]', finishReason: 'length' },
+      model: 'm-1',
+      text: 'your key is [secret]',
+      finishReason: 'length',
       usage: { inputTokens: 103, outputTokens: 5 },
     },
   });
   expect(uses).toMatchObject([{ inputTokens: 103, outputTokens: 5 }]);
   expect(JSON.parse(sent[0]?.body ?? '')).toEqual({
-    ...{ model: 'm-1', max_tokens: 50, stream: false },
-    ...{ system: 'Be kind.', messages: ask.messages },
+    model: 'm-1',
+    max_tokens: 50,
+    stream: false,
+    system: 'Be kind.',
+    messages: ask.messages,
   });
   const { headers = {} } = sent[0] ?? {};
   expect(headers).toMatchObject({ 'x-api-key': KEY, 'anthropic-version': '2023-06-01' });
@@ -223,7 +241,8 @@ it('gives a model of the Open Inference Protocol the whole conversation as a tex
     value: { provider: 'open-inference', model: 'm-1', text: 'hello', finishReason: 'length' },
   });
   expect(JSON.parse(sent[0]?.body ?? '')).toMatchObject({
-    ...{ text_input: asked, parameters: { max_tokens: 50 } },
+    text_input: asked,
+    parameters: { max_tokens: 50 },
   });
   const tools = [{ name: 'buy', description: 'Buys.', input: { type: 'object' } }];
   expect(await service.complete({ ...completion('near'), tools })).toMatchObject({

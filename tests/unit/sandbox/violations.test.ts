@@ -42,7 +42,8 @@ describe('the end of a run', () => {
 
   test('behind a program that tells of signals by exit codes is the same', () => {
     expect(exitOfDeath({ exitCode: 137, signal: null }, '')).toEqual({
-      ...{ kind: 'killed', signal: 'SIGKILL' },
+      kind: 'killed',
+      signal: 'SIGKILL',
     });
     expect(exitOfDeath({ exitCode: 134, signal: null }, '')).toMatchObject({ signal: 'SIGABRT' });
     expect(exitOfDeath({ exitCode: 1, signal: null }, '')).toMatchObject({ exitCode: 1 });

@@ -73,7 +73,10 @@ describe('the level', () => {
   const ours = ['net:[1]', 'pid:[2]', 'ipc:[3]', 'uts:[4]', 'mnt:[5]', 'user:[6]'];
   const os = {
     namespaces: ['net:[9]', 'pid:[9]', 'ipc:[9]', 'uts:[9]', 'mnt:[9]', 'user:[6]'],
-    ...{ user: 65_534, noNewPrivileges: true, capabilityless: true, seesAllFiles: false },
+    user: 65_534,
+    noNewPrivileges: true,
+    capabilityless: true,
+    seesAllFiles: false,
   };
   const ready: ReadyFrame = {
     kind: 'ready',
@@ -83,8 +86,11 @@ describe('the level', () => {
     os,
   };
   const reached = {
-    ...{ wanted: 'strict' as const, tools, wall: wallsOf(tools, true)[0] ?? NO_WALL },
-    ...{ memoryCgroup: 'v2' as const, nodeNamespaces: ours },
+    wanted: 'strict' as const,
+    tools,
+    wall: wallsOf(tools, true)[0] ?? NO_WALL,
+    memoryCgroup: 'v2' as const,
+    nodeNamespaces: ours,
   };
 
   test('is whole when the host found every layer on itself', () => {

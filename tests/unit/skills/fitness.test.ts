@@ -8,13 +8,11 @@ const calls = (count: number, change: (at: number) => Partial<Sample> = () => ({
   Array.from(
     { length: count },
     (_, at): Sample => ({
-      ...{
-        input: hashOf(at),
-        output: right(at),
-        tape: hashOf([]),
-        cpuMs: 50,
-        isContradicted: false,
-      },
+      input: hashOf(at),
+      output: right(at),
+      tape: hashOf([]),
+      cpuMs: 50,
+      isContradicted: false,
       ...change(at),
     }),
   );

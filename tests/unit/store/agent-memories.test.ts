@@ -33,8 +33,10 @@ const embedder = (name: string, isAway = () => false): Embedder => ({
 
 const open = (state: SharedState, by = embedder('one')) =>
   new AgentMemories({
-    ...{ ...realPorts, log: { debug: quiet, info: quiet, warn: quiet, error: quiet } },
-    ...{ embedder: by, count: async (texts) => success(texts.map(() => 1)) },
+    ...realPorts,
+    log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
+    embedder: by,
+    count: async (texts) => success(texts.map(() => 1)),
     openState: async (): Promise<Result<SharedState>> => success(state),
   });
 const recall = async (memories: AgentMemories, goal: string) =>

@@ -24,8 +24,10 @@ function world() {
         return flush.promise;
       },
     },
-    ...{ beforeCommit: () => undefined, rolledBack: () => done.push('rolled back') },
-    ...{ committed: () => undefined, flushed: () => done.push('flushed') },
+    beforeCommit: () => undefined,
+    rolledBack: () => done.push('rolled back'),
+    committed: () => undefined,
+    flushed: () => done.push('flushed'),
   });
   const write = (value: number): Promise<Result<number>> => {
     const written = commits.submit(1, () => {

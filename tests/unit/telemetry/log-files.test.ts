@@ -16,7 +16,11 @@ function node(name: string) {
   const sink = { write: (line: string) => void shown.push(line) };
   const logOf = (thread: string) =>
     createLog({
-      ...{ level: 'warn', format: 'json', folder, clock, sink },
+      level: 'warn',
+      format: 'json',
+      folder,
+      clock,
+      sink,
       bindings: { node: 'n-1', thread },
     });
   const said = async (filter: object = {}) =>

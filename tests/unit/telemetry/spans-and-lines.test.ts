@@ -40,7 +40,10 @@ describe('the spans of a thread', () => {
     const { clock, timers, advance } = simulatedTime();
     const spans: SpanRecord[] = [];
     const tracing = startTracing({
-      ...{ thread: 'main', clock, timers, random: seededRandom(1) },
+      thread: 'main',
+      clock,
+      timers,
+      random: seededRandom(1),
       onSpans: (ended) => spans.push(...ended),
     });
     const tracer = trace.getTracer('skein');

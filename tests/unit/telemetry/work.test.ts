@@ -18,9 +18,16 @@ function span(
 ): SpanRecord {
   const parts = path.split('/');
   return {
-    ...{ traceId: 'c', spanId: path, name: parts.at(-1) ?? '', startMs, endMs, thread: 'main' },
+    traceId: 'c',
+    spanId: path,
+    name: parts.at(-1) ?? '',
+    startMs,
+    endMs,
+    thread: 'main',
     parentSpanId: parts.length === 1 ? null : parts.slice(0, -1).join('/'),
-    ...{ attributes: {}, error: null, ...more },
+    attributes: {},
+    error: null,
+    ...more,
   };
 }
 const attempt = (at: number, call = 0) => ({
@@ -97,7 +104,8 @@ describe('the work in a trace', () => {
   it('keeps of many calls those that failed and the longest', () => {
     const calls = Array.from({ length: 50 }, (_, at) =>
       span(`run/step get/${at}`, [at, at + (at === 30 ? 40 : 1)], {
-        ...{ ...attempt(1, at), name: 'attempt 1' },
+        ...attempt(1, at),
+        name: 'attempt 1',
         error: at === 20 ? 'gone' : null,
       }),
     );

@@ -36,7 +36,10 @@ function world() {
       epoch,
       subjectOf: (node) => node,
       bus: bus.join(`${name}/${epoch}`, new SimulatedLife()),
-      ...{ clock, timers, random: random.fork(`${name}/${epoch}`), refused },
+      clock,
+      timers,
+      random: random.fork(`${name}/${epoch}`),
+      refused,
       useOf: (node, said, isMet) => {
         seen.asked.push(`${node} ${said} ${isMet}`);
         return answers.use ?? (isMet ? 'hear' : 'meet');
@@ -70,7 +73,9 @@ describe('a hello to all', () => {
     await time.advance(2_000);
     expect(a.seen).toEqual({
       asked: ['n-b here false', 'n-b here false'],
-      ...{ welcomed: 0, met: [], heard: [] },
+      welcomed: 0,
+      met: [],
+      heard: [],
     });
     expect(a.refused.totals()).toEqual({});
   });

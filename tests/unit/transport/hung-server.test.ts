@@ -20,14 +20,21 @@ it('a nats-server that gives no sign of life for half a minute is killed and sta
   const random = seededRandom('nats');
   let hanging: number | undefined;
   const processes = simulatedProcesses({
-    ...{ time, random, owner: new SimulatedLife() },
+    time,
+    random,
+    owner: new SimulatedLife(),
     main: (process) => process.writeStderr(SAID),
   });
   const { log, lines } = recordingLog();
   let server: NatsServer | undefined;
   void startNatsServer({
-    ...{ program: '/bin/nats-server', dataDir, processes, random, log },
-    ...{ clock: time.clock, timers: time.timers },
+    program: '/bin/nats-server',
+    dataDir,
+    processes,
+    random,
+    log,
+    clock: time.clock,
+    timers: time.timers,
     isAlive: async () => server?.pid() !== hanging,
   }).then((started) => {
     server = started.ok ? started.value : undefined;

@@ -45,7 +45,10 @@ const roleOf = (name: string) => noise.constants[`NOISE_ROLE_${name}`];
 const NAME = 'Noise_NN_25519_AESGCM_SHA256';
 
 const endOf = (id: number, half: Uint8Array): SessionEnd => ({
-  ...{ id, half, subject: `skein.shop.thread.n-${id}.main`, wire: [4, 4] },
+  id,
+  half,
+  subject: `skein.shop.thread.n-${id}.main`,
+  wire: [4, 4],
   publicKey: new Uint8Array(32).fill(id),
 });
 const HALF_BYTES = 32;

@@ -22,7 +22,9 @@ const { ok: hasFfmpeg } = await findProgram({
 async function expectToPass(name: string): Promise<void> {
   const { cases, types, fault } = valueIn(await testSkillFolder(join(copy, name)));
   expect({ types, fault, failed: cases.filter(({ ok }) => !ok) }).toEqual({
-    ...{ types: { kind: 'checked' }, fault: null, failed: [] },
+    types: { kind: 'checked' },
+    fault: null,
+    failed: [],
   });
   // The runner reports a skipped case as ok. Only the examples of a manifest may be skipped, when they need a grant.
   const written = cases.filter((each) => !/^example \d+$/.test(each.name));

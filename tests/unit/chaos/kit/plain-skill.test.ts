@@ -11,8 +11,13 @@ const folder = mkdtempSync(join(tmpdir(), 'skein-plain-kit-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 const file = join(folder, 'done.txt');
 const manifest = {
-  ...{ name: 'ledger', version: '1.0.0', description: 'x', input: true, output: true },
-  ...{ sandbox: false, capabilities: { kv: true } },
+  name: 'ledger',
+  version: '1.0.0',
+  description: 'x',
+  input: true,
+  output: true,
+  sandbox: false,
+  capabilities: { kv: true },
 };
 const skill = async (input: unknown, ctx: SkillContext & PlainContext) => {
   if (input === 'throw') throw new TypeError('no good');

@@ -34,7 +34,11 @@ function started({ leaseMs = LEASE_MS, trusts = (_key: string): boolean => true 
   const { log, lines } = recordingLog();
   const stops: (string | undefined)[] = [];
   const killSwitch: KillSwitch = new KillSwitch({
-    ...{ key: KEY, dataDir: undefined, ...time, random: seededRandom('channel'), log },
+    key: KEY,
+    dataDir: undefined,
+    ...time,
+    random: seededRandom('channel'),
+    log,
     audit: () => undefined,
     stop: async () => {
       stops.push(killSwitch.standing()[0]?.id);
@@ -44,7 +48,12 @@ function started({ leaseMs = LEASE_MS, trusts = (_key: string): boolean => true 
   const openState = async (): Promise<Result<SharedState>> =>
     isThere ? success(state) : { ok: false, error: { code: 'STATE_UNAVAILABLE' } as never };
   const channel = new ControlChannel({
-    ...{ killSwitch, openState, trusts, leaseMs, ...time, log },
+    killSwitch,
+    openState,
+    trusts,
+    leaseMs,
+    ...time,
+    log,
   });
   const caughtUp = (records: readonly HaltRecord[] = []): void => {
     tell({ kind: 'begin' });
@@ -53,7 +62,13 @@ function started({ leaseMs = LEASE_MS, trusts = (_key: string): boolean => true 
     tell({ kind: 'caught-up' });
   };
   return {
-    ...{ time, memory, killSwitch, channel, stops, caughtUp, lines },
+    time,
+    memory,
+    killSwitch,
+    channel,
+    stops,
+    caughtUp,
+    lines,
     lost: () => tell({ kind: 'lost', reason: 'the test' }),
     wrote: (key: string, value: unknown) =>
       tell({ kind: 'entry', key, value: value as never, revision: 1 }),

@@ -22,9 +22,7 @@ describe('a record from elsewhere', () => {
   it('is believed when a node signed it whose ID follows from its key', () => {
     expect(judgeRecord(recordOf(), anybody)).toBeUndefined();
     expect(judgeRecord(releasedOf(), anybody)).toBeUndefined();
-    expect(
-      judgeRecord({ ...recordOf(), ...{ release: releasedOf().release } }, anybody),
-    ).toBeUndefined();
+    expect(judgeRecord({ ...recordOf(), release: releasedOf().release }, anybody)).toBeUndefined();
   });
 
   it.each([

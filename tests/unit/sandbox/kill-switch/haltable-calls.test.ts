@@ -33,13 +33,18 @@ function world() {
   };
   const { clock } = simulatedTime();
   const notifier = new Notifier({
-    ...{ http, clock, secrets: new SecretStore({ env: {} }), log: () => undefined },
+    http,
+    clock,
+    secrets: new SecretStore({ env: {} }),
+    log: () => undefined,
     channels: { ops: { url: 'https://hooks.test/x' } },
   });
   const send = (skill: string): Promise<Result<unknown>> =>
     calls.serve({ ...NOTE, skill }, (signal) => notifier.send({ ...NOTE, skill }, signal));
   return {
-    ...{ calls, signals, send },
+    calls,
+    signals,
+    send,
     throwOver: (skill: string): number => {
       standing = [orderOf({ scope: { kind: 'skill', name: skill } })];
       return calls.halt();

@@ -37,7 +37,11 @@ function started(stop: () => Promise<Result<Stopped>> = async () => success(NOTH
   const time = simulatedTime();
   const audited: string[] = [];
   const killSwitch = new KillSwitch({
-    ...{ key: KEY, dataDir, ...time, random: seededRandom('halts'), log: recordingLog().log },
+    key: KEY,
+    dataDir,
+    ...time,
+    random: seededRandom('halts'),
+    log: recordingLog().log,
     audit: ({ type }) => audited.push(type),
     stop,
   });

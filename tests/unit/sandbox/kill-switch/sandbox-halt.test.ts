@@ -84,7 +84,11 @@ it('kills what runs a halted skill, and lets a host that is there run another', 
   const running = hosts.filter((each) => !each.killed() && each.received.length > 0);
   expect(running).toHaveLength(1);
   running[0]?.say({
-    ...{ kind: 'done', run: 1, cpuMs: 1, heapBytes: 1, limitTouched: false },
+    kind: 'done',
+    run: 1,
+    cpuMs: 1,
+    heapBytes: 1,
+    limitTouched: false,
     ending: { kind: 'value', value: 1 },
   });
   expect((await post).result).toEqual({ ok: true, value: 1 });

@@ -39,11 +39,18 @@ function action(args: readonly Json[], risk: 'medium' | 'high' = 'medium'): Acti
   const call = 'kv.set';
   const resource = { type: 'Key', id: String(args[0]) };
   return {
-    ...{ call, args, hash: actionHash({ name: call, args }, principal) },
+    call,
+    args,
+    hash: actionHash({ name: call, args }, principal),
     request: { principal, action: call, resource, attributes: { op: 'set' } },
     decision: {
-      ...{ id: 'd', allowed: true, risk, determining: ['p'], reasons: [] },
-      ...{ policyHash: 'h', cached: false },
+      id: 'd',
+      allowed: true,
+      risk,
+      determining: ['p'],
+      reasons: [],
+      policyHash: 'h',
+      cached: false,
     },
     correlationId: 'c'.repeat(32) as CorrelationId,
   };

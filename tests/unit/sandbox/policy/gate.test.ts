@@ -208,8 +208,12 @@ describe.each(CALLS)('%s', (name, ...args) => {
 
   it('of medium risk is not served while its approval waits, and is once it is given', async () => {
     const waits = failure('APPROVAL_REQUIRED', {
-      ...{ approval: 'a-1', action: name, actionHash: 'h', risk: 'medium' },
-      ...{ approvers: 1, expiresAtMs: 0 },
+      approval: 'a-1',
+      action: name,
+      actionHash: 'h',
+      risk: 'medium',
+      approvers: 1,
+      expiresAtMs: 0,
     });
     let answer: ReturnType<NonNullable<RunPolicy['claim']>> = Promise.resolve(waits);
     const { call, facts } = world({
