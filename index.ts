@@ -32,18 +32,13 @@ export {
   type RefOf,
 } from './kernel/index.ts';
 export {
-  type ExecuteRequest,
   equalNodes,
-  type Goal,
-  type NodeOptions,
-  planFor,
-  type Query,
   type RunningGroup,
-  type SkeinNode,
   type StartGroupOptions,
-  startNode,
   startNodeGroup,
-} from './runtime/index.ts';
+} from './ops/index.ts';
+export { type ExecuteRequest, type Goal, planFor } from './runs/index.ts';
+export { type NodeOptions, type Query, type SkeinNode, startNode } from './runtime/index.ts';
 export {
   type ChildSpec,
   type GroupEvent,

@@ -11,6 +11,7 @@ import {
   defineActor,
   type RefOf,
 } from '../kernel/index.ts';
+import type { Passing } from '../runs/history/events.ts';
 import type {
   ActorCall,
   Actors,
@@ -28,7 +29,6 @@ import type {
   WorkspaceOwner,
   Workspaces,
 } from '../sandbox/index.ts';
-import type { Passing } from './run/events.ts';
 
 export interface NodeEffects {
   readonly workspaces: Workspaces;

@@ -14,8 +14,8 @@ import {
   type Usage,
 } from '../contracts/index.ts';
 import type { ActorRef, AskResult } from '../kernel/index.ts';
+import type { OfAttempt, PeerAnswered } from '../runs/history/events.ts';
 import type { EffectTape, RunEntry, Withheld } from '../sandbox/index.ts';
-import type { OfAttempt, PeerAnswered } from './run/events.ts';
 
 export interface ExecutionRequest {
   readonly input: Json;

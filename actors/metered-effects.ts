@@ -2,10 +2,10 @@
 import type { Json, Result } from '../contracts/index.ts';
 import type { HttpClient, HttpReply } from '../host/index.ts';
 import type { ActorRef, Detached, RefOf } from '../kernel/index.ts';
+import type { runActor } from '../runs/engine/run-actor.ts';
+import type { Cost, Granted } from '../runs/engine/run-budget.ts';
 import type { Completion, Embedding, HostEffects, Models, TokenPrice } from '../sandbox/index.ts';
 import type { ExecutionRequest } from './execution.ts';
-import type { runActor } from './run/run-actor.ts';
-import type { Cost, Granted } from './run/run-budget.ts';
 
 /** Others of the same run may have to give something back first. */
 const ASK_MS = 60_000;

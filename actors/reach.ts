@@ -4,8 +4,8 @@
  */
 import { type Result, success } from '../contracts/index.ts';
 import type { Detached, RefOf } from '../kernel/index.ts';
+import type { runActor } from '../runs/engine/run-actor.ts';
 import type { ExecutionRequest } from './execution.ts';
-import type { runActor } from './run/run-actor.ts';
 
 /** As long as a cluster that is away may take to have it on record. */
 const ASK_MS = 600_000;

@@ -4,7 +4,6 @@ import { existsSync, readdirSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import type { RunEvent } from '../actors/index.ts';
 import {
   failure,
   type ProcessHandle,
@@ -17,7 +16,8 @@ import {
   success,
 } from '../contracts/index.ts';
 import { currentWorkingDir, processOver, realPorts } from '../host/index.ts';
-import type { ExecuteRequest, RedeployRequest } from '../runtime/index.ts';
+import type { RedeployRequest } from '../ops/index.ts';
+import type { ExecuteRequest, RunEvent } from '../runs/index.ts';
 import type { RolloutReport, RolloutStep } from '../supervisor/index.ts';
 import {
   ALIVE_PATH,

@@ -2,7 +2,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { failure, type Ports, type Result } from '../contracts/index.ts';
 import { withWorkingDir } from '../host/index.ts';
-import type { GroupOperator, SkeinNode } from '../runtime/index.ts';
+import type { GroupOperator } from '../ops/index.ts';
+import type { SkeinNode } from '../runtime/index.ts';
 import { AnswersOut } from './answers-out.ts';
 import {
   type ControlServer,

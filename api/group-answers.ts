@@ -10,31 +10,33 @@ import {
 } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
 import {
-  type ActiveActor,
-  type AuditEntry,
-  type AuditSummary,
-  addedCounts,
-  addSummaries,
-  askStoppedNode,
-  asTheyAre,
   type BackedUp,
   backUp,
   type Ends,
   type GroupOperator,
   type GroupStatus,
-  type JournalQuery,
-  type NodeActivity,
+  type StandingAlert,
+} from '../ops/index.ts';
+import {
+  addedCounts,
+  asTheyAre,
   newestApprovals,
   newestLines,
   newestReport,
   newestRuns,
-  onceEach,
   type RunRecording,
   type RunReport,
   type RunSummary,
-  type StandingAlert,
+} from '../runs/index.ts';
+import {
+  type ActiveActor,
+  askStoppedNode,
+  type JournalQuery,
+  type NodeActivity,
+  onceEach,
 } from '../runtime/index.ts';
 import type { ApprovalView } from '../sandbox/index.ts';
+import { type AuditEntry, type AuditSummary, addSummaries } from '../sandbox/index.ts';
 import type { GroupNode } from '../supervisor/index.ts';
 import { type LogLine, runIn, type SpanRecord, withGaps } from '../telemetry/index.ts';
 import { ControlClient } from './control-client.ts';

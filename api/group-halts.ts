@@ -8,15 +8,14 @@ import {
   success,
   within,
 } from '../contracts/index.ts';
+import type { GroupOperator } from '../ops/index.ts';
 import {
-  type Confirmation,
-  type GroupOperator,
   type HaltAnswer,
   type HaltReleased,
   type HaltStatus,
-  type HaltWish,
   inspectNodeKey,
 } from '../runtime/index.ts';
+import type { Confirmation, HaltWish } from '../sandbox/index.ts';
 import { nodeKeyOf } from '../transport/index.ts';
 import { ControlClient } from './control-client.ts';
 import { RELEASE_GRACE_MS } from './control-protocol.ts';

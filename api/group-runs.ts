@@ -3,7 +3,7 @@
  * or closed the connection before the run began) goes to the next; while no node is ready it waits. One whose node ends goes on with the next
  * life of that node, and whoever waits for it hears all of it.
  */
-import { isPassing, type RunEvent } from '../actors/index.ts';
+
 import {
   failure,
   LIMITS,
@@ -14,7 +14,8 @@ import {
   type SkeinError,
   type StructuredOutcome,
 } from '../contracts/index.ts';
-import type { GroupOperator } from '../runtime/index.ts';
+import type { GroupOperator } from '../ops/index.ts';
+import { isPassing, type RunEvent } from '../runs/index.ts';
 import { isOwnOrder } from '../sandbox/index.ts';
 import type { GroupNode } from '../supervisor/index.ts';
 import { ControlClient, type ControlRun, type RunAnswer } from './control-client.ts';

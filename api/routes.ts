@@ -4,7 +4,7 @@
  */
 
 import Type, { type Static, type TSchema } from 'typebox';
-import type { ProfileWish, RunEvent } from '../actors/index.ts';
+import type { ActorMessage, ProfileWish } from '../actors/index.ts';
 import {
   type Checked,
   checker,
@@ -22,18 +22,12 @@ import {
   PlanSchema,
   StandingFaultsSchema,
 } from '../contracts/schemas.ts';
-import type {
-  ActorMessage,
-  ExecuteRequest,
-  ForkRun,
-  HaltWish,
-  Query,
-  RetryRun,
-  SkeinNode,
-} from '../runtime/index.ts';
+import type { Order } from '../features/accounts/ledger/orders.ts';
+import type { ExecuteRequest, ForkRun, RetryRun, RunEvent } from '../runs/index.ts';
+import type { Query, SkeinNode } from '../runtime/index.ts';
+import type { HaltWish } from '../sandbox/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../sandbox/index.ts';
 import { PromotionSchema, packageToHold } from '../skills/index.ts';
-import type { Order } from '../store/index.ts';
 import type { ControlRun } from './control-client.ts';
 import {
   activityOfGroup,

@@ -2,7 +2,9 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Result, success } from '../contracts/index.ts';
-import { type GroupStatus, loadOf, type NodeStatus } from '../runtime/index.ts';
+import type { GroupStatus } from '../ops/index.ts';
+import { loadOf } from '../runs/index.ts';
+import type { NodeStatus } from '../runtime/index.ts';
 import { type NodeFacts, partsOf } from '../supervisor/index.ts';
 import { ControlClient } from './control-client.ts';
 import type { NodesOfGroup } from './group-answers.ts';

@@ -35,10 +35,9 @@ import {
   type SkeinNode,
   type Stores,
   startNode,
-  watchJournal,
 } from '../runtime/index.ts';
 import { memoryPackageStore, SkillRegistry } from '../skills/index.ts';
-import { memoryKeyValue } from '../store/index.ts';
+import { memoryKeyValue, watchJournal } from '../store/index.ts';
 import { type Joined, KILLED_ON_PURPOSE, liveThread, treeOf } from '../supervisor/index.ts';
 import { NO_TRACING } from '../telemetry/index.ts';
 import { DirectLinks, OWN_OPERATOR, type PeerSessions } from '../transport/index.ts';
@@ -115,7 +114,7 @@ export const STRATEGY = {
 provideModule(SKILL_ACTOR.url, { default: skillActor });
 provideModule(SANDBOX_KEEPER.url, { default: sandboxKeeper });
 provideModule(VERIFIER_WORKER.url, { default: verifierWorker });
-/** As `runtime/run-homes.ts` says it. */
+/** As `runs/failover/run-failover.ts` says it. */
 const ADOPTED = 'goes on with runs of a node that is gone';
 
 /** Of each node of the cluster. */

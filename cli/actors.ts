@@ -1,6 +1,8 @@
 /** `skein actors`: messages to the actors that skill packages bring, and those that live on the node now. */
+
+import type { ActorMessage } from '../actors/index.ts';
 import { failure, type Json, type Result, reasonOf, success } from '../contracts/index.ts';
-import type { ActiveActor, ActorMessage } from '../runtime/index.ts';
+import type { ActiveActor } from '../runtime/index.ts';
 import { askNode } from './ask-node.ts';
 import { bold, type GlobalOptions, printJson, printLine, reportError } from './output.ts';
 import { clientOf } from './running.ts';

@@ -1,5 +1,5 @@
 /** `skein alerts`: what is wrong now, for people; and whether they would hear of it. */
-import type { StandingAlert } from '../runtime/index.ts';
+import type { StandingAlert } from '../ops/index.ts';
 import {
   bold,
   dim,

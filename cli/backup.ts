@@ -1,6 +1,6 @@
 /** `skein backup`: a copy of a data directory, whether it is in use or not. */
 import { resolve } from 'node:path';
-import type { BackedUp } from '../runtime/index.ts';
+import type { BackedUp } from '../ops/index.ts';
 import { type GlobalOptions, printJson, printLine, reportError } from './output.ts';
 import { clientOf, whatRuns } from './running.ts';
 
@@ -22,6 +22,6 @@ export async function backupCommand(given: string, { data, json }: GlobalOptions
 }
 
 async function backUpStopped(data: string, folder: string) {
-  const { backUp, stoppedNodes } = await import('../runtime/index.ts');
+  const { backUp, stoppedNodes } = await import('../ops/index.ts');
   return backUp(data, folder, await stoppedNodes(data));
 }

@@ -1,7 +1,7 @@
 /** `skein runs show ID --step STEP`: what the calls of one step were given and gave. Of one with tools that is what was said and done, turn by turn. */
 import { stringify } from 'yaml';
 import { failure, type Json, printable } from '../contracts/index.ts';
-import type { RecordedCall } from '../runtime/index.ts';
+import type { RecordedCall } from '../runs/index.ts';
 import {
   bold,
   dim,

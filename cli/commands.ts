@@ -1,8 +1,9 @@
 /** Every command of `skein`, with its flags. What a command does is loaded when it is called, so that each costs only its own. */
 import { Argument, Command, Option } from 'commander';
 import { LIMITS } from '../contracts/limits.ts';
+import { addAccounts, addDisputes } from '../features/accounts/commands/commands.ts';
+import type { SelfVerifyOptions, UpgradeOptions } from '../features/releases/commands/releases.ts';
 import { VERSION } from '../host/package-file.ts';
-import { addAccounts, addDisputes } from './accounts/commands.ts';
 import { add, does } from './add-command.ts';
 import type { ChaosOptions, ChaosStopOptions } from './chaos.ts';
 import type { ChaosReportOptions } from './chaos-reports.ts';
@@ -31,7 +32,6 @@ import type { GlobalOptions } from './output.ts';
 import type { PlanOptions } from './plan.ts';
 import { addApprovals, addPolicy } from './policy/commands.ts';
 import type { ProfileOptions } from './profile.ts';
-import type { SelfVerifyOptions, UpgradeOptions } from './releases.ts';
 import type { RunOptions } from './run.ts';
 import {
   addFailures,
@@ -205,7 +205,7 @@ function addCare(program: Command): void {
     'who is let in, and what has really run',
   ).action(
     does(async (options: GlobalOptions) =>
-      (await import('./cohort.ts')).cohortStatusCommand(options),
+      (await import('../features/cohorts/commands/cohort.ts')).cohortStatusCommand(options),
     ),
   );
   add(program, 'backup', 'copy the data directory into a new folder, while it is in use')
@@ -218,7 +218,7 @@ function addCare(program: Command): void {
 }
 
 function addReleases(program: Command): void {
-  const commands = () => import('./releases.ts');
+  const commands = () => import('../features/releases/commands/releases.ts');
   add(
     add(program, 'self', 'this installation of Skein'),
     'verify',

@@ -1,13 +1,8 @@
 /** `skein diff`: where two runs part, in the order in which it happened: what stands on top led to the rest. Of each step the first difference is told. */
 import type { Json, Result } from '../contracts/index.ts';
 import { printable, whyFailed } from '../contracts/index.ts';
-import type { RunRecording } from '../runtime/index.ts';
-import {
-  type Difference,
-  differences,
-  firstDifference,
-  type RecordedCall,
-} from '../runtime/index.ts';
+import type { RunRecording } from '../runs/index.ts';
+import { type Difference, differences, firstDifference, type RecordedCall } from '../runs/index.ts';
 import {
   bold,
   folded,

@@ -2,17 +2,11 @@
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { controlSocket } from '../api/index.ts';
+import { type ClusterPlace, readPlace, urlToDial } from '../cluster/index.ts';
 import { failure, isSafeName, printable } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
-import {
-  type CheckReport,
-  type ClusterPlace,
-  examine,
-  inspectNodeKey,
-  nodeDirsIn,
-  readPlace,
-  urlToDial,
-} from '../runtime/index.ts';
+import { type CheckReport, examine } from '../ops/index.ts';
+import { inspectNodeKey, nodeDirsIn } from '../runtime/index.ts';
 import { silentLog } from '../telemetry/index.ts';
 import {
   bold,

@@ -1,6 +1,5 @@
 /** `skein failures`: what runs have failed of lately, the same causes together; `skein explain CODE`: what a code means, and how often it was met here. */
 import { stringify } from 'yaml';
-import { type FailureRule, isOfCalls } from '../actors/index.ts';
 import {
   ERROR_TABLE,
   type ErrorCode,
@@ -11,7 +10,13 @@ import {
   success,
 } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
-import { type RunFilter, type RunReport, rulesInForce } from '../runtime/index.ts';
+import {
+  type FailureRule,
+  isOfCalls,
+  type RunFilter,
+  type RunReport,
+  rulesInForce,
+} from '../runs/index.ts';
 import { askJournals } from './ask-node.ts';
 import {
   bold,

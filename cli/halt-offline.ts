@@ -6,18 +6,14 @@ import { basename, join } from 'node:path';
 import { ALIVE_PATH, ControlClient } from '../api/index.ts';
 import { failure, type Result, success } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
+import { type HaltAnswer, inspectNodeKey, nodeDirsIn } from '../runtime/index.ts';
 import {
   type Confirmation,
-  type HaltAnswer,
-  type HaltWish,
-  inspectNodeKey,
-  nodeDirsIn,
-} from '../runtime/index.ts';
-import {
   HaltFolder,
   type HaltOrder,
   type HaltRecord,
   type HaltRecords,
+  type HaltWish,
   NOTHING_STOPPED,
   standingIn as ordersStandingIn,
   signOrder,

@@ -2,8 +2,13 @@
 import { RELEASE_GRACE_MS } from '../api/control-protocol.ts';
 import { nearest, type SkeinError, skeinError } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
-import type { Confirmation, HaltAnswer, HaltReleased, HaltStatus } from '../runtime/index.ts';
-import type { HaltScope, readReceipt as ReadReceipt, Stopped } from '../sandbox/index.ts';
+import type { HaltAnswer, HaltReleased, HaltStatus } from '../runtime/index.ts';
+import type {
+  Confirmation,
+  HaltScope,
+  readReceipt as ReadReceipt,
+  Stopped,
+} from '../sandbox/index.ts';
 import { describeScope } from '../sandbox/kill-switch/describe-scope.ts';
 import { inTime } from './ask-node.ts';
 import { userName } from './halt-by.ts';

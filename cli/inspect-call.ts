@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { ReplayDiffered, replayTape, type SkillRun } from '../chaos/kit/index.ts';
 import { failure, printable, type Result, reasonOf, success } from '../contracts/index.ts';
 import { stopAt } from '../host/index.ts';
-import { type RecordedCall, type RunRecording, tapeFileOf, whyNot } from '../runtime/index.ts';
+import { type RecordedCall, type RunRecording, tapeFileOf, whyNot } from '../runs/index.ts';
 import { findEntry, readManifest } from '../skills/index.ts';
 import { bold, type GlobalOptions, printLine, printNote, reportError } from './output.ts';
 

@@ -1,7 +1,9 @@
 /** `skein invite NAME`: text by which one node, or one group of nodes, joins the cluster of what runs here. */
+
+import { invite, readPlace, urlToDial } from '../cluster/index.ts';
 import { failure, type Result } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
-import { groupDirOf, inspectNodeKey, invite, readPlace, urlToDial } from '../runtime/index.ts';
+import { groupDirOf, inspectNodeKey } from '../runtime/index.ts';
 import { silentLog } from '../telemetry/index.ts';
 import { dialNats, keyText, nodeKeyOf } from '../transport/index.ts';
 import { type GlobalOptions, printJson, printLine, printNote, reportError } from './output.ts';

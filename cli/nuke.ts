@@ -11,7 +11,7 @@ import {
   nuke,
   planNuke,
   refuseInUse,
-} from '../runtime/index.ts';
+} from '../ops/index.ts';
 import { type GlobalOptions, green, printJson, printLine, red, reportError } from './output.ts';
 import { asJson, keepReport, timed } from './report.ts';
 import { whatRuns } from './running.ts';

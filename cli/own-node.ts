@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { askAll, stoppedNode } from '../api/index.ts';
+import { isInCluster } from '../cluster/index.ts';
 import {
   failure,
   type Result,
@@ -13,15 +14,14 @@ import {
   settingsOf,
 } from '../contracts/index.ts';
 import {
-  isInCluster,
   type JournalQuery,
   type LastStart,
   nodeDirsIn,
-  POLICY_FILE,
   type QueryAnswers,
   readLastStart,
   type SkeinNode,
 } from '../runtime/index.ts';
+import { POLICY_FILE } from '../sandbox/index.ts';
 import type { Question } from './ask-node.ts';
 import { settingsAmong } from './flags.ts';
 import { type LocalNodeOptions, startLocalNode } from './local-node.ts';

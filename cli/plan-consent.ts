@@ -8,10 +8,9 @@ import { appendFile, readFile, realpath } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, relative } from 'node:path';
 import { createInterface } from 'node:readline/promises';
-import { readsFiles, resolveReferences } from '../actors/index.ts';
 import { failure, type Json, type Plan, type Result, success } from '../contracts/index.ts';
 import { makeFolder } from '../host/index.ts';
-import { mergeInput } from '../runtime/index.ts';
+import { mergeInput, readsFiles, resolveReferences } from '../runs/index.ts';
 import { bold, folded, printNote } from './output.ts';
 
 const AGREED_FILE = join(

@@ -2,15 +2,10 @@
 
 import { stringify } from 'yaml';
 import { type Json, LIMITS, type Plan, printable, success } from '../contracts/index.ts';
-import {
-  type AskModel,
-  openRegistry,
-  planByModel,
-  planFor,
-  readPlan,
-  unplannedWords,
-} from '../runtime/index.ts';
-import { readBounded } from '../skills/index.ts';
+import { type AskModel, planByModel } from '../features/ai/model-planner.ts';
+import { readBounded } from '../host/index.ts';
+import { planFor, readPlan, unplannedWords } from '../runs/index.ts';
+import { openRegistry } from '../runtime/index.ts';
 import { isModule, planTextOf } from './authoring/plan-module.ts';
 import { type GlobalOptions, printJson, printNote, reportError } from './output.ts';
 import { execute, type RunOptions } from './run.ts';

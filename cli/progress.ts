@@ -1,7 +1,7 @@
 /** One line for each event of a run, as it happens. */
 
-import type { RunEvent } from '../actors/index.ts';
 import { printable } from '../contracts/index.ts';
+import type { RunEvent } from '../runs/index.ts';
 import { dim, green, milliseconds, red } from './output.ts';
 
 /** Steps with many calls are shown in tenths, not call by call. */

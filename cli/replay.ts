@@ -26,7 +26,7 @@ import {
   readRecording,
   tapeFileOf,
   whyNot,
-} from '../runtime/index.ts';
+} from '../runs/index.ts';
 import { startSandbox } from '../sandbox/index.ts';
 import { loadSkillPackage } from '../skills/index.ts';
 import { askJournals, askNode } from './ask-node.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { Json } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
-import type { OperatorReport, ReportFiles } from '../runtime/index.ts';
+import type { OperatorReport, ReportFiles } from '../ops/index.ts';
 import { dim, printLine, printNote } from './output.ts';
 
 export interface Step {
@@ -36,7 +36,7 @@ export async function keepReport(
   isQuiet = false,
 ): Promise<ReportFiles | undefined> {
   if (!existsSync(folder)) return undefined;
-  const { writeOperatorReport } = await import('../runtime/operator/operator-report.ts');
+  const { writeOperatorReport } = await import('../ops/operator-report.ts');
   const written = await writeOperatorReport(folder, report);
   if (!written.ok) {
     if (!isQuiet) printNote(`the report was not written: ${written.error.message}`);

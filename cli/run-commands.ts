@@ -1,11 +1,11 @@
 /** The commands about runs: before they begin, while they go on, and afterwards. */
 import { type Command, Option } from 'commander';
+import type { MemoryOptions } from '../features/ai/commands/memory.ts';
+import type { ReceiptOptions, VerifyOptions } from '../features/receipts/commands/receipt.ts';
 import { add, does } from './add-command.ts';
 import type { FailuresOptions } from './failures.ts';
 import { oneLabel, timeSince, timeSpan, wholeNumber } from './flags.ts';
-import type { MemoryOptions } from './memory.ts';
 import type { GlobalOptions } from './output.ts';
-import type { ReceiptOptions, VerifyOptions } from './receipts.ts';
 import type { ForkOptions, ReplayRunOptions } from './replay.ts';
 import type { RunsOptions, RunWish, SteerOptions } from './runs.ts';
 import type { SimulateOptions } from './simulate.ts';
@@ -179,7 +179,7 @@ export function addReplays(program: Command): void {
 
 /** What runs did, signed. */
 export function addReceipts(program: Command): void {
-  const commands = () => import('./receipts.ts');
+  const commands = () => import('../features/receipts/commands/receipt.ts');
   add(program, 'receipt', 'write what a run did, in hashes, signed by its node')
     .argument('<run>', 'run ID or correlation ID')
     .argument('[file]', 'a new one, or - for standard output; default: the ID with .receipt')
@@ -242,7 +242,7 @@ export function addMemory(program: Command): void {
     .option('--forget-all', 'delete all that it remembers, for good')
     .action(
       does(async (options: MemoryOptions, agent?: string, goal?: string) =>
-        (await import('./memory.ts')).memoryCommand(agent, goal, options),
+        (await import('../features/ai/commands/memory.ts')).memoryCommand(agent, goal, options),
       ),
     );
 }

@@ -2,7 +2,6 @@
 
 import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { isPassing, type RunEvent } from '../actors/run/events.ts';
 import type { ControlClient, ControlRun, RunAnswer } from '../api/control-client.ts';
 import {
   ERROR_TABLE,
@@ -22,7 +21,8 @@ import {
   whyFailed,
 } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
-import type { RunReport } from '../runtime/index.ts';
+import { isPassing, type RunEvent } from '../runs/history/events.ts';
+import type { RunReport } from '../runs/index.ts';
 import type { SpanRecord } from '../telemetry/index.ts';
 import { unlessBusy } from './ask-node.ts';
 import { RULES } from './flags.ts';
@@ -120,7 +120,7 @@ async function warnOfUnreadInput(
   { quiet }: RunOptions,
 ): Promise<void> {
   if (quiet || input === undefined) return;
-  const warning = (await import('../runtime/index.ts')).unreadInputWarning(plan, input);
+  const warning = (await import('../runs/index.ts')).unreadInputWarning(plan, input);
   if (warning !== undefined) printNote(`warning: ${warning}`);
 }
 
@@ -171,7 +171,7 @@ export async function execute(
     );
     if (remote.ok || remote.error.code !== 'NODE_UNREACHABLE') return remote;
   }
-  const { checkTarget } = await import('../runtime/index.ts');
+  const { checkTarget } = await import('../runs/index.ts');
   const sound = await checkTarget(request);
   if (!sound.ok) return sound;
   const { startOwnNode } = await import('./own-node.ts');
@@ -371,8 +371,8 @@ export async function requestOf(
   const found = await stat(target).catch(() => undefined);
   if (found?.isDirectory()) return ofSkill(resolve(target));
   if (found?.isFile()) {
-    const { readPlan } = await import('../runtime/index.ts');
-    const { readBounded } = await import('../skills/index.ts');
+    const { readPlan } = await import('../runs/index.ts');
+    const { readBounded } = await import('../host/index.ts');
     const { isModule, planTextOf } = await import('./authoring/plan-module.ts');
     const text = await (isModule(target)
       ? planTextOf(target)

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { ControlClient } from '../api/control-client.ts';
 import type { SkeinError } from '../contracts/index.ts';
 import { notedIn, SUPERVISOR_FILE } from '../host/leftover.ts';
-import type { GroupStatus, NodeStatus } from '../runtime/index.ts';
+import type { GroupStatus } from '../ops/index.ts';
+import type { NodeStatus } from '../runtime/index.ts';
 import type { GroupNode } from '../supervisor/index.ts';
 import { printNote } from './output.ts';
 

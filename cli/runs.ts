@@ -10,7 +10,7 @@ import {
   success,
 } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
-import type { RunFilter, RunReport, RunState, RunSummary } from '../runtime/index.ts';
+import type { RunFilter, RunReport, RunState, RunSummary } from '../runs/index.ts';
 import { askJournals, askNode } from './ask-node.ts';
 import { userName } from './halt-by.ts';
 import {

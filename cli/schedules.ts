@@ -1,6 +1,6 @@
 /** `skein schedules`: plans that run by themselves. */
 import { printable } from '../contracts/index.ts';
-import type { ScheduleView } from '../runtime/index.ts';
+import type { ScheduleView } from '../runs/index.ts';
 import { userName } from './halt-by.ts';
 import {
   dim,

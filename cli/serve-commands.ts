@@ -1,10 +1,10 @@
 /** The commands of the front door: who comes in by HTTP. */
 import { type Command, Option } from 'commander';
+import type { AddPeerOptions, InitPeersOptions } from '../features/federation/commands/peers.ts';
 import { add, does } from './add-command.ts';
 import type { AuthorityOptions } from './authority.ts';
 import { timeSpan, wholeNumber } from './flags.ts';
 import type { GlobalOptions } from './output.ts';
-import type { AddPeerOptions, InitPeersOptions } from './peers.ts';
 import type { CreateKeyOptions, ServeOptions } from './serve.ts';
 
 export function addServing(program: Command): void {
@@ -48,7 +48,7 @@ export function addServing(program: Command): void {
 }
 
 function addPeers(program: Command): void {
-  const commands = () => import('./peers.ts');
+  const commands = () => import('../features/federation/commands/peers.ts');
   const peers = add(program, 'peers', 'other clusters that this one works with').action(
     does(async (options: GlobalOptions) => (await commands()).peersCommand(options)),
   );

@@ -1,6 +1,6 @@
 /** `skein slo`: how well runs end, against what was promised; and rules and a dashboard for those who have Prometheus and Grafana. */
 import { realPorts } from '../host/index.ts';
-import type { Ends } from '../runtime/index.ts';
+import type { Ends } from '../ops/index.ts';
 import { askJournals } from './ask-node.ts';
 import { dim, folded, type GlobalOptions, printJson, printLine, reportError } from './output.ts';
 
@@ -13,7 +13,7 @@ const HOUR_MS = 3_600_000;
 const SHOWN = 5;
 
 export async function sloCommand({ objective: percent, data, json }: SloOptions): Promise<number> {
-  const { causesIn, DAYS, levelOf } = await import('../runtime/index.ts');
+  const { causesIn, DAYS, levelOf } = await import('../ops/index.ts');
   const nowMs = realPorts.clock.wallMs();
   const spans = { 'last hour': 1, 'last day': 24, [`last ${DAYS} days`]: DAYS * 24 };
   const levels: Record<string, ReturnType<typeof levelOf>> = {};
@@ -49,13 +49,13 @@ const lineOf = ([span = '', runs = '', bad = '', well = '', spent = '']: readonl
   `${span.padEnd(14)} ${runs.padStart(8)} ${bad.padStart(9)} ${well.padStart(9)}  ${spent}`.trimEnd();
 
 export async function rulesCommand({ objective: percent }: SloOptions): Promise<number> {
-  const { prometheusRules } = await import('../runtime/index.ts');
+  const { prometheusRules } = await import('../ops/index.ts');
   process.stdout.write(prometheusRules({ percent }));
   return 0;
 }
 
 export async function dashboardCommand(): Promise<number> {
-  const { grafanaDashboard } = await import('../runtime/index.ts');
+  const { grafanaDashboard } = await import('../ops/index.ts');
   process.stdout.write(grafanaDashboard());
   return 0;
 }

@@ -4,7 +4,8 @@ import type { ControlClient } from '../api/control-client.ts';
 import { sleep } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
 import { VERSION } from '../host/package-file.ts';
-import type { GroupStatus, NodeStatus } from '../runtime/index.ts';
+import type { GroupStatus } from '../ops/index.ts';
+import type { NodeStatus } from '../runtime/index.ts';
 import { groupOrderLines, nodeLines } from './node-lines.ts';
 import {
   bold,

@@ -1,7 +1,7 @@
 /** The phases of an operator's command as they happen: printed live, kept for its report. */
 
 import type { Json } from '../contracts/index.ts';
-import type { OperatorReport } from '../runtime/index.ts';
+import type { OperatorReport } from '../ops/index.ts';
 import { dim, type GlobalOptions, green, printJson, printLine, red } from './output.ts';
 import { keepReport, timed } from './report.ts';
 

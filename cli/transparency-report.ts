@@ -2,17 +2,14 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { failure } from '../contracts/index.ts';
+import { disputesOf } from '../features/accounts/commands/disputes.ts';
+import type { Balance } from '../features/accounts/node-accounts.ts';
+import { openCohort, readCohorts } from '../features/cohorts/cohorts.ts';
 import { realPorts } from '../host/index.ts';
 import { VERSION } from '../host/package-file.ts';
-import {
-  type AuditSummary,
-  type Balance,
-  type Ends,
-  openCohort,
-  readCohorts,
-  readLastStart,
-} from '../runtime/index.ts';
-import { disputesOf } from './accounts/disputes.ts';
+import type { Ends } from '../ops/index.ts';
+import { readLastStart } from '../runtime/index.ts';
+import type { AuditSummary } from '../sandbox/index.ts';
 import { askJournals } from './ask-node.ts';
 import { type AskedNodes, withNodes } from './each-node.ts';
 import { folded, type GlobalOptions, printJson, printLine, reportError } from './output.ts';

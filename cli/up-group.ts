@@ -10,6 +10,7 @@ import {
   sleep,
   success,
 } from '../contracts/index.ts';
+import { watchCohorts } from '../features/cohorts/commands/cohort.ts';
 import {
   endNoted,
   isProcessAlive,
@@ -27,9 +28,8 @@ import {
   readClusterFile,
   type StartGroupOptions,
   startNodeGroup,
-} from '../runtime/index.ts';
+} from '../ops/index.ts';
 import type { GroupEvent } from '../supervisor/index.ts';
-import { watchCohorts } from './cohort.ts';
 import { settingsAmong } from './flags.ts';
 import { openFrontDoor } from './front-door.ts';
 import { TERM_DRAIN_MS } from './local-node.ts';

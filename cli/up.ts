@@ -1,6 +1,7 @@
 /** `skein up`: a node that stays, with its control endpoint; a line for each phase of its start. */
 
 import { startControlServer } from '../api/index.ts';
+import { isInCluster } from '../cluster/index.ts';
 import {
   flagOf,
   type SettingName,
@@ -9,8 +10,8 @@ import {
   shownStore,
   skeinError,
 } from '../contracts/index.ts';
-import { isInCluster, type LastStart, lastingOf, readLastStart } from '../runtime/index.ts';
-import { watchCohorts } from './cohort.ts';
+import { watchCohorts } from '../features/cohorts/commands/cohort.ts';
+import { type LastStart, lastingOf, readLastStart } from '../runtime/index.ts';
 import { settingsAmong } from './flags.ts';
 import { openFrontDoor } from './front-door.ts';
 import { startLocalNode } from './local-node.ts';

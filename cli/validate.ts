@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { printable } from '../contracts/index.ts';
 import { realPorts } from '../host/index.ts';
 import { VERSION } from '../host/package-file.ts';
-import { type GateReport, readLastStart, validate } from '../runtime/index.ts';
+import { type GateReport, validate } from '../ops/index.ts';
+import { readLastStart } from '../runtime/index.ts';
 import {
   bold,
   dim,

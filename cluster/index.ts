@@ -1,5 +1,29 @@
 /** Nodes that know of each other, and who of them owns what. */
 
+export { ALL_HEAD, ClusterMembers } from './join/cluster-members.ts';
+export type { ClusterPlace, SharedBucket } from './join/cluster-state.ts';
+export {
+  isInCluster,
+  keepPlace,
+  openClusterState,
+  PLACE_FILE,
+  placeOf,
+  readPlace,
+  urlToDial,
+} from './join/cluster-state.ts';
+export { ownServer } from './join/embedded-nats.ts';
+export type { Invitation } from './join/invitation.ts';
+export {
+  ALL_MEMBERS,
+  invite,
+  memberListsOf,
+  OWN_HEAD,
+  OWN_LIST,
+  readInvitation,
+  ticketOf,
+} from './join/invitation.ts';
+export type { TrustedKeysOptions } from './join/trusted-keys.ts';
+export { listTrustedKeys } from './join/trusted-keys.ts';
 export { isTellable, MemberLists, membersBy, readSigned, signed } from './member-lists.ts';
 export { epochOf, Gossip, gossipSubject } from './membership/gossip.ts';
 export type { GossipReport } from './membership/gossip-control.ts';
@@ -11,11 +35,9 @@ export {
   type MemberStatus,
 } from './membership/member.ts';
 export { GOSSIP_HEAP_MIB, GOSSIP_MAIN_URL, Members } from './membership/members.ts';
-
 export type { PeerHealthReport } from './membership/peer-health.ts';
 export { voiceOf } from './membership/statement.ts';
 export type { Activate, Hold } from './ownership/activation.ts';
-
 export { Fence, type FencingToken } from './ownership/fence.ts';
 export { acquireLease, Lease } from './ownership/lease.ts';
 export {

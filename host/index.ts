@@ -57,8 +57,10 @@ export { type RealThreadsOptions, realThreads } from './threads.ts';
 export { realClock, realRandom, realTimers };
 
 export const realPorts: Ports = { clock: realClock, timers: realTimers, random: realRandom };
+
+export { configIn, readConfig, readConfigSync } from './config-file.ts';
 export { fingerprintOf } from './fingerprint.ts';
-export { askKubo } from './kubo.ts';
 export { moduleBeside } from './module-beside.ts';
+export { readBounded } from './read-bounded.ts';
 export { signalProcess } from './signal-process.ts';
 export { currentWorkingDir, withWorkingDir } from './working-dir.ts';

@@ -1,14 +1,14 @@
 /** The order in which the parts of a node start and stop. */
 import { type Result, skeinError, success, within } from '../contracts/index.ts';
-import { NodeActors, termsOfActors } from './node-actors.ts';
+import { ScheduledRuns } from '../runs/index.ts';
+import { type NodeVirtual, openNodeVirtual } from './cluster/node-virtual.ts';
+import { closeStores } from './data-directory/stores.ts';
 import { DRAIN_MS } from './node-main.ts';
 import type { NodeParts } from './node-parts.ts';
 import { sandboxStatuses } from './node-status.ts';
-import { type NodeVirtual, openNodeVirtual } from './node-virtual.ts';
-import { ScheduledRuns } from './schedules.ts';
+import { startExport } from './observability/telemetry-export.ts';
+import { NodeActors, termsOfActors } from './services/node-actors.ts';
 import type { SkeinNode } from './skein-node.ts';
-import { closeStores } from './stores.ts';
-import { startExport } from './telemetry-export.ts';
 
 /** How long calls in flight may take when the node stops. A group's supervisor waits 10 s in all. */
 const CALLS_MS = 7_000;

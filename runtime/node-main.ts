@@ -9,12 +9,12 @@ import {
   treeOf,
 } from '../supervisor/index.ts';
 import { type SpanRecord, SpanStore } from '../telemetry/index.ts';
-import type { OpenedNode } from './node.ts';
-import { measureSpans } from './node-metrics.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NodePorts } from './node-ports.ts';
 import { threadsLinked } from './node-threads.ts';
-import type { LiveSpans } from './node-traces.ts';
+import { measureSpans } from './observability/node-metrics.ts';
+import type { LiveSpans } from './observability/node-traces.ts';
+import type { OpenedNode } from './start-node.ts';
 
 export const DRAIN_MS = 1_000;
 const THREADS = 2;

@@ -3,7 +3,7 @@ import { LEASE_TERM_OPTIONS } from '../cluster/index.ts';
 import { knownOptions, optionsOfSchema } from '../contracts/index.ts';
 import { CeilingSchema, EffectsFileSchema, GrantSchema } from '../contracts/schemas.ts';
 import type { ClusterMembership, EffectSettings, NodeOptions } from './node-options.ts';
-import type { Query } from './query.ts';
+import type { Query } from './queries/query.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 type Nested<Name extends keyof NodeOptions> = NonNullable<NodeOptions[Name]>;

@@ -6,11 +6,10 @@ import type {
   Terms,
   WhileAway,
 } from '../contracts/index.ts';
+import type { KeepSettings, Schedules } from '../runs/index.ts';
 import type { SandboxSettings } from '../sandbox/index.ts';
 import type { Logging, MetricsOptions } from '../telemetry/index.ts';
-import type { VirtualSettings } from './node-virtual.ts';
-import type { KeepSettings } from './retention.ts';
-import type { Schedules } from './schedules.ts';
+import type { VirtualSettings } from './cluster/node-virtual.ts';
 
 export interface ClusterMembership {
   /** Letters, digits, `-` and `_`, 64 characters at most. Default: that of the invitation, else `default`. */

@@ -3,34 +3,37 @@ import { join } from 'node:path';
 import { VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
 import type { MemberReport } from '../cluster/index.ts';
 import type { NodeId, Result, RunId } from '../contracts/index.ts';
+import { NodeAccounts } from '../features/accounts/node-accounts.ts';
+import { Forwarder } from '../features/federation/forwarder.ts';
+import { Witnesses } from '../features/receipts/witnesses.ts';
 import type { ActorRef } from '../kernel/index.ts';
+import type { PrepareParts, ScheduledRuns } from '../runs/index.ts';
+import {
+  failureRules,
+  KeptTraces,
+  NodeRuns,
+  Retention,
+  type RunControl,
+  RunController,
+  RunGate,
+  RunHomes,
+  RunIndex,
+  RunsOfAll,
+  traceIn,
+} from '../runs/index.ts';
 import { Contents } from '../store/index.ts';
 import { OWN_OPERATOR } from '../transport/index.ts';
-import { NodeAccounts } from './accounts/node-accounts.ts';
-import type { PrepareParts } from './execute.ts';
-import { failureRules } from './failure-rules.ts';
-import { Forwarder } from './federation/forwarder.ts';
-import { KeptTraces, traceIn } from './kept-traces.ts';
-import type { NodeActors } from './node-actors.ts';
-import { NodeCluster } from './node-cluster.ts';
-import { NodeFaults } from './node-faults.ts';
-import { countRuns } from './node-metrics.ts';
-import { type NodeBase, type NodeServices, startServices } from './node-services.ts';
-import { startTraces, type Trace } from './node-traces.ts';
-import type { NodeVirtual } from './node-virtual.ts';
-import type { Cluster } from './open-cluster.ts';
+import { NodeCluster } from './cluster/node-cluster.ts';
+import type { NodeVirtual } from './cluster/node-virtual.ts';
+import type { Cluster } from './cluster/open-cluster.ts';
+import { countRuns } from './observability/node-metrics.ts';
+import { startTraces, type Trace } from './observability/node-traces.ts';
 import { hearApprovals, type NodeApprovals } from './policy/node-approvals.ts';
-import { answerQuery, type Query, type QueryAnswers, type QueryParts } from './query.ts';
-import { Retention } from './retention.ts';
-import { type RunControl, RunController } from './run-control.ts';
-import { RunGate } from './run-gate.ts';
-import { RunHomes } from './run-homes.ts';
-import { RunIndex } from './run-index.ts';
-import { NodeRuns } from './runs.ts';
-import { RunsOfAll } from './runs-of-all.ts';
-import { keepersGiveUp } from './sandbox-keepers.ts';
-import type { ScheduledRuns } from './schedules.ts';
-import { Witnesses } from './witnesses.ts';
+import { answerQuery, type Query, type QueryAnswers, type QueryParts } from './queries/query.ts';
+import type { NodeActors } from './services/node-actors.ts';
+import { NodeFaults } from './services/node-faults.ts';
+import { type NodeBase, type NodeServices, startServices } from './services/node-services.ts';
+import { keepersGiveUp } from './services/sandbox-keepers.ts';
 
 /** The run index. It is rebuilt from the journal when it is missing. */
 const RUNS_FILE = 'runs.db';

@@ -20,10 +20,10 @@ import {
   type TracingOptions,
 } from '../telemetry/index.ts';
 import { type NodeKey, nodeKeyOf } from '../transport/index.ts';
-import { type NodeSecret, openNodeKey } from './node-key-file.ts';
-import { openCluster } from './open-cluster.ts';
-import { openRegistry } from './open-registry.ts';
-import { openStores, type Stores } from './stores.ts';
+import { openCluster } from './cluster/open-cluster.ts';
+import { type NodeSecret, openNodeKey } from './data-directory/node-key-file.ts';
+import { openStores, type Stores } from './data-directory/stores.ts';
+import { openRegistry } from './services/open-registry.ts';
 
 /** What a node needs of its machine; a simulator gives it another one. */
 export interface NodePorts extends Ports {

@@ -2,13 +2,13 @@
 import { cpus } from 'node:os';
 import type { SandboxStatus } from '../actors/index.ts';
 import type { Result, ThreadName } from '../contracts/index.ts';
+import { loadOf } from '../runs/index.ts';
 import type { NodeFacts, TreeReport } from '../supervisor/index.ts';
-import { poolCounts } from './node-activity.ts';
 import type { NodeParts } from './node-parts.ts';
 import { reportOf } from './node-threads.ts';
+import { poolCounts } from './observability/node-activity.ts';
 import { judgeReadiness, type Readiness } from './readiness.ts';
-import { loadOf } from './run-gate.ts';
-import { keeperStatus } from './sandbox-keepers.ts';
+import { keeperStatus } from './services/sandbox-keepers.ts';
 import type { NodeStatus } from './skein-node.ts';
 
 /** While actors are down, the status waits only this long for the others: it is needed most then. */

@@ -9,15 +9,14 @@ import {
   unknownOption,
 } from '../contracts/index.ts';
 import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
+import { Alerts, lookAround } from '../ops/alerts/alerts.ts';
+import { backUp } from '../ops/backup.ts';
+import type { ScheduledRuns } from '../runs/index.ts';
 import { loadSkillPackage } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
-import { Alerts, lookAround } from './alerts.ts';
-import type { OpenedNode } from './node.ts';
-import { activityOf, profileThread } from './node-activity.ts';
-import type { NodeActors } from './node-actors.ts';
+import { cannotInvite } from './cluster/open-cluster.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
 import { startMain } from './node-main.ts';
-import { observeNode } from './node-metrics.ts';
 import {
   CONTRACT_OPTIONS,
   DRAIN_OPTIONS,
@@ -28,12 +27,13 @@ import type { NodeOptions } from './node-options.ts';
 import { NodeParts } from './node-parts.ts';
 import type { NodePorts } from './node-ports.ts';
 import { factsOf, readinessOf, statusOf } from './node-status.ts';
-import { cannotInvite } from './open-cluster.ts';
-import { backUp } from './operator/backup.ts';
-import { promote } from './promotions.ts';
-import { isOfCluster, type Query, type QueryAnswers } from './query.ts';
-import type { ScheduledRuns } from './schedules.ts';
+import { activityOf, profileThread } from './observability/node-activity.ts';
+import { observeNode } from './observability/node-metrics.ts';
+import { isOfCluster, type Query, type QueryAnswers } from './queries/query.ts';
+import type { NodeActors } from './services/node-actors.ts';
+import { promote } from './services/promotions.ts';
 import type { SkeinNode } from './skein-node.ts';
+import type { OpenedNode } from './start-node.ts';
 
 export class RunningNode implements SkeinNode {
   readonly id: NodeId;

@@ -1,11 +1,5 @@
 /** A node as a program holds it: what it can be asked and told. */
-import type {
-  CallContract,
-  ProfileWish,
-  Quarantine,
-  RunEvent,
-  SandboxStatus,
-} from '../actors/index.ts';
+import type { CallContract, ProfileWish, Quarantine, SandboxStatus } from '../actors/index.ts';
 import type { VirtualActors } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
@@ -15,9 +9,13 @@ import type {
   SkillPackage,
   StructuredOutcome,
 } from '../contracts/index.ts';
+import type { NodeAccounts } from '../features/accounts/node-accounts.ts';
+import type { AgentMemories } from '../features/ai/memory/agent-memories.ts';
 import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
+import type { Alerts } from '../ops/alerts/alerts.ts';
+import type { BackedUp } from '../ops/backup.ts';
+import type { ExecuteRequest, RunControl, RunEvent, ScheduledRuns } from '../runs/index.ts';
 import type { Generation, Promotion, PublishOptions } from '../skills/index.ts';
-import type { AgentMemories } from '../store/index.ts';
 import type {
   DrainReport,
   NodeFacts,
@@ -25,23 +23,17 @@ import type {
   ThreadGroup,
   TreeReport,
 } from '../supervisor/index.ts';
-import type { NodeAccounts } from './accounts/node-accounts.ts';
-import type { Alerts } from './alerts.ts';
-import type { ExecuteRequest } from './execute.ts';
+import type { ClusterStatus } from './cluster/open-cluster.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
-import type { NodeActivity } from './node-activity.ts';
-import type { NodeActors } from './node-actors.ts';
-import type { NodeFaults } from './node-faults.ts';
-import type { RegistryReport } from './node-skills.ts';
-import type { Trace } from './node-traces.ts';
-import type { ClusterStatus } from './open-cluster.ts';
-import type { BackedUp } from './operator/backup.ts';
+import type { NodeActivity } from './observability/node-activity.ts';
+import type { Trace } from './observability/node-traces.ts';
 import type { NodeApprovals } from './policy/node-approvals.ts';
 import type { PolicyStatus } from './policy/node-policy.ts';
-import type { Query, QueryAnswers } from './query.ts';
+import type { Query, QueryAnswers } from './queries/query.ts';
 import type { Readiness } from './readiness.ts';
-import type { RunControl } from './run-control.ts';
-import type { ScheduledRuns } from './schedules.ts';
+import type { NodeActors } from './services/node-actors.ts';
+import type { NodeFaults } from './services/node-faults.ts';
+import type { RegistryReport } from './services/node-skills.ts';
 
 /** All that `skein status` says of a node. */
 export interface NodeStatus {

@@ -7,13 +7,14 @@ export type { ActorCall, Actors } from './capabilities/actor.ts';
 export type { Files } from './capabilities/fs.ts';
 export { keyValueSpace } from './capabilities/kv.ts';
 export type { LogLine } from './capabilities/log.ts';
-export type { Memories, MemoryCall } from './capabilities/memory.ts';
+export type { Memories, MemoryCall, MemoryOwner } from './capabilities/memory.ts';
 export {
   actionOf,
   askedGrants,
   effectiveGrants,
   type HostEffects,
   refuseCall,
+  serveCall,
 } from './capability.ts';
 export { judgeInput, judgeOutput } from './check-rules.ts';
 export type { EffectTape, TapedEffect } from './effect-tape.ts';
@@ -86,8 +87,11 @@ export {
 } from './policy/approval.ts';
 export { approvalActor } from './policy/approval-actor.ts';
 export type { ApprovalView } from './policy/approval-book.ts';
+export { approvalTerms } from './policy/approvers-file.ts';
 export { auditActor } from './policy/audit-actor.ts';
 export { storableAuditEvent } from './policy/audit-event.ts';
+export type { AuditSummary } from './policy/audit-summary.ts';
+export { addSummaries, summariseAudit } from './policy/audit-summary.ts';
 export { AuditWindow, type DecisionRecord, WINDOW_MS } from './policy/audit-window.ts';
 export { PolicyEngine } from './policy/engine.ts';
 export {
@@ -115,6 +119,14 @@ export {
   refusal,
 } from './policy/policy-request.ts';
 export { type NamedPolicy, type PolicySource, policySource } from './policy/policy-source.ts';
+export type { AuditEntry, AuditFilter, Pause } from './policy/read-audit-log.ts';
+export { decisionIn, readAudit } from './policy/read-audit-log.ts';
+export {
+  checkPolicyFile,
+  isPolicyFile,
+  POLICY_FILE,
+  readPolicyFile,
+} from './policy/read-policy-file.ts';
 export type { RunQueue } from './run-queue.ts';
 export {
   type HostCallBegun,
@@ -127,14 +139,17 @@ export {
 export type { RunEntry } from './run-rules.ts';
 export { type Sandbox, type SandboxOptions, startSandbox } from './sandbox.ts';
 export type { SandboxLevel } from './sandbox-level.ts';
+export { redactor } from './secrets/redact.ts';
 export { SecretStore, type Secrets, secretsFor } from './secrets/secret-store.ts';
-export {
-  type Completion,
-  type Embedding,
-  ModelService,
-  type Models,
-  type TokenPrice,
-  type TokenUse,
+export type { ServiceParts } from './services/endpoint.ts';
+export { postJson, RateBound } from './services/endpoint.ts';
+export type {
+  Completion,
+  Embedding,
+  ModelRequest,
+  Models,
+  TokenPrice,
+  TokenUse,
 } from './services/models.ts';
 export { type Note, Notifier, type Notify } from './services/notifier.ts';
 export { type SandboxSettings, type Tier, tierOf } from './settings.ts';

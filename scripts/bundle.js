@@ -24,7 +24,7 @@ const ENTRIES = [
   'actors/verifier-worker.ts',
   'cluster/membership/gossip-thread.ts',
   'chaos/sweep-thread.ts',
-  'store/memory/text-thread.ts',
+  'features/ai/memory/text-thread.ts',
   'cli/authoring/testing/*.ts',
 ];
 /** They have native parts, or look for files of their own. */

@@ -8,5 +8,5 @@ run('types', 'tsc', ['-p', '.']);
 run('types of the console', 'tsc', ['-p', 'api/console/app']);
 run('lint and format', 'biome', ['check', '--error-on-warnings', '.']);
 if (!process.argv.includes('--no-tests'))
-  run('project rules', 'vitest', ['run', '--project', 'unit', 'tests/unit/house']);
+  run('project rules', 'vitest', ['run', '--project', 'unit', 'tests/unit/repository']);
 process.stdout.write('\nall checks passed\n');

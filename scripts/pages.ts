@@ -8,7 +8,7 @@ import {
   settingOf,
   variableOf,
 } from '../contracts/index.ts';
-import { METRICS } from '../runtime/metric-table.ts';
+import { METRICS } from '../telemetry/metric-table.ts';
 
 export function errorsPage(): string {
   const rows = Object.entries(ERROR_TABLE).map(
@@ -58,7 +58,7 @@ export function metricsPage(): string {
   );
   return `# Metrics
 
-What each node serves at \`/metrics\` with \`--metrics-port\`, or sends by OTLP ([observing](observing.md)). Generated from \`runtime/metric-table.ts\` by
+What each node serves at \`/metrics\` with \`--metrics-port\`, or sends by OTLP ([observing](observing.md)). Generated from \`telemetry/metric-table.ts\` by
 \`npm run docs\`. Beside it \`/livez\` answers while the node lives, \`/readyz\` says with status 503 why no work should be sent to it, and \`/version\` what it runs.
 
 | metric | labels | |

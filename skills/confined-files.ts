@@ -2,9 +2,9 @@
 import { basename, dirname, extname, resolve } from 'node:path';
 import type { Loader, Message, OnLoadResult, Plugin } from 'esbuild';
 import { LIMITS } from '../contracts/index.ts';
+import { readBounded } from '../host/index.ts';
 import type { ImportBoundary } from './import-boundary.ts';
 import { realPathOf } from './npm-project.ts';
-import { readBounded } from './read-bounded.ts';
 
 /** All files of one skill together. */
 const READ_BYTES_MAX = 64 * 1024 * 1024;

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, extname, join, relative, resolve, sep } from 'node:path';
-import { currentWorkingDir } from '../host/index.ts';
+import { currentWorkingDir, readBounded } from '../host/index.ts';
 import {
   ancestorsOf,
   declaredPackages,
@@ -13,7 +13,6 @@ import {
   realPathOf,
   workingProjectOf,
 } from './npm-project.ts';
-import { readBounded } from './read-bounded.ts';
 
 const NODE_MODULES = 'node_modules';
 /** The innermost installed package of a path. */

@@ -1,4 +1,5 @@
 /** Skill packages: how they are loaded, which of them a node holds, and the built-in ones. */
+
 export { loadBuiltIns } from './built-ins.ts';
 export { declaredExports, globalsIn } from './bundle.ts';
 export { SkillCatalog } from './catalog.ts';
@@ -19,7 +20,6 @@ export {
 } from './package-file.ts';
 export { folderPackageStore, memoryPackageStore, type PackageStore } from './package-store.ts';
 export type { PublishOptions } from './publication.ts';
-export { readBounded } from './read-bounded.ts';
 export { type RegistryEntry, type RegistryTrust, SkillRegistry } from './registry.ts';
 export { RegistryReplica } from './replica.ts';
 export {

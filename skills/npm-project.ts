@@ -4,7 +4,7 @@ import { realpath } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { dirname, join, matchesGlob, relative, sep } from 'node:path';
 import { readDocument } from '../contracts/schemas.ts';
-import { readBounded } from './read-bounded.ts';
+import { readBounded } from '../host/index.ts';
 
 const PACKAGE_JSON_BYTES_MAX = 1024 * 1024;
 const PACKAGES_MAX = 10_000;

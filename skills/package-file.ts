@@ -16,7 +16,7 @@ import {
   success,
 } from '../contracts/index.ts';
 import { ManifestSchema, unsoundJson } from '../contracts/schemas.ts';
-import { readBounded } from './read-bounded.ts';
+import { readBounded } from '../host/index.ts';
 import {
   EnvelopeSchema,
   PAYLOAD_TYPE,

@@ -17,11 +17,10 @@ import {
   success,
 } from '../contracts/index.ts';
 import { checkManifest, readDocument } from '../contracts/schemas.ts';
-import { currentWorkingDir, realClock } from '../host/index.ts';
+import { currentWorkingDir, readBounded, realClock } from '../host/index.ts';
 import { type Bundle, bundleSkill } from './bundle.ts';
 import { ImportBoundary } from './import-boundary.ts';
 import { isWithin, realPathOf } from './npm-project.ts';
-import { readBounded } from './read-bounded.ts';
 
 const ENTRIES = ['index.ts', 'index.js'];
 

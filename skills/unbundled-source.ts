@@ -11,7 +11,7 @@ import {
   type SkillPackage,
   success,
 } from '../contracts/index.ts';
-import { readBounded } from './read-bounded.ts';
+import { readBounded } from '../host/index.ts';
 import { findEntry, loadSkillPackage } from './skill-package.ts';
 
 /** The package of a folder: the one in `held` if the first release made it from these files. Failures: those of `loadSkillPackage`. */

@@ -1,7 +1,7 @@
 /** What outlives a process: journal, key-value, shared state, values by their hash, memories, books. */
 
 export type { Damage } from './chain-verifier.ts';
-export { ContentStore } from './content/content-store.ts';
+export type { BlobStore, Content } from './content/blob-store.ts';
 export {
   Contents,
   FRESH_MS,
@@ -34,43 +34,10 @@ export {
 export { openJetStreamObjects } from './jetstream-objects.ts';
 export { type JetStreamProbed, probeJetStream } from './jetstream-probe.ts';
 export { type JetStreamStateOptions, openJetStreamState } from './jetstream-state.ts';
+export { damageIn, settleDamage, watchJournal } from './journal-health.ts';
 export type { Judgement } from './judgement.ts';
 export { judge } from './judgement.ts';
 export { readKeyValueFile, type StoredKeyValue } from './key-value-file.ts';
-export { disputeIdOf, type Entry } from './ledger/books.ts';
-export {
-  type Checkpoint,
-  cosign,
-  hasGrownFrom,
-  readCheckpoint,
-} from './ledger/checkpoints.ts';
-export {
-  CLAIM_SKEW_MS,
-  type Claim,
-  ClaimSchema,
-  commitmentOf,
-  isGenuine,
-  signClaim,
-} from './ledger/claims.ts';
-export { type AccountStatement, Ledger } from './ledger/ledger.ts';
-export type { Order } from './ledger/orders.ts';
-export {
-  checkBooks,
-  type Seal,
-  type Settlement,
-  sealOf,
-  settlementOf,
-} from './ledger/settlement.ts';
-export type { Dispute } from './ledger/tables.ts';
-export { TransparencyLog } from './ledger/transparency-log.ts';
-export {
-  AgentMemories,
-  type Embedder,
-  type MemoryOwner,
-  type RecallQuery,
-} from './memory/agent-memories.ts';
-export type { Recalled } from './memory/packing.ts';
-export { openTextWork, type TextWork } from './memory/text-work.ts';
 export { memoryJournal } from './memory-journal.ts';
 export { memoryKeyValue } from './memory-key-value.ts';
 export { memoryState } from './memory-state.ts';

@@ -1,7 +1,7 @@
 /** Whole values of some megabytes under their names, kept for good: packages of skills, which a key of the shared state could not hold. */
 import { createHmac } from 'node:crypto';
 import { failure, LIMITS, type Result, success } from '../contracts/index.ts';
-import type { ContentStore } from './content/content-store.ts';
+import type { BlobStore } from './content/blob-store.ts';
 
 /** Nothing throws or rejects. Failures of both: STATE_UNAVAILABLE; in a store of the operator's STORE_UNAVAILABLE and CONTENT_DAMAGED. */
 export interface Objects {
@@ -24,7 +24,7 @@ export function memoryObjects(): Objects {
 }
 
 /** In the operator's store, for whoever has the secret of the cluster. A name is the hash of its bytes. `before`: has what was put without a store. */
-export function objectsIn(store: ContentStore, secret: Uint8Array, before: Objects): Objects {
+export function objectsIn(store: BlobStore, secret: Uint8Array, before: Objects): Objects {
   // Other clusters may have the same store, and the store may know the package.
   const content = (name: string) => {
     const own = createHmac('sha256', secret).update(`skein package 1 ${name}`).digest('hex');

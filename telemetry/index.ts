@@ -2,6 +2,8 @@
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { type LinesPlace, LOG_FOLDER, type LogFilter, linesAfter, readLogs } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';
+export type { MetricName } from './metric-table.ts';
+export { METRICS } from './metric-table.ts';
 export { type Metrics, type MetricsOptions, startMetrics } from './metrics.ts';
 export {
   type OtlpWish,
@@ -16,6 +18,7 @@ export type { SpanRecord } from './span-record.ts';
 export { SpanStore } from './span-store.ts';
 export { NO_TRACING, startTracing, type Tracing, type TracingOptions } from './tracing.ts';
 export {
+  childrenIn,
   criticalPath,
   firstFailure,
   HOST_CALL,

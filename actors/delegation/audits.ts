@@ -14,10 +14,10 @@ import {
   type TraceContext,
 } from '../../contracts/index.ts';
 import type { ActorRef, RefOf } from '../../kernel/index.ts';
+import { ATTEMPT_MS } from '../../runs/engine/attempt.ts';
+import { revealsSecret } from '../../runs/engine/judged.ts';
 import { CONTESTED } from '../../transport/index.ts';
 import { type Execution, failedExecution } from '../execution.ts';
-import { ATTEMPT_MS } from '../run/attempt.ts';
-import { revealsSecret } from '../run/judged.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
 import { outcomeOf, PATIENCE } from '../verification.ts';
 import { delegateOf } from './delegate-ref.ts';

@@ -25,10 +25,10 @@ import {
   traceOf,
   unknown,
 } from '../../kernel/index.ts';
+import { hashOf, isOnce } from '../../runs/engine/attempt.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { type Execution, failedExecution, type Invocation } from '../execution.ts';
 import { announce } from '../reach.ts';
-import { hashOf, isOnce } from '../run/attempt.ts';
 import type { Audits, Verifiers } from './audits.ts';
 import { delegateOf } from './delegate-ref.ts';
 import { type Job, termsOf } from './jobs.ts';

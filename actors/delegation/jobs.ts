@@ -13,22 +13,21 @@ import {
   success,
   type Terms,
 } from '../../contracts/index.ts';
-import type { ActorSystem } from '../../kernel/index.ts';
 import {
   CLAIM_SKEW_MS,
   type Claim,
   ClaimSchema,
-  type Dispute,
-  disputeIdOf,
-  type Entry,
   isGenuine,
-  type Ledger,
-  type Order,
   signClaim,
-} from '../../store/index.ts';
+} from '../../features/accounts/ledger/claims.ts';
+import type { Ledger } from '../../features/accounts/ledger/ledger.ts';
+import type { Order } from '../../features/accounts/ledger/orders.ts';
+import { disputeIdOf, type Entry } from '../../features/accounts/ledger/postings.ts';
+import type { Dispute } from '../../features/accounts/ledger/tables.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import { hashOf } from '../../runs/engine/attempt.ts';
 import { type Identity, keyText, OWN_OPERATOR, parseKeyText } from '../../transport/index.ts';
 import type { Execution, Invocation } from '../execution.ts';
-import { hashOf } from '../run/attempt.ts';
 import { delegateOf } from './delegate-ref.ts';
 import { costOf, forSkill, type Quote, quoteOf } from './quote.ts';
 import { RateLimits } from './rate-limits.ts';

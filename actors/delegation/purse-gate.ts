@@ -4,8 +4,8 @@
 import Type from 'typebox';
 import { fits, type Result } from '../../contracts/index.ts';
 import { type ActorContext, type ActorRef, defineActor, type RefOf } from '../../kernel/index.ts';
-import type { runActor } from '../run/run-actor.ts';
-import type { Cost, Granted } from '../run/run-budget.ts';
+import type { runActor } from '../../runs/engine/run-actor.ts';
+import type { Cost, Granted } from '../../runs/engine/run-budget.ts';
 
 interface GateState {
   readonly run: ActorRef;

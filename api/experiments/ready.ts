@@ -19,12 +19,8 @@ import {
   type ThreadName,
 } from '../../contracts/index.ts';
 import { packageFile, pidIn, realPorts } from '../../host/index.ts';
-import {
-  FAULTS_BARRED_FILE,
-  type GroupStatus,
-  type NodeStatus,
-  nodeDirsIn,
-} from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/index.ts';
+import { FAULTS_BARRED_FILE, type NodeStatus, nodeDirsIn } from '../../runtime/index.ts';
 import { ControlClient } from '../control-client.ts';
 
 const SEED_MAX = 1_000_000;

@@ -4,7 +4,8 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { reasonOf, within } from '../../contracts/index.ts';
 import { NO_FAULTS, realPorts, signalProcess } from '../../host/index.ts';
-import { FAULTS_BARRED_FILE, type GroupStatus, nodeDirsIn } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/index.ts';
+import { FAULTS_BARRED_FILE, nodeDirsIn } from '../../runtime/index.ts';
 import { ControlClient } from '../control-client.ts';
 
 import { natsPidOf } from './ready.ts';

@@ -2,8 +2,8 @@
 
 import Type from 'typebox';
 import { closed, success } from '../../contracts/index.ts';
-import type { GroupStatus } from '../../runtime/index.ts';
-import type { AccountStatement } from '../../store/index.ts';
+import type { AccountStatement } from '../../features/accounts/ledger/ledger.ts';
+import type { GroupStatus } from '../../ops/index.ts';
 import { type Operation, operation } from './operation.ts';
 
 const units = Type.String({ description: 'Whole units, in digits.', examples: ['1000'] });

@@ -3,14 +3,8 @@
 import Type, { type Static } from 'typebox';
 import { closed, failure, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type {
-  GroupStatus,
-  HaltAnswer,
-  HaltReleased,
-  HaltStatus,
-  NodeStatus,
-  StandingAlert,
-} from '../../runtime/index.ts';
+import type { GroupStatus, StandingAlert } from '../../ops/index.ts';
+import type { HaltAnswer, HaltReleased, HaltStatus, NodeStatus } from '../../runtime/index.ts';
 import type { NodeLook } from '../group-answers.ts';
 import { type Asked, type Operation, operation } from './operation.ts';
 import { nameOf, withNodeNames } from './own-runs.ts';

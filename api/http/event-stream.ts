@@ -1,7 +1,7 @@
 /** What happens in runs as server-sent events. Each has its number, so that whoever was cut off goes on after the last that came. */
 import type { ServerResponse } from 'node:http';
-import { isPassing, type RunEvent } from '../../actors/index.ts';
 import type { Timers } from '../../contracts/index.ts';
+import { isPassing, type RunEvent } from '../../runs/index.ts';
 import type { ControlClient } from '../control-client.ts';
 import { eventOf } from './run-views.ts';
 

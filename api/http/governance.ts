@@ -2,13 +2,9 @@
 
 import Type, { type Static } from 'typebox';
 import { closed, failure, type Json, type Result, success } from '../../contracts/index.ts';
-import {
-  type AuditEntry,
-  decisionIn,
-  type Explanation,
-  passWithoutPeople,
-} from '../../runtime/index.ts';
+import { type Explanation, passWithoutPeople } from '../../runtime/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
+import { type AuditEntry, decisionIn } from '../../sandbox/index.ts';
 import { type Asked, type Operation, operation } from './operation.ts';
 import { refuseFile } from './own-runs.ts';
 

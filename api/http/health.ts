@@ -1,7 +1,8 @@
 /** The answer to `GET /v1/health`. */
 import { within } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { ACTORS_DOWN, DEGRADED, type GroupStatus, type NodeStatus } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/index.ts';
+import { ACTORS_DOWN, DEGRADED, type NodeStatus } from '../../runtime/index.ts';
 import type { ControlClient } from '../control-client.ts';
 
 interface Health {

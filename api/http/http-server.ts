@@ -23,8 +23,12 @@ import {
   success,
   TurnsByName,
 } from '../../contracts/index.ts';
+import { answerAgent } from '../../features/ai/http/mcp.ts';
+import { EventData, openAiError } from '../../features/ai/http/openai-routes.ts';
+import { CARD_PATH } from '../../features/federation/http/agent-card.ts';
+import { PeerDoor } from '../../features/federation/http/peer-gateway.ts';
+import { PEER_BODY_BYTES, PEER_PATH } from '../../features/federation/messages.ts';
 import { realPorts } from '../../host/index.ts';
-import { PEER_BODY_BYTES, PEER_PATH } from '../../runtime/index.ts';
 import {
   CONSOLE_HEADERS,
   type ConsoleFile,
@@ -37,13 +41,9 @@ import { type ApiKeys, ROLES } from './api-keys.ts';
 import { Crowd, callerIn, LOOPBACK, permit, refuseMany, strangerIn } from './entrance.ts';
 import { EventStreams } from './event-stream.ts';
 import { healthOf } from './health.ts';
-import { answerAgent } from './mcp.ts';
-import { EventData, openAiError } from './models.ts';
 import { openApi } from './openapi.ts';
 import type { Asked, Operation } from './operation.ts';
 import { INPUT_BYTES, OPERATIONS } from './operations.ts';
-import { CARD_PATH } from './peer-card.ts';
-import { PeerDoor } from './peer-door.ts';
 import { detailOf } from './run-views.ts';
 import { Quotas } from './tenants.ts';
 

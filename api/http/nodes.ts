@@ -3,7 +3,8 @@
 import Type, { type Static } from 'typebox';
 import { closed, failure, MAIN_THREAD, type Result, success } from '../../contracts/index.ts';
 import type { DeadLetter } from '../../kernel/index.ts';
-import type { GroupStatus, NodeStatus } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/index.ts';
+import type { NodeStatus } from '../../runtime/index.ts';
 import { ControlClient } from '../control-client.ts';
 import type { NodeLook } from '../group-answers.ts';
 import { type Asked, type Operation, operation } from './operation.ts';

@@ -11,20 +11,6 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { PlanSchema } from '../../contracts/schemas.ts';
-import { realPorts } from '../../host/index.ts';
-import {
-  type Forecast,
-  type Forked,
-  type RegistryReport,
-  type RunReport,
-  type RunSummary,
-  readPlan,
-} from '../../runtime/index.ts';
-import { ACCOUNT } from './account.ts';
-import { CLUSTER } from './cluster.ts';
-import { EXPERIMENTS } from './experiments.ts';
-import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
-import { GOVERNANCE } from './governance.ts';
 import {
   ChatSchema,
   CompletionSchema,
@@ -34,7 +20,15 @@ import {
   listModels,
   ModelSchema,
   VectorsSchema,
-} from './models.ts';
+} from '../../features/ai/http/openai-routes.ts';
+import { realPorts } from '../../host/index.ts';
+import { type Forked, type RunReport, type RunSummary, readPlan } from '../../runs/index.ts';
+import type { Forecast, RegistryReport } from '../../runtime/index.ts';
+import { ACCOUNT } from './account.ts';
+import { CLUSTER } from './cluster.ts';
+import { EXPERIMENTS } from './experiments.ts';
+import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
+import { GOVERNANCE } from './governance.ts';
 import { NODES } from './nodes.ts';
 import { type Asked, type Operation, operation } from './operation.ts';
 import { beginRun, nameOf, overIn, ownRun, skillsOf, targetFor } from './own-runs.ts';

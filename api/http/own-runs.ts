@@ -1,7 +1,6 @@
 /** The runs of whoever comes in: those of other tenants are not there, and what is asked for twice is begun once. */
 
 import { hash } from 'node:crypto';
-import type { RunEvent } from '../../actors/index.ts';
 import {
   checkedCanonicalJson,
   type Failure,
@@ -18,7 +17,8 @@ import {
   within,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { GroupStatus, RunReport } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/index.ts';
+import type { RunEvent, RunReport } from '../../runs/index.ts';
 import type { ControlClient, ControlRun } from '../control-client.ts';
 import type { Caller } from './api-keys.ts';
 import { KEY_LABEL, REQUEST_LABEL } from './run-views.ts';

@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox';
 import { closed, success } from '../../contracts/index.ts';
-import type { RunRecording } from '../../runtime/index.ts';
+import type { RunRecording } from '../../runs/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import { type Operation, operation } from './operation.ts';
 import { ownRun } from './own-runs.ts';

@@ -1,13 +1,12 @@
 /** Runs as programs of others see them: what stands here is said for good, whatever runs look like inside. */
 import Type, { type Static, type TProperties } from 'typebox';
-import type { RunEvent } from '../../actors/index.ts';
 import {
   ERROR_TABLE,
   type ErrorCode,
   type SkeinError,
   type StructuredOutcome,
 } from '../../contracts/index.ts';
-import type { RecordedCall, RunReport, RunState, RunSummary } from '../../runtime/index.ts';
+import type { RecordedCall, RunEvent, RunReport, RunState, RunSummary } from '../../runs/index.ts';
 
 const object = <P extends TProperties>(properties: P, description?: string) =>
   Type.Object(properties, {

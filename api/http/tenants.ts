@@ -9,7 +9,8 @@ import {
   type TenantId,
   TurnsByName,
 } from '../../contracts/index.ts';
-import { type RunSummary, type Tenant, TenantTerms } from '../../runtime/index.ts';
+import type { RunSummary } from '../../runs/index.ts';
+import { type Tenant, TenantTerms } from '../../runtime/index.ts';
 import type { ControlClient } from '../control-client.ts';
 
 /** Lets runs of tenants begin, or says that they have enough. */

@@ -9,8 +9,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { valueIn } from '../../contracts/index.ts';
+import { Ledger } from '../../features/accounts/ledger/ledger.ts';
 import { realPorts } from '../../host/index.ts';
-import { Ledger, openSqliteJournal } from '../../store/index.ts';
+import { openSqliteJournal } from '../../store/index.ts';
 import { contest } from '../harness/contest.ts';
 
 type Open = (folder: string) => Promise<(id: string, to: string) => unknown>;

@@ -6,7 +6,7 @@
  */
 import { seededRandom } from '../../chaos/world/index.ts';
 import { LIMITS } from '../../contracts/index.ts';
-import { MemoryIndex, packedVector } from '../../store/memory/memory-index.ts';
+import { MemoryIndex, packedVector } from '../../features/ai/memory/memory-index.ts';
 import { contest, type Question } from '../harness/contest.ts';
 import { percentile } from '../harness/statistics.ts';
 

@@ -1,7 +1,8 @@
 /** What agents remember in a test: found by its words alone. */
 import { type Clock, DEFAULT_TENANT, success, type Timers } from '../../contracts/index.ts';
+import { AgentMemories } from '../../features/ai/memory/agent-memories.ts';
 import type { Memories } from '../../sandbox/index.ts';
-import { AgentMemories, memoryState } from '../../store/index.ts';
+import { memoryState } from '../../store/index.ts';
 
 const quiet = () => undefined;
 

@@ -13,7 +13,8 @@ import {
   type SkillManifest,
   success,
 } from '../../contracts/index.ts';
-import { readBounded, type Sbom } from '../../skills/index.ts';
+import { readBounded } from '../../host/index.ts';
+import type { Sbom } from '../../skills/index.ts';
 
 const PACKAGE_FOLDER = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//;
 

@@ -10,7 +10,8 @@ import {
   type SkillManifest,
   success,
 } from '../../contracts/index.ts';
-import { readBounded, readManifest } from '../../skills/index.ts';
+import { readBounded } from '../../host/index.ts';
+import { readManifest } from '../../skills/index.ts';
 import { typesOfSchema } from './schema-types.ts';
 
 export const TYPES_FILE = 'skill-types.d.ts';

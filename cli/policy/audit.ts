@@ -1,6 +1,6 @@
 /** `skein audit`: what was denied, what was done and who approved it, from the log that the node keeps. */
 import { type Json, printable } from '../../contracts/index.ts';
-import { type AuditEntry, decisionIn } from '../../runtime/policy/audit-log.ts';
+import { type AuditEntry, decisionIn } from '../../sandbox/policy/read-audit-log.ts';
 import { askJournals } from '../ask-node.ts';
 import {
   dim,

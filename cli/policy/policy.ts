@@ -22,7 +22,8 @@ import {
 
 /** Exit code 2 when a problem is an error. */
 export async function checkPolicyCommand(file: string, { json }: GlobalOptions): Promise<number> {
-  const { checkPolicyFile, readCeiling } = await import('../../runtime/index.ts');
+  const { checkPolicyFile } = await import('../../sandbox/index.ts');
+  const { readCeiling } = await import('../../runtime/index.ts');
   if (/\.(ya?ml|json)$/.test(file)) {
     const ceiling = await readCeiling(file);
     if (!ceiling.ok) return reportError(ceiling.error, json);

@@ -2,7 +2,10 @@
 import { hash } from 'node:crypto';
 import { checkProof, verifyReceipt } from '../../bin/verify-receipt.mjs';
 import { canonicalJson, errorOf, failure, valueIn } from '../../contracts/index.ts';
-import { isCutOff, type Receipt, type RunSummary, skillsFolderOf } from '../../runtime/index.ts';
+import { disputesOf } from '../../features/accounts/commands/disputes.ts';
+import type { Receipt } from '../../features/receipts/run-receipt.ts';
+import { isCutOff, type RunSummary } from '../../runs/index.ts';
+import { skillsFolderOf } from '../../runtime/index.ts';
 import {
   type Comparison,
   compareVersions,
@@ -11,7 +14,6 @@ import {
   type Promotion,
   type Sample,
 } from '../../skills/index.ts';
-import { disputesOf } from '../accounts/disputes.ts';
 import { type AskedNodes, withNodes } from '../each-node.ts';
 import { userName } from '../halt-by.ts';
 import {

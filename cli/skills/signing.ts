@@ -8,14 +8,13 @@ import {
   reasonOf,
   success,
 } from '../../contracts/index.ts';
-import { realPorts } from '../../host/index.ts';
+import { readBounded, realPorts } from '../../host/index.ts';
 import {
   encodePackage,
   judgeSignatures,
   keyIdOf,
   makeSignerKey,
   type PackageSignature,
-  readBounded,
   readPackageFile,
   readSignerKey,
   readTrustedSigners,

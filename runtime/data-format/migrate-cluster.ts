@@ -1,8 +1,9 @@
 /** Brings the state in NATS to the current format. This is the second half of a migration, for directories that are in a cluster. */
+
+import { placeOf } from '../../cluster/index.ts';
 import { DATA_FORMAT, type Log, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { dialNats, keyText, type NatsAccess, nodeKeyOf } from '../../transport/index.ts';
-import { placeOf } from '../cluster-state.ts';
 import { readMarker, writeMarker } from './marker.ts';
 import { runSteps, underLock } from './migrate.ts';
 

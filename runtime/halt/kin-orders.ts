@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { type Result, success } from '../../contracts/index.ts';
 import { HaltFolder, type HaltRecord, type HaltRecords, withRecord } from '../../sandbox/index.ts';
-import { groupDirOf, nodeDirsIn } from '../last-start.ts';
+import { groupDirOf, nodeDirsIn } from '../data-directory/last-start.ts';
 
 /** Keeps what others know and this directory does not. Orders for one node alone stay where they are. Failure: FILE_UNREADABLE. */
 export function inheritOrders(dataDir: string): Result<void> {

@@ -13,6 +13,7 @@ import {
   type ThreadName,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, AskResult, RefOf } from '../../kernel/index.ts';
+import type { NodeRuns } from '../../runs/index.ts';
 import {
   addStopped,
   CONTROL_LEASE_MS,
@@ -34,12 +35,11 @@ import {
 } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { keyText, type NodeKey, nodeIdOf } from '../../transport/index.ts';
-import { auditTo } from '../audit.ts';
-import type { NodeCluster } from '../node-cluster.ts';
+import type { NodeCluster } from '../cluster/node-cluster.ts';
+import type { Cluster } from '../cluster/open-cluster.ts';
 import type { NodeOptions } from '../node-options.ts';
-import type { Cluster } from '../open-cluster.ts';
-import type { NodeRuns } from '../runs.ts';
-import { keeperHalt } from '../sandbox-keepers.ts';
+import { auditTo } from '../policy/audit-operator.ts';
+import { keeperHalt } from '../services/sandbox-keepers.ts';
 
 /** What stands on a node, and whether it would hear of more. */
 export interface HaltStatus {

@@ -13,21 +13,24 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import {
+  type AuditEntry,
   actionOf,
   type Decision,
+  decisionIn,
   grantsSource,
+  type Pause,
   PolicyEngine,
   type PolicyRequest,
   type PolicySource,
   policySource,
   principalOf,
+  readAudit,
   refusal,
   refuseCall,
   WHOLE_RUN,
   withinDecision,
 } from '../../sandbox/index.ts';
 import type { SkeinNode } from '../skein-node.ts';
-import { type AuditEntry, decisionIn, type Pause, readAudit } from './audit-log.ts';
 import type { NodePolicy } from './node-policy.ts';
 
 /** A decision that was made, or a call that might be. */

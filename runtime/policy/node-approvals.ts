@@ -1,11 +1,10 @@
 /** The approvals of a node, for whoever approves. */
 
-import { recordOf, tellApprovals } from '../../actors/index.ts';
 import type { Journal, Result } from '../../contracts/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
+import type { RunIndex } from '../../runs/index.ts';
+import { readRun, recordOf, tellApprovals } from '../../runs/index.ts';
 import type { ApprovalView, approvalActor, Vote } from '../../sandbox/index.ts';
-import { readRun } from '../recall-run.ts';
-import type { RunIndex } from '../run-index.ts';
 
 export interface NodeApprovals {
   /** Newest first; of one tenant, or of all. */

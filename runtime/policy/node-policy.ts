@@ -6,29 +6,31 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Meter } from '@opentelemetry/api';
-import type { Forward, SkillPoolArgs } from '../../actors/index.ts';
+import type { SkillPoolArgs } from '../../actors/index.ts';
 import type { Journal, Json, Result, SkeinError, TimerHandle } from '../../contracts/index.ts';
 import { fileStamp } from '../../host/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
+import type { Forward } from '../../runs/index.ts';
 import {
   type ApprovalEvent,
   approvalActor,
+  approvalTerms,
   auditActor,
   type Decision,
   type NamedPolicy,
+  POLICY_FILE,
   type PolicyInForce,
   type PolicyKind,
   type PolicyRefs,
   policyActor,
+  readPolicyFile,
 } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import { groupDirOf } from '../last-start.ts';
-import { countDenials } from '../node-metrics.ts';
+import { groupDirOf } from '../data-directory/last-start.ts';
 import type { NodeOptions } from '../node-options.ts';
-import { approvalTerms } from './approvers-file.ts';
+import { countDenials } from '../observability/node-metrics.ts';
+import { judgePerson } from './authorize-operator.ts';
 import { approvalsOf, type NodeApprovals } from './node-approvals.ts';
-import { judgePerson } from './people.ts';
-import { POLICY_FILE, readPolicyFile } from './policy-file.ts';
 
 export interface NodePolicyOptions {
   /** The operator's file; default `policy.cedar` in the data directory or in that of the group, when there is one. */

@@ -1,8 +1,13 @@
 /** Capability `memory`: `ctx.memory.remember({ agent, text, … })`, `recall({ agent, goal, … })` and `forget({ agent, ids })`: facts of one agent and tenant. */
-import type { Json, Result } from '../../contracts/index.ts';
+import type { Json, Result, TenantId } from '../../contracts/index.ts';
 import { type MemoryVerb, memoryFault } from '../../contracts/schemas.ts';
-import type { MemoryOwner } from '../../store/index.ts';
 import { type Capability, denied, grantedOf, malformed, resourceId } from './capability.ts';
+
+/** Whose memory it is: no other tenant or agent sees it. */
+export interface MemoryOwner {
+  readonly tenant: TenantId;
+  readonly agent: string;
+}
 
 /** What a skill wants of a memory, as `skein/skill` has it. */
 export interface MemoryCall {

@@ -1,27 +1,39 @@
-/** The models of a node, for capability `llm`: endpoints of providers, and of machines nearby. */
+/** The interface through which the `llm` capability reaches language models. The `ai` feature implements it. */
+import type { Json, LlmModel, Result, TenantId } from '../../contracts/index.ts';
 
-import Type, { type Static } from 'typebox';
-import {
-  type Failure,
-  failure,
-  fits,
-  type Json,
-  LIMITS,
-  type LlmModel,
-  type Result,
-  success,
-  type TenantId,
-} from '../../contracts/index.ts';
-import { redactor } from '../secrets/redact.ts';
-import { AnswerStream } from './answer-stream.ts';
-import { postJson, RateBound, type ServiceParts } from './endpoint.ts';
-import { type Question, WIRES, type Wire } from './wires.ts';
+/** One of a conversation, as skills have it. */
+interface Message {
+  readonly role: string;
+  readonly content: string;
+  readonly calls?: readonly {
+    readonly id: string;
+    readonly tool: string;
+    readonly input?: unknown;
+  }[];
+  readonly call?: string;
+}
+
+/** What a model is asked, whoever provides it. */
+export interface ModelRequest {
+  readonly model: string;
+  readonly messages: readonly Message[];
+  readonly tools: readonly {
+    readonly name: string;
+    readonly description: string;
+    readonly input: object;
+  }[];
+  /** False: it is to answer without them. */
+  readonly mayCall: boolean;
+  readonly maxTokens: number;
+  readonly temperature: number | undefined;
+  readonly stream: boolean;
+}
 
 /** What a skill asks of a language model. */
 export interface Completion {
   readonly model: string;
-  readonly messages: Question['messages'];
-  readonly tools?: Question['tools'];
+  readonly messages: ModelRequest['messages'];
+  readonly tools?: ModelRequest['tools'];
   readonly mayCall?: boolean;
   readonly maxTokens: number;
   readonly temperature?: number;
@@ -68,251 +80,3 @@ export interface TokenUse {
   readonly inputTokens: number;
   readonly outputTokens: number;
 }
-
-export interface ModelsParts extends ServiceParts {
-  readonly models: Readonly<Record<string, LlmModel>>;
-  readonly onUse: (use: TokenUse) => void;
-}
-
-const count = Type.Integer({ minimum: 0, maximum: 1_000_000_000 });
-const CallSchema = Type.Object({
-  id: Type.Optional(Type.String()),
-  function: Type.Object({ name: Type.String(), arguments: Type.Optional(Type.String()) }),
-});
-/** What is read of an answer; providers add more. */
-const AnswerSchema = Type.Object({
-  model: Type.Optional(Type.String()),
-  choices: Type.Array(
-    Type.Object({
-      message: Type.Object({
-        content: Type.Optional(Type.Union([Type.String(), Type.Null()])),
-        tool_calls: Type.Optional(Type.Union([Type.Null(), Type.Array(CallSchema)])),
-      }),
-      finish_reason: Type.Optional(Type.Union([Type.String(), Type.Null()])),
-    }),
-    { minItems: 1 },
-  ),
-  usage: Type.Optional(
-    Type.Union([
-      Type.Null(),
-      Type.Object({
-        prompt_tokens: Type.Optional(count),
-        completion_tokens: Type.Optional(count),
-      }),
-    ]),
-  ),
-});
-const isAnswer = fits(AnswerSchema);
-const VectorsSchema = Type.Object({
-  model: Type.Optional(Type.String()),
-  data: Type.Array(Type.Object({ index: Type.Integer(), embedding: Type.Array(Type.Number()) })),
-  usage: Type.Optional(Type.Object({ prompt_tokens: count })),
-});
-const isVectors = fits(VectorsSchema);
-const VECTORS_BYTES = LIMITS.hostCallResultBytes - 1_024;
-const ANSWER_BYTES = LIMITS.hostCallResultBytes / 2;
-/** Each piece brings some hundred bytes around a word. */
-const STREAM_BYTES = 32 * ANSWER_BYTES;
-
-/** Asks the models that an operator has set up. */
-export class ModelService implements Models {
-  readonly #parts: ModelsParts;
-  readonly #bounds: ReadonlyMap<string, RateBound>;
-
-  constructor(parts: ModelsParts) {
-    this.#parts = parts;
-    this.#bounds = new Map(
-      Object.entries(parts.models).map(([name, { perMinute }]) => [name, new RateBound(perMinute)]),
-    );
-  }
-
-  async price(model: string): Promise<TokenPrice | undefined> {
-    return this.#parts.models[model]?.price;
-  }
-
-  async complete(
-    asked: Completion,
-    signal?: AbortSignal,
-    onText: (text: string, at: number) => void = () => undefined,
-  ): Promise<Result<Json>> {
-    const service = `model ${asked.model}`;
-    const found = this.#admit(asked.model, service);
-    if (!found.ok) return found;
-    const model = found.value;
-    const { messages, tools = [], mayCall = true } = asked;
-    const { temperature, timeoutMs, maxTokens, stream = false } = asked;
-    const wire: Wire = WIRES[model.api ?? 'openai'];
-    if (wire.hasNoTools && tools.length > 0)
-      return failure('SERVICE_REFUSED', { service, reason: 'its protocol knows no tools' });
-    const question = {
-      model: model.model ?? asked.model,
-      messages,
-      tools,
-      mayCall,
-      temperature,
-      stream,
-      maxTokens: Math.min(maxTokens, model.maxTokens ?? maxTokens),
-    };
-    const body = JSON.stringify(wire.ask(question));
-    const { secrets } = this.#parts;
-    const enough = new AbortController();
-    const pieces = stream
-      ? new AnswerStream(secrets.values(), onText, {
-          pieceOf: wire.piece,
-          maxCharacters: ANSWER_BYTES,
-          onTooLong: () => enough.abort(),
-        })
-      : undefined;
-    const given = AbortSignal.any([enough.signal, ...(signal ? [signal] : [])]);
-    const maxBytes = stream ? STREAM_BYTES : ANSWER_BYTES;
-    const onBody = pieces && ((chunk: Uint8Array) => pieces.take(chunk));
-    const posted = await postJson(
-      service,
-      model,
-      { ...wire, body, timeoutMs, maxBytes, signal: given, onBody },
-      this.#parts,
-    );
-    if (pieces?.isTooLong) return tooLong(service);
-    if (!posted.ok) return this.#failed(asked.model, posted);
-    // Some answer in one piece all the same.
-    const text = pieces?.isBegun ? pieces.end() : posted.value;
-    if (text === undefined)
-      return failure('SERVICE_FAILED', { service, reason: 'its answer broke off', mayCost: true });
-    if (text.length > ANSWER_BYTES) return tooLong(service);
-    // Pieces are put together as OpenAI has them.
-    const answer = parsed(
-      text,
-      isAnswer,
-      pieces?.isBegun ? undefined : (value) => wire.whole(value, question),
-    );
-    return this.#read(answer, asked, { service, provider: model.api ?? 'openai' });
-  }
-
-  async embed(asked: Embedding, signal?: AbortSignal): Promise<Result<Json>> {
-    const { texts, dimensions, timeoutMs, tenant } = asked;
-    const service = `model ${asked.model}`;
-    const found = this.#admit(asked.model, service);
-    if (!found.ok) return found;
-    const model = found.value;
-    if (model.api !== undefined && model.api !== 'openai')
-      return failure('SERVICE_REFUSED', {
-        service,
-        reason: 'it completes texts, and gives no vectors',
-      });
-    const body = JSON.stringify({
-      model: model.model ?? asked.model,
-      input: texts,
-      dimensions,
-      encoding_format: 'float',
-    });
-    const posted = await postJson(
-      service,
-      model,
-      { body, timeoutMs, maxBytes: STREAM_BYTES, signal },
-      this.#parts,
-    );
-    if (!posted.ok) return this.#failed(asked.model, posted);
-    const answer = parsed(posted.value, isVectors);
-    if (answer?.data.length !== texts.length) return somethingElse(service);
-    const inputTokens = answer.usage?.prompt_tokens ?? aboutTokens(texts);
-    this.#parts.onUse({ model: asked.model, tenant, inputTokens, outputTokens: 0 });
-    const inOrder = answer.data.toSorted((one, other) => one.index - other.index);
-    // Models have no more than seven digits that say anything.
-    const vectors = inOrder.map(({ embedding }) => embedding.map((x) => Number(x.toPrecision(7))));
-    const result = { model: answer.model ?? asked.model, vectors, usage: { inputTokens } };
-    if (JSON.stringify(result).length < VECTORS_BYTES) return success(result);
-    const reason = `the vectors of ${texts.length} texts are more than ${VECTORS_BYTES} bytes: ask for fewer at once`;
-    return failure('SERVICE_REFUSED', { service, reason, mayCost: true });
-  }
-
-  /** A request that has reached nobody does not count against the bound. */
-  #failed(model: string, failed: Failure): Failure {
-    const { mayCost } = failed.error.details as { readonly mayCost?: true };
-    if (failed.error.code === 'SERVICE_FAILED' && !mayCost) this.#bounds.get(model)?.takeBack();
-    return failed;
-  }
-
-  #admit(name: string, service: string): Result<LlmModel> {
-    const bound = this.#bounds.get(name);
-    const model = bound && this.#parts.models[name];
-    if (!model) return failure('SERVICE_UNKNOWN', { service, section: 'llm' });
-    const admitted = bound.admit(service, this.#parts.clock.monotonicMs());
-    return admitted.ok ? success(model) : admitted;
-  }
-
-  #read(
-    answer: Static<typeof AnswerSchema> | undefined,
-    { model, tenant, messages, tools = [] }: Completion,
-    { service, provider }: { readonly service: string; readonly provider: string },
-  ): Result<Json> {
-    if (!answer) return somethingElse(service);
-    const [choice] = answer.choices;
-    // What a provider has coded once more is plain only now.
-    const redact = redactor(this.#parts.secrets.values());
-    const said = redact(choice?.message.content ?? '');
-    const calls = (choice?.message.tool_calls ?? []).map(callOf).map((call) => clean(call, redact));
-    const { prompt_tokens, completion_tokens } = answer.usage ?? {};
-    const asked = messages.flatMap(({ content, calls: made = [] }) => [content, textOf(made)]);
-    const inputTokens = prompt_tokens ?? aboutTokens([...asked, textOf(tools)]);
-    const outputTokens = completion_tokens ?? aboutTokens([said, textOf(calls)]);
-    this.#parts.onUse({ model, tenant, inputTokens, outputTokens });
-    return success({
-      provider,
-      model: answer.model ?? model,
-      text: said,
-      ...(calls.length > 0 ? { calls } : {}),
-      finishReason: choice?.finish_reason ?? null,
-      usage: { inputTokens, outputTokens },
-    });
-  }
-}
-
-const textOf = (parts: readonly unknown[]): string =>
-  parts.length === 0 ? '' : JSON.stringify(parts);
-
-/** The same value without secrets, its names included. */
-function clean(value: Json, redact: (text: string) => string): Json {
-  if (typeof value === 'string') return redact(value);
-  if (Array.isArray(value)) return value.map((part) => clean(part, redact));
-  if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([name, part]) => [redact(name), clean(part, redact)]),
-  );
-}
-
-/** Of a provider that does not count: what it does costs all the same. */
-const aboutTokens = (texts: readonly string[]): number =>
-  texts.reduce((sum, text) => sum + Math.ceil(text.length / 4), 0);
-
-const tooLong = (service: string) => {
-  const reason = `its answer is larger than ${ANSWER_BYTES} bytes`;
-  return failure('SERVICE_REFUSED', { service, reason, mayCost: true });
-};
-
-/** Some providers give no ID, and nothing at all for a tool that takes nothing. */
-function callOf({ id, function: made }: Static<typeof CallSchema>, at: number): Json {
-  const input = parsed(made.arguments?.trim() || '{}', isSound);
-  return { id: id || `call-${at}`, tool: made.name, ...(input === undefined ? {} : { input }) };
-}
-/** JSON has room for more than a record, or a skill, takes. */
-const isSound = (value: unknown, levels = LEVELS): value is Json =>
-  typeof value === 'object' && value !== null
-    ? levels > 0 && Object.values(value).every((part) => isSound(part, levels - 1))
-    : typeof value !== 'number' || Number.isFinite(value);
-const LEVELS = 40;
-
-function parsed<T>(
-  text: string,
-  isOne: (value: unknown) => value is T,
-  whole: (value: unknown) => unknown = (value) => value,
-): T | undefined {
-  try {
-    const value = whole(JSON.parse(text));
-    return isOne(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-const somethingElse = (service: string) =>
-  failure('SERVICE_FAILED', { service, reason: 'it answered something else', mayCost: true });

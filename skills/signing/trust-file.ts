@@ -12,8 +12,7 @@ import {
   type TimerHandle,
   type Timers,
 } from '../../contracts/index.ts';
-import { fileStamp } from '../../host/index.ts';
-import { readBounded } from '../read-bounded.ts';
+import { fileStamp, readBounded } from '../../host/index.ts';
 import { NOBODY, readTrustedSigners, type Trust } from './trusted-signers.ts';
 
 export interface TrustFileOptions {

@@ -6,10 +6,10 @@
  *     garbage         names of objects that nobody needs any more
  */
 import { failure, type Journal, type Random, type Result, success } from '../../contracts/index.ts';
-import type { Content, ContentStore } from './content-store.ts';
+import type { BlobStore, Content } from './blob-store.ts';
 
 /** A journal, with the store that its node has now. */
-export type ValueSource = Pick<Journal, 'read'> & { readonly store?: ContentStore | undefined };
+export type ValueSource = Pick<Journal, 'read'> & { readonly store?: BlobStore | undefined };
 
 type Note = {
   readonly store: string;
@@ -58,7 +58,7 @@ export class MovedValues {
   /** The journal may forget the value when this succeeds. `name`: for its object, unless it has one from before. */
   async copy(
     { hash, text, name }: Readonly<Record<'hash' | 'text' | 'name', string>>,
-    store: ContentStore,
+    store: BlobStore,
   ): Promise<Result<void>> {
     const known = await noteOf(hash, this.#journal);
     if (!known.ok) return known;
@@ -90,7 +90,7 @@ export class MovedValues {
   }
 
   /** Removes one object that nobody needs. @returns whether there was one */
-  async sweep(store: ContentStore): Promise<Result<boolean>> {
+  async sweep(store: BlobStore): Promise<Result<boolean>> {
     const next = await this.#journal.read(GARBAGE, {
       afterStreamSequence: this.#removed,
       limit: 1,

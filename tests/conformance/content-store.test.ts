@@ -3,8 +3,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../chaos/world/index.ts';
 import { sleep } from '../../contracts/index.ts';
-import { backendAt } from '../../store/content/backends.ts';
-import { ContentStore, memoryObjects, objectsIn } from '../../store/index.ts';
+import { backendAt } from '../../features/blob-store/backends.ts';
+import { ContentStore } from '../../features/blob-store/content-store.ts';
+import { memoryObjects, objectsIn } from '../../store/index.ts';
 import { dataDir } from '../support/skein-command.ts';
 import { STORES, type TestStore } from '../support/stores.ts';
 import { recordingLog } from '../support/systems.ts';

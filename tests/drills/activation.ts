@@ -7,8 +7,8 @@
 
 import { parseArgs } from 'node:util';
 import { seededRandom } from '../../chaos/world/index.ts';
+import { placeOf } from '../../cluster/join/cluster-state.ts';
 import { realPorts } from '../../host/index.ts';
-import { placeOf } from '../../runtime/index.ts';
 import { openJetStreamState, SealedValues } from '../../store/index.ts';
 import { createLog } from '../../telemetry/index.ts';
 import { dialNats } from '../../transport/index.ts';

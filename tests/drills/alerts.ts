@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SMTPServer } from 'smtp-server';
 import { ControlClient } from '../../api/index.ts';
-import type { GroupStatus } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/groups/group-operator.ts';
 import { refusingHost } from '../support/own-addresses.ts';
 import { startSkeinGroup } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';

@@ -17,8 +17,8 @@ import {
 } from '../../chaos/world/index.ts';
 import { MemberLists } from '../../cluster/index.ts';
 import { valueIn } from '../../contracts/index.ts';
+import * as cohorts from '../../features/cohorts/cohorts.ts';
 import { defineActor } from '../../kernel/index.ts';
-import * as cohorts from '../../runtime/cohorts.ts';
 import { settled } from '../../testing.ts';
 import { keyText, type MemberLine, nodeKeyOf, RefusedPackets } from '../../transport/index.ts';
 import { delegationWorld } from '../support/delegation-world.ts';

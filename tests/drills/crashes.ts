@@ -11,7 +11,8 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
 import type { SkeinError } from '../../contracts/index.ts';
-import type { GroupStatus, RunReport } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/groups/group-operator.ts';
+import type { RunReport } from '../../runs/history/run-report.ts';
 import { startSkeinGroup } from '../support/skein-command.ts';
 
 const { values } = parseArgs({

@@ -14,7 +14,8 @@ import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
 import { seededRandom } from '../../chaos/world/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { type NodeStatus, type RunningGroup, startNodeGroup } from '../../runtime/index.ts';
+import { type RunningGroup, startNodeGroup } from '../../ops/groups/start-group.ts';
+import type { NodeStatus } from '../../runtime/index.ts';
 
 const { values } = parseArgs({
   options: {

@@ -10,8 +10,9 @@ import { join } from 'node:path';
 import { DatabaseSync, StatementSync } from 'node:sqlite';
 import { parseArgs } from 'node:util';
 import { valueIn } from '../../contracts/index.ts';
+import { checkBooks } from '../../features/accounts/ledger/settlement.ts';
 import { realPorts } from '../../host/index.ts';
-import { checkBooks, openSqliteJournal } from '../../store/index.ts';
+import { openSqliteJournal } from '../../store/index.ts';
 import { claimBy, deposit, enrol, LedgerWorld, STORY } from '../support/ledger-world.ts';
 import { randomOrders } from '../support/random-orders.ts';
 

@@ -9,8 +9,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import type { RunEvent } from '../../actors/index.ts';
 import { ControlClient } from '../../api/index.ts';
+import type { RunEvent } from '../../runs/history/events.ts';
 import { finished, startSkein } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 

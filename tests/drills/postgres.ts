@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
 import type { SkeinError } from '../../contracts/index.ts';
-import type { GroupStatus } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/groups/group-operator.ts';
 import { startPostgres } from '../support/postgres.ts';
 import { root, startSkeinGroup } from '../support/skein-command.ts';
 

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
-import type { GroupStatus } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/groups/group-operator.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { startLoad } from '../support/run-load.ts';
 import { finished, root, skein, startSkein } from '../support/skein-command.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { ControlClient } from '../../api/index.ts';
 import { valueIn } from '../../contracts/index.ts';
 import { realPorts, VERSION } from '../../host/index.ts';
-import type { GroupStatus } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/groups/group-operator.ts';
 import { type Built, build, output, writeRelease } from '../../scripts/release-files.ts';
 import { makeSignerKey, type SignerKey } from '../../skills/index.ts';
 import { keyText } from '../../transport/index.ts';

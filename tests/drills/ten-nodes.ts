@@ -9,7 +9,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
 import { valueIn } from '../../contracts/index.ts';
-import { type GroupStatus, type NodeStatus, readPlan } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/groups/group-operator.ts';
+import { readPlan } from '../../runs/plan/plan-file.ts';
+import type { NodeStatus } from '../../runtime/index.ts';
 import { dataDir, root, startSkeinUp } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 

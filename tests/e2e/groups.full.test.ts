@@ -3,13 +3,10 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ControlClient } from '../../api/index.ts';
-import {
-  type GroupStatus,
-  type NodeStatus,
-  type OperatorReport,
-  startNode,
-} from '../../runtime/index.ts';
-import { readInvitation } from '../../runtime/invitation.ts';
+import { readInvitation } from '../../cluster/join/invitation.ts';
+import type { GroupStatus } from '../../ops/groups/group-operator.ts';
+import type { OperatorReport } from '../../ops/operator-report.ts';
+import { type NodeStatus, startNode } from '../../runtime/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { startOperated } from '../support/operated-server.ts';

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
-import { type ExecuteRequest, startNode } from '../../runtime/index.ts';
+import type { ExecuteRequest } from '../../runs/engine/prepare-run.ts';
+import { startNode } from '../../runtime/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 
 const RUNS = 1_000;

@@ -4,7 +4,7 @@ import { defineVirtualActor, VirtualActors } from '../../cluster/index.ts';
 import { type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import { defineActor } from '../../kernel/index.ts';
 import { type SkeinNode, startNode } from '../../runtime/index.ts';
-import { NodeActors } from '../../runtime/node-actors.ts';
+import { NodeActors } from '../../runtime/services/node-actors.ts';
 import { memoryPackageStore, packageOf, SkillRegistry } from '../../skills/index.ts';
 import { memoryState } from '../../store/index.ts';
 import { codeIn, valueIn } from '../conformance/journal-suite.ts';

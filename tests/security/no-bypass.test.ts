@@ -128,13 +128,13 @@ const GATES: readonly Rule[] = [
   {
     what: 'a run is started',
     pattern: /\bspawn\(('\w+', )?runActor\b/,
-    allowed: { 'runtime/runs.ts': 'behind the gate, with what it was prepared with' },
+    allowed: { 'runs/engine/node-runs.ts': 'behind the gate, with what it was prepared with' },
   },
   {
     what: 'a skill is invoked',
     pattern: /'invoke'/,
     allowed: {
-      'actors/run/attempt.ts': 'an attempt of a step',
+      'runs/engine/attempt.ts': 'an attempt of a step',
       'chaos/simulated-delegation.ts': 'the simulator, whose skills are its own functions',
       'actors/delegation/delegator-actor.ts': 'hands the call to the pool of this node',
       'actors/delegation/delegate-actor.ts':
@@ -151,7 +151,7 @@ const GATES: readonly Rule[] = [
     allowed: {
       'actors/skill-pool-actor.ts': 'SKILL_ACTOR, a constant',
       'runtime/node-parts.ts': 'VERIFIER_WORKER, a constant',
-      'runtime/sandbox-keepers.ts': 'SANDBOX_KEEPER, a constant',
+      'runtime/services/sandbox-keepers.ts': 'SANDBOX_KEEPER, a constant',
       'supervisor/supervisor.ts': 'the module of a child spec, which is one of these',
     },
   },
@@ -160,10 +160,10 @@ const GATES: readonly Rule[] = [
     pattern: /\bstartSandbox\(/,
     allowed: {
       'actors/skill-actor.ts': 'one sandbox a thread',
-      'runtime/operator/doctor/node-checks.ts':
-        'starts one host to see that it can, and leases it to nobody',
+      'ops/doctor/node-checks.ts': 'starts one host to see that it can, and leases it to nobody',
       'cli/authoring/testing/behind-the-wall.ts': 'an author’s examples on the author’s machine',
-      'cli/accounts/disputes.ts': 'a disputed call, from its tape: no host call of it is served',
+      'features/accounts/commands/disputes.ts':
+        'a disputed call, from its tape: no host call of it is served',
       'cli/replay.ts': 'recorded calls, from their tapes: no host call of them is served',
     },
   },
@@ -173,8 +173,8 @@ const GATES: readonly Rule[] = [
     allowed: {
       'actors/skill-actor.ts': 'for one skill of one tenant',
       'cli/authoring/testing/behind-the-wall.ts': 'for the examples of one skill',
-      'runtime/accounts/dispute-file.ts': 'for one disputed call',
-      'runtime/replay.ts': 'for recorded calls of one skill',
+      'features/accounts/dispute-file.ts': 'for one disputed call',
+      'runs/history/replay.ts': 'for recorded calls of one skill',
     },
   },
   {

@@ -3,7 +3,7 @@
  * receiver that honours idempotency keys, as a good service does; one that takes whatever comes shows what is done twice.
  */
 import assert from 'node:assert/strict';
-import type { Execution, FailureRule, Invocation } from '../../actors/index.ts';
+import type { Execution, Invocation } from '../../actors/index.ts';
 import { announce } from '../../actors/reach.ts';
 import { type SimulatedTime, seededRandom, simulatedTime } from '../../chaos/world/index.ts';
 import {
@@ -21,9 +21,11 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { defineActor } from '../../kernel/index.ts';
-import { NodeRuns, RunController } from '../../runtime/index.ts';
-import { outcomeOf } from '../../runtime/recall-run.ts';
-import { RunIndex } from '../../runtime/run-index.ts';
+import type { FailureRule } from '../../runs/engine/failure-rules.ts';
+import { NodeRuns } from '../../runs/engine/node-runs.ts';
+import { RunController } from '../../runs/engine/run-control.ts';
+import { outcomeOf } from '../../runs/history/load-run.ts';
+import { RunIndex } from '../../runs/history/run-index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import { Contents, memoryJournal } from '../../store/index.ts';
 import { testSystem } from './systems.ts';

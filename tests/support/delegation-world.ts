@@ -32,10 +32,12 @@ import type {
   Terms,
 } from '../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
+import { Ledger } from '../../features/accounts/ledger/ledger.ts';
+import type { Dispute } from '../../features/accounts/ledger/tables.ts';
 import type { HttpClient } from '../../host/index.ts';
 import { type ActorRef, provideModule, type RefOf } from '../../kernel/index.ts';
 import { memoryPackageStore, packageOf, SkillRegistry } from '../../skills/index.ts';
-import { type Dispute, Ledger, memoryJournal, memoryKeyValue } from '../../store/index.ts';
+import { memoryJournal, memoryKeyValue } from '../../store/index.ts';
 import { testCluster } from '../../testing.ts';
 import { OWN_OPERATOR } from '../../transport/index.ts';
 

@@ -7,17 +7,12 @@ import {
   type Result,
   valueIn,
 } from '../../contracts/index.ts';
+import { type Claim, signClaim } from '../../features/accounts/ledger/claims.ts';
+import { Ledger } from '../../features/accounts/ledger/ledger.ts';
+import type { Order } from '../../features/accounts/ledger/orders.ts';
+import { sealOf, settlementOf } from '../../features/accounts/ledger/settlement.ts';
 import { realPorts } from '../../host/index.ts';
-import {
-  type Claim,
-  Ledger,
-  memoryJournal,
-  type Order,
-  sealOf,
-  settlementOf,
-  signClaim,
-  unavailable,
-} from '../../store/index.ts';
+import { memoryJournal, unavailable } from '../../store/index.ts';
 import { keyText } from '../../transport/index.ts';
 
 export const KEEPER = simulatedKey('keeper');

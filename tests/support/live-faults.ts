@@ -11,7 +11,8 @@ import { LiveWorld } from '../../chaos/live/world.ts';
 import { seededRandom } from '../../chaos/world/index.ts';
 import { type Json, type StructuredOutcome, valueIn, within } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { NodeStatus, RunReport } from '../../runtime/index.ts';
+import type { RunReport } from '../../runs/history/run-report.ts';
+import type { NodeStatus } from '../../runtime/index.ts';
 import { root } from './skein-command.ts';
 import { until } from './until.ts';
 

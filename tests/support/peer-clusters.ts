@@ -5,18 +5,14 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { RunEvent } from '../../actors/index.ts';
 import { ApiKeys, type HttpTls, startHttpServer } from '../../api/http/index.ts';
 import { startControlServer } from '../../api/index.ts';
 import { type Json, valueIn } from '../../contracts/index.ts';
+import { PEER_KEY_FILE, PEERS_FILE } from '../../features/federation/peers-file.ts';
 import { realPorts } from '../../host/index.ts';
-import {
-  type ExecuteRequest,
-  keySeedOf,
-  PEER_KEY_FILE,
-  PEERS_FILE,
-  startNode,
-} from '../../runtime/index.ts';
+import type { ExecuteRequest } from '../../runs/engine/prepare-run.ts';
+import type { RunEvent } from '../../runs/history/events.ts';
+import { keySeedOf, startNode } from '../../runtime/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import { peerKeyOf } from '../../transport/index.ts';
 

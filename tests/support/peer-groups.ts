@@ -4,7 +4,7 @@ import { ControlClient } from '../../api/index.ts';
 import { freePort } from '../../cli/front-door.ts';
 import { type RunEventView, type RunWish, SkeinClient } from '../../client.ts';
 import { valueIn } from '../../contracts/index.ts';
-import type { GroupStatus } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/groups/group-operator.ts';
 import { skein, startSkeinUp } from './skein-command.ts';
 import { until } from './until.ts';
 

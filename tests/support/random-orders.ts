@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { seededRandom } from '../../chaos/world/index.ts';
 import { canonicalJson } from '../../contracts/index.ts';
-import { checkBooks, disputeIdOf, type Entry, type Order } from '../../store/index.ts';
+import type { Order } from '../../features/accounts/ledger/orders.ts';
+import { disputeIdOf, type Entry } from '../../features/accounts/ledger/postings.ts';
+import { checkBooks } from '../../features/accounts/ledger/settlement.ts';
 import { claimBy, enrol, type LedgerWorld, wordFor } from './ledger-world.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];

@@ -1,6 +1,8 @@
 /** Runs a plan in a world of simulated hosts, by the actor that a node runs it by. */
-import { RunLog, runActor } from '../../actors/index.ts';
+
 import type { CorrelationId, Json, Plan, RunId, TenantId } from '../../contracts/index.ts';
+import { runActor } from '../../runs/engine/run-actor.ts';
+import { RunLog } from '../../runs/history/run-log.ts';
 import { Contents, memoryJournal } from '../../store/index.ts';
 import type { delegationWorld } from './delegation-world.ts';
 

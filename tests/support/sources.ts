@@ -17,9 +17,12 @@ export const ROOMS = [
   'sandbox',
   'skills',
   'actors',
+  'runs',
   'runtime',
+  'ops',
   'chaos',
   'api',
+  'features',
   'cli',
 ] as const;
 /** What the package is entered by. */

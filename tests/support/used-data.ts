@@ -4,12 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BUCKETS, type SkillPackage } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import {
-  inspectNodeKey,
-  type SkeinNode,
-  startNode,
-  writeOperatorReport,
-} from '../../runtime/index.ts';
+import { writeOperatorReport } from '../../ops/operator-report.ts';
+import { inspectNodeKey, type SkeinNode, startNode } from '../../runtime/index.ts';
 import { packageOf } from '../../skills/index.ts';
 import { dialNats } from '../../transport/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';

@@ -8,8 +8,7 @@ import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { LIMITS, type Result, success } from '../../../contracts/index.ts';
-import { moduleBeside, runProgram } from '../../../host/index.ts';
-import { readBounded } from '../../../skills/index.ts';
+import { moduleBeside, readBounded, runProgram } from '../../../host/index.ts';
 import { type Packed, packSkill } from '../pack.ts';
 import type { TypeCheck } from '../type-check.ts';
 import {

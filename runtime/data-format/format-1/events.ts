@@ -2,7 +2,7 @@
  * Converts the event bodies of format 1. Format 2 began without a version in its events, so an event without one may be of either
  * format, and each conversion recognises the old body by a field that it lacks.
  */
-import type { RunStarted } from '../../../actors/index.ts';
+
 import {
   addUsage,
   DEFAULT_TENANT,
@@ -14,6 +14,7 @@ import {
   success,
   type Usage,
 } from '../../../contracts/index.ts';
+import type { RunStarted } from '../../../runs/index.ts';
 import type { JournalReading } from '../../../store/index.ts';
 import type { UpcastContext } from '../migration.ts';
 

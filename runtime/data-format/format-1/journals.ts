@@ -2,9 +2,9 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { type Journal, type Result, success } from '../../../contracts/index.ts';
+import { RunIndex } from '../../../runs/index.ts';
 import { type JournalReading, openSqliteJournal } from '../../../store/index.ts';
-import { nodeDirsIn } from '../../last-start.ts';
-import { RunIndex } from '../../run-index.ts';
+import { nodeDirsIn } from '../../data-directory/last-start.ts';
 import type { DiskContext } from '../migration.ts';
 import { upcasting } from '../upcast.ts';
 import { MIGRATIONS_STREAM, migrationOf } from './events.ts';

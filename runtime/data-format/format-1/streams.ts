@@ -4,12 +4,12 @@
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
+import { memberListsOf } from '../../../cluster/index.ts';
 import { type Result, success } from '../../../contracts/index.ts';
 import { findProgram, makeFolder, realProcesses } from '../../../host/index.ts';
 import { type StreamExports, streamExports } from '../../../store/index.ts';
 import { silentLog } from '../../../telemetry/index.ts';
 import { CONFIG_FILE, dialNats, keyText, startNatsServer } from '../../../transport/index.ts';
-import { memberListsOf } from '../../invitation.ts';
 import type { ClusterContext, DiskContext, StepContext } from '../migration.ts';
 import { claimStreams } from './claim.ts';
 import { namesIn, ORIGINALS } from './layout.ts';

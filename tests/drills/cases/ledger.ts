@@ -9,14 +9,11 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { costOf } from '../../../actors/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
+import { type Claim, commitmentOf } from '../../../features/accounts/ledger/claims.ts';
+import type { Order } from '../../../features/accounts/ledger/orders.ts';
+import { checkBooks } from '../../../features/accounts/ledger/settlement.ts';
 import { realPorts } from '../../../host/index.ts';
-import {
-  type Claim,
-  checkBooks,
-  commitmentOf,
-  type Order,
-  openSqliteJournal,
-} from '../../../store/index.ts';
+import { openSqliteJournal } from '../../../store/index.ts';
 import {
   claimBy,
   deposit,

@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.ts';
 const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'start: a node works for others before it has read the halt orders',
-    file: 'runtime/node-cluster.ts',
+    file: 'runtime/cluster/node-cluster.ts',
     from: '#takesWork = false;',
     to: '#takesWork = true;',
   },
@@ -24,7 +24,7 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'drain: what a node says of itself holds for itself a moment later',
-    file: 'runtime/node-members.ts',
+    file: 'runtime/cluster/node-members.ts',
     from: '(each.node === self ? { ...each, facts: told } : each)',
     to: '(each)',
   },

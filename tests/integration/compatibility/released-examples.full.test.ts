@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect, it } from 'vitest';
 import { VERSION } from '../../../host/index.ts';
-import { readClusterFile } from '../../../runtime/index.ts';
+import { readClusterFile } from '../../../ops/groups/cluster-file.ts';
 import { RELEASES, readBaseline } from '../../../scripts/compatibility/baselines.ts';
 import { ROOT } from '../../support/sources.ts';
 

@@ -1,8 +1,8 @@
 /** Today's entry points export every value and type of every release, and accept every option that its types allowed. */
 import { describe, expect, it } from 'vitest';
 import { type OptionCheck, unknownOption } from '../../../contracts/index.ts';
+import { START_GROUP_OPTIONS } from '../../../ops/groups/group-options.ts';
 import { START_NODE_OPTIONS } from '../../../runtime/node-option-names.ts';
-import { START_GROUP_OPTIONS } from '../../../runtime/operator/group-options.ts';
 import { RELEASES, readBaseline } from '../../../scripts/compatibility/baselines.ts';
 import { readTypes } from '../../../scripts/compatibility/surface.ts';
 import { typeBreaks } from '../../../scripts/compatibility/type-breaks.ts';

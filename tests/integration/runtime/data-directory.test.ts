@@ -19,8 +19,8 @@ import { releaseWithoutNode, standingWithoutNode } from '../../../cli/halt-offli
 import { startOwnNode } from '../../../cli/own-node.ts';
 import { type TenantId, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
+import { closeStores, openStores } from '../../../runtime/data-directory/stores.ts';
 import { keepLastStart, type SkeinNode, startNode } from '../../../runtime/index.ts';
-import { closeStores, openStores } from '../../../runtime/stores.ts';
 import { HaltFolder, signOrder } from '../../../sandbox/index.ts';
 import { newSeed, nodeKeyOf } from '../../../transport/index.ts';
 import { finished, startSkein } from '../../support/skein-command.ts';

@@ -8,15 +8,9 @@ import { nkeys } from '@nats-io/transport-node';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Gossip } from '../../../cluster/index.ts';
 import { realClock, realPorts } from '../../../host/index.ts';
-import {
-  type Diagnosis,
-  type DoctorOptions,
-  examine,
-  inspectNodeKey,
-  type SkeinNode,
-  startNode,
-} from '../../../runtime/index.ts';
-import { keySeedOf } from '../../../runtime/node-key-file.ts';
+import { type Diagnosis, type DoctorOptions, examine } from '../../../ops/doctor/examine.ts';
+import { keySeedOf } from '../../../runtime/data-directory/node-key-file.ts';
+import { inspectNodeKey, type SkeinNode, startNode } from '../../../runtime/index.ts';
 import {
   connectNats,
   dialNats,

@@ -1,7 +1,8 @@
 /** The kill switch of two nodes around one nats-server, which goes away and comes back in the middle. */
 import { afterAll, beforeAll, expect } from 'vitest';
+import { isInCluster } from '../../../cluster/join/cluster-state.ts';
 import type { Result } from '../../../contracts/index.ts';
-import { type HaltAnswer, isInCluster, type SkeinNode, startNode } from '../../../runtime/index.ts';
+import { type HaltAnswer, type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { readReceipt } from '../../../sandbox/index.ts';
 import { busySkill, startArrivals } from '../../support/busy-skills.ts';
 import { type NatsCluster, startNatsCluster } from '../../support/nats-cluster.ts';

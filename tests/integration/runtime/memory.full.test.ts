@@ -1,7 +1,7 @@
 /** The quality of memory search on the whole fixtures: 60 dialogues, and 100 questions about 500 facts. */
 import { expect, it, onTestFinished } from 'vitest';
-import { MemoryIndex, packedVector } from '../../../store/memory/memory-index.ts';
-import work from '../../../store/memory/text-thread.ts';
+import { MemoryIndex, packedVector } from '../../../features/ai/memory/memory-index.ts';
+import work from '../../../features/ai/memory/text-thread.ts';
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
 import memory from '../../fixtures/memory/questions.json' with { type: 'json' };
 import { expectDialoguesToReplace, memoryWorld } from '../../support/memory-world.ts';

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ThreadName } from '../../../contracts/index.ts';
 import { defineActor } from '../../../kernel/index.ts';
-import { type ExecuteRequest, type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { ExecuteRequest } from '../../../runs/engine/prepare-run.ts';
+import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { until } from '../../support/until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-metrics-'));

@@ -12,26 +12,26 @@ import {
   valueIn,
 } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
+import { backUp } from '../../../ops/backup.ts';
+import type { Patient } from '../../../ops/doctor/check.ts';
+import { storesCheck } from '../../../ops/doctor/stores.ts';
+import { equalNodes } from '../../../ops/groups/group-options.ts';
+import { startNodeGroup } from '../../../ops/groups/start-group.ts';
+import { planNuke } from '../../../ops/nuke/plan.ts';
+import { RunIndex } from '../../../runs/history/run-index.ts';
+import { closeStores, openStores } from '../../../runtime/data-directory/stores.ts';
 import { prepareDataDir } from '../../../runtime/data-format/migrate.ts';
 import { migrationsFrom } from '../../../runtime/data-format/migrations.ts';
 import { upcasting } from '../../../runtime/data-format/upcast.ts';
 import {
   askStoppedNode,
-  backUp,
-  equalNodes,
   type JournalQuery,
   type NodeOptions,
   openRegistry,
-  planNuke,
   type SkeinNode,
   startNode,
-  startNodeGroup,
 } from '../../../runtime/index.ts';
 import { realNode } from '../../../runtime/node-ports.ts';
-import type { Patient } from '../../../runtime/operator/doctor/check.ts';
-import { storesCheck } from '../../../runtime/operator/doctor/stores.ts';
-import { RunIndex } from '../../../runtime/run-index.ts';
-import { closeStores, openStores } from '../../../runtime/stores.ts';
 import { inspectJournal, memoryJournal, openSqliteJournal } from '../../../store/index.ts';
 import {
   type Answer,

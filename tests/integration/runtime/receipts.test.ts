@@ -6,13 +6,10 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { verifyReceipt } from '../../../bin/verify-receipt.mjs';
 import { seededRandom } from '../../../chaos/world/index.ts';
 import type { RunId } from '../../../contracts/index.ts';
+import type { Receipt } from '../../../features/receipts/run-receipt.ts';
 import { packageFile, runProgram } from '../../../host/index.ts';
-import {
-  type Receipt,
-  type RunRecording,
-  type SkeinNode,
-  startNode,
-} from '../../../runtime/index.ts';
+import type { RunRecording } from '../../../runs/history/recording.ts';
+import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { keyText, newSeed, nodeKeyOf } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { FULL } from '../../support/tiers.ts';

@@ -5,19 +5,13 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { revealsSecret } from '../../../actors/index.ts';
 import { partingsOf } from '../../../cli/diff.ts';
 import type { Json, RunId, StructuredOutcome } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
-import {
-  askStoppedNode,
-  firstDifference,
-  Replay,
-  type RunRecording,
-  readRecording,
-  type SkeinNode,
-  startNode,
-} from '../../../runtime/index.ts';
+import { revealsSecret } from '../../../runs/engine/judged.ts';
+import { type RunRecording, readRecording } from '../../../runs/history/recording.ts';
+import { firstDifference, Replay } from '../../../runs/history/replay.ts';
+import { askStoppedNode, type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { type Sandbox, startSandbox, type TapedEffect } from '../../../sandbox/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';

@@ -13,14 +13,9 @@ import {
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { realPorts } from '../../../host/index.ts';
-import {
-  type GateReport,
-  type GateWorld,
-  type NodeStatus,
-  type SkeinNode,
-  startNode,
-  validate,
-} from '../../../runtime/index.ts';
+import type { GateReport, GateWorld } from '../../../ops/validate/gate.ts';
+import { validate } from '../../../ops/validate/index.ts';
+import { type NodeStatus, type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { openSqliteState } from '../../../store/index.ts';
 import { dialNats } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';

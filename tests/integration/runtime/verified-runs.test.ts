@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { type ExecuteRequest, type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { ExecuteRequest } from '../../../runs/engine/prepare-run.ts';
+import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { FULL } from '../../support/tiers.ts';
 

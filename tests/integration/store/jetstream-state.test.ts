@@ -8,7 +8,7 @@ import { Kvm } from '@nats-io/kv';
 import { afterEach, expect, it } from 'vitest';
 import type { NodeId, RunId, SharedState, StateChange } from '../../../contracts/index.ts';
 import { findProgram, realPorts, realProcesses, realTimers } from '../../../host/index.ts';
-import { SharedRuns } from '../../../runtime/shared-runs.ts';
+import { SharedRuns } from '../../../runs/failover/run-replication.ts';
 import { Contents, memoryJournal, openJetStreamState } from '../../../store/index.ts';
 import { type Nats, type NatsServer, startNatsServer } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';

@@ -2,9 +2,10 @@
  * What a node does with a plan before it runs: plans of up to 1 MB that somebody made to cost time or memory. A node gets them as data.
  * What is accepted is accepted the second time too, and its templates are filled in or refused; nothing throws.
  */
-import { referencesIn, resolveReferences } from '../../../actors/index.ts';
+
 import { LIMITS, type Plan } from '../../../contracts/index.ts';
-import { checkPlan } from '../../../runtime/index.ts';
+import { checkPlan } from '../../../runs/plan/plan-file.ts';
+import { referencesIn, resolveReferences } from '../../../runs/plan/references.ts';
 import type { Draw } from './draw.ts';
 import { hostileValue, mutatedValue, textOf } from './mutate-json.ts';
 import { claim, type FuzzTarget } from './run-fuzz.ts';

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { RunEvent } from '../../../actors/index.ts';
 import type { ControlRun, RunAnswer } from '../../../api/control-client.ts';
 import { GroupRuns } from '../../../api/group-runs.ts';
 import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
@@ -14,6 +13,7 @@ import {
   skeinError,
   success,
 } from '../../../contracts/index.ts';
+import type { RunEvent } from '../../../runs/history/events.ts';
 
 import type { GroupNode, NodeState } from '../../../supervisor/index.ts';
 

@@ -76,11 +76,7 @@ it('finds the words of a line in what a command has printed, with anything where
 
 it('every runbook that comes with Skein can be followed, and every one that a message names is there', () => {
   for (const name of runbookNames()) expect(loadRunbook(name), name).toMatchObject({ ok: true });
-  const texts = [
-    'runtime/alerts.ts',
-    'runtime/operator/doctor/node-checks.ts',
-    'docs/observing.md',
-  ];
+  const texts = ['ops/alerts/alerts.ts', 'ops/doctor/node-checks.ts', 'docs/observing.md'];
   const named = texts
     .map((file) => readFileSync(path.join(root, file), 'utf8'))
     .flatMap((text) => [

@@ -5,9 +5,9 @@ import { join, resolve } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { commandLineOf, type ProcessSpec, valueIn } from '../../../contracts/index.ts';
 import { equalNodes, startNodeGroup } from '../../../index.ts';
-import { readClusterFile } from '../../../runtime/index.ts';
-import { readGroupOptions } from '../../../runtime/operator/group-options.ts';
-import { placerOf } from '../../../runtime/operator/start-group.ts';
+import { readClusterFile } from '../../../ops/groups/cluster-file.ts';
+import { readGroupOptions } from '../../../ops/groups/group-options.ts';
+import { placerOf } from '../../../ops/groups/start-group.ts';
 import { simulatedGroup } from '../../support/simulated-group.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-legacy-'));

@@ -1,7 +1,7 @@
 /** What other nodes have done with approvals while this one was away. */
 import { expect, it } from 'vitest';
-import { runStream } from '../../../actors/index.ts';
 import type { Json, RunId } from '../../../contracts/index.ts';
+import { runStream } from '../../../runs/history/run-log.ts';
 import { approvalsOf, hearApprovals } from '../../../runtime/policy/node-approvals.ts';
 import { approvalActor } from '../../../sandbox/index.ts';
 import { Contents, memoryJournal } from '../../../store/index.ts';

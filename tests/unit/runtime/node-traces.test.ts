@@ -6,7 +6,7 @@ import {
   startTraces,
   type TraceSources,
   type Traces,
-} from '../../../runtime/node-traces.ts';
+} from '../../../runtime/observability/node-traces.ts';
 import type { SpanRecord } from '../../../telemetry/index.ts';
 import { settled, testCluster } from '../../../testing.ts';
 

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { MemberReport, MemberStatus } from '../../../cluster/index.ts';
 import type { NodeId } from '../../../contracts/index.ts';
-import { candidatesAmong } from '../../../runtime/node-virtual.ts';
+import { candidatesAmong } from '../../../runtime/cluster/node-virtual.ts';
 
 const member = (
   name: string,

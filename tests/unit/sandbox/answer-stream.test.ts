@@ -1,8 +1,8 @@
 /** What a model answers piece by piece, cut anywhere: the same text as in one piece, and no secret comes through in halves. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { AnswerStream } from '../../../sandbox/services/answer-stream.ts';
-import { WIRES } from '../../../sandbox/services/wires.ts';
+import { WIRES } from '../../../features/ai/models/providers.ts';
+import { AnswerStream } from '../../../features/ai/models/response-stream.ts';
 
 const SECRET = 'sk-1234567890abcdef';
 const event = (data: unknown): string => `data: ${JSON.stringify(data)}\n\n`;

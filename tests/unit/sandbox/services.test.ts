@@ -4,10 +4,11 @@ import { createHmac } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/world/index.ts';
 import type { LlmModel, NotifyChannel, TenantId } from '../../../contracts/index.ts';
+import { ModelService } from '../../../features/ai/models/model-service.ts';
 import type { HttpReply, HttpSend } from '../../../host/http-client.ts';
+import type { TokenUse } from '../../../sandbox/index.ts';
 import { SecretStore } from '../../../sandbox/secrets/secret-store.ts';
 import { sendMail } from '../../../sandbox/services/mail.ts';
-import { ModelService, type TokenUse } from '../../../sandbox/services/models.ts';
 import { type Note, Notifier } from '../../../sandbox/services/notifier.ts';
 
 const TENANT = 'acme' as TenantId;

@@ -8,8 +8,9 @@ import {
   success,
   type TenantId,
 } from '../../../contracts/index.ts';
+import { AgentMemories, type Embedder } from '../../../features/ai/memory/agent-memories.ts';
 import { realPorts } from '../../../host/index.ts';
-import { AgentMemories, type Embedder, memoryState } from '../../../store/index.ts';
+import { memoryState } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { until } from '../../support/until.ts';
 

@@ -3,7 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
-import { checkBooks, commitmentOf, disputeIdOf, type Order } from '../../../store/index.ts';
+import { commitmentOf } from '../../../features/accounts/ledger/claims.ts';
+import type { Order } from '../../../features/accounts/ledger/orders.ts';
+import { disputeIdOf } from '../../../features/accounts/ledger/postings.ts';
+import { checkBooks } from '../../../features/accounts/ledger/settlement.ts';
 import { rootBy } from '../../support/inclusion.ts';
 import {
   claimBy,

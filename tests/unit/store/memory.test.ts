@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { countTokens } from 'gpt-tokenizer/encoding/o200k_base';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { MemoryIndex, packedVector } from '../../../store/memory/memory-index.ts';
-import { lineOf, packFacts } from '../../../store/memory/packing.ts';
+import { MemoryIndex, packedVector } from '../../../features/ai/memory/memory-index.ts';
+import { lineOf, packFacts } from '../../../features/ai/memory/packing.ts';
 
 let index: MemoryIndex;
 beforeEach(() => {

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { AUDIT_STREAM, type Json, LIMITS, valueIn } from '../../../../contracts/index.ts';
-import { auditTo } from '../../../../runtime/audit.ts';
+import { auditTo } from '../../../../runtime/policy/audit-operator.ts';
 import {
   type AuditFact,
   AuditWindow,

@@ -1,0 +1,160 @@
+/**
+ * The cluster that a data directory belongs to, `cluster.json`; and what its members share through JetStream: buckets whose values they
+ * alone read and write, with a secret that guests are told.
+ */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import Type, { type Static } from 'typebox';
+import {
+  BUCKETS,
+  checker,
+  failure,
+  type Log,
+  type Ports,
+  type Random,
+  type Result,
+  reasonOf,
+  type SharedState,
+  success,
+} from '../../contracts/index.ts';
+import { breakableState, faultHit, onFaults, standingFaults } from '../../host/index.ts';
+import { openJetStreamState, SealedValues, writeFileDurably } from '../../store/index.ts';
+import { type ClusterOptions, natsAccessOf } from '../../supervisor/index.ts';
+import {
+  dialNats,
+  keyText,
+  type Nats,
+  newSeed,
+  nodeKeyOf,
+  type RefusedPackets,
+  withoutPassword,
+} from '../../transport/index.ts';
+
+export const PLACE_FILE = 'cluster.json';
+const OWNER_ONLY = 0o600;
+
+const PlaceSchema = Type.Object(
+  {
+    cluster: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$' }),
+    /** Undefined: a server that is run from this directory. */
+    nats: Type.Optional(Type.String({ minLength: 1, maxLength: 2_000 })),
+    natsCreds: Type.Optional(Type.String({ minLength: 1, maxLength: 4_096 })),
+    natsCa: Type.Optional(Type.String({ minLength: 1, maxLength: 4_096 })),
+    /** With which members read and write what they share: 32 bytes. */
+    secret: Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' }),
+    /** The key of the invitation that was used last: who starts with it again needs it no more. */
+    invitation: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' })),
+  },
+  { additionalProperties: false },
+);
+/** Which cluster a data directory belongs to, and the way there. */
+export type ClusterPlace = Static<typeof PlaceSchema>;
+const check = checker(PlaceSchema);
+
+/** Whether the node of a data directory belongs to a cluster. */
+export const isInCluster = (dataDir: string): boolean => fs.existsSync(join(dataDir, PLACE_FILE));
+
+/** Undefined: it was never in one. Failure: FILE_UNREADABLE. */
+export function readPlace(dataDir: string): Result<ClusterPlace | undefined> {
+  const file = join(dataDir, PLACE_FILE);
+  if (!fs.existsSync(file)) return success(undefined);
+  try {
+    const checked = check(JSON.parse(fs.readFileSync(file, 'utf8')));
+    if (checked.ok) return success(checked.value);
+    return failure('FILE_UNREADABLE', {
+      file,
+      reason: 'it is damaged; a copy of it has the secret of the cluster',
+    });
+  } catch (thrown) {
+    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+  }
+}
+
+/** What runs tells its NATS without user and password; the data directory has them. */
+export const urlToDial = (shown: string, place: ClusterPlace | undefined): string =>
+  place?.nats !== undefined && withoutPassword(place.nats) === shown ? place.nats : shown;
+
+/** Failure: FILE_UNWRITABLE. */
+export function keepPlace(dataDir: string, place: ClusterPlace): Result<void> {
+  const file = join(dataDir, PLACE_FILE);
+  try {
+    writeFileDurably(file, `${JSON.stringify(place, null, 2)}\n`, OWNER_ONLY);
+    return success(undefined);
+  } catch (thrown) {
+    return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
+  }
+}
+
+/** Made where there is none; of several that make one at a time the first counts. Failures: FILE_UNREADABLE, FILE_UNWRITABLE. */
+export function placeOf(dataDir: string, cluster: string, random: Random): Result<ClusterPlace> {
+  const known = readPlace(dataDir);
+  if (!known.ok) return known;
+  if (known.value) return success(known.value);
+  const file = join(dataDir, PLACE_FILE);
+  const own = `${file}.${keyText(random.bytes(8))}`;
+  try {
+    const place: ClusterPlace = { cluster, secret: keyText(newSeed(random)) };
+    fs.writeFileSync(own, `${JSON.stringify(place, null, 2)}\n`, { mode: OWNER_ONLY });
+    fs.linkSync(own, file);
+    return success(place);
+  } catch (thrown) {
+    if (fs.existsSync(file)) return placeOf(dataDir, cluster, random);
+    return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
+  } finally {
+    fs.rmSync(own, { force: true });
+  }
+}
+
+export type SharedBucket = 'actors' | 'halts' | 'memories' | 'runs' | 'skills' | 'values';
+
+/** Its end is the end of its connection too. */
+export interface ClusterState extends SharedState {
+  readonly nats: Nats;
+}
+
+export interface ClusterStateOptions {
+  readonly cluster: ClusterOptions;
+  readonly secret: Uint8Array;
+  /** Servers that keep a copy. */
+  readonly replicas: number | undefined;
+  readonly ports: Ports;
+  /** Counts what others than members have written. */
+  readonly refused: RefusedPackets;
+}
+
+/** Over a connection of its own. Halt orders are signed each, and readable. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE. */
+export async function openClusterState(
+  { cluster, secret, replicas, ports, refused }: ClusterStateOptions,
+  bucket: SharedBucket,
+  log: Log,
+): Promise<Result<ClusterState>> {
+  const { timers, random } = ports;
+  const name = `${nodeKeyOf(cluster.keySeed).id}/${bucket}`;
+  const nats = await dialNats({ ...natsAccessOf(cluster), name, log, isSecond: true });
+  if (!nats.ok) return nats;
+  const onForeign = (place: string): void => refused.count('forged', place);
+  const state = await openJetStreamState({
+    nats: nats.value,
+    timers,
+    log,
+    cluster: cluster.name,
+    name: BUCKETS[bucket],
+    ...(replicas === undefined ? {} : { replicas }),
+    ...(bucket === 'halts' ? {} : { values: new SealedValues({ secret, random, onForeign }) }),
+  });
+  if (!state.ok) {
+    await nats.value.close();
+    return state;
+  }
+  const close = async (): Promise<void> => {
+    await state.value.close();
+    await nats.value.close();
+  };
+  const reached = breakableState(state.value, {
+    timers,
+    hit: faultHit,
+    onChange: onFaults,
+    isCut: () => standingFaults().isStateCut,
+  });
+  return success({ ...reached, nats: nats.value, close });
+}

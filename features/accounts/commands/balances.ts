@@ -1,0 +1,148 @@
+/** `skein accounts`: each node of a group keeps books of its own, and its operator sees and fills them as one. */
+
+import { type AskedNodes, type EachNodeOptions, withNodes } from '../../../cli/each-node.ts';
+import {
+  bold,
+  dim,
+  folded,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  shortTime,
+} from '../../../cli/output.ts';
+import { errorOf, failure, valueIn } from '../../../contracts/index.ts';
+import { realPorts } from '../../../host/index.ts';
+import type { AccountStatement } from '../ledger/ledger.ts';
+import type { Order } from '../ledger/orders.ts';
+import type { Entry } from '../ledger/postings.ts';
+import type { Balance } from '../node-accounts.ts';
+
+export interface TransferOptions extends EachNodeOptions {
+  readonly id?: string;
+  readonly note?: string;
+}
+type Move = Entry['moves'][number];
+
+const sum = (amounts: readonly (string | bigint)[]): bigint =>
+  amounts.reduce<bigint>((all, each) => all + BigInt(each), 0n);
+
+export const accountsCommand = (account: string | undefined, options: EachNodeOptions) =>
+  withNodes(options, async (nodes) => {
+    const asked = nodes.map(async (node) =>
+      (await node.ask<Balance[]>('balances')).map((row) => ({ ...row, node })),
+    );
+    const all = Map.groupBy((await Promise.all(asked)).flat(), (row) => row.account);
+    if (account === undefined) {
+      const rows = [...all].map(([name, parts]) => ({
+        account: name,
+        operator: parts[0]?.operator,
+        balance: `${sum(parts.map(({ balance }) => balance))}`,
+      }));
+      rows.sort((a, b) => (a.account < b.account ? -1 : 1));
+      if (options.json) printJson(rows);
+      else showBalances(rows);
+      return 0;
+    }
+    for (const { node } of all.get(account) ??
+      valueIn<never>(failure('ACCOUNT_NOT_FOUND', { account }))) {
+      const { balance, entries } = await node.ask<AccountStatement>('statement', { account });
+      const where = nodes.length > 1 ? ` in the books of ${node.name}` : '';
+      if (options.json) printJson({ node: node.name, account, balance, entries });
+      else printLine(bold(`${account} has ${balance}${where}`));
+      for (const entry of options.json ? [] : entries) showEntry(entry, account);
+    }
+    return 0;
+  });
+
+export function showBalances(rows: readonly Balance[]): void {
+  if (rows.length === 0) printLine('nothing is booked: skein accounts deposit tenant:default 1000');
+  for (const { account, balance, operator } of rows)
+    printLine(
+      `${account.padEnd(28)} ${balance.padStart(14)}${operator ? dim(`  of ${operator}`) : ''}`,
+    );
+}
+
+function showEntry({ atMs, order, moves }: Entry, account: string): void {
+  const of = (end: 'from' | 'to') =>
+    sum(moves.flatMap((move) => (move[end] === account ? move.amount : [])));
+  const change = of('to') - of('from');
+  const signed = `${change > 0n ? '+' : ''}${change}`.padStart(10);
+  printLine(`${shortTime(atMs)} ${signed}  ${folded(describeOrder(order), 27)}`);
+}
+
+/** In one line. */
+export function describeOrder(order: Order): string {
+  const { id, job, claim, dispute, note } = Object(order);
+  return `${order.kind} ${id ?? job ?? claim?.job ?? dispute}${note ? `: ${note}` : ''}`;
+}
+
+export const transferCommand = (move: Move, options: TransferOptions) =>
+  withNodes({ ...options, changes: true }, async (nodes) => {
+    const { id = Buffer.from(realPorts.random.bytes(8)).toString('hex'), note, json } = options;
+    const shares = await sharesOf(move, id, nodes);
+    try {
+      for (const { node, amount } of shares)
+        await node.ask('order', { kind: 'transfer', ...move, id, amount, note });
+    } catch (thrown) {
+      if (errorOf(thrown).code !== 'ORDER_REFUSED')
+        printNote(`a part of it may be booked: the same with --id ${id} books the rest`);
+      throw thrown;
+    }
+    const booked = Object.fromEntries(shares.map(({ node, amount }) => [node.name, amount]));
+    const each = Object.entries(booked).map((share) => share.join(' '));
+    if (json) printJson({ id, ...move, booked });
+    else if (shares.length === 0) printLine(`${id} was booked before: nothing has changed`);
+    else
+      printLine(
+        folded(`${green('booked')} ${move.amount} from ${move.from} to ${move.to}, as ${id}`, 2),
+      );
+    if (!json && nodes.length > 1 && each.length > 0)
+      printLine(dim(`  ${folded(each.join(', '), 2)}`));
+    return 0;
+  });
+
+/** What is left of a transfer, for the nodes that have not booked their share: evenly, as far as each has it. */
+async function sharesOf({ from, to, amount }: Move, id: string, nodes: AskedNodes) {
+  const refuse = (argument: string, found: string, expected: string) =>
+    valueIn(failure('ARGUMENT_INVALID', { argument, found, expected }));
+  if (!/^[1-9]\d{0,39}$/.test(amount))
+    refuse('amount', amount, 'whole units from 1, in digits alone');
+  for (const account of [from, to])
+    if (!/^(outside|treasury|tenant:.+|(earned|stake):n-[a-z2-7]{16})$/.test(account))
+      refuse(
+        'account',
+        account,
+        'tenant:NAME, treasury, or stake:NODE or earned:NODE with the ID of a node',
+      );
+  const asked = nodes.map(async (node) => {
+    const [before] = await node.ask<Entry[]>('transferred', { id });
+    const balances = await node.ask<Balance[]>('balances');
+    const own = balances.find(({ account }) => account === from);
+    const has = BigInt(from === 'outside' ? amount : (own?.balance ?? 0));
+    return {
+      node,
+      done: before?.moves[0],
+      has,
+      isKnown: balances.some(({ account }) => account === to),
+    };
+  });
+  const all = await Promise.all(asked);
+  const done = all.flatMap((each) => each.done ?? []);
+  const open = all.filter((each) => !each.done).sort((a, b) => Number(a.has - b.has));
+  let left = BigInt(amount) - sum(done.map((each) => each.amount));
+  const isOther = done.some((each) => each.from !== from || each.to !== to);
+  if (isOther || left < 0n || (left > 0n && open.length === 0))
+    refuse('--id', `${id}, which another transfer has`, 'a new one');
+  const has = sum(open.map((each) => each.has));
+  const keeper = nodes.map(({ name }) => name).join(', ');
+  if (has < left)
+    valueIn(failure('FUNDS_SHORT', { keeper, account: from, has: `${has}`, needs: `${left}` }));
+  if (!all.some(({ isKnown }) => isKnown)) printNote(`${to} is a new account`);
+  return open.flatMap((each, at) => {
+    let share = left / BigInt(open.length - at);
+    if (share > each.has) share = each.has;
+    left -= share;
+    return share > 0n ? { node: each.node, amount: `${share}` } : [];
+  });
+}

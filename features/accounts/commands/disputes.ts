@@ -1,0 +1,109 @@
+/** `skein dispute`: answers that audits found wrong, and how anybody judges them again. */
+
+import { type AskedNodes, type EachNodeOptions, withNodes } from '../../../cli/each-node.ts';
+import { userName } from '../../../cli/halt-by.ts';
+import {
+  bold,
+  folded,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  reportError,
+  shortTime,
+} from '../../../cli/output.ts';
+import { writeNew } from '../../../cli/replay.ts';
+import { failure, preview, valueIn } from '../../../contracts/index.ts';
+import { realPorts, realProcesses } from '../../../host/index.ts';
+import { startSandbox } from '../../../sandbox/index.ts';
+import { readJson } from '../../receipts/commands/receipt.ts';
+import { type DisputeFile, readDispute, ruleOn } from '../dispute-file.ts';
+import type { Dispute } from '../ledger/tables.ts';
+
+/** Oldest first, each with the node that has opened it. */
+export async function disputesOf(nodes: AskedNodes) {
+  const asked = nodes.map(async ({ ask }) =>
+    (await ask<Dispute[]>('disputes')).map((dispute) => ({ ...dispute, ask })),
+  );
+  return (await Promise.all(asked)).flat().sort((a, b) => a.atMs - b.atMs);
+}
+
+export const disputeCommand = (
+  id: string | undefined,
+  to: string | undefined,
+  options: EachNodeOptions,
+) =>
+  withNodes(options, async (nodes) => {
+    const all = await disputesOf(nodes);
+    if (id === undefined) {
+      if (options.json) printJson(all);
+      else if (all.length === 0) printLine('no audit has found a wrong answer');
+      else all.forEach(show);
+      return 0;
+    }
+    const found = all.find((each) => each.id === id || each.task.startsWith(`${id}/`));
+    if (!found) return valueIn(failure('DISPUTE_NOT_FOUND', { id }));
+    const file = to ?? `${found.id}.json`;
+    valueIn(writeNew(file, await found.ask<DisputeFile>('dispute', { id: found.id })));
+    if (options.json) printJson({ dispute: found.id, file });
+    else printLine(`${green('written')} ${file}`);
+    printNote('it has the skill, the input of the call, and what services answered');
+    printNote(`npx skein dispute replay ${file}   # on any machine`);
+    return 0;
+  });
+
+function show({ id, atMs, claim, skill, task, charged, isLate, isDismissed }: Dispute): void {
+  const units = charged.reduce((sum, { amount }) => sum + BigInt(amount), 0n);
+  const did = claim.role === 'work' ? 'answered' : 'verified';
+  const state = isDismissed ? 'dismissed' : `stands, ${units} charged`;
+  printLine(`${bold(id)}  ${shortTime(atMs)}  ${state}`);
+  printLine(`  ${claim.node} ${did} ${skill} wrongly`);
+  printLine(`  in ${task}, found ${isLate ? 'after' : 'before'} it was used`);
+}
+
+export const dismissCommand = (id: string, options: EachNodeOptions) =>
+  withNodes({ ...options, changes: true }, async (nodes) => {
+    const meant = (await disputesOf(nodes)).filter((each) =>
+      [each.id, each.claim.node].includes(id),
+    );
+    if (meant.length === 0) return valueIn(failure('DISPUTE_NOT_FOUND', { id }));
+    for (const { id: dispute, ask, isDismissed } of meant) {
+      await ask('order', { kind: 'dismiss', dispute, note: `by ${userName()}` });
+      if (!options.json)
+        printLine(`${green('dismissed')} ${dispute}${isDismissed ? ' before' : ''}`);
+    }
+    if (options.json) printJson({ dismissed: meant.map((each) => each.id) });
+    return 0;
+  });
+
+const VERDICTS = {
+  wrong: 'upheld: the answer is wrong',
+  right: 'not upheld: the answer is right',
+  unproven: 'not upheld: here the call gives nothing that shows the answer wrong',
+} as const;
+
+/** @returns 0 when the dispute is upheld */
+export async function replayCommand(file: string, { json }: GlobalOptions): Promise<number> {
+  const read = readJson(file);
+  if (!read.ok) return reportError(read.error, json);
+  const dispute = readDispute(read.value);
+  if (typeof dispute === 'string')
+    return reportError(failure('DISPUTE_INVALID', { file, reason: dispute }).error, json);
+  const sandbox = await startSandbox({ ports: realPorts, processes: realProcesses, warmHosts: 0 });
+  if (!sandbox.ok) return reportError(sandbox.error, json);
+  const { verdict, here } = await ruleOn(dispute, sandbox.value);
+  await sandbox.value.close();
+  const { claim, manifest, question, answer } = dispute;
+  const lines = {
+    'signed by': `${claim.node}, for ${claim.keeper}`,
+    call: `${manifest.name}@${manifest.version} ${preview(question.input)}`,
+    'it said': preview(answer),
+    here: here?.ok ? preview(here.value) : `${here?.error.message}`,
+  };
+  if (json) printJson({ verdict, claim, answer, here });
+  else printLine(bold(VERDICTS[verdict]));
+  for (const [name, text] of json ? [] : Object.entries(lines))
+    printLine(`${name.padEnd(10)} ${folded(text, 11)}`);
+  return verdict === 'wrong' ? 0 : 1;
+}

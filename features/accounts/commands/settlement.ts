@@ -1,0 +1,214 @@
+/** `skein accounts export` and `check`: books as files, for whoever does not take the word of their keeper. */
+import { appendFileSync, rmSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type AskedNode, type EachNodeOptions, withNodes } from '../../../cli/each-node.ts';
+import {
+  folded,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  red,
+  reportError,
+} from '../../../cli/output.ts';
+import {
+  canonicalJson,
+  failure,
+  type Result,
+  reasonOf,
+  SkeinException,
+  success,
+  valueIn,
+} from '../../../contracts/index.ts';
+import { makeFolder, realPorts } from '../../../host/index.ts';
+import { BILL_DAYS, type Bill } from '../bills.ts';
+import type { Entry } from '../ledger/postings.ts';
+import { checkBooks, type Seal, type Settlement } from '../ledger/settlement.ts';
+import { describeOrder, showBalances } from './balances.ts';
+
+export interface CheckOptions extends EachNodeOptions {
+  readonly after?: string;
+  readonly bills?: boolean;
+}
+
+const NEWS_ENTRIES = 25_000;
+
+export const exportCommand = (folder: string, options: EachNodeOptions) =>
+  withNodes(options, async (nodes) => {
+    const unwritable = (reason: string) =>
+      reportError(failure('FILE_UNWRITABLE', { file: folder, reason }).error, options.json);
+    let isMade = false;
+    try {
+      isMade = makeFolder(folder);
+      if (!isMade) return unwritable('it is there already: name another');
+      const written = [];
+      for (const node of nodes) written.push(await exportBooks(node, folder));
+      if (options.json) printJson(written);
+      for (const { file, entries } of options.json ? [] : written)
+        printLine(`${green('written')} ${file}, .settlement, .journal: ${entries} entries`);
+      return 0;
+    } catch (thrown) {
+      // Books that do not add up are evidence; half an export is nothing.
+      const isTyped = thrown instanceof SkeinException;
+      if (isMade && !(isTyped && thrown.error.code === 'BOOKS_REFUSED'))
+        rmSync(folder, { recursive: true });
+      return isTyped ? reportError(thrown.error, options.json) : unwritable(reasonOf(thrown));
+    }
+  });
+
+async function exportBooks({ ask }: AskedNode, folder: string) {
+  const seal = await ask<Seal>('seal');
+  const fileOf = (ending: string) => join(folder, `${seal.keeper}.${ending}`);
+  const write = (ending: string, lines: readonly string[]) =>
+    appendFileSync(fileOf(ending), lines.map((line) => `${line}\n`).join(''), { mode: 0o600 });
+  write('books', [canonicalJson(seal)]);
+  let lastMs = 0;
+  for (let after = 0; after < seal.entries; ) {
+    const page = (await ask<Entry[]>('entries', { after })).slice(0, seal.entries - after);
+    if (page.length === 0) break;
+    write('books', page.map(canonicalJson));
+    write('journal', page.flatMap(transactionOf));
+    lastMs = Math.max(lastMs, ...page.map(({ atMs }) => atMs));
+    after += page.length;
+  }
+  const settlement = valueIn(await settle(fileOf('books')));
+  const { accounts, entries, root } = settlement;
+  write('settlement', [JSON.stringify(settlement)]);
+  // hledger adds all up by itself, and holds it against these balances.
+  write('journal', [
+    `${dayOf(lastMs)} settlement ${root}`,
+    ...accounts.map(({ account, balance }) => `    ${account}  0 units = ${balance} units`),
+    '',
+    'commodity 1. units',
+    ...accounts.map(({ account }) => `account ${account}`),
+  ]);
+  return { file: fileOf('books'), entries, root };
+}
+
+const dayOf = (atMs: number): string => new Date(atMs).toISOString().slice(0, 10);
+
+/** https://hledger.org/hledger.html#journal */
+function transactionOf({ number, atMs, order, moves }: Entry): readonly string[] {
+  const postings = moves.flatMap(({ from, to, amount }) => [
+    `    ${to}  ${amount} units`,
+    `    ${from}  -${amount} units`,
+  ]);
+  const head = `${dayOf(atMs)} (${number}) ${describeOrder(order).replaceAll(';', ',')}`;
+  return moves.length === 0 ? [] : [head, ...postings, ''];
+}
+
+/** Failures: FILE_UNREADABLE, BOOKS_REFUSED. */
+async function settle(file: string, onEntry?: (entry: Entry) => void): Promise<Result<Settlement>> {
+  try {
+    await using handle = await open(file);
+    const found = await checkBooks(handle.readLines(), (entry) => {
+      if (entry.number % NEWS_ENTRIES === 0) printNote(`${entry.number} entries add up`);
+      onEntry?.(entry);
+    });
+    return typeof found === 'string'
+      ? failure('BOOKS_REFUSED', { file, reason: found })
+      : success(found);
+  } catch (thrown) {
+    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+  }
+}
+
+/** With `--json` it prints the settlement file. */
+export async function checkCommand(file: string, options: CheckOptions): Promise<number> {
+  const { after, json } = options;
+  const earlier = after === undefined ? success(undefined) : await settle(after);
+  if (!earlier.ok) return reportError(earlier.error, json);
+  let hasGrown = !earlier.value?.entries;
+  const fates = new Fates();
+  const found = await settle(file, (entry) => {
+    hasGrown ||= entry.hash === earlier.value?.hash;
+    if (options.bills) fates.take(entry);
+  });
+  if (!found.ok) return reportError(found.error, json);
+  const { keeper, entries, root, accounts } = found.value;
+  if (earlier.value && (earlier.value.keeper !== keeper || !hasGrown)) {
+    const reason = `it does not begin with the ${earlier.value.entries} entries that ${earlier.value.keeper} has sealed in ${after}`;
+    return reportError(failure('BOOKS_REFUSED', { file, reason }).error, json);
+  }
+  if (!json) {
+    printLine(
+      `${green('the books add up')}: ${entries} entries, sealed by ${keeper}\nroot ${root}`,
+    );
+    if (accounts.length > 0) showBalances(accounts);
+  } else if (!options.bills) printJson(found.value);
+  return options.bills ? compareBills(keeper, fates, options) : 0;
+}
+
+const LATER_MS = 86_400_000;
+const [PAID, LATER] = ['paid', 'newer than these books'];
+
+/** What books say has become of each job. */
+class Fates {
+  readonly #said = new Map<string, string>();
+  /** What the keeper has taken out of the accounts of nodes by hand, as for a payout. */
+  readonly taken: Entry['moves'][number][] = [];
+  #lastMs = 0;
+
+  take({ order, moves, atMs }: Entry): void {
+    this.#lastMs = atMs;
+    if (order.kind === 'transfer' && /^(earned|stake):/.test(order.from)) this.taken.push(...moves);
+    if (order.kind === 'hold') this.#said.set(order.job, 'still held');
+    if (order.kind === 'convict')
+      this.#said.set(`${order.claim.job} earned:${order.claim.node}`, 'disputed');
+    if (order.kind !== 'settle' && order.kind !== 'release') return;
+    const job = order.kind === 'settle' ? order.claim.job : order.job;
+    this.#said.set(
+      job,
+      `not paid: ${order.kind === 'release' ? order.note : 'the vote did not count'}`,
+    );
+    for (const { to } of moves) this.#said.set(`${job} ${to}`, PAID);
+    if (order.kind === 'settle' && order.feeBasisPoints)
+      this.#said.set(
+        `${job} earned:${order.claim.node}`,
+        `${PAID}, less a fee of ${order.feeBasisPoints / 100} %`,
+      );
+  }
+
+  of({ job, node, atMs }: Bill): string {
+    const said = this.#said.get(`${job} earned:${node}`) ?? this.#said.get(job);
+    // A keeper who leaves jobs out can date its entries back, too.
+    const sinceMs = Math.max(this.#lastMs, realPorts.clock.wallMs() - LATER_MS);
+    return said ?? (atMs > sinceMs ? LATER : 'missing in these books');
+  }
+}
+
+/** @returns 1 unless there are bills, all that the books can know of are paid, and nothing of it went to another */
+const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
+  withNodes(options, async (nodes) => {
+    const bills: Bill[] = [];
+    for (const { ask } of nodes)
+      for (let [daysAgo, after] = [BILL_DAYS - 1, 0]; daysAgo >= 0; ) {
+        const page = await ask<Bill[]>('bills', { daysAgo, after });
+        bills.push(...page.filter((bill) => bill.keeper === keeper));
+        [daysAgo, after] = page.length > 0 ? [daysAgo, after + page.length] : [daysAgo - 1, 0];
+      }
+    const rows = [...Map.groupBy(bills, (bill) => fates.of(bill))].map(([fate, all]) => ({
+      fate,
+      bills: all.length,
+      jobs: all.map(({ job }) => job),
+      units: `${all.reduce((sum, { cost }) => sum + BigInt(cost), 0n)}`,
+    }));
+    const isGood = ({ fate }: (typeof rows)[number]) => fate.startsWith(PAID) || fate === LATER;
+    if (options.json) printJson(rows);
+    else printLine(`\nthe nodes of ${options.data} have sent it ${bills.length} bills`);
+    for (const row of options.json ? [] : rows) {
+      const said = `${row.bills} for ${row.units} units: ${row.fate}`;
+      printLine(`  ${isGood(row) ? said : red(folded(`${said}; --json names the jobs`, 4))}`);
+    }
+    const own = new Set(bills.map(({ node }) => node));
+    const taken = fates.taken.filter(({ from }) => own.has(from.replace(/^\w+:/, '')));
+    for (const { from, to, amount } of taken)
+      printNote(
+        `  ${amount} of ${from} ${to === 'outside' ? 'are said to be paid out' : `went to ${to}`}`,
+      );
+    const isKept = taken.every(
+      ({ to }) => to === 'outside' || own.has(to.replace(/^(earned|stake):/, '')),
+    );
+    return rows.length > 0 && rows.every(isGood) && isKept ? 0 : 1;
+  });

@@ -1,0 +1,153 @@
+/** A dispute as a file, by which a stranger judges it again. It takes nobody's word but that of the accused, who has signed question and answer. */
+import Type from 'typebox';
+import {
+  type Evidence,
+  findOut,
+  type Question,
+  QuestionSchema,
+  resourcesOf,
+} from '../../actors/index.ts';
+import {
+  type Clock,
+  type CorrelationId,
+  checker,
+  DEFAULT_TENANT,
+  failure,
+  type Journal,
+  type Json,
+  type Result,
+  type SkillPackage,
+  success,
+} from '../../contracts/index.ts';
+import { checkManifest, unsoundJson } from '../../contracts/schemas.ts';
+import { hashOf, revealsSecret } from '../../runs/index.ts';
+import { grantsPolicy, type Sandbox } from '../../sandbox/index.ts';
+import { packageOf } from '../../skills/index.ts';
+import { Contents, loadValue, type StoredValue } from '../../store/index.ts';
+import { nodeIdOf } from '../../transport/index.ts';
+import { type Claim, ClaimSchema, isGenuine } from './ledger/claims.ts';
+import type { Dispute } from './ledger/tables.ts';
+
+/** What `skein dispute ID` writes. */
+export interface DisputeFile extends Pick<SkillPackage, 'manifest' | 'source'> {
+  readonly format: typeof FORMAT;
+  readonly claim: Claim;
+  readonly question: Question;
+  readonly answer: Json;
+}
+
+/** Whether the accused was wrong, and what the call gives here. */
+export interface Ruling {
+  readonly verdict: 'wrong' | 'right' | 'unproven';
+  readonly here: Result<Json> | undefined;
+}
+
+const FORMAT = 'skein dispute 1';
+const check = checker(
+  Type.Object({
+    format: Type.Literal(FORMAT),
+    claim: ClaimSchema,
+    question: QuestionSchema,
+    answer: Type.Unknown(),
+    manifest: Type.Unknown(),
+    source: Type.String(),
+  }),
+);
+
+/** Among the values of runs, evidence would be forgotten with a run that has the same value. Earlier releases kept it there. */
+const APART = 'evidence.apart';
+const apart = (journal: Journal): Journal => ({
+  ...journal,
+  append: (stream, ...rest) => journal.append(`evidence/${stream}`, ...rest),
+  read: (stream, range) => journal.read(`evidence/${stream}`, range),
+});
+
+/** Of a call that was told a secret nothing is kept. */
+export async function keepEvidence(
+  id: string,
+  { question, value: answer, skill: { manifest, source } }: Evidence,
+  journal: Journal,
+  clock: Clock,
+): Promise<void> {
+  const isSecret =
+    manifest.capabilities?.secret?.reveal && question.tape.effects.some(revealsSecret);
+  if (isSecret) return;
+  // The package by itself: many disputes have the same one.
+  const parts = [
+    { manifest, source },
+    { question, answer },
+  ];
+  const kept = parts.map((part) =>
+    new Contents(apart(journal), clock).store(part as unknown as Json),
+  );
+  await Promise.all(kept.map(({ written }) => written));
+  const events = kept.map(({ stored }) => ({ type: APART, body: stored }));
+  await journal.append(`dispute/${id}`, events, { expectedStreamSequence: 0 });
+}
+
+export async function disputeFileOf(
+  { id, claim, skill }: Dispute,
+  journal: Journal,
+): Promise<Result<DisputeFile>> {
+  const kept = await journal.read(`dispute/${id}`);
+  if (!kept.ok) return kept;
+  const reason = 'the call was told a secret, or the node ended before it had kept the evidence';
+  if (kept.value.length === 0) return failure('TAPE_MISSING', { skill, reason });
+  const file = { format: FORMAT, claim };
+  for (const { type, body } of kept.value) {
+    const part = await loadValue(body as StoredValue, type === APART ? apart(journal) : journal);
+    if (!part.ok) return part;
+    Object.assign(file, part.value);
+  }
+  return success(file as DisputeFile);
+}
+
+/** @returns what is wrong with it, unless the accused has signed for all that is in it */
+export function readDispute(given: unknown): DisputeFile | string {
+  if (unsoundJson(given) || !check(given).ok) return 'it is no file that `skein dispute` writes';
+  const file = given as DisputeFile;
+  const { claim, question, answer, manifest, source } = file;
+  const isSigned = isGenuine(claim) && nodeIdOf(Buffer.from(claim.key, 'base64url')) === claim.node;
+  if (!isSigned) return `${claim.node} did not sign the claim`;
+  if (claim.limitTouched) return `${claim.node} has said that it met a limit`;
+  if (hashOf(question) !== claim.question) return `${claim.node} was asked something else`;
+  if (hashOf(answer) !== claim.result) return `${claim.node} answered something else`;
+  if (packageOf(manifest, source).contentHash !== question.package) return 'the skill is another';
+  // Whoever wrote the file may have made up the accused too.
+  if (!checkManifest(manifest).ok || manifest.sandbox === false)
+    return 'its skill does not run in the sandbox';
+  const most: Readonly<Record<string, number>> = { ...resourcesOf(manifest) };
+  const isWithin = Object.entries(question.resources).every(
+    ([name, has]) => has <= (most[name] ?? 0),
+  );
+  return isWithin ? file : 'the call has higher limits than its skill';
+}
+
+/** Does the call again, as the audit did. Nothing outside is asked. */
+export async function ruleOn(
+  { claim, question, manifest, source }: DisputeFile,
+  sandbox: Pick<Sandbox, 'queue'>,
+): Promise<Ruling> {
+  const queue = sandbox.queue(DEFAULT_TENANT, resourcesOf(manifest));
+  const { seed, startWallMs } = question.tape;
+  const call = {
+    skill: packageOf(manifest, source),
+    tenant: DEFAULT_TENANT,
+    seed,
+    startWallMs,
+    correlationId: claim.question.slice(0, 32) as CorrelationId,
+    attempt: 1,
+    effects: {},
+  };
+  let here: Ruling['here'];
+  const { known, wrong } = await findOut(question, [claim.result], async (asked) => {
+    const made = await queue.run({ ...call, ...asked, policy: grantsPolicy(asked.grants) });
+    here ??= made.result;
+    return made;
+  });
+  queue.close();
+  return {
+    verdict: wrong.length > 0 ? 'wrong' : known === claim.result ? 'right' : 'unproven',
+    here,
+  };
+}

@@ -1,0 +1,96 @@
+/** All that the books can be told. Each order has an identity, under which it is booked once at most. */
+import Type, { type Static } from 'typebox';
+import {
+  checker,
+  failure,
+  type LedgerRule,
+  LIMITS,
+  type Result,
+  success,
+} from '../../../contracts/index.ts';
+import { AmountSchema, ClaimSchema, KeySchema, NameSchema } from './claims.ts';
+
+/** Where deposits come from and withdrawals go: the one account that is below zero. */
+export const OUTSIDE = 'outside';
+/** Has what is reserved for jobs under way. No transfer names it. */
+export const HELD = 'held';
+/** Gets fees and fines. */
+export const TREASURY = 'treasury';
+
+const [name, amount, claim] = [NameSchema, AmountSchema, ClaimSchema];
+const account = Type.String({
+  pattern: '^(outside|treasury|(tenant|earned|stake):[A-Za-z0-9][A-Za-z0-9._-]{0,63})$',
+  takes: 'tenant:NAME, earned:NODE, stake:NODE or treasury',
+});
+const note = Type.Optional(
+  Type.String({
+    maxLength: 300,
+    pattern: '^[^\\p{Cc}\\p{Cs}]*$',
+    takes: 'one line of up to 300 characters',
+  }),
+);
+/** The tenant in whose name it is ordered; default: the operator orders it. */
+const as = Type.Optional(name);
+const order = <K extends string, P extends Type.TProperties>(kind: K, fields: P) =>
+  Type.Object({ kind: Type.Literal(kind), ...fields }, { additionalProperties: false });
+
+const SCHEMAS = {
+  transfer: order('transfer', { id: name, from: account, to: account, amount, note, as }),
+  /** Says whose a node is, and by which key it signs from now on. */
+  enrol: order('enrol', { node: name, key: KeySchema, operator: name }),
+  retire: order('retire', { node: name }),
+  hold: order('hold', {
+    job: name,
+    from: account,
+    amount,
+    worker: name,
+    note,
+    as,
+    forMs: Type.Integer({ minimum: 1, maximum: 1e12 }),
+  }),
+  /** From now on the job is paid only when `quorum` of them agree with its worker. */
+  draw: order('draw', {
+    job: name,
+    verifiers: Type.Array(name, { maxItems: LIMITS.verifyReplicas }),
+    quorum: Type.Integer({ minimum: 1, maximum: LIMITS.verifyReplicas }),
+  }),
+  commit: order('commit', { claim }),
+  vote: order('vote', { claim, salt: Type.Optional(name) }),
+  /** `known`: the result that the keeper got itself, which counts above all votes. */
+  settle: order('settle', {
+    claim,
+    known: Type.Optional(name),
+    feeBasisPoints: Type.Optional(Type.Integer({ minimum: 0, maximum: 10_000 })),
+  }),
+  release: order('release', { job: name, known: Type.Optional(name), note, as }),
+  /** Opens a dispute. `isLate`: the result was used before it was found wrong. */
+  convict: order('convict', {
+    claim,
+    known: name,
+    fine: amount,
+    isLate: Type.Boolean(),
+    skill: name,
+    package: name,
+    task: Type.String({ pattern: '^[!-~]{1,400}$' }),
+  }),
+  dismiss: order('dismiss', { dispute: name, note }),
+};
+
+export type OrderOf<K extends keyof typeof SCHEMAS> = Static<(typeof SCHEMAS)[K]>;
+/** What the books are told. */
+export type Order = { [K in keyof typeof SCHEMAS]: OrderOf<K> }[keyof typeof SCHEMAS];
+
+const CHECKS = new Map(Object.entries(SCHEMAS).map(([kind, schema]) => [kind, checker(schema)]));
+
+export const refused = (rule: LedgerRule, reason: string) =>
+  failure('ORDER_REFUSED', { rule, reason });
+
+/** Of whatever a program or a file hands over. Failure: ORDER_REFUSED. */
+export function readOrder(given: unknown): Result<Order> {
+  const checked = CHECKS.get(Object(given).kind)?.(given);
+  if (!checked) return refused('shape', `an order is one of ${[...CHECKS.keys()].join(', ')}`);
+  if (checked.ok) return success(checked.value as Order);
+  const { pointer, found, expected } = checked.mismatch;
+  const rule = /\/(amount|cost|fine)$/.test(pointer) ? 'amount' : 'shape';
+  return refused(rule, `${pointer}: found ${found}, expected ${expected}`);
+}

@@ -1,0 +1,190 @@
+/** The books of a node, in which it pays for the calls that it gives away, and what its operator may ask of them. */
+import { join } from 'node:path';
+import { type Evidence, Jobs } from '../../actors/index.ts';
+import {
+  failure,
+  type NodeId,
+  type Result,
+  success,
+  type TimerHandle,
+} from '../../contracts/index.ts';
+import { fingerprintOf } from '../../host/index.ts';
+import type { RunController } from '../../runs/index.ts';
+import { auditTo, type PromotionParts, revokePromotion, termsIn } from '../../runtime/index.ts';
+import { OWN_OPERATOR } from '../../transport/index.ts';
+import { Bills } from './bills.ts';
+import { type DisputeFile, disputeFileOf, keepEvidence } from './dispute-file.ts';
+import { Ledger } from './ledger/ledger.ts';
+import type { Entry } from './ledger/postings.ts';
+import { type Seal, sealOf } from './ledger/settlement.ts';
+import type { Dispute } from './ledger/tables.ts';
+import { Refusals } from './refusals.ts';
+
+/** One account in the books of one node. */
+export interface Balance {
+  readonly account: string;
+  readonly balance: string;
+  /** Of the node whose account it is, while that is a member. */
+  readonly operator?: string | undefined;
+}
+
+export interface AccountParts extends PromotionParts {
+  readonly runs: () => Pick<RunController, 'revoke'>;
+}
+
+const SWEEP_MS = 60_000;
+
+/** Methods fail as the journal does. */
+export class NodeAccounts {
+  readonly ledger: Ledger;
+  readonly bills: Bills;
+  readonly jobs: Jobs;
+  readonly #parts: AccountParts;
+  readonly #refusals: Refusals;
+  /** Late disputes whose runs may not know it yet. */
+  readonly #unrevoked = new Map<string, Dispute>();
+  #sweeper: TimerHandle | undefined;
+  #isClosed = false;
+
+  constructor(parts: AccountParts) {
+    const { system, options, opened } = parts;
+    const { cluster, secret, stores } = opened;
+    const { journal } = stores;
+    const { node: keeper, clock, timers, log } = system;
+    const file = options.dataDir === 'memory' ? undefined : join(options.dataDir, 'accounts.db');
+    this.#parts = parts;
+    this.#refusals = new Refusals(auditTo(journal, log), timers);
+    this.bills = new Bills(journal, clock);
+    this.ledger = new Ledger({ keeper, journal, clock, timers, file });
+    this.jobs = new Jobs({
+      system,
+      terms: termsIn(options),
+      ledger: this.ledger,
+      fingerprint: fingerprintOf,
+      key: secret.key,
+      book: cluster?.book ?? { accepts: () => false },
+      operatorOf: (node) => cluster?.operatorOf(node),
+      onRefused: (node, reason) => this.#refusals.count(node, reason),
+      onBilled: (claim) => void this.bills.keep(claim),
+      onDispute: (dispute, evidence) => this.#disputed(dispute, evidence),
+    });
+  }
+
+  /** Before the first call is given away. A node whose books cannot be read does all else. */
+  async open(): Promise<void> {
+    const { prices, fines } = this.jobs.parts.terms;
+    for (const skill of Object.keys({ ...prices, ...fines }).filter((name) => name !== '*')) {
+      const found = this.#parts.opened.skills.registry.find(skill);
+      if (!found.ok)
+        this.#parts.system.log.warn('the terms name a skill that this node lacks', {
+          reason: found.error.message,
+        });
+    }
+    const first = await this.ledger.entries(0, 1);
+    if (first.ok && first.value.length === 0) return;
+    // Nobody waits for what an earlier life has given away.
+    await this.ledger.releaseDue(Number.POSITIVE_INFINITY);
+    const standing = await this.jobs.recall();
+    if (!standing.ok)
+      return this.#parts.system.log.error('the books cannot be read', { error: standing.error });
+    for (const dispute of standing.value)
+      if (dispute.isLate) this.#unrevoked.set(dispute.id, dispute);
+  }
+
+  /** Makes up for what a crash or a full disk has left undone, now and from now on. */
+  async sweep(): Promise<void> {
+    const { clock, timers } = this.#parts.system;
+    if (this.#parts.options.resumesRuns === false) return;
+    const { prices, audit } = this.jobs.parts.terms;
+    for (const dispute of this.#unrevoked.values()) await this.#revoke(dispute);
+    if (prices) await this.ledger.releaseDue(clock.wallMs());
+    if (!this.#isClosed && (prices || audit))
+      this.#sweeper = timers.after(SWEEP_MS, () => void this.sweep());
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#sweeper?.cancel();
+    this.#refusals.close();
+    await this.ledger.close();
+  }
+
+  balances(): Promise<Result<readonly Balance[]>> {
+    const operatorOf = (account: string) =>
+      this.jobs.parts.operatorOf(account.replace(/^(earned|stake):/, '') as NodeId);
+    return this.ledger.read(({ tables }) => {
+      const all = new Map(
+        tables.all('account').map(([account, { balance }]) => [account, balance]),
+      );
+      // So that the operator sees who lacks a stake, and under which name it is deposited.
+      for (const [node, { operator }] of this.jobs.parts.terms.stake ? tables.all('party') : [])
+        if (operator !== OWN_OPERATOR && !all.has(`stake:${node}`)) all.set(`stake:${node}`, '0');
+      return [...all].map(([account, balance]) => ({
+        account,
+        balance,
+        operator: operatorOf(account),
+      }));
+    });
+  }
+
+  /** Books what the operator orders. Answers as `Ledger.book`. */
+  async order(order: Parameters<Ledger['book']>[0]): Promise<Result<Entry | null>> {
+    const booked = await this.ledger.book(order);
+    if (!booked.ok) this.#refusals.count(this.#parts.system.node, booked.error.message);
+    else if (order.kind === 'dismiss') {
+      this.#unrevoked.delete(order.dispute);
+      await this.jobs.recall();
+    }
+    return booked;
+  }
+
+  /** The entry of the transfer with that ID, if there is one. */
+  async transferred(id: string): Promise<Result<readonly Entry[]>> {
+    const found = await this.ledger.read(({ tables }) => tables.get('booked', `transfer ${id}`));
+    if (!found.ok) return found;
+    return found.value ? this.ledger.entries(found.value[0] - 1, 1) : success([]);
+  }
+
+  seal(): Promise<Result<Seal>> {
+    return this.ledger.read((books) => sealOf(books, this.#parts.opened.secret.key));
+  }
+
+  disputes(): Promise<Result<readonly Dispute[]>> {
+    return this.ledger.read(({ tables }) => tables.all('dispute').map(([, dispute]) => dispute));
+  }
+
+  /** The steps of a run that have used a wrong answer. */
+  async wrongStepsOf(run: string): Promise<Result<readonly string[]>> {
+    const all = this.jobs.barred.length > 0 ? await this.disputes() : success([]);
+    if (!all.ok) return all;
+    const used = all.value.filter(
+      ({ isLate, isDismissed, task }) => isLate && !isDismissed && task.startsWith(`${run}/`),
+    );
+    return success(used.flatMap(({ task }) => task.split('/')[1] ?? []));
+  }
+
+  /** Failures: DISPUTE_NOT_FOUND, TAPE_MISSING. */
+  async disputeFile(id: string): Promise<Result<DisputeFile>> {
+    const found = await this.ledger.read(({ tables }) => tables.get('dispute', id));
+    if (!found.ok) return found;
+    const { journal } = this.#parts.opened.stores;
+    return found.value ? disputeFileOf(found.value, journal) : failure('DISPUTE_NOT_FOUND', { id });
+  }
+
+  async #disputed(dispute: Dispute, evidence: Evidence): Promise<void> {
+    const { opened, system } = this.#parts;
+    this.#refusals.count(dispute.claim.node, `it answered ${dispute.skill} wrongly`);
+    await keepEvidence(dispute.id, evidence, opened.stores.journal, system.clock);
+    if (dispute.isLate) await this.#revoke(dispute);
+  }
+
+  async #revoke(dispute: Dispute): Promise<void> {
+    if (this.#isClosed || dispute.claim.role !== 'work') return;
+    const ofRun = await this.#parts.runs().revoke(dispute);
+    const revoked = ofRun.ok ? revokePromotion(dispute, this.#parts) : ofRun;
+    if (revoked.ok) return void this.#unrevoked.delete(dispute.id);
+    this.#unrevoked.set(dispute.id, dispute);
+    const facts = { dispute: dispute.id, reason: revoked.error.message };
+    this.#parts.system.log.error('what followed from a wrong answer is not taken back yet', facts);
+  }
+}

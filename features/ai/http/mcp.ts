@@ -1,0 +1,112 @@
+/**
+ * Skills as tools of agents that are already there: the Model Context Protocol at `/mcp` (https://modelcontextprotocol.io). A tool call is a run like any other,
+ * behind the same wall, quotas and policy.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import type { CallToolResult, Tool } from '@modelcontextprotocol/server';
+import type { Asked } from '../../../api/index.ts';
+import { detailOf, permit, runToEnd, skillsOf, viewOf } from '../../../api/index.ts';
+import type { Json, SkillManifest } from '../../../contracts/index.ts';
+
+/** An agent that waits longer has given up itself. */
+const WAIT_MS = 600_000;
+
+type Door = Omit<Asked, 'name' | 'query' | 'body' | 'idempotencyKey' | 'permit'>;
+
+/** Answers one message of an agent. */
+export async function answerAgent(
+  request: IncomingMessage,
+  response: ServerResponse,
+  {
+    door,
+    version,
+    body,
+  }: { readonly door: Door; readonly version: string; readonly body: unknown },
+): Promise<void> {
+  const { createMcpHandler, Server } = await import('@modelcontextprotocol/server');
+  const handler = createMcpHandler(() => {
+    const server = new Server({ name: 'skein', version }, { capabilities: { tools: {} } });
+    server.setRequestHandler('tools/list', async () => ({
+      tools: (await toolsOf(door)).map(asTool),
+    }));
+    server.setRequestHandler('tools/call', async ({ params: { name, arguments: input = {} } }) => {
+      const tool = (await toolsOf(door)).find((each) => each.name === name);
+      const result = await call(door, name, input as Json);
+      return server.projectCallToolResult(result, tool && asTool(tool).outputSchema);
+    });
+    return server;
+  });
+  const headers = new Headers(
+    Object.entries(request.headers).flatMap(([name, value]) =>
+      value === undefined ? [] : [[name, String(value)] as [string, string]],
+    ),
+  );
+  const asked = new Request(`http://skein${request.url}`, {
+    method: request.method ?? 'POST',
+    headers,
+    signal: door.left,
+    ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+  });
+  const answer = await handler.fetch(asked, { parsedBody: body });
+  response.writeHead(answer.status, Object.fromEntries(answer.headers));
+  if (answer.body) await pipeline(Readable.fromWeb(answer.body as never), response);
+  else response.end();
+}
+
+/** Skills with a function, of each the newest; those that only wait are steps of plans. */
+async function toolsOf(door: Door): Promise<readonly SkillManifest[]> {
+  const found = await skillsOf(door);
+  const newest = new Map<string, SkillManifest>();
+  for (const skill of found.ok ? found.value : [])
+    if (skill.input !== false && !WAITING.has(skill.name)) newest.set(skill.name, skill);
+  return [...newest.values()];
+}
+const WAITING: ReadonlySet<string> = new Set(['sleep', 'signal']);
+
+function asTool({ name, description, input, output }: SkillManifest): Tool {
+  const isObject = (schema: unknown): boolean => Object(schema).type === 'object';
+  const inputSchema = (isObject(input) ? input : { type: 'object' }) as Tool['inputSchema'];
+  const told = isObject(output)
+    ? { outputSchema: output as NonNullable<Tool['outputSchema']> }
+    : {};
+  return { name, description, inputSchema, ...told };
+}
+
+async function call(door: Door, skill: string, input: Json): Promise<CallToolResult> {
+  const failed = (text: string): CallToolResult => ({
+    isError: true,
+    content: [{ type: 'text', text }],
+  });
+  const permitted = await permit(door, 'callTool', skill);
+  const found = permitted.ok
+    ? await runToEnd({ ...door, waitMs: WAIT_MS, body: { skill, input } })
+    : permitted;
+  if (!found.ok) return failed(`${found.error.code}: ${detailOf(found.error)}`);
+  const { state, error, output } = viewOf(found.value);
+  if (error) return failed(`${error.code}: ${error.detail}`);
+  if (state !== 'succeeded')
+    return failed(`the run ${found.value.run.runId} is ${state}, and goes on`);
+  const text = typeof output === 'string' ? output : JSON.stringify(output);
+  const isObject = typeof output === 'object' && output !== null && !Array.isArray(output);
+  const own = isObject ? partsOf(output as Record<string, unknown>) : undefined;
+  return {
+    content: own ?? [{ type: 'text', text }],
+    ...(isObject ? { structuredContent: output as Record<string, unknown> } : {}),
+  };
+}
+
+/** Of a tool of another server, which gave pictures or sounds: they go on as they came. */
+function partsOf({ content }: Record<string, unknown>): CallToolResult['content'] | undefined {
+  const isPart = (part: unknown): boolean => PARTS.has(Object(part).type);
+  const isWhole = Array.isArray(content) && content.length > 0 && content.every(isPart);
+  return isWhole ? (content as CallToolResult['content']) : undefined;
+}
+const PARTS: ReadonlySet<unknown> = new Set([
+  'text',
+  'image',
+  'audio',
+  'resource',
+  'resource_link',
+]);

@@ -1,0 +1,296 @@
+/**
+ * What agents remember: facts in the state that all nodes of a cluster share, or in a file of a node by itself. Each node searches a copy of
+ * the memories that it is asked for, and hears of what others change.
+ */
+
+import { hash } from 'node:crypto';
+import {
+  type Clock,
+  failure,
+  LIMITS,
+  type Log,
+  preview,
+  type Result,
+  type SharedState,
+  success,
+  type TenantId,
+  type Timers,
+  within,
+} from '../../../contracts/index.ts';
+import { type MemoryVerb, memoryFault } from '../../../contracts/schemas.ts';
+import type { MemoryOwner } from '../../../sandbox/index.ts';
+import { type FactRecord, MemoryCopy } from './memory-copy.ts';
+import { type Fact, packedVector, wholeText } from './memory-index.ts';
+import { lineOf, packFacts, type Recalled } from './packing.ts';
+
+/** Makes vectors that lie near each other when texts mean the same. */
+export interface Embedder {
+  /** Vectors of one name can be compared. */
+  readonly name: string;
+  /** One for each text, of at most 100. */
+  readonly embed: (
+    texts: readonly string[],
+    owner: MemoryOwner,
+  ) => Promise<Result<readonly ArrayLike<number>[]>>;
+}
+
+/** Something to be remembered. */
+export interface NewFact {
+  readonly text: string;
+  /** What was remembered about the same is replaced. */
+  readonly about?: string;
+  /** IDs of facts that are true no longer. */
+  readonly replaces?: readonly string[];
+}
+
+/** What is to be recalled: what matters for a goal, or without one the newest. */
+export interface RecallQuery {
+  readonly goal?: string;
+  readonly maxTokens?: number;
+  readonly limit?: number;
+}
+
+export interface MemoryParts {
+  /** Called when a memory is needed first, and again until it succeeds. */
+  readonly openState: () => Promise<Result<SharedState>>;
+  readonly embedder: Embedder;
+  readonly count: (texts: readonly string[]) => Promise<Result<readonly number[]>>;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly log: Log;
+}
+
+/** So many are searched at once on a node; the one that was not used for longest goes first. */
+const OPEN_MAX = 50;
+const MAX_TOKENS = 1_000;
+const LIMIT = 20;
+/** Others wait for the embedder meanwhile. */
+const RENEWED_AT_ONCE = 10;
+/** 20,000 facts take some seconds. */
+const LOAD_MS = 20_000;
+
+/** The memories of all agents. Nothing rejects. Failure of every function: STATE_UNAVAILABLE. Without its embedder facts are found by their words alone. */
+export class AgentMemories {
+  readonly #parts: MemoryParts;
+  readonly #open = new Map<string, MemoryCopy>();
+  #state: Promise<Result<SharedState>> | undefined;
+  #hasEmbedder = true;
+  #isClosed = false;
+
+  constructor(parts: MemoryParts) {
+    this.#parts = parts;
+  }
+
+  /** The same fact again is the same fact: a step may be repeated. @returns its ID, and what it has replaced. Failure: ARGUMENT_INVALID, it is full. */
+  async remember(
+    owner: MemoryOwner,
+    fact: NewFact,
+  ): Promise<Result<{ readonly id: string; readonly replaced: readonly Fact[] }>> {
+    const fault = faultOf('remember', owner, fact);
+    if (fault) return fault;
+    const { text, about, replaces = [] } = fact;
+    const id = idOf(about === undefined ? { text } : { about: plain(about) });
+    const said = { text, ...(about === undefined ? {} : { about }) };
+    const [vector = []] = await this.#vectorsOf([wholeText(said)], owner);
+    const counted = await this.#parts.count([lineOf(said)]);
+    if (!counted.ok) return counted;
+    const [tokens = 0] = counted.value;
+    return this.#within(owner, async (memory) => {
+      const before = memory.index.get(id);
+      if (!before && memory.index.size >= LIMITS.memoryFacts) return FULL;
+      const atMs = Math.floor(this.#parts.clock.wallMs());
+      const record = { ...owner, id, ...said, tokens, atMs, ...this.#vectorIn(vector) };
+      const written = await memory.put(record);
+      if (!written.ok) return written;
+      const replaced = before && before.text !== text ? [before] : [];
+      for (const each of new Set(replaces)) {
+        const older = memory.index.get(each);
+        if (!older || each === id) continue;
+        // Of two that come at once and make each other untrue the later one stays.
+        const deleted = await memory.delete(each, written.value.revision);
+        if (deleted.ok) replaced.push(older);
+        else if (deleted.error.code !== 'JOURNAL_CONFLICT') return deleted;
+      }
+      return success({ id, replaced });
+    });
+  }
+
+  /** The most relevant first, in no more tokens than there is room for. */
+  async recall(owner: MemoryOwner, wanted: RecallQuery = {}): Promise<Result<Recalled>> {
+    const fault = faultOf('recall', owner, wanted);
+    if (fault) return fault;
+    const { goal = '', maxTokens = MAX_TOKENS, limit = LIMIT } = { ...wanted };
+    return this.#within(owner, async (memory) => {
+      if (goal !== '' && memory.index.size > 0) {
+        const [vector = []] = await this.#vectorsOf([goal], owner);
+        // The copy may have begun anew meanwhile, or ended.
+        if (memory.isClosed) return away('it is closed');
+        const found = memory.index.search(goal, packedVector(vector));
+        return success(packFacts(found.slice(0, limit), maxTokens));
+      }
+      const newest = [...memory.index.facts()].sort((a, b) => b.atMs - a.atMs);
+      return success(packFacts(newest.slice(0, limit), maxTokens));
+    });
+  }
+
+  /** Who remembers something, and how much, of one tenant or of all. */
+  async agents(
+    tenant?: TenantId,
+  ): Promise<Result<readonly (MemoryOwner & { readonly facts: number })[]>> {
+    const state = await this.open();
+    if (!state.ok) return state;
+    const keys = await state.value.keys('');
+    if (!keys.ok) return keys;
+    const memories = Map.groupBy(keys.value, (key) => key.slice(0, key.indexOf('.')));
+    const all: (MemoryOwner & { readonly facts: number })[] = [];
+    for (const [key = '', ...more] of memories.values()) {
+      const found = await state.value.get(key);
+      if (!found.ok) return found;
+      const record = found.value?.value as unknown as FactRecord | null | undefined;
+      if (!record || (tenant !== undefined && record.tenant !== tenant)) continue;
+      const { tenant: of, agent } = record;
+      all.push({ tenant: of as TenantId, agent, facts: 1 + more.length });
+    }
+    return success(all.sort((one, other) => (one.agent < other.agent ? -1 : 1)));
+  }
+
+  /** For good. @returns how many there were */
+  async forget(
+    owner: MemoryOwner,
+    wanted: { readonly ids: readonly string[] | 'all' },
+  ): Promise<Result<number>> {
+    const isAll = wanted?.ids === 'all';
+    const fault = faultOf('forget', owner, isAll ? { ids: [] } : wanted);
+    if (fault) return fault;
+    return this.#within(owner, async (memory) => {
+      const all = memory.index.facts().map(({ id }) => id);
+      const gone = isAll ? all : all.filter((id) => wanted.ids.includes(id));
+      for (const id of gone) {
+        const deleted = await memory.delete(id);
+        if (!deleted.ok) return deleted;
+      }
+      return success(gone.length);
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const memory of this.#open.values()) memory.close();
+    this.#open.clear();
+    const state = await this.#state;
+    if (state?.ok) await state.value.close();
+  }
+
+  /** Before anybody needs it: done by the first call otherwise. */
+  async open(): Promise<Result<SharedState>> {
+    if (this.#isClosed) return away('it is closed');
+    this.#state ??= this.#parts.openState();
+    const state = await this.#state;
+    if (!state.ok) this.#state = undefined;
+    return state;
+  }
+
+  /** Those that are in use stay open, however many they are. */
+  async #within<T>(
+    owner: MemoryOwner,
+    work: (memory: MemoryCopy) => Promise<Result<T>>,
+  ): Promise<Result<T>> {
+    const state = await this.open();
+    if (!state.ok) return state;
+    const { tenant, agent } = owner;
+    const prefix = `${hash('sha256', JSON.stringify([tenant, agent]))}.`;
+    const memory = this.#open.get(prefix) ?? new MemoryCopy(state.value, prefix, this.#parts);
+    // The one that was used last stands last.
+    this.#open.delete(prefix);
+    this.#open.set(prefix, memory);
+    memory.users++;
+    try {
+      if ((await within(this.#parts.timers, LOAD_MS, memory.isReady)) === 'late')
+        return away('it did not answer in time');
+      if (memory.isClosed) return away('it is closed');
+      if (memory.lackVectors.size > 0) void this.#renew(owner, memory);
+      return await work(memory);
+    } finally {
+      memory.users--;
+      this.#closeOldest();
+    }
+  }
+
+  #closeOldest(): void {
+    for (const [prefix, memory] of this.#open) {
+      if (this.#open.size <= OPEN_MAX) return;
+      if (memory.users > 0) continue;
+      memory.close();
+      this.#open.delete(prefix);
+    }
+  }
+
+  /** Empty ones when the embedder fails. */
+  async #vectorsOf(
+    texts: readonly string[],
+    owner: MemoryOwner,
+  ): Promise<readonly ArrayLike<number>[]> {
+    const vectors = await this.#parts.embedder.embed(texts, owner);
+    if (!vectors.ok && this.#hasEmbedder)
+      this.#parts.log.warn('agents find what they remember by its words alone for now', {
+        error: vectors.error.message,
+      });
+    this.#hasEmbedder = vectors.ok;
+    return vectors.ok ? vectors.value : [];
+  }
+
+  #vectorIn(vector: ArrayLike<number>): Pick<FactRecord, 'vector' | 'by'> {
+    const bytes = Buffer.from(packedVector(vector).buffer);
+    return {
+      vector: bytes.toString('base64'),
+      by: bytes.length > 0 ? this.#parts.embedder.name : '',
+    };
+  }
+
+  /** Facts without a vector of today's embedder get one: until then they are found by their words. */
+  async #renew(owner: MemoryOwner, memory: MemoryCopy): Promise<void> {
+    const all = [...memory.lackVectors.values()];
+    memory.lackVectors.clear();
+    for (let at = 0; at < all.length; at += RENEWED_AT_ONCE) {
+      const some = all.slice(at, at + RENEWED_AT_ONCE);
+      const texts = some.map(({ record }) => wholeText(record));
+      const vectors = await this.#vectorsOf(texts, owner);
+      if (!vectors[0]?.length) return;
+      await Promise.all(
+        some.map(({ record, revision }, each) =>
+          // Whoever has changed it meanwhile has made a new vector.
+          memory.put({ ...record, ...this.#vectorIn(vectors[each] ?? []) }, revision),
+        ),
+      );
+    }
+  }
+}
+
+const idOf = (fact: Partial<Pick<Fact, 'text' | 'about'>>): string =>
+  hash('sha256', JSON.stringify(fact)).slice(0, 16);
+const plain = (text: string): string =>
+  text.normalize('NFKC').toLowerCase().replace(/\s+/g, ' ').trim();
+
+const FULL = failure('ARGUMENT_INVALID', {
+  argument: 'text',
+  found: 'a new fact',
+  expected: `at most ${LIMITS.memoryFacts} facts in a memory; forget some`,
+});
+const away = (reason: string): Result<never> =>
+  failure('STATE_UNAVAILABLE', {
+    operation: 'watch',
+    key: 'memory',
+    reason,
+    mayHaveHappened: false,
+  });
+
+/** Programs say anything. */
+function faultOf(verb: MemoryVerb, owner: MemoryOwner, asked: unknown): Result<never> | undefined {
+  const { tenant, agent } = Object(owner) as Partial<MemoryOwner>;
+  const expected =
+    typeof tenant === 'string'
+      ? memoryFault(verb, { agent, ...Object(asked) })
+      : 'an owner, { tenant, agent }';
+  if (expected === undefined) return undefined;
+  return failure('ARGUMENT_INVALID', { argument: verb, found: preview([owner, asked]), expected });
+}

@@ -1,0 +1,145 @@
+/** What a node searches when an agent is to remember something: a copy of its facts, which hears of every change. */
+import {
+  failure,
+  type Result,
+  type SharedState,
+  type StateChange,
+  type StateWrite,
+  type Timers,
+} from '../../../contracts/index.ts';
+import { type Fact, MemoryIndex } from './memory-index.ts';
+
+export type FactRecord = Fact & {
+  readonly tenant: string;
+  readonly agent: string;
+  /** In a byte for each number, as base64; and who has made it. */
+  readonly vector: string;
+  readonly by: string;
+};
+
+type KeyChange = Extract<StateChange, { readonly key: string }>;
+
+/** Facts that are taken in before others have their turn: some milliseconds. */
+const PART = 100;
+
+interface CopyParts {
+  readonly embedder: { readonly name: string };
+  readonly timers: Pick<Timers, 'immediate'>;
+}
+
+/** The copy of one memory, which follows the shared one. */
+export class MemoryCopy {
+  users = 0;
+  /** Without a vector that can be compared with new ones. */
+  readonly lackVectors = new Map<
+    string,
+    { readonly record: FactRecord; readonly revision: number }
+  >();
+  readonly #state: SharedState;
+  readonly #prefix: string;
+  readonly #parts: CopyParts;
+  readonly #revisions = new Map<string, number>();
+  readonly #stop: () => void;
+  /** What is still to be taken in, in its order; undefined: nothing. */
+  #coming: KeyChange[] | undefined;
+  #index = new MemoryIndex();
+  #ready = Promise.withResolvers<void>();
+  isClosed = false;
+
+  constructor(state: SharedState, prefix: string, parts: CopyParts) {
+    this.#state = state;
+    this.#prefix = prefix;
+    this.#parts = parts;
+    const watched = state.watch(prefix, (change) => this.#hear(change));
+    this.#stop = watched.ok ? watched.value : () => undefined;
+  }
+
+  get index(): MemoryIndex {
+    return this.#index;
+  }
+
+  /** As soon as it has all that there is. */
+  get isReady(): Promise<void> {
+    return this.#ready.promise;
+  }
+
+  /** Over `revision`, or over whatever is there. */
+  async put(record: FactRecord, revision?: number): Promise<Result<StateWrite>> {
+    const key = this.#prefix + record.id;
+    const written = await (revision === undefined
+      ? this.#state.put(key, record)
+      : this.#state.update(key, record, revision));
+    if (written.ok) this.#hear({ kind: 'entry', key, value: record, ...written.value });
+    return written;
+  }
+
+  /** With `before`: unless it was written after that revision. Failure then: JOURNAL_CONFLICT. */
+  async delete(id: string, before?: number): Promise<Result<StateWrite>> {
+    const key = this.#prefix + id;
+    const known = this.#revisions.get(key) ?? 0;
+    if (before !== undefined && known > before)
+      return failure('JOURNAL_CONFLICT', { stream: key, expected: before, current: known });
+    const deleted = await this.#state.delete(key, before === undefined ? undefined : known);
+    if (deleted.ok) this.#hear({ kind: 'deleted', key, ...deleted.value });
+    return deleted;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    // Whoever waits for it sees that it is closed.
+    this.#ready.resolve();
+    this.#stop();
+    this.#index.close();
+  }
+
+  #hear(change: StateChange): void {
+    if (this.isClosed) return;
+    switch (change.kind) {
+      case 'begin':
+        this.#index.close();
+        this.#index = new MemoryIndex();
+        this.#revisions.clear();
+        this.lackVectors.clear();
+        this.#coming = [];
+        return;
+      case 'caught-up':
+        return void this.#takeAll();
+      case 'lost':
+        this.#ready.resolve();
+        this.#ready = Promise.withResolvers<void>();
+        return;
+      default:
+        if (this.#coming) this.#coming.push(change);
+        else this.#take(change);
+    }
+  }
+
+  async #takeAll(): Promise<void> {
+    const coming = this.#coming ?? [];
+    for (const [at, change] of coming.entries()) {
+      this.#take(change);
+      if (at % PART < PART - 1) continue;
+      await new Promise<void>((goOn) => this.#parts.timers.immediate(goOn));
+      if (this.isClosed || this.#coming !== coming) return;
+    }
+    this.#coming = undefined;
+    this.#ready.resolve();
+  }
+
+  #take(change: KeyChange): void {
+    const { key, revision } = change;
+    // One's own write is known before the watch tells of it.
+    if (revision <= (this.#revisions.get(key) ?? 0)) return;
+    this.#revisions.set(key, revision);
+    this.lackVectors.delete(key.slice(this.#prefix.length));
+    if (change.kind === 'deleted') return this.#index.delete(key.slice(this.#prefix.length));
+    // Null: no member has written it.
+    const record = change.value as unknown as FactRecord | null;
+    if (!record) return;
+    const { id, text, about, atMs, tokens, vector, by } = record;
+    const isToday = by === this.#parts.embedder.name;
+    if (!isToday) this.lackVectors.set(id, { record, revision });
+    const fact = { id, text, atMs, tokens, ...(about === undefined ? {} : { about }) };
+    this.#index.put(fact, isToday ? new Int8Array(Buffer.from(vector, 'base64')) : undefined);
+  }
+}

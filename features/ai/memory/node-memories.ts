@@ -1,0 +1,137 @@
+/** What agents remember on this node: shared with its cluster, or in a file of its data directory; searched with the operator's embeddings or Skein's own. */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import {
+  type Json,
+  type Log,
+  type Ports,
+  type Result,
+  type SharedState,
+  success,
+} from '../../../contracts/index.ts';
+import type { Cluster, EffectSettings, NodeOptions } from '../../../runtime/index.ts';
+import type { Models } from '../../../sandbox/index.ts';
+import { memoryState, openSqliteState } from '../../../store/index.ts';
+import { AgentMemories, type Embedder } from './agent-memories.ts';
+import type { TextWork } from './text-work.ts';
+
+export interface NodeMemoriesParts {
+  readonly cluster: Pick<Cluster, 'openState'> | undefined;
+  readonly options: Pick<NodeOptions, 'dataDir' | 'recoverJournal'>;
+  readonly ports: Ports;
+  readonly log: Log;
+  readonly models: Pick<Models, 'embed'>;
+  readonly texts: TextWork;
+  readonly embeddings: NonNullable<EffectSettings['memory']>['embeddings'] | undefined;
+}
+
+/** Opens nothing before an agent remembers something. */
+export function openNodeMemories(parts: NodeMemoriesParts): {
+  readonly memories: AgentMemories;
+  /** The other nodes wait for what agents remembered here before. */
+  readonly begin: () => void;
+  readonly close: () => Promise<void>;
+} {
+  const { ports, cluster, log, embeddings, models, texts } = parts;
+  const memories = new AgentMemories({
+    ...ports,
+    log,
+    count: texts.count,
+    embedder: embeddings === undefined ? texts.embedder : embedderOf(embeddings, models),
+    openState: async () => {
+      if (!cluster) return openAlone(parts);
+      const state = await cluster.openState('memories', log);
+      const brought = state.ok ? await bringMemories(parts, state.value) : state;
+      return brought.ok ? state : brought;
+    },
+  });
+  const begin = (): void => {
+    if (cluster && fs.existsSync(join(parts.options.dataDir, MEMORIES_FILE))) void memories.open();
+  };
+  const close = async (): Promise<void> => {
+    await memories.close();
+    await texts.close();
+  };
+  return { memories, begin, close };
+}
+
+const EMBED_MS = 20_000;
+
+const embedderOf = (model: string, models: Pick<Models, 'embed'>): Embedder => ({
+  name: `model ${model}`,
+  embed: async (texts, { tenant }) => {
+    const asked = { model, texts, timeoutMs: EMBED_MS, tenant, skill: 'memory' };
+    const answer = await models.embed(asked);
+    return answer.ok
+      ? success((answer.value as { readonly vectors: readonly number[][] }).vectors)
+      : answer;
+  },
+});
+
+/** Vectors without a key and without a network, for whoever asks the model `offline`; unless the operator has one of that name. */
+export function withOffline(
+  models: Models,
+  { embedder }: Pick<TextWork, 'embedder'>,
+  named: object,
+): Models {
+  return {
+    price: (model) => models.price(model),
+    complete: (...asked) => models.complete(...asked),
+    embed: async (asked, signal) => {
+      if (asked.model !== OFFLINE || OFFLINE in named) return models.embed(asked, signal);
+      const { texts, tenant } = asked;
+      const made = await embedder.embed(texts, { tenant, agent: '' });
+      if (!made.ok) return made;
+      const vectors = made.value.map((vector) =>
+        Array.from(vector, (value) => Number(value.toPrecision(5))),
+      );
+      return success({ model: embedder.name, vectors, usage: { inputTokens: 0 } });
+    },
+  };
+}
+const OFFLINE = 'offline';
+
+/** Of a node without a cluster. */
+const MEMORIES_FILE = 'memories.db';
+
+async function openAlone({ options, ports }: NodeMemoriesParts): Promise<Result<SharedState>> {
+  const { dataDir, recoverJournal } = options;
+  if (dataDir === 'memory') return success(memoryState());
+  return openSqliteState({
+    file: join(dataDir, MEMORIES_FILE),
+    timers: ports.timers,
+    deletesForGood: true,
+    onDamage: recoverJournal ? 'keep-readable' : 'fail',
+  });
+}
+
+/** What agents remembered here while this node had no cluster. What the cluster knows is newer. */
+async function bringMemories(
+  parts: NodeMemoriesParts,
+  cluster: SharedState,
+): Promise<Result<void>> {
+  const { dataDir } = parts.options;
+  const file = join(dataDir, MEMORIES_FILE);
+  if (dataDir === 'memory' || !fs.existsSync(file)) return success(undefined);
+  const own = await openAlone(parts);
+  if (!own.ok) return own;
+  const copied = await copyAll(own.value, cluster);
+  await own.value.close();
+  if (!copied.ok) return copied;
+  // A copy that stayed would know what is forgotten from now on.
+  fs.rmSync(file);
+  parts.log.info('what agents remembered here is now known to the cluster');
+  return success(undefined);
+}
+
+async function copyAll(from: SharedState, to: SharedState): Promise<Result<void>> {
+  const keys = await from.keys('');
+  if (!keys.ok) return keys;
+  for (const key of keys.value) {
+    const found = await from.get(key);
+    if (!found.ok) return found;
+    const written = await to.create(key, (found.value?.value ?? null) as Json);
+    if (!written.ok && written.error.code !== 'JOURNAL_CONFLICT') return written;
+  }
+  return success(undefined);
+}

@@ -1,0 +1,83 @@
+/**
+ * A planner by a language model. What it writes is checked like any plan, and it is told what is wrong, twice at most; nothing of it is run, and it gives itself
+ * nothing: grants are for people to write.
+ */
+import {
+  failure,
+  type Json,
+  type Plan,
+  type Result,
+  type SkillPackage,
+  success,
+} from '../../contracts/index.ts';
+import type { Goal } from '../../runs/index.ts';
+import { certainFault, readPlan } from '../../runs/index.ts';
+
+/** Who is asked: gives the text of one answer. */
+export type AskModel = (
+  messages: readonly { readonly role: 'system' | 'user' | 'assistant'; readonly content: string }[],
+) => Promise<Result<string>>;
+
+const REPAIRS = 2;
+
+const FORM = `You write plans for a workflow engine. Answer with one YAML document and nothing else:
+
+plan: a short name
+input: { url: https://example.com }   # defaults of what the plan is given
+steps:
+  - id: page                          # letters, digits, - and _
+    skill: http_call                  # one of the skills below, by its name
+    input: { url: "\${input.url}" }     # has to fit the schema of the skill
+  - id: short
+    skill: summarize
+    when: size(steps.page.body) > 1000  # optional, in the Common Expression Language
+    input: { text: "\${steps.page.body}" }
+output: \${steps.short.summary}
+
+\${steps.ID} is what a step gave, \${input} what the plan is given. A step waits for those that it refers to; others run at the same time.
+forEach: { items: "\${steps.ID}" } runs a step once for each item, as \${item}. Files that the person names are in \${input.files}: with
+forEach: { items: "\${input.files}", encoding: base64 } and input: \${item} a step of file_parse reads each. Use no skill that is not in the list.`;
+
+/** Failures: those of `ask`, and PLAN_INVALID and others that a plan is refused with, for its last try. */
+export async function planByModel(
+  { goal, input }: Goal,
+  skills: readonly SkillPackage[],
+  ask: AskModel,
+): Promise<Result<Plan>> {
+  const list = skills.map(({ manifest: { name, description, input: takes, output: gives } }) =>
+    JSON.stringify({ name, description, input: takes, output: gives }),
+  );
+  const given =
+    input === undefined ? '' : `\nThe plan is given this input: ${JSON.stringify(input)}`;
+  const messages: Parameters<AskModel>[0][number][] = [
+    { role: 'system', content: `${FORM}\n\nSkills:\n${list.join('\n')}` },
+    { role: 'user', content: `${goal}${given}` },
+  ];
+  for (let repairs = 0; ; repairs++) {
+    const said = await ask(messages);
+    if (!said.ok) return said;
+    const plan = checked(said.value, input, skills);
+    if (plan.ok || repairs === REPAIRS) return plan;
+    const why = `That plan is refused: ${plan.error.message}. Write the whole plan again.`;
+    messages.push({ role: 'assistant', content: said.value }, { role: 'user', content: why });
+  }
+}
+
+function checked(
+  text: string,
+  input: Json | undefined,
+  skills: readonly SkillPackage[],
+): Result<Plan> {
+  const [, fenced] = /```\w*\n([\s\S]*?)```/.exec(text) ?? [];
+  const read = readPlan(fenced ?? text);
+  if (!read.ok) return read;
+  const { grants: _, ...plan } = read.value;
+  const known = new Map(skills.map((skill) => [skill.manifest.name, skill]));
+  for (const [at, { skill }] of plan.steps.entries())
+    if (!known.has(skill)) {
+      const wrong = { found: skill, expected: `one of ${[...known.keys()].join(', ')}` };
+      return failure('PLAN_INVALID', { pointer: `/steps/${at}/skill`, ...wrong });
+    }
+  // Whoever runs it gives the rest of its input.
+  return certainFault(plan, input, known) ?? success(plan);
+}

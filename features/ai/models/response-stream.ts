@@ -1,0 +1,145 @@
+/**
+ * What a language model answers piece by piece, as server-sent events. Whoever listens hears whole words, so that no secret comes through in halves. A provider
+ * may send anything in any pieces: each is looked at once.
+ */
+import { redactor } from '../../../sandbox/index.ts';
+import type { AnswerPiece, CallPiece, Wire } from './providers.ts';
+
+interface Options {
+  readonly pieceOf?: Wire['piece'];
+  /** Of its text and its calls together. */
+  readonly maxCharacters?: number;
+  /** It is longer than that: whatever comes is no longer taken. */
+  readonly onTooLong?: () => void;
+}
+
+/** Most secrets are of letters, digits and signs: what is none of them ends a word. */
+const endsWord = (code: number): boolean => code < 0x21 || code > 0x7e;
+
+/** After the last character of a text that ends a word; 0: there is none. */
+function endOfWords(text: string): number {
+  let at = text.length;
+  while (at > 0 && !endsWord(text.charCodeAt(at - 1))) at--;
+  return at;
+}
+
+export class AnswerStream {
+  readonly #decoder = new TextDecoder();
+  readonly #redact: (text: string) => string;
+  readonly #isSilent: boolean;
+  readonly #onText: (text: string, at: number) => void;
+  readonly #options: Required<Options>;
+  /** Of a line that is not over. All such pieces are put together once. */
+  #line: string[] = [];
+  readonly #text: string[] = [];
+  /** Whole words that were not told, and the beginning of one. */
+  #words: string[] = [];
+  #word: string[] = [];
+  #characters = 0;
+  /** That were told. */
+  #at = 0;
+  /** That the model wants, by their place. */
+  readonly #calls = new Map<number, { id: string; name: string; arguments: string[] }>();
+  #model: string | undefined;
+  readonly #usage: Record<string, unknown> = {};
+  #finishReason: string | undefined;
+  #isFailed = false;
+  isBegun = false;
+  isTooLong = false;
+
+  constructor(
+    secrets: readonly string[],
+    onText: (text: string, at: number) => void,
+    {
+      pieceOf = (event) => Object(event) as AnswerPiece,
+      maxCharacters = Number.POSITIVE_INFINITY,
+      onTooLong = () => undefined,
+    }: Options = {},
+  ) {
+    // One of several words could come through word by word: then all comes at the end.
+    this.#isSilent = secrets.some((value) => [...value].some((one) => endsWord(one.charCodeAt(0))));
+    this.#redact = redactor(secrets);
+    this.#onText = onText;
+    this.#options = { pieceOf, maxCharacters, onTooLong };
+  }
+
+  take(chunk: Uint8Array): void {
+    if (this.isTooLong) return;
+    const [first = '', ...others] = this.#decoder.decode(chunk, { stream: true }).split('\n');
+    this.#line.push(first);
+    for (const next of others) {
+      this.#read(this.#line.join(''));
+      this.#line = [next];
+    }
+    this.#tell(false);
+  }
+
+  /** As an answer in one piece has it; undefined: it broke off. */
+  end(): string | undefined {
+    this.#read(this.#line.join(''));
+    if (this.#finishReason === undefined || this.#isFailed || this.isTooLong) return undefined;
+    this.#tell(true);
+    const tool_calls = [...this.#calls.values()].map(({ id, name, arguments: parts }) => ({
+      id,
+      function: { name, arguments: parts.join('') },
+    }));
+    const message = { content: this.#text.join(''), tool_calls };
+    const choices = [{ message, finish_reason: this.#finishReason }];
+    return this.#redact(JSON.stringify({ model: this.#model, choices, usage: this.#usage }));
+  }
+
+  #count(parts: string[], part: string): void {
+    parts.push(part);
+    this.#characters += part.length;
+    if (this.#characters <= this.#options.maxCharacters || this.isTooLong) return;
+    this.isTooLong = true;
+    this.#options.onTooLong();
+  }
+
+  #read(line: string): void {
+    const [, data] = /^data: ?(.*?)\r?$/.exec(line) ?? [];
+    if (data === undefined) return;
+    this.isBegun = true;
+    if (data === '[DONE]') {
+      this.#finishReason ??= 'stop';
+      return;
+    }
+    try {
+      const { model, choices, usage, error } = this.#options.pieceOf(JSON.parse(data));
+      const [choice] = choices ?? [];
+      this.#model ??= model;
+      const said = choice?.delta?.content ?? '';
+      this.#count(this.#text, said);
+      if (!this.#isSilent) this.#hear(said);
+      for (const piece of choice?.delta?.tool_calls ?? []) this.#takeCall(piece);
+      this.#finishReason ??= choice?.finish_reason ?? undefined;
+      for (const name of ['prompt_tokens', 'completion_tokens'] as const)
+        if (usage && name in usage) this.#usage[name] = (usage as Record<string, unknown>)[name];
+      if (error) this.#isFailed = true;
+    } catch {
+      this.#isFailed = true;
+    }
+  }
+
+  #takeCall({ index = 0, id = '', function: made = {} }: CallPiece): void {
+    const known = this.#calls.get(index) ?? { id: '', name: '', arguments: [] };
+    known.id ||= id;
+    known.name ||= made.name ?? '';
+    this.#count(known.arguments, made.arguments ?? '');
+    this.#calls.set(index, known);
+  }
+
+  #hear(said: string): void {
+    const end = endOfWords(said);
+    if (end > 0) this.#words.push(this.#word.splice(0).join(''), said.slice(0, end));
+    this.#word.push(said.slice(end));
+  }
+
+  #tell(isOver: boolean): void {
+    const whole = [...this.#words.splice(0), ...(isOver ? this.#word.splice(0) : [])].join('');
+    if (whole === '') return;
+    const said = this.#redact(whole);
+    this.#onText(said, this.#at);
+    this.#at += said.length;
+  }
+}

@@ -1,0 +1,157 @@
+/** The three kinds of store that an operator can name: a folder, an object store of JetStream, the files of an IPFS node. */
+import { constants } from 'node:fs';
+import fs from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { ObjectStore } from '@nats-io/obj';
+import { type Log, valueIn } from '../../contracts/index.ts';
+import { dialNats, type Nats } from '../../transport/index.ts';
+import { askKubo } from './kubo.ts';
+
+/** Bytes under names. All of it throws what went wrong; nobody calls it again before the last call has settled. */
+export interface Backend {
+  readonly put: (name: string, bytes: Uint8Array, signal: AbortSignal) => Promise<unknown>;
+  /** Undefined: there is none. Of one that has more than `maxBytes` it gives anything but the whole. */
+  readonly get: (
+    name: string,
+    maxBytes: number,
+    signal: AbortSignal,
+  ) => Promise<Uint8Array | undefined>;
+  /** It need not be there. */
+  readonly remove: (name: string, signal: AbortSignal) => Promise<unknown>;
+  readonly close?: () => Promise<void>;
+}
+
+/** `address`: as the setting `store` has it. Nothing is opened before the first call. */
+export function backendAt(address: string, log: Log): Backend {
+  if (address.startsWith('ipfs+')) return ipfsFiles(new URL(address.slice('ipfs+'.length)));
+  return address.includes('://') ? objectStore(address, log) : folder(address);
+}
+
+const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
+const NOTHING = new Uint8Array();
+
+const unless =
+  (code: string) =>
+  (thrown: unknown): undefined => {
+    if ((thrown as NodeJS.ErrnoException).code !== code) throw thrown;
+  };
+
+/** It is never made: where it is missing, a disk may not be mounted. */
+function folder(root: string): Backend {
+  const fileOf = async (name: string): Promise<string> => {
+    await fs.access(join(root, '/'));
+    return join(root, name);
+  };
+  return {
+    put: async (name, bytes) => {
+      const file = await fileOf(name);
+      const partial = `${file}.partial`;
+      let above = root;
+      for (const part of dirname(name).split('/')) {
+        above = join(above, part);
+        await fs.mkdir(above).catch(unless('EEXIST'));
+      }
+      // Nodes that put the same package at once write the same bytes: none takes away what another has written.
+      await using opened = await fs.open(partial, O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK);
+      try {
+        await opened.writeFile(bytes);
+        await opened.truncate(bytes.byteLength);
+        await opened.sync();
+      } catch (thrown) {
+        await fs.rm(partial, { force: true });
+        throw thrown;
+      }
+      await fs.rename(partial, file).catch(unless('ENOENT'));
+      await using parent = await fs.open(dirname(file));
+      await parent.sync();
+    },
+    get: async (name, maxBytes) => {
+      const file = await fileOf(name);
+      try {
+        // Whoever opens a pipe waits for its writer.
+        await using opened = await fs.open(file, O_RDONLY | O_NONBLOCK);
+        const stats = await opened.stat();
+        return stats.isFile() && stats.size <= maxBytes ? await opened.readFile() : NOTHING;
+      } catch (thrown) {
+        return unless('ENOENT')(thrown);
+      }
+    },
+    remove: async (name) => {
+      for (const ending of ['', '.partial'])
+        await fs.rm(`${await fileOf(name)}${ending}`, { force: true });
+    },
+  };
+}
+
+/** The bucket is made where there is none. A call that fails or is given up takes the connection with it, and the next begins anew. */
+function objectStore(address: string, log: Log): Backend {
+  const cut = address.lastIndexOf('/');
+  const [url, bucket] = [address.slice(0, cut), address.slice(cut + 1)];
+  let nats: Nats | undefined;
+  let objects: ObjectStore | undefined;
+  const close = async (): Promise<void> => {
+    const before = nats;
+    [nats, objects] = [undefined, undefined];
+    await before?.close();
+  };
+  const open = async (signal: AbortSignal): Promise<ObjectStore> => {
+    const { Objm } = await import('@nats-io/obj');
+    const dialled = valueIn(await dialNats({ url, name: 'skein store', log, isSecond: true }));
+    if (signal.aborted) await dialled.close();
+    signal.throwIfAborted();
+    nats = dialled;
+    objects = await new Objm(dialled.connection).create(bucket);
+    return objects;
+  };
+  const call = async <T>(signal: AbortSignal, run: (of: ObjectStore) => Promise<T>): Promise<T> => {
+    if (nats?.isConnected() === false) await close();
+    signal.throwIfAborted();
+    const givenUp = new Promise<never>((_, fail) => signal.addEventListener('abort', fail));
+    try {
+      return await Promise.race([Promise.resolve(objects ?? open(signal)).then(run), givenUp]);
+    } catch (thrown) {
+      await close();
+      throw thrown;
+    }
+  };
+  return {
+    put: (name, bytes, signal) => call(signal, (of) => of.putBlob({ name }, bytes)),
+    get: (name, maxBytes, signal) =>
+      call(signal, async (of) => {
+        const found = await of.get(name);
+        if (!found) return undefined;
+        found.error.catch(() => undefined);
+        const chunks: Uint8Array[] = [];
+        let bytes = 0;
+        for await (const chunk of found.data) {
+          bytes += chunk.byteLength;
+          if (bytes > maxBytes) return NOTHING;
+          chunks.push(chunk);
+        }
+        return Buffer.concat(chunks);
+      }),
+    remove: (name, signal) => call(signal, (of) => of.delete(name)),
+    close,
+  };
+}
+
+/** Under a folder of its MFS, where its garbage collector leaves them alone. */
+function ipfsFiles(api: URL): Backend {
+  const arg = (name: string): string => `${api.pathname}/${name}`;
+  const written = { create: 'true', parents: 'true', truncate: 'true', 'cid-version': '1' };
+  const maxBytes = 0;
+  return {
+    put: (name, file, signal) => {
+      const args = { arg: arg(name), ...written };
+      return askKubo(api, { command: 'files/write', args, file, maxBytes, signal });
+    },
+    get: (name, maxBytes, signal) =>
+      askKubo(api, { command: 'files/read', args: { arg: arg(name) }, maxBytes, signal }).catch(
+        (thrown) => (`${thrown}`.endsWith('does not exist') ? undefined : Promise.reject(thrown)),
+      ),
+    remove: (name, signal) => {
+      const args = { arg: arg(name), force: 'true' };
+      return askKubo(api, { command: 'files/rm', args, maxBytes, signal });
+    },
+  };
+}

@@ -1,0 +1,122 @@
+/**
+ * The store that an operator has named for what is large. It is not trusted, and may be away: it is given nothing but ciphertext (AES-256-GCM), nothing
+ * that it has changed is handed on, and no call waits long for it.
+ */
+
+import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
+import {
+  failure,
+  type Log,
+  type Result,
+  reasonOf,
+  shownStore,
+  success,
+  type Timers,
+  turns,
+  within,
+} from '../../contracts/index.ts';
+import type { BlobStore, Content } from '../../store/index.ts';
+import { type Backend, backendAt } from './backends.ts';
+
+/** For a call, and for each MiB of it. */
+const CALL_MS = 5_000;
+const MIB_MS = 1_000;
+const TAG_BYTES = 16;
+/** Each key is for one content. */
+const NONCE = Buffer.alloc(12);
+
+const keyOf = ({ name, secret }: Content): Buffer =>
+  createHmac('sha256', secret).update(`skein content 1 ${name}`).digest();
+
+/** Nothing rejects. Failure of all: STORE_UNAVAILABLE. */
+export class ContentStore implements BlobStore {
+  /** Without its password. */
+  readonly shown: string;
+  readonly #backend: Backend;
+  readonly #timers: Timers;
+  /** One call at a time: a disk that hangs would otherwise take all the threads that the journal needs too. */
+  readonly #inTurn = turns(1);
+  readonly #waiting = new Set<() => void>();
+  #underWay: AbortController | undefined;
+  #isClosed = false;
+
+  constructor(
+    address: string,
+    { timers, log }: { readonly timers: Timers; readonly log: Log },
+    backend = backendAt(address, log),
+  ) {
+    this.shown = shownStore(address);
+    this.#backend = backend;
+    this.#timers = timers;
+  }
+
+  /** It has been read back when this succeeds. Failure: CONTENT_DAMAGED too. */
+  async put(content: Content, bytes: Uint8Array): Promise<Result<void>> {
+    const cipher = createCipheriv('aes-256-gcm', keyOf(content), NONCE);
+    const sealed = Buffer.concat([cipher.update(bytes), cipher.final(), cipher.getAuthTag()]);
+    const put = await this.#call(sealed.byteLength, (signal) =>
+      this.#backend.put(content.name, sealed, signal),
+    );
+    const read = put.ok ? await this.get(content, bytes.byteLength) : put;
+    return read.ok ? success(undefined) : read;
+  }
+
+  /** Failure: CONTENT_DAMAGED too, when it is missing or not what was put. */
+  async get(content: Content, maxBytes: number): Promise<Result<Buffer>> {
+    const { name } = content;
+    const most = maxBytes + TAG_BYTES;
+    const got = await this.#call(most, (signal) => this.#backend.get(name, most, signal));
+    if (!got.ok) return got;
+    const damaged = (reason: string) =>
+      failure('CONTENT_DAMAGED', { store: this.shown, name, reason });
+    if (got.value === undefined) return damaged('it is not there');
+    try {
+      const options = { authTagLength: TAG_BYTES };
+      const decipher = createDecipheriv('aes-256-gcm', keyOf(content), NONCE, options);
+      decipher.setAuthTag(got.value.subarray(-TAG_BYTES));
+      const body = got.value.subarray(0, -TAG_BYTES);
+      return success(Buffer.concat([decipher.update(body), decipher.final()]));
+    } catch {
+      return damaged('it has been changed');
+    }
+  }
+
+  remove(name: string): Promise<Result<unknown>> {
+    return this.#call(0, (signal) => this.#backend.remove(name, signal));
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#underWay?.abort();
+    await this.#backend.close?.();
+  }
+
+  /** Its time counts from its turn on. When one is late, those that wait behind it are told so too. */
+  #call<T>(bytes: number, run: (signal: AbortSignal) => Promise<T>): Promise<Result<T>> {
+    const away = (reason: string) => failure('STORE_UNAVAILABLE', { store: this.shown, reason });
+    const { promise, resolve } = Promise.withResolvers<Result<T>>();
+    const refuse = (): void => resolve(away('it does not answer'));
+    const turn = async (): Promise<void> => {
+      if (!this.#waiting.delete(refuse) || this.#isClosed) return refuse();
+      const giving = new AbortController();
+      this.#underWay = giving;
+      const done = run(giving.signal).then(success, (thrown) =>
+        away(reasonOf(thrown).replace(/^\w*(Error|Exception): /, '')),
+      );
+      const timeoutMs = CALL_MS + Math.ceil((bytes / 2 ** 20) * MIB_MS);
+      if ((await within(this.#timers, timeoutMs, done)) === 'late') {
+        for (const each of [refuse, ...this.#waiting]) each();
+        this.#waiting.clear();
+        giving.abort();
+      }
+      resolve(await done);
+      this.#underWay = undefined;
+    };
+    if (this.#underWay?.signal.aborted) refuse();
+    else {
+      this.#waiting.add(refuse);
+      void this.#inTurn(turn);
+    }
+    return promise;
+  }
+}

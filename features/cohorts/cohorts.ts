@@ -1,0 +1,257 @@
+/**
+ * A cluster that grows step by step: `cohorts.yaml` says how many nodes each step may have, and how well it has to have worked, for how long, before the
+ * next is let in. `cohorts.json` is what has been seen of that. Deciding is pure; whoever gives invitations asks, and whoever runs the nodes watches.
+ */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import Type, { type Static } from 'typebox';
+import {
+  type Checked,
+  checker,
+  closed,
+  failure,
+  type Result,
+  reasonOf,
+  success,
+  timeSpan,
+} from '../../contracts/index.ts';
+import { readConfigSync } from '../../host/index.ts';
+import { type Ends, levelOf } from '../../ops/alerts/service-levels.ts';
+import { writeFileDurably } from '../../store/index.ts';
+import type { MemberLine } from '../../transport/index.ts';
+
+/** In the data directory. */
+export const COHORTS_FILE = 'cohorts.yaml';
+const SEEN_FILE = 'cohorts.json';
+
+const nodes = Type.Integer({ minimum: 1, maximum: 1_000 });
+export const CohortsSchema = Type.Object(
+  {
+    cohorts: Type.Array(
+      Type.Object(
+        {
+          name: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,15}$' }),
+          /** In the whole cluster while it is open. */
+          nodes,
+          /** Time counts while so many are alive; default: half of them. */
+          aliveMin: Type.Optional(nodes),
+        },
+        closed,
+      ),
+      { minItems: 1, maxItems: 20 },
+    ),
+    keptFor: Type.Unsafe<string>({ ...timeSpan.schema, takes: timeSpan.takes }),
+    objective: Type.Optional(Type.Number({ exclusiveMinimum: 0, exclusiveMaximum: 100 })),
+    runsMin: Type.Optional(Type.Integer({ minimum: 1 })),
+    nodesPerDevice: Type.Optional(nodes),
+    nodesPerNetwork: Type.Optional(nodes),
+  },
+  closed,
+);
+/** How a cluster may grow. */
+export type Cohorts = Static<typeof CohortsSchema>;
+const checkSchema = checker(CohortsSchema);
+
+function checkCohorts(value: unknown): Checked<Cohorts> {
+  const checked = checkSchema(value);
+  const all = checked.ok ? checked.value.cohorts : [];
+  for (const [at, { name, nodes: most, aliveMin = 1 }] of all.entries()) {
+    const wrong = (field: string, found: unknown, expected: string) =>
+      ({
+        ok: false,
+        mismatch: { pointer: `/cohorts/${at}/${field}`, found: `${found}`, expected },
+      }) as const;
+    if (all.findIndex((each) => each.name === name) < at)
+      return wrong('name', name, 'one of its own');
+    if (most <= (all[at - 1]?.nodes ?? 0))
+      return wrong('nodes', most, 'more than the cohort before: it counts the whole cluster');
+    if (aliveMin > most) return wrong('aliveMin', aliveMin, `at most its ${most} nodes`);
+  }
+  return checked;
+}
+
+const [text, number] = [Type.String(), Type.Number()];
+const WatchSchema = Type.Object({
+  cohort: text,
+  sinceMs: number,
+  lookedMs: number,
+  /** In which somebody looked, and enough nodes were alive. */
+  keptMs: number,
+  runs: number,
+  notWell: number,
+  aliveMost: number,
+  /** How often the time began anew, since too many runs had not ended well. */
+  misses: number,
+});
+const SeenSchema = Type.Object({
+  /** Cohorts that have kept their levels, in order. */
+  kept: Type.Array(WatchSchema),
+  watch: Type.Optional(WatchSchema),
+  /** By the keys of guests that have told them. */
+  places: Type.Record(text, Type.Object({ device: text, network: text })),
+  /** Invitations that were refused, by the rule. */
+  refused: Type.Record(text, number),
+});
+/** What has been seen of one cohort. */
+export type Watch = Static<typeof WatchSchema>;
+/** What has been seen of all. */
+export type Seen = Static<typeof SeenSchema>;
+const checkSeen = checker(SeenSchema);
+/** Before anything has been. */
+export const NOTHING_SEEN: Seen = { kept: [], places: {}, refused: {} };
+
+/** The cohort that is let in now, with what it has to show before the `next`. */
+export function openCohort(file: Cohorts, { kept }: Seen) {
+  const { cohorts, keptFor, objective: percent = 99, runsMin = 100 } = file;
+  const last = cohorts.findLastIndex(({ name }) => kept.some(({ cohort }) => cohort === name));
+  const at = Math.min(last + 1, cohorts.length - 1);
+  const { name = '', nodes: most = 0, aliveMin = Math.ceil(most / 2) } = cohorts[at] ?? {};
+  const keptForMs = timeSpan.read(keptFor) ?? 0;
+  return { name, nodes: most, aliveMin, keptForMs, percent, runsMin, next: cohorts[at + 1] };
+}
+
+/** Nodes that may be in the cluster: those that guests were let in with, whether they run or not, and all others on its lists. */
+export function seatsTaken(own: readonly MemberLine[], all: readonly MemberLine[]): number {
+  const seated = own.filter(({ seats }) => seats !== undefined);
+  const names = new Set(seated.map(({ name }) => name));
+  const others = [...own, ...all].filter(
+    ({ kind, through = '' }) => kind === 'node' && !names.has(through),
+  );
+  const seats = seated.reduce((sum, line) => sum + (line.seats ?? 0), 0);
+  return seats + new Set(others.map(({ key }) => key)).size;
+}
+
+/** Who comes with an invitation, by their own word. `place`: salted hashes, where they have agreed to tell them. */
+export interface Applicant {
+  readonly key: string;
+  readonly seats: number | undefined;
+  readonly place: Seen['places'][string] | undefined;
+}
+
+/** Why somebody is not let in. */
+export interface Refusal {
+  readonly rule: 'size' | 'device' | 'network' | 'untold';
+  readonly reason: string;
+}
+
+/** Whether it is told where its guests are. */
+export const asksForDevice = ({ nodesPerDevice, nodesPerNetwork }: Cohorts): boolean =>
+  (nodesPerDevice ?? nodesPerNetwork) !== undefined;
+
+/** Undefined: there is room. `own`: the list of who has invited; `all`: everybody by all lists. */
+export function judgeApplicant(
+  { seats, place }: Applicant,
+  { file, seen }: { readonly file: Cohorts; readonly seen: Seen },
+  { own, all }: { readonly own: readonly MemberLine[]; readonly all: readonly MemberLine[] },
+): Refusal | undefined {
+  if (seats === undefined || (asksForDevice(file) && !place))
+    return {
+      rule: 'untold',
+      reason: 'it is older than the cohorts of the cluster; ask for a new one',
+    };
+  const { name, nodes: most, next } = openCohort(file, seen);
+  const left = Math.max(0, most - seatsTaken(own, all));
+  if (seats > left) {
+    const then = next ? `cohort ${next.name} is not open yet` : 'that is the size of the cluster';
+    return {
+      rule: 'size',
+      reason: `cohort ${name} has room for ${left} of its ${most} nodes, not for ${seats}; ${then}`,
+    };
+  }
+  const limits = { device: file.nodesPerDevice, network: file.nodesPerNetwork };
+  for (const rule of ['device', 'network'] as const) {
+    const same = own.filter((line) => place && seen.places[line.key]?.[rule] === place[rule]);
+    const count = same.reduce((sum, line) => sum + (line.seats ?? 0), seats);
+    if (count > (limits[rule] ?? count))
+      return {
+        rule,
+        reason: `one ${rule} may have ${limits[rule]} nodes, and this would have ${count}`,
+      };
+  }
+  return undefined;
+}
+
+/** Who looks more rarely has not seen what was between. */
+export const LOOK_EVERY_MS = 10_000;
+
+/** What was seen, after one more look. `ends`: of runs since the watch began; `alive`: nodes now. */
+export function afterLook(
+  file: Cohorts,
+  seen: Seen,
+  { nowMs, alive, ends }: { readonly nowMs: number; readonly alive: number; readonly ends: Ends },
+): Seen {
+  const open = openCohort(file, seen);
+  const anew = {
+    cohort: open.name,
+    sinceMs: nowMs,
+    lookedMs: nowMs,
+    keptMs: 0,
+    runs: 0,
+    notWell: 0,
+  };
+  const before = seen.watch;
+  if (before?.cohort !== open.name)
+    return { ...seen, watch: { ...anew, aliveMost: alive, misses: 0 } };
+  const { runs, notWell, well } = levelOf(ends, open);
+  const aliveMost = Math.max(before.aliveMost, alive);
+  const isEnough = runs >= open.runsMin;
+  if (isEnough && 100 * well < open.percent)
+    return { ...seen, watch: { ...anew, aliveMost, misses: before.misses + 1 } };
+  const sinceMs = nowMs - before.lookedMs;
+  const counts = alive >= open.aliveMin && sinceMs > 0 && sinceMs <= 3 * LOOK_EVERY_MS;
+  const keptMs = before.keptMs + (counts ? sinceMs : 0);
+  const watch = { ...before, lookedMs: nowMs, keptMs, runs, notWell, aliveMost };
+  if (!open.next || !isEnough || keptMs < open.keptForMs) return { ...seen, watch };
+  const next = { ...anew, cohort: open.next.name, aliveMost: alive, misses: 0 };
+  return { ...seen, kept: [...seen.kept, watch], watch: next };
+}
+
+/** Undefined: the cluster has none. Failures: CONFIG_INVALID, FILE_UNREADABLE. */
+export function readCohorts(dataDir: string): Result<{ file: Cohorts; seen: Seen } | undefined> {
+  if (!existsSync(join(dataDir, COHORTS_FILE))) return success(undefined);
+  const said = readConfigSync(join(dataDir, COHORTS_FILE), checkCohorts);
+  if (!said.ok) return said;
+  const file = join(dataDir, SEEN_FILE);
+  try {
+    const seen = checkSeen(
+      existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : NOTHING_SEEN,
+    );
+    if (!seen.ok) return failure('CONFIG_INVALID', { file, ...seen.mismatch });
+    return success({ file: said.value, seen: seen.value });
+  } catch (thrown) {
+    const damaged = {
+      found: 'no JSON',
+      expected: 'it from a backup, or none: then the first cohort is open',
+    };
+    return thrown instanceof SyntaxError
+      ? failure('CONFIG_INVALID', { file, ...damaged })
+      : failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+  }
+}
+
+/** One process writes it, right after it has read it. Failure: FILE_UNWRITABLE. */
+export function keepSeen(dataDir: string, seen: Seen): Result<void> {
+  const file = join(dataDir, SEEN_FILE);
+  try {
+    writeFileDurably(file, `${JSON.stringify(seen)}\n`);
+    return success(undefined);
+  } catch (thrown) {
+    return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
+  }
+}
+
+/** What was seen, once somebody was judged. Of guests that are on the list no more nothing is kept. */
+export function afterApplicant(
+  seen: Seen,
+  { key, place }: Applicant,
+  { refusal, own }: { readonly refusal: Refusal | undefined; readonly own: readonly MemberLine[] },
+): Seen {
+  if (refusal) {
+    const { rule } = refusal;
+    return { ...seen, refused: { ...seen.refused, [rule]: (seen.refused[rule] ?? 0) + 1 } };
+  }
+  const keys = new Set(own.map((line) => line.key));
+  const kept = Object.entries(seen.places).filter(([each]) => keys.has(each));
+  return { ...seen, places: Object.fromEntries(place ? [...kept, [key, place]] : kept) };
+}

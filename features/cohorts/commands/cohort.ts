@@ -1,0 +1,142 @@
+/** `skein cohort status`: how far a cluster has grown, and what has really run; and the watch that `skein up` keeps for it. */
+import { join } from 'node:path';
+import { ControlClient } from '../../../api/control-client.ts';
+import {
+  bold,
+  folded,
+  type GlobalOptions,
+  printJson,
+  printLine,
+  printNote,
+  reportError,
+  shortTime,
+} from '../../../cli/output.ts';
+import { memberListsOf } from '../../../cluster/index.ts';
+import { failure, type TimerHandle } from '../../../contracts/index.ts';
+import { realPorts } from '../../../host/index.ts';
+import type { Ends, GroupStatus } from '../../../ops/index.ts';
+import type { NodeStatus } from '../../../runtime/index.ts';
+import {
+  afterLook,
+  COHORTS_FILE,
+  keepSeen,
+  LOOK_EVERY_MS,
+  openCohort,
+  readCohorts,
+  seatsTaken,
+  type Watch,
+} from '../cohorts.ts';
+
+/** Nodes of the cluster that those of a data directory hear; undefined: none runs there. */
+async function aliveIn(dataDir: string): Promise<number | undefined> {
+  const status = await new ControlClient(dataDir).get<GroupStatus | NodeStatus>('/v1/status');
+  if (!status.ok) return undefined;
+  if ('nodes' in status.value)
+    return Math.max(0, ...status.value.nodes.map(({ facts }) => facts?.members.length ?? 0));
+  const { members = [] } = status.value.cluster ?? {};
+  return members.filter((member) => ['alive', 'suspect'].includes(member.status)).length;
+}
+
+/** Looks at the cluster as long as the process lives. A look that fails counts for nothing. @returns what ends it */
+export function watchCohorts(dataDir: string): () => void {
+  const { clock, timers } = realPorts;
+  let toldOf = '';
+  const look = async (): Promise<string | undefined> => {
+    const first = readCohorts(dataDir);
+    if (!first.ok || !first.value)
+      return first.ok ? undefined : `${first.error.message}; nobody is let in`;
+    const query = { kind: 'ends', sinceMs: first.value.seen.watch?.sinceMs ?? clock.wallMs() };
+    const ends = await new ControlClient(dataDir).post<Ends>('/v1/queries', query);
+    const alive = await aliveIn(dataDir);
+    // A guest may have come meanwhile.
+    const now = readCohorts(dataDir);
+    if (!ends.ok || alive === undefined || !now.ok || !now.value) return undefined;
+    const { file, seen } = now.value;
+    const next = afterLook(file, seen, { nowMs: clock.wallMs(), alive, ends: ends.value });
+    const kept = keepSeen(dataDir, next);
+    if (!kept.ok) return kept.error.message;
+    const isOpened = next.kept.length > seen.kept.length;
+    return isOpened ? `cohort ${openCohort(file, next).name} is open` : undefined;
+  };
+  let timer: TimerHandle | undefined;
+  const again = (): void => {
+    timer = timers.after(LOOK_EVERY_MS, async () => {
+      const said = (await look()) ?? '';
+      if (said !== '' && said !== toldOf) printNote(said);
+      toldOf = said;
+      if (timer) again();
+    });
+  };
+  again();
+  return () => {
+    timer?.cancel();
+    timer = undefined;
+  };
+}
+
+export async function cohortStatusCommand({ data, json }: GlobalOptions): Promise<number> {
+  const read = readCohorts(data);
+  if (!read.ok) return reportError(read.error, json);
+  if (!read.value) {
+    const reason =
+      'there is none: cohorts are kept where invitations are given (docs/admission.md)';
+    return reportError(
+      failure('FILE_UNREADABLE', { file: join(data, COHORTS_FILE), reason }).error,
+      json,
+    );
+  }
+  const { file, seen } = read.value;
+  const open = openCohort(file, seen);
+  const { own, all } = memberListsOf(data);
+  const [taken, alive = null] = [seatsTaken(own, all), await aliveIn(data)];
+  const guests = own.filter(({ seats }) => seats !== undefined).length;
+  const watch = seen.watch?.cohort === open.name ? seen.watch : undefined;
+  const { kept, refused } = seen;
+  if (json) {
+    printJson({ open, taken, guests, alive, watch: watch ?? null, kept, refused });
+    return 0;
+  }
+  for (const each of kept) {
+    printLine(`${bold(each.cohort)} has kept its levels`);
+    row('when', `${shortTime(each.sinceMs)} to ${shortTime(each.lookedMs)}`);
+    row('ran', `${lasting(each.keptMs)}, with ${each.aliveMost} nodes at most; ${runsOf(each)}`);
+  }
+  printLine(`${bold(open.name)} is open`);
+  row(
+    'seats',
+    `${taken} of ${open.nodes} are taken, by ${guests} guest${guests === 1 ? '' : 's'} and the cluster itself`,
+  );
+  row(
+    'alive',
+    alive === null
+      ? 'nothing answers here, so no time counts'
+      : `${alive}; time counts from ${open.aliveMin} on`,
+  );
+  row(
+    'ran',
+    watch
+      ? `${lasting(watch.keptMs)} since ${shortTime(watch.sinceMs)}; ${runsOf(watch)}`
+      : 'not looked at yet',
+  );
+  if (watch?.misses) row('missed', `its objective ${watch.misses} times, and its time began anew`);
+  const needs = `${file.keptFor} and ${open.runsMin} runs, of which ${open.percent} % end well`;
+  row('next', open.next ? `${open.next.name}, ${open.next.nodes} nodes, after ${needs}` : 'none');
+  const refusals = Object.entries(refused).map(([rule, count]) => `${count} by ${rule}`);
+  if (refusals.length > 0) row('refused', refusals.join(', '));
+  return 0;
+}
+
+const row = (name: string, text: string): void =>
+  printLine(`  ${name.padEnd(9)}${folded(text, 11)}`);
+const runsOf = ({ runs, notWell }: Watch): string => `${runs} runs, ${notWell} not well`;
+
+/** Rounded down. */
+function lasting(ms: number): string {
+  const [seconds, minutes, hours] = [1e3, 60e3, 3_600e3].map((unit) => Math.floor(ms / unit)) as [
+    number,
+    number,
+    number,
+  ];
+  if (hours >= 24) return `${Math.floor(hours / 24)} d ${hours % 24} h`;
+  return hours > 0 ? `${hours} h ${minutes % 60} min` : `${minutes} min ${seconds % 60} s`;
+}

@@ -1,0 +1,221 @@
+/** Where peers come in: by the door itself, or through a NATS that both reach. Each question is sealed, so the way there decides nothing. */
+
+import type { Asked } from '../../../api/index.ts';
+import { refuseMany, skillsOf } from '../../../api/index.ts';
+import {
+  checkedCanonicalJson,
+  errorOf,
+  type Failure,
+  failure,
+  type Result,
+  type SkeinError,
+  type SkillManifest,
+  skeinError,
+  success,
+  type TenantId,
+  type TimerHandle,
+} from '../../../contracts/index.ts';
+import { realPorts } from '../../../host/index.ts';
+import { silentLog } from '../../../telemetry/index.ts';
+import {
+  dialNats,
+  type Envelope,
+  type Nats,
+  openEnvelope,
+  senderOf,
+} from '../../../transport/index.ts';
+import { bodiesOf, checkQuestion, type PeerAnswer, peerSubject } from '../messages.ts';
+import { type FederationNow, tenantOf, watchFederation } from '../peers-file.ts';
+import { cardOf } from './agent-card.ts';
+import { cancelRun, forwardRun, toldOf, type Visit } from './peer-runs.ts';
+
+interface PeerDoorParts extends Pick<Asked, 'node' | 'quotas' | 'dataDir'> {
+  readonly version: string;
+  readonly onTrouble: (error: SkeinError) => void;
+}
+
+/** A peer whose question has not been read yet. */
+export type Knock = Omit<Visit, 'left'> & { readonly envelope: Envelope };
+
+/** A question that is older, or newer, is not followed. */
+const SKEW_MS = 300_000;
+const SEEN_MAX = 100_000;
+const LOOK_AGAIN_MS = 1_000;
+/** Of one peer, and of all, that wait for their answer at a gateway. */
+const OPEN_MAX = 1_000;
+const OPEN_BYTES_MAX = 64 * 1024 * 1024;
+
+/** Answers the peers of a data directory. */
+export class PeerDoor {
+  readonly #parts: PeerDoorParts;
+  readonly #federation: FederationNow;
+  readonly #closed = new AbortController();
+  #gateway: { readonly place: string; readonly nats: Nats } | undefined;
+  #looker: TimerHandle | undefined;
+  #toldOf = '';
+  /** Heads, with their times. */
+  readonly #seen = new Map<string, number>();
+  readonly #open = new Map<string, { count: number; bytes: number }>();
+
+  constructor(parts: PeerDoorParts) {
+    this.#parts = parts;
+    this.#federation = watchFederation(parts.dataDir, parts.onTrouble);
+  }
+
+  /** From now on peers are heard at the gateway too. */
+  open(): void {
+    void this.#keepGateway();
+  }
+
+  /** What anybody may know. Failures: PATH_UNKNOWN without peers, and those of the node. */
+  async card(url: string): Promise<Result<unknown>> {
+    const read = this.#federation();
+    if (!read.ok || !read.value)
+      return failure('PATH_UNKNOWN', { found: 'a cluster without peers', expected: 'peers.yaml' });
+    const { value: federation } = read;
+    const held = await this.#parts.node.get<readonly SkillManifest[]>('/v1/skills');
+    if (!held.ok) return held;
+    const skills = held.value.filter(({ name }) => federation.offers?.includes(name));
+    return success(cardOf(federation, { url, version: this.#parts.version, skills }));
+  }
+
+  /** Who has made that head. Failures: PEER_KEY_REFUSED, NODE_AWAY. */
+  admit(head: string): Result<Knock> {
+    const read = this.#federation();
+    if (!read.ok) return failure('NODE_AWAY', { reason: 'its operator has something to mend' });
+    const [federation, from] = [read.value, senderOf(head)];
+    const peer = federation?.peers.find(({ key }) => key === from);
+    const envelope = federation && peer && openEnvelope(federation.key, head);
+    if (!federation || !peer || !envelope) {
+      const reason = 'who is asked has another key than who asks thinks, or does not know theirs';
+      return failure('PEER_KEY_REFUSED', { reason });
+    }
+    const stale = this.#refuseStale(envelope);
+    if (stale) return stale;
+    const tenant = tenantOf(peer) as TenantId;
+    const caller = { id: peer.key.slice(0, 8), name: tenant, role: 'runner', tenant } as const;
+    return success({ ...this.#parts, federation, peer, envelope, caller });
+  }
+
+  /** The sealed answer to a sealed question. `bytesMax`: what the way back takes. Never rejects. */
+  async answer(
+    knock: Knock,
+    body: unknown,
+    { left, bytesMax }: { readonly left: AbortSignal; readonly bytesMax: number },
+  ): Promise<string> {
+    const bodies = bodiesOf(knock.envelope, realPorts.random);
+    const done = await this.#follow({ ...knock, left }, bodies.open('question', body)).catch(
+      (thrown): Result<never> => ({ ok: false, error: errorOf(thrown) }),
+    );
+    const sealed = bodies.seal('answer', done.ok ? done : refusalOf(done.error));
+    if (sealed.length <= bytesMax) return sealed;
+    const reason = `it has done the work, and its answer has more than the ${Math.floor((bytesMax * 3) / 4)} bytes that this way takes`;
+    return bodies.seal('answer', refusalOf(skeinError('FORWARD_UNKNOWN', { peer: '', reason })));
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort();
+    this.#looker?.cancel();
+    await this.#gateway?.nats.close();
+  }
+
+  /** Whoever has seen a head can send it again: each counts once, and for a while. */
+  #refuseStale({ head, atMs }: Envelope): Failure | undefined {
+    const nowMs = realPorts.clock.wallMs();
+    if (Math.abs(nowMs - atMs) > SKEW_MS) {
+      const reason = `the clocks of the two differ by ${Math.round(Math.abs(nowMs - atMs) / 1_000)} s`;
+      return failure('PEER_KEY_REFUSED', { reason });
+    }
+    if (this.#seen.has(head)) return failure('NODE_AWAY', { reason: 'the question came twice' });
+    for (const [oldest, sinceMs] of this.#seen) {
+      if (this.#seen.size < SEEN_MAX && nowMs - sinceMs <= SKEW_MS) break;
+      this.#seen.delete(oldest);
+    }
+    this.#seen.set(head, atMs);
+    return undefined;
+  }
+
+  async #follow(visit: Visit & Knock, said: unknown): Promise<Result<unknown>> {
+    // Whoever has seen the head may have put anything behind it.
+    if (said === null) return failure('NODE_AWAY', { reason: 'the question came damaged' });
+    const sound = refuseMany(said) ?? checkedCanonicalJson(said, 'question');
+    if (!sound.ok) return sound;
+    const question = checkQuestion(said);
+    if (!question.ok)
+      return failure('ARGUMENT_INVALID', { argument: 'question', ...question.mismatch });
+    const { value: asked } = question;
+    if (asked.wish === 'forward') return forwardRun(visit, asked);
+    if (asked.wish === 'cancel') return cancelRun(visit, asked.task);
+    const { federation } = visit;
+    const held = await skillsOf(visit);
+    if (!held.ok) return held;
+    const skills = held.value.filter(({ name }) => federation.offers?.includes(name));
+    return success(cardOf(federation, { url: 'skein:peer', version: this.#parts.version, skills }));
+  }
+
+  /** Listens where `gateway` says, as long as it says so. */
+  async #keepGateway(): Promise<void> {
+    const read = this.#federation();
+    const { gateway: url, key } = (read.ok && read.value) || {};
+    const place = `${url} ${key?.text}`;
+    if (this.#gateway && this.#gateway.place !== place) {
+      await this.#gateway.nats.close();
+      this.#gateway = undefined;
+    }
+    if (url !== undefined && key && !this.#gateway) {
+      const log = silentLog(realPorts.clock);
+      const nats = await dialNats({ url, name: 'skein door', log, isSecond: true });
+      if (!nats.ok && this.#toldOf !== place) this.#parts.onTrouble(nats.error);
+      this.#toldOf = place;
+      if (nats.ok) this.#gateway = { place, nats: this.#listen(nats.value, key.text) };
+    }
+    if (this.#closed.signal.aborted) return this.close();
+    this.#looker = realPorts.timers.after(LOOK_AGAIN_MS, () => void this.#keepGateway());
+  }
+
+  #listen(nats: Nats, key: string): Nats {
+    const { connection } = nats;
+    connection.subscribe(peerSubject(key), {
+      // Of several doors one answers.
+      queue: 'doors',
+      callback: (error, message) => {
+        if (error) return;
+        const bytesMax = (connection.info?.max_payload ?? 0) - '200 '.length;
+        void this.#answerMessage(message.string(), bytesMax)
+          .then((answer) => message.respond(answer))
+          .catch(() => undefined);
+      },
+    });
+    return nats;
+  }
+
+  /** A status as of HTTP, and a body. */
+  async #answerMessage(message: string, bytesMax: number): Promise<string> {
+    const [head = '', body] = message.split(' ', 2);
+    const knock = this.admit(head);
+    if (!knock.ok)
+      return `${knock.error.retryable ? 503 : 401} ${JSON.stringify({ detail: toldOf(knock.error) })}`;
+    const { name } = knock.value.peer;
+    const open = this.#open.get(name) ?? { count: 0, bytes: 0 };
+    if (open.count >= OPEN_MAX || open.bytes > OPEN_BYTES_MAX) return '429 ';
+    this.#open.set(name, open);
+    open.count++;
+    open.bytes += message.length;
+    const answer = await this.answer(knock.value, body, { left: this.#closed.signal, bytesMax });
+    open.count--;
+    open.bytes -= message.length;
+    return `200 ${answer}`;
+  }
+}
+
+/** They pass by themselves: a node that is replaced, a run that another door has begun or let go on in this moment. */
+const PASSING = /^(NODE_|RUN_INTERRUPTED|JOURNAL_)/;
+
+function refusalOf(error: SkeinError): PeerAnswer {
+  const { code, details } = error;
+  // Who asks has a name of its own for this cluster.
+  const { reason = '' } = details as { readonly reason?: string };
+  const isOwn = code.startsWith('FORWARD_') || code === 'NODE_AWAY';
+  const message = isOwn ? reason.slice(0, 4_000) : toldOf(error);
+  return { ok: false, code, message, retryable: error.retryable || PASSING.test(code) };
+}

@@ -1,0 +1,230 @@
+/** The runs that a cluster does for a peer. It is a tenant like any who comes in by the door, with no more skills than are offered. */
+
+import type { Asked } from '../../../api/index.ts';
+import {
+  beginRun,
+  detailOf,
+  eventOf,
+  nameOf,
+  ownRun,
+  permit,
+  runIdFor,
+} from '../../../api/index.ts';
+import {
+  type Budget,
+  failure,
+  type Json,
+  type Plan,
+  type Result,
+  type RunId,
+  type SkeinError,
+  type StructuredOutcome,
+  success,
+  type Usage,
+  within,
+} from '../../../contracts/index.ts';
+import { realPorts } from '../../../host/index.ts';
+import {
+  checkPlan,
+  hashOf,
+  nameIn,
+  type RunEvent,
+  type RunRecording,
+  type RunReport,
+  skillsIn,
+} from '../../../runs/index.ts';
+import { claimOf, EVENTS_MAX, HOPS_MAX, type PeerNews, type PeerQuestion } from '../messages.ts';
+import type { Federation, Peer } from '../peers-file.ts';
+
+/** A peer that has shown its key. */
+export interface Visit extends Pick<Asked, 'caller' | 'node' | 'quotas' | 'left'> {
+  readonly federation: Federation;
+  readonly peer: Peer;
+}
+type Forward = Extract<PeerQuestion, { wish: 'forward' }>;
+
+/** What it was begun with, in hashes: the answer is signed for these, whatever a later question says. */
+const [PLAN_LABEL, INPUT_LABEL] = ['skein/plan', 'skein/input'];
+/** Events come in bursts, and a short run is told in one answer. */
+const GATHER_MS = 50;
+/** For the record of a run to be read. */
+const READ_MS = 5_000;
+
+/** The key counts, not the name: a peer that is given the name of another finds none of its runs. */
+const keyOf = ({ peer }: Visit, task: string): string => `${peer.key} ${task}`;
+
+/** Begins the run unless it is there, and tells what has happened in it since. Failures: those of a run that does not begin, RUN_NOT_FOUND. */
+export async function forwardRun(visit: Visit, question: Forward): Promise<Result<PeerNews>> {
+  const { task, work, again, after } = question;
+  const { whenSpent: _, ...budget } = question.budget;
+  const runId = runIdFor(visit.caller, keyOf(visit, task));
+  let found = await ownRun(visit, runId);
+  if (!found.ok && found.error.code === 'RUN_NOT_FOUND' && work) {
+    const begun = await begin(visit, task, { ...work, budget });
+    // Its question may have come twice at once, with another budget.
+    const isThere = begun.ok || begun.error.code === 'IDEMPOTENCY_KEY_REUSED';
+    found = isThere ? await ownRun(visit, runId) : begun;
+  }
+  if (!found.ok) return found;
+  let heard = await hear(visit, found.value, question);
+  // Only who has heard this failure says so: a question that is repeated later finds more events than it knows of.
+  if (again && heard.ok && heard.value.outcome?.ok === false && heard.value.count === after) {
+    const retried = await retry(visit, runId, budget);
+    if (!retried.ok) return retried;
+    heard = await hear(visit, found.value, question);
+  }
+  if (!heard.ok) return heard;
+  const { count: __, ...news } = heard.value;
+  return success(news);
+}
+
+/** To say it twice changes nothing. Failure: RUN_NOT_FOUND, also while the question that begins it is on its way. */
+export async function cancelRun(visit: Visit, task: string): Promise<Result<unknown>> {
+  const found = await ownRun(visit, runIdFor(visit.caller, keyOf(visit, task)));
+  if (!found.ok || found.value.run.elapsedMs !== null) return found.ok ? success(null) : found;
+  const { runId } = found.value.run;
+  const permitted = await permit(visit, 'cancelRun', runId);
+  const order = { by: nameOf(visit.caller) };
+  return permitted.ok ? visit.node.post(`/v1/runs/${runId}/cancel`, order) : permitted;
+}
+
+/** Under what is offered and allowed by now. */
+async function retry(visit: Visit, run: RunId, budget: Budget): Promise<Result<unknown>> {
+  const { caller, node, quotas } = visit;
+  const recorded = await node.post<RunRecording>('/v1/queries', { kind: 'recording', run });
+  if (!recorded.ok) return recorded;
+  // Rules may have sent some of it on.
+  const { plan } = recorded.value;
+  const skills = skillsIn((plan.steps[0]?.place?.plan as Plan | undefined) ?? plan).map((skill) =>
+    skill.replace(/^.*:/, ''),
+  );
+  const permitted = refuseSkills(visit, skills) ?? (await permit(visit, 'retryRun', run));
+  const post = () => node.post(`/v1/runs/${run}/retry`, { by: nameOf(caller), budget });
+  const done = permitted.ok ? await quotas.admit({ tenant: caller.tenant, node }, post) : permitted;
+  const isTakenBack = !done.ok && Object(done.error.details).state === 'taken back';
+  const reason = 'it has taken back what it did; `skein fork ID` begins it anew';
+  return isTakenBack ? refusal(visit, reason) : done;
+}
+
+const refusal = ({ peer }: Visit, reason: string) =>
+  failure('FORWARD_REFUSED', { peer: peer.name, reason });
+
+function refuseSkills(visit: Visit, skills: readonly string[]) {
+  const { offers = [] } = visit.federation;
+  const other = skills.map(nameIn).find((name) => !offers.includes(name));
+  return other === undefined ? undefined : refusal(visit, `it does not offer ${other}`);
+}
+
+async function begin(visit: Visit, task: string, work: Forward['work'] & { budget: Budget }) {
+  const { federation, peer, node, caller } = visit;
+  const via = [...work.via, peer.key];
+  if (via.includes(federation.key.text))
+    return refusal(visit, 'the work has been there before: rules send it round in a circle');
+  if (via.length > HOPS_MAX) return refusal(visit, `it has passed more than ${HOPS_MAX} clusters`);
+  const { plan: title, input, steps, output } = work.plan as Plan;
+  const { budget } = work;
+  // Nothing is granted by a peer: what skills may have here the policy says.
+  const read = checkPlan(JSON.parse(JSON.stringify({ plan: title, input, steps, output, budget })));
+  if (!read.ok) return read;
+  if (read.value.steps.some(({ place }) => place?.peer ?? place?.plan))
+    return refusal(visit, 'where its work goes its own rules say');
+  const permitted =
+    refuseSkills(visit, skillsIn(read.value)) ?? (await permit(visit, 'createRun', ''));
+  if (!permitted.ok) return permitted;
+  const { correlationId, spanId } = work;
+  const same = await node.post<RunReport>('/v1/queries', { kind: 'run', run: correlationId });
+  if (!same.ok && same.error.code !== 'RUN_NOT_FOUND') return same;
+  // Nobody gets into the trace of another by naming its ID.
+  const isTaken = same.ok && same.value.run.tenant !== caller.tenant;
+  const labels = { [PLAN_LABEL]: hashOf(work.plan), [INPUT_LABEL]: hashOf(work.input) };
+  return beginRun({
+    ...visit,
+    query: {},
+    idempotencyKey: keyOf(visit, task),
+    body: { plan: read.value, input: work.input as Json, labels },
+    origin: { via, ...(isTaken ? {} : { correlationId, spanId }) },
+  });
+}
+
+/** The events after those that were heard, as soon as there are some. `count`: all that there are. */
+async function hear(visit: Visit, report: RunReport, { task, after, holdMs }: Forward) {
+  const { timers, clock } = realPorts;
+  const { runId: run } = report.run;
+  const all: RunEvent[] = [];
+  const [begun, more] = [Promise.withResolvers<true>(), Promise.withResolvers<true>()];
+  const enough = new AbortController();
+  const take = (event: RunEvent): void => {
+    if (event.type === 'skill.logged' || event.type === 'model.streamed' || !eventOf(event)) return;
+    const count = all.push(event);
+    if (count === 1) timers.after(GATHER_MS, () => begun.resolve(true));
+    if (count === after + 1) timers.after(GATHER_MS, () => more.resolve(true));
+  };
+  const followed = visit.node.follow(run, take, AbortSignal.any([visit.left, enough.signal]));
+  await within(timers, READ_MS, Promise.race([followed, begun.promise]));
+  await within(timers, holdMs, Promise.race([followed, more.promise]));
+  const isEnding = all.at(-1)?.type === 'run.completed';
+  const ended = await within(timers, isEnding ? READ_MS : 0, followed);
+  enough.abort();
+  const over = typeof ended === 'object' && ended.ok ? ended.value.outcome : undefined;
+  const told = over || all.at(-1)?.type !== 'run.completed' ? all : all.slice(0, -1);
+  const events = told.slice(after, after + EVENTS_MAX).map(briefly);
+  const last = all.at(-1);
+  if (!over && events.length === 0 && (typeof ended === 'object' || !last))
+    return failure('NODE_AWAY', { reason: 'the node that has the run does not answer' });
+  const isAll = after + events.length >= told.length;
+  const wakeAtMs = last?.type === 'run.parked' ? last.wakeAtMs : null;
+  const rests = isAll && (last?.type === 'run.parked' || last?.type === 'run.paused');
+  return success({
+    run,
+    events,
+    count: all.length,
+    ...(rests ? { restsMs: wakeAtMs && Math.max(0, wakeAtMs - clock.wallMs()) } : {}),
+    ...(over && isAll ? { outcome: outcomeOf(over, { visit, report, task, all }) } : {}),
+  });
+}
+
+/** Who did something to it here, and what a skill said, is not the peer's to know. */
+function briefly(event: RunEvent): PeerNews['events'][number] {
+  const { type, step, call, attempt, error } = eventOf(event) as PeerNews['events'][number] & {
+    readonly error?: SkeinError;
+  };
+  return { type, step, call, attempt, code: error?.code };
+}
+
+function outcomeOf(
+  outcome: StructuredOutcome,
+  { visit, report, task, all }: { visit: Visit; report: RunReport; task: string; all: RunEvent[] },
+): PeerNews['outcome'] {
+  const isWithdrawn = (ended: { ok: true } | { ok: false; error: SkeinError }): boolean =>
+    !ended.ok &&
+    ended.error.code === 'RUN_CANCELLED' &&
+    ended.error.message.includes(nameOf(visit.caller));
+  // What it had used when it failed before was counted then.
+  const ends = all.slice(0, -1).filter((event) => event.type === 'run.completed');
+  const before = ends.findLast((event) => !isWithdrawn(event.outcome));
+  const used = (name: keyof Usage): number =>
+    Math.max(0, (outcome.usage[name] ?? 0) - (before?.outcome.usage[name] ?? 0));
+  const usage = {
+    cpuMs: used('cpuMs'),
+    egressBytes: used('egressBytes'),
+    tokens: used('tokens'),
+    cost: used('cost'),
+  };
+  if (!outcome.ok) {
+    const { code } = outcome.error;
+    const message = toldOf(outcome.error);
+    return { ok: false, usage, code, message, isWithdrawn: isWithdrawn(outcome) };
+  }
+  const label = (name: string): string =>
+    report.labels.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
+  const last = all.findLast((each) => each.type === 'run.started' || each.type === 'run.resumed');
+  const { node = '' } = last ?? {};
+  const { value, runId: run } = outcome;
+  const hashes = { plan: label(PLAN_LABEL), input: label(INPUT_LABEL), output: hashOf(value) };
+  const signed = visit.federation.key.sign(claimOf({ task, run, node, ...hashes }));
+  return { ok: true, usage, value, node, signature: Buffer.from(signed).toString('base64url') };
+}
+
+/** As anybody outside is told of an error, but for advice that is for the operator here. */
+export const toldOf = (error: SkeinError): string =>
+  detailOf(error) === error.message ? error.message.slice(0, 4_000) : 'its operator sees why';

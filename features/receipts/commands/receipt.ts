@@ -1,0 +1,81 @@
+/** Receipts: what a run did, signed, and whether that is so. */
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { askNode } from '../../../cli/ask-node.ts';
+import {
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  red,
+  reportError,
+} from '../../../cli/output.ts';
+import { writeNew } from '../../../cli/replay.ts';
+import { failure, type Result, reasonOf, success } from '../../../contracts/index.ts';
+import type { Receipt } from '../run-receipt.ts';
+
+export interface ReceiptOptions extends GlobalOptions {
+  readonly step?: string;
+}
+
+/** Writes the receipt of a run into a new file. */
+export async function receiptCommand(
+  run: string,
+  file: string | undefined,
+  { data, json, step }: ReceiptOptions,
+): Promise<number> {
+  const body = { kind: 'receipt', run, ...(step === undefined ? {} : { step }) } as const;
+  const asked = await askNode<Receipt>(data, { path: '/v1/queries', body, isQuestion: true });
+  if (!asked.ok) return reportError(asked.error, json);
+  if (file === '-') {
+    printJson(asked.value);
+    return 0;
+  }
+  const path = resolve(file ?? `${run}${step === undefined ? '' : `-${step}`}.receipt`);
+  const written = writeNew(path, asked.value);
+  if (!written.ok) return reportError(written.error, json);
+  if (json) printJson({ file: path });
+  else {
+    printLine(`${green('written')} ${path}`);
+    if (asked.value.lacks) printNote(red(asked.value.lacks));
+    printNote(`npx skein verify ${file ?? path}   # on any machine`);
+  }
+  return 0;
+}
+
+export interface VerifyOptions extends GlobalOptions {
+  readonly run?: string;
+  readonly key?: string;
+}
+
+/** @returns 1 when the receipt is refused */
+export async function verifyCommand(file: string, options: VerifyOptions): Promise<number> {
+  const { run, key, json } = options;
+  const receipt = readJson(file);
+  if (!receipt.ok) return reportError(receipt.error, json);
+  const record = run === undefined ? success(undefined) : readJson(run);
+  if (!record.ok) return reportError(record.error, json);
+  const { describeReceipt, verifyReceipt } = await import('../../../bin/verify-receipt.mjs');
+  try {
+    const found = verifyReceipt(receipt.value, { key, record: record.value });
+    if (json) printJson(found);
+    else
+      for (const line of [green('good'), ...describeReceipt(found, run !== undefined)])
+        printLine(line);
+    return 0;
+  } catch (thrown) {
+    return reportError(
+      failure('RECEIPT_REFUSED', { file, reason: (thrown as Error).message }).error,
+      json,
+    );
+  }
+}
+
+export function readJson(file: string): Result<unknown> {
+  try {
+    return success(JSON.parse(readFileSync(file, 'utf8')));
+  } catch (thrown) {
+    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+  }
+}

@@ -1,0 +1,261 @@
+/** The receipt of a run: what it did, in hashes, signed by the node that did it. Whoever has the data can check it, and nobody learns the data from it. */
+import { hash } from 'node:crypto';
+import { join } from 'node:path';
+import {
+  canonicalJson,
+  failure,
+  type Journal,
+  type Result,
+  type StructuredOutcome,
+  success,
+} from '../../contracts/index.ts';
+import type { RunIndex } from '../../runs/index.ts';
+import {
+  hashOf,
+  type PeerAnswered,
+  type RecordedCall,
+  type RunEvent,
+  type RunRecording,
+  readRun,
+  recordingOf,
+} from '../../runs/index.ts';
+import { keyIdOf, preAuthentication } from '../../skills/index.ts';
+import { keyText, type NodeKey } from '../../transport/index.ts';
+import { TransparencyLog } from './transparency-log.ts';
+import { logNameOf, type Witnesses } from './witnesses.ts';
+
+/** As `skein receipt` writes it: an envelope of DSSE, and beside it the proof that it is in the log of its node. */
+export interface Receipt {
+  readonly payloadType: typeof IN_TOTO;
+  /** An in-toto statement, base64. */
+  readonly payload: string;
+  readonly signatures: readonly { readonly keyid: string; readonly sig: string }[];
+  /** A node whose data is in memory has no log. */
+  readonly proof?: string;
+  /** The keys of other nodes that have signed for that log. */
+  readonly witnesses?: readonly string[];
+  /** Why nobody has signed for it, though there are others. */
+  readonly lacks?: string;
+}
+
+export interface ReceiptQuery {
+  /** Its ID or its correlation ID. */
+  readonly run: string;
+  /** Of this step alone. */
+  readonly step?: string;
+}
+
+export interface ReceiptParts {
+  readonly journal: Journal;
+  readonly runs: Pick<RunIndex, 'find'>;
+  readonly dataDir: string;
+  readonly witnesses: Pick<Witnesses, 'key' | 'sign' | 'hasOthers'>;
+}
+
+const IN_TOTO = 'application/vnd.in-toto+json' as const;
+const UNSEEN =
+  'no other node signs for the log of this one: the logs of both say why, if it is not that they are away';
+
+/** Of a run that is over and that this node has carried out. Failures: RUN_NOT_FOUND, RUN_CONFLICT, ARGUMENT_INVALID, and those of the journal and the log. */
+export async function receiptOf(
+  { run, step }: ReceiptQuery,
+  { journal, runs, dataDir, witnesses }: ReceiptParts,
+): Promise<Result<Receipt>> {
+  const { key } = witnesses;
+  const recording = await recordingOf(run, journal, runs);
+  if (!recording.ok) return recording;
+  const { runId, outcome, calls } = recording.value;
+  if (!outcome)
+    return failure('RUN_CONFLICT', { runId, state: 'running', wish: 'give a receipt for' });
+  const steps = [...new Set(calls.map((call) => call.step))];
+  if (step !== undefined && !steps.includes(step))
+    return failure('ARGUMENT_INVALID', {
+      argument: 'step',
+      found: step,
+      expected: steps.join(', '),
+    });
+  const events = await readRun(journal, runId);
+  if (!events.ok) return events;
+  const told = events.value.map(({ type, body }) => ({ type, ...(body as object) }) as RunEvent);
+  const last = told.findLast(
+    (event) => event.type === 'run.started' || event.type === 'run.resumed',
+  );
+  if (last?.node !== key.id) return failure('RUN_NOT_FOUND', { runId });
+  const { verified, made } = doersIn(told);
+  const isAsked = (of: { readonly step: string }): boolean =>
+    step === undefined || of.step === step;
+  const log = dataDir === 'memory' ? undefined : logNameOf(key.id);
+  const asked = { verified: verified.filter(isAsked), calls: calls.filter(isAsked), step, log };
+  const envelope = signed(statementOf(recording.value, outcome, { ...asked, made }, key), key);
+  if (log === undefined) return success(envelope);
+  const logged = openLog(dataDir, key);
+  if (!logged.ok) return logged;
+  const entry = hash('sha256', Buffer.from(envelope.payload, 'base64'), 'buffer');
+  const proof = logged.value.prove(entry);
+  if (!proof.ok) return proof;
+  const seen = await witnesses.sign(logged.value);
+  return success({
+    ...envelope,
+    proof: `${proof.value}${seen.map(({ line }) => line).join('')}`,
+    ...(seen.length > 0 ? { witnesses: seen.map(({ publicKey }) => publicKey) } : {}),
+    ...(seen.length === 0 && witnesses.hasOthers ? { lacks: UNSEEN } : {}),
+  });
+}
+
+/** Of all that a node has signed for. Failures: FILE_UNREADABLE, FILE_UNWRITABLE. */
+export const openLog = (dataDir: string, key: NodeKey): Result<TransparencyLog> =>
+  TransparencyLog.open({
+    folder: join(dataDir, 'receipts'),
+    key: { ...key, name: logNameOf(key.id) },
+  });
+
+const placeOf = ({ step, call }: { readonly step: string; readonly call: number }) => ({
+  step,
+  call,
+});
+
+interface Made {
+  readonly step: string | undefined;
+  /** Its name: who takes the proof away is found out. */
+  readonly log: string | undefined;
+  readonly calls: readonly RecordedCall[];
+  readonly verified: readonly Verified[];
+  readonly made: ReadonlyMap<string, Doer>;
+}
+
+/** Who made a call; `audited`: the node of the run has made it again, and it was the same. */
+interface Doer {
+  readonly by: string;
+  readonly cpuMs: number;
+  readonly audited?: true;
+  readonly peer?: PeerAnswered;
+  readonly verifiedBy?: readonly string[];
+}
+
+interface Verified {
+  readonly step: string;
+  readonly call: number;
+  readonly agreeing: number;
+  readonly replicas: number;
+  readonly by: readonly string[];
+  /** Two of them gave different values. */
+  readonly disagreed?: true;
+}
+
+const nameOf = ({ step, call, attempt }: Pick<RecordedCall, 'step' | 'call' | 'attempt'>) =>
+  `${step}/${call}/${attempt}`;
+
+/** Which nodes did what of a run, which may have moved from one to the other. */
+function doersIn(told: readonly RunEvent[]) {
+  let home = '';
+  // A thread of another node is named behind its node.
+  const nodeOf = (thread: string): string => {
+    const [node = ''] = thread.split('/');
+    return node.startsWith('n-') ? node : home;
+  };
+  const made = new Map<string, Doer>();
+  const verified: Verified[] = [];
+  for (const event of told) {
+    if (event.type === 'run.started' || event.type === 'run.resumed') home = event.node;
+    if (event.type === 'attempt.failed')
+      made.set(nameOf(event), { by: nodeOf(event.thread), cpuMs: event.usage.cpuMs });
+    if (event.type === 'attempt.succeeded') {
+      const { thread, usage, isAudited: audited, verifiedBy, peer } = event;
+      const by = peer?.node ?? nodeOf(thread);
+      made.set(nameOf(event), { by, cpuMs: usage.cpuMs, audited, verifiedBy, peer });
+    }
+    if (event.type !== 'step.verified') continue;
+    const { step, call, agreeing, replicas, executions } = event;
+    const by = [...new Set(executions.map(({ thread }) => nodeOf(thread)))];
+    const values = new Set(
+      executions.flatMap(({ outcome }) => /^[0-9a-f]{64}$/.exec(outcome) ?? []),
+    );
+    verified.push({
+      step,
+      call,
+      agreeing,
+      replicas,
+      by,
+      ...(values.size > 1 ? { disagreed: true } : {}),
+    });
+  }
+  return { verified, made };
+}
+
+/** https://github.com/in-toto/attestation/blob/main/spec/v1/statement.md */
+function statementOf(
+  recording: RunRecording,
+  outcome: StructuredOutcome,
+  { step, calls, verified, log, made }: Made,
+  { id, publicKey }: NodeKey,
+): object {
+  const { runId, correlationId, tenant, plan, input, terms, startedAtMs } = recording;
+  const { usage, attempts, elapsedMs } = outcome;
+  const record = hashOf(withoutInputs(recording));
+  const gave = step === undefined ? outcome : calls.findLast(({ result }) => result.ok)?.result;
+  return {
+    _type: 'https://in-toto.io/Statement/v1',
+    subject: [
+      {
+        name: step === undefined ? runId : `${runId}/${step}`,
+        digest: { sha256: hashOf(gave?.ok ? gave.value : null) },
+      },
+    ],
+    predicateType: 'https://skein.dev/receipt/v1',
+    predicate: {
+      run: runId,
+      correlationId,
+      tenant,
+      plan: plan.plan,
+      outcome: outcome.ok ? 'OK' : outcome.error.code,
+      startedAt: new Date(startedAtMs).toISOString(),
+      elapsedMs,
+      attempts,
+      usage,
+      node: { id, publicKey: keyText(publicKey) },
+      // What it was allowed is its policy.
+      hashes: { plan: hashOf(plan), input: hashOf(input), policy: hashOf(terms), record },
+      calls: calls.map((call) => ({ ...callOf(call, recording), ...made.get(nameOf(call)) })),
+      verified,
+      ...(terms.origin ? { forwardedBy: terms.origin.via } : {}),
+      ...(log === undefined ? {} : { log }),
+    },
+  };
+}
+
+/** All that `skein export` writes, but for what calls were given: that follows from the rest, or was in a file that may be another one day. */
+const withoutInputs = ({ calls, waited = [], ...rest }: RunRecording): object => ({
+  ...rest,
+  calls: calls.map(({ input: _, ...call }) => call),
+  waited: waited.map(({ input: _, ...call }) => call),
+});
+
+function callOf(call: RecordedCall, { skills }: RunRecording): object {
+  const { attempt, skill, input, result, effects } = call;
+  const { manifest, contentHash, peer } = skills[skill] ?? {};
+  const named = peer ? `${peer}:${manifest?.name}` : `${manifest?.name}@${manifest?.version}`;
+  return {
+    ...placeOf(call),
+    attempt,
+    skill: named,
+    outcome: result.ok ? 'OK' : result.error.code,
+    hashes: {
+      package: contentHash,
+      // Of a file that has changed since nobody knows any more what was in it.
+      ...(input.ok ? { input: hashOf(input.value) } : {}),
+      ...(result.ok ? { output: hashOf(result.value) } : {}),
+      ...(effects ? { tape: hashOf(effects) } : {}),
+    },
+  };
+}
+
+/** The same statement has the same bytes, and its place in the log, whenever it is asked for. */
+function signed(statement: object, key: NodeKey): Receipt {
+  const payload = Buffer.from(canonicalJson(statement));
+  const sig = Buffer.from(key.sign(preAuthentication(IN_TOTO, payload))).toString('base64');
+  return {
+    payloadType: IN_TOTO,
+    payload: payload.toString('base64'),
+    signatures: [{ keyid: keyIdOf(key.publicKey), sig }],
+  };
+}

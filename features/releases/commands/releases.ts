@@ -1,0 +1,221 @@
+/** `skein self verify` and `skein upgrade`: what is run is what was signed, and a group that works goes from one release to another. */
+
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { ControlClient } from '../../../api/control-client.ts';
+import * as installer from '../../../bin/install.mjs';
+import {
+  bold,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  reportError,
+} from '../../../cli/output.ts';
+import { onStopSignal } from '../../../cli/stop-signals.ts';
+import { Timeline } from '../../../cli/timeline.ts';
+import { failure, type Result, reasonOf, sleep, success } from '../../../contracts/index.ts';
+import { realPorts, runProgram } from '../../../host/index.ts';
+import { packageFile, VERSION } from '../../../host/package-file.ts';
+import type { GroupStatus } from '../../../ops/index.ts';
+
+const LOOK_AGAIN_MS = 100;
+const START_MS = 60_000;
+
+/** Failures: RELEASE_REFUSED; UPGRADE_FAILED where it could not be unpacked. */
+function checked<T>(does: () => T): Result<T> {
+  try {
+    return success(does());
+  } catch (thrown) {
+    return thrown instanceof installer.Refused
+      ? failure('RELEASE_REFUSED', { reason: thrown.message })
+      : failure('UPGRADE_FAILED', {
+          reason: `${reasonOf(thrown).replace(/^Error: /, '')}; nothing was changed`,
+        });
+  }
+}
+
+/** Where this command was installed. Failure: RELEASE_REFUSED. */
+function ownInstallation() {
+  const folder = packageFile('');
+  const into = dirname(dirname(folder));
+  const isInstalled = basename(dirname(folder)) === 'releases';
+  const { key, ...versions } = installer.installation(into);
+  if (isInstalled && key !== undefined) return success({ ...versions, key, folder, into });
+  const reason = `${folder} was not installed from a signed release, so no key is trusted here`;
+  return failure('RELEASE_REFUSED', { reason });
+}
+
+export interface SelfVerifyOptions extends GlobalOptions {
+  readonly key?: string;
+}
+
+/** `release`: one that is not installed yet; default: the one that runs this. */
+export async function selfVerifyCommand(
+  release: string | undefined,
+  { key: given, json }: SelfVerifyOptions,
+): Promise<number> {
+  const own = ownInstallation();
+  if (!own.ok && (release === undefined || given === undefined))
+    return reportError(own.error, json);
+  const key = given ?? (own.ok ? own.value.key : '');
+  const found = checked(() =>
+    release === undefined && own.ok
+      ? installer.checkInstallation(own.value.into, key)
+      : installer.checkRelease(release, { key, notOlderThan: VERSION }),
+  );
+  if (!found.ok) return reportError(found.error, json);
+  const { version, commit, isTested, unchecked = [] } = found.value;
+  if (json) printJson({ version, commit, isTested, key, unchecked });
+  else
+    for (const line of [
+      green('good'),
+      ...installer.describeRelease(found.value),
+      `key      ${key}`,
+    ])
+      printLine(line);
+  return 0;
+}
+
+export interface UpgradeOptions extends GlobalOptions {
+  /** A version that is installed; true: the newest that is older than the group's. */
+  readonly back?: string | true;
+  /** Milliseconds. */
+  readonly timeout: number;
+}
+
+/** Asked again after it was cut off, it goes on: each part is done as often as it is asked for. */
+export async function upgradeCommand(
+  release: string | undefined,
+  options: UpgradeOptions,
+): Promise<number> {
+  const { json, data } = options;
+  const own = ownInstallation();
+  if (!own.ok) return reportError(own.error, json);
+  if (options.typed?.includes('data') && !existsSync(data)) {
+    const missing = { file: data, reason: 'there is no such folder; nothing was changed' };
+    return reportError(failure('FILE_UNREADABLE', missing).error, json);
+  }
+  const locked = checked(() => installer.lock(own.value.into));
+  if (!locked.ok) return reportError(locked.error, json);
+  const running = await new ControlClient(data).get<Partial<GroupStatus>>('/v1/status');
+  const isGroupAway = !running.ok && (await new ControlClient(data, () => undefined).isAnswering());
+  if (!running.ok && (isGroupAway || running.error.code !== 'NODE_UNREACHABLE'))
+    return reportError(running.error, json);
+  const before = running.ok ? running.value.release : undefined;
+  const wanted = wantedOf(release, { ...own.value, now: before?.version ?? VERSION }, options);
+  if (!wanted.ok) return reportError(wanted.error, json);
+  const { version, folder } = wanted.value;
+  const starts = await runProgram({
+    file: process.execPath,
+    args: [join(folder, 'bin/skein.js'), '--version'],
+    cwd: folder,
+    timeoutMs: START_MS,
+  });
+  if (starts.output.trim() !== version) {
+    const reason = `${version} does not start with this Node, ${process.version}; nothing was changed`;
+    return reportError(failure('UPGRADE_FAILED', { reason }).error, json);
+  }
+  const moved = before ? await moveGroup(folder, before, options) : success(undefined);
+  if (!moved.ok) return reportError(moved.error, json);
+  const used = checked(() => installer.use(own.value.into, version));
+  if (!used.ok) return reportError(used.error, json);
+  if (json) printJson({ version, isGroupMoved: before !== undefined });
+  else
+    printLine(bold(`skein is ${version} now${before ? `, and so is the group of ${data}` : ''}`));
+  if (!running.ok) printNote(`nothing runs on ${data}: a group elsewhere is moved with its --data`);
+  else if (!before) printNote(`the one node of ${data} stays as it is until it is started again`);
+  return 0;
+}
+
+/** Installed, and checked. Failures: ARGUMENT_INVALID, RELEASE_REFUSED, UPGRADE_FAILED. */
+function wantedOf(
+  release: string | undefined,
+  { into, key, versions, now }: { into: string; key: string; versions: string[]; now: string },
+  { back }: UpgradeOptions,
+): Result<{ readonly version: string; readonly folder: string }> {
+  const wrong = (argument: string, found: string, expected: string) =>
+    failure('ARGUMENT_INVALID', { argument, found, expected });
+  if ((release === undefined) === (back === undefined))
+    return wrong('release', back ? 'one beside --back' : 'none', 'the folder of one, or --back');
+  if (release !== undefined) {
+    if (!existsSync(join(release, installer.STATEMENT)))
+      return wrong('release', release, `a folder with ${installer.STATEMENT}`);
+    printNote('checks the release, and fetches the packages that it depends on');
+    return checked(() => installer.install(release, { into, key }));
+  }
+  const version = versions.findLast((each) =>
+    back === true ? installer.compared(each, now) < 0 : each === back,
+  );
+  const found = back === true ? `none that is older than ${now}` : `${back}`;
+  if (version === undefined)
+    return wrong('--back', found, `one that is installed: ${versions.join(', ')}`);
+  const folder = join(into, 'releases', version);
+  return checked(() => ({ ...installer.checkInstalled(folder, key), folder }));
+}
+
+/** When a node does not come up with the next release, all go back to the one before. Failure: UPGRADE_FAILED. */
+async function moveGroup(
+  folder: string,
+  before: NonNullable<GroupStatus['release']>,
+  options: UpgradeOptions,
+): Promise<Result<void>> {
+  const timeline = new Timeline('upgrade', options);
+  onStopSignal(async () => {
+    printNote(`the group is between two releases; the same release once more ends that,`);
+    printNote(`and this returns: skein upgrade --back ${before.version}`);
+    process.exit(130);
+  });
+  const moved = await moveTo(folder, timeline, options);
+  // It is busy with another order, or has no supervisor that could take one.
+  const isUnmoved = !moved.ok && ['OVERLOADED', 'UPGRADE_FAILED'].includes(moved.error.code);
+  const hasWayBack = !moved.ok && !isUnmoved && existsSync(join(before.folder, 'bin/skein.js'));
+  const back = hasWayBack ? await moveTo(before.folder, timeline, options) : undefined;
+  await timeline.report(moved.ok ? 'done' : 'failed', { from: before.version, to: folder });
+  if (moved.ok || !back) return moved;
+  const now = back.ok
+    ? `the group is ${before.version} again`
+    : `nor did it come back to ${before.version}: ${back.error.message}`;
+  return failure('UPGRADE_FAILED', { reason: `${moved.error.message}; ${now}` });
+}
+
+/** The supervisor becomes that of the release, in its own process, and then replaces the nodes one by one. */
+async function moveTo(
+  folder: string,
+  timeline: Timeline,
+  { data, timeout: timeoutMs }: UpgradeOptions,
+): Promise<Result<void>> {
+  const { clock, timers } = realPorts;
+  const release = realpathSync(folder);
+  const status = () => new ControlClient(data).get<GroupStatus>('/v1/status');
+  const first = await status();
+  if (!first.ok) return first;
+  if (first.value.release?.folder !== release) {
+    const left = await new ControlClient(data).post('/v1/leave', { release });
+    if (!left.ok) return left;
+  }
+  for (const untilMs = clock.monotonicMs() + Math.max(timeoutMs, START_MS); ; ) {
+    const now = await status();
+    const isThere = now.ok && now.value.release?.folder === release;
+    const isSettled = isThere && now.value.nodes.every(isSettledNode);
+    if (isSettled || (isThere && clock.monotonicMs() > untilMs)) {
+      timeline.note('supervisor', { detail: `${now.value.release?.version}, the nodes work on` });
+      break;
+    }
+    if (clock.monotonicMs() > untilMs) {
+      const reason =
+        'its supervisor has not come back; the nodes work on, and `skein up` takes them over';
+      return failure('UPGRADE_FAILED', { reason });
+    }
+    await sleep(timers, LOOK_AGAIN_MS);
+  }
+  const done = await new ControlClient(data).redeploy({ timeoutMs }, ({ name, act, detail }) =>
+    timeline.note(`${name} ${act}`, { ok: act !== 'failed' && act !== 'turn back', detail }),
+  );
+  return done.ok ? success(undefined) : done;
+}
+
+/** A nats-server that the supervisor runs begins anew with it, and no node is replaced while that is away. */
+const isSettledNode = ({ state, facts }: GroupStatus['nodes'][number]): boolean =>
+  !['starting', 'joining'].includes(state) && !facts?.troubles.some((each) => /NATS/.test(each));

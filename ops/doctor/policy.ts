@@ -1,0 +1,39 @@
+/** Whether the policy that is written is the policy that decides. */
+
+import { join } from 'node:path';
+import { fileStamp } from '../../host/index.ts';
+import type { PolicyStatus } from '../../runtime/index.ts';
+import { POLICY_FILE, readPolicyFile } from '../../sandbox/index.ts';
+import { type Check, type Finding, fail, ok } from './check.ts';
+
+const ADVICE = '`skein policy check FILE` shows every problem of it with its line.';
+
+export const policyCheck: Check = {
+  layer: 'policy',
+  needs: [],
+  look: async ({ status, asked = [], dataDir }) => {
+    const findings = status
+      ? [inForce(status.policy)]
+      : asked.map((node) => inForce(node.status.policy, `${node.name}: `));
+    const [first] = findings;
+    if (first) return findings.find(({ verdict }) => verdict === 'fail') ?? first;
+    const file = join(dataDir, POLICY_FILE);
+    if (fileStamp(file) === undefined) return ok(WITHOUT_FILE);
+    const read = await readPolicyFile(file);
+    return read.ok
+      ? ok(`${file} can be read`)
+      : fail(`a node would deny everything: ${read.error.message}`, ADVICE);
+  },
+};
+
+function inForce(
+  { decidedBy, problem, file, policies }: PolicyStatus,
+  where: string = '',
+): Finding {
+  if (decidedBy === 'denied') return fail(`${where}everything is denied: ${problem}`, ADVICE);
+  if (problem !== null)
+    return fail(`${where}the policy from before is in force: ${problem}`, ADVICE);
+  return ok(decidedBy === 'file' ? `${file}, ${policies} policies` : WITHOUT_FILE);
+}
+
+const WITHOUT_FILE = 'what each run is granted decides: there is no policy file';

@@ -1,0 +1,172 @@
+/** Reads `cluster.yaml`: the node groups that one machine runs, checked before anything is started. */
+
+import { dirname, resolve } from 'node:path';
+import { satisfies, validRange } from 'semver';
+import Type, { type Static } from 'typebox';
+import {
+  checker,
+  closed,
+  type LegacyNodeFields,
+  LIMIT_SETTINGS,
+  LIMITS,
+  type Mismatch,
+  nodeSettingsOf,
+  preview,
+  type Result,
+  type Settings,
+  type SkeinError,
+  settingsIn,
+  settingsOf,
+  success,
+  valueIn,
+} from '../../contracts/index.ts';
+import { readConfig } from '../../host/index.ts';
+import { nodeOptionsOf, settingFields } from '../../runtime/index.ts';
+import type { WantedNode } from './group-options.ts';
+
+const NODE_FIELDS = settingFields('rules', 'node');
+
+/** The earlier form of some of a group's settings. */
+const LimitsSchema = Type.Object(
+  {
+    ...Object.fromEntries(
+      Object.entries(LIMIT_SETTINGS).map(([name, setting]) => [
+        name,
+        NODE_FIELDS[setting] as Type.TSchema,
+      ]),
+    ),
+    controlLeaseMs: Type.Optional(Type.Integer({ minimum: 0, maximum: 999_999 })),
+  },
+  closed,
+);
+
+const GroupSchema = Type.Object(
+  {
+    name: Type.String({
+      pattern: '^[a-z][a-z0-9-]{0,30}$',
+      description: 'Its nodes are NAME-1, NAME-2, …',
+      examples: ['workers'],
+    }),
+    count: Type.Integer({ minimum: 1, maximum: LIMITS.groupNodes }),
+    ...NODE_FIELDS,
+    limits: Type.Optional(Type.Unsafe<LegacyNodeFields['limits']>(LimitsSchema)),
+    version: Type.Optional(
+      Type.String({
+        description: 'Versions of Skein that the group is written for: ">=0.1 <0.3".',
+      }),
+    ),
+  },
+  closed,
+);
+
+export const ClusterFileSchema = Type.Object(
+  {
+    ...settingFields('rules', 'node', 'cluster'),
+    nats: Type.Optional(
+      Type.String({
+        pattern: '^(nats|tls)://[^\\s/]+/?$',
+        description: 'Default: one nats-server for all groups of the file.',
+        examples: ['nats://10.0.0.1:4222'],
+      }),
+    ),
+    groups: Type.Array(GroupSchema, { minItems: 1, maxItems: LIMITS.groupNodes }),
+  },
+  { ...closed, $id: 'https://skein.dev/schemas/cluster.json', title: 'Node groups' },
+);
+type ClusterFile = Static<typeof ClusterFileSchema>;
+
+export interface ClusterPlan {
+  /** What the groups have together. */
+  readonly settings: Settings;
+  readonly nodes: readonly WantedNode[];
+}
+
+const checkSchema = checker(ClusterFileSchema);
+
+/** `version`: of this build. Failures: FILE_UNREADABLE, CONFIG_INVALID with the line and the pointer, in this file or in a policy. */
+export async function readClusterFile(file: string, version: string): Promise<Result<ClusterPlan>> {
+  const folder = dirname(resolve(file));
+  const document = await readConfig(file, (value) => {
+    const checked = checkSchema(value);
+    if (!checked.ok) return checked;
+    const mismatch = faultOf(checked.value, version, folder);
+    return mismatch ? { ok: false, mismatch } : checked;
+  });
+  if (!document.ok) return document;
+  const { groups } = document.value;
+  const settings = settingsIn(document.value, folder, 'rules', 'node', 'cluster');
+  const nodes = groups.flatMap((group) => nodesOf(group, settings, folder));
+  // The nodes of a group share their settings.
+  for (const ofGroup of new Set(nodes.map((node) => node.settings))) {
+    const readable = await nodeOptionsOf(ofGroup);
+    if (!readable.ok) return readable;
+  }
+  return success({ settings: settingsOf(settings, 'cluster'), nodes });
+}
+
+/** What a group says goes before what the file says for all. */
+function nodesOf(
+  group: ClusterFile['groups'][number],
+  ofAll: Settings,
+  folder: string,
+): readonly WantedNode[] {
+  const { name, count } = group;
+  const settings = {
+    ...settingsOf(ofAll, 'rules', 'node'),
+    ...valueIn(ownSettingsOf(group, folder)),
+  };
+  return Array.from({ length: count }, (_, at) => ({
+    name: `${name}-${at + 1}`,
+    group: name,
+    settings,
+  }));
+}
+
+const ownSettingsOf = (group: ClusterFile['groups'][number], folder: string): Result<Settings> =>
+  nodeSettingsOf(
+    { limits: group.limits, settings: settingsIn(group, folder, 'rules', 'node') },
+    folder,
+  );
+
+/** `limits` and a key of the group give one setting two values. */
+function conflictAt(pointer: string, { details }: SkeinError): Mismatch {
+  const { argument, found, expected } = details as Mismatch & { readonly argument: string };
+  const inFile = (text: string): string => text.replace('settings.', '');
+  return {
+    pointer: `${pointer}/${argument.replace('.', '/')}`,
+    found: inFile(found),
+    expected: inFile(expected),
+  };
+}
+
+/** What the schema cannot say. */
+function faultOf({ groups }: ClusterFile, version: string, folder: string): Mismatch | undefined {
+  const names = groups.map(({ name }) => name);
+  let count = 0;
+  for (const [at, group] of groups.entries()) {
+    const pointer = `/groups/${at}`;
+    if (names.indexOf(group.name) !== at) {
+      const found = `a second group ${group.name}`;
+      return { pointer: `${pointer}/name`, found, expected: 'a name of its own' };
+    }
+    count += group.count;
+    if (count > LIMITS.groupNodes) {
+      const expected = `at most ${LIMITS.groupNodes}`;
+      return { pointer: `${pointer}/count`, found: `${count} nodes in all`, expected };
+    }
+    const own = ownSettingsOf(group, folder);
+    if (!own.ok) return conflictAt(pointer, own.error);
+    const fault = versionFault(group.version, version);
+    if (fault) return { pointer: `${pointer}/version`, ...fault };
+  }
+  return undefined;
+}
+
+function versionFault(range: string | undefined, version: string) {
+  if (range === undefined) return undefined;
+  if (validRange(range) === null)
+    return { found: preview(range), expected: 'a range of versions, as ">=0.1.0 <0.3.0"' };
+  return satisfies(version, range)
+    ? undefined
+    : { found: `this build, ${version}`, expected: `a version in ${range}` };
+}

@@ -1,0 +1,288 @@
+/** Gates for what lies in the data directory. */
+
+import { readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { OWN_LIST } from '../../cluster/index.ts';
+import { ERROR_TABLE, LIMITS, type Result, type SkeinError } from '../../contracts/index.ts';
+import { checkTerms } from '../../contracts/schemas.ts';
+import { COHORTS_FILE, readCohorts } from '../../features/cohorts/cohorts.ts';
+import { readFederation } from '../../features/federation/peers-file.ts';
+import {
+  fileStamp,
+  findProgram,
+  readBounded,
+  readConfig,
+  realProcesses,
+} from '../../host/index.ts';
+import { FAILURE_RULES_FILE, readFailureRules } from '../../runs/index.ts';
+import {
+  describeFormat,
+  inspectNodeKey,
+  placeBefore,
+  readCeiling,
+  readLastStart,
+  readTenants,
+  SIGNERS_FILE,
+  skillsFolderOf,
+  TENANTS_FILE,
+} from '../../runtime/index.ts';
+import { isPolicyFile, POLICY_FILE, readPolicyFile } from '../../sandbox/index.ts';
+import {
+  folderPackageStore,
+  Lineages,
+  readTrustedSigners,
+  SkillRegistry,
+} from '../../skills/index.ts';
+import {
+  type Inspection,
+  inspectJournal,
+  inspectKeyValue,
+  inspectState,
+} from '../../store/index.ts';
+import { CONFIG_FILE, nodeKeyOf, openMemberList } from '../../transport/index.ts';
+import { readClusterFile } from '../groups/cluster-file.ts';
+import { fail, type Gate, type GateResult, type GateWorld, pass, skip } from './gate.ts';
+
+const CONFIG_TEST_MS = 10_000;
+
+const failed = ({ code, message }: SkeinError): GateResult =>
+  fail(message, ERROR_TABLE[code].advice);
+
+export const dataDirectoryGate: Gate = {
+  id: 'data-directory',
+  look: async ({ dataDir }) => {
+    const found = await stat(dataDir).catch(() => undefined);
+    if (found?.isDirectory()) {
+      const format = await describeFormat(dataDir);
+      return format.ok ? pass(`${dataDir} exists, ${format.value.summary}`) : failed(format.error);
+    }
+    return fail(
+      `there is no folder ${dataDir}`,
+      'Name the data directory with --data, or let `skein up` make it.',
+    );
+  },
+};
+
+export const journalGate: Gate = {
+  id: 'journal',
+  look: (world) =>
+    database(world, 'journal', ({ dataDir, ports }) =>
+      inspectJournal(join(dataDir, 'journal.db'), ports.timers),
+    ),
+};
+
+export const keyValueGate: Gate = {
+  id: 'key-value',
+  look: (world) =>
+    database(world, 'key-value store', ({ dataDir }) => inspectKeyValue(join(dataDir, 'kv.db'))),
+};
+
+export const actorsGate: Gate = {
+  id: 'actors',
+  look: (world) =>
+    database(world, 'state of actors', ({ dataDir }) => inspectState(join(dataDir, 'state.db'))),
+};
+
+export const memoriesGate: Gate = {
+  id: 'memories',
+  look: (world) =>
+    database(world, 'memory of agents', ({ dataDir }) =>
+      inspectState(join(dataDir, 'memories.db')),
+    ),
+};
+
+async function database(
+  world: GateWorld,
+  what: string,
+  inspect: (world: GateWorld) => Promise<Result<Inspection>>,
+): Promise<GateResult> {
+  if (await world.status())
+    return skip(`the running node holds the ${what}, and verified it when it started`);
+  const seen = await inspect(world);
+  if (!seen.ok) return failed(seen.error);
+  const { value } = seen;
+  switch (value.kind) {
+    case 'missing':
+      return skip(`there is no ${what} yet`);
+    case 'in use':
+      return fail(
+        `a process that answers no command holds the ${what}`,
+        'See whether a node hangs (ps), and end it; a node that another program started is no business of this command.',
+      );
+    case 'sound':
+      return pass(
+        value.events === undefined
+          ? 'every entry is as it was written'
+          : `${value.events} events, the chain of their hashes is whole`,
+      );
+  }
+}
+
+export const skillsGate: Gate = {
+  id: 'skills',
+  look: async ({ dataDir }) => {
+    const folder = skillsFolderOf(dataDir);
+    if (!(await stat(folder).catch(() => undefined))) return skip('no skill was registered yet');
+    const registry = await SkillRegistry.open(folderPackageStore(folder));
+    if (!registry.ok) return failed(registry.error);
+    return pass(`${registry.value.list().length} registered skills, each with its hash`);
+  },
+};
+
+export const nodeKeyGate: Gate = {
+  id: 'node-key',
+  look: async ({ dataDir }) => {
+    const secret = inspectNodeKey(dataDir);
+    if (!secret.ok) return failed(secret.error);
+    if (!secret.value) return skip('the node has no key yet');
+    return pass(`of ${nodeKeyOf(secret.value.seed).id}, in its life ${secret.value.life}`);
+  },
+};
+
+export const memberKeysGate: Gate = {
+  id: 'member-keys',
+  look: async ({ dataDir }) => {
+    const place = placeBefore(dataDir);
+    if (!place.ok) return failed(place.error);
+    const file = join(dataDir, OWN_LIST);
+    if (!(await stat(file).catch(() => undefined)))
+      return skip('it keeps no list: it is in no cluster, or its group has it');
+    const list = openMemberList(file);
+    if (!list.ok) return failed(list.error);
+    return pass(`${list.value.lines.length} lines say who is let into the cluster`);
+  },
+};
+
+/** Asks nats-server itself, which starts nothing for it. */
+export const natsConfigGate: Gate = {
+  id: 'nats-config',
+  look: async ({ dataDir, ports }) => {
+    const file = join(dataDir, 'nats', CONFIG_FILE);
+    if (!(await stat(file).catch(() => undefined)))
+      return skip('no nats-server was started here yet');
+    const wanted = { program: 'nats-server', debianPackage: 'nats-server', isFetched: false };
+    const program = await findProgram(wanted);
+    if (!program.ok) return skip('nats-server is not on this machine');
+    const spec = { file: program.value, args: ['-c', file, '-t'], env: {} };
+    const tested = realProcesses.start(spec);
+    const { promise, resolve } = Promise.withResolvers<GateResult>();
+    const late = ports.timers.after(CONFIG_TEST_MS, () => tested.kill());
+    let said = '';
+    tested.onStderr((bytes) => {
+      said = (said + Buffer.from(bytes).toString('utf8')).slice(-1_000);
+    });
+    tested.onExit(({ exitCode }) => {
+      late.cancel();
+      if (exitCode === 0) resolve(pass('nats-server takes it'));
+      else
+        resolve(
+          fail(
+            `nats-server refuses ${file}: ${said.trim().split('\n').at(-1) ?? ''}`,
+            'Mend what the operator keeps there, or move the file away: Skein writes one.',
+          ),
+        );
+    });
+    return promise;
+  },
+};
+
+export const signersGate: Gate = {
+  id: 'signers',
+  look: async ({ dataDir }) => {
+    const file = join(dataDir, SIGNERS_FILE);
+    if (!(await stat(file).catch(() => undefined)))
+      return skip(`there is no ${SIGNERS_FILE}: packages of nobody are trusted`);
+    const text = await readBounded(file, LIMITS.manifestBytes);
+    const trust = text.ok ? readTrustedSigners(text.value, file) : text;
+    if (!trust.ok) return failed(trust.error);
+    const { signers } = trust.value;
+    const revoked = signers.filter(({ isRevoked }) => isRevoked).length;
+    return pass(`${signers.length - revoked} signers are trusted, ${revoked} are revoked`);
+  },
+};
+
+export const failureRulesGate: Gate = {
+  id: 'failure-rules',
+  look: async ({ dataDir }) => {
+    const file = join(dataDir, FAILURE_RULES_FILE);
+    if (!(await stat(file).catch(() => undefined)))
+      return skip(`there is no ${FAILURE_RULES_FILE}: plans and the error table decide`);
+    const read = readFailureRules(file);
+    return read.ok ? pass(`${read.value.length} rules`) : failed(read.error);
+  },
+};
+
+export const tenantsGate: Gate = {
+  id: 'tenants',
+  look: async ({ dataDir }) => {
+    if (!(await stat(join(dataDir, TENANTS_FILE)).catch(() => undefined)))
+      return skip(`there is no ${TENANTS_FILE}: tenants have no quotas`);
+    const read = readTenants(dataDir);
+    return read.ok ? pass(`${Object.keys(read.value).length} tenants`) : failed(read.error);
+  },
+};
+
+export const termsGate: Gate = {
+  id: 'terms',
+  look: async ({ dataDir }) => {
+    const last = readLastStart(dataDir);
+    const file = last.ok ? last.value?.terms : undefined;
+    if (file === undefined) return skip('none were named with --terms');
+    const read = await readConfig(file, checkTerms);
+    return read.ok ? pass(`${file} can be read`) : failed(read.error);
+  },
+};
+
+export const peersGate: Gate = {
+  id: 'peers',
+  look: async ({ dataDir }) => {
+    const read = readFederation(dataDir);
+    if (!read.ok) return failed(read.error);
+    return read.value ? pass(`${read.value.peers.length} are named`) : skip('there are none');
+  },
+};
+
+export const cohortsGate: Gate = {
+  id: 'cohorts',
+  look: async ({ dataDir }) => {
+    const read = readCohorts(dataDir);
+    if (!read.ok) return failed(read.error);
+    return read.value ? pass(`${COHORTS_FILE} can be read`) : skip('there are none');
+  },
+};
+
+export const lineageGate: Gate = {
+  id: 'lineage',
+  look: async ({ dataDir }) => {
+    const folder = skillsFolderOf(dataDir);
+    const files = await readdir(folder).catch(() => []);
+    const names = files.flatMap((file) => /^(.+)\.lineage$/.exec(file)?.[1] ?? []);
+    if (names.length === 0) return skip('no version was promoted');
+    const damaged = names.map((name) => new Lineages(folder).of(name)).find((read) => !read.ok);
+    return damaged ? failed(damaged.error) : pass(`${names.length} skills have one`);
+  },
+};
+
+export const policyGate: Gate = {
+  id: 'policy',
+  look: async ({ dataDir, policyFile }) => {
+    const own = join(dataDir, POLICY_FILE);
+    const file = policyFile ?? (fileStamp(own) === undefined ? undefined : own);
+    if (file === undefined)
+      return skip(`none is named with --policy, and there is no ${POLICY_FILE}`);
+    const read = await (isPolicyFile(file) ? readPolicyFile(file) : readCeiling(file));
+    return read.ok ? pass(`${file} can be read`) : failed(read.error);
+  },
+};
+
+export const clusterFileGate: Gate = {
+  id: 'cluster-file',
+  look: async ({ clusterFile, version }) => {
+    if (clusterFile === undefined) return skip('none is named with --file');
+    const plan = await readClusterFile(clusterFile, version);
+    if (!plan.ok) return failed(plan.error);
+    return pass(
+      `${clusterFile}: ${plan.value.nodes.length} nodes in cluster ${plan.value.settings.cluster}`,
+    );
+  },
+};

@@ -1,0 +1,110 @@
+/** One step under way: its calls, so many of them at once, and what they gave, in order. */
+import { basename } from 'node:path';
+import {
+  type Clock,
+  type Json,
+  LIMITS,
+  type Result,
+  type SkeinError,
+  type SkillPackage,
+  type Step,
+  skeinError,
+} from '../../contracts/index.ts';
+import type { RunFailure } from '../history/run-record.ts';
+import type { Scope } from '../plan/references.ts';
+import type { Attempt } from './attempt.ts';
+import { type Item, readsFiles } from './step-items.ts';
+import { callsSoFar, faultOfTurn, givenTo, toldOf } from './tool-calls.ts';
+
+/** A call that is under way, or waits. */
+export interface LiveCall extends Attempt {
+  readonly live: LiveStep;
+  /** Its skill, as the plan names it. */
+  readonly wanted: string;
+}
+
+export class LiveStep {
+  readonly step: Step;
+  readonly scope: Scope;
+  /** Undefined: it has one call. */
+  items: readonly Item[] | undefined;
+  readonly #skills: ReadonlyMap<string, SkillPackage>;
+  readonly #clock: Clock;
+  readonly #startMs: number;
+  readonly #results: Json[] = [];
+  #next = 0;
+  #inFlight = 0;
+  #failed: Omit<RunFailure, 'step'> | undefined;
+
+  constructor(step: Step, skills: ReadonlyMap<string, SkillPackage>, scope: Scope, clock: Clock) {
+    this.step = step;
+    this.#skills = skills;
+    this.scope = scope;
+    this.#clock = clock;
+    this.#startMs = clock.monotonicMs();
+  }
+
+  get calls(): number {
+    return this.items?.length ?? callsSoFar(this.step, this.#results);
+  }
+
+  get failed(): Omit<RunFailure, 'step'> | undefined {
+    return this.#failed;
+  }
+
+  get elapsedMs(): number {
+    return this.#clock.monotonicMs() - this.#startMs;
+  }
+
+  get output(): Json {
+    return this.step.forEach ? this.#results : (this.#results.at(-1) ?? null);
+  }
+
+  /** Nothing of it goes on any more. */
+  get isOver(): boolean {
+    return this.#inFlight === 0 && (this.#failed !== undefined || this.#next === this.calls);
+  }
+
+  /** The next call that may begin now; undefined: none. It ends with `end`. */
+  take(): number | undefined {
+    const most = this.step.forEach?.inFlight ?? LIMITS.fanOutInFlight;
+    if (this.#failed || this.#inFlight >= most || this.#next === this.calls) return undefined;
+    this.#inFlight++;
+    return this.#next++;
+  }
+
+  end(index: number, result: Result<Json>): void {
+    this.#inFlight--;
+    if (result.ok) this.#results[index] = result.value;
+    const error = result.ok ? faultOfTurn(this.step, index, this.#results) : result.error;
+    if (error) this.fail(error, index);
+  }
+
+  /** What whoever used a tool hears of its failure; undefined: the step fails of it. */
+  toldOf(index: number, error: SkeinError): ReturnType<typeof toldOf> {
+    const told = toldOf(this.step, index, this.#results, error);
+    const { file } = Object(readsFiles(this.step) && this.items?.[index]);
+    return told && file
+      ? { ...told, value: { name: basename(file), ...(told.value as object) } }
+      : told;
+  }
+
+  /** Of several calls that failed the first in order counts: what it failed of came before what stopped the others. */
+  fail(error: SkeinError, index = 0): void {
+    if (this.#failed && (this.#failed.item ?? 0) <= index) return;
+    this.#failed = this.items || this.step.tools ? { error, item: index } : { error };
+  }
+
+  /** Its calls are not those that an earlier life of the run began: `before` so many. */
+  hasChanged(before: number): void {
+    const found = `${this.calls} pieces of its files, ${before} before the run was interrupted`;
+    const facts = { of: `step ${this.step.id}`, pointer: '/forEach/items', found };
+    this.fail(skeinError('INPUT_INVALID', { ...facts, expected: 'files that do not change' }));
+  }
+
+  /** Whom a call is made to, and with what. Failures: as of `givenTo`. */
+  givenTo(index: number, item: Json): ReturnType<typeof givenTo> {
+    const scope = this.items ? { ...this.scope, item, index } : this.scope;
+    return givenTo(this.step, index, { scope, gave: this.#results, skills: this.#skills });
+  }
+}

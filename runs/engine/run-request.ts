@@ -1,0 +1,128 @@
+/** A request as it comes in from a caller: copied once as plain data and checked, before anything looks at it. */
+
+import { trace } from '@opentelemetry/api';
+import Type from 'typebox';
+import {
+  type CapabilityGrants,
+  type CorrelationId,
+  checker,
+  closed,
+  failure,
+  isRunId,
+  type Log,
+  newCorrelationId,
+  plainCopy,
+  type Result,
+  type RunId,
+  type SkeinError,
+  type StructuredOutcome,
+  skeinError,
+  success,
+  whyFailed,
+} from '../../contracts/index.ts';
+import { CeilingSchema, GrantSchema, grantsFrom, PlanSchema } from '../../contracts/schemas.ts';
+import { type ActorSystem, traceOf } from '../../kernel/index.ts';
+import type { ExecuteRequest } from './prepare-run.ts';
+
+const word = Type.String({ minLength: 1, maxLength: 4_096 });
+const hex = (length: number) => Type.Optional(Type.String({ pattern: `^[0-9a-f]{${length}}$` }));
+const OriginSchema = Type.Object(
+  { via: Type.Array(word, { maxItems: 100 }), correlationId: hex(32), spanId: hex(16) },
+  closed,
+);
+const checkOrigin = checker(Type.Object({ origin: OriginSchema }));
+const RequestSchema = Type.Object(
+  {
+    target: Type.Union([
+      Type.Object(
+        { kind: Type.Literal('plan-text'), text: Type.String(), file: Type.Optional(word) },
+        closed,
+      ),
+      Type.Object(
+        { kind: Type.Literal('plan'), plan: Type.Unknown(), folder: Type.Optional(word) },
+        closed,
+      ),
+      Type.Object({ kind: Type.Literal('skill'), skill: Type.String() }, closed),
+    ]),
+    input: Type.Optional(Type.Unknown()),
+    runId: Type.Optional(Type.String({ pattern: '^run-[0-9a-f]{16}$' })),
+    tenant: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' })),
+    grants: Type.Optional(GrantSchema),
+    labels: Type.Optional(PlanSchema.properties.labels),
+    profile: Type.Optional(CeilingSchema),
+    origin: Type.Optional(OriginSchema),
+  },
+  closed,
+);
+const check = checker(RequestSchema);
+
+/** Failure: ARGUMENT_INVALID with the place. */
+export function readRequest(given: unknown): Result<ExecuteRequest> {
+  const copied = plainCopy(given);
+  const checked = copied.ok ? check(copied.value) : copied;
+  if (!checked.ok) {
+    const [, argument = ''] = checked.mismatch.pointer.split('/');
+    return failure('ARGUMENT_INVALID', { argument: argument || 'request', ...checked.mismatch });
+  }
+  const { grants, ...request } = checked.value;
+  return success({
+    ...request,
+    ...(grants ? { grants: grantsGiven(grants) } : {}),
+  } as ExecuteRequest);
+}
+
+/** Defaults inside what was given; what was not given stays open for the plan to say. */
+function grantsGiven(grants: Parameters<typeof grantsFrom>[0] & object): CapabilityGrants {
+  const full = Object.entries(grantsFrom(grants));
+  return Object.fromEntries(full.filter(([name]) => Object.hasOwn(grants, name)));
+}
+
+/** The correlation ID of a run that begins, and the context that all that is done for it belongs under, where it is traced. */
+export function beginTrace(
+  { clock, random }: Pick<ActorSystem, 'clock' | 'random'>,
+  runId: RunId,
+  request?: unknown,
+) {
+  const span = trace.getTracer('skein').startSpan('run', {
+    root: true,
+    startTime: clock.wallMs(),
+    attributes: { 'skein.run': runId },
+  });
+  const context = traceOf(span);
+  const isTraced = !/^0+$/.test(context.correlationId);
+  const own = isTraced ? context.correlationId : newCorrelationId(random);
+  const correlationId = correlationIdIn(request) ?? own;
+  return { span, correlationId, context: isTraced ? { ...context, correlationId } : undefined };
+}
+
+/** That of the peer for which it is done. */
+function correlationIdIn(request: unknown): CorrelationId | undefined {
+  try {
+    const checked = Object(request).origin && checkOrigin(request);
+    const id = checked?.ok ? checked.value.origin.correlationId : undefined;
+    return /[^0]/.test(id ?? '') ? (id as CorrelationId) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** What was asked for may be anything: whatever is wrong with it, `readRequest` says. */
+export function runIdIn(request: unknown): RunId | undefined {
+  try {
+    const { runId } = Object(request) as { readonly runId?: unknown };
+    return isRunId(runId) ? runId : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whoever chose that ID has asked for the run before, or somebody else has it. */
+export const begunBefore = (runId: RunId): SkeinError =>
+  skeinError('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
+
+/** Tells operators of a run that has failed. */
+export function logFailure(log: Log, outcome: Extract<StructuredOutcome, { ok: false }>): void {
+  const { runId: run, correlationId, step, error } = outcome;
+  const facts = { run, correlationId, ...(step === undefined ? {} : { step }), code: error.code };
+  log.warn('a run failed', { ...facts, error: whyFailed(outcome) });
+}

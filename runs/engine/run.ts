@@ -1,0 +1,607 @@
+import type { skillPoolActor } from '../../actors/index.ts';
+import { contractOf, type Execution, failedWith, replicasOf } from '../../actors/index.ts';
+import {
+  errorOf,
+  failure,
+  type Json,
+  type OutcomeFacts,
+  type Result,
+  type SkeinError,
+  type SkillPackage,
+  type Step,
+  type StructuredOutcome,
+  skeinError,
+  success,
+} from '../../contracts/index.ts';
+import type { ActorContext, RefOf } from '../../kernel/index.ts';
+import type { StoredValue } from '../../store/index.ts';
+import type { RecordedOutcome, RunEvent } from '../history/events.ts';
+import type { RunLog } from '../history/run-log.ts';
+import {
+  type CallRecord,
+  newRecord,
+  type RunFailure,
+  type RunRecord,
+  take,
+  waitsIn,
+} from '../history/run-record.ts';
+import { WaitingSteps } from '../plan/plan-graph.ts';
+import { outputOf } from '../plan/references.ts';
+import {
+  ATTEMPT_MS,
+  cutOff,
+  execute,
+  given,
+  invocationOf,
+  isOnce,
+  isOwnHalt,
+  nameOf,
+  nextAttempt,
+  packageOf,
+  reachesOut,
+  reachOf,
+  sharedAtEnd,
+  sharedFirst,
+  startOf as startOfAttempt,
+  whatNext,
+  whyFailedAt,
+} from './attempt.ts';
+import { endOf, findsOut, isVain, outputOfStep, toUndo } from './compensation.ts';
+import { Forwarding } from './forwarding.ts';
+import { decisionOn, howItWasMade, toRepeat } from './judged.ts';
+import { type LiveCall, LiveStep } from './live-step.ts';
+import { heldOutputsOf, OutputsOfRun } from './output-memory.ts';
+import { type RunArgs, type RunEnd, startOf, termsNow } from './run-args.ts';
+import { type Granted, RunBudget } from './run-budget.ts';
+import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items.ts';
+import { verifyCall } from './verifying.ts';
+import { earliest, type Wait, waitOf } from './waits.ts';
+
+/** How often a call that waits for people is looked at while the run does other things. */
+const LOOK_EVERY_MS = 500;
+/** For less a run stays where it is. */
+const SHORT_MS = 2_000;
+const NO_TERMS = { grants: {}, ceilings: [] };
+
+/** One life of a run. It decides in turns; what a turn decides is written down before anything follows from it. */
+export class Run {
+  readonly args: RunArgs;
+  readonly #ctx: ActorContext;
+  readonly #record: RunRecord;
+  readonly log: RunLog;
+  readonly budget: RunBudget;
+  readonly #outputs: Record<string, Json> = {};
+  readonly #waiting: WaitingSteps;
+  readonly #live = new Set<LiveStep>();
+  readonly #held: OutputsOfRun;
+  readonly #forwarding = new Forwarding(this);
+  readonly #finished = Promise.withResolvers<RunEnd>();
+  #events: RunEvent[] = [];
+  #begun: LiveCall[] = [];
+  /** What was begun and will be told as `settled`. Nothing: the run can only wait for people. */
+  #pending = 0;
+  /** Of these, calls that wait to be tried again. */
+  #retries = 0;
+  #isResting = false;
+  #isInterrupted = false;
+  /** What was written last. */
+  #written: Promise<SkeinError | undefined> = Promise.resolve(undefined);
+  /** Calls that wait for a moment or a signal. */
+  readonly #paused = new Set<() => void>();
+  #outcome: StructuredOutcome | undefined;
+
+  constructor(args: RunArgs, ctx: ActorContext) {
+    const { plan, past } = args;
+    this.args = args;
+    this.log = args.log;
+    this.#ctx = ctx;
+    this.#held = new OutputsOfRun(heldOutputsOf(ctx.system));
+    this.#record = past?.record ?? this.#started();
+    this.budget = new RunBudget(plan, this.#record, ctx.clock);
+    this.#waiting = new WaitingSteps(plan.steps);
+  }
+
+  get system() {
+    return this.#ctx.system;
+  }
+
+  get nowMs(): number {
+    return this.#ctx.clock.wallMs();
+  }
+
+  /** Handles a message: what it decides is written down at its end, and what follows from that begins afterwards. */
+  turn(decide: () => void, wasPending = true): void {
+    if (wasPending) this.#pending--;
+    if (this.#outcome || this.#isInterrupted) return;
+    try {
+      decide();
+      this.#goOn();
+    } catch (thrown) {
+      // A defect of Skein: the run ends with it instead of waiting for ever.
+      this.end({ error: errorOf(thrown) });
+    }
+    if (!this.#isInterrupted) this.#write();
+  }
+
+  /** This life of the run is over, and its record has no end: the next one goes on from there. */
+  interrupt(error: SkeinError): void {
+    this.#isInterrupted = true;
+    this.#finish({ kind: 'cut', error }, undefined);
+    this.#ctx.stop();
+  }
+
+  rest(): void {
+    this.#isResting = true;
+    this.#forwarding.leave();
+  }
+
+  pause(by: string, why?: { readonly spent: SkeinError }): void {
+    this.emit({ type: 'run.paused', by, ...why });
+    this.rest();
+  }
+
+  /** Settles when what a turn has decided is on the record. @returns why it is not */
+  noted(decide: () => void): Promise<SkeinError | undefined> {
+    if (this.#outcome) return Promise.resolve(this.#ending());
+    this.turn(decide, false);
+    return this.#written;
+  }
+
+  begin(): Promise<RunEnd> {
+    const { plan, past } = this.args;
+    this.turn(() => {
+      if (past) this.emit({ type: 'run.resumed', node: this.#ctx.system.node });
+      this.#ctx.after('time', this.budget.leftMs, 'halt', this.budget.outOfTime());
+      for (const step of plan.steps) this.#recall(step);
+    }, false);
+    return this.#finished.promise;
+  }
+
+  // --- steps
+
+  /** A step that was done in an earlier life of the run. */
+  #recall(step: Step): void {
+    const { record, values } = this.args.past ?? {};
+    const { state, calls = 0 } = record?.steps.get(step.id) ?? {};
+    if (state !== 'succeeded') return;
+    const output = outputOfStep(step, calls, values?.get(step.id));
+    const refused = this.#held.hold(output);
+    if (refused) return this.end({ error: refused });
+    this.#outputs[step.id] = output;
+    this.#waiting.done(step.id);
+  }
+
+  #goOn(): void {
+    while (!this.#outcome && !this.#record.failed) {
+      const step = this.#waiting.take();
+      if (!step) break;
+      this.#open(step);
+    }
+    // After a failure nobody has to decide any more what its other steps wait for.
+    const isIdle = this.#live.size === 0 || (this.#record.failed !== undefined && this.#mayPark());
+    if (!this.#outcome && isIdle) this.end(this.#record.failed);
+  }
+
+  #open(step: Step): void {
+    const { skills, input } = this.args;
+    const scope = { input, steps: this.#outputs };
+    const live = new LiveStep(step, skills, scope, this.#ctx.clock);
+    this.#live.add(live);
+    const items = itemsOf(step, scope);
+    if (!items.ok || !items.value || !readsFiles(step)) return this.#opened(live, items);
+    const files = chunksOf(step, items.value, () => this.#stopped());
+    this.after(files, (read) => this.#opened(live, read));
+  }
+
+  #opened(live: LiveStep, items: Result<readonly Item[] | undefined>): void {
+    const { step } = live;
+    if (!items.ok) {
+      live.fail(items.error);
+      return this.#close(live);
+    }
+    live.items = items.value;
+    const before = this.#record.steps.get(step.id);
+    if (!before) this.emit({ type: 'step.started', step: step.id, calls: live.calls });
+    else if (before.calls !== live.calls) live.hasChanged(before.calls);
+    this.#fill(live);
+  }
+
+  /** Begins as many calls as may be in flight. Items are read when their turn comes. */
+  #fill(live: LiveStep): void {
+    for (let index = live.take(); index !== undefined; index = live.take())
+      this.#beginCall(live, index);
+    if (live.isOver) this.#close(live);
+  }
+
+  #beginCall(live: LiveStep, index: number): void {
+    const { step, items } = live;
+    const before = this.recordOf(step.id, index);
+    if (before?.state === 'done') {
+      const value = this.args.past?.values.get(step.id)?.get(index) ?? null;
+      const error = this.#held.hold(value);
+      return live.end(index, error ? { ok: false, error } : success(value));
+    }
+    const error = before?.state === 'failed' ? before.error : this.#stopped(!before);
+    if (error) return live.end(index, { ok: false, error });
+    const item = items?.[index];
+    if (items && readsFiles(step))
+      this.after(readItem(item as Item), (read) =>
+        read.ok ? this.#callWith(live, index, read.value) : this.ended(live, index, read),
+      );
+    else this.#callWith(live, index, item as Json);
+  }
+
+  #callWith(live: LiveStep, index: number, item: Json): void {
+    const { step } = live;
+    const { runId, tenant, skills } = this.args;
+    const wanted = live.givenTo(index, item);
+    if (!wanted.ok) return this.ended(live, index, wanted);
+    const { input, skill: name } = wanted.value;
+    const skill = skills.get(name) as SkillPackage;
+    // What a skill may have at a peer is not said here.
+    const contract = contractOf(skill.manifest, skill.peer ? NO_TERMS : termsNow(this.args));
+    if (!contract.ok) return this.ended(live, index, contract);
+    const before = this.recordOf(step.id, index);
+    const wait = skill.peer ? undefined : waitOf(skill, input, this.nowMs);
+    if (wait?.ok === false) return this.ended(live, index, wait);
+    const call: LiveCall = {
+      live,
+      runId,
+      tenant,
+      step,
+      skill,
+      contract: contract.value,
+      call: index,
+      input,
+      wanted: name,
+      trace: this.args.context,
+      attempt: before?.attempt ?? 0,
+      startWallMs: before?.startWallMs ?? 0,
+    };
+    if (wait) this.waitFor(call, before?.waitsFor ?? wait.value, !before?.waitsFor);
+    else if (before) this.#resume(call, before);
+    else this.#attempt(call);
+  }
+
+  /** Goes on with a call where its node left it. */
+  #resume(call: LiveCall, before: CallRecord): void {
+    if (call.skill.peer && before.state !== 'retrying') return this.#forwarding.goOn(call);
+    switch (before.state) {
+      case 'waiting':
+        return this.look(call);
+      case 'checking':
+        return verifyCall(this, call);
+      case 'running':
+        return this.#failed(call, cutOff(call), before.hasReached !== false);
+      default:
+        return this.#attempt(call);
+    }
+  }
+
+  ended(live: LiveStep, index: number, result: Result<Json>): void {
+    const told = result.ok ? undefined : live.toldOf(index, result.error);
+    const { attempt } = this.recordOf(live.step.id, index) ?? {};
+    const place = { step: live.step, call: index };
+    if (told) this.emit(given({ ...place, ...told }, attempt, this.args.log.store(told.value)));
+    live.end(index, told ? success(told.value) : result);
+    this.#fill(live);
+  }
+
+  #close(live: LiveStep): void {
+    if (!this.#live.delete(live)) return;
+    const { failed, elapsedMs, output } = live;
+    const { id: step } = live.step;
+    if (failed) return this.emit({ type: 'step.failed', step, ...failed });
+    this.emit({ type: 'step.succeeded', step, elapsedMs });
+    this.#outputs[step] = output;
+    this.#waiting.done(step);
+  }
+
+  // --- calls
+
+  /** Takes from the budget what an attempt may cost, and writes it down; the skill is called after that. */
+  #attempt(call: LiveCall): void {
+    if (this.#isResting) return;
+    const go = (granted: Result<Granted>): void => this.#begin(call, granted);
+    const taking = { call: nameOf(call, call.attempt + 1), go };
+    const wanted = { attempts: 1, cpuMs: call.contract.resources.cpuMs };
+    if (call.skill.peer) this.budget.takeAll(taking);
+    else this.budget.take({ ...taking, wanted });
+  }
+
+  #begin(before: LiveCall, granted: Result<Granted>): void {
+    // The next life of the run begins it.
+    if (this.#isResting) return;
+    const error = this.#stopped() ?? (granted.ok ? undefined : granted.error);
+    if (error) return this.short(before, error);
+    const call = nextAttempt(before, granted, this.nowMs);
+    this.emit(startOfAttempt(call, granted.ok ? granted.value : {}));
+    if (call.skill.peer) this.#forwarding.goOn(call);
+    else this.#begun.push(call);
+  }
+
+  /** Settles when what this turn decides is on the record, and known to whoever would go on with the run. @returns why a call may not be made */
+  async beforeEffect(call: LiveCall): Promise<SkeinError | undefined> {
+    // The turn ends first.
+    await undefined;
+    const lost = await this.#written;
+    const isShared = !lost && reachesOut(call.skill);
+    const refused = isShared ? await sharedFirst(call, this.log, this.#ctx.clock) : lost;
+    return refused ?? this.#ending();
+  }
+
+  /** Nothing more is begun for a call: its run fails, or stands still until somebody gives it more. */
+  short({ live, call }: LiveCall, error: SkeinError): void {
+    const isPause = error.code === 'BUDGET_EXCEEDED' && this.budget.isAsked;
+    if (!isPause) this.ended(live, call, { ok: false, error });
+    else if (!this.#isResting) this.pause('its budget', { spent: error });
+  }
+
+  answered(call: LiveCall, answer: Execution | SkeinError): void {
+    this.#judge(call, answer);
+    this.budget.settle(nameOf(call, call.attempt));
+  }
+
+  #judge(call: LiveCall, answer: Execution | SkeinError): void {
+    if ('result' in answer) {
+      const { result } = answer;
+      if (result.ok) return this.#succeeded(call, answer, result.value);
+      if (isOwnHalt(result.error)) return this.interrupt(result.error);
+      const isHeld = result.error.code === 'APPROVAL_REQUIRED' && !isOnce(call.skill);
+      if (isHeld && this.args.approvals) return this.#wait(call, answer, result.error);
+      // Who is lost tells nothing of what was done: the record does.
+      const { hasReached = true } = this.recordOf(call.step.id, call.call) ?? {};
+      return this.#failed(call, answer, hasReached || answer.usage.hostCalls > 0);
+    }
+    // Its beginning is not on the record, so it was not begun.
+    this.#record.attempts--;
+    this.ended(call.live, call.call, { ok: false, error: answer });
+  }
+
+  #succeeded(call: LiveCall, execution: Execution, value: Json): void {
+    const { step, skill, attempt, live } = call;
+    const output = this.args.log.store(value);
+    this.emit({
+      type: 'attempt.succeeded',
+      step: step.id,
+      call: call.call,
+      attempt,
+      ...packageOf(skill),
+      ...howItWasMade(execution),
+      output,
+      ...toRepeat(execution, step, this.args.log),
+    });
+    const refused = this.#held.hold(value);
+    if (refused) this.ended(live, call.call, { ok: false, error: refused });
+    else if (replicasOf(step)) verifyCall(this, call, execution);
+    else this.ended(live, call.call, success(value));
+  }
+
+  /** `hasReachedOutside`: it may have changed something there. */
+  #failed(call: LiveCall, execution: Execution, hasReachedOutside: boolean): void {
+    const { step, skill, attempt, live } = call;
+    const { result, thread, usage } = execution;
+    if (result.ok) return;
+    const error = whyFailedAt(result.error, call, this.budget, hasReachedOutside);
+    const before = this.recordOf(step.id, call.call) ?? {};
+    const terms = { system: this.#ctx.system, args: this.args, budget: this.budget };
+    const { retryInMs, pausedBy, instead, ...by } = whatNext(call, error, before, terms);
+    const place = { step: step.id, call: call.call, attempt, ...packageOf(skill), thread };
+    const tape = toRepeat(execution, step, this.args.log);
+    this.emit({ type: 'attempt.failed', ...place, usage, error, retryInMs, ...tape, ...by });
+    // The call is made again when the run goes on.
+    if (pausedBy) return this.#isResting ? undefined : this.pause(pausedBy, { spent: error });
+    if (instead !== undefined) return this.#given(call, this.args.log.store(instead), by);
+    if (retryInMs === null) return this.ended(live, call.call, { ok: false, error });
+    this.#pending++;
+    this.#retries++;
+    const again = (): void => {
+      this.#retries--;
+      this.#attempt(call);
+    };
+    this.#ctx.after(`retry ${step.id}/${call.call}`, retryInMs, 'settled', again);
+  }
+
+  // --- waiting
+
+  /** A call that nobody answers but the clock, or whoever sends a signal. */
+  waitFor(call: LiveCall, wait: Wait, isNew: boolean): void {
+    const { step, call: index } = call;
+    if (isNew) this.emit({ type: 'step.paused', step: step.id, call: index, wait });
+    const leftMs = (wait.untilMs ?? Number.POSITIVE_INFINITY) - this.nowMs;
+    const [signal] = wait.kind === 'signal' ? (this.#record.signals.get(wait.name) ?? []) : [];
+    if (signal || (leftMs <= 0 && wait.kind === 'time')) {
+      this.#given(call, signal ?? { value: null });
+    } else if (leftMs <= 0 && wait.kind === 'peer') {
+      this.#forwarding.goOn(call);
+    } else if (leftMs <= 0) {
+      const name = wait.kind === 'signal' ? wait.name : '';
+      const missed = failure('SIGNAL_MISSED', { step: step.id, signal: name });
+      this.ended(call.live, index, missed);
+    } else if (leftMs < SHORT_MS) {
+      this.#pending++;
+      const again = (): void => this.waitFor(call, wait, false);
+      this.#ctx.after(`wait ${step.id}/${index}`, leftMs, 'settled', again);
+    } else {
+      this.#paused.add(() => this.waitFor(call, wait, false));
+      const lookInMs = Math.min(leftMs, ATTEMPT_MS);
+      this.#ctx.after(`wait ${step.id}/${index}`, lookInMs, 'lookAgain');
+    }
+  }
+
+  /** Written down at once: a signal is heard by one step. */
+  #given({ step, skill, live, call, attempt }: LiveCall, output: StoredValue, by = {}): void {
+    const place = { step, call, skill: skill.manifest.name };
+    this.emit({ ...given(place, attempt, output), ...by });
+    this.after(this.args.log.load(output), (value) => this.ended(live, call, value));
+  }
+
+  /** A moment may have come, or a signal. */
+  lookAgain(): void {
+    const paused = [...this.#paused];
+    this.#paused.clear();
+    for (const look of paused) look();
+  }
+
+  // --- people
+
+  /** The action of a call waits for people: nothing of the skill does. */
+  #wait(call: LiveCall, { usage }: Execution, error: SkeinError): void {
+    const { approval, action, risk, expiresAtMs } = (error as SkeinError<'APPROVAL_REQUIRED'>)
+      .details;
+    const place = { step: call.step.id, call: call.call };
+    const held = { approval, action, risk, expiresAtMs, usage };
+    this.emit({ type: 'step.waiting', ...place, ...held });
+    this.look(call);
+  }
+
+  look(call: LiveCall): void {
+    const approval = this.#approvalOf(call);
+    const decision = decisionOn(approval, this.args.approvals, this.#ctx.system);
+    this.after(decision, (decided) => this.#decided(call, decided));
+  }
+
+  #approvalOf({ step, call }: LiveCall): string {
+    const { waitsFor } = this.recordOf(step.id, call) ?? {};
+    return waitsFor?.kind === 'approval' ? waitsFor.approval : '';
+  }
+
+  #decided(call: LiveCall, decision: Result<'go' | 'wait'>): void {
+    const { step, call: index, live } = call;
+    const stopped = this.#stopped();
+    if (stopped) return this.ended(live, index, { ok: false, error: stopped });
+    if (!decision.ok)
+      return this.#failed(call, failedWith(decision.error, invocationOf(call)), false);
+    if (decision.value === 'wait')
+      return this.#ctx.after(`look ${step.id}/${index}`, LOOK_EVERY_MS, 'look', call);
+    const approval = this.#approvalOf(call);
+    this.emit({ type: 'step.resumed', step: step.id, call: index, approval });
+    // The same call again, byte by byte.
+    this.#begun.push(call);
+  }
+
+  // --- bounds
+
+  /** Why nothing new may begin. */
+  #stopped(isNew = false): SkeinError | undefined {
+    const isLast = isNew && findsOut(this.args.plan, this.#record);
+    const isStopped = isLast || (this.#record.failed ?? this.#outcome);
+    return isStopped && skeinError('RUN_CANCELLED', { reason: 'another step failed' });
+  }
+
+  /** It may have ended since a call was decided on. */
+  #ending(): SkeinError | undefined {
+    return this.#outcome && skeinError('RUN_CANCELLED', { reason: 'it is over' });
+  }
+
+  // --- writing it down
+
+  #started(): RunRecord {
+    const started = startOf(this.args, this.#ctx.system.node);
+    this.#events.push(started);
+    return newRecord(started, this.nowMs);
+  }
+
+  recordOf(step: string, call: number): CallRecord | undefined {
+    return this.#record.steps.get(step)?.called.get(call);
+  }
+
+  emit(event: RunEvent): void {
+    take(this.#record, event, this.nowMs);
+    this.#events.push(event);
+  }
+
+  /** Acts on what `work` gives, in a turn of its own. */
+  after<T>(work: Promise<T>, act: (value: T) => void): void {
+    this.#pending++;
+    const next = work.then(
+      (value) => () => act(value),
+      // A defect of Skein.
+      (thrown) => () => this.end({ error: errorOf(thrown) }),
+    );
+    this.#ctx.pipeToSelf(next, 'settled');
+  }
+
+  /** Nothing goes on but waiting. */
+  #mayPark(): boolean {
+    const retries = this.#isResting ? this.#retries : 0;
+    return !this.#outcome && this.#begun.length === 0 && this.#pending <= retries;
+  }
+
+  #write(): void {
+    const mayPark = this.#mayPark();
+    const wakeAtMs = earliest(mayPark ? waitsIn(this.#record) : []);
+    if (mayPark && !this.#isResting) this.emit({ type: 'run.parked', wakeAtMs });
+    const [events, begun] = [this.#events, this.#begun];
+    this.#events = [];
+    this.#begun = [];
+    const { log, pool } = this.args;
+    const [system, outcome] = [this.#ctx.system, this.#outcome];
+    if (events.length > 0) this.#written = log.append(events);
+    const written = this.#written;
+    if (outcome) {
+      const isOver = this.#record.outcome !== undefined;
+      const end: RunEnd = isOver ? { kind: 'over', outcome } : { kind: 'undo' };
+      void sharedAtEnd(written, this.args).then((lost) => this.#finish(end, lost));
+      return this.#ctx.stop();
+    }
+    for (const call of begun) {
+      const purse = { run: this.#ctx.self, call: nameOf(call, call.attempt) };
+      const spends = this.budget.boundsCalls(call.step.id) ? { purse } : {};
+      const reach = reachOf(call, this.#ctx.self);
+      const invocation = { ...invocationOf(call), ...spends, ...reach };
+      const { callLeftMs } = this.budget;
+      const answer = async (): Promise<Execution | SkeinError> =>
+        (await this.beforeEffect(call)) ?? execute(call, invocation, { system, pool }, callLeftMs);
+      this.after(answer(), (execution) => this.answered(call, execution));
+    }
+    if (!mayPark) return;
+    const stands = { isPaused: this.#record.paused !== undefined, isRested: this.#isResting };
+    void written.then((lost) => this.#finish({ kind: 'parked', wakeAtMs, ...stands }, lost));
+    this.#ctx.stop();
+  }
+
+  /** Without a failure: with its output. */
+  end(failed: RunFailure | undefined): void {
+    if (this.#outcome || isVain(this.#record, failed)) return;
+    this.#record.failed ??= failed;
+    const { runId, pool } = this.args;
+    if (this.#live.size > 0) this.#ctx.tell(pool as RefOf<typeof skillPoolActor>, 'giveUp', runId);
+    const { step } = this.#record.failed ?? {};
+    const because = step === undefined ? 'the run ended' : `step ${step} failed`;
+    for (const id of this.#waiting.ids) this.emit({ type: 'step.skipped', step: id, because });
+    const outcome = this.#result();
+    this.#outcome = outcome;
+    const undoing = toUndo(this.args.plan, this.#record);
+    if (undoing) return this.emit({ type: 'run.undoing', ...undoing });
+    const recorded: RecordedOutcome = outcome.ok
+      ? { ...outcome, value: this.args.log.store(outcome.value as Json) }
+      : outcome;
+    this.emit({ type: 'run.completed', outcome: recorded });
+  }
+
+  #finish(end: RunEnd, lost: SkeinError | undefined): void {
+    this.#held.giveBack();
+    this.#forwarding.leave();
+    if (!lost) this.#finished.resolve(end);
+    else if (this.args.log.isBegun) this.#finished.resolve({ kind: 'cut', error: lost });
+    else {
+      const outcome = { ok: false, error: lost, ...this.#facts() } as const;
+      this.#finished.resolve({ kind: 'over', outcome });
+    }
+  }
+
+  #facts(): OutcomeFacts {
+    const { runId, correlationId } = this.args;
+    const { attempts, usage } = this.#record;
+    return { runId, correlationId, attempts, usage, elapsedMs: Math.max(0, this.budget.workedMs) };
+  }
+
+  #result(): StructuredOutcome {
+    const failed = endOf(this.#record);
+    const facts = this.#facts();
+    if (failed) return { ok: false, ...failed, ...facts };
+    const output = outputOf(this.args.plan, { ...this.args, steps: this.#outputs });
+    return output.ok ? { ...output, ...facts } : { ...output, ...facts };
+  }
+}

@@ -1,0 +1,128 @@
+/** A run as its journal has it: what it takes to go on with it, and how it ended. */
+
+import {
+  failure,
+  type Json,
+  type RecordedEvent,
+  type Result,
+  type RunId,
+  type SkillPackage,
+  type StructuredOutcome,
+  success,
+  type TraceContext,
+} from '../../contracts/index.ts';
+import { type JournalReading, loadValue, type StoredValue } from '../../store/index.ts';
+import type { RunArgs, RunDefinition } from '../engine/run-args.ts';
+import { type RunLog, runStream } from './run-log.ts';
+import { recordOf } from './run-record.ts';
+
+/** What is written of a run at its start, beside its events. */
+export interface StoredDefinition
+  extends Pick<RunDefinition, 'plan' | 'input' | 'terms' | 'folder'> {
+  readonly skills: Readonly<Record<string, StoredValue>>;
+}
+
+export type Past = NonNullable<RunArgs['past']>;
+
+/** All that it takes to go on with a run. */
+export interface Recalled {
+  readonly definition: RunDefinition;
+  readonly past: Past;
+  readonly context: TraceContext | undefined;
+}
+
+/** A run as its journal has it. Undefined: it is over. Failures: RUN_HISTORY_INCOMPLETE, and those of the journal. */
+export async function recallRun(
+  runId: RunId,
+  journal: JournalReading,
+  isOver = false,
+): Promise<Result<Recalled | undefined>> {
+  const recalled = await recallForReport(runId, journal, isOver);
+  const imported = recalled.ok ? recalled.value?.past.record.started.imported : undefined;
+  if (!imported) return recalled;
+  const lacks = 'plan, input or step outputs';
+  return failure('RUN_HISTORY_INCOMPLETE', { runId, format: imported.format, lacks });
+}
+
+/** Like `recallRun`, but also returns an imported run, whose definition is only an outline. */
+export async function recallForReport(
+  runId: RunId,
+  journal: JournalReading,
+  isOver = false,
+): Promise<Result<Recalled | undefined>> {
+  const events = await readRun(journal, runId);
+  if (!events.ok) return events;
+  const record = recordOf(events.value);
+  if (!record || (record.outcome && !isOver)) return success(undefined);
+  const { correlationId, tenant, definition, context } = record.started;
+  const stored = await loadValue(definition, journal);
+  if (!stored.ok) return stored;
+  const { skills: first, ...rest } = stored.value as unknown as StoredDefinition;
+  const skills = { ...first, ...record.skills };
+  const packages = new Map<string, SkillPackage>();
+  for (const [wanted, where] of Object.entries(skills)) {
+    const skill = await loadValue(where, journal);
+    if (!skill.ok) return skill;
+    packages.set(wanted, skill.value as unknown as SkillPackage);
+  }
+  const values = new Map<string, Map<number, Json>>();
+  for (const [id, { called }] of record.steps) {
+    const given = new Map<number, Json>();
+    values.set(id, given);
+    for (const [call, { state, output }] of called) {
+      const value = state === 'done' && output ? await loadValue(output, journal) : undefined;
+      if (value?.ok === false) return value;
+      if (value) given.set(call, value.value);
+    }
+  }
+  const ids = { runId, correlationId, tenant };
+  return success({
+    definition: { ...ids, ...rest, skills: packages },
+    past: { record, values, length: events.value.length },
+    context,
+  });
+}
+
+/** All events of a run, page by page. */
+export async function readRun(
+  journal: JournalReading,
+  runId: string,
+): Promise<Result<readonly RecordedEvent[]>> {
+  const events: RecordedEvent[] = [];
+  for (;;) {
+    const page = await journal.read(runStream(runId), { afterStreamSequence: events.length });
+    if (!page.ok || page.value.length === 0) return page.ok ? success(events) : page;
+    events.push(...page.value);
+  }
+}
+
+/** How a run ended; null: it is not over. Failures: RUN_NOT_FOUND, and those of the journal. */
+export async function outcomeOf(
+  runId: RunId,
+  journal: JournalReading,
+): Promise<Result<StructuredOutcome | null>> {
+  const events = await readRun(journal, runId);
+  if (!events.ok) return events;
+  const record = recordOf(events.value);
+  if (!record) return failure('RUN_NOT_FOUND', { runId });
+  const { outcome = null } = record;
+  if (!outcome?.ok) return success(outcome);
+  const value = await loadValue(outcome.value, journal);
+  return value.ok ? success({ ...outcome, value: value.value }) : value;
+}
+
+/** Plan, input and skills as they are now: what `recallRun` gives back. */
+export function storeDefinition(
+  { plan, input, terms, skills, folder }: RunDefinition,
+  log: RunLog,
+): RunArgs['stored'] {
+  const packages = [...skills].map(
+    ([wanted, skill]) => [wanted, log.store(skill as unknown as Json, true)] as const,
+  );
+  const definition = { plan, input, terms, folder, skills: Object.fromEntries(packages) };
+  return {
+    definition: log.store(definition as unknown as Json),
+    // Small ones stand in the definition itself.
+    packages: packages.flatMap(([, stored]) => ('hash' in stored ? stored : [])),
+  };
+}

@@ -1,0 +1,350 @@
+/** A run as whoever repeats it needs it: each call that was made, with what it was given, what it was told from outside, and how it ended. */
+import { readFile } from 'node:fs/promises';
+import Type from 'typebox';
+import type { ContractTerms } from '../../actors/index.ts';
+import {
+  type CorrelationId,
+  checker,
+  failure,
+  type Json,
+  type Plan,
+  type RecordedEvent,
+  type Result,
+  type RunId,
+  reasonOf,
+  type SkillPackage,
+  type Step,
+  type StructuredOutcome,
+  success,
+  type TenantId,
+} from '../../contracts/index.ts';
+import {
+  CeilingSchema,
+  GrantSchema,
+  ManifestSchema,
+  PlanSchema,
+  StepSchema,
+} from '../../contracts/schemas.ts';
+import type { TapedEffect } from '../../sandbox/index.ts';
+import { type JournalReading, loadValue, type StoredValue } from '../../store/index.ts';
+import { hashOf } from '../engine/attempt.ts';
+import { isUndo, outputsOf, undoName, undoOf } from '../engine/compensation.ts';
+import { revealsSecret } from '../engine/judged.ts';
+import { chunksOf, type Item, itemsOf, readItem, readsFiles } from '../engine/step-items.ts';
+import { givenTo } from '../engine/tool-calls.ts';
+import type { Scope } from '../plan/references.ts';
+import type { RunEvent } from './events.ts';
+import { outcomeOf, type Recalled, readRun, recallRun } from './load-run.ts';
+import type { RunIndex } from './run-index.ts';
+
+/** One call, as it was made. */
+export interface RecordedCall {
+  readonly step: string;
+  readonly call: number;
+  readonly attempt: number;
+  /** In `skills`. */
+  readonly skill: number;
+  readonly startWallMs: number;
+  /** Where it cannot be told any more: why. */
+  readonly input: Result<Json>;
+  /** What it was told from outside; null: the record has not kept it. */
+  readonly effects: readonly TapedEffect[] | null;
+  readonly result: Result<Json>;
+}
+
+/** Plain JSON, for a file. */
+export interface RunRecording {
+  readonly format: typeof RECORDING;
+  readonly runId: RunId;
+  readonly correlationId: CorrelationId;
+  readonly tenant: TenantId;
+  readonly startedAtMs: number;
+  readonly plan: Plan;
+  readonly input: Json;
+  readonly terms: ContractTerms;
+  readonly skills: readonly SkillPackage[];
+  readonly calls: readonly RecordedCall[];
+  /** Steps that only waited, and what came: nothing of them is repeated. */
+  readonly waited?: readonly Omit<RecordedCall, 'skill'>[];
+  /** Null: it is not over. */
+  readonly outcome: StructuredOutcome | null;
+}
+
+const RECORDING = 'skein run 1';
+const ENDED = Type.Object({ ok: Type.Boolean() });
+const isRecording = checker(
+  Type.Object({
+    format: Type.Literal(RECORDING),
+    runId: Type.String({ pattern: '^run-[0-9a-f]{16}$' }),
+    correlationId: Type.String(),
+    tenant: Type.String(),
+    startedAtMs: Type.Number({ minimum: 0, maximum: 8.64e15 }),
+    plan: PlanSchema,
+    input: Type.Unknown(),
+    terms: Type.Object({
+      grants: Type.Union([Type.Literal('to-policy'), GrantSchema]),
+      ceilings: Type.Array(CeilingSchema),
+    }),
+    skills: Type.Array(
+      Type.Object({
+        manifest: ManifestSchema,
+        source: Type.String(),
+        contentHash: Type.String(),
+        folder: Type.Optional(Type.String()),
+      }),
+    ),
+    calls: Type.Array(
+      Type.Object({
+        step: Type.Union([
+          StepSchema.properties.id,
+          Type.String({ pattern: `^${undoName('')}[\\w-]{1,64}$` }),
+        ]),
+        call: Type.Integer({ minimum: 0 }),
+        attempt: Type.Integer({ minimum: 1 }),
+        skill: Type.Integer({ minimum: 0 }),
+        startWallMs: Type.Number(),
+        input: ENDED,
+        result: ENDED,
+        effects: Type.Union([
+          Type.Null(),
+          Type.Array(
+            Type.Object({
+              seq: Type.Integer(),
+              name: Type.String(),
+              args: Type.Array(Type.Unknown()),
+            }),
+          ),
+        ]),
+      }),
+    ),
+    outcome: Type.Unknown(),
+  }),
+);
+
+/** What `skein export` has written. Failures: FILE_UNREADABLE, RECORDING_INVALID. */
+export async function readRecording(file: string): Promise<Result<RunRecording>> {
+  let text: string;
+  try {
+    text = await readFile(file, 'utf8');
+  } catch (thrown) {
+    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+  }
+  const checked = isRecording(parsed(text));
+  if (!checked.ok) return failure('RECORDING_INVALID', { file, ...checked.mismatch });
+  const recording = checked.value as unknown as RunRecording;
+  const astray = recording.calls.findIndex(({ skill }) => !recording.skills[skill]);
+  if (astray < 0) return success(recording);
+  const found = `skill ${recording.calls[astray]?.skill}`;
+  const expected = `a place in skills, of which there are ${recording.skills.length}`;
+  return failure('RECORDING_INVALID', { file, pointer: `/calls/${astray}/skill`, found, expected });
+}
+
+/** By its ID or its correlation ID. Failures: RUN_NOT_FOUND, and those of the journal. */
+export async function recordingOf(
+  id: string,
+  journal: JournalReading,
+  runs: Pick<RunIndex, 'find'>,
+): Promise<Result<RunRecording>> {
+  const found = await runs.find(id);
+  if (!found.ok) return found;
+  const runId = found.value?.runId;
+  const recalled = runId ? await recallRun(runId, journal, true) : success(undefined);
+  if (!recalled.ok) return recalled;
+  if (!runId || !recalled.value) return failure('RUN_NOT_FOUND', { runId: id });
+  const events = await readRun(journal, runId);
+  if (!events.ok) return events;
+  const outcome = await outcomeOf(runId, journal);
+  if (!outcome.ok) return outcome;
+  const { definition, past } = recalled.value;
+  const { correlationId, tenant, plan, input, terms } = definition;
+  const reader = new CallReader(recalled.value, journal);
+  const calls = await reader.read(events.value);
+  if (!calls.ok) return calls;
+  return success({
+    format: RECORDING,
+    runId,
+    correlationId,
+    tenant,
+    plan,
+    input,
+    terms,
+    startedAtMs: past.record.startedAtMs,
+    skills: reader.skills,
+    calls: calls.value,
+    waited: reader.waited,
+    outcome: outcome.value,
+  });
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text.slice(0, 100);
+  }
+}
+
+class CallReader {
+  readonly skills: SkillPackage[] = [];
+  readonly waited: Omit<RecordedCall, 'skill'>[] = [];
+  readonly #journal: JournalReading;
+  readonly #inputs: CallInputs;
+  /** As the plan names them: their place in `skills`. */
+  readonly #places = new Map<string, number>();
+
+  constructor(recalled: Recalled, journal: JournalReading) {
+    this.#journal = journal;
+    this.#inputs = new CallInputs(recalled);
+  }
+
+  async read(events: readonly RecordedEvent[]): Promise<Result<readonly RecordedCall[]>> {
+    const began = new Map<string, Extract<RunEvent, { readonly type: 'attempt.started' }>>();
+    const calls: RecordedCall[] = [];
+    for (const { type, body, atMs } of events) {
+      const event = { type, ...(body as object) } as RunEvent;
+      if (event.type === 'run.started') {
+        // What stands before its last beginning is an older copy.
+        calls.length = 0;
+        this.waited.length = 0;
+        const taken = await this.#takeFirst(event.definition);
+        if (!taken.ok) return taken;
+      }
+      if (event.type === 'run.retried') {
+        const taken = await this.#take(event.skills ?? {});
+        if (!taken.ok) return taken;
+      }
+      if (event.type === 'attempt.started')
+        began.set(`${event.step}/${event.call}/${event.attempt}`, event);
+      if (event.type !== 'attempt.succeeded' && event.type !== 'attempt.failed') continue;
+      const { step: id, call, attempt } = event;
+      const step = this.#inputs.steps.find((each) => each.id === id);
+      const name = `${id}/${call}/${attempt}`;
+      const { startWallMs, inputHash } = began.get(name) ?? {};
+      began.delete(name);
+      if (!step) continue;
+      const result = await this.#resultOf(event);
+      const made = await this.#inputs.of(step, call);
+      const found = made.ok ? success(made.value.input) : made;
+      // A step that only waits calls nobody; nor does who gives another value for a call that has failed.
+      if (startWallMs === undefined) {
+        const place = { step: id, call, attempt, startWallMs: atMs };
+        this.waited.push({ ...place, input: found, effects: [], result });
+        continue;
+      }
+      const effects = await this.#effectsOf(event);
+      if (!effects.ok) return effects;
+      const isOther = found.ok && inputHash !== undefined && hashOf(found.value) !== inputHash;
+      const reason = 'it has changed since the run';
+      const input = isOther ? failure('FILE_UNREADABLE', { file: `of step ${id}`, reason }) : found;
+      const skill = this.#places.get(made.ok ? made.value.skill : step.skill) ?? 0;
+      const place = { step: id, call, attempt, skill, startWallMs };
+      calls.push({ ...place, input, effects: effects.value, result });
+    }
+    return success(calls);
+  }
+
+  /** The skills that the run began with, which the definition speaks of. */
+  async #takeFirst(definition: StoredValue): Promise<Result<void>> {
+    const stored = await loadValue(definition, this.#journal);
+    if (!stored.ok) return stored;
+    const { skills = {} } = stored.value as { readonly skills?: Record<string, StoredValue> };
+    return this.#take(skills);
+  }
+
+  async #take(skills: Readonly<Record<string, StoredValue>>): Promise<Result<void>> {
+    for (const [wanted, where] of Object.entries(skills)) {
+      const skill = await loadValue(where, this.#journal);
+      if (!skill.ok) return skill;
+      this.#places.set(wanted, this.skills.push(skill.value as unknown as SkillPackage) - 1);
+    }
+    return success(undefined);
+  }
+
+  async #resultOf(event: Attempted): Promise<Result<Json>> {
+    if (event.type === 'attempt.succeeded') return loadValue(event.output, this.#journal);
+    return { ok: false, error: event.error };
+  }
+
+  async #effectsOf(event: Attempted): Promise<Result<readonly TapedEffect[] | null>> {
+    const { tape, usage, thread } = event;
+    const facts = event.type === 'attempt.succeeded' ? event.facts : undefined;
+    const stored = tape ?? facts;
+    // Of one that was cut off with its node nobody knows what it heard.
+    if (!stored) return success(usage.hostCalls > 0 || thread === '' ? null : []);
+    const loaded = await loadValue(stored, this.#journal);
+    if (!loaded.ok) return loaded;
+    const value = loaded.value as unknown;
+    const effects = tape ? (value as TapedEffect[]) : (value as Facts).tape.effects;
+    return success(effects.some(revealsSecret) ? null : effects);
+  }
+}
+
+type Attempted = Extract<
+  RunEvent,
+  { readonly type: 'attempt.succeeded' } | { readonly type: 'attempt.failed' }
+>;
+interface Facts {
+  readonly tape: { readonly effects: readonly TapedEffect[] };
+}
+
+/** The steps by which a run took back what it had done, and what they find as their input. */
+function takenBack({ definition, past }: Recalled): {
+  readonly steps: readonly Step[];
+  readonly input: Json;
+} {
+  if (!past.record.undoing) return { steps: [], input: null };
+  const { plan, input } = undoOf(definition, past);
+  return { steps: plan.steps.filter(({ id }) => isUndo(id)), input };
+}
+
+/** What the calls of a run were given, worked out again from its plan and from what its steps gave. */
+export class CallInputs {
+  /** Of its plan, and those that took them back. */
+  readonly steps: readonly Step[];
+  readonly #recalled: Recalled;
+  readonly #scope: Scope;
+  readonly #undoScope: Scope;
+  readonly #items = new Map<string, Promise<Result<readonly Item[] | undefined>>>();
+
+  constructor(recalled: Recalled) {
+    const { plan, input } = recalled.definition;
+    this.#recalled = recalled;
+    this.#scope = { input, steps: outputsOf(plan, recalled.past) };
+    const undo = takenBack(recalled);
+    this.#undoScope = { input: undo.input, steps: {} };
+    this.steps = [...plan.steps, ...undo.steps];
+  }
+
+  /** Whom it was made to, as the plan names them, and with what. Failures: REFERENCE_UNRESOLVED, and FILE_UNREADABLE where it was a piece of a file. */
+  async of(step: Step, index: number): Promise<ReturnType<typeof givenTo>> {
+    const items = await this.#itemsOf(step);
+    if (!items.ok) return items;
+    const item = items.value?.[index];
+    const isPiece = items.value && readsFiles(step) && item !== undefined;
+    const read = isPiece ? await readItem(item) : success(item as Json);
+    if (!read.ok) return read;
+    const scope = this.#scopeOf(step);
+    const own = items.value ? { ...scope, item: read.value, index } : scope;
+    const { definition, past } = this.#recalled;
+    const gave: Json[] = [];
+    // Of others no call knows what the rest gave.
+    for (const [call, value] of (step.tools && past.values.get(step.id)) ?? []) gave[call] = value;
+    return givenTo(step, index, { scope: own, gave, skills: definition.skills });
+  }
+
+  #scopeOf({ id }: Step): Scope {
+    return isUndo(id) ? this.#undoScope : this.#scope;
+  }
+
+  #itemsOf(step: Step): Promise<Result<readonly Item[] | undefined>> {
+    const known = this.#items.get(step.id);
+    if (known) return known;
+    const items = itemsOf(step, this.#scopeOf(step));
+    const all =
+      items.ok && items.value && readsFiles(step)
+        ? chunksOf(step, items.value, () => undefined)
+        : Promise.resolve(items);
+    this.#items.set(step.id, all);
+    return all;
+  }
+}

@@ -1,0 +1,472 @@
+/**
+ * What is looked for among the runs of a node: a row each, in a table that follows the journal. It holds nothing that the journal does not
+ * say; one that is missing, damaged or of another journal is made anew.
+ */
+
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
+import {
+  type CorrelationId,
+  type JournalPage,
+  type Json,
+  LIMITS,
+  type NodeId,
+  type RecordedEvent,
+  type Result,
+  type RunId,
+  reasonOf,
+  success,
+  type TenantId,
+  type Timers,
+} from '../../contracts/index.ts';
+import {
+  hashesIn,
+  type JournalReading,
+  openView,
+  unavailable,
+  valuesIn,
+} from '../../store/index.ts';
+import type { RunEvent } from './events.ts';
+
+/** One line about a run. */
+export interface RunSummary {
+  readonly runId: RunId;
+  readonly plan: string;
+  readonly correlationId: CorrelationId;
+  readonly tenant: TenantId;
+  readonly node: NodeId;
+  readonly startedAtMs: number;
+  /** `waiting`: for people, a moment or a signal; `paused`: an operator holds it. */
+  readonly state: RunState;
+  readonly code: string | null;
+  readonly elapsedMs: number | null;
+  /** Of what stands here. */
+  readonly changedAtMs: number;
+}
+/** How a run stands. */
+export type RunState =
+  | 'running'
+  /** Its node does not run. */
+  | 'interrupted'
+  | 'waiting'
+  | 'paused'
+  | 'succeeded'
+  | 'failed';
+/** Another node goes on with it: nobody is told of it here. */
+const MOVED = 'moved';
+/** In the place of a run that spoke of a value and is forgotten. */
+const NOBODY = '';
+
+/** How long runs that are over can be looked up. */
+export interface Keeping {
+  readonly succeededMs: number;
+  readonly failedMs: number;
+}
+
+/** Which runs are meant; all that is said has to hold. */
+export interface RunFilter {
+  readonly state?: RunState;
+  /** Without those that `skein chaos` begins. */
+  readonly withoutExperiments?: boolean;
+  /** Of what it failed. */
+  readonly code?: string;
+  /** Its name; `*part*`: whatever has that in its name. */
+  readonly plan?: string;
+  readonly skill?: string;
+  /** `team=a`. */
+  readonly label?: string;
+  readonly sinceMs?: number;
+  /** Began before. */
+  readonly untilMs?: number;
+  /** Took longer; `atMs`: when that is asked, for those that are not over. */
+  readonly longer?: { readonly thanMs: number; readonly atMs: number };
+  readonly isOver?: boolean;
+  readonly isOpen?: boolean;
+  /** Rather nothing than what some nodes know: somebody counts them. */
+  readonly isWhole?: boolean;
+  readonly tenant?: string;
+  /** These alone. */
+  readonly of?: readonly string[];
+  /** Of the newest. */
+  readonly limit: number;
+}
+
+const SCHEMA = `
+  CREATE TABLE runs (
+    run TEXT PRIMARY KEY, correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
+    started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL,
+    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0
+  ) STRICT;
+  CREATE INDEX newest ON runs (started);
+  CREATE INDEX unfinished ON runs (state) WHERE state IN ('running', 'waiting', 'paused');
+  CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
+  CREATE INDEX correlations ON runs (correlation);
+  CREATE INDEX ends ON runs (state, changed) WHERE state IN ('succeeded', 'failed', '${MOVED}');
+  CREATE TABLE spoken (hash TEXT, run TEXT, large INTEGER NOT NULL, PRIMARY KEY (hash, run)) STRICT, WITHOUT ROWID;
+  CREATE TABLE unmoved (hash TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+  CREATE INDEX large ON spoken (run) WHERE large;
+  CREATE INDEX speakers ON spoken (run);
+  CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
+const VIEW = { schema: SCHEMA, version: 9 };
+
+const SUMMARY = `run AS runId, plan, correlation AS correlationId, tenant, node, started AS startedAtMs, state, code, elapsed AS elapsedMs, changed AS changedAtMs`;
+const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
+/** Runs that are woken at once. */
+const DUE_MAX = 50;
+/** Events that are taken in at once. */
+const PAGE = 1_000;
+const PAGES_TOGETHER = 20;
+
+/** The runs of one journal, to search. */
+export class RunIndex {
+  #database: DatabaseSync;
+  readonly #journal: JournalReading;
+  readonly #timers: Pick<Timers, 'immediate'>;
+  readonly #statements = new Map<string, StatementSync>();
+  #following: Promise<Result<void>> | undefined;
+  /** Of the journal. */
+  #lookedAt: number | undefined;
+
+  /** `file`: undefined for one that is not kept. */
+  constructor(journal: JournalReading, timers: Pick<Timers, 'immediate'>, file?: string) {
+    this.#journal = journal;
+    this.#timers = timers;
+    this.#database = openView(file, VIEW);
+  }
+
+  /** Newest first. Failures: those of the journal. */
+  async search(filter: RunFilter): Promise<Result<readonly RunSummary[]>> {
+    const { state = null, plan = null, skill = null, label = null, sinceMs = null } = filter;
+    const { untilMs = null, tenant = null, isOpen = false } = filter;
+    const { longer: { thanMs, atMs } = { thanMs: 0, atMs: 0 }, isOver = false, of, limit } = filter;
+    const [, part = null] = /^\*(.+)\*$/s.exec(plan ?? '') ?? [];
+    const select = `SELECT ${SUMMARY} FROM runs
+         WHERE state <> '${MOVED}' AND (?1 IS NULL OR state = ?1) AND (?2 IS NULL OR plan = ?2 OR instr(plan, ?14) > 0) AND (?3 IS NULL OR started >= ?3)
+           AND (?4 IS NULL OR EXISTS (SELECT 1 FROM json_each(skills) WHERE value = ?4))
+           AND (?5 IS NULL OR EXISTS (SELECT 1 FROM json_each(labels) WHERE value = ?5))
+           AND (?6 = 0 OR iif(elapsed IS NULL, ?7, changed) - started >= ?6) AND (?8 = 0 OR elapsed IS NOT NULL)
+           AND (?10 IS NULL OR run IN (SELECT value FROM json_each(?10))) AND (?11 IS NULL OR started < ?11) AND (?12 IS NULL OR tenant = ?12) AND (?13 = 0 OR elapsed IS NULL)
+           AND (?15 = 0 OR NOT EXISTS (SELECT 1 FROM json_each(labels) WHERE value GLOB 'experiment=*')) AND (?16 IS NULL OR code = ?16)
+         ORDER BY started DESC, rowid DESC LIMIT ?9`;
+    return this.#ask(
+      () =>
+        this.#sql(select).all(
+          state,
+          plan,
+          sinceMs,
+          skill,
+          label,
+          thanMs,
+          atMs,
+          isOver ? 1 : 0,
+          limit,
+          of === undefined ? null : JSON.stringify(of),
+          untilMs,
+          tenant,
+          isOpen ? 1 : 0,
+          part,
+          filter.withoutExperiments ? 1 : 0,
+          filter.code ?? null,
+        ) as unknown as readonly RunSummary[],
+    );
+  }
+
+  /** By its ID or its correlation ID; undefined: there is none. */
+  async find(id: string): Promise<Result<RunSummary | undefined>> {
+    const select = `SELECT ${SUMMARY} FROM runs
+      WHERE (run = ?1 OR correlation = ?1) AND state <> '${MOVED}' LIMIT 1`;
+    // As people say it who have seen it somewhere.
+    const named = /^[0-9a-f]{16}$/.test(id) ? `run-${id}` : id;
+    return this.#ask(() => this.#sql(select).get(named) as unknown as RunSummary | undefined);
+  }
+
+  /** Those of one trace: several, where a peer has given them. */
+  async correlated(correlationId: string): Promise<Result<readonly { readonly run: RunId }[]>> {
+    const select = `SELECT run FROM runs WHERE correlation = ? AND state <> '${MOVED}' ORDER BY started DESC LIMIT 100`;
+    return this.#ask(() => this.#sql(select).all(correlationId) as unknown as { run: RunId }[]);
+  }
+
+  /** Runs that wait no longer, so many at once, and when the next does. */
+  async due(
+    nowMs: number,
+  ): Promise<Result<{ readonly runs: readonly RunId[]; readonly nextMs: number | null }>> {
+    const select = 'SELECT run FROM runs WHERE wake <= ? ORDER BY wake LIMIT ?';
+    const selectNext = 'SELECT min(wake) AS atMs FROM runs WHERE wake > ?';
+    return this.#ask(() => {
+      const runs = this.#sql(select).all(nowMs, DUE_MAX);
+      const { atMs } = this.#sql(selectNext).get(nowMs) ?? {};
+      return { runs: runs.map(({ run }) => run as RunId), nextMs: atMs as number | null };
+    });
+  }
+
+  /** Runs that are not over, those that wait included. */
+  async open(): Promise<
+    Result<readonly { readonly run: RunId; readonly tenant: TenantId; readonly node: NodeId }[]>
+  > {
+    const select = `SELECT run, tenant, node FROM runs WHERE state IN ('running', 'waiting', 'paused')`;
+    return this.#ask(() => this.#sql(select).all() as never);
+  }
+
+  /** How many have no end, by how they stand. */
+  async counts(): Promise<Result<readonly (readonly [RunState, number])[]>> {
+    const states = ['running', 'waiting', 'paused'] as const;
+    const select = 'SELECT count(*) AS runs FROM runs WHERE state = ?';
+    return this.#ask(() =>
+      states.map((state) => [state, Number(this.#sql(select).get(state)?.runs)] as const),
+    );
+  }
+
+  /** How many have ended since, by their outcome code or OK. */
+  async ends(sinceMs: number): Promise<Result<Readonly<Record<string, number>>>> {
+    const select = `SELECT coalesce(code, 'OK') AS code, count(*) AS runs FROM runs
+      WHERE state IN ('succeeded', 'failed') AND changed >= ? AND heard = 0 GROUP BY 1`;
+    return this.#ask(() => {
+      const rows = this.#sql(select).all(sinceMs);
+      return Object.fromEntries(rows.map(({ code, runs }) => [code, runs])) as never;
+    });
+  }
+
+  /** Runs that have no end and do not wait, oldest first. */
+  async unfinished(): Promise<Result<readonly RunId[]>> {
+    const select = `SELECT run FROM runs WHERE state = 'running' ORDER BY started`;
+    return this.#ask(() =>
+      this.#sql(select)
+        .all()
+        .map(({ run }) => run as RunId),
+    );
+  }
+
+  /** Runs that have been over for longer than they are kept, oldest first. For an imported run that time starts at the migration. */
+  async expired(
+    { succeededMs, failedMs }: Keeping,
+    nowMs: number,
+    limit: number,
+  ): Promise<Result<readonly Pick<RunSummary, 'runId' | 'correlationId'>[]>> {
+    const select = `SELECT run AS runId, correlation AS correlationId FROM runs WHERE (state IN ('succeeded', '${MOVED}') AND changed < ?1 AND imported < ?1)
+      OR (state = 'failed' AND changed < ?2 AND imported < ?2) ORDER BY changed LIMIT ?3`;
+    return this.#ask(
+      () => this.#sql(select).all(nowMs - succeededMs, nowMs - failedMs, limit) as never,
+    );
+  }
+
+  /** The journal has forgotten these runs. */
+  drop(runs: readonly RunId[]): void {
+    const spoken = this.#sql('DELETE FROM spoken WHERE run = ? RETURNING hash');
+    const mark = this.#sql('INSERT OR IGNORE INTO spoken VALUES (?, ?, 0)');
+    const remove = this.#sql('DELETE FROM runs WHERE run = ?');
+    // The table may be keeping up with the journal just now.
+    this.#database.exec('SAVEPOINT dropping');
+    for (const run of runs) {
+      for (const { hash } of spoken.all(run)) mark.run(hash as string, NOBODY);
+      remove.run(run);
+    }
+    this.#database.exec('RELEASE dropping');
+  }
+
+  /** Hashes of values that only forgotten runs spoke of. */
+  unspoken(limit: number): readonly string[] {
+    const select = `SELECT hash FROM spoken AS one WHERE run = ?1
+      AND NOT EXISTS (SELECT 1 FROM spoken WHERE hash = one.hash AND run <> ?1) LIMIT ?2`;
+    const rows = this.#sql(select).all(NOBODY, limit);
+    return rows.map(({ hash }) => hash as string);
+  }
+
+  /** The journal has forgotten these values. */
+  dropValues(hashes: readonly string[]): void {
+    const remove = this.#sql('DELETE FROM spoken WHERE hash = ? AND run = ?');
+    for (const hash of hashes) {
+      remove.run(hash, NOBODY);
+      this.moved(hash);
+    }
+  }
+
+  /** Hashes of large values that may be in the journal, and that none but runs speak of that were over by then. `hash`: this one alone. */
+  async movable(
+    overSinceMs: number,
+    limit: number,
+    hash?: string,
+  ): Promise<Result<readonly string[]>> {
+    const select = `SELECT hash FROM unmoved WHERE hash BETWEEN ?3 AND ?4 AND NOT EXISTS (
+      SELECT 1 FROM spoken JOIN runs USING (run)
+      WHERE spoken.hash = unmoved.hash AND (state NOT IN ('succeeded', 'failed') OR changed > ?1)) LIMIT ?2`;
+    return this.#ask(() =>
+      this.#sql(select)
+        .all(overSinceMs, limit, hash ?? '', hash ?? 'g')
+        .map((row) => row.hash as string),
+    );
+  }
+
+  /** The hash of a value that has left the journal, of the run that ended last among those that have one. */
+  async lastMoved(): Promise<Result<string | undefined>> {
+    const select = `SELECT hash FROM spoken JOIN runs USING (run)
+      WHERE large AND state IN ('succeeded', 'failed') AND hash NOT IN unmoved ORDER BY changed DESC LIMIT 1`;
+    return this.#ask(() => this.#sql(select).get()?.hash as string | undefined);
+  }
+
+  /** The journal has this value no more. */
+  moved(hash: string): void {
+    this.#sql('DELETE FROM unmoved WHERE hash = ?').run(hash);
+  }
+
+  /** Each is made once. */
+  #sql(text: string): StatementSync {
+    const statement = this.#statements.get(text) ?? this.#database.prepare(text);
+    this.#statements.set(text, statement);
+    return statement;
+  }
+
+  /** Lets the node do something else, on the way through a long journal. */
+  pause(): Promise<void> {
+    return new Promise((go) => this.#timers.immediate(go));
+  }
+
+  close(): void {
+    this.#database.close();
+  }
+
+  /** Asks the table when it has kept up with the journal, and is still open then. */
+  async #ask<Answer>(query: () => Answer): Promise<Result<Answer>> {
+    const followed = await this.#follow();
+    if (!followed.ok) return followed;
+    return this.#database.isOpen ? success(query()) : unavailable('it is closed');
+  }
+
+  /** Takes in what the journal has since. Whoever asks meanwhile waits for the same. */
+  #follow(): Promise<Result<void>> {
+    this.#following ??= this.#catchUp()
+      .catch((thrown: unknown) => {
+        if (!this.#database.isOpen) return unavailable(reasonOf(thrown));
+        // A full disk is when people look: the table is made anew in memory.
+        this.#database.close();
+        this.#database = openView(undefined, VIEW);
+        this.#statements.clear();
+        this.#lookedAt = undefined;
+        return this.#catchUp();
+      })
+      .catch((thrown: unknown) => unavailable(reasonOf(thrown)))
+      .finally(() => {
+        this.#following = undefined;
+      });
+    return this.#following;
+  }
+
+  async #catchUp(): Promise<Result<void>> {
+    this.#lookedAt ??= await this.#place();
+    for (let pages = 0; ; pages++) {
+      // What changes the same places costs less together.
+      if (pages % PAGES_TOGETHER === 0) this.#database.exec('BEGIN');
+      const fromSequence = this.#lookedAt;
+      const page = await this.#journal.follow('run/', fromSequence, PAGE);
+      if (!this.#database.isOpen) return unavailable('it is closed');
+      const isOver = page.ok
+        ? page.value.sequence === this.#lookedAt
+        : page.error.code !== 'JOURNAL_CORRUPT';
+      if (page.ok && !isOver) this.#take(page.value);
+      // One that is damaged is not to hide the others: whoever reads that run is told.
+      else if (!page.ok && !isOver)
+        this.#lookedAt = (page.error.details as { readonly sequence: number }).sequence;
+      if (isOver || (pages + 1) % PAGES_TOGETHER === 0) this.#database.exec('COMMIT');
+      if (isOver) return page.ok ? success(undefined) : page;
+      // A long way is no reason to hold up the node.
+      if (this.#lookedAt - fromSequence >= PAGE) await this.pause();
+      if (!this.#database.isOpen) return unavailable('it is closed');
+    }
+  }
+
+  /** How far it has followed; 0 when the journal is not the one that it followed. */
+  async #place(): Promise<number> {
+    const { sequence = 0, hash } = this.#sql('SELECT sequence, hash FROM place').get() ?? {};
+    const at = Number(sequence);
+    const there = await this.#journal.follow('run/', at, 0);
+    if (at === 0 || (there.ok && there.value.hash === hash)) return at;
+    this.#database.exec(
+      'DELETE FROM runs; DELETE FROM spoken; DELETE FROM unmoved; DELETE FROM place',
+    );
+    return 0;
+  }
+
+  #take({ events, sequence, hash }: JournalPage): void {
+    for (const event of events) this.#apply(event);
+    const place = this.#sql('INSERT OR REPLACE INTO place VALUES (1, ?, ?)');
+    place.run(sequence, hash);
+    this.#lookedAt = sequence;
+  }
+
+  /** A package stands once for all its runs: it would not be worth its way to the store. */
+  #speak(run: string, body: Json): void {
+    const speak = this.#sql('INSERT OR IGNORE INTO spoken VALUES (?, ?, ?)');
+    for (const hash of packagesIn(body)) speak.run(hash, run, 0);
+    for (const { hash, bytes } of valuesIn(body))
+      speak.run(hash, run, bytes >= LIMITS.movedValueBytes ? 1 : 0);
+  }
+
+  #apply({ stream, type, body, atMs: writtenAtMs }: RecordedEvent): void {
+    const run = stream.slice('run/'.length);
+    // Another node has told of it, and counts it.
+    const { atMs = writtenAtMs, atMs: heardAtMs } = body as { readonly atMs?: number };
+    this.#speak(run, body);
+    const event = { type, ...(body as object) } as RunEvent;
+    const change = (sql: string, ...values: (string | number | null)[]) =>
+      this.#sql(`UPDATE runs SET ${sql}, changed = ? WHERE run = ?`).run(...values, atMs, run);
+    switch (event.type) {
+      case 'run.started': {
+        const { correlationId, tenant, node, plan, skills, labels = {} } = event;
+        const row = [
+          run,
+          correlationId,
+          tenant,
+          node,
+          plan,
+          JSON.stringify(skills),
+          JSON.stringify(Object.entries(labels).map((pair) => pair.join('='))),
+          atMs,
+          atMs,
+          event.imported?.atMs ?? 0,
+        ] as const;
+        this.#sql(
+          `INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?, ?, ?, ?, ?, 'running', NULL, NULL, NULL, ?, 0, ?)`,
+        ).run(...row);
+        return;
+      }
+      case 'run.parked':
+        change(`state = 'waiting', wake = ?`, event.wakeAtMs);
+        return;
+      // Said while no node ran, or to one that ended then: whoever comes next goes on.
+      case 'run.signalled':
+      case 'run.approval':
+        change(`wake = iif(state = 'waiting', ?, wake)`, atMs);
+        return;
+      case 'run.moved':
+        change(`state = '${MOVED}', wake = NULL`);
+        return;
+      case 'run.paused':
+        change(`state = 'paused', wake = NULL`);
+        return;
+      case 'run.resumed':
+        change(`state = ?, wake = NULL`, event.isPaused ? 'paused' : 'running');
+        return;
+      case 'run.undoing':
+        change(`state = 'running', code = NULL, elapsed = NULL, wake = NULL`);
+        return;
+      case 'run.retried':
+        change(`state = 'running', code = NULL, elapsed = NULL`);
+        return;
+      case 'run.completed': {
+        const { outcome } = event;
+        const code = outcome.ok ? null : outcome.error.code;
+        const state = outcome.ok ? 'succeeded' : 'failed';
+        const heard = heardAtMs === undefined ? 0 : 1;
+        const ended = [state, code, outcome.elapsedMs, heard];
+        change('state = ?, code = ?, elapsed = ?, heard = ?, wake = NULL', ...ended);
+        this.#sql(UNMOVED).run(run);
+        return;
+      }
+      default:
+    }
+  }
+}
+
+/** Hashes of the packages that an event speaks of: of a run that begins, or that goes on with others. */
+export const packagesIn = (body: Json): readonly string[] => {
+  const { packages = [], skills = [] } = Object(body) as Readonly<Record<string, Json>>;
+  return hashesIn([packages, Object.values(Object(skills) as Record<string, Json>)]);
+};

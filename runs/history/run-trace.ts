@@ -1,0 +1,336 @@
+/**
+ * The upper part of a trace: a run, its steps, attempts and waits, as its record has them. They are on no other record, so they are there however
+ * many nodes have ended meanwhile, and while the run is still under way. The IDs of these spans follow from what they are of: whatever is done for
+ * an attempt, in whichever life of the run, belongs under the same one.
+ */
+import { hash } from 'node:crypto';
+import type { RecordedEvent, SkeinError, TraceContext } from '../../contracts/index.ts';
+import type { SpanRecord } from '../../telemetry/index.ts';
+import type { Wait } from '../engine/waits.ts';
+import type { RunEvent, RunStarted } from './events.ts';
+
+/** One call of a step. */
+interface Place {
+  readonly step: string;
+  readonly call: number;
+}
+
+const stepKey = (step: string): string => `step/${step}`;
+const attemptKey = ({ step, call }: Place, attempt: number): string =>
+  `attempt/${step}/${call}/${attempt}`;
+const checkKey = ({ step, call }: Place): string => `check/${step}/${call}`;
+
+/** Several runs of peers may belong to one trace. */
+const spanId = (run: Pick<TraceContext, 'correlationId'> & { spanId?: string }, key: string) =>
+  hash('sha256', `${run.correlationId}/${run.spanId}/${key}`).slice(0, 16);
+
+const under = (run: TraceContext | undefined, key: string): TraceContext | undefined =>
+  run && { ...run, spanId: spanId(run, key) };
+
+/** What the messages of an attempt say that they are caused by. `run`: the context of its run. */
+export const traceOfAttempt = (
+  run: TraceContext | undefined,
+  place: Place,
+  attempt: number,
+): TraceContext | undefined => under(run, attemptKey(place, attempt));
+
+/** What the messages of a verification say that they are caused by. */
+export const traceOfCheck = (
+  run: TraceContext | undefined,
+  place: Place,
+): TraceContext | undefined => under(run, checkKey(place));
+
+type Attributes = Record<string, string | number | boolean>;
+type Draft = { -readonly [K in keyof SpanRecord]: SpanRecord[K] } & { attributes: Attributes };
+
+/** Events before which nobody worked on a run because it was not to go on, or only waited. */
+const RESTS: ReadonlySet<RunEvent['type']> = new Set([
+  ...(['run.parked', 'run.paused', 'run.completed', 'run.signalled', 'run.approval'] as const),
+  'run.undoing',
+]);
+
+/** Folds the events of a run into spans. */
+class RunSpans {
+  readonly #spans = new Map<string, Draft>();
+  readonly #open = new Set<string>();
+  readonly #attempts = new Map<string, number>();
+  readonly #run: RunStarted;
+  /** That carries it out. */
+  #node: string;
+  /** Calls that were under way still end then. */
+  #isHeld = false;
+  #last: { readonly type: RunEvent['type']; readonly atMs: number };
+  #waits = 0;
+
+  constructor(run: RunStarted, atMs: number) {
+    this.#run = run;
+    this.#node = run.node;
+    this.#last = { type: 'run.started', atMs };
+    const { runId, plan, node } = run;
+    const attributes = { 'skein.run': runId, 'skein.plan': plan, 'skein.node': node };
+    this.#begin('run', 'run', atMs, { name: 'run', attributes });
+  }
+
+  take(event: RunEvent, atMs: number): void {
+    switch (event.type) {
+      case 'step.started': {
+        const attributes = { 'skein.step': event.step, 'skein.calls': event.calls };
+        this.#begin(stepKey(event.step), 'run', atMs, { name: `step ${event.step}`, attributes });
+        break;
+      }
+      case 'attempt.started':
+        this.#endWait(event, atMs);
+        this.#attempt(event, event.attempt, atMs);
+        this.#atPeer(event, event.peer);
+        break;
+      case 'peer.event':
+        this.#atPeer(event, `${event.peer}, in ${event.run}`);
+        break;
+      case 'attempt.failed':
+        this.#endWait(event, atMs);
+        this.#attempted(event, atMs, event.error);
+        if (event.retryInMs) this.#wait(event, atMs, waitOf(event));
+        break;
+      case 'attempt.succeeded':
+        this.#endWait(event, atMs);
+        this.#attempted(event, atMs);
+        if (event.facts)
+          this.#begin(checkKey(event), stepKey(event.step), atMs, { name: 'verification' });
+        break;
+      case 'step.verified': {
+        const { agreeing, replicas, output } = event;
+        const said = `${agreeing} of ${replicas} agree`;
+        this.#end(checkKey(event), atMs, output ? undefined : { message: said });
+        break;
+      }
+      case 'step.waiting':
+        this.#wait(event, atMs, `for people, who decide on ${event.approval}`);
+        break;
+      case 'step.paused':
+        // Each look at a peer begins the same wait anew.
+        if (this.#spans.get(waitKey(event))?.attributes['skein.wait'] !== reasonOf(event.wait))
+          this.#wait(event, atMs, reasonOf(event.wait));
+        break;
+      case 'step.resumed':
+      case 'peer.reached':
+        this.#endWait(event, atMs);
+        break;
+      case 'step.succeeded':
+        this.#end(stepKey(event.step), atMs);
+        break;
+      case 'step.failed':
+        this.#end(stepKey(event.step), atMs, event.error);
+        break;
+      default:
+        this.#ofRun(event, atMs);
+    }
+    this.#last = { type: event.type, atMs };
+  }
+
+  /** `nowMs`: what is under way has lasted until then. */
+  all(nowMs: number): readonly SpanRecord[] {
+    const run = this.#spans.get('run');
+    const isOver = !this.#open.has('run');
+    for (const key of this.#open) {
+      const span = this.#spans.get(key);
+      if (!span) continue;
+      span.endMs = Math.max(span.startMs, isOver && run ? run.endMs : nowMs);
+      if (!isOver) span.attributes['skein.open'] = true;
+    }
+    return [...this.#spans.values()];
+  }
+
+  #ofRun(event: RunEvent, atMs: number): void {
+    const { type, atMs: lastMs } = this.#last;
+    if (
+      type === 'run.completed' &&
+      (event.type === 'run.completed' || event.type === 'run.undoing')
+    ) {
+      this.#wait(undefined, lastMs, 'until an audit found a wrong answer in it');
+      this.#endWait(undefined, atMs);
+      this.#reopen('run');
+    }
+    switch (event.type) {
+      case 'run.paused':
+        this.#isHeld = true;
+        this.#wait(
+          undefined,
+          atMs,
+          event.by === 'its budget' ? 'for more budget' : `for ${event.by}, who paused it`,
+        );
+        return;
+      case 'run.resumed': {
+        if (event.isPaused) return;
+        this.#endWait(undefined, atMs);
+        const isFork = this.#run.forkOf !== undefined && this.#attempts.size === 0;
+        if (
+          !this.#isHeld &&
+          !RESTS.has(type) &&
+          type !== 'run.retried' &&
+          type !== 'run.undoing' &&
+          !isFork
+        ) {
+          this.#wait(undefined, lastMs, `for a node to go on with it: ${this.#node} was gone`);
+          this.#endWait(undefined, atMs);
+        }
+        this.#isHeld = false;
+        this.#node = event.node;
+        return;
+      }
+      case 'run.retried':
+        this.#wait(undefined, lastMs, `for ${event.by}, who let it go on after it had failed`);
+        this.#endWait(undefined, atMs);
+        this.#reopen('run');
+        return;
+      case 'run.completed': {
+        const { outcome } = event;
+        this.#endWait(undefined, atMs);
+        this.#end('run', atMs, outcome.ok ? undefined : outcome.error);
+        return;
+      }
+      default:
+    }
+  }
+
+  #attempt(place: Place, attempt: number, atMs: number): void {
+    const { step, call } = place;
+    this.#reopen(stepKey(step));
+    this.#attempts.set(`${step}/${call}`, attempt);
+    const attributes = { 'skein.step': step, 'skein.call': call, 'skein.attempt': attempt };
+    const name = `attempt ${attempt}`;
+    this.#begin(attemptKey(place, attempt), stepKey(step), atMs, { name, attributes });
+  }
+
+  #atPeer(place: Place, peer: string | undefined): void {
+    const attempt = this.#attempts.get(`${place.step}/${place.call}`) ?? 0;
+    const span = this.#spans.get(attemptKey(place, attempt));
+    if (span && peer !== undefined) span.attributes['skein.peer'] = peer;
+  }
+
+  /** A step that only waits is told to have had an attempt, which never began. */
+  #attempted(
+    event: Extract<RunEvent, { readonly type: 'attempt.failed' | 'attempt.succeeded' }>,
+    atMs: number,
+    error?: SkeinError,
+  ): void {
+    const key = attemptKey(event, event.attempt);
+    const step = this.#spans.get(stepKey(event.step));
+    const { skill, version } = event;
+    const name = version === undefined ? skill : `${skill}@${version}`;
+    const span = this.#spans.get(key);
+    // More than one call without items: its skill uses others.
+    const hasTools = event.call > 0 && step?.attributes['skein.calls'] === 1;
+    const named = hasTools ? span : step;
+    if (named) named.attributes['skein.skill'] = name;
+    if (!span) return;
+    // What a rule gives instead does not undo the failure, nor that the run goes on without the call.
+    if (!error && 'hasFailed' in event) return;
+    if (event.rule !== undefined && !error) {
+      span.attributes['skein.rule'] = event.rule;
+      return;
+    }
+    const { thread } = event;
+    if ('peer' in event && event.peer) span.thread = `${event.peer.name}/${event.peer.run}`;
+    if (thread !== '') span.thread = thread.includes('/') ? thread : `${this.#node}/${thread}`;
+    span.attributes['skein.cpu_ms'] = event.usage.cpuMs;
+    this.#end(key, atMs, error);
+  }
+
+  /** Of a call, or of the whole run. */
+  #wait(place: Place | undefined, atMs: number, reason: string): void {
+    const key = waitKey(place);
+    this.#endWait(place, atMs);
+    const attributes = { 'skein.wait': reason };
+    const attempt = place && this.#attempts.get(`${place.step}/${place.call}`);
+    const inAttempt = place && attempt !== undefined ? attemptKey(place, attempt) : '';
+    const parent = this.#open.has(inAttempt) ? inAttempt : place ? stepKey(place.step) : 'run';
+    this.#begin(key, parent, atMs, { name: 'wait', attributes });
+  }
+
+  #endWait(place: Place | undefined, atMs: number): void {
+    const key = waitKey(place);
+    const span = this.#spans.get(key);
+    if (!span) return;
+    this.#end(key, atMs);
+    // The next of the same call is another.
+    this.#spans.delete(key);
+    this.#spans.set(`${key}/${++this.#waits}`, span);
+  }
+
+  #begin(
+    key: string,
+    parent: string,
+    startMs: number,
+    { name, attributes = {} }: { readonly name: string; readonly attributes?: Attributes },
+  ): void {
+    const { correlationId: traceId, parentSpanId = null } = this.#run;
+    this.#open.add(key);
+    this.#spans.set(key, {
+      traceId,
+      spanId: this.#idOf(key),
+      name,
+      startMs,
+      endMs: startMs,
+      thread: `${this.#node}/main`,
+      parentSpanId: key === 'run' ? parentSpanId : this.#idOf(parent),
+      attributes,
+      error: null,
+    });
+  }
+
+  #idOf(key: string): string {
+    const { context, correlationId } = this.#run;
+    if (key === 'run' && context) return context.spanId;
+    return spanId(
+      context ?? { correlationId },
+      key.startsWith('wait/') ? `${key}/${this.#waits}` : key,
+    );
+  }
+
+  #end(key: string, atMs: number, error?: { readonly message: string; readonly code?: string }) {
+    const span = this.#spans.get(key);
+    this.#open.delete(key);
+    if (!span) return;
+    span.endMs = atMs;
+    span.error = error?.message ?? null;
+    if (error?.code) span.attributes['skein.error'] = error.code;
+  }
+
+  /** It failed, and goes on all the same. */
+  #reopen(key: string): void {
+    const span = this.#spans.get(key);
+    if (!span) return;
+    this.#open.add(key);
+    span.error = null;
+    delete span.attributes['skein.error'];
+  }
+}
+
+const waitKey = (place: Place | undefined): string =>
+  place ? `wait/${place.step}/${place.call}` : 'wait/run';
+
+const reasonOf = (wait: Wait): string => {
+  if (wait.kind === 'signal') return `for the signal ${wait.name}`;
+  if (wait.kind === 'approval') return `for people, who decide on ${wait.approval}`;
+  if (wait.kind === 'peer') return `for peer ${wait.peer}: ${wait.reason}`;
+  return `until ${new Date(wait.untilMs).toISOString()}`;
+};
+
+/** The spans that the events of a run tell of; none when they have no beginning. `nowMs`: what is under way has lasted until then. */
+export function spansOfRun(
+  events: readonly Pick<RecordedEvent, 'type' | 'body' | 'atMs'>[],
+  nowMs: number,
+): readonly SpanRecord[] {
+  let spans: RunSpans | undefined;
+  for (const { type, body, atMs: writtenAtMs } of events) {
+    const event = { type, ...(body as object) } as RunEvent;
+    const { atMs = writtenAtMs } = body as { readonly atMs?: number };
+    // Another node has gone on with it, and told the whole record anew.
+    if (event.type === 'run.started') spans = new RunSpans(event, atMs);
+    else spans?.take(event, atMs);
+  }
+  return spans?.all(nowMs) ?? [];
+}
+
+const waitOf = ({ attempt, rule }: { readonly attempt: number; readonly rule?: string }): string =>
+  `before attempt ${attempt + 1}${rule === undefined ? '' : `, by rule ${rule}`}`;

@@ -1,0 +1,68 @@
+/** Workflow runs: plans, the engine that executes them, their event histories, and failover. */
+
+export { loadOf, RunGate } from './engine/admission.ts';
+export { hashOf, isOnce } from './engine/attempt.ts';
+export { undoName } from './engine/compensation.ts';
+export type { FailureRule } from './engine/failure-rules.ts';
+export { isOfCalls } from './engine/failure-rules.ts';
+export {
+  FAILURE_RULES_FILE,
+  failureRules,
+  readFailureRules,
+  rulesInForce,
+} from './engine/failure-rules-file.ts';
+export type { Forward, Heard, Peers } from './engine/forwarding.ts';
+export { revealsSecret, tellApprovals } from './engine/judged.ts';
+export { NodeRuns } from './engine/node-runs.ts';
+export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
+export { checkTarget, prepare } from './engine/prepare-run.ts';
+export type { RunDefinition } from './engine/run-args.ts';
+export type { RetryRun, RunControl } from './engine/run-control.ts';
+export { RunController } from './engine/run-control.ts';
+export { readRequest } from './engine/run-request.ts';
+export { itemsOf, readsFiles } from './engine/step-items.ts';
+export { toolsOf } from './engine/tool-calls.ts';
+export {
+  addedCounts,
+  asTheyAre,
+  newestApprovals,
+  newestLines,
+  newestReport,
+  newestRuns,
+  RunsOfAll,
+} from './failover/cluster-runs.ts';
+export { RunHomes } from './failover/run-failover.ts';
+export type { Passing, PeerAnswered, RunEvent, RunStarted } from './history/events.ts';
+export { isPassing } from './history/events.ts';
+export type { Forked, ForkRun } from './history/fork-run.ts';
+export { outcomeOf, readRun } from './history/load-run.ts';
+export type { RecordedCall, RunRecording } from './history/recording.ts';
+export { readRecording, recordingOf } from './history/recording.ts';
+export type { Difference, Replayed } from './history/replay.ts';
+export {
+  differences,
+  firstDifference,
+  isCutOff,
+  Replay,
+  tapeFileOf,
+  whyNot,
+} from './history/replay.ts';
+export type { KeepSettings } from './history/retention.ts';
+export { Retention } from './history/retention.ts';
+export type { RunFilter, RunState, RunSummary } from './history/run-index.ts';
+export { RunIndex } from './history/run-index.ts';
+export type { CallRecord } from './history/run-record.ts';
+export { recordOf } from './history/run-record.ts';
+export type { BudgetReport, ReportWish, RunReport } from './history/run-report.ts';
+export { reportRun } from './history/run-report.ts';
+export { KeptTraces, TRACE_ENDED, traceIn } from './history/stored-traces.ts';
+export { referencesOf } from './plan/conditions.ts';
+export { checkPlan, mergeInput, readPlan, unreadInputWarning } from './plan/plan-file.ts';
+export { dependenciesOf } from './plan/plan-graph.ts';
+export type { Goal } from './plan/planner.ts';
+export { planFor, unplannedWords } from './plan/planner.ts';
+export { referencesIn, resolveReferences, stepOf } from './plan/references.ts';
+export { nameIn, ofPeer, skillsIn } from './plan/remote-steps.ts';
+export { certainFault } from './plan/static-analysis.ts';
+export type { Schedules, ScheduleView } from './schedules.ts';
+export { readSchedules, ScheduledRuns } from './schedules.ts';

@@ -1,0 +1,334 @@
+/** Reads a plan and checks what a schema cannot say: steps that exist, no cycles, references that can be resolved. */
+
+import {
+  type Checked,
+  checker,
+  type Failure,
+  failure,
+  type Json,
+  LIMITS,
+  type Mismatch,
+  nearest,
+  type Plan,
+  preview,
+  type Result,
+  type Step,
+  success,
+} from '../../contracts/index.ts';
+import { PlanSchema, readDocument, StepSchema } from '../../contracts/schemas.ts';
+import { readsFiles } from '../engine/step-items.ts';
+import { toolsOf } from '../engine/tool-calls.ts';
+import { conditionFault, referencesOf } from './conditions.ts';
+import { circleIn } from './plan-graph.ts';
+import { referenceFault, referencesIn, stepOf } from './references.ts';
+
+const checkWhole = checker(PlanSchema);
+const checkStep = checker(StepSchema);
+
+interface Fault {
+  readonly pointer: string;
+  readonly found: string;
+  readonly expected: string;
+}
+
+/** A node runs no file of an author's outside the wall: what a module makes is written first. Failure: PLAN_INVALID. */
+export function moduleFault(file: string): Failure | undefined {
+  if (!/\.[cm]?[jt]s$/.test(file)) return undefined;
+  const yaml = file.replace(/\.\w+$/, '.yaml');
+  const expected = `the plan that it makes: skein plan ${file} > ${yaml}`;
+  return failure('PLAN_INVALID', { found: `the module ${file}`, expected });
+}
+
+/** Reads a plan from YAML or JSON; a mistake is told with its line. */
+export function readPlan(text: string, file?: string): Result<Plan> {
+  const place = file === undefined ? {} : { file };
+  if (Buffer.byteLength(text) > LIMITS.planBytes) {
+    const found = `${Buffer.byteLength(text)} bytes`;
+    return failure('PLAN_INVALID', {
+      ...place,
+      found,
+      expected: `at most ${LIMITS.planBytes} bytes`,
+    });
+  }
+  const document = readDocument(text, (value) => {
+    const checked = checkSchema(value);
+    if (!checked.ok) return checked;
+    const mismatch = faultOf(checked.value);
+    return mismatch ? { ok: false, mismatch } : checked;
+  });
+  return document.ok
+    ? success(document.value)
+    : failure('PLAN_INVALID', { ...place, ...document.error });
+}
+
+/** Checks a plan that came as a value. */
+export function checkPlan(value: unknown): Result<Plan> {
+  if (isLongerThan(LIMITS.planBytes, value)) {
+    const expected = `at most ${LIMITS.planBytes} bytes; files and large values go into the input`;
+    return failure('PLAN_INVALID', { pointer: '/', found: 'a longer plan', expected });
+  }
+  const checked = checkSchema(value);
+  if (!checked.ok) return failure('PLAN_INVALID', checked.mismatch);
+  const fault = faultOf(checked.value);
+  return fault ? failure('PLAN_INVALID', fault) : success(checked.value);
+}
+
+/** One step after the other: to collect all complaints about a long plan takes long, and one is told. */
+function checkSchema(value: unknown): Checked<Plan> {
+  const { steps } = Object(value) as { readonly steps?: unknown };
+  if (!Array.isArray(steps)) return checkWhole(value);
+  const tooMany = (list: unknown, pointer: string): Mismatch | undefined =>
+    Array.isArray(list) && list.length > LIMITS.planSteps
+      ? { pointer, found: `${list.length} steps`, expected: `at most ${LIMITS.planSteps}` }
+      : undefined;
+  const wrong = tooMany(steps, '/steps');
+  if (wrong) return { ok: false, mismatch: wrong };
+  for (const [at, step] of steps.entries()) {
+    const pointer = `/steps/${at}`;
+    const mismatch = tooMany(Object(step).needs, `${pointer}/needs`);
+    if (mismatch) return { ok: false, mismatch };
+    const checked = checkStep(step);
+    if (checked.ok) continue;
+    const inner = checked.mismatch.pointer;
+    return {
+      ok: false,
+      mismatch: { ...checked.mismatch, pointer: inner === '/' ? pointer : `${pointer}${inner}` },
+    };
+  }
+  const rest = checkWhole({ ...(value as object), steps: steps.slice(0, 1) });
+  return rest.ok ? { ok: true, value: value as Plan } : rest;
+}
+
+/** Whether its JSON certainly is; looks at no more of it than that takes. */
+function isLongerThan(bytes: number, value: unknown): boolean {
+  const left = [value];
+  let seen = 0;
+  while (left.length > 0 && seen <= bytes) {
+    const next = left.pop();
+    seen += typeof next === 'string' ? next.length + 2 : 1;
+    if (typeof next !== 'object' || next === null) continue;
+    if (Array.isArray(next)) seen += next.length;
+    else for (const key of Object.keys(next)) seen += key.length + 4;
+    if (seen <= bytes) for (const part of Object.values(next)) left.push(part);
+  }
+  return seen > bytes;
+}
+
+function faultOf(plan: Plan): Fault | undefined {
+  const known = { ids: new Set(plan.steps.map((step) => step.id)), references: 0 };
+  const seen = new Set<string>();
+  for (const [index, step] of plan.steps.entries()) {
+    const pointer = `/steps/${index}`;
+    if (seen.has(step.id)) {
+      const found = `a second step ${step.id}`;
+      return { pointer: `${pointer}/id`, found, expected: 'an id of its own' };
+    }
+    seen.add(step.id);
+    const fault = stepFault(step, pointer, known);
+    if (fault) return fault;
+  }
+  return referenceFaults(plan.output, '/output', known, false) ?? cycleFault(plan);
+}
+
+interface Known {
+  readonly ids: ReadonlySet<string>;
+  /** Seen so far, entries of `needs` among them. */
+  references: number;
+}
+
+function stepFault(step: Step, pointer: string, known: Known): Fault | undefined {
+  for (const [at, need] of (step.needs ?? []).entries()) {
+    const tooMany = oneMore(known, `${pointer}/needs/${at}`);
+    if (tooMany) return tooMany;
+    if (known.ids.has(need)) continue;
+    const others = new Set([...known.ids].filter((id) => id !== step.id));
+    return unknownStep(need, `${pointer}/needs/${at}`, others);
+  }
+  const { replicas = 0, quorum = 0 } = step.verify ?? {};
+  const said =
+    Object.keys(step.verify ?? {})
+      .sort()
+      .join(' and ') || 'nothing';
+  if (step.verify && said !== 'confidence' && said !== 'quorum and replicas') {
+    const expected = 'either confidence, or replicas and quorum';
+    return { pointer: `${pointer}/verify`, found: said, expected };
+  }
+  if (quorum > replicas) {
+    const expected = `at most the ${replicas} replicas`;
+    return { pointer: `${pointer}/verify/quorum`, found: String(quorum), expected };
+  }
+  const misplaced = OF_ONE_SKILL.find((name) => step.tools && step[name] !== undefined);
+  if (misplaced !== undefined) {
+    const expected = `no ${misplaced} in a step with tools`;
+    return { pointer: `${pointer}/${misplaced}`, found: misplaced, expected };
+  }
+  const file = toolsOf(step).findIndex(({ skill }) => /\.(ya?ml|json|[cm]?[jt]s)$/.test(skill));
+  if (file >= 0) {
+    const found = `the file ${toolsOf(step)[file]?.skill.slice(0, 100)}`;
+    return {
+      pointer: `${pointer}/tools/${file}`,
+      found,
+      expected: 'a skill: by name, or its folder',
+    };
+  }
+  if (step.turns !== undefined && !step.tools)
+    return { pointer: `${pointer}/turns`, found: 'turns', expected: 'them beside `tools`' };
+  const hasItem = step.forEach !== undefined;
+  // Pieces of files may be others by then.
+  const isOfValues = hasItem && !readsFiles(step);
+  if (step.forEach?.encoding && step.forEach.chunkBytes !== undefined) {
+    const expected = 'no pieces of what is given whole';
+    return { pointer: `${pointer}/forEach/chunkBytes`, found: 'it beside encoding', expected };
+  }
+  return (
+    whenFault(step.when, `${pointer}/when`, known) ??
+    referenceFaults(step.forEach?.items, `${pointer}/forEach/items`, known, false) ??
+    referenceFaults(step.input, `${pointer}/input`, known, hasItem) ??
+    referenceFaults(step.tools, `${pointer}/tools`, known, false) ??
+    referenceFaults(step.undo?.input, `${pointer}/undo/input`, known, isOfValues)
+  );
+}
+
+/** They are for calls that are alike. */
+const OF_ONE_SKILL = ['forEach', 'verify', 'undo'] as const;
+
+function whenFault(when: string | undefined, pointer: string, known: Known): Fault | undefined {
+  if (when === undefined) return undefined;
+  const fault = conditionFault(when);
+  if (fault) return { pointer, ...fault };
+  const references = referencesOf(when).map((reference) => `\${${reference}}`);
+  return referenceFaults(references.join(), pointer, known, false);
+}
+
+function referenceFaults(
+  template: unknown,
+  at: string,
+  known: Known,
+  hasItem: boolean,
+): Fault | undefined {
+  const { ids } = known;
+  for (const { reference, pointer } of referencesIn(template, at)) {
+    const tooMany = oneMore(known, pointer);
+    if (tooMany) return tooMany;
+    const malformed = referenceFault(reference);
+    if (malformed) return { pointer, found: `\${${reference.slice(0, 100)}}`, expected: malformed };
+    const id = stepOf(reference);
+    if (id !== undefined && !ids.has(id)) return unknownStep(id, pointer, ids);
+    if (!hasItem && /^(item|index)\b/.test(reference)) {
+      return {
+        pointer,
+        found: `\${${reference}}`,
+        expected: 'item and index only in the input of a forEach step',
+      };
+    }
+  }
+  return undefined;
+}
+
+function oneMore(known: Known, pointer: string): Fault | undefined {
+  if (++known.references <= LIMITS.planReferences) return undefined;
+  const expected = `at most ${LIMITS.planReferences} references and needs in a plan`;
+  return { pointer, found: 'one more', expected };
+}
+
+/** What the caller gives, laid over the defaults of the plan. */
+export const mergeInput = (fromPlan: unknown, given: Json | undefined): Json => {
+  if (given === undefined) return (fromPlan ?? {}) as Json;
+  return isRecord(fromPlan) && isRecord(given) ? { ...fromPlan, ...given } : given;
+};
+
+const NAME = /^input(?:\.([\w$-]+)|\["([^"\\]*)"\])?/;
+
+/** The names in its input that a plan reads; undefined: it takes the whole of it. */
+function namesRead(plan: Plan): ReadonlySet<string> | undefined {
+  const templates = [
+    plan.output,
+    ...plan.steps.flatMap(({ input: own, tools, forEach, undo }) => [
+      own,
+      tools,
+      forEach?.items,
+      undo?.input,
+    ]),
+  ];
+  const read = new Set<string | undefined>();
+  const looks = plan.steps.flatMap(({ when }) => (when === undefined ? [] : referencesOf(when)));
+  const referred = templates.flatMap((template) => [...referencesIn(template, '')]);
+  for (const reference of [...referred.map((each) => each.reference), ...looks]) {
+    const [found, ...names] = NAME.exec(reference) ?? [];
+    if (found !== undefined) read.add(names.find((name) => name !== undefined));
+  }
+  return read.has(undefined) ? undefined : (read as Set<string>);
+}
+
+/** Of an input what a plan takes. */
+export function takenBy(plan: Plan, input: Json): Json {
+  const read = namesRead(plan);
+  if (!read || !isRecord(input)) return input;
+  const known = new Set([...read, ...Object.keys(Object(plan.input))]);
+  return Object.fromEntries(Object.entries(input).filter(([name]) => known.has(name)));
+}
+
+/** A name that was given and that no step reads, or one that a step reads and nobody gives: most often one is the other misspelt. */
+export function inputFault(plan: Plan, input: Json, given: Json | undefined): Mismatch | undefined {
+  const read = namesRead(plan);
+  if (!read || !isRecord(input)) return undefined;
+  const known = new Set([...read, ...Object.keys(Object(plan.input))]);
+  const unread = isRecord(given) ? Object.keys(given).find((name) => !known.has(name)) : undefined;
+  const expected = (name: string, names: Iterable<string>): string =>
+    nearest(name, names) ?? oneOf([...names]);
+  if (unread !== undefined) {
+    const found = `the name ${unread.slice(0, 100)}, which the plan does not read`;
+    return { pointer: `/${unread.slice(0, 100)}`, found, expected: expected(unread, known) };
+  }
+  const missing = [...read].find((name) => !Object.hasOwn(input, name));
+  if (missing === undefined) return undefined;
+  const found = `no ${missing.slice(0, 100)}, which the plan reads`;
+  return { pointer: '/', found, expected: 'it in `input:` of the plan, or with --input' };
+}
+
+/** Input names that the plan does not read are a warning, provided that it gets every name that it does read. */
+export function missingInputFault(plan: Plan, given: Json | undefined): Mismatch | undefined {
+  const input = mergeInput(plan.input, given);
+  return inputFault(plan, input, undefined) && inputFault(plan, input, given);
+}
+
+/** A sentence about the input names that the plan does not read; undefined when it reads them all. */
+export function unreadInputWarning(plan: Plan, given: Json | undefined): string | undefined {
+  const read = namesRead(plan);
+  if (!read || !isRecord(given)) return undefined;
+  const known = new Set([...read, ...Object.keys(Object(plan.input))]);
+  const unread = Object.keys(given).filter((name) => !known.has(name));
+  if (unread.length === 0) return undefined;
+  const shown = unread.slice(0, IDS_SHOWN).map((name) => {
+    const near = nearest(name, known);
+    return `${preview(name)}${near === undefined ? '' : ` (did you mean ${near}?)`}`;
+  });
+  const more = unread.length > IDS_SHOWN ? ` and ${unread.length - IDS_SHOWN} more` : '';
+  return `Plan ${plan.plan} does not read the input ${shown.join(', ')}${more}.`;
+}
+
+const oneOf = (names: readonly string[]): string =>
+  names.length === 0 ? 'none: it reads no input' : `one of ${names.slice(0, IDS_SHOWN).join(', ')}`;
+
+const isRecord = (value: unknown): value is Readonly<Record<string, Json>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+const IDS_SHOWN = 10;
+
+function unknownStep(id: string, pointer: string, ids: ReadonlySet<string>): Fault {
+  const near = nearest(id, ids);
+  const some = [...ids].slice(0, IDS_SHOWN).join(', ');
+  const expected = near ? `the id of a step; did you mean ${near}?` : `one of ${some}`;
+  return { pointer, found: `step ${id.slice(0, 100)}`, expected };
+}
+
+function cycleFault({ steps }: Plan): Fault | undefined {
+  const circle = circleIn(steps);
+  if (circle.length === 0) return undefined;
+  const index = steps.findIndex((step) => step.id === circle[0]);
+  return {
+    pointer: `/steps/${index}`,
+    found: `a cycle: ${circle.slice(0, IDS_SHOWN).join(' > ')}`,
+    expected: 'steps that can be put in an order',
+  };
+}

@@ -1,0 +1,111 @@
+/**
+ * Which parts of a plan go to peers. However it is said, by `place` or by a rule of the operator, it comes to one thing: a step whose skill is called
+ * `PEER:SKILL`. A whole plan that goes is such a step, with the plan in its `place`.
+ */
+
+import {
+  failure,
+  type Plan,
+  type Result,
+  type SkillPackage,
+  type Step,
+  success,
+} from '../../contracts/index.ts';
+import { PEER_NAME } from '../../contracts/schemas.ts';
+import { type Peer, serves } from '../../features/federation/peers-file.ts';
+import { hashOf } from '../engine/attempt.ts';
+import { checkPlan } from './plan-file.ts';
+
+const OF_PEER = new RegExp(`^(${PEER_NAME}):(.*)$`);
+const SKILL = /^([a-z][a-z0-9_-]{0,63})(@[^/]*)?$/;
+/** Stands for a whole plan. */
+const PLAN = 'plan';
+
+/** The peer in `mill:hello@^1`, and the skill as it is wanted there. Undefined: it is one of this cluster. */
+export function ofPeer(wanted: string): { peer: string; skill: string } | undefined {
+  const [, peer, skill = ''] = OF_PEER.exec(wanted) ?? [];
+  return peer === undefined ? undefined : { peer, skill };
+}
+
+/** Without its versions. */
+export const nameIn = (wanted: string): string => wanted.replace(/@.*/, '');
+
+/** What a plan names, of steps, tools and what takes steps back. */
+export const skillsIn = ({ steps }: Plan): readonly string[] =>
+  steps.flatMap(({ skill, undo, tools = [] }) => [
+    skill,
+    ...(undo ? [undo.skill] : []),
+    ...tools.map((tool) => (typeof tool === 'string' ? tool : tool.skill)),
+  ]);
+
+/** The step that has a plan run by a peer. What is this cluster's own stays here: grants, labels, the budget. */
+export function stepOfPlan(step: Omit<Step, 'skill'>, peer: string, whole: Plan): Step {
+  const { plan: title, input, steps, output } = whole;
+  const plan = JSON.parse(JSON.stringify({ plan: title, input, steps, output })) as object;
+  return { ...step, skill: `${peer}:${PLAN}`, place: { peer, plan } };
+}
+
+/** `peers`: whose rules count. Failure: PLAN_INVALID. */
+export function withPeers(plan: Plan, peers: readonly Peer[], tenant: string): Result<Plan> {
+  const ruled = (kind: 'skills' | 'plans', name: string): string | undefined =>
+    peers.find((peer) => serves(peer, tenant) && peer.forward?.[kind]?.includes(name))?.name;
+  const { place, output: _, ...rest } = plan;
+  const goesAlready = plan.steps.some((step) => step.place?.plan);
+  const taker = place?.peer ?? (goesAlready ? undefined : ruled('plans', plan.plan));
+  const placeStep = (step: Step): Step => {
+    const isFree = !step.place && !step.verify && !step.tools;
+    const peer = step.place?.peer ?? (isFree ? ruled('skills', nameIn(step.skill)) : undefined);
+    if (peer === undefined) return step;
+    const there = (skill: string): string => (ofPeer(skill) ? skill : `${peer}:${skill}`);
+    const undo = step.undo && { undo: { ...step.undo, skill: there(step.undo.skill) } };
+    return { ...step, ...undo, skill: there(step.skill) };
+  };
+  const placed: Plan =
+    taker === undefined
+      ? { ...plan, steps: plan.steps.map(placeStep) }
+      : { ...rest, steps: [stepOfPlan({ id: 'run', input: '${input}' }, taker, plan)] };
+  for (const [at, step] of placed.steps.entries()) {
+    const fault = faultOf(step);
+    const pointer = taker === undefined ? `/steps/${at}` : '/place';
+    if (fault) return failure('PLAN_INVALID', { pointer, ...fault });
+  }
+  return success(placed);
+}
+
+/** Why a step cannot go to its peer. */
+function faultOf(step: Step): { found: string; expected: string } | undefined {
+  const { verify, tools, place: { peer, plan, ...within } = {} } = step;
+  const named = ofPeer(step.skill);
+  const wrong = (found: string, expected: string) => ({ found, expected });
+  if (!named) return plan && wrong('a plan in `place`', 'a `peer` beside it');
+  if (peer !== undefined && peer !== named.peer)
+    return wrong(`the peers ${peer} and ${named.peer}`, 'one of them');
+  if (plan && named.skill !== PLAN)
+    return wrong(`a plan for ${step.skill}`, `${named.peer}:${PLAN}`);
+  if (verify) return wrong('`verify` of a peer', 'none: nobody here can do again what a peer did');
+  if (tools)
+    return wrong('`tools` of a peer', 'the whole plan to go there, with `place` at its top');
+  if (Object.keys(within).length > 0)
+    return wrong('nodes beside a peer', 'the peer alone: it chooses its nodes itself');
+  const read = plan && checkPlan(plan);
+  if (read?.ok === false) return wrong(read.error.message, 'a plan');
+  if (read?.value.place || read?.value.steps.some((each) => each.place?.peer ?? each.place?.plan))
+    return wrong('a peer in a plan that goes to one', 'none: its rules say where its work goes');
+  for (const skill of read ? skillsIn(read.value) : [named.skill]) {
+    if (!SKILL.test(skill))
+      return wrong(`${skill.slice(0, 100)} for a peer`, 'the name of a skill that it offers');
+    if (nameIn(skill) === 'signal')
+      return wrong('a signal for a peer', 'the step that waits for it to stay here');
+  }
+  return undefined;
+}
+
+/** What a run knows of the skill of a peer: its name. What it takes and gives is checked there. */
+export function standInFor(wanted: string): SkillPackage | undefined {
+  const { peer, skill = '' } = ofPeer(wanted) ?? {};
+  const [, name] = SKILL.exec(skill) ?? [];
+  if (peer === undefined || name === undefined) return undefined;
+  const about = { name, version: '0.0.0', description: `As peer ${peer} has it.` };
+  const manifest = { ...about, input: true, output: true, effects: 'idempotent' } as const;
+  return { manifest, source: '', contentHash: hashOf(wanted), peer };
+}

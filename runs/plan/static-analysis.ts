@@ -1,0 +1,345 @@
+/**
+ * What is certainly wrong with a plan, told before it begins instead of after half of its work: that it reads what a step never gives, or gives a skill what
+ * that never takes. It goes by the plain parts of schemas alone: an author's patterns are not for the node to try.
+ */
+
+import {
+  type Failure,
+  failure,
+  type Json,
+  nearest,
+  type Plan,
+  preview,
+  type SkillPackage,
+  type Step,
+} from '../../contracts/index.ts';
+import { undoName } from '../engine/compensation.ts';
+import { readsFiles } from '../engine/step-items.ts';
+import { toolsOf } from '../engine/tool-calls.ts';
+import { comparisonsOf, referencesOf } from './conditions.ts';
+import { referencesIn, stepOf } from './references.ts';
+
+/** What is known of a value before the run: a template (without a scope: as it is), or what a schema says of it. */
+type Known =
+  | { readonly value: unknown; readonly scope?: Scope | undefined }
+  | { readonly schema: unknown; readonly of: string }
+  | undefined;
+
+interface Scope {
+  readonly item?: Known;
+  /** The step that is taken back, of which one call is meant. */
+  readonly own?: string;
+  /** Somebody else gives the rest. */
+  readonly isPart?: boolean;
+}
+
+interface PlainSchema {
+  readonly type?: unknown;
+  readonly enum?: unknown;
+  readonly properties?: Readonly<Record<string, unknown>>;
+  readonly required?: unknown;
+  readonly additionalProperties?: unknown;
+  readonly patternProperties?: unknown;
+  readonly items?: unknown;
+  readonly prefixItems?: unknown;
+  readonly maxItems?: number;
+  readonly minimum?: number;
+  readonly maximum?: number;
+}
+
+/** Looked at, all together: beyond that a plan has to be tried. */
+const VALUES_MAX = 100_000;
+const ITEMS_MAX = 100;
+const NAMES_SHOWN = 5;
+const WHOLE = /^\$\{([^}]*)\}$/;
+const PART = /\.([A-Za-z_$][\w$-]*)|\[(\d+)\]|\["([^"\\]*)"\]/g;
+const TEXT = { schema: { type: 'string' }, of: 'a text' };
+/** Of a piece of a file. */
+const PIECE = { properties: { file: {}, name: {}, chunk: {}, bytes: {}, text: {} } };
+const WHOLE_FILE = { properties: { file: {}, name: {}, bytes: {}, data: {} } };
+
+/** Why there is nothing where the plan looks. */
+class Lack extends Error {}
+/** What a skill does not take. */
+class Misfit extends Error {
+  readonly details: { readonly pointer: string; readonly found: string; readonly expected: string };
+  constructor(pointer: string, found: string, expected: string) {
+    super(found);
+    this.details = { pointer: pointer || '/', found, expected };
+  }
+}
+
+/**
+ * `skills`: by the names that the plan has for them; of one that is not there nothing is known. Failures: REFERENCE_UNRESOLVED, INPUT_INVALID, as the step would
+ * fail.
+ */
+export function certainFault(
+  plan: Plan,
+  /** Undefined: nobody knows yet. */
+  input: Json | undefined,
+  skills: ReadonlyMap<string, SkillPackage>,
+): Failure | undefined {
+  const foresight = new Foresight(plan, input, skills);
+  for (const step of plan.steps) {
+    const { id, when, forEach, undo } = step;
+    const looks = when === undefined ? [] : referencesOf(when);
+    const fault =
+      foresight.lack(id, looks, {}) ??
+      foresight.miscompared(id, when) ??
+      foresight.lack(id, readIn(forEach?.items), {}) ??
+      foresight.misfit(id, step, {}) ??
+      toolsOf(step).reduce<Failure | undefined>(
+        (found, tool) =>
+          found ?? foresight.misfit(id, { id, ...tool, input: tool.input ?? {} }, { isPart: true }),
+        undefined,
+      ) ??
+      (undo &&
+        foresight.misfit(
+          undoName(id),
+          { ...step, skill: undo.skill, input: undo.input },
+          { own: id },
+        ));
+    if (fault) return fault;
+  }
+  return foresight.lack('output', readIn(plan.output), {});
+}
+
+const readIn = (template: unknown): readonly string[] =>
+  [...referencesIn(template, '')].map(({ reference }) => reference);
+
+class Foresight {
+  readonly #steps: ReadonlyMap<string, Step>;
+  readonly #input: Json | undefined;
+  readonly #skills: ReadonlyMap<string, SkillPackage>;
+  #left = VALUES_MAX;
+
+  constructor({ steps }: Plan, input: Json | undefined, skills: ReadonlyMap<string, SkillPackage>) {
+    this.#steps = new Map(steps.map((step) => [step.id, step]));
+    this.#input = input;
+    this.#skills = skills;
+  }
+
+  /** Of references that nothing is found by. */
+  lack(step: string, references: readonly string[], scope: Scope): Failure | undefined {
+    for (const reference of references) {
+      try {
+        this.#follow(reference, scope);
+      } catch (thrown) {
+        if (!(thrown instanceof Lack)) throw thrown;
+        return failure('REFERENCE_UNRESOLVED', { step, reference, reason: thrown.message });
+      }
+    }
+    return undefined;
+  }
+
+  /** A number is no text, however it looks: the condition would never hold, or fail. */
+  miscompared(step: string, when?: string): Failure | undefined {
+    for (const { reference, type } of when === undefined ? [] : comparisonsOf(when)) {
+      const known = this.#resolved(this.#follow(reference, {}));
+      const found = (known && typeOf(known))?.replace('integer', 'number');
+      if (found === undefined || found === type || found === 'null') continue;
+      const reason = `${reference} is of type ${found}, and is compared with a ${type}`;
+      return failure('CONDITION_FAILED', { step, when: when ?? '', reason });
+    }
+    return undefined;
+  }
+
+  /** Of what a step gives its skill, for each of its items. */
+  misfit(id: string, { skill, input = {}, forEach }: Step, scope: Scope): Failure | undefined {
+    const manifest = this.#skills.get(skill)?.manifest;
+    const references = readIn(input);
+    for (const item of forEach ? this.#itemsOf(forEach) : [undefined]) {
+      const own = { ...scope, item };
+      const lack = this.lack(id, references, own);
+      if (lack) return lack;
+      try {
+        const wanted = scope.isPart
+          ? { ...(Object(manifest?.input) as object), required: [] }
+          : manifest?.input;
+        if (manifest) this.#fit({ value: input, scope: own }, wanted, '');
+      } catch (thrown) {
+        if (!(thrown instanceof Misfit)) throw thrown;
+        const isAlone = this.#steps.size === 1 && scope.own === undefined;
+        const where = isAlone ? '' : `, in step ${id}`;
+        const of = `${manifest?.name}${where}`;
+        return failure('INPUT_INVALID', { of, ...thrown.details });
+      }
+    }
+    return undefined;
+  }
+
+  #itemsOf({ items, chunkBytes, encoding }: NonNullable<Step['forEach']>): readonly Known[] {
+    const file = encoding ? WHOLE_FILE : chunkBytes === undefined ? undefined : PIECE;
+    if (file) return [{ schema: { ...file, additionalProperties: false }, of: 'a piece' }];
+    const list = this.#resolved({ value: items, scope: {} });
+    if (!list) return [undefined];
+    if ('schema' in list) return [this.#at(list, '0')];
+    if (!Array.isArray(list.value)) return [undefined];
+    return list.value.slice(0, ITEMS_MAX).map((value) => ({ value, scope: list.scope }));
+  }
+
+  /** @throws Lack */
+  #follow(reference: string, scope: Scope): Known {
+    if (--this.#left < 0) return undefined;
+    const id = stepOf(reference);
+    const names = [...reference.matchAll(PART)].map(
+      ([, ...found]) => found.find((part) => part !== undefined) ?? '',
+    );
+    if (id !== undefined) return this.#down(this.#outputOf(id, scope), names.slice(1));
+    if (reference.startsWith('input') && this.#input !== undefined)
+      return this.#down({ value: this.#input }, names);
+    if (reference.startsWith('item')) return this.#down(scope.item, names);
+    return undefined;
+  }
+
+  #down(from: Known, names: readonly string[]): Known {
+    let known = from;
+    for (const name of names) known = this.#at(known, name);
+    return known;
+  }
+
+  #outputOf(id: string, { own }: Scope): Known {
+    const step = this.#steps.get(id);
+    const manifest = step && this.#skills.get(step.skill)?.manifest;
+    // Of a call that may fail it may be an error.
+    if (!manifest || step.mayFail) return undefined;
+    const { forEach, input, when } = step;
+    if (forEach && id !== own) {
+      if (readsFiles(step) || when !== undefined) return undefined;
+      const list = this.#resolved({ value: forEach.items, scope: {} });
+      const isKnown = list && 'value' in list && Array.isArray(list.value);
+      const length = isKnown ? { maxItems: (list.value as unknown[]).length } : {};
+      return { schema: { type: 'array', items: manifest.output, ...length }, of: id };
+    }
+    const { value, ops } = Object(input) as { readonly value?: unknown; readonly ops?: unknown };
+    const { schema } = Object(input) as { readonly schema?: unknown };
+    if (manifest.name === 'ask_model' && typeof schema === 'object' && !forEach) {
+      const gives = manifest.output as PlainSchema;
+      const output = { ...gives, properties: { ...gives.properties, value: schema } };
+      return { schema: output, of: id };
+    }
+    const isAsGiven = manifest.name === 'json_transform' && Array.isArray(ops) && ops.length === 0;
+    return isAsGiven && !forEach ? { value, scope: {} } : { schema: manifest.output, of: id };
+  }
+
+  /** Itself, where it is one reference to something else. */
+  #resolved(known: Known): Known {
+    let found = known;
+    while (found && 'value' in found && found.scope && typeof found.value === 'string') {
+      const [, reference] = WHOLE.exec(found.value) ?? [];
+      if (reference === undefined) return found.value.includes('${') ? TEXT : found;
+      found = this.#follow(reference, found.scope);
+    }
+    return found;
+  }
+
+  /** @throws Lack */
+  #at(from: Known, name: string): Known {
+    const known = this.#resolved(from);
+    if (!known) return undefined;
+    if ('schema' in known) return inSchema(known, name);
+    const { value, scope } = known;
+    if (value === null) throw new Lack(`what it looks for ${name} in is null`);
+    if (typeof value !== 'object') throw new Lack(`there is no ${name} in ${preview(value)}`);
+    if (!Object.hasOwn(value, name)) throw new Lack(`there is ${noSuch(name, Object.keys(value))}`);
+    return { value: (value as Readonly<Record<string, unknown>>)[name], scope };
+  }
+
+  /** @throws Misfit */
+  #fit(given: Known, wanted: unknown, pointer: string): void {
+    const known = this.#resolved(given);
+    if (!known || typeof wanted !== 'object' || wanted === null || --this.#left < 0) return;
+    const { type, enum: words, properties = {}, required, items, ...rest } = wanted as PlainSchema;
+    const types = (Array.isArray(type) ? type : type === undefined ? [] : [type]) as string[];
+    const found = typeOf(known);
+    const isSure = 'value' in known;
+    if (found && types.length > 0 && !types.some((each) => isSuch(found, each, isSure)))
+      throw new Misfit(pointer, wordsOf(known), types.join(' or '));
+    if ('value' in known && Array.isArray(words) && typeof known.value !== 'object')
+      if (!words.includes(known.value))
+        throw new Misfit(pointer, wordsOf(known), `one of ${JSON.stringify(words).slice(0, 200)}`);
+    if ('value' in known) fitBounds(known.value, wanted, pointer);
+    if (found === 'array' && !rest.prefixItems) {
+      const parts = 'value' in known ? (known.value as readonly unknown[]).slice(0, ITEMS_MAX) : [];
+      for (const at of parts.keys()) this.#fit(this.#at(known, `${at}`), items, `${pointer}/${at}`);
+    }
+    const names = found === 'object' ? namesIn(known) : undefined;
+    if (!names) return;
+    const missing = Array.isArray(required) && required.find((name) => !names.includes(name));
+    const isClosed = rest.additionalProperties === false && !rest.patternProperties;
+    const unknown = names.find((name) => !Object.hasOwn(properties, name));
+    if (isClosed && unknown !== undefined && 'value' in known) {
+      const near = nearest(unknown, Object.keys(properties));
+      const all = Object.keys(properties).join(', ');
+      const expected = near ?? (all === '' ? 'no more fields' : `one of ${all}`);
+      throw new Misfit(`${pointer}/${unknown}`, `unknown field ${unknown}`, expected);
+    }
+    if (missing) throw new Misfit(pointer, `no ${missing}`, `the field ${missing}`);
+    for (const name of names)
+      if (Object.hasOwn(properties, name))
+        this.#fit(this.#at(known, name), properties[name], `${pointer}/${name}`);
+  }
+}
+
+/** @throws Misfit */
+function fitBounds(value: unknown, { minimum, maximum }: PlainSchema, pointer: string): void {
+  if (typeof value !== 'number') return;
+  if (minimum !== undefined && value < minimum)
+    throw new Misfit(pointer, String(value), `>= ${minimum}`);
+  if (maximum !== undefined && value > maximum)
+    throw new Misfit(pointer, String(value), `<= ${maximum}`);
+}
+
+/** As far as the schema is plain: what it says in other ways is not known. @throws Lack */
+function inSchema({ schema, of }: Extract<Known, { schema: unknown }>, name: string): Known {
+  const { type, properties = {}, items, maxItems, ...rest } = Object(schema) as PlainSchema;
+  if (type === 'array') {
+    if (name === 'length' || rest.prefixItems) return undefined;
+    if (!/^\d+$/.test(name)) throw new Lack(`${of} gives a list there, of which [0] is the first`);
+    if (maxItems !== undefined && Number(name) >= maxItems)
+      throw new Lack(`${of} gives ${maxItems}, and the first is [0]`);
+    return { schema: items, of };
+  }
+  if (Object.hasOwn(properties, name)) return { schema: properties[name], of };
+  if (rest.additionalProperties === false && !rest.patternProperties)
+    throw new Lack(`${of} gives ${noSuch(name, Object.keys(properties))}`);
+  return undefined;
+}
+
+function noSuch(name: string, known: readonly string[]): string {
+  const some = known.slice(0, NAMES_SHOWN).join(', ') || 'nothing';
+  return `no ${name.slice(0, 100)}, but ${nearest(name, known) ?? some}`;
+}
+
+/** As a schema has it; undefined: it is not known. */
+function typeOf(known: NonNullable<Known>): string | undefined {
+  if ('schema' in known) {
+    const { type } = Object(known.schema) as PlainSchema;
+    return typeof type === 'string' ? type : undefined;
+  }
+  const { value } = known;
+  if (value === null) return 'null';
+  if (Array.isArray(value)) return 'array';
+  return Number.isInteger(value) ? 'integer' : typeof value;
+}
+
+/** A number that is not known yet may be a whole one. */
+const isSuch = (found: string, wanted: string, isSure: boolean): boolean =>
+  found === wanted ||
+  (found === 'integer' && wanted === 'number') ||
+  (found === 'number' && wanted === 'integer' && !isSure);
+
+/** What it certainly has; undefined: it may have any. */
+function namesIn(known: NonNullable<Known>): readonly string[] | undefined {
+  if ('value' in known) return Object.keys(Object(known.value));
+  const { properties, additionalProperties, patternProperties } = Object(
+    known.schema,
+  ) as PlainSchema;
+  const isClosed = additionalProperties === false && !patternProperties;
+  return isClosed ? Object.keys(properties ?? {}) : undefined;
+}
+
+const wordsOf = (known: NonNullable<Known>): string =>
+  'value' in known
+    ? preview(known.value)
+    : `a value of type ${typeOf(known)}, which ${known.of} gives`;

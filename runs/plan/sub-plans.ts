@@ -1,0 +1,162 @@
+/**
+ * Plans in plans: a step whose skill is a plan file becomes the steps of that plan, with names of their own, between one that knows its input and one that gives
+ * its output. What runs is one plan: under one budget, in one trace, taken back as a whole.
+ */
+import { dirname, isAbsolute, relative, resolve } from 'node:path';
+import {
+  failure,
+  type Json,
+  LIMITS,
+  type Plan,
+  type Result,
+  type Step,
+  success,
+} from '../../contracts/index.ts';
+import { readBounded } from '../../host/index.ts';
+import { checkPlan, inputFault, mergeInput, moduleFault, readPlan } from './plan-file.ts';
+import { stepOfPlan } from './remote-steps.ts';
+
+const FILE = /\.(ya?ml|json)$/;
+/** Gives what it is given. */
+const GIVES = 'json_transform';
+/** Say it in the steps of the other plan, which know what they do. */
+const OF_CALLS = ['retry', 'verify', 'timeoutMs'] as const;
+const OF_STEPS = ['forEach', ...OF_CALLS, 'place', 'budget', 'undo'] as const;
+
+/** Whether a step names a plan instead of a skill. */
+const isPlanFile = (skill: string): boolean => FILE.test(skill);
+
+/** `folder`: where the files that the plan names begin. Failures: PLAN_INVALID, FILE_UNREADABLE. */
+export async function withSubPlans(
+  plan: Plan,
+  folder: string,
+  within: readonly string[] = [],
+): Promise<Result<Plan>> {
+  if (!plan.steps.some(({ skill }) => isPlanFile(skill) || moduleFault(skill)))
+    return success(plan);
+  const steps: Step[] = [];
+  const outer = within.at(-1);
+  const refuse = (pointer: string, found: string, expected: string) =>
+    failure('PLAN_INVALID', { ...(outer ? { file: outer } : {}), pointer, found, expected });
+  for (const [at, step] of plan.steps.entries()) {
+    const module = moduleFault(step.skill);
+    if (module) return module;
+    if (!isPlanFile(step.skill)) {
+      steps.push(step);
+      continue;
+    }
+    // A plan that goes to a peer is one call here.
+    const peer = step.place?.peer;
+    const misplaced = (peer === undefined ? OF_STEPS : OF_CALLS).find((name) => step[name]);
+    if (misplaced !== undefined) {
+      const expected = `${misplaced} in the steps of ${step.skill}`;
+      return refuse(`/steps/${at}/${misplaced}`, `${misplaced} for a whole plan`, expected);
+    }
+    const file = resolve(folder, step.skill);
+    if (within.includes(file))
+      return refuse(`/steps/${at}/skill`, `${step.skill}, which is in itself`, 'plans that end');
+    const text = await readBounded(file, LIMITS.planBytes);
+    if (!text.ok) return text;
+    const read = readPlan(text.value, file);
+    if (!read.ok) return read;
+    const given = step.input as Json | undefined;
+    const wrong = inputFault(read.value, mergeInput(read.value.input, given), given);
+    if (wrong) {
+      const [found, expected] = [wrong.found, wrong.expected].map((text) =>
+        text.replace('the plan', step.skill),
+      ) as [string, string];
+      return refuse(`/steps/${at}/input${wrong.pointer.replace(/^\/$/, '')}`, found, expected);
+    }
+    const whole = await withSubPlans(read.value, dirname(file), [...within, file]);
+    if (!whole.ok) return whole;
+    const taker = peer ?? whole.value.place?.peer;
+    // Its run there is over when the step is: nothing of it is taken back later.
+    if (taker !== undefined && !step.undo && whole.value.steps.some(({ undo }) => undo)) {
+      const expected = 'an `undo` at this step, or a `place` at each step of that plan';
+      return refuse(`/steps/${at}`, `${step.skill}, which has \`undo\`, for a peer`, expected);
+    }
+    if (taker !== undefined) steps.push(stepOfPlan(step, taker, whole.value));
+    else steps.push(...partsOf(step, whole.value, relative(folder, dirname(file))));
+    if (steps.length > LIMITS.planSteps) break;
+  }
+  return checkPlan({ ...plan, steps });
+}
+
+/** `place`: of its folder, beside that of the outer plan. */
+function partsOf(outer: Step, { steps, input, output }: Plan, place: string): readonly Step[] {
+  const { id, needs, when } = outer;
+  const named = (name: string): string => `${id}--${name}`;
+  const names = { input: named('input'), step: named };
+  const given = { value: mergeInput(input, outer.input as Json | undefined), ops: [] };
+  const asked = (own?: string): { readonly when?: string } => {
+    const both = [when, own && inCondition(own, names)].filter((each) => each !== undefined);
+    return both.length === 0 ? {} : { when: both.map((each) => `(${each})`).join(' && ') };
+  };
+  const skillOf = (skill: string): string =>
+    /^\.|\//.test(skill) && !isAbsolute(skill)
+      ? `./${relative('.', resolve(place, skill))}`
+      : skill;
+  const toolOf = (tool: NonNullable<Step['tools']>[number]) =>
+    typeof tool === 'string' ? skillOf(tool) : { ...tool, skill: skillOf(tool.skill) };
+  const parts = steps.map(
+    ({ when: own, undo, tools, place: where, ...step }): Step => ({
+      ...(inTemplate(step, names) as Step),
+      ...(where ? { place: where } : {}),
+      id: named(step.id),
+      skill: skillOf(step.skill),
+      ...asked(own),
+      ...(tools ? { tools: (inTemplate(tools, names) as typeof tools).map(toolOf) } : {}),
+      needs: [names.input, ...(step.needs ?? []).map(named)],
+      ...(undo
+        ? {
+            undo: {
+              ...undo,
+              skill: skillOf(undo.skill),
+              input: inTemplate(undo.input ?? {}, names),
+            },
+          }
+        : {}),
+    }),
+  );
+  const last = `\${steps.${steps.at(-1)?.id}}`;
+  const gives = { value: inTemplate(output ?? last, names), ops: [] };
+  return [
+    { id: names.input, skill: GIVES, input: given, ...(needs ? { needs } : {}), ...asked() },
+    ...parts,
+    { id, skill: GIVES, input: gives, needs: parts.map((part) => part.id), ...asked() },
+  ];
+}
+
+interface Names {
+  /** Of the step that gives the input. */
+  readonly input: string;
+  readonly step: (name: string) => string;
+}
+
+/** Its references, as the whole plan has them. */
+function inTemplate(template: unknown, names: Names): unknown {
+  if (typeof template === 'string')
+    return template.replace(
+      /\$\{(?:input|steps\.([\w$-]+)|steps\["([^"]+)"\])/g,
+      (_all, one?: string, other?: string) => {
+        const step = one ?? other;
+        return `\${steps.${step === undefined ? names.input : names.step(step)}`;
+      },
+    );
+  if (Array.isArray(template)) return template.map((part) => inTemplate(part, names));
+  if (typeof template !== 'object' || template === null) return template;
+  return Object.fromEntries(
+    Object.entries(template).map(([key, part]) => [key, inTemplate(part, names)]),
+  );
+}
+
+/** Words in quotes are left alone, but for names of steps. */
+const inCondition = (when: string, names: Names): string =>
+  when.replace(
+    /\bsteps\s*\.\s*(\w+)|\bsteps\s*\[\s*["']([^"']+)["']\s*\]|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|(?<![.\w])input\b/g,
+    (all, one?: string, other?: string) => {
+      const step = one ?? other;
+      if (step !== undefined) return `steps["${names.step(step)}"]`;
+      return all === 'input' ? `steps["${names.input}"]` : all;
+    },
+  );

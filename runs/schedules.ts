@@ -1,0 +1,332 @@
+/**
+ * Plans that run by themselves at their times. Each schedule is a virtual actor: one node of the cluster has it, and another when that one is gone.
+ * When it is due and what it does is in the file that the nodes are started with; the actor remembers what became of it.
+ */
+
+import { hash } from 'node:crypto';
+import { dirname, resolve } from 'node:path';
+import { Cron } from 'croner';
+import { defineVirtualActor, type VirtualActors, type VirtualContext } from '../cluster/index.ts';
+import {
+  checker,
+  failure,
+  type Json,
+  LIMITS,
+  type Log,
+  type Result,
+  type RunId,
+  reasonOf,
+  type SkeinError,
+  SkeinException,
+  sleep,
+  success,
+  type Timers,
+  timeSpan,
+} from '../contracts/index.ts';
+import { SchedulesFileSchema } from '../contracts/schemas.ts';
+import { readBounded, readConfig } from '../host/index.ts';
+import type { SkeinNode } from '../runtime/skein-node.ts';
+import type { ExecuteRequest } from './engine/prepare-run.ts';
+import type { RunState } from './history/run-index.ts';
+import { moduleFault, readPlan } from './plan/plan-file.ts';
+
+/** A plan and its times. */
+export interface Schedule {
+  readonly cron: string;
+  readonly timeZone: string;
+  readonly request: ExecuteRequest;
+  readonly overlap: 'skip' | 'wait' | 'allow';
+  readonly catchUpMs: number;
+}
+/** By their names. */
+export type Schedules = ReadonlyMap<string, Schedule>;
+
+/** How a schedule stands. */
+export interface ScheduleView {
+  readonly name: string;
+  readonly cron: string;
+  readonly timeZone: string;
+  readonly isPaused: boolean;
+  /** Null: it is paused. */
+  readonly nextAtMs: number | null;
+  readonly last: {
+    readonly runId: RunId;
+    readonly atMs: number;
+    readonly state: RunState | null;
+  } | null;
+  /** Times at which no run began: the one before was not over, or no node was there. */
+  readonly skipped: number;
+  /** Why the last run could not begin. */
+  readonly error: string | null;
+}
+
+/** What is kept of a schedule, on whichever node. */
+interface Kept {
+  /** For which times `nextAtMs` holds. */
+  times: string;
+  nextAtMs: number;
+  isPaused: boolean;
+  last: { runId: string; atMs: number } | null;
+  skipped: number;
+  error: string | null;
+}
+
+const check = checker(SchedulesFileSchema);
+/** Later than this a time was missed: no node was there. */
+const LATE_MS = 60_000;
+const WAIT_MS = 2_000;
+const PLAN_TRIES = 30;
+
+/** Failures: FILE_UNREADABLE, CONFIG_INVALID and PLAN_INVALID, with the line and the pointer. */
+export async function readSchedules(file: string): Promise<Result<Schedules>> {
+  const read = await readConfig(file, (value) => {
+    const checked = check(value);
+    if (!checked.ok) return checked;
+    for (const [name, { cron, timeZone = 'UTC', plan, skill }] of Object.entries(checked.value)) {
+      const wrong = timesFault(cron, timeZone);
+      if (wrong) return { ok: false, mismatch: { ...wrong, pointer: `/${name}/${wrong.pointer}` } };
+      if ((plan === undefined) === (skill === undefined)) {
+        const found = plan === undefined ? 'neither plan nor skill' : 'both plan and skill';
+        return { ok: false, mismatch: { pointer: `/${name}`, found, expected: 'one of them' } };
+      }
+    }
+    return checked;
+  });
+  if (!read.ok) return read;
+  const schedules = new Map<string, Schedule>();
+  for (const [name, { plan, skill = '', input, labels, ...times }] of Object.entries(read.value)) {
+    const target =
+      plan === undefined ? success({ kind: 'skill', skill } as const) : await planIn(plan, file);
+    if (!target.ok) return target;
+    const { cron, timeZone = 'UTC', overlap = 'skip', catchUp } = times;
+    const catchUpMs = (catchUp && timeSpan.read(catchUp)) || 0;
+    const request = {
+      target: target.value,
+      ...(input === undefined ? {} : { input: input as Json }),
+      labels: { ...labels, schedule: name },
+    };
+    schedules.set(name, { cron, timeZone, overlap, catchUpMs, request });
+  }
+  return success(schedules);
+}
+
+async function planIn(name: string, file: string): Promise<Result<ExecuteRequest['target']>> {
+  const module = moduleFault(name);
+  if (module) return module;
+  const path = resolve(dirname(file), name);
+  const text = await readBounded(path, LIMITS.planBytes);
+  const plan = text.ok ? readPlan(text.value, path) : text;
+  return plan.ok ? success({ kind: 'plan', plan: plan.value, folder: dirname(path) }) : plan;
+}
+
+function timesFault(cron: string, timeZone: string) {
+  try {
+    new Intl.DateTimeFormat('en', { timeZone });
+  } catch {
+    const expected = 'a time zone, such as Europe/Vienna';
+    return { pointer: 'timeZone', found: timeZone.slice(0, 60), expected };
+  }
+  const expected = 'times that come, such as 0 2 * * * for two at night';
+  try {
+    if (nextAfter({ cron, timeZone }, 0) !== undefined) return undefined;
+    return { pointer: 'cron', found: `${cron.slice(0, 60)}, which never comes`, expected };
+  } catch (thrown) {
+    return { pointer: 'cron', found: `${cron.slice(0, 60)}: ${reasonOf(thrown)}`, expected };
+  }
+}
+
+type Times = Pick<Schedule, 'cron' | 'timeZone'>;
+const timesOf = ({ cron, timeZone }: Times): Cron =>
+  new Cron(cron, { timezone: timeZone, paused: true, mode: '5-or-6-parts' });
+const nextAfter = (times: Times, atMs: number): number | undefined =>
+  timesOf(times).nextRun(new Date(atMs))?.getTime();
+/** The last time that has come by then. */
+const lastBefore = (times: Times, atMs: number): number | undefined =>
+  timesOf(times).previousRuns(1, new Date(atMs))[0]?.getTime();
+
+export interface ScheduledParts {
+  readonly log: Log;
+  readonly schedules: Schedules;
+  readonly node: Pick<SkeinNode, 'execute' | 'query'>;
+  readonly timers: Timers;
+}
+
+/** The schedules of a node: the virtual actors behind them, and what people may do with them. */
+export class ScheduledRuns {
+  readonly #parts: ScheduledParts;
+  readonly #virtual: VirtualActors;
+  readonly #actor: ReturnType<typeof scheduleActor>;
+
+  constructor(virtual: VirtualActors, parts: ScheduledParts) {
+    this.#parts = parts;
+    this.#virtual = virtual;
+    this.#actor = scheduleActor(parts);
+  }
+
+  async open(): Promise<Result<void>> {
+    const registered = await this.#virtual.register(this.#actor);
+    if (!registered.ok) return registered;
+    for (const name of this.#parts.schedules.keys()) void this.#plan(name);
+    return success(undefined);
+  }
+
+  /** The cluster may have no place for it yet. */
+  async #plan(name: string): Promise<void> {
+    for (let tries = 0; tries < PLAN_TRIES; tries++) {
+      const answer = await this.#virtual.get(this.#actor, name).ask('plan');
+      if (answer.kind === 'answered') return;
+      await sleep(this.#parts.timers, WAIT_MS);
+    }
+  }
+
+  async list(): Promise<Result<readonly ScheduleView[]>> {
+    const views: ScheduleView[] = [];
+    for (const name of this.#parts.schedules.keys()) {
+      const view = await this.#ask(name, 'show');
+      if (!view.ok) return view;
+      views.push(view.value);
+    }
+    return success(views);
+  }
+
+  /** `run`: now, whatever its times. Failures: SCHEDULE_NOT_FOUND, and why the run cannot begin. */
+  async steer(
+    name: string,
+    wish: 'run' | 'pause' | 'resume',
+    by = 'an operator',
+  ): Promise<Result<ScheduleView>> {
+    const view = await this.#ask(name, wish);
+    if (view.ok) this.#parts.log.info(`a schedule was told to ${wish}`, { schedule: name, by });
+    return view;
+  }
+
+  async #ask(
+    name: string,
+    type: 'show' | 'run' | 'pause' | 'resume',
+  ): Promise<Result<ScheduleView>> {
+    const schedule = this.#parts.schedules.get(name);
+    if (!schedule) return failure('SCHEDULE_NOT_FOUND', { schedule: name });
+    const answer = await this.#virtual.get(this.#actor, name).ask(type);
+    if (answer.kind !== 'answered') return { ok: false, error: answer.error };
+    const { times, nextAtMs, isPaused, last, skipped, error } = answer.value;
+    const { cron, timeZone } = schedule;
+    const state = last && (await stateOf(last.runId, this.#parts.node));
+    return success({
+      name,
+      cron,
+      timeZone,
+      isPaused,
+      skipped,
+      error,
+      nextAtMs: isPaused || times === '' ? null : nextAtMs,
+      last: last && { runId: last.runId as RunId, atMs: last.atMs, state: state || null },
+    });
+  }
+}
+
+/** Undefined: nobody knows of it any more. */
+async function stateOf(
+  run: string,
+  { query }: ScheduledParts['node'],
+): Promise<RunState | undefined> {
+  const found = await query({ kind: 'run', run });
+  return found.ok ? found.value.run.state : undefined;
+}
+
+const timesText = ({ cron, timeZone }: Times): string => `${cron} ${timeZone}`;
+
+function scheduleActor({ schedules, node }: ScheduledParts) {
+  const setNext = (kept: Kept, schedule: Schedule, ctx: VirtualContext): void => {
+    const nowMs = ctx.clock.wallMs();
+    kept.times = timesText(schedule);
+    kept.nextAtMs = nextAfter(schedule, nowMs) ?? nowMs + LATE_MS;
+    ctx.remind('due', { afterMs: kept.nextAtMs - nowMs });
+  };
+  /** A run of that time is begun once: whoever has begun it already is found by its ID. */
+  const begin = async (
+    kept: Kept,
+    { request }: Schedule,
+    atMs: number,
+    key: string,
+  ): Promise<void> => {
+    const runId = `run-${hash('sha256', `${key} ${atMs}`).slice(0, 16)}` as RunId;
+    const isBegun = (await stateOf(runId, node)) !== undefined;
+    const error = isBegun ? undefined : await beginRun({ ...request, runId }, node);
+    // The reminder comes again.
+    if (error?.retryable) throw new SkeinException(error);
+    kept.error = error?.message ?? null;
+    if (!error) kept.last = { runId, atMs };
+  };
+  const isBusy = async ({ last }: Kept): Promise<boolean> => {
+    const state = last && (await stateOf(last.runId, node));
+    return Boolean(state) && state !== 'succeeded' && state !== 'failed';
+  };
+  return defineVirtualActor({
+    kind: 'schedule',
+    initial: (): Kept => ({
+      times: '',
+      nextAtMs: 0,
+      isPaused: false,
+      last: null,
+      skipped: 0,
+      error: null,
+    }),
+    receive: {
+      /** A node has begun, perhaps with other times. */
+      plan: (kept, _none: undefined, ctx) => {
+        const schedule = schedules.get(ctx.key);
+        if (schedule && kept.times !== timesText(schedule)) setNext(kept, schedule, ctx);
+      },
+      show: (kept) => kept,
+      run: async (kept, _none: undefined, ctx) => {
+        const schedule = schedules.get(ctx.key);
+        if (schedule) await begin(kept, schedule, ctx.clock.wallMs(), ctx.key);
+        return kept;
+      },
+      pause: (kept) => {
+        kept.isPaused = true;
+        return kept;
+      },
+      resume: (kept, _none: undefined, ctx) => {
+        const schedule = schedules.get(ctx.key);
+        if (schedule) setNext(kept, schedule, ctx);
+        kept.isPaused = false;
+        return kept;
+      },
+    },
+    reminders: {
+      due: async (kept, { dueAtMs }, ctx) => {
+        const schedule = schedules.get(ctx.key);
+        // The file has it no more.
+        if (!schedule) return ctx.erase();
+        const nowMs = ctx.clock.wallMs();
+        const atMs = Math.max(kept.nextAtMs, lastBefore(schedule, nowMs) ?? dueAtMs);
+        const isMissed = nowMs - atMs > Math.max(LATE_MS, schedule.catchUpMs);
+        const { overlap } = schedule;
+        const mustWait = overlap !== 'allow' && !kept.isPaused && !isMissed && (await isBusy(kept));
+        if (mustWait && overlap === 'wait') return ctx.remind('due', { afterMs: WAIT_MS });
+        if (isMissed || mustWait) kept.skipped++;
+        else if (!kept.isPaused) await begin(kept, schedule, atMs, ctx.key);
+        setNext(kept, schedule, ctx);
+      },
+    },
+  });
+}
+
+/** Settles when the run is on the record: it goes on by itself. @returns why it has not begun */
+function beginRun(
+  request: ExecuteRequest,
+  { execute }: Pick<SkeinNode, 'execute'>,
+): Promise<SkeinError | undefined> {
+  return new Promise((settle) => {
+    const left = new AbortController();
+    const onEvent = ({ type }: { readonly type: string }): void => {
+      if (type !== 'run.started') return;
+      left.abort();
+      settle(undefined);
+    };
+    void execute(request, onEvent, left.signal).then((outcome) =>
+      settle(outcome.ok ? undefined : outcome.error),
+    );
+  });
+}

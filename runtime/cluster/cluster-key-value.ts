@@ -1,0 +1,50 @@
+/** What skills remember in a cluster: all its nodes have it together, so that a run may go on wherever it likes. */
+import { type Clock, type KeyValue, type Log, success } from '../../contracts/index.ts';
+import { SharedKeyValue } from '../../store/index.ts';
+import type { Stores } from '../data-directory/stores.ts';
+import { withAdoptedSpaces } from '../data-format/format-1/folder-values.ts';
+import type { Cluster } from './open-cluster.ts';
+
+/** As the capability `kv` names them. */
+const SKILL_SPACES = 'skill/';
+
+/** With what this node kept while it had no cluster, where nobody else has written meanwhile. */
+export function keyValueOfCluster(
+  cluster: Pick<Cluster, 'openState'>,
+  own: Stores['keyValue'],
+  { clock, log }: { readonly clock: Clock; readonly log: Log },
+): KeyValue {
+  const openState = async () => {
+    const state = await cluster.openState('values', log);
+    if (!state.ok || !own.moveTo) return state;
+    const values = new SharedKeyValue({ clock, openState: async () => success(state.value) });
+    const moved = await own.moveTo(values, SKILL_SPACES, ({ space, key }) =>
+      log.warn(
+        'the cluster has another value for a key; the value of this node stays in its kv.db',
+        {
+          space: `displaced/${space}`,
+          key,
+        },
+      ),
+    );
+    if (moved.ok && moved.value > 0)
+      log.info('what skills remembered here is now known to the cluster', { keys: moved.value });
+    if (moved.ok) return state;
+    await state.value.close();
+    return moved;
+  };
+  return withAdoptedSpaces(new SharedKeyValue({ clock, openState }));
+}
+
+/** Whether the node still has values from before it shared them with a cluster. */
+export const hasOwnValues = (own: Stores['keyValue']): boolean =>
+  own.hasAny?.(SKILL_SPACES) ?? false;
+
+/** Any read moves the node's values. Without this one, other nodes would miss them until a skill on this node used `ctx.kv`. */
+export async function shareOwnValues(values: KeyValue, log: Log): Promise<void> {
+  const read = await values.get(`${SKILL_SPACES}_start`, 'none');
+  if (!read.ok)
+    log.warn('the ctx.kv values of this node are not in the cluster yet; they move at first use', {
+      error: read.error,
+    });
+}

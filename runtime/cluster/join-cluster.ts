@@ -1,0 +1,238 @@
+/** The way into a cluster, for a node by itself and for a group: who belongs to it, and the NATS that its members meet through. */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import {
+  ALL_MEMBERS,
+  ClusterMembers,
+  type ClusterPlace,
+  type Invitation,
+  keepPlace,
+  listTrustedKeys,
+  OWN_LIST,
+  ownServer,
+  PLACE_FILE,
+  placeOf,
+  readInvitation,
+  readPlace,
+  ticketOf,
+} from '../../cluster/index.ts';
+import { failure, isSafeName, type Log, type Result, success } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { HaltFolder } from '../../sandbox/index.ts';
+import {
+  keyText,
+  type MemberLine,
+  type NatsAccess,
+  type NatsServer,
+  nodeKeyOf,
+} from '../../transport/index.ts';
+import { nodeDirsIn } from '../data-directory/last-start.ts';
+import { migrateClusterState } from '../data-format/migrate-cluster.ts';
+import { agreeOnSecret } from './trusted-secret.ts';
+
+export interface WayInOptions {
+  readonly dataDir: string;
+  /** Default: that of the invitation, else the one that the directory was in, else `default`. */
+  readonly cluster?: string;
+  /** An invitation, as `invite` gave it. It is used once; later starts may name it again. */
+  readonly join?: string;
+  /** Default: that of the invitation, else the last one, else a server of one's own. */
+  readonly natsUrl?: string;
+  readonly natsCredsFile?: string;
+  readonly natsCaFile?: string;
+  readonly replicas?: number;
+  /** Public keys of the only other nodes that are members. */
+  readonly trustedKeys?: readonly string[] | undefined;
+  /** Whoever invites may be told salted hashes of this machine and its network. */
+  readonly sharesDevice?: boolean;
+  /** The secret of the key of the group, or of the node that is by itself. */
+  readonly keySeed: Uint8Array;
+  /** Those that come in by this way. */
+  readonly nodes: readonly Pick<MemberLine, 'key' | 'name'>[];
+  readonly log: Log;
+}
+
+export interface WayIn {
+  readonly cluster: string;
+  readonly access: NatsAccess;
+  /** Undefined: somebody else runs it. */
+  readonly server: NatsServer | undefined;
+  readonly members: ClusterMembers;
+  readonly close: () => Promise<void>;
+}
+
+/** The line of a node on the list of its own group. */
+export const nodeLine = (keySeed: Uint8Array, name?: string): Pick<MemberLine, 'key' | 'name'> => {
+  const { publicKey, id } = nodeKeyOf(keySeed);
+  return { key: keyText(publicKey), name: name ?? id };
+};
+
+/**
+ * Failures: ARGUMENT_INVALID, CONFIG_INVALID, FILE_UNREADABLE, FILE_UNWRITABLE, INVITATION_REFUSED, PROGRAM_MISSING, NATS_FAILED,
+ * NATS_CREDENTIALS_UNUSABLE.
+ */
+export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
+  const { dataDir, keySeed, replicas, nodes, trustedKeys, log } = options;
+  const trusting = trustedKeys && { dataDir, keySeed, trustedKeys, replicas, log };
+  const invitation = options.join === undefined ? success(undefined) : readInvitation(options.join);
+  if (!invitation.ok) return invitation;
+  const before = placeBefore(dataDir);
+  if (!before.ok) return before;
+  const named = nameOf(options, invitation.value, before.value);
+  if (!named.ok) return named;
+  const cluster = named.value;
+  const made = [PLACE_FILE, ALL_MEMBERS, OWN_LIST].filter(
+    (file) => !fs.existsSync(join(dataDir, file)),
+  );
+  const kept = placeOf(dataDir, cluster, realPorts.random);
+  if (!kept.ok) return kept;
+  const listed = trusting ? listTrustedKeys(trusting) : success(undefined);
+  if (!listed.ok) return listed;
+  const opened = ClusterMembers.open(
+    {
+      dataDir,
+      cluster,
+      keySeed,
+      log,
+      ports: realPorts,
+      ...(replicas === undefined ? {} : { replicas }),
+    },
+    nodes,
+  );
+  if (!opened.ok) return opened;
+  const members = opened.value;
+  const place = placeFor({ ...kept.value, cluster }, options, invitation.value);
+  const server =
+    place.nats === undefined
+      ? await ownServer(dataDir, { cluster, keySeed, members: members.allowed() }, log)
+      : success(undefined);
+  if (!server.ok) return server;
+  members.onChange((allowed) => {
+    const admitted = server.value?.admit(allowed);
+    if (admitted?.ok === false)
+      log.error('NATS does not learn of new members', { error: admitted.error });
+  });
+  const close = async (): Promise<void> => {
+    await members.close();
+    await server.value?.close();
+  };
+  const access: NatsAccess = {
+    url: place.nats ?? server.value?.url ?? '',
+    credsFile: place.natsCreds,
+    caFile: place.natsCa,
+  };
+  const isKnown = place.nats !== undefined && place.nats === before.value?.nats;
+  const guest = { nodes: nodes.length, sharesDevice: options.sharesDevice ?? false };
+  const entering = { dataDir, access, invitation: invitation.value, isKnown, guest };
+  let entered = await enter(members, place, entering);
+  if (entered.ok && trusting) entered = await agreeOnSecret(trusting, access);
+  if (!entered.ok) {
+    await close();
+    // Else the next start, without the invitation, would begin a cluster of the same name.
+    if (!before.value) for (const file of made) fs.rmSync(join(dataDir, file), { force: true });
+    return entered;
+  }
+  const migrated = await migrateClusterState({
+    dataDir,
+    cluster,
+    access: { ...access, keySeed },
+    replicas,
+    log,
+  });
+  if (!migrated.ok) {
+    await close();
+    return migrated;
+  }
+  return success({ cluster, access, server: server.value, members, close });
+}
+
+/** A directory that was in a cluster and has lost a part of that would go on without it, unnoticed. Failure: FILE_UNREADABLE. */
+export function placeBefore(dataDir: string): Result<ClusterPlace | undefined> {
+  const place = readPlace(dataDir);
+  if (!place.ok || !fs.existsSync(join(dataDir, ALL_MEMBERS))) return place;
+  const gone = [PLACE_FILE, OWN_LIST].find((name) => !fs.existsSync(join(dataDir, name)));
+  if (gone === undefined) return place;
+  const lost = gone === OWN_LIST ? 'whom this directory has let in' : 'the secret of the cluster';
+  const reason = `it is gone, and with it ${lost}: put a copy of it back. To begin anew instead remove ${ALL_MEMBERS}, ${OWN_LIST} and ${PLACE_FILE}`;
+  return failure('FILE_UNREADABLE', { file: join(dataDir, gone), reason });
+}
+
+/** What is told now counts, then the invitation, then what was told before. */
+function placeFor(
+  kept: ClusterPlace,
+  { natsUrl, natsCredsFile, natsCaFile }: WayInOptions,
+  invitation: Invitation | undefined,
+): ClusterPlace {
+  const { cluster, secret, invitation: used } = kept;
+  const [nats, natsCreds, natsCa] = [
+    natsUrl ?? invitation?.nats ?? kept.nats,
+    natsCredsFile ?? kept.natsCreds,
+    natsCaFile ?? kept.natsCa,
+  ];
+  return {
+    cluster,
+    secret,
+    ...(used === undefined ? {} : { invitation: used }),
+    ...(nats === undefined ? {} : { nats }),
+    ...(natsCreds === undefined ? {} : { natsCreds }),
+    ...(natsCa === undefined ? {} : { natsCa }),
+  };
+}
+
+interface Entering {
+  readonly dataDir: string;
+  readonly access: NatsAccess;
+  readonly invitation: Invitation | undefined;
+  /** It has been there before: whoever runs the NATS may only begin a little later. */
+  readonly isKnown: boolean;
+  readonly guest: Parameters<ClusterMembers['join']>[2];
+}
+
+/** The place is kept once it is one. */
+async function enter(
+  members: ClusterMembers,
+  place: ClusterPlace,
+  { dataDir, access, invitation, isKnown, guest }: Entering,
+): Promise<Result<void>> {
+  const ticket = invitation && ticketOf(invitation);
+  if (!invitation || ticket === undefined || ticket === place.invitation) {
+    const kept = keepPlace(dataDir, place);
+    return kept.ok ? members.follow(access, isKnown) : kept;
+  }
+  const brought = haltsBroughtBy(dataDir);
+  if (brought.length > 0)
+    return failure('INVITATION_REFUSED', {
+      reason: `halt orders stand in ${dataDir} and would halt the whole cluster (${brought.join(', ')}): skein halt --release all --data ${dataDir}`,
+    });
+  const joined = await members.join(invitation, access, guest);
+  if (!joined.ok) return joined;
+  const kept = keepPlace(dataDir, { ...place, secret: joined.value, invitation: ticket });
+  return kept.ok ? members.follow(access, false) : kept;
+}
+
+/** Orders for a whole cluster, by their ID, that whoever runs here takes along. */
+const haltsBroughtBy = (dataDir: string): readonly string[] => {
+  const records = nodeDirsIn(dataDir).flatMap((each) => new HaltFolder(each).read().records);
+  const standing = records.filter(({ order, release }) => !release && order?.reach === 'cluster');
+  return [...new Set(standing.map(({ id }) => id))];
+};
+
+function nameOf(
+  options: WayInOptions,
+  invitation: Invitation | undefined,
+  before: ClusterPlace | undefined,
+): Result<string> {
+  const cluster = options.cluster ?? invitation?.cluster ?? before?.cluster ?? 'default';
+  const refuse = (found: string, expected: string) =>
+    failure('ARGUMENT_INVALID', { argument: 'cluster', found: found.slice(0, 100), expected });
+  if (!isSafeName(cluster) || cluster.includes('.'))
+    return refuse(cluster, 'a name of letters, digits, "-" and "_"');
+  if (before && before.cluster !== cluster && options.join === undefined)
+    return refuse(
+      cluster,
+      `${before.cluster}, which this directory is in, or no name: its runs and the state of its actors are there. For another cluster take another --data`,
+    );
+  if (invitation && invitation.cluster !== cluster)
+    return refuse(cluster, `${invitation.cluster}, which the invitation is for, or no name`);
+  return success(cluster);
+}

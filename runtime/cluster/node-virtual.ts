@@ -1,0 +1,129 @@
+/**
+ * The virtual actors of a node: over the cluster's JetStream state with a connection of its own, or over a file of the
+ * data directory where there is no cluster. Who may have an actor follows from the membership; that alone never moves one, its lease does.
+ */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import {
+  type Candidate,
+  forgetLeases,
+  isGone,
+  type LeaseTerms,
+  type MemberReport,
+  moveActors,
+  VirtualActors,
+  type VirtualActorsOptions,
+  weightUnderLoad,
+} from '../../cluster/index.ts';
+import {
+  type Ports,
+  type Result,
+  type SharedState,
+  type SkeinError,
+  success,
+} from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import { memoryState, openSqliteState } from '../../store/index.ts';
+import type { Cluster } from './open-cluster.ts';
+
+export interface VirtualSettings
+  extends Partial<Pick<VirtualActorsOptions, 'patienceMs' | 'handOverAfterMs'>> {
+  /** Of the lease of each active key; default VIRTUAL_TERMS and, for the rest, DEFAULT_TERMS. */
+  readonly terms?: Partial<LeaseTerms>;
+  /** Servers that keep a copy of the state, when this node is the first to open it; default 1. */
+  readonly replicas?: number;
+}
+
+export interface NodeVirtual {
+  readonly actors: VirtualActors;
+  /** Hands all actors over, then ends the connection. */
+  readonly close: () => Promise<void>;
+}
+
+export interface NodeVirtualParts {
+  readonly system: ActorSystem;
+  readonly ports: Ports;
+  readonly cluster: Pick<Cluster, 'openState'> | undefined;
+  readonly members: () => readonly MemberReport[];
+  readonly settings: VirtualSettings;
+  readonly dataDir: string | 'memory';
+  /** Sets a damaged state aside and keeps what can be read of it. */
+  readonly recovers: boolean;
+  readonly halted: () => SkeinError | undefined;
+}
+
+/** Opens nothing yet: the first kind that is registered does. Failure: ARGUMENT_INVALID. */
+export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
+  const { system, ports, cluster, members, settings, halted } = parts;
+  const { node, log } = system;
+  const opened: (() => Promise<void>)[] = [];
+  const actors = VirtualActors.open({
+    system,
+    ports,
+    log,
+    halted,
+    patienceMs: settings.patienceMs,
+    handOverAfterMs: settings.handOverAfterMs,
+    // Alone: one process and no faults, nobody has to wait for a lease.
+    terms: { ...(cluster ? {} : { isStateForgetful: false }), ...settings.terms },
+    openState: async () => {
+      const state = await (cluster?.openState('actors', log) ?? openAlone(parts));
+      if (!state.ok) return state;
+      opened.push(state.value.close);
+      const moved = cluster ? await bringActors(parts, state.value) : success(undefined);
+      return moved.ok ? state : moved;
+    },
+    candidates: () => (cluster ? candidatesAmong(members()) : [{ node, labels: {}, weight: 1 }]),
+  });
+  if (!actors.ok) return actors;
+  const close = async (): Promise<void> => {
+    await actors.value.handOverAll();
+    for (const end of opened.splice(0).reverse()) await end();
+  };
+  return success({ actors: actors.value, close });
+}
+
+/** Those that lived here while this node had no cluster. */
+async function bringActors(parts: NodeVirtualParts, cluster: SharedState): Promise<Result<void>> {
+  const { dataDir, system } = parts;
+  const file = stateFileIn(dataDir);
+  if (dataDir === 'memory' || !fs.existsSync(file)) return success(undefined);
+  const own = await openAlone(parts);
+  if (!own.ok) return own;
+  const moved = await moveActors(own.value, cluster);
+  await own.value.close();
+  if (!moved.ok) return moved;
+  fs.renameSync(file, `${file}.moved`);
+  system.log.info('the actors that lived here live in the cluster now', moved.value);
+  return success(undefined);
+}
+
+const stateFileIn = (dataDir: string): string => join(dataDir, 'state.db');
+
+async function openAlone({
+  dataDir,
+  ports,
+  recovers,
+}: NodeVirtualParts): Promise<Result<SharedState>> {
+  if (dataDir === 'memory') return success(memoryState());
+  const state = await openSqliteState({
+    file: stateFileIn(dataDir),
+    timers: ports.timers,
+    onDamage: recovers ? 'keep-readable' : 'fail',
+  });
+  if (!state.ok) return state;
+  const forgotten = await forgetLeases(state.value);
+  if (forgotten.ok) return state;
+  await state.value.close();
+  return forgotten;
+}
+
+/** Who is alive, as far as this node knows; the busier, the fewer keys. Who drains keeps those it has until they are handed over. */
+export const candidatesAmong = (members: readonly MemberReport[]): readonly Candidate[] =>
+  members
+    .filter((member) => !isGone(member))
+    .map(({ node, facts: { labels, load, state } }) => ({
+      node,
+      labels,
+      weight: state === 'draining' ? 0 : weightUnderLoad({ capacity: 1, loadRatio: load }),
+    }));

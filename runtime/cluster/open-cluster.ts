@@ -1,0 +1,273 @@
+/** What a node needs before it can join a cluster: a NATS that somebody runs, or one of its own, and a list of members. */
+
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import type { MemberReport, PeerHealthReport } from '../../cluster/index.ts';
+import { openClusterState, placeOf, type SharedBucket } from '../../cluster/index.ts';
+import {
+  failure,
+  type Log,
+  type NodeId,
+  PACKAGES_BUCKET,
+  type Result,
+  type SharedState,
+  success,
+} from '../../contracts/index.ts';
+import type { ContentStore } from '../../features/blob-store/content-store.ts';
+import { realPorts, realStreams } from '../../host/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import { addedCounts } from '../../runs/index.ts';
+import { type Objects, objectsIn, openJetStreamObjects } from '../../store/index.ts';
+import {
+  type ClusterOptions,
+  type Joined,
+  joinCluster,
+  PRIVATE_PATHS,
+  type ThreadGroup,
+} from '../../supervisor/index.ts';
+import {
+  type KeyBook,
+  KnownKeys,
+  keyText,
+  MemberKeys,
+  type Mismatches,
+  nodeKeyOf,
+  type PeerStatus,
+  type RefusalCounts,
+  RefusedPackets,
+  type SlowConsumerCount,
+  withoutPassword,
+} from '../../transport/index.ts';
+import type { NodeSecret } from '../data-directory/node-key-file.ts';
+import type { NodeOptions } from '../node-options.ts';
+import { nodeLine, openWayIn } from './join-cluster.ts';
+import type { DelegationStatus } from './node-delegation.ts';
+import { labelFault } from './node-labels.ts';
+import type { NodeMembers } from './node-members.ts';
+
+export interface PackagesState {
+  readonly state: SharedState;
+  readonly objects: Objects;
+}
+
+/** A node's place in a cluster. */
+export interface Cluster {
+  readonly options: ClusterOptions;
+  /** Whose key is whose, among the members. */
+  readonly book: KeyBook;
+  /** Whose a member is, as the own list calls them; undefined: it is on no list now. */
+  readonly operatorOf: (node: NodeId) => string | undefined;
+  /** The links of the main thread. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, PORT_UNAVAILABLE. */
+  readonly join: (system: ActorSystem) => Promise<Result<Joined>>;
+  /** What its members share. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE. */
+  readonly openState: (bucket: SharedBucket, log: Log) => Promise<Result<SharedState>>;
+  /** Where packages of skills are published. Failures: those of `openState`. */
+  readonly openPackages: (log: Log, store?: ContentStore) => Promise<Result<PackagesState>>;
+  /** Entries there that no member has written. */
+  readonly refused: () => RefusalCounts;
+  /** Of the server that this node runs itself. */
+  readonly slowConsumers?: (() => SlowConsumerCount) | undefined;
+  /** Text for whoever is to join. */
+  readonly invite: (name: string) => Result<string>;
+  readonly close: () => Promise<void>;
+}
+
+/** The link of one thread of this node to a thread of another. */
+export interface PeerLink extends PeerStatus {
+  readonly from: string;
+}
+
+export interface ClusterStatus {
+  readonly name: string;
+  readonly nats: string;
+  /** Null: NATS is not shown a file. */
+  readonly natsCredsFile: string | null;
+  readonly natsCaFile: string | null;
+  /** Connections that NATS cut off because they read too slowly; null when the server is not this node's own. */
+  readonly slowConsumers: SlowConsumerCount | null;
+  /** The node's public key, as the lists of members take it. */
+  readonly key: string;
+  readonly isConnected: boolean;
+  readonly peers: readonly PeerLink[];
+  /** Everybody who is not gone, as this node sees it. */
+  readonly members: readonly MemberReport[];
+  /** How much the node doubts its own view: 0 to 8; null while nobody can say. */
+  readonly doubt: number | null;
+  /** How well each of the others answers this one. */
+  readonly health: readonly PeerHealthReport[];
+  /** Packets that all threads have refused, by the reason. */
+  readonly refused: RefusalCounts;
+  /** What was done by other nodes, and for them. */
+  readonly delegation: DelegationStatus | null;
+  /** Nodes that speak no version of the wire that this one does, each with the reason. */
+  readonly mismatches: Mismatches;
+}
+
+/**
+ * Failures: ARGUMENT_INVALID, CONFIG_INVALID, FILE_UNREADABLE, FILE_UNWRITABLE, INVITATION_REFUSED, PROGRAM_MISSING, NATS_FAILED,
+ * NATS_CREDENTIALS_UNUSABLE.
+ */
+export async function openCluster(
+  { cluster = {}, dataDir, virtual }: NodeOptions,
+  { seed: keySeed, life }: NodeSecret,
+  log: Log,
+): Promise<Result<Cluster>> {
+  const { natsCredsFile, natsCaFile, directHost, whileAway, memberKeysFile } = cluster;
+  const label = labelFault(cluster.labels ?? {});
+  if (label) return failure('ARGUMENT_INVALID', { argument: 'labels', ...label });
+  const nats = {
+    natsCredsFile: natsCredsFile && resolve(natsCredsFile),
+    natsCaFile: natsCaFile && resolve(natsCaFile),
+  };
+  const facts = { keySeed, life, privatePaths: PRIVATE_PATHS, ...nats, directHost, whileAway };
+  const sharing = (options: ClusterOptions): Result<Shared> =>
+    shareWith(options, virtual?.replicas, log);
+  if (memberKeysFile !== undefined) {
+    const { name = 'default', natsUrl = '' } = cluster;
+    const shared = sharing({ ...facts, name, natsUrl, memberKeysFile: resolve(memberKeysFile) });
+    if (!shared.ok) return shared;
+    return success({
+      ...shared.value,
+      invite: () => cannotInvite('a node of a group'),
+      close: async () => undefined,
+    });
+  }
+  const isShort = dataDir === 'memory';
+  const folder = isShort ? await mkdtemp(join(tmpdir(), 'skein-cluster-')) : resolve(dataDir);
+  const remove = async (): Promise<void> => {
+    if (isShort) await rm(folder, { recursive: true, force: true });
+  };
+  const { name, natsUrl, join: invitation, sharesDevice } = cluster;
+  const way = await openWayIn({
+    dataDir: folder,
+    keySeed,
+    nodes: [nodeLine(keySeed)],
+    sharesDevice,
+    ...nats,
+    cluster: name,
+    natsUrl,
+    join: invitation,
+    replicas: virtual?.replicas,
+    log,
+    trustedKeys: cluster.trustedKeys,
+  });
+  if (!way.ok) {
+    await remove();
+    return way;
+  }
+  const { members, server, close } = way.value;
+  const { access } = way.value;
+  const shared = sharing({
+    ...facts,
+    name: way.value.cluster,
+    natsUrl: access.url,
+    memberKeysFile: members.file,
+    natsCredsFile: access.credsFile,
+    natsCaFile: access.caFile,
+  });
+  if (!shared.ok) {
+    await close();
+    await remove();
+    return shared;
+  }
+  return success({
+    ...shared.value,
+    slowConsumers: server?.slowConsumers,
+    invite: (guest) => members.invite(guest, withoutPassword(access.url)),
+    close: async () => {
+      await close();
+      await remove();
+    },
+  });
+}
+
+type Shared = Omit<Cluster, 'slowConsumers' | 'invite' | 'close'>;
+
+/** What follows from the list of members and the secret beside it. */
+function shareWith(
+  options: ClusterOptions,
+  replicas: number | undefined,
+  log: Log,
+): Result<Shared> {
+  const { name, memberKeysFile } = options;
+  const place = placeOf(dirname(memberKeysFile), name, realPorts.random);
+  if (!place.ok) return place;
+  const secret = Buffer.from(place.value.secret, 'base64url');
+  const what = 'entries of the shared state that no member has written';
+  const refused = new RefusedPackets({ timers: realPorts.timers, log, what });
+  const shared = { cluster: options, secret, replicas, ports: realPorts, refused };
+  const members = new MemberKeys(memberKeysFile);
+  return success({
+    options,
+    book: new KnownKeys(members),
+    operatorOf: (node) => members.operatorOf(node),
+    join: (system) => joinCluster(system, options, { streams: realStreams }),
+    openState: (bucket, by) => openClusterState(shared, bucket, by),
+    openPackages: async (by, store) => {
+      const state = await openClusterState(shared, 'skills', by);
+      if (!state.ok) return state;
+      const { nats } = state.value;
+      const objects = await openJetStreamObjects({
+        nats,
+        cluster: name,
+        name: PACKAGES_BUCKET,
+        replicas,
+      });
+      if (!objects.ok) {
+        await state.value.close();
+        return objects;
+      }
+      const kept = store ? objectsIn(store, secret, objects.value) : objects.value;
+      return success({ state: state.value, objects: kept });
+    },
+    refused: () => refused.totals(),
+  });
+}
+
+/** Why somebody cannot be let in here. */
+export const cannotInvite = (found: string): Result<never> =>
+  failure('ARGUMENT_INVALID', {
+    argument: 'invite',
+    found,
+    expected:
+      'a node by itself that was started with `cluster`; the nodes of a group come by its own list',
+  });
+
+export async function statusOf(
+  { options, slowConsumers, refused }: Cluster,
+  joined: Joined | undefined,
+  group: ThreadGroup,
+  members: NodeMembers | undefined,
+): Promise<Omit<ClusterStatus, 'delegation'>> {
+  const { name, natsUrl, natsCredsFile = null, natsCaFile = null, keySeed } = options;
+  const [reports, gossip] = await Promise.all([
+    group.reports().then((found) => [...found]),
+    members?.report(),
+  ]);
+  const links = (from: string, peers: readonly PeerStatus[]): readonly PeerLink[] =>
+    peers.map((peer) => ({ from, ...peer }));
+  return {
+    name,
+    nats: withoutPassword(natsUrl),
+    natsCredsFile,
+    natsCaFile,
+    slowConsumers: slowConsumers?.() ?? null,
+    key: keyText(nodeKeyOf(keySeed).publicKey),
+    isConnected: joined?.isConnected() ?? false,
+    members: members?.list() ?? [],
+    doubt: gossip?.healthScore ?? null,
+    health: gossip?.peers ?? [],
+    peers: [
+      ...links('main', joined?.peers() ?? []),
+      ...reports.flatMap(([thread, { peers }]) => links(thread, peers)),
+    ],
+    mismatches: { ...joined?.mismatches(), ...gossip?.mismatches },
+    refused: addedCounts([
+      refused(),
+      joined?.refused() ?? {},
+      gossip?.refused ?? {},
+      ...reports.map(([, { refused }]) => refused),
+    ]),
+  };
+}

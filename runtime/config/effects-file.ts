@@ -1,0 +1,23 @@
+/** Reads what an operator sets up for skills from YAML or JSON; see `EffectsFileSchema`. */
+import { dirname, resolve } from 'node:path';
+import { checker, failure, type Result, success } from '../../contracts/index.ts';
+import { EffectsFileSchema } from '../../contracts/schemas.ts';
+import { readConfig } from '../../host/index.ts';
+import type { EffectSettings } from '../node-options.ts';
+
+const check = checker(EffectsFileSchema);
+
+/** Failures: those of `readConfig`. */
+export async function readEffects(file: string): Promise<Result<EffectSettings>> {
+  const effects = await readConfig(file, check);
+  if (!effects.ok) return effects;
+  const { secrets, ...rest } = effects.value;
+  const { memory, llm = {} } = rest;
+  if (memory && !Object.hasOwn(llm, memory.embeddings)) {
+    const expected = `a name under llm: ${Object.keys(llm).join(', ') || 'there is none'}`;
+    const fault = { pointer: '/memory/embeddings', found: memory.embeddings, expected };
+    return failure('CONFIG_INVALID', { file, ...fault });
+  }
+  const secretsFile = secrets === undefined ? {} : { secretsFile: resolve(dirname(file), secrets) };
+  return success({ ...rest, ...secretsFile });
+}

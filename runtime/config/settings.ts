@@ -1,0 +1,113 @@
+/** Makes what was said by flags, variables and files into the options of a node. */
+import Type from 'typebox';
+import {
+  failure,
+  type Result,
+  type Scope,
+  type Settings,
+  schemasOf,
+  success,
+} from '../../contracts/index.ts';
+import { checkTerms } from '../../contracts/schemas.ts';
+import { readConfig } from '../../host/index.ts';
+import { readSchedules } from '../../runs/index.ts';
+import { isPolicyFile, readPolicyFile } from '../../sandbox/index.ts';
+import type { ClusterMembership, EffectSettings, NodeOptions } from '../node-options.ts';
+import { readCeiling } from './ceiling-file.ts';
+import { readEffects } from './effects-file.ts';
+
+/** Fields for the settings of some scopes, in the schema of a file. */
+export const settingFields = (...scopes: readonly Scope[]) =>
+  Object.fromEntries(
+    Object.entries(schemasOf(...scopes)).map(([name, schema]) => [
+      name,
+      Type.Optional(Type.Unsafe<unknown>(schema)),
+    ]),
+  );
+
+/** Files that cannot be read are refused here, before a node starts and denies everything. Failures: FILE_UNREADABLE, POLICY_INVALID, CONFIG_INVALID. */
+export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<NodeOptions>>> {
+  const policy = await policyOf(settings.policy);
+  if (!policy.ok) return policy;
+  const effects = await effectsOf(settings);
+  if (!effects.ok) return effects;
+  const terms =
+    settings.terms === undefined
+      ? success(undefined)
+      : await readConfig(settings.terms, checkTerms);
+  if (!terms.ok) return terms;
+  const { alertsTo } = settings;
+  const channels = Object.keys(effects.value?.notify ?? {});
+  if (alertsTo !== undefined && !channels.includes(alertsTo)) {
+    const expected = `a channel of --effects: ${channels.join(', ') || 'there is none'}`;
+    return failure('ARGUMENT_INVALID', { argument: '--alerts-to', found: alertsTo, expected });
+  }
+  const schedules =
+    settings.schedules === undefined ? success(undefined) : await readSchedules(settings.schedules);
+  if (!schedules.ok) return schedules;
+  const { sandboxLevel: level, jitless, metricsPort, metricsHost: host } = settings;
+  return success({
+    ...policy.value,
+    effects: effects.value,
+    terms: terms.value,
+    alertsTo,
+    store: settings.store,
+    signersFile: settings.signers,
+    requireSigned: settings.requireSigned,
+    sandbox: { level, jitless },
+    threads: settings.threads,
+    slotsPerThread: settings.slots,
+    warmHosts: settings.warmHosts,
+    threadHeapMiB: settings.threadHeapMiB,
+    skillFolders: settings.skills,
+    metrics:
+      metricsPort === undefined
+        ? undefined
+        : { port: metricsPort, ...(host === undefined ? {} : { host }) },
+    recoverJournal: settings.recoverJournal,
+    schedules: schedules.value,
+    keep: {
+      succeededMs: settings.keepRuns,
+      failedMs: settings.keepFailedRuns,
+      journalMiB: settings.journalMiB,
+    },
+  });
+}
+
+/** Of a node that is to be in a cluster. */
+export const membershipOf = (settings: Settings): ClusterMembership => ({
+  name: settings.cluster,
+  join: settings.join,
+  sharesDevice: settings.shareDevice,
+  natsUrl: settings.nats,
+  natsCredsFile: settings.natsCreds,
+  natsCaFile: settings.natsCa,
+  directHost: settings.directHost,
+  trustedKeys: settings.trustedKeys,
+  memberKeysFile: settings.memberKeys,
+  controlLeaseMs: settings.controlLease,
+  auditPercent: settings.audit,
+  labels: settings.labels,
+});
+
+async function policyOf(
+  file: string | undefined,
+): Promise<Result<Pick<NodeOptions, 'policy' | 'policyFile'>>> {
+  if (file === undefined) return success({});
+  if (isPolicyFile(file)) {
+    const read = await readPolicyFile(file);
+    return read.ok ? success({ policyFile: file }) : read;
+  }
+  const ceiling = await readCeiling(file);
+  return ceiling.ok ? success({ policy: ceiling.value }) : ceiling;
+}
+
+async function effectsOf({
+  effects: file,
+  secrets,
+}: Settings): Promise<Result<EffectSettings | undefined>> {
+  if (file === undefined)
+    return success(secrets === undefined ? undefined : { secretsFile: secrets });
+  const read = await readEffects(file);
+  return read.ok && secrets !== undefined ? success({ ...read.value, secretsFile: secrets }) : read;
+}

@@ -1,0 +1,115 @@
+/** What each tenant may have: `tenants.yaml` in the data directory. */
+
+import { join } from 'node:path';
+import Type, { type Static } from 'typebox';
+import {
+  type Ceiling,
+  checker,
+  closed,
+  failure,
+  type Result,
+  type SkeinError,
+  success,
+} from '../../contracts/index.ts';
+import { CeilingSchema } from '../../contracts/schemas.ts';
+import { fileStamp, readConfigSync } from '../../host/index.ts';
+
+/** In the data directory. */
+export const TENANTS_FILE = 'tenants.yaml';
+
+const { skills, resources, grants } = CeilingSchema.properties;
+const TenantSchema = Type.Object(
+  {
+    runsAtOnce: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: 999,
+        description: 'Those that wait for something, too.',
+      }),
+    ),
+    runsPerSecond: Type.Optional(
+      Type.Number({ exclusiveMinimum: 0, description: 'Begun; so many may come in one moment.' }),
+    ),
+    tokensPerDay: Type.Optional(
+      Type.Integer({ minimum: 0, description: 'Of language models; a day of UTC.' }),
+    ),
+    costPerDay: Type.Optional(
+      Type.Number({ minimum: 0, description: 'For them, in the currency of their prices.' }),
+    ),
+    skills,
+    resources,
+    grants,
+  },
+  closed,
+);
+export const TenantsSchema = Type.Object(
+  { tenants: Type.Record(Type.String({ minLength: 1, maxLength: 64 }), TenantSchema) },
+  { ...closed, $id: 'https://skein.dev/schemas/tenants.json', title: 'Tenants' },
+);
+const check = checker(TenantsSchema);
+/** What one tenant may have; what is not said is not bounded. */
+export type Tenant = Static<typeof TenantSchema>;
+
+/** Whoever has no line of their own. */
+const OTHERS = '*';
+
+/** What tenants may have, as the file says it now. */
+export class TenantTerms {
+  readonly #dataDir: string | undefined;
+  readonly #onBroken: (error: SkeinError) => void;
+  #toldOf: string | undefined;
+  #read: { readonly stamp: string; readonly tenants: Readonly<Record<string, Tenant>> } | undefined;
+
+  /** `dataDir`: undefined where nothing is kept; `onBroken`: the file cannot be read, and what was sound holds. */
+  constructor(dataDir: string | undefined, onBroken: (error: SkeinError) => void) {
+    this.#dataDir = dataDir;
+    this.#onBroken = onBroken;
+  }
+
+  /** While the file is broken the last that was sound holds; without one nobody may have anything. Failures: those of `readTenants`. */
+  of(tenant: string): Result<Tenant> {
+    if (this.#dataDir === undefined) return success({});
+    const stamp = fileStamp(join(this.#dataDir, TENANTS_FILE)) ?? 'none';
+    if (this.#read?.stamp !== stamp) {
+      const isGone = stamp === 'none' && Object.keys(this.#read?.tenants ?? {}).length > 0;
+      const read = isGone ? gone(this.#dataDir) : readTenants(this.#dataDir);
+      if (!read.ok && this.#toldOf !== stamp) this.#onBroken(read.error);
+      this.#toldOf = stamp;
+      if (!read.ok && !this.#read) return read;
+      this.#read = { stamp, tenants: read.ok ? read.value : (this.#read?.tenants ?? {}) };
+    }
+    const { tenants } = this.#read;
+    return success(
+      Object.hasOwn(tenants, tenant) ? (tenants[tenant] ?? {}) : (tenants[OTHERS] ?? {}),
+    );
+  }
+
+  /** What each skill that is called for it may have at most: nothing while nobody knows. */
+  ceilingOf(tenant: string): Ceiling {
+    const terms = this.of(tenant);
+    const name = `tenant ${tenant}`;
+    if (!terms.ok) return { name, skills: [] };
+    const { skills, resources, grants } = terms.value;
+    return {
+      name,
+      ...(skills ? { skills } : {}),
+      ...(resources ? { resources } : {}),
+      ...(grants ? { grants } : {}),
+    };
+  }
+}
+
+/** An editor may be about to write it anew; whoever wants no bounds any more says so in it. */
+const gone = (dataDir: string) =>
+  failure('FILE_UNREADABLE', {
+    file: join(dataDir, TENANTS_FILE),
+    reason: 'it is gone; `tenants: {}` in it lifts all bounds',
+  });
+
+/** Failures: FILE_UNREADABLE, CONFIG_INVALID with the place. */
+export function readTenants(dataDir: string): Result<Readonly<Record<string, Tenant>>> {
+  const file = join(dataDir, TENANTS_FILE);
+  if (fileStamp(file) === undefined) return success({});
+  const read = readConfigSync(file, check);
+  return read.ok ? success(read.value.tenants) : read;
+}

@@ -1,0 +1,114 @@
+/**
+ * How a data directory was last started, in its `last-start.json`. Rules belong to the directory: what runs there later without flags
+ * of its own, such as a node for one command, is held to the same ones; and a group's directory is known as one while it is stopped.
+ */
+import fs from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import Type from 'typebox';
+import {
+  checker,
+  failure,
+  LIMITS,
+  type Result,
+  reasonOf,
+  type Settings,
+  settingsOf,
+  success,
+} from '../../contracts/index.ts';
+import { writeFileDurably } from '../../store/index.ts';
+import { settingFields } from '../config/settings.ts';
+import { format1NodesIn } from '../data-format/format-1/layout.ts';
+import { refuseNewerData } from '../data-format/marker.ts';
+import { makeDataDir } from './create-directory.ts';
+
+const LAST_START_FILE = 'last-start.json';
+const OWNER_ONLY = 0o600;
+
+const LastStartSchema = Type.Object(
+  {
+    nodes: Type.Optional(
+      Type.Array(Type.String({ pattern: '^[A-Za-z0-9_-]{1,64}$' }), {
+        minItems: 1,
+        maxItems: LIMITS.groupNodes,
+        description: 'Of a group: its nodes, each with its data in nodes/NAME.',
+      }),
+    ),
+    file: Type.Optional(
+      Type.String({
+        minLength: 1,
+        description: 'Of a group: the cluster.yaml that has its nodes.',
+      }),
+    ),
+    ...settingFields('rules'),
+    schedules: settingFields('node').schedules as Type.TSchema,
+  },
+  { additionalProperties: false },
+);
+/** The rules that were said. */
+export type LastStart = Settings & {
+  readonly nodes?: readonly string[];
+  readonly file?: string;
+};
+const check = checker(LastStartSchema);
+
+/** What the next start has too unless it says otherwise: the rules, and the plans that run by themselves. */
+export const lastingOf = (settings: Settings): Settings => ({
+  ...settingsOf(settings, 'rules'),
+  ...settingsOf({ schedules: settings.schedules }, 'node'),
+});
+
+/** Undefined: nothing was ever started there. Failures: CONFIG_INVALID, DATA_TOO_NEW, FILE_UNREADABLE. */
+export function readLastStart(dataDir: string): Result<LastStart | undefined> {
+  const accepted = refuseNewerData(dataDir);
+  if (!accepted.ok) return accepted;
+  const file = join(dataDir, LAST_START_FILE);
+  let text: string;
+  try {
+    text = fs.readFileSync(file, 'utf8');
+  } catch (thrown) {
+    const { code } = thrown as { readonly code?: string };
+    if (code === 'ENOENT' || code === 'ENOTDIR') return success(format1Group(dataDir));
+    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+  }
+  try {
+    const checked = check(JSON.parse(text));
+    if (checked.ok) return success(checked.value as LastStart);
+    return failure('CONFIG_INVALID', { file, ...checked.mismatch });
+  } catch {
+    return failure('CONFIG_INVALID', { file, found: 'no JSON', expected: 'what `skein up` wrote' });
+  }
+}
+
+/** Format 1 had no `last-start.json`. If a single node has also run in such a directory, the flags of the next start decide. */
+function format1Group(dataDir: string): LastStart | undefined {
+  const nodes = format1NodesIn(dataDir);
+  return nodes.length > 0 && !fs.existsSync(join(dataDir, 'journal.db')) ? { nodes } : undefined;
+}
+
+/** Failure: FILE_UNWRITABLE. */
+export function keepLastStart(dataDir: string, start: LastStart): Result<void> {
+  const file = join(dataDir, LAST_START_FILE);
+  try {
+    makeDataDir(dataDir);
+    writeFileDurably(file, `${JSON.stringify(start, null, 2)}\n`, OWNER_ONLY);
+    return success(undefined);
+  } catch (thrown) {
+    return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
+  }
+}
+
+/** The data directory of the group whose node has `dataDir`; undefined for a node by itself. */
+export function groupDirOf(dataDir: string): string | undefined {
+  const nodes = dirname(resolve(dataDir));
+  if (basename(nodes) !== 'nodes') return undefined;
+  const start = readLastStart(dirname(nodes));
+  const isMember = start.ok && start.value?.nodes?.includes(basename(resolve(dataDir)));
+  return isMember ? dirname(nodes) : undefined;
+}
+
+/** Where nodes keep their data: the directory itself, then those of the nodes of a group below it. */
+export function nodeDirsIn(dataDir: string): readonly string[] {
+  const nodes = join(dataDir, 'nodes');
+  const names = fs.existsSync(nodes) ? fs.readdirSync(nodes).sort() : [];
+  return [dataDir, ...names.map((name) => join(nodes, name))];
+}

@@ -1,0 +1,114 @@
+/** Opens the node's journal and key-value store: on disk in the data directory, or in memory. */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import {
+  failure,
+  type Journal,
+  type KeyValue,
+  type Ports,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
+import type { ContentStore } from '../../features/blob-store/content-store.ts';
+import {
+  isInUse,
+  memoryJournal,
+  memoryKeyValue,
+  openSqliteJournal,
+  openSqliteKeyValue,
+  type SqliteKeyValue,
+  watchJournal,
+} from '../../store/index.ts';
+import { withAdoptedSpaces } from '../data-format/format-1/folder-values.ts';
+import { prepareDataDir } from '../data-format/migrate.ts';
+import { upcasting } from '../data-format/upcast.ts';
+import { makeDataDir } from './create-directory.ts';
+
+/** Where a node keeps what has to last. */
+export interface Stores {
+  /** `store`: the operator's, to which large values of it move. */
+  readonly journal: Journal & { readonly store?: ContentStore | undefined };
+  /** Of this node alone. */
+  readonly keyValue: KeyValue & Partial<Pick<SqliteKeyValue, 'hasAny' | 'moveTo'>>;
+  /** Why the journal takes nothing now. */
+  readonly journalProblem: () => string | undefined;
+  /** What was set aside at opening, for the person who starts the node. */
+  readonly recovered: readonly string[];
+}
+
+/** Migrates the directory first when its format is older, and reports that to `onProgress`. */
+export async function openStores(
+  dataDir: string | 'memory',
+  ports: Ports,
+  recover: boolean,
+  onProgress?: (line: string) => void,
+): Promise<Result<Stores>> {
+  const { clock, timers } = ports;
+  if (dataDir === 'memory') {
+    return success({
+      journal: memoryJournal({ clock }),
+      keyValue: memoryKeyValue(clock),
+      journalProblem: () => undefined,
+      recovered: [],
+    });
+  }
+  const prepared = await prepareDataDir(dataDir, { ports, recovers: recover, onProgress });
+  if (!prepared.ok) return prepared;
+  try {
+    makeDataDir(dataDir);
+  } catch (thrown) {
+    return failure('FILE_UNWRITABLE', { file: dataDir, reason: reasonOf(thrown) });
+  }
+  const file = join(dataDir, 'journal.db');
+  const journal = await openSqliteJournal({
+    file,
+    clock,
+    timers,
+    onDamage: recover ? 'keep-prefix' : 'fail',
+  });
+  if (!journal.ok) return perhapsInUse(dataDir, journal);
+  const keyValue = await openSqliteKeyValue({
+    file: join(dataDir, 'kv.db'),
+    clock,
+    timers,
+    onDamage: recover ? 'keep-readable' : 'fail',
+  });
+  if (!keyValue.ok) {
+    await journal.value.close();
+    return perhapsInUse(dataDir, keyValue);
+  }
+  const recovered = [journal.value.recovered, keyValue.value.recovered]
+    .filter((each) => each !== undefined)
+    .map(
+      ({ sequence, reason, setAside }) =>
+        `${reason} (sequence ${sequence}); set aside as ${setAside}`,
+    );
+  const { journal: watched, problem } = watchJournal(upcasting(journal.value, dataDir), {
+    clock,
+    timers,
+  });
+  return success({
+    journal: watched,
+    keyValue: {
+      ...withAdoptedSpaces(keyValue.value),
+      hasAny: keyValue.value.hasAny,
+      moveTo: keyValue.value.moveTo,
+    },
+    // What is written to a file without a name nobody ever reads.
+    journalProblem: () => problem() ?? (fs.existsSync(file) ? undefined : `${file} was removed`),
+    recovered,
+  });
+}
+
+/** Who starts a moment after another finds its databases locked. */
+async function perhapsInUse(dataDir: string, failed: Result<never>): Promise<Result<never>> {
+  const isLocked = await isInUse(join(dataDir, 'journal.db'));
+  return isLocked ? failure('NODE_RUNNING', { dataDir, pid: 0 }) : failed;
+}
+
+export async function closeStores({ journal, keyValue }: Stores): Promise<void> {
+  await journal.store?.close();
+  await journal.close();
+  await keyValue.close();
+}

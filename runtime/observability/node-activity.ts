@@ -1,0 +1,111 @@
+/** What a node does now, down to single calls and actors: for people who look while something is slow. */
+import {
+  BUSY_ACTORS_MAX,
+  type ProfileWish,
+  type skillPoolActor,
+  type ThreadActivity,
+} from '../../actors/index.ts';
+import {
+  failure,
+  type NodeId,
+  type Result,
+  reasonOf,
+  success,
+  type ThreadName,
+} from '../../contracts/index.ts';
+import { threadCpuMs, VERSION, writeProfile } from '../../host/index.ts';
+import { type ActorRef, type ActorSystem, busyActors, type RefOf } from '../../kernel/index.ts';
+import type { ThreadGroup } from '../../supervisor/index.ts';
+import { keeperActivity, keeperProfile } from '../services/sandbox-keepers.ts';
+
+/** One look at a node. What it has used since its start becomes a share of time with a second look. */
+export interface NodeActivity {
+  readonly node: NodeId;
+  /** Of the node’s monotonic clock. */
+  readonly atMs: number;
+  readonly residentBytes: number;
+  readonly activeRuns: number;
+  /** Calls of skills that wait for a slot. */
+  readonly waitingCalls: number;
+  /** Those that it makes now. */
+  readonly callsNow: number;
+  /** Of its build. */
+  readonly version: string;
+  readonly threads: readonly ThreadActivity[];
+  /** That are injected on purpose; empty: none. */
+  readonly faults: readonly string[];
+}
+
+interface ActivityParts {
+  readonly system: ActorSystem;
+  readonly pool: ActorRef;
+  readonly keepers: ActorRef;
+  /** Its worker threads. */
+  readonly names: readonly string[];
+  readonly activeRuns: number;
+  readonly faults: readonly string[];
+}
+
+/** What the slots of a node are at; undefined while their pool does not answer. */
+export async function poolCounts(system: ActorSystem, pool: ActorRef, timeoutMs?: number) {
+  const counts = await system.ask(pool as RefOf<typeof skillPoolActor>, 'counts', undefined, {
+    timeoutMs,
+  });
+  return counts.kind === 'answered' ? counts.value : undefined;
+}
+
+export async function activityOf({
+  system,
+  pool,
+  keepers,
+  names,
+  activeRuns,
+  faults,
+}: ActivityParts): Promise<NodeActivity> {
+  const asked = names.map((thread) => keeperActivity(system, keepers, thread));
+  const counts = await poolCounts(system, pool);
+  const own: ThreadActivity = {
+    thread: system.thread,
+    cpuMs: threadCpuMs(),
+    calls: [],
+    actors: busyActors(system, BUSY_ACTORS_MAX),
+  };
+  const others = (await Promise.all(asked)).filter((each) => each !== undefined);
+  return {
+    node: system.node,
+    activeRuns,
+    faults,
+    atMs: system.clock.monotonicMs(),
+    residentBytes: process.memoryUsage.rss(),
+    waitingCalls: counts?.waiting ?? 0,
+    callsNow: counts?.busy ?? 0,
+    version: VERSION,
+    threads: others.some(({ thread }) => thread === own.thread) ? others : [own, ...others],
+  };
+}
+
+/** Failures: ARGUMENT_INVALID (it has no such thread), FILE_UNWRITABLE. */
+export async function profileThread(
+  {
+    system,
+    keepers,
+    group,
+  }: Pick<ActivityParts, 'system' | 'keepers'> & {
+    readonly group: ThreadGroup;
+  },
+  thread: string,
+  wish: ProfileWish,
+): Promise<Result<null>> {
+  const threads: readonly string[] = [...new Set([system.thread, ...group.names])];
+  if (!threads.includes(thread))
+    return failure('ARGUMENT_INVALID', {
+      argument: 'thread',
+      found: thread.slice(0, 100),
+      expected: threads.join(', '),
+    });
+  const reason =
+    thread === system.thread
+      ? await writeProfile(wish, wish.file, system.timers).then(() => null, reasonOf)
+      : await group.excuse(thread as ThreadName, keeperProfile(system, keepers, { thread, wish }));
+  return reason === null ? success(null) : failure('FILE_UNWRITABLE', { file: wish.file, reason });
+}

@@ -1,0 +1,198 @@
+/**
+ * Traces over all nodes. What a run did is on its record, and below each of its attempts stand the spans of the threads that had to do with it: in
+ * memory first, and in the journal when the run has ended. Each node tells what it has in pages to whoever puts the trace together.
+ */
+
+import Type from 'typebox';
+import type { MemberReport } from '../../cluster/index.ts';
+import {
+  type CorrelationId,
+  checker,
+  LIMITS,
+  type NodeId,
+  parseAddress,
+} from '../../contracts/index.ts';
+import { type ActorSystem, defineActor, type RefOf } from '../../kernel/index.ts';
+import { treeOf } from '../../supervisor/index.ts';
+import { type SpanRecord, withGaps } from '../../telemetry/index.ts';
+
+interface PageRequest {
+  readonly correlationId: string;
+  readonly from: number;
+  /** Only what is in memory. */
+  readonly isLive?: boolean;
+}
+
+/** Spans in the memory of a node. */
+export interface LiveSpans {
+  /** Settles when all that the threads have is there. */
+  readonly flush: () => Promise<void>;
+  readonly of: (correlationId: string) => readonly SpanRecord[];
+  /** They are not kept there any more. */
+  readonly take: (correlationId: string) => readonly SpanRecord[];
+}
+
+interface OwnSpans {
+  readonly live: LiveSpans;
+  /** What its journal has. */
+  readonly kept: (correlationId: string) => Promise<readonly SpanRecord[]>;
+}
+
+const PAGE_SPANS = 500;
+const PAGES_MAX = Math.ceil(LIMITS.spansPerTrace / PAGE_SPANS);
+const ASK_MS = 2_000;
+/** Nodes that are asked for one trace. */
+const NODES_MAX = 100;
+
+const text = Type.String({ maxLength: 1_000 });
+const checkPage = checker(
+  Type.Object(
+    {
+      total: Type.Integer({ minimum: 0 }),
+      spans: Type.Array(
+        Type.Object(
+          {
+            traceId: text,
+            spanId: text,
+            parentSpanId: Type.Union([text, Type.Null()]),
+            name: text,
+            startMs: Type.Number(),
+            endMs: Type.Number(),
+            thread: text,
+            attributes: Type.Record(text, Type.Union([text, Type.Number(), Type.Boolean()])),
+            error: Type.Union([Type.String({ maxLength: 10_000 }), Type.Null()]),
+          },
+          { additionalProperties: false },
+        ),
+        { maxItems: PAGE_SPANS },
+      ),
+    },
+    { additionalProperties: false },
+  ),
+);
+
+/** Answers for the traces of this node. */
+const spansActor = defineActor({
+  kind: 'spans',
+  initial: (own: OwnSpans) => own,
+  receive: {
+    page: async (own, { correlationId, from, isLive = false }: PageRequest) => {
+      const id = String(correlationId);
+      await own.live.flush();
+      const spans = isLive ? own.live.of(id) : await allOf(own, id);
+      return { total: spans.length, spans: spans.slice(from, from + PAGE_SPANS) };
+    },
+  },
+});
+
+const allOf = async ({ live, kept }: OwnSpans, id: string): Promise<readonly SpanRecord[]> =>
+  onceEach([...live.of(id), ...(await kept(id))]);
+
+const SPANS = 'spans';
+
+/**
+ * Who is asked for a trace: every member; or, at the end of each run, those alone that were asked for something under it, so that
+ * what a run costs does not grow with the cluster.
+ */
+export type TraceSources = 'all' | 'asked';
+
+export type Trace = (correlationId: string, from?: TraceSources) => Promise<readonly SpanRecord[]>;
+
+export interface TraceParts extends OwnSpans {
+  readonly system: ActorSystem;
+  readonly members: () => readonly MemberReport[];
+}
+
+export interface Traces {
+  /** The spans of a trace on every node that answers in two seconds, by start; threads of others as `node/thread`. */
+  readonly trace: Trace;
+  /** Those that are in memory, of each: to be written down. This node keeps them there no longer. */
+  readonly collect: (
+    correlationIds: readonly CorrelationId[],
+  ) => Promise<ReadonlyMap<CorrelationId, readonly SpanRecord[]>>;
+}
+
+export function startTraces({ system, members, live, kept }: TraceParts): Traces {
+  treeOf(system).start('peers', SPANS, spansActor, { live, kept });
+  const ofNode = async (
+    node: NodeId,
+    request: Omit<PageRequest, 'from'>,
+  ): Promise<readonly SpanRecord[]> => {
+    const ref = system.refAt(`skein://${node}/main/root/${SPANS}`);
+    const found: SpanRecord[] = [];
+    for (let page = 0; ref.ok && page < PAGES_MAX; page++) {
+      const spans = ref.value as RefOf<typeof spansActor>;
+      const wanted = { ...request, from: page * PAGE_SPANS };
+      const answer = await system.ask(spans, 'page', wanted, { timeoutMs: ASK_MS });
+      const checked = answer.kind === 'answered' ? checkPage(answer.value) : undefined;
+      if (!checked?.ok) break;
+      found.push(...(checked.value.spans as readonly SpanRecord[]));
+      if (checked.value.spans.length === 0 || found.length >= checked.value.total) break;
+    }
+    return found.map((span) =>
+      span.thread.includes('/') ? span : { ...span, thread: `${node}/${span.thread}` },
+    );
+  };
+  const withOthers = async (
+    own: readonly SpanRecord[],
+    request: Omit<PageRequest, 'from'>,
+    from: TraceSources,
+  ): Promise<readonly SpanRecord[]> => {
+    const found = [...own];
+    const asked = new Set([system.node]);
+    for (;;) {
+      const named = from === 'all' ? undefined : nodesIn(found);
+      const next = members()
+        .map(({ node }) => node)
+        .filter((node) => !asked.has(node) && (named?.has(node) ?? true))
+        .slice(0, NODES_MAX + 1 - asked.size);
+      if (next.length === 0) return onceEach(found).toSorted((a, b) => a.startMs - b.startMs);
+      for (const node of next) asked.add(node);
+      found.push(...(await Promise.all(next.map((node) => ofNode(node, request)))).flat());
+    }
+  };
+  /** The threads of this node have no need of its name. */
+  const here = (spans: readonly SpanRecord[]): readonly SpanRecord[] =>
+    spans.map((span) =>
+      span.thread.startsWith(`${system.node}/`)
+        ? { ...span, thread: span.thread.slice(system.node.length + 1) }
+        : span,
+    );
+  return {
+    trace: async (correlationId, from = 'all') => {
+      await live.flush();
+      const own = await allOf({ live, kept }, correlationId);
+      return here(withGaps(await withOthers(own, { correlationId }, from)));
+    },
+    collect: async (correlationIds) => {
+      await live.flush();
+      const all = correlationIds.map(async (id) => {
+        const request = { correlationId: id, isLive: true };
+        return [id, await withOthers(live.take(id), request, 'asked')] as const;
+      });
+      return new Map(await Promise.all(all));
+    },
+  };
+}
+
+/** Of a run that has moved an earlier node may say that it still goes on. */
+export function onceEach(spans: readonly SpanRecord[]): readonly SpanRecord[] {
+  const found = new Map<string, SpanRecord>();
+  for (const span of spans) {
+    const other = found.get(span.spanId);
+    const { 'skein.open': isOpen, 'skein.stopped': isStopped } = other?.attributes ?? {};
+    if (!other || isOpen || isStopped) found.set(span.spanId, span);
+  }
+  return [...found.values()];
+}
+
+/** Nodes that spans say were asked for something. */
+const nodesIn = (spans: readonly SpanRecord[]): ReadonlySet<string> =>
+  new Set(
+    spans.flatMap(({ attributes }) => {
+      const { 'skein.node': node, 'skein.actor': actor } = attributes;
+      if (node !== undefined) return [String(node)];
+      const parsed = parseAddress(String(actor ?? ''));
+      return parsed.ok ? [parsed.value.node] : [];
+    }),
+  );

@@ -1,0 +1,394 @@
+/** What a plan would do, told without doing any of it: who is asked for what, who says no, how long it takes, and whether its budget is enough. */
+import { isIP } from 'node:net';
+import { contractOf, type Quote, quoteOf } from '../../actors/index.ts';
+import {
+  type Budget,
+  type CapabilityGrants,
+  DEFAULT_TENANT,
+  type Json,
+  type Plan,
+  type Result,
+  type SkillPackage,
+  type Step,
+  success,
+} from '../../contracts/index.ts';
+import type { RunIndex } from '../../runs/index.ts';
+import {
+  dependenciesOf,
+  type ExecuteRequest,
+  isOnce,
+  itemsOf,
+  type PrepareParts,
+  prepare,
+  type RunDefinition,
+  type RunReport,
+  readsFiles,
+  referencesIn,
+  referencesOf,
+  reportRun,
+  stepOf,
+  toolsOf,
+  undoName,
+} from '../../runs/index.ts';
+import { addressRefusal, principalOf } from '../../sandbox/index.ts';
+import type { JournalReading } from '../../store/index.ts';
+import { type NodeOptions, termsIn } from '../node-options.ts';
+import { explainCall } from '../policy/explain.ts';
+import type { NodePolicy } from '../policy/node-policy.ts';
+
+/** From and to. */
+export type Span = readonly [number, number];
+
+/** One thing that a skill asks for, and what would be said to it. */
+export interface ForecastCall {
+  /** `http.request GET api.example.com` */
+  readonly call: string;
+  /** `asks`: people have to approve it. `depends`: a policy looks at more of the request than can be told before. */
+  readonly verdict: 'allowed' | 'asks' | 'depends' | 'denied';
+  readonly why: readonly string[];
+}
+
+/** One step that would be done. */
+export interface ForecastStep {
+  readonly step: string;
+  readonly skill: string;
+  readonly needs: readonly string[];
+  readonly when: string | null;
+  /** Null: that depends on what other steps give. */
+  readonly calls: number | null;
+  /** Null: there is nothing to go by. */
+  readonly elapsedMs: Span | null;
+  readonly asks: readonly ForecastCall[];
+  /** Of each call that another node does, where it is checked or paid. */
+  readonly quote?: Quote;
+}
+
+type Figure = 'wallMs' | 'cpuMs' | 'attempts' | 'egressBytes' | 'tokens' | 'cost';
+
+/** A plan as it would be carried out now. */
+export interface Forecast {
+  readonly plan: string;
+  readonly steps: readonly ForecastStep[];
+  /** So many earlier runs of the plan the figures go by; 0: they go by the limits of its skills. */
+  readonly runs: number;
+  readonly expected: Readonly<Partial<Record<Figure, Span>>>;
+  /** Reads a part of what a step gives that may be left out, and fails then. */
+  readonly risks: readonly { readonly step: string; readonly reference: string }[];
+  /** Figures of its budget that are certainly too small, or may be. */
+  readonly short: readonly {
+    readonly figure: Figure;
+    readonly most: number;
+    readonly isCertain: boolean;
+  }[];
+}
+
+export interface SimulateParts extends PrepareParts {
+  readonly rules: Pick<NodePolicy, 'inForce'>;
+  readonly journal: JournalReading;
+  readonly runs: RunIndex;
+  readonly options: NodeOptions;
+}
+
+/** With so many before it, the next run lies between the least and the most of them 95 times in 100. */
+const RUNS = 39;
+const UP_TO_PEERS = 'peers.yaml and the policy decide, here and there';
+
+/** Failures: those of a run that would not begin. */
+export async function simulate(
+  request: ExecuteRequest,
+  parts: SimulateParts,
+): Promise<Result<Forecast>> {
+  const prepared = await prepare(request, parts);
+  if (!prepared.ok) return prepared;
+  const { plan, skills } = prepared.value;
+  const past = await pastRuns({ plan: plan.plan, tenant: request.tenant ?? DEFAULT_TENANT }, parts);
+  if (!past.ok) return past;
+  const undos = plan.steps.flatMap(({ id, undo }) =>
+    undo ? [{ ...undo, id: undoName(id), when: 'the run fails later, or is cancelled' }] : [],
+  );
+  const steps = [...plan.steps, ...undos].map((step: Step): ForecastStep => {
+    const skill = skills.get(step.skill) as SkillPackage;
+    const calls = callsOf(step, prepared.value.input);
+    const fails: readonly ForecastCall[] = calls.ok
+      ? []
+      : [{ call: 'itself', verdict: 'denied', why: [calls.error.message] }];
+    const times = past.value.flatMap(
+      ({ steps: all }) => all.find((each) => each.step === step.id)?.elapsedMs ?? [],
+    );
+    return {
+      step: step.id,
+      skill: skill.peer ? step.skill : `${skill.manifest.name}@${skill.manifest.version}`,
+      needs: dependenciesOf(step),
+      when: step.when ?? null,
+      calls: calls.ok ? calls.value : null,
+      elapsedMs: spanOf(times),
+      ...quoted(step, skill, prepared.value, parts.options),
+      asks: [
+        ...fails,
+        ...asksOf(skill, prepared.value, { ...parts, tenant: request.tenant }, step.input),
+        ...toolsOf(step).flatMap((tool) => {
+          const used = skills.get(tool.skill) as SkillPackage;
+          const { name } = used.manifest;
+          const who = { ...parts, tenant: request.tenant };
+          const asks = asksOf(used, prepared.value, who, tool.input);
+          return asks.map(({ call, ...said }) => ({
+            ...said,
+            call: call === 'run' ? `use ${name}` : `${name}: ${call}`,
+          }));
+        }),
+      ],
+    };
+  });
+  const expected = expectedOf(past.value, steps, prepared.value);
+  return success({
+    plan: plan.plan,
+    steps,
+    runs: past.value.length,
+    expected,
+    risks: risksOf(plan),
+    short: shortOf(plan.budget ?? {}, expected),
+  });
+}
+
+function quoted(
+  { verify }: Step,
+  skill: SkillPackage,
+  { terms }: Pick<RunDefinition, 'terms'>,
+  options: NodeOptions,
+): Pick<ForecastStep, 'quote'> {
+  const contract = contractOf(skill.manifest, terms);
+  if (!contract.ok || skill.peer) return {};
+  const quote = quoteOf({ skill, ...contract.value, ...verify }, termsIn(options));
+  // Each replica is a call that is paid for.
+  const held = `${BigInt(quote.held) * BigInt(verify?.replicas ?? 1)}`;
+  return quote.confidence > 0 || held !== '0' ? { quote: { ...quote, held } } : {};
+}
+
+/** Those that came to their end. Another tenant may have a plan of the same name. */
+async function pastRuns(
+  of: { readonly plan: string; readonly tenant: string },
+  { journal, runs }: SimulateParts,
+): Promise<Result<readonly RunReport[]>> {
+  const found = await runs.search({ ...of, state: 'succeeded', limit: RUNS });
+  if (!found.ok) return found;
+  const reports = await Promise.all(
+    found.value.map(({ runId }) => reportRun(runId, journal, runs)),
+  );
+  const known = reports.flatMap((report) => (report.ok ? report.value : []));
+  // A fork has not done all of it.
+  return success(
+    known.filter(({ steps }) => steps.every(({ done, attempts }) => attempts >= done)),
+  );
+}
+
+/** Whoever looks at the other step first, or is left out with it, reads nothing in vain. */
+function risksOf({ steps, output }: Plan): Forecast['risks'] {
+  const conditions = new Map(steps.map(({ id, when }) => [id, when]));
+  const readers = [
+    ...steps.map(({ id, when = '', input, forEach }) => ({
+      id,
+      when,
+      reads: [input, forEach?.items],
+    })),
+    { id: 'output', when: '', reads: [output] },
+  ];
+  return readers.flatMap(({ id, when, reads }) =>
+    [...referencesIn(reads, '')].flatMap(({ reference }) => {
+      const other = stepOf(reference) ?? '';
+      const condition = conditions.get(other);
+      const isPart = reference !== `steps.${other}`;
+      const isLookedAt = referencesOf(when || 'true').some((look) => stepOf(look) === other);
+      const isSafe = condition === undefined || !isPart || isLookedAt || when.includes(condition);
+      return isSafe ? [] : [{ step: id, reference }];
+    }),
+  );
+}
+
+function spanOf(values: readonly number[]): Span | null {
+  if (values.length === 0) return null;
+  // Of few not much can be said.
+  const doubt = values.length < RUNS ? 2 : 1;
+  return [Math.min(...values) / doubt, Math.max(...values) * doubt];
+}
+
+/** As far as its input alone decides: null where other steps do. Failures: what it would fail of. */
+function callsOf(step: Step, input: Json): Result<number | null> {
+  // How often it uses its tools nobody knows.
+  if (step.tools) return success(null);
+  if (dependenciesOf({ ...step, input: null, needs: [] }).length > 0 || step.id.includes(':'))
+    return success(null);
+  const items = itemsOf(step, { input, steps: {} });
+  if (!items.ok) return items;
+  if (items.value?.length === 0) return success(0);
+  return success(readsFiles(step) ? null : (items.value?.length ?? 1));
+}
+
+function expectedOf(
+  past: readonly RunReport[],
+  steps: readonly ForecastStep[],
+  { plan, skills, terms }: Pick<RunDefinition, 'plan' | 'skills' | 'terms'>,
+): Forecast['expected'] {
+  if (past.length > 0) {
+    const figures = past.map(({ run, used, attempts }) => ({
+      wallMs: run.elapsedMs ?? 0,
+      cpuMs: used.cpuMs,
+      attempts,
+      egressBytes: used.egressBytes,
+      tokens: used.tokens,
+      cost: used.cost ?? 0,
+    }));
+    const names = ['wallMs', 'cpuMs', 'attempts', 'egressBytes', 'tokens', 'cost'] as const;
+    const least = steps.reduce((sum, { calls }) => sum + (calls ?? 0), 0);
+    const spans = names.flatMap((name) => {
+      const [from, to] = spanOf(figures.map((each) => each[name])) ?? [0, 0];
+      const span: Span =
+        name === 'attempts' ? [Math.max(least, Math.ceil(from)), Math.max(least, to)] : [from, to];
+      return to > 0 ? [[name, span] as const] : [];
+    });
+    return Object.fromEntries(spans);
+  }
+  const least = steps.reduce((sum, { calls }) => sum + (calls ?? 0), 0);
+  // How many calls there are the steps before them decide.
+  if (steps.some(({ calls, when }) => calls === null && when === null)) return {};
+  let [attempts, cpuMs] = [0, 0];
+  for (const [at, step] of plan.steps.entries()) {
+    const contract = contractOf((skills.get(step.skill) as SkillPackage).manifest, terms);
+    const made = (steps[at]?.calls ?? 1) * (step.retry?.attempts ?? 1);
+    attempts += made;
+    cpuMs += made * (contract.ok ? contract.value.resources.cpuMs : 0);
+  }
+  return { attempts: [least, attempts], cpuMs: [0, cpuMs] };
+}
+
+const shortOf = (budget: Budget, expected: Forecast['expected']): Forecast['short'] =>
+  (Object.entries(expected) as [Figure, Span][]).flatMap(([figure, [least, most]]) => {
+    const limit = budget[figure];
+    if (limit === undefined || most <= limit) return [];
+    return [{ figure, most: limit, isCertain: least > limit }];
+  });
+
+/** What it would be told, for all that its manifest asks for. */
+function asksOf(
+  skill: SkillPackage,
+  { terms }: Pick<RunDefinition, 'terms'>,
+  {
+    rules,
+    tenant = DEFAULT_TENANT,
+  }: Pick<SimulateParts, 'rules'> & { readonly tenant: ExecuteRequest['tenant'] },
+  /** Of its input what the plan says. */
+  given?: unknown,
+): readonly ForecastCall[] {
+  if (skill.peer)
+    return [{ call: `peer.forward ${skill.peer}`, verdict: 'depends', why: [UP_TO_PEERS] }];
+  const contract = contractOf(skill.manifest, terms);
+  if (!contract.ok) return [{ call: 'run', verdict: 'denied', why: [contract.error.message] }];
+  const principal = principalOf(skill, tenant);
+  const { grants } = contract.value;
+  const { http } = grants;
+  return likelyCalls(skill.manifest, grants, given).flatMap(({ name, args, about }) => {
+    const told = explainCall({ principal, contract: contract.value, name, args }, rules);
+    if (!told.ok) return [];
+    const { decision, needed, isConditional } = told.value;
+    const call = `${name}${about ? ` ${about}` : ''}`;
+    const unreachable = name === 'http.request' && privateHost(args, http);
+    if (unreachable && needed.length === 0) return { call, verdict: 'denied', why: [unreachable] };
+    if (isConditional)
+      return {
+        call,
+        verdict: 'depends',
+        why: ['a policy permits some such requests: it looks at more of them'],
+      };
+    const isPeople = decision.allowed && decision.risk !== 'low' && needed.length === 1;
+    // Such a call is not made again when it is approved: its run is.
+    const once =
+      isPeople && isOnce(skill) ? ['its run fails until then, and is to be tried again'] : [];
+    const verdict = needed.length === 0 ? 'allowed' : isPeople ? 'asks' : 'denied';
+    const what =
+      verdict === 'denied'
+        ? needed.map((each) => each.replace(/^permit (.*);$/, 'it takes permit $1'))
+        : needed;
+    return { call, verdict, why: [...what, ...once] };
+  });
+}
+
+/** Why a host that is an address, or this machine, is not dialled. */
+function privateHost(args: readonly Json[], http: CapabilityGrants['http']): string | undefined {
+  const { hostname = '' } = URL.parse(String(Object(args[0]).url)) ?? {};
+  const address = hostname === 'localhost' ? '127.0.0.1' : hostname.replace(/^\[|\]$/g, '');
+  const { privateAddresses = false } = http ?? {};
+  return isIP(address) === 0 ? undefined : addressRefusal(address, { privateAddresses });
+}
+
+interface Likely {
+  readonly name: string;
+  readonly args: readonly Json[];
+  /** For people. */
+  readonly about?: string;
+}
+
+/** One for each host, channel, model and so on: what else is in a call only the skill knows. */
+function likelyCalls(
+  { capabilities = {}, effects }: Pick<SkillPackage['manifest'], 'capabilities' | 'effects'>,
+  granted: CapabilityGrants,
+  given: unknown,
+): readonly Likely[] {
+  // Of a skill that asks for any host, channel or model those count that it gets.
+  const { http, fs, kv, secret, actor, notify, llm, memory } = capabilities;
+  const isReader = effects === 'read' || effects === 'none';
+  const isForAll = http?.hosts.includes('*') === true;
+  const wanted = isForAll ? (granted.http ?? { hosts: ['*'] }) : http;
+  const { model, otherwise, channel, agent } = Object(given) as Readonly<Record<string, unknown>>;
+  const had = (asked: readonly string[] = [], has: readonly string[] = [], ...named: unknown[]) => {
+    const plain = named.flat().filter((name) => typeof name === 'string' && !name.includes('${'));
+    if (!asked.includes('*')) return asked;
+    // It can do without: nobody names one, and none is granted.
+    if (has.length === 0 && named.every((name) => name === undefined)) return [];
+    return plain.length > 0 ? (plain as string[]) : has.length > 0 ? has : asked;
+  };
+  const { hosts = [], methods = ['GET'] } = wanted ?? {};
+  return [
+    { name: 'run', args: [] },
+    ...hosts.flatMap((host) =>
+      methods.map((method) => ({
+        name: 'http.request',
+        about: `${method} ${host}`,
+        args: [{ url: `https://${host === '*' ? 'example.com' : host}/`, method }],
+      })),
+    ),
+    ...(fs ? [{ name: 'fs.read', args: ['file'] }] : []),
+    ...(fs === 'write' ? [{ name: 'fs.write', args: ['file', ''] }] : []),
+    ...(kv
+      ? [
+          { name: 'kv.get', args: ['key'] },
+          { name: 'kv.set', args: ['key', null] },
+        ]
+      : []),
+    ...(secret?.reveal
+      ? secret.names.map((name) => ({ name: 'secret.get', args: [name], about: name }))
+      : []),
+    ...(actor?.kinds ?? []).map((kind) => ({
+      name: 'actor.ask',
+      args: [kind, 'key', 'message', null],
+      about: kind,
+    })),
+    ...had(notify?.channels, granted.notify?.channels, channel).map((channel) => ({
+      name: 'notify.send',
+      args: [{ channel, subject: 'a note', text: '' }],
+      about: channel,
+    })),
+    ...had(llm?.models, granted.llm?.models, model, otherwise).map((model) => ({
+      name: 'llm.complete',
+      args: [{ model, messages: [{ role: 'user', content: '' }] }],
+      about: model,
+    })),
+    ...had(memory?.agents, granted.memory?.agents, agent).flatMap((agent) => [
+      { name: 'memory.recall', args: [{ agent }], about: agent },
+      ...(isReader
+        ? []
+        : [
+            { name: 'memory.remember', args: [{ agent, text: 'a fact' }], about: agent },
+            { name: 'memory.forget', args: [{ agent, ids: [] }], about: agent },
+          ]),
+    ]),
+  ];
+}

@@ -1,0 +1,70 @@
+/** What the disk of a node that does not run can answer. Nothing is made or changed for it, not even where there is no data directory. */
+import { join } from 'node:path';
+import { type Result, success, type Timers } from '../../contracts/index.ts';
+import { ContentStore } from '../../features/blob-store/content-store.ts';
+import { realClock } from '../../host/index.ts';
+import { RunIndex, type RunSummary } from '../../runs/index.ts';
+import { type JournalReading, openStoppedJournal } from '../../store/index.ts';
+import { type SpanRecord, silentLog } from '../../telemetry/index.ts';
+import { readLastStart } from '../data-directory/last-start.ts';
+import { refuseNewerData } from '../data-format/marker.ts';
+import { upcasting } from '../data-format/upcast.ts';
+import { answerFromJournal, type JournalQuery } from './query.ts';
+
+/** Failures: as of a running node; JOURNAL_UNAVAILABLE also while a process has the journal that answers no command. */
+export async function askStoppedNode(
+  dataDir: string,
+  query: JournalQuery,
+  timers: Timers,
+): Promise<Result<unknown>> {
+  const accepted = refuseNewerData(dataDir);
+  if (!accepted.ok) return accepted;
+  const opened = await openStoppedJournal(join(dataDir, 'journal.db'), timers);
+  if (!opened.ok) return opened;
+  const last = readLastStart(dataDir);
+  const address = last.ok ? last.value?.store : undefined;
+  const store =
+    address === undefined
+      ? undefined
+      : new ContentStore(address, { timers, log: silentLog(realClock) });
+  const journal = { ...upcasting(opened.value ?? NOTHING, dataDir), store };
+  const runs = new RunIndex(journal, timers);
+  try {
+    // What is written down as running is interrupted there.
+    const isInterrupted = query.kind === 'runs' && query.state === 'interrupted';
+    const asked = isInterrupted ? { ...query, state: 'running' as const } : query;
+    return standing(await answerFromJournal(asked, { dataDir, journal, runs }));
+  } finally {
+    runs.close();
+    await store?.close();
+    opened.value?.close();
+  }
+}
+
+/** Without its node a run does not go on. */
+function standing(answer: Result<unknown>): Result<unknown> {
+  if (!answer.ok) return answer;
+  const still = (run: RunSummary): RunSummary =>
+    run.state === 'running' ? { ...run, state: 'interrupted' } : run;
+  const { value } = answer;
+  if (Array.isArray(value))
+    return success(
+      value.map((each) => {
+        if ('runId' in Object(each)) return still(each);
+        return 'spanId' in Object(each) ? stopped(each) : each;
+      }),
+    );
+  const { run } = Object(value) as { readonly run?: RunSummary };
+  return run ? success({ ...Object(value), run: still(run) }) : answer;
+}
+
+/** Nothing is under way there. */
+function stopped(span: SpanRecord): SpanRecord {
+  const { 'skein.open': isOpen, ...attributes } = span.attributes;
+  return isOpen ? { ...span, attributes: { ...attributes, 'skein.stopped': true } } : span;
+}
+
+const NOTHING: JournalReading = {
+  read: async () => success([]),
+  follow: async (_prefix, sequence) => success({ events: [], sequence, hash: '' }),
+};

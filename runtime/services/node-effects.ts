@@ -1,0 +1,189 @@
+/** What skills reach on this node beside network and key-value store: workspaces of runs, channels, models, virtual actors. */
+
+import { existsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Meter } from '@opentelemetry/api';
+import { ActorWaits, effectsActor, linesActor } from '../../actors/index.ts';
+import {
+  type Json,
+  type KeyValue,
+  LIMITS,
+  type NodeId,
+  type Ports,
+  type Result,
+  type RunId,
+  success,
+} from '../../contracts/index.ts';
+import type { AgentMemories } from '../../features/ai/memory/agent-memories.ts';
+import { openNodeMemories, withOffline } from '../../features/ai/memory/node-memories.ts';
+import { openTextWork } from '../../features/ai/memory/text-work.ts';
+import { ModelService } from '../../features/ai/models/model-service.ts';
+import { modelsWithin } from '../../features/ai/tenant-quotas.ts';
+import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
+import type { Passing, RunIndex } from '../../runs/index.ts';
+import type { TokenUse } from '../../sandbox/index.ts';
+import {
+  HaltableCalls,
+  type HaltJudge,
+  type MemoryCall,
+  Notifier,
+  type Notify,
+  SecretStore,
+  Workspaces,
+} from '../../sandbox/index.ts';
+import { treeOf } from '../../supervisor/index.ts';
+import type { Metrics } from '../../telemetry/index.ts';
+import { METRICS } from '../../telemetry/index.ts';
+import type { Cluster } from '../cluster/open-cluster.ts';
+import { TenantTerms } from '../config/tenants-file.ts';
+import { groupDirOf } from '../data-directory/last-start.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { NodePorts } from '../node-ports.ts';
+import { actorCalls } from './actor-calls.ts';
+import type { NodeActors } from './node-actors.ts';
+
+export interface NodeEffectsParts {
+  readonly system: ActorSystem;
+  readonly ports: Ports & Pick<NodePorts, 'http'>;
+  readonly options: Pick<NodeOptions, 'dataDir' | 'effects' | 'recoverJournal'>;
+  readonly metrics: Metrics | undefined;
+  readonly halted: HaltJudge;
+  readonly runs: () => Pick<RunIndex, 'open' | 'find'>;
+  /** Tells whoever follows a run. */
+  readonly hear: (run: RunId, event: Passing) => void;
+  /** Of the whole cluster, where the node is in one. */
+  readonly values: KeyValue;
+  readonly cluster: Pick<Cluster, 'openState'> | undefined;
+  /** Undefined until the node is ready. */
+  readonly actors: () => NodeActors | undefined;
+  /** Whoever is in the cluster. */
+  readonly members: () => readonly { readonly node: NodeId }[];
+}
+
+export interface OpenedEffects {
+  readonly poolArgs: {
+    readonly effects: ActorRef;
+    readonly lines: ActorRef;
+    readonly secretsFile?: string;
+  };
+  readonly tenants: TenantTerms;
+  readonly memories: AgentMemories;
+  /** The channels of the operator. */
+  readonly notify: Notify;
+  /** Before the first run. Failures: FILE_FAILED, SECRETS_UNUSABLE. */
+  readonly prepare: () => Promise<Result<void>>;
+  readonly close: () => Promise<void>;
+}
+
+const SECRETS_EVERY_MS = 2_000;
+
+/** What skills reach beside computing, as the operator has set it up. */
+export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
+  const { system, options, ports, cluster } = parts;
+  const { dataDir, effects: { secretsFile, notify = {}, llm = {}, memory } = {} } = options;
+  const file = secretsFile === undefined ? {} : { secretsFile };
+  const workspaces = new Workspaces({
+    folder: workspaceFolder(dataDir, ports),
+    quota: { bytes: LIMITS.workspaceBytes, files: LIMITS.workspaceFiles },
+    ports,
+    // A node that keeps nothing has no run that goes on.
+    goesOn: async ({ run }) => {
+      if (dataDir === 'memory') return false;
+      const found = await parts.runs().find(run);
+      return found.ok && found.value?.elapsedMs === null;
+    },
+  });
+  const secrets = new SecretStore({
+    env: process.env,
+    file: secretsFile,
+    onChange: (names) => {
+      if (names.ok)
+        system.log.info('the secrets were read again', { file: secretsFile, names: names.value });
+      else system.log.error('no secret can be used now', { reason: names.error.message });
+    },
+  });
+  let isClosed = false;
+  // Threads read them for themselves when a skill wants one: a person is told here.
+  const lookAtSecrets = (): void => {
+    if (isClosed || secretsFile === undefined) return;
+    secrets.load();
+    ports.timers.after(SECRETS_EVERY_MS, lookAtSecrets);
+  };
+  const home = dataDir === 'memory' ? undefined : (groupDirOf(dataDir) ?? dataDir);
+  const tenants = new TenantTerms(home, ({ message: error }) =>
+    system.log.error('tenants.yaml cannot be read: what it said before holds', { error }),
+  );
+  const services = { http: ports.http, secrets, clock: ports.clock };
+  const notifier = new Notifier({
+    ...services,
+    channels: notify,
+    log: ({ channel, subject, text, skill, tenant }) =>
+      system.log.info(`note to ${channel}: ${subject}`, { text, skill, tenant }),
+  });
+  const texts = openTextWork();
+  const bounded = modelsWithin(
+    new ModelService({ ...services, models: llm, onUse: tokenCounter(parts.metrics?.meter) }),
+    { tenants, values: parts.values, clock: ports.clock, timers: ports.timers },
+  );
+  const models = withOffline(bounded, texts, llm);
+  const kept = openNodeMemories({
+    cluster,
+    options,
+    ports,
+    log: system.log,
+    models,
+    texts,
+    embeddings: memory?.embeddings,
+  });
+  const effects = {
+    workspaces,
+    notify: notifier,
+    models,
+    memories: {
+      serve: ({ call, owner, asked }: MemoryCall): Promise<Result<Json>> =>
+        kept.memories[call](owner, asked as never),
+    },
+    actors: actorCalls(parts.actors, new ActorWaits({ system, members: parts.members })),
+    hear: parts.hear,
+    calls: new HaltableCalls(parts.halted),
+  };
+  const ref = treeOf(system).start('services', 'effects', effectsActor, effects);
+  const lines = treeOf(system).start('services', 'lines', linesActor, parts.hear);
+  return {
+    tenants,
+    memories: kept.memories,
+    notify: notifier,
+    poolArgs: { effects: ref, lines, ...file },
+    prepare: async () => {
+      const loaded = secrets.load();
+      lookAtSecrets();
+      kept.begin();
+      // A node that keeps nothing has had no earlier life.
+      if (!loaded.ok || dataDir === 'memory') return loaded;
+      const isUsed = existsSync(workspaceFolder(dataDir, ports));
+      const open = isUsed ? await parts.runs().open() : success([]);
+      return open.ok ? workspaces.prepare(open.value) : open;
+    },
+    close: async () => {
+      isClosed = true;
+      await kept.close();
+      await workspaces.close();
+    },
+  };
+}
+
+const workspaceFolder = (dataDir: string | 'memory', { random }: Ports): string =>
+  dataDir === 'memory'
+    ? join(tmpdir(), `skein-workspaces-${Buffer.from(random.bytes(12)).toString('hex')}`)
+    : join(dataDir, 'workspaces');
+
+function tokenCounter(meter: Meter | undefined): (use: TokenUse) => void {
+  const tokens = meter?.createCounter('skein_llm_tokens_total', {
+    description: METRICS.skein_llm_tokens_total.help,
+  });
+  return ({ model, inputTokens, outputTokens }) => {
+    tokens?.add(inputTokens, { model, direction: 'input' });
+    tokens?.add(outputTokens, { model, direction: 'output' });
+  };
+}

@@ -1,0 +1,77 @@
+/** Starts the actors that serve every call of a skill on this node. Each is started after the ones that it sends to. */
+import { kvActor, skillPoolActor } from '../../actors/index.ts';
+import type { ActorRef } from '../../kernel/index.ts';
+import type { ApprovalEvent } from '../../sandbox/index.ts';
+import { NodeHalts } from '../halt/node-halts.ts';
+import type { NodeMain } from '../node-main.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { NodePorts } from '../node-ports.ts';
+import { type NodePolicy, openNodePolicy } from '../policy/node-policy.ts';
+import type { OpenedNode } from '../start-node.ts';
+import { type NodeEffectsParts, type OpenedEffects, openNodeEffects } from './node-effects.ts';
+import { startKeepers } from './sandbox-keepers.ts';
+
+const SLOTS_PER_THREAD = 4;
+
+/** What every part of a node is built on. */
+export interface NodeBase {
+  readonly options: NodeOptions;
+  readonly ports: NodePorts;
+  readonly opened: OpenedNode;
+  readonly main: NodeMain;
+}
+
+/** The parts that are built after the services. The services call them only once the node has started. */
+export interface LaterParts extends Pick<NodeEffectsParts, 'members' | 'actors' | 'runs' | 'hear'> {
+  readonly onApproval: (event: ApprovalEvent) => void;
+}
+
+export interface NodeServices {
+  readonly halts: NodeHalts;
+  readonly kv: ActorRef;
+  readonly effects: OpenedEffects;
+  readonly rules: NodePolicy;
+  readonly pool: ActorRef;
+  /** The supervisor of the sandbox keepers. */
+  readonly keepers: ActorRef;
+  /** How many calls the pool runs at once. */
+  readonly capacity: number;
+}
+
+export function startServices(base: NodeBase, later: LaterParts): NodeServices {
+  const { options, ports, opened } = base;
+  const { system, tree, names: threads } = base.main;
+  const { secret, skills, metrics, cluster, values } = opened;
+  const { journal } = opened.stores;
+  const { warmHosts = 1, slotsPerThread = SLOTS_PER_THREAD, sandbox } = options;
+  const key = secret.key;
+  const halts = new NodeHalts({ system, ports, key, options, journal, cluster, threads });
+  const kv = tree.start('services', 'kv', kvActor, values);
+  const effects = openNodeEffects({
+    system,
+    ports,
+    options,
+    metrics,
+    values,
+    cluster,
+    halted: halts.judge,
+    members: later.members,
+    actors: later.actors,
+    runs: later.runs,
+    hear: later.hear,
+  });
+  const rules = openNodePolicy(system, options, journal, metrics?.meter, later.onApproval);
+  const pool = tree.start('services', 'skills', skillPoolActor, {
+    ...effects.poolArgs,
+    ...rules.poolArgs,
+    kv,
+    warmHosts,
+    sandbox,
+    slotsPerThread,
+    refusal: skills.refusal,
+    halted: halts.judge,
+  });
+  const keeperArgs = { ...halts.keeperArgs, warmHosts, sandbox, policy: rules.refs };
+  const keepers = startKeepers(tree, threads, keeperArgs);
+  return { halts, kv, effects, rules, pool, keepers, capacity: threads.length * slotsPerThread };
+}

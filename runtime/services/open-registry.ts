@@ -1,0 +1,69 @@
+/** The skills of a node: registered in its data directory, built in, and from folders named at its start. */
+import { join } from 'node:path';
+import { type Result, type SkillPackage, success } from '../../contracts/index.ts';
+import {
+  folderPackageStore,
+  loadBuiltIns,
+  memoryPackageStore,
+  type PackageStore,
+  packageToHold,
+  type RegistryTrust,
+  SkillRegistry,
+} from '../../skills/index.ts';
+import { groupDirOf } from '../data-directory/last-start.ts';
+import { detectFormat } from '../data-format/detect.ts';
+import { readOwnNames, unmigratedRegistry } from '../data-format/format-1/registries.ts';
+import { refuseNewerData } from '../data-format/marker.ts';
+import type { NodeOptions } from '../node-options.ts';
+
+/** Beside the data of a node, unless it is told another. */
+export const SIGNERS_FILE = 'trusted-signers.yaml';
+
+/** Where skills are registered: the nodes of a group have one folder, so that whoever was away finds what was added meanwhile. */
+export const skillsFolderOf = (dataDir: string): string =>
+  join(groupDirOf(dataDir) ?? dataDir, 'skills');
+
+/** Commands also read a directory whose migration is pending. */
+async function storedSkills(
+  dataDir: string,
+): Promise<Result<{ readonly store: PackageStore; readonly ownNames: readonly string[] }>> {
+  const accepted = refuseNewerData(dataDir);
+  if (!accepted.ok) return accepted;
+  const [home, folder] = [groupDirOf(dataDir) ?? dataDir, skillsFolderOf(dataDir)];
+  const detected = await detectFormat(home);
+  if (!detected.ok) return detected;
+  if (detected.value?.format === 1) return unmigratedRegistry(folder, home);
+  return success({ store: folderPackageStore(folder), ownNames: readOwnNames(folder) });
+}
+
+/** `trust`: whose packages run; default nobody's. */
+export async function openRegistry(
+  { dataDir, skillFolders: folders = [] }: Pick<NodeOptions, 'dataDir' | 'skillFolders'>,
+  trust?: RegistryTrust,
+): Promise<Result<SkillRegistry>> {
+  const stored = dataDir === 'memory' ? undefined : await storedSkills(dataDir);
+  if (stored?.ok === false) return stored;
+  const registry = await SkillRegistry.open(stored?.value.store ?? memoryPackageStore(), trust);
+  if (!registry.ok) return registry;
+  const held = registry.value.list();
+  /** A skill that was stored before a built-in skill took its name keeps that name. */
+  const isShadowed = ({ manifest: { name, version }, contentHash }: SkillPackage): boolean =>
+    held.some(
+      (own) =>
+        own.manifest.name === name &&
+        own.contentHash !== contentHash &&
+        (own.manifest.version === version || stored?.value.ownNames.includes(name)),
+    );
+  const builtIns = (await loadBuiltIns()).filter((skill) => !skill.ok || !isShadowed(skill.value));
+  const loaded = [
+    ...builtIns.map((skill) => ['built-in', skill] as const),
+    ...(await Promise.all(folders.map((folder) => packageToHold(folder, held)))).map(
+      (skill, at) => [{ folder: folders[at] ?? '' }, skill] as const,
+    ),
+  ];
+  for (const [origin, skill] of loaded) {
+    const added = skill.ok ? registry.value.hold(skill.value, origin) : skill;
+    if (!added.ok) return added;
+  }
+  return registry;
+}

@@ -1,0 +1,99 @@
+/** The keepers of sandbox hosts, one a thread: how they are started and asked. */
+
+import {
+  type ProfileWish,
+  SANDBOX_KEEPER,
+  type SandboxKeeperArgs,
+  type SandboxStatus,
+  type ThreadActivity,
+  type ThreadOrders,
+} from '../../actors/index.ts';
+import { LIMITS, type Result, type ThreadName } from '../../contracts/index.ts';
+import type { ActorRef, ActorSystem, AskResult } from '../../kernel/index.ts';
+import type { Stopped } from '../../sandbox/index.ts';
+import type { NodeTree } from '../../supervisor/index.ts';
+
+/** People look each second. */
+const ACTIVITY_MS = 1_000;
+/** To write it. */
+const PROFILE_MS = 120_000;
+
+/** Starts a keeper on each thread. @returns their supervisor, by which the other functions here find them */
+export function startKeepers(
+  tree: NodeTree,
+  threads: readonly ThreadName[],
+  args: SandboxKeeperArgs,
+): ActorRef {
+  for (const thread of threads)
+    tree.startOn('sandboxes', 'sandbox', { module: SANDBOX_KEEPER, thread, args });
+  return tree.branch('sandboxes');
+}
+
+export async function keeperStatus(
+  system: ActorSystem,
+  keepers: ActorRef,
+  thread: string,
+  timeoutMs: number = LIMITS.threadStartMs,
+): Promise<Result<SandboxStatus>> {
+  const ref = keeperRef(system, keepers, thread);
+  if (!ref.ok) return ref;
+  const answer = await system.ask(ref.value, 'status', undefined, { timeoutMs });
+  return answer.kind === 'answered'
+    ? (answer.value as Result<SandboxStatus>)
+    : { ok: false, error: answer.error };
+}
+
+/** Undefined: the thread does not answer. */
+export async function keeperActivity(
+  system: ActorSystem,
+  keepers: ActorRef,
+  thread: string,
+): Promise<ThreadActivity | undefined> {
+  const ref = keeperRef(system, keepers, thread);
+  const answer =
+    ref.ok && (await system.ask(ref.value, 'activity', undefined, { timeoutMs: ACTIVITY_MS }));
+  return answer && answer.kind === 'answered' ? (answer.value as ThreadActivity) : undefined;
+}
+
+/** Null: it is written. Else why it is not. */
+export async function keeperProfile(
+  system: ActorSystem,
+  keepers: ActorRef,
+  { thread, wish }: { readonly thread: string; readonly wish: ProfileWish },
+): Promise<string | null> {
+  const ref = keeperRef(system, keepers, thread);
+  if (!ref.ok) return ref.error.message;
+  const timeoutMs = PROFILE_MS + (wish.kind === 'cpu' ? wish.forMs : 0);
+  const answer = await system.ask(ref.value, 'profile', wish, { timeoutMs });
+  return answer.kind === 'answered' ? (answer.value as string | null) : answer.error.message;
+}
+
+/** Tells a thread which orders stand, and hears what it has stopped. */
+export async function keeperHalt(
+  system: ActorSystem,
+  keepers: ActorRef,
+  thread: string,
+  orders: ThreadOrders,
+): Promise<AskResult<Stopped>> {
+  const ref = keeperRef(system, keepers, thread);
+  if (!ref.ok) return { kind: 'not-delivered', error: ref.error };
+  return (await system.ask(ref.value, 'halt', orders, {
+    timeoutMs: LIMITS.threadStartMs,
+  })) as AskResult<Stopped>;
+}
+
+/** Tells every thread that a run is over, whatever its calls still do. */
+export function keepersGiveUp(
+  system: ActorSystem,
+  keepers: ActorRef,
+  threads: readonly string[],
+  run: string,
+): void {
+  for (const thread of threads) {
+    const ref = keeperRef(system, keepers, thread);
+    if (ref.ok) system.tell(ref.value, 'giveUp', run);
+  }
+}
+
+const keeperRef = (system: ActorSystem, keepers: ActorRef, thread: string): Result<ActorRef> =>
+  system.refAt(`${keepers.address.replace(/\/main\//, `/${thread}/`)}/sandbox-${thread}`);

@@ -1,0 +1,171 @@
+/** Starts a node: its stores, key, skills and way into the cluster are opened in this order, and closed in the other. */
+import { resolve } from 'node:path';
+import {
+  failure,
+  type KeyValue,
+  type Log,
+  type NodeId,
+  type Result,
+  settingOf,
+  success,
+  unknownOption,
+} from '../contracts/index.ts';
+import { checkTerms } from '../contracts/schemas.ts';
+import { ContentStore } from '../features/blob-store/content-store.ts';
+import { VERSION } from '../host/index.ts';
+import { damageIn } from '../store/index.ts';
+import {
+  LOG_FOLDER,
+  type Logging,
+  type Metrics,
+  type OtlpWish,
+  otlpMetricReader,
+  resourceOf,
+  startMetrics,
+} from '../telemetry/index.ts';
+import { type NodeKey, withoutPassword } from '../transport/index.ts';
+import { hasOwnValues, keyValueOfCluster, shareOwnValues } from './cluster/cluster-key-value.ts';
+import type { Cluster } from './cluster/open-cluster.ts';
+import type { NodeSecret } from './data-directory/node-key-file.ts';
+import { closeStores, type Stores } from './data-directory/stores.ts';
+import { inheritOrders } from './halt/kin-orders.ts';
+import { START_NODE_OPTIONS } from './node-option-names.ts';
+import type { NodeOptions } from './node-options.ts';
+import { type NodePorts, realNode } from './node-ports.ts';
+import { RunningNode } from './running-node.ts';
+import { NodeSkills } from './services/node-skills.ts';
+import type { SkeinNode } from './skein-node.ts';
+
+/** What a node has before it begins to work. */
+export interface OpenedNode {
+  readonly startedMs: number;
+  readonly secret: NodeSecret & { readonly key: NodeKey };
+  readonly log: Log;
+  readonly logging: Logging;
+  readonly stores: Stores;
+  /** What skills remember. */
+  readonly values: KeyValue;
+  /** What the journal has lost. */
+  readonly damage: string | undefined;
+  readonly skills: NodeSkills;
+  readonly metrics: Metrics | undefined;
+  /** Where telemetry goes. */
+  readonly otlp: OtlpWish | undefined;
+  readonly cluster: Cluster | undefined;
+}
+
+/** Programs without types may pass anything. */
+function wrongFigure(options: NodeOptions): Result<never> | undefined {
+  for (const name of ['threads', 'slotsPerThread', 'warmHosts', 'threadHeapMiB'] as const) {
+    const found = options[name];
+    const { takes, read } = settingOf(name === 'slotsPerThread' ? 'slots' : name).kind;
+    if (found !== undefined && read(String(found)) === undefined)
+      return failure('ARGUMENT_INVALID', { argument: name, found: String(found), expected: takes });
+  }
+  const { takes, read } = settingOf('store').kind;
+  if (options.store !== undefined && read(String(options.store)) === undefined) {
+    // It may have a password, anywhere.
+    const found = 'something else';
+    return failure('ARGUMENT_INVALID', { argument: 'store', found, expected: takes });
+  }
+  const { trustedKeys, join, memberKeysFile } = options.cluster ?? {};
+  if (trustedKeys && (join ?? memberKeysFile) !== undefined)
+    return failure('ARGUMENT_INVALID', {
+      argument: 'trustedKeys',
+      found: `it together with ${join === undefined ? 'memberKeysFile' : 'an invitation'}`,
+      expected: 'only one of them: each decides who is a member',
+    });
+  const terms = options.terms && checkTerms(options.terms);
+  return terms?.ok === false
+    ? failure('CONFIG_INVALID', { file: 'terms', ...terms.mismatch })
+    : undefined;
+}
+
+/** What a node that lasts has to say lasts too. */
+const loggingOf = ({ dataDir, log = { level: 'warn', format: 'plain' } }: NodeOptions): Logging =>
+  dataDir === 'memory' ? log : { folder: resolve(dataDir, LOG_FOLDER), ...log };
+
+/** Served, sent, both or neither. */
+async function openMetrics(
+  { metrics }: NodeOptions,
+  otlp: OtlpWish | undefined,
+  node: NodeId,
+): Promise<Result<Metrics | undefined>> {
+  if (!metrics && !otlp?.metrics) return success(undefined);
+  if (!otlp?.metrics) return startMetrics(metrics, VERSION);
+  const reader = await otlpMetricReader(otlp);
+  return startMetrics(metrics, VERSION, { reader, resource: await resourceOf(node, VERSION) });
+}
+
+/** `ports` are those of this machine, unless somebody simulates one. */
+export async function startNode(
+  options: NodeOptions,
+  ports: NodePorts = realNode,
+): Promise<Result<SkeinNode>> {
+  const unknown = unknownOption('startNode', START_NODE_OPTIONS, options);
+  if (unknown) return unknown;
+  // A simulated node may do without worker threads.
+  const wrong = ports === realNode ? wrongFigure(options) : undefined;
+  if (wrong) return wrong;
+  const otlp = ports.otlp?.() ?? success(undefined);
+  if (!otlp.ok) return otlp;
+  const startedMs = ports.clock.monotonicMs();
+  const phase = (name: string) =>
+    options.onPhase?.({ name, elapsedMs: ports.clock.monotonicMs() - startedMs });
+  const opened: (() => Promise<void>)[] = [];
+  const failed = async <F>(failure: F): Promise<F> => {
+    for (const close of opened.reverse()) await close();
+    return failure;
+  };
+  const { dataDir, recoverJournal = false } = options;
+  const stores = await ports.openStores(dataDir, recoverJournal, phase);
+  if (!stores.ok) return stores;
+  opened.push(() => closeStores(stores.value));
+  const { journal, recovered } = stores.value;
+  const damage = await damageIn(journal, recovered[0]);
+  phase('journal');
+  const orders = dataDir === 'memory' ? success(undefined) : inheritOrders(dataDir);
+  if (!orders.ok) return failed(orders);
+  const secret = ports.openKey(dataDir);
+  if (!secret.ok) return failed(secret);
+  const logging = loggingOf(options);
+  const bindings = { node: secret.value.key.id, thread: 'main' };
+  const log = ports.createLog({ ...logging, bindings });
+  const store =
+    options.store === undefined ? undefined : new ContentStore(options.store, { ...ports, log });
+  const skills = await NodeSkills.open(options, ports, log);
+  if (!skills.ok) return failed(skills);
+  opened.push(() => skills.value.close());
+  phase('skills');
+  const metrics = await openMetrics(options, otlp.value, secret.value.key.id);
+  if (!metrics.ok) return failed(metrics);
+  opened.push(async () => metrics.value?.close());
+  const cluster = options.cluster
+    ? await ports.openCluster(options, secret.value, log)
+    : success(undefined);
+  if (!cluster.ok) return failed(cluster);
+  const { keyValue } = stores.value;
+  const { clock } = ports;
+  const values = cluster.value
+    ? keyValueOfCluster(cluster.value, keyValue, { clock, log })
+    : keyValue;
+  if (cluster.value && hasOwnValues(keyValue)) await shareOwnValues(values, log);
+  if (cluster.value) phase(`NATS at ${withoutPassword(cluster.value.options.natsUrl)}`);
+  const node = new RunningNode(options, ports, {
+    startedMs,
+    log,
+    logging,
+    secret: secret.value,
+    values,
+    damage,
+    skills: skills.value,
+    stores: { ...stores.value, journal: { ...journal, store } },
+    metrics: metrics.value,
+    cluster: cluster.value,
+    otlp: otlp.value,
+  });
+  const ready = await node.begin(phase);
+  if (ready.ok) return success(node);
+  await node.close();
+  return ready;
+}

@@ -1,0 +1,109 @@
+/** Who is let into a cluster that grows by cohorts, and when the next opens. */
+import { describe, expect, it } from 'vitest';
+import {
+  afterLook,
+  type Cohorts,
+  judgeApplicant,
+  LOOK_EVERY_MS,
+  NOTHING_SEEN,
+  openCohort,
+  type Seen,
+} from '../../../features/cohorts/cohorts.ts';
+import type { MemberLine } from '../../../transport/index.ts';
+
+const file: Cohorts = {
+  cohorts: [
+    { name: 'canary', nodes: 10 },
+    { name: 'open', nodes: 20 },
+  ],
+  keptFor: '1h',
+};
+const HOUR = 360;
+
+describe('the next cohort', () => {
+  /** Ten runs at each look, from the beginning of the watch on. */
+  function watcher() {
+    let [seen, nowMs, looks] = [NOTHING_SEEN, 0, 0];
+    let failed = 0;
+    const look = (
+      times: number,
+      { alive = 5, runs = 10, fails = 0, afterMs = LOOK_EVERY_MS } = {},
+    ) => {
+      for (let at = 0; at < times; at++) {
+        [nowMs, looks, failed] = [nowMs + afterMs, looks + runs, failed + fails];
+        const ends = { OK: looks - failed, SKILL_THREW: failed, RUN_CANCELLED: 0 };
+        seen = afterLook(file, seen, { nowMs, alive, ends });
+        if (seen.watch?.sinceMs === nowMs) [looks, failed] = [0, 0];
+      }
+      return openCohort(file, seen).name;
+    };
+    look(1);
+    return { look, seen: () => seen };
+  }
+
+  it('opens when the levels were kept for the whole time, and stays open', () => {
+    const { look, seen } = watcher();
+    expect([look(HOUR - 1), look(1)]).toEqual(['canary', 'open']);
+    expect(seen().kept).toMatchObject([{ cohort: 'canary', keptMs: 3_600_000, runs: 3_600 }]);
+    expect(look(2 * HOUR, { fails: 10 })).toBe('open');
+  });
+
+  it.each<[string, object]>([
+    ['with too few nodes', { alive: 4 }],
+    ['in which nobody looked', { afterMs: 3_600_000 }],
+    ['of a clock that goes back', { afterMs: -LOOK_EVERY_MS }],
+    ['without runs', { runs: 0 }],
+  ])('does not open for time %s', (_, how) => {
+    expect(watcher().look(3 * HOUR, how)).toBe('canary');
+  });
+
+  it('bears the failures that are allowed, and begins anew after more', () => {
+    const { look, seen } = watcher();
+    look(HOUR - 10);
+    look(3, { fails: 10 });
+    expect(seen().watch).toMatchObject({ misses: 0, notWell: 30 });
+    look(1, { fails: 10 });
+    expect(seen().watch).toMatchObject({ misses: 1, keptMs: 0 });
+    expect([look(HOUR - 1), look(1)]).toEqual(['canary', 'open']);
+  });
+});
+
+describe('a guest', () => {
+  const own: MemberLine[] = [
+    { kind: 'node', key: 'n1', name: 'n1' },
+    { kind: 'group', key: 'ada', name: 'ada', seats: 3 },
+    { kind: 'group', key: 'old', name: 'old' },
+  ];
+  const all: MemberLine[] = [
+    { kind: 'node', key: 'n1', name: 'n1' },
+    { kind: 'node', key: 'ada-1', name: 'n1', through: 'ada' },
+    { kind: 'node', key: 'old-1', name: 'n1', through: 'old' },
+  ];
+  const seen: Seen = {
+    ...NOTHING_SEEN,
+    places: { ada: { device: 'd', network: 'n' }, gone: { device: 'e', network: 'n' } },
+  };
+  const limited = { ...file, nodesPerDevice: 3, nodesPerNetwork: 4 };
+
+  it.each<[number | undefined, string | undefined, Cohorts, string | undefined]>([
+    [5, undefined, file, undefined],
+    [6, undefined, file, 'size'],
+    [undefined, undefined, file, 'untold'],
+    [1, undefined, limited, 'untold'],
+    [1, 'd m', limited, 'device'],
+    [4, 'e m', limited, 'device'],
+    [1, 'e n', limited, undefined],
+    [2, 'e n', limited, 'network'],
+  ])('with %s nodes from %s is judged by the seats that are taken', (seats, where, terms, rule) => {
+    const [device = '', network = ''] = where?.split(' ') ?? [];
+    const applicant = { key: 'new', seats, place: where ? { device, network } : undefined };
+    expect(judgeApplicant(applicant, { file: terms, seen }, { own, all })?.rule).toBe(rule);
+  });
+});
+
+it('no cohort opens because another is taken out of the file, or put into it', () => {
+  const seen = { ...NOTHING_SEEN, kept: [{ cohort: 'canary' }] } as Seen;
+  const openOf = (...names: string[]) =>
+    openCohort({ ...file, cohorts: names.map((name) => ({ name, nodes: 9 })) }, seen).name;
+  expect([openOf('beta', 'open'), openOf('first', 'canary', 'beta')]).toEqual(['beta', 'beta']);
+});

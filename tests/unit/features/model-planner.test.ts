@@ -1,0 +1,44 @@
+import { expect, it } from 'vitest';
+import { success } from '../../../contracts/index.ts';
+import { type AskModel, planByModel } from '../../../features/ai/model-planner.ts';
+import { loadBuiltIns } from '../../../skills/index.ts';
+import { valueIn } from '../../conformance/journal-suite.ts';
+
+const skills = (await loadBuiltIns()).map(valueIn);
+const planned = (skill: string, input: string): string =>
+  `plan: p\ngrants: { kv: true }\nsteps:\n  - { id: a, skill: ${skill}, input: ${input} }\n`;
+
+/** A model that says these, one after the other; `heard`: the last thing that it was told. */
+function modelOf(...answers: readonly string[]) {
+  const heard: string[] = [];
+  const ask: AskModel = async (messages) => {
+    heard.push(messages.at(-1)?.content ?? '');
+    return success(answers[heard.length - 1] ?? '');
+  };
+  return { ask, heard };
+}
+
+it('a model is told what is wrong with its plan, and gives it no grants', async () => {
+  const { ask, heard } = modelOf(
+    planned('fetch_page', '{}'),
+    planned('summarize', '{ txt: x }'),
+    `Here it is:\n\`\`\`yaml\n${planned('summarize', '{ text: x }')}\`\`\``,
+  );
+  const plan = valueIn(await planByModel({ goal: 'summarize it' }, skills, ask));
+  expect(plan).toEqual({
+    plan: 'p',
+    steps: [{ id: 'a', skill: 'summarize', input: { text: 'x' } }],
+  });
+  expect(heard[0]).toBe('summarize it');
+  expect(heard[1]).toContain('/steps/0/skill: found fetch_page, expected one of ask_model');
+  expect(heard[2]).toContain('found unknown field txt, expected text');
+});
+
+it('what is still wrong after three tries is the answer, and so is a model that is away', async () => {
+  const { ask, heard } = modelOf('I cannot', 'I cannot', 'I cannot', planned('hello', '{}'));
+  const refused = await planByModel({ goal: 'x' }, skills, ask);
+  expect([refused.ok, heard.length]).toEqual([false, 3]);
+  const error = { code: 'SERVICE_BUSY', message: '', retryable: true, details: {} } as never;
+  const away = { ok: false, error } as const;
+  expect(await planByModel({ goal: 'x' }, skills, async () => away)).toBe(away);
+});

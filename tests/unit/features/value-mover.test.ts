@@ -1,0 +1,247 @@
+/** Large values move to the operator's store when their runs are over, and none is lost on the way or left behind there. */
+import { expect, it } from 'vitest';
+import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import { failure, type Journal, type Json, type NodeId } from '../../../contracts/index.ts';
+import { ContentStore } from '../../../features/blob-store/content-store.ts';
+import { Retention } from '../../../runs/history/retention.ts';
+import { RunIndex } from '../../../runs/history/run-index.ts';
+import { Contents, loadValue, memoryJournal, textIn } from '../../../store/index.ts';
+import { valueIn } from '../../conformance/journal-suite.ts';
+import { recordingLog } from '../../support/systems.ts';
+
+const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000];
+const large = (letter: string): string => letter.repeat(100_000);
+
+function world() {
+  const time = simulatedTime();
+  const disk = memoryJournal(time);
+  const objects = new Map<string, Uint8Array>();
+  const { log, lines } = recordingLog();
+  /** `left`: writes of journal and store, after which both take nothing any more. */
+  const state = {
+    isAway: false,
+    keepsAll: false,
+    left: Number.POSITIVE_INFINITY,
+    onPut: async () => {},
+  };
+  const reach = (cost: number): void => {
+    state.left -= cost;
+    if (state.isAway || state.left < 0) throw new Error('unplugged');
+  };
+  const store = new ContentStore(
+    '/mnt',
+    { timers: time.timers, log },
+    {
+      put: async (name, bytes) => {
+        reach(1);
+        if (name.startsWith('values/')) await state.onPut();
+        objects.set(name, bytes);
+      },
+      get: async (name) => {
+        reach(0);
+        return objects.get(name);
+      },
+      remove: async (name) => {
+        reach(1);
+        if (state.keepsAll) throw new Error('not now');
+        objects.delete(name);
+      },
+    },
+  );
+  const dead = failure('JOURNAL_UNAVAILABLE', { reason: 'unplugged' });
+  const append: Journal['append'] = async (...all) =>
+    --state.left < 0 ? dead : disk.append(...all);
+  const forget: Journal['forget'] = async (all) => (--state.left < 0 ? dead : disk.forget(all));
+  const journal = { ...disk, append, forget, store };
+  const index = new RunIndex(journal, time.timers);
+  const random = seededRandom(1);
+  /** A life of the node, which tidies when it is told to. */
+  const begin = () => {
+    const contents = new Contents(journal, time.clock);
+    const keeper = new Retention({
+      journal,
+      contents,
+      index,
+      log,
+      store,
+      random,
+      node: 'n-a' as NodeId,
+      clock: time.clock,
+      timers: simulatedTime().timers,
+      keep: { succeededMs: HOUR_MS },
+    });
+    return { contents, keeper };
+  };
+  const first = begin();
+  const say = async (run: string, type: string, body: object) =>
+    valueIn(await journal.append(`run/${run}`, [{ type, body: body as Json }]));
+  const start = async (run: string, value: Json, field = 'definition') => {
+    const { stored, written } = first.contents.store(value);
+    await written;
+    const facts = { correlationId: run, tenant: 't', node: 'n', plan: 'p', skills: [] };
+    await say(run, 'run.started', { ...facts, [field]: stored });
+    return stored as { hash: string; bytes: number };
+  };
+  const end = (run: string) => say(run, 'run.completed', { outcome: { ok: true, elapsedMs: 1 } });
+  const later = async (ms: number, { keeper } = first) => {
+    await time.advance(ms);
+    await keeper.tidy();
+  };
+  const isHere = async ({ hash }: { hash: string }) =>
+    valueIn(await textIn(hash, disk)) !== undefined;
+  const values = () => [...objects.keys()].filter((name) => name.startsWith('values/'));
+  return {
+    ...first,
+    time,
+    disk,
+    journal,
+    objects,
+    state,
+    lines,
+    begin,
+    start,
+    say,
+    end,
+    later,
+    isHere,
+    values,
+  };
+}
+
+it('a value moves a minute after the last run that speaks of it is over, and goes with it', async () => {
+  const { journal, disk, start, end, later, isHere, values } = world();
+  const value = await start('one', large('x'));
+  await start('two', large('x'));
+  await end('one');
+  await later(2 * MINUTE_MS);
+  await end('two');
+  await later(MINUTE_MS - 1);
+  expect([await isHere(value), values().length]).toEqual([true, 0]);
+  await later(1);
+  expect([await isHere(value), values().length]).toEqual([false, 1]);
+  expect(valueIn(await loadValue(value, journal))).toBe(large('x'));
+  const error = { code: 'STORE_UNAVAILABLE', message: expect.stringMatching(/\/mnt.*--store/) };
+  expect(await loadValue(value, disk)).toMatchObject({ error });
+  await later(HOUR_MS);
+  await later(0);
+  expect(values()).toEqual([]);
+  expect(valueIn(await disk.follow('', 0)).events).toEqual([]);
+});
+
+it('small values, packages, and what a run has that another node goes on with stay', async () => {
+  const { start, say, end, later, values } = world();
+  await start('small', 'x'.repeat(60_000));
+  const code = await start('code', large('y'), 'packages');
+  // So a small definition names its packages, and so anybody's input may look.
+  await start('input', { skills: { code } });
+  await start('gone', large('z'));
+  for (const run of ['small', 'code', 'input', 'gone']) await end(run);
+  await say('gone', 'run.moved', {});
+  await later(2 * MINUTE_MS);
+  expect(values()).toEqual([]);
+});
+
+it('a value stays that a run begins to speak of while it is on its way', async () => {
+  const { time, state, start, end, later, isHere, values } = world();
+  const value = await start('one', large('x'));
+  await end('one');
+  state.onPut = async () => void (await start('two', large('x')));
+  await later(2 * MINUTE_MS);
+  expect(await isHere(value)).toBe(true);
+  state.onPut = async () => {};
+  await time.advance(MINUTE_MS);
+  await end('two');
+  await later(2 * MINUTE_MS);
+  expect([await isHere(value), values().length]).toEqual([false, 1]);
+});
+
+it('without its store a node says so once, keeps its values, and catches up afterwards', async () => {
+  const { keeper, journal, state, lines, start, end, later, isHere, values } = world();
+  const old = await start('old', large('x'));
+  await end('old');
+  await later(50 * MINUTE_MS);
+  const value = await start('new', large('y'));
+  await end('new');
+  state.isAway = true;
+  for (const _ of [1, 2]) await later(10 * MINUTE_MS);
+  expect(keeper.storeProblem).toBe('the store /mnt is away: unplugged');
+  expect(await isHere(value)).toBe(true);
+  // Its object is there still, and nobody can read it.
+  expect(await loadValue(old, journal)).toMatchObject({ error: { code: 'JOURNAL_CORRUPT' } });
+  const [left] = values();
+  state.isAway = false;
+  await later(0);
+  expect([keeper.storeProblem, await isHere(value), values().length]).toEqual([
+    undefined,
+    false,
+    1,
+  ]);
+  expect(values()).not.toContain(left);
+  expect(JSON.stringify(lines).match(/is degraded|is back/g)).toEqual(['is degraded', 'is back']);
+});
+
+it('a store that loses what it is given is given up no value', async () => {
+  const { keeper, objects, start, end, later, isHere } = world();
+  const value = await start('one', large('x'));
+  await end('one');
+  const { set } = objects;
+  objects.set = (name, bytes) => set.call(objects, name, bytes.subarray(0, 1_000));
+  await later(2 * MINUTE_MS);
+  expect(await isHere(value)).toBe(true);
+  expect(keeper.storeProblem).toMatch(/has been changed/);
+});
+
+it.each(Array.from({ length: 12 }, (_, writes) => writes))(
+  'nothing is lost or left behind when the power goes after %i writes',
+  async (writes) => {
+    const { journal, state, begin, start, end, later, isHere, values } = world();
+    const both = [await start('one', large('x')), await start('two', large('y'))];
+    for (const run of ['one', 'two']) await end(run);
+    const cutAfter = async (ms: number) => {
+      state.left = writes;
+      await later(ms, begin());
+      state.left = Number.POSITIVE_INFINITY;
+    };
+    await cutAfter(2 * MINUTE_MS);
+    for (const value of both) valueIn(await loadValue(value, journal));
+    await later(0, begin());
+    for (const value of both) expect(await isHere(value)).toBe(false);
+    for (const value of both) valueIn(await loadValue(value, journal));
+    expect(values()).toHaveLength(2);
+    await cutAfter(HOUR_MS);
+    await cutAfter(0);
+    for (const _ of [1, 2]) await later(0, begin());
+    expect(values()).toEqual([]);
+  },
+);
+
+it('a value that comes again does not move under a name that is about to be removed', async () => {
+  const { journal, disk, state, start, end, later, values } = world();
+  const value = await start('one', large('x'));
+  await end('one');
+  await later(2 * MINUTE_MS);
+  // As a node leaves it that ends before it has forgotten the note.
+  valueIn(await disk.append('garbage', [{ type: 'unneeded', body: values()[0] as string }]));
+  await start('two', large('x'));
+  await end('two');
+  state.keepsAll = true;
+  await later(2 * MINUTE_MS);
+  state.keepsAll = false;
+  await later(0);
+  expect(valueIn(await loadValue(value, journal))).toBe(large('x'));
+});
+
+it('a node that starts with another store than it had is degraded until its values are there', async () => {
+  const { objects, begin, start, end, later } = world();
+  await start('one', large('x'));
+  await end('one');
+  await later(2 * MINUTE_MS);
+  const before = new Map(objects);
+  objects.clear();
+  const next = begin();
+  for (const _ of [1, 2]) await later(0, next);
+  expect(next.keeper.storeProblem).toMatch(/values\/n-a.* is not there/);
+  for (const [name, bytes] of before) objects.set(name, bytes);
+  await later(0, next);
+  expect(next.keeper.storeProblem).toBeUndefined();
+});

@@ -1,0 +1,37 @@
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import {
+  causesIn,
+  grafanaDashboard,
+  levelOf,
+  prometheusRules,
+} from '../../../ops/alerts/service-levels.ts';
+import { METRICS } from '../../../telemetry/metric-table.ts';
+
+const ENDS = { OK: 95, INPUT_INVALID: 2, RUN_CANCELLED: 1, HTTP_STATUS: 1, SANDBOX_DIED: 1 };
+
+describe('how well runs end', () => {
+  it('counts what those who asked are not to blame for', () => {
+    const level = levelOf(ENDS, { percent: 99 });
+    expect(level).toMatchObject({ runs: 100, notWell: 2, well: 0.98 });
+    expect(level.burnRate).toBeCloseTo(2);
+    expect(causesIn(ENDS).map(([code]) => code)).toEqual(['HTTP_STATUS', 'SANDBOX_DIED']);
+    expect(levelOf({}, { percent: 99 })).toEqual({ runs: 0, notWell: 0, well: 1, burnRate: 0 });
+  });
+});
+
+/** Names in an expression that are no functions or labels of Prometheus. */
+const metricsIn = (text: string): readonly string[] => text.match(/\bskein_[a-z_]+/g) ?? [];
+
+it('rules and dashboard speak of metrics that there are', () => {
+  const { groups } = parse(prometheusRules({ percent: 99.5 }));
+  const [levels, alerts] = groups;
+  expect(alerts.rules.length).toBeGreaterThan(8);
+  expect(alerts.rules[0].expr).toContain('14.4 * 0.005');
+  const texts = [...levels.rules, ...alerts.rules].map(({ expr }: { expr: string }) => expr);
+  const { panels } = JSON.parse(grafanaDashboard());
+  expect(panels).toHaveLength(Object.keys(METRICS).length);
+  const known = Object.keys(METRICS).flatMap((name) => [name, `${name}_bucket`]);
+  for (const text of [...texts, ...panels.map((panel: object) => JSON.stringify(panel))])
+    for (const name of metricsIn(text)) expect(known).toContain(name);
+});

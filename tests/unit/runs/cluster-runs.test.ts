@@ -1,0 +1,98 @@
+/** Which node does what is wished of a run, and for whom. */
+import { expect, it } from 'vitest';
+import { failure, type RunId, success, valueIn } from '../../../contracts/index.ts';
+import { RunsOfAll, type RunsOfAllParts } from '../../../runs/failover/cluster-runs.ts';
+import { settled, testCluster } from '../../../testing.ts';
+
+const runId = 'run-0123456789abcdef' as RunId;
+
+it('a run is tried again by the node that has the newest record of it', async () => {
+  const cluster = testCluster({ nodes: ['n-1', 'n-2'], seed: 1 });
+  const tried: string[] = [];
+  const [asked] = ['n-1', 'n-2'].map((name, at) => {
+    const { system } = cluster.node(name);
+    const state = at === 0 ? 'running' : 'failed';
+    const run = {
+      runId,
+      plan: 'p',
+      correlationId: 'c',
+      tenant: 't',
+      node: name,
+      state,
+      code: null,
+    };
+    const times = { startedAtMs: 1, changedAtMs: 10 + at, elapsedMs: null };
+    const parts = {
+      system,
+      members: () => ['n-1', 'n-2'].map((node) => ({ node, status: 'alive' })),
+      query: async () => success({ run: { ...run, ...times } }),
+      control: {
+        retry: async () => {
+          tried.push(name);
+          return at === 0
+            ? failure('RUN_CONFLICT', { runId, state, wish: 'retry' })
+            : success(undefined);
+        },
+      },
+    } as unknown as RunsOfAllParts;
+    return new RunsOfAll(parts);
+  });
+  const retried = await settled(cluster, (asked as RunsOfAll).retry(runId, { by: 'ada' }));
+  expect([retried.ok, tried]).toEqual([true, ['n-1', 'n-2']]);
+});
+
+it('a run is forked for nodes of its own operator alone', async () => {
+  const names = ['n-1', 'n-2', 'n-3'];
+  const cluster = testCluster({ nodes: names, seed: 1 });
+  const missing = async () => failure('RUN_NOT_FOUND', { runId });
+  const [own, , stranger] = names.map((name) => {
+    const answer = name === 'n-2' ? async () => success({ runId }) : missing;
+    return new RunsOfAll({
+      system: cluster.node(name).system,
+      members: () => names.map((node) => ({ node, status: 'alive' })),
+      query: answer,
+      control: { fork: answer },
+      isOwn: (node: string) => node === 'n-1',
+    } as unknown as RunsOfAllParts);
+  });
+  const forkBy = (asker?: RunsOfAll) =>
+    settled(cluster, (asker as RunsOfAll).fork(runId, { by: 'ada' }));
+  expect(await forkBy(own)).toMatchObject({ ok: true });
+  expect(await forkBy(stranger)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
+});
+
+it('a tenant sees its own approvals alone, on whichever node they wait', async () => {
+  const names = ['n-1', 'n-2'];
+  const cluster = testCluster({ nodes: names, seed: 1 });
+  const [asked] = names.map((name) => {
+    const list = async (_limit: number, wanted?: string) =>
+      success(
+        ['ada', 'eve']
+          .filter((tenant) => (wanted ?? tenant) === tenant)
+          .map((tenant) => ({
+            approval: `${tenant} on ${name}`,
+            state: 'waiting',
+            requestedAtMs: 1,
+            approvedBy: [],
+            actionHash: '',
+            call: '',
+            correlationId: '',
+            risk: 'high',
+            expiresAtMs: 2,
+            approversNeeded: 1,
+            args: [],
+            request: {
+              principal: { name: 'pay', version: '1.0.0', tenant, contentHash: '' },
+              resource: { type: 'Host', id: 'bank' },
+            },
+          })),
+      );
+    return new RunsOfAll({
+      system: cluster.node(name).system,
+      approvals: { list },
+      members: () => names.map((node) => ({ node, status: 'alive' })),
+    } as unknown as RunsOfAllParts);
+  });
+  const found = valueIn(await settled(cluster, (asked as RunsOfAll).approvals.list(9, 'eve')));
+  expect(found.map(({ approval }) => approval).sort()).toEqual(['eve on n-1', 'eve on n-2']);
+});

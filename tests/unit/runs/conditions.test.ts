@@ -1,0 +1,112 @@
+/** Conditions of steps: what they may say, and that none holds the thread. */
+import { describe, expect, it, test } from 'vitest';
+import { settled } from '../../../chaos/kit/index.ts';
+import type { Plan } from '../../../contracts/index.ts';
+import { conditionFault, holds, referencesOf } from '../../../runs/plan/conditions.ts';
+import { readPlan } from '../../../runs/plan/plan-file.ts';
+import { delegationWorld } from '../../support/delegation-world.ts';
+import { runInWorld } from '../../support/run-in-world.ts';
+
+const scope = {
+  input: { region: 'eu', list: [1, 2, 3], many: Array(5_000).fill(1), nothing: null },
+  steps: { fetch: { price: 3, name: 'a' }, 'fetch-page': { ok: true } },
+};
+const answerOf = (text: string) => {
+  const held = holds(text, scope, 's');
+  return held.ok ? held.value : held.error.message;
+};
+
+test.each([
+  ['steps.fetch.price > 2 && input.region == "eu"', true],
+  ['steps.fetch.price / 2 > 1.4 || steps.fetch.price % 2 == 0', true],
+  ['steps["fetch-page"].ok', true],
+  ['steps.fetch.price in input.list', true],
+  ['has(input.nope) || has(steps.fetch.nope)', false],
+  ['size(input.many) > 4999', true],
+  ['input.list.exists(x, x > 2) && input.list.all(x, x < 4)', true],
+  ['input.nothing == null', true],
+  ['steps.fetch.name.startsWith("b")', false],
+])('%s', (text, value) => {
+  expect(conditionFault(text)).toBeUndefined();
+  expect(answerOf(text)).toBe(value);
+});
+
+test.each([
+  ['input.nope == 1', 'No such key'],
+  ['steps.fetch.price', 'neither true nor false'],
+  ['input.many == input.many', 'too large'],
+  ['input.many.exists(x, x == 2)', 'too large'],
+  ['input.constructor == null', 'No such key'],
+])('%s fails when it is asked', (text, why) => {
+  expect(conditionFault(text)).toBeUndefined();
+  expect(answerOf(text)).toContain(why);
+});
+
+test.each([
+  ['1 +', 'EOF'],
+  ['steps.a.matches("(a+)+$")', 'matches()'],
+  ['input.a.exists(x, input.a.exists(y, x == y))', 'exists()'],
+  ['input.a.map(x, x) == []', 'map()'],
+  ['process.env.HOME == ""', 'process'],
+  ['steps == input', 'steps'],
+  [`${'('.repeat(100)}true${')'.repeat(100)}`, '('],
+  [Array(90).fill('true').join(' && '), 'true'],
+  ['x'.repeat(2_000), '2000 characters'],
+])('%s is none', (text, found) => {
+  expect(conditionFault(text)?.found).toContain(found);
+});
+
+it('names what it looks at as a plan refers to it', () => {
+  expect(referencesOf('steps["a-b"].c[0] > size(input.list) && has(input.other)')).toEqual([
+    'steps.a-b.c[0]',
+    'input.list',
+    'input',
+  ]);
+});
+
+describe('a plan with conditions', () => {
+  const plan = (when: string, more: object = {}): Plan => ({
+    plan: 'p',
+    input: { limit: 5 },
+    steps: [
+      { id: 'fetch', skill: 'gives', input: 7 },
+      { id: 'tell', skill: 'gives', when, input: { told: '${steps.fetch}' }, ...more },
+      { id: 'last', skill: 'gives', input: { told: '${steps.tell}' } },
+    ],
+  });
+  const run = async (wanted: Plan) => {
+    const world = await delegationWorld({ gives: { body: async (input) => input } });
+    return settled(world.cluster, runInWorld(world, wanted, ['gives'], { limit: 5 }), {
+      withinMs: 60_000,
+    });
+  };
+
+  it('does a step whose condition holds, once it is known; of another the output is null', async () => {
+    expect(await run(plan('steps.fetch > input.limit'))).toMatchObject({
+      value: { told: { told: 7 } },
+      attempts: 3,
+    });
+    expect(await run(plan('steps.fetch < input.limit'))).toMatchObject({
+      value: { told: null },
+      attempts: 2,
+    });
+    const each = { forEach: { items: [1, 2] } };
+    expect(await run(plan('steps.fetch < input.limit', each))).toMatchObject({
+      value: { told: [] },
+    });
+  });
+
+  it('is refused with line and pointer when one is none, or names a step that is not there', () => {
+    const text = (when: string) =>
+      `plan: p\nsteps:\n  - id: a\n    skill: s\n  - id: b\n    skill: s\n    when: ${when}\n`;
+    const faultOf = (when: string) => {
+      const read = readPlan(text(when), 'p.yaml');
+      return read.ok ? 'ok' : read.error.details;
+    };
+    expect(faultOf('steps.a > 1')).toBe('ok');
+    const place = { file: 'p.yaml', line: 7, pointer: '/steps/1/when' };
+    expect(faultOf('steps.a >')).toMatchObject(place);
+    expect(faultOf('steps.nope > 1')).toMatchObject({ ...place, found: 'step nope' });
+    expect(faultOf('steps.b > 1')).toMatchObject({ found: expect.stringContaining('cycle') });
+  });
+});

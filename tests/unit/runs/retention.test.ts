@@ -1,0 +1,148 @@
+/** What a node forgets of its runs, and what it keeps. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import {
+  AUDIT_STREAM,
+  type JournalEvent,
+  type Json,
+  type NodeId,
+} from '../../../contracts/index.ts';
+import { type KeepSettings, Retention } from '../../../runs/history/retention.ts';
+import { RunIndex } from '../../../runs/history/run-index.ts';
+import { Contents, memoryJournal } from '../../../store/index.ts';
+import { valueIn } from '../../conformance/journal-suite.ts';
+import { recordingLog } from '../../support/systems.ts';
+
+const OWN = { node: 'n' as NodeId, random: seededRandom(1), store: undefined };
+const HOUR_MS = 3_600_000;
+const END = { succeeded: { ok: true, value: { value: 1 } }, failed: { ok: false, error: {} } };
+
+function world(keep: KeepSettings, file?: string) {
+  const time = simulatedTime();
+  const journal = memoryJournal(time);
+  const contents = new Contents(journal, time.clock);
+  const index = new RunIndex(journal, time.timers, file);
+  const { log, lines } = recordingLog();
+  // It tidies when it is told to.
+  const { timers } = simulatedTime();
+  const keeper = new Retention({ ...time, timers, ...OWN, journal, contents, index, log, keep });
+  const run = async (id: string, value: Json, end?: keyof typeof END) => {
+    const { stored } = contents.store(value);
+    const started = { correlationId: id, tenant: 't', node: 'n', plan: 'p', skills: [] };
+    const events = [{ type: 'run.started', body: { ...started, definition: stored } }];
+    if (end) events.push({ type: 'run.completed', body: { outcome: END[end] } } as never);
+    valueIn(await journal.append(`run/${id}`, events as unknown as readonly JournalEvent[]));
+    valueIn(await journal.append(`trace/${id}`, [{ type: 'trace.spans', body: '' }]));
+    return 'hash' in stored ? stored.hash : '';
+  };
+  const there = async () =>
+    valueIn(await index.search({ limit: 100 }))
+      .map(({ runId }) => runId as string)
+      .sort();
+  const isKept = async (hash: string) => valueIn(await journal.read(`content/${hash}`)).length > 0;
+  return { time, journal, contents, index, keeper, run, there, isKept, lines };
+}
+
+it('forgets runs when they have been over for long enough, the failed later', async () => {
+  const { time, journal, keeper, run, there } = world({
+    succeededMs: HOUR_MS,
+    failedMs: 3 * HOUR_MS,
+  });
+  await run('good', 1, 'succeeded');
+  await run('bad', 1, 'failed');
+  await run('living', 1);
+  valueIn(await journal.append(AUDIT_STREAM, [{ type: 'halt.ordered', body: null }]));
+  await keeper.tidy();
+  expect(await there()).toEqual(['bad', 'good', 'living']);
+  await time.advance(2 * HOUR_MS);
+  await keeper.tidy();
+  expect(await there()).toEqual(['bad', 'living']);
+  await time.advance(2 * HOUR_MS);
+  await keeper.tidy();
+  expect(await there()).toEqual(['living']);
+  for (const stream of ['run/good', 'trace/good'])
+    expect(valueIn(await journal.read(stream))).toEqual([]);
+  for (const stream of ['trace/living', AUDIT_STREAM])
+    expect(valueIn(await journal.read(stream))).toHaveLength(1);
+  keeper.close();
+});
+
+it('forgets a value with the last run that speaks of it', async () => {
+  const { time, keeper, run, isKept } = world({ succeededMs: HOUR_MS, failedMs: 3 * HOUR_MS });
+  const shared = await run('one', 'x'.repeat(10_000), 'succeeded');
+  const own = await run('two', 'y'.repeat(10_000), 'succeeded');
+  await run('three', 'x'.repeat(10_000), 'failed');
+  await time.advance(2 * HOUR_MS);
+  await keeper.tidy();
+  expect([await isKept(shared), await isKept(own)]).toEqual([true, false]);
+  await run('four', 'y'.repeat(10_000));
+  expect(await isKept(own)).toBe(true);
+  await time.advance(2 * HOUR_MS);
+  await keeper.tidy();
+  expect([await isKept(shared), await isKept(own)]).toEqual([false, true]);
+  keeper.close();
+});
+
+it('forgets the oldest sooner when the journal is too large, and says so when that does not help', async () => {
+  const { time, keeper, run, there, lines } = world({ journalMiB: 1 });
+  const [first, ...more] = ['a', 'b', 'c', 'd', 'e', 'f'];
+  await run('living', '0'.repeat(200_000));
+  for (const name of [first, ...more]) {
+    await run(name as string, (name as string).repeat(250_000), 'succeeded');
+    await time.advance(1_000);
+  }
+  await time.advance(HOUR_MS);
+  await keeper.tidy();
+  const kept = await there();
+  expect(kept).toContain('living');
+  expect(kept).not.toContain(first);
+  await run('more', 'm'.repeat(1_200_000));
+  await time.advance(HOUR_MS);
+  await keeper.tidy();
+  expect(await there()).toEqual(['living', 'more']);
+  expect(lines.filter(({ message }) => message.includes('too large'))).toHaveLength(1);
+  keeper.close();
+});
+
+it.each(['run/', 'content/'])(
+  'ends quietly while it forgets %s…, and its next life goes on',
+  async (stream) => {
+    const folder = mkdtempSync(join(tmpdir(), 'skein-retention-'));
+    const file = join(folder, 'runs.db');
+    const { time, journal, contents, index, keeper, run, isKept } = world({}, file);
+    const hash = await run('one', 'x'.repeat(10_000), 'succeeded');
+    await time.advance(31 * 24 * HOUR_MS);
+    const { forget } = journal;
+    const ending: typeof forget = async (streams) => {
+      const forgotten = await forget(streams);
+      if (!streams.some((name) => name.startsWith(stream))) return forgotten;
+      keeper.close();
+      index.close();
+      return forgotten;
+    };
+    Object.assign(journal, { forget: ending });
+    await keeper.tidy();
+    Object.assign(journal, { forget });
+    const next = new RunIndex(journal, time.timers, file);
+    const { log } = recordingLog();
+    const nextKeeper = new Retention({
+      ...time,
+      ...OWN,
+      journal,
+      contents,
+      index: next,
+      log,
+      keep: {},
+    });
+    await nextKeeper.tidy();
+    expect(valueIn(await next.search({ limit: 9 }))).toEqual([]);
+    expect(next.unspoken(9)).toEqual([]);
+    expect(await isKept(hash)).toBe(false);
+    nextKeeper.close();
+    next.close();
+    rmSync(folder, { recursive: true });
+  },
+);

@@ -1,0 +1,390 @@
+/** What people do with runs that were begun: they follow, cancel, pause and retry them, on a node that keeps what it writes. */
+import { describe, expect, it } from 'vitest';
+import { simulatedTime } from '../../../chaos/world/index.ts';
+import type { Plan, RunId } from '../../../contracts/index.ts';
+import type { FailureRule } from '../../../runs/engine/failure-rules.ts';
+import type { RunEvent } from '../../../runs/history/events.ts';
+import { RunIndex } from '../../../runs/history/run-index.ts';
+import { memoryJournal } from '../../../store/index.ts';
+import { valueIn } from '../../conformance/journal-suite.ts';
+import { startLife } from '../../support/crashed-runs.ts';
+import { runOn } from '../../support/virtual-run.ts';
+
+function world(rules: readonly FailureRule[] = []) {
+  const time = simulatedTime();
+  const journal = memoryJournal(time);
+  const outside = {
+    done: new Map(),
+    once: new Map(),
+    refunds: new Map(),
+    approvedAtMs: new Map(),
+    time,
+  };
+  const index = new RunIndex(journal, time.timers);
+  const live = () => {
+    const writes = Number.POSITIVE_INFINITY;
+    const { runs, control } = startLife(journal, outside, 'control', writes, () => rules);
+    return {
+      ...control,
+      execute: runs.execute.bind(runs),
+      resume: runs.resume.bind(runs),
+      rest: runs.rest.bind(runs),
+      wake: runs.wake.bind(runs),
+      close: runs.close.bind(runs),
+      leave: runs.leave.bind(runs),
+      wakeDue: runs.wakeDue.bind(runs),
+    };
+  };
+  const runs = live();
+  const begin = async (steps: Plan['steps'], more: Partial<Plan> = {}) => {
+    const events: RunEvent[] = [];
+    const plan = { plan: 'p', steps, ...more };
+    const ended = runs.execute({ target: { kind: 'plan', plan } }, (event) => events.push(event));
+    await time.advance(10);
+    const [started] = events;
+    const runId = started?.type === 'run.started' ? started.runId : ('' as RunId);
+    return { runId, ended, events };
+  };
+  const state = async (run: string) => {
+    const found = await runOn(time, index.find(run));
+    return found.ok && found.value?.state;
+  };
+  const on = <T>(promise: Promise<T>) => runOn(time, promise);
+  return { time, outside, runs, live, begin, state, on };
+}
+
+const chain = (...skills: readonly string[]): Plan['steps'] =>
+  skills.map((skill, at) => ({
+    id: `s${at}`,
+    skill,
+    input: at === 0 ? 1 : `\${steps.s${at - 1}}`,
+  }));
+
+describe('a run that was begun', () => {
+  it('is followed from its first event to its outcome, by its ID or its correlation ID, while it runs and after', async () => {
+    const { runs, begin, on } = world();
+    const { runId, ended, events } = await begin(chain('adds', 'adds', 'adds'));
+    const during: RunEvent[] = [];
+    const followed = runs.follow(runId, (event) => during.push(event));
+    const outcome = await on(ended);
+    expect(await on(followed)).toEqual({ ok: true, value: outcome });
+    expect(during).toEqual(events);
+    const after: RunEvent[] = [];
+    const again = await on(runs.follow(outcome.correlationId, (event) => after.push(event)));
+    expect(again).toEqual({ ok: true, value: outcome });
+    expect(after.map(({ type }) => type)).toEqual(events.map(({ type }) => type));
+    expect(await on(runs.follow('run-none'))).toMatchObject({ error: { code: 'RUN_NOT_FOUND' } });
+  });
+
+  it('ends when somebody cancels it, once', async () => {
+    const { runs, begin, on, state, outside } = world();
+    const { runId, ended } = await begin(chain('adds', 'adds', 'pays'));
+    expect(await on(runs.cancel(runId, 'ada'))).toMatchObject({ ok: true });
+    const error = { code: 'RUN_CANCELLED', details: { reason: 'ada cancelled it' } };
+    expect(await on(ended)).toMatchObject({ ok: false, error });
+    expect(await state(runId)).toBe('failed');
+    expect(outside.done.size).toBe(0);
+    expect(await on(runs.cancel(runId, 'ada'))).toMatchObject({ error: { code: 'RUN_CONFLICT' } });
+  });
+
+  it('that ends while it is given to another node is waited for no longer', async () => {
+    const { runs, begin, on } = world();
+    const { runId, ended } = await begin(chain('adds'));
+    const left = runs.leave([runId]);
+    expect(await on(ended)).toMatchObject({ ok: true });
+    await expect(on(left)).resolves.toBeUndefined();
+  });
+
+  it('stands still while it is paused, over a restart too, and goes on from there', async () => {
+    const { runs, live, begin, on, state, time, outside } = world();
+    const { runId } = await begin(chain('pays', 'pays', 'pays', 'pays'));
+    expect(await on(runs.pause(runId, 'ada'))).toMatchObject({ ok: true });
+    await time.advance(1_000);
+    expect(await state(runId)).toBe('paused');
+    const done = outside.done.size;
+    expect(done).toBeLessThan(4);
+    const next = live();
+    await time.advance(1_000);
+    expect(outside.done.size).toBe(done);
+    expect(await on(next.goOn(runId))).toMatchObject({ ok: true });
+    expect(await on(next.follow(runId))).toMatchObject({ value: { ok: true, value: 5 } });
+    expect(outside.done.size).toBe(4);
+  });
+
+  it('that has spent its budget stands still where its plan says so, and gets it once more', async () => {
+    const { runs, begin, on, state, time, outside } = world();
+    const budget = { attempts: 2, whenSpent: 'pause' } as const;
+    const { runId } = await begin(chain('pays', 'pays', 'pays', 'pays', 'pays'), { budget });
+    for (const done of [2, 4]) {
+      await time.advance(1_000);
+      expect([await state(runId), outside.done.size]).toEqual(['paused', done]);
+      expect(await on(runs.goOn(runId))).toMatchObject({ ok: true });
+    }
+    expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 6 } });
+  });
+
+  it('does what the operator says of its failures, and says which rule it was', async () => {
+    const { begin, on } = world([
+      { id: 'again', when: { code: 'SANDBOX_UNAVAILABLE', skill: 'tr*' }, retry: { attempts: 2 } },
+      { id: 'nine', when: { code: ['SKILL_NEVER_SETTLED'], skill: 'breaks' }, value: 9 },
+    ]);
+    const { ended, events } = await begin(chain('tries', 'breaks', 'adds'));
+    expect(await on(ended)).toMatchObject({ ok: true, value: 10 });
+    const failed = events.flatMap((event) =>
+      event.type === 'attempt.failed' ? [[event.rule, event.retryInMs === null]] : [],
+    );
+    expect(failed).toEqual([
+      ['again', false],
+      ['nine', true],
+    ]);
+    const asking = world([{ id: 'look', when: { code: 'SKILL_NEVER_SETTLED' }, ask: true }]);
+    const { runId } = await asking.begin(chain('breaks'));
+    for (let look = 0; look < 2; look++) {
+      await asking.time.advance(1_000);
+      expect(await asking.state(runId)).toBe('paused');
+      expect(await asking.on(asking.runs.goOn(runId))).toMatchObject({ ok: true });
+    }
+  });
+
+  it('goes on from the step that failed, and does nothing twice', async () => {
+    const { runs, begin, on, outside } = world();
+    const { runId, ended, events } = await begin(chain('pays', 'tries', 'pays'));
+    expect(await on(ended)).toMatchObject({ ok: false, step: 's1' });
+    expect(await on(runs.retry(runId, { by: 'ada' }))).toMatchObject({ ok: true });
+    expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 4 } });
+    expect(outside.done.size).toBe(2);
+    expect(events.filter(({ type }) => type === 'step.started')).toHaveLength(2);
+  });
+
+  it('that was cancelled while it was paused goes on when it is tried again', async () => {
+    const { runs, begin, on } = world();
+    const { runId } = await begin(chain('pays', 'pays', 'pays'));
+    expect(await on(runs.pause(runId, 'ada'))).toMatchObject({ ok: true });
+    expect(await on(runs.cancel(runId, 'ada'))).toMatchObject({ ok: true });
+    expect(await on(runs.retry(runId, { by: 'ada' }))).toMatchObject({ ok: true });
+    expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 4 } });
+  });
+
+  it('that has missed a signal waits for it anew when it is tried again', async () => {
+    const { runs, begin, on, time } = world();
+    const input = { name: 'go', within: '5s' };
+    const { runId, ended } = await begin([{ id: 'a', skill: 'signal', input }]);
+    await time.advance(6_000);
+    expect(await on(ended)).toMatchObject({ error: { code: 'SIGNAL_MISSED' } });
+    expect(await on(runs.retry(runId, { by: 'ada' }))).toMatchObject({ ok: true });
+    await time.advance(3_000);
+    expect(await on(runs.signal(runId, 'go', { by: 'ada', value: 5 }))).toMatchObject({ ok: true });
+    expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 5 } });
+  });
+
+  it('takes the word of a person for what was done after all', async () => {
+    const { runs, begin, on } = world();
+    const { runId, ended } = await begin(chain('adds', 'tries', 'adds'));
+    expect(await on(ended)).toMatchObject({ ok: false, step: 's1' });
+    expect(await on(runs.retry(runId, { by: 'ada', output: 41 }))).toMatchObject({ ok: true });
+    expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 42 } });
+  });
+
+  it('is finished by the next life of a node that was asked to rest', async () => {
+    const { runs, live, begin, on, time, outside } = world();
+    const { runId } = await begin(chain('mails', 'mails', 'mails'));
+    runs.rest();
+    await time.advance(1_000);
+    const next = live();
+    next.resume([runId]);
+    expect(await on(next.follow(runId))).toMatchObject({ value: { ok: true, value: 4 } });
+    expect([...outside.once.values()]).toEqual([1, 1, 1]);
+  });
+
+  it('sleeps without an actor, over a restart, and wakes in time', async () => {
+    const { runs, live, begin, on, state, time } = world();
+    const steps = [{ id: 'nap', skill: 'sleep', input: { for: '2h' } }, ...chain('adds')];
+    const { runId } = await begin(steps);
+    await time.advance(1_000);
+    expect(await state(runId)).toBe('waiting');
+    await on(runs.close(0));
+    await time.advance(3_600_000);
+    const next = live();
+    void next.wakeDue();
+    await time.advance(3_590_000);
+    expect(await state(runId)).toBe('waiting');
+    await time.advance(20_000);
+    expect(await state(runId)).toBe('succeeded');
+  });
+
+  it('waits for a signal and goes on with what came with it; one that came before counts', async () => {
+    const { runs, begin, on, time } = world();
+    const hear = (id: string, name: string) => ({ id, skill: 'signal', input: { name } });
+    const steps = [
+      hear('first', 'go'),
+      hear('second', 'go'),
+      { ...hear('third', 'stop'), needs: ['first'] },
+    ];
+    const output = ['${steps.first}', '${steps.second}', '${steps.third}'];
+    const { runId } = await begin(steps, { output });
+    await time.advance(3_000);
+    expect(await on(runs.signal(runId, 'og', { by: 'ada' }))).toMatchObject({
+      error: { details: { found: 'og', expected: 'go or stop' } },
+    });
+    expect(await on(runs.signal(runId, 'stop', { by: 'ada', value: 3 }))).toMatchObject({
+      ok: true,
+    });
+    await on(runs.signal(runId, 'go', { by: 'ada', value: 1 }));
+    await time.advance(3_000);
+    await on(runs.signal(runId, 'go', { by: 'bob', value: 2 }));
+    expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: [1, 2, 3] } });
+    expect(await on(runs.signal(runId, 'go', { by: 'ada' }))).toMatchObject({
+      error: { code: 'RUN_CONFLICT' },
+    });
+  });
+
+  it('fails when no signal comes in time, and says what it was given that is no time', async () => {
+    const { runs, begin, on, time } = world();
+    const input = { name: 'go', within: '1h' };
+    const { runId, ended } = await begin([{ id: 'a', skill: 'signal', input }]);
+    await time.advance(3_601_000);
+    expect(await on(ended)).toMatchObject({ error: { code: 'SIGNAL_MISSED' } });
+    expect(await on(runs.retry(runId, { by: 'ada', output: 'gone' }))).toMatchObject({ ok: true });
+    expect(await on(runs.follow(runId))).toMatchObject({ value: { value: 'gone' } });
+    for (const wrong of [{}, { for: '1h', until: '2026-12-24' }, { until: 'soon' }]) {
+      const { ended: refused } = await begin([{ id: 'a', skill: 'sleep', input: wrong }]);
+      expect(await on(refused)).toMatchObject({ error: { code: 'INPUT_INVALID' } });
+    }
+  });
+
+  it('goes on when a rest is over before the run has come to it, and once though it is told twice', async () => {
+    const { runs, begin, on, outside } = world();
+    const { runId, ended } = await begin(chain('mails', 'mails', 'mails'));
+    runs.rest();
+    runs.wake();
+    runs.resume([runId]);
+    runs.resume([runId]);
+    expect(await on(ended)).toMatchObject({ ok: true, value: 4 });
+    expect([...outside.once.values()]).toEqual([1, 1, 1]);
+  });
+
+  it('is paused from the moment it is said, though its node ends before the call that is under way', async () => {
+    const { runs, live, begin, on, time, state } = world();
+    const { runId } = await begin(chain('mails', 'mails'));
+    await on(runs.pause(runId, 'ada'));
+    const next = live();
+    next.resume([runId]);
+    await time.advance(5_000);
+    expect(await state(runId)).toBe('paused');
+  });
+
+  it('fails at once when a step has failed, though another waits for people', async () => {
+    const { begin, on } = world();
+    const steps = [{ id: 'wait', skill: 'signal', input: { name: 'go' } }, ...chain('tries')];
+    const { ended } = await begin(steps);
+    expect(await on(ended)).toMatchObject({ ok: false, step: 's0' });
+  });
+
+  it('tells of each call that may have been made, before it makes it again', async () => {
+    const { runs, live, begin, on, outside, time } = world();
+    const forEach = { items: [1, 2, 3], inFlight: 3 };
+    const steps = [{ id: 'a', skill: 'mails', forEach, input: '${item}' }];
+    const { runId, events } = await begin(steps);
+    const reached = () => events.filter(({ type }) => type === 'attempt.reached').length;
+    while (reached() < 2) await time.advance(1);
+    // Its node is gone, and nobody has heard what became of the calls.
+    const next = live();
+    void runs;
+    next.resume([runId]);
+    const told: number[] = [];
+    for (;;) {
+      const outcome = valueIn(await on(next.follow(runId)));
+      if (outcome.ok) break;
+      expect(outcome.error.code).toBe('EFFECT_UNKNOWN');
+      told.push(outcome.item as number);
+      await on(next.retry(runId, { by: 'ada', output: outcome.item as number }));
+    }
+    // One had not reached anybody, so it was simply made again.
+    expect(told).toHaveLength(2);
+    expect(await on(next.follow(runId))).toMatchObject({ value: { ok: true } });
+    expect([...outside.once.values()].every((times) => times === 1)).toBe(true);
+  });
+});
+
+describe('what a run did', () => {
+  const pays = (id: string, more: object = {}): Plan['steps'][number] => ({
+    id,
+    skill: 'pays',
+    input: 1,
+    undo: { skill: 'refunds', input: { of: id, call: 0 } },
+    ...more,
+  });
+
+  it('is taken back when somebody cancels it, while it waits or works', async () => {
+    const { runs, begin, on, outside, time, state } = world();
+    const waits = { id: 'go', skill: 'signal', needs: ['one'], input: { name: 'go' } };
+    const { runId, ended } = await begin([pays('one'), waits, pays('two', { needs: ['go'] })]);
+    await time.advance(1_000);
+    expect(await state(runId)).toBe('waiting');
+    expect(await on(runs.cancel(runId, 'ada'))).toMatchObject({ ok: true });
+    expect(await on(ended)).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
+    expect([...outside.refunds.keys()]).toEqual(['one/0']);
+
+    const busy = await begin([pays('three'), pays('four', { needs: ['three'] })]);
+    await time.advance(40);
+    expect(await on(runs.cancel(busy.runId, 'ada'))).toMatchObject({ ok: true });
+    expect(await on(busy.ended)).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
+    const paid = [...outside.done.keys()].map((task) => task.split('/').slice(1).join('/'));
+    expect(new Set(outside.refunds.keys())).toEqual(new Set(paid));
+    expect(paid).toContain('three/0');
+  });
+
+  it('is taken back to its end, however often somebody cancels it', async () => {
+    const { runs, begin, on, outside, time } = world();
+    const { runId, ended } = await begin([
+      pays('one'),
+      pays('two', { needs: ['one'] }),
+      pays('three', { needs: ['two'] }),
+    ]);
+    await time.advance(60);
+    for (let times = 0; times < 5; times++) {
+      await on(runs.cancel(runId, 'ada'));
+      await time.advance(5);
+    }
+    expect(await on(ended)).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
+    const paid = [...outside.done.keys()].map((task) => task.split('/').slice(1).join('/'));
+    expect(paid.length).toBeGreaterThan(0);
+    expect(new Set(outside.refunds.keys())).toEqual(new Set(paid));
+  });
+
+  it('is taken back though nobody knows whether it was done, where the step says so', async () => {
+    const { begin, on, outside } = world();
+    const undo = { skill: 'refunds', input: { of: 'one', call: 0, gave: '${steps.one}' } };
+    const unsure = (always: boolean) => ({ id: 'one', skill: 'breaks', undo: { ...undo, always } });
+    await on((await begin([unsure(false)])).ended);
+    expect(outside.refunds.size).toBe(0);
+    expect(await on((await begin([unsure(true)])).ended)).toMatchObject({ step: 'one' });
+    expect([...outside.refunds.keys()]).toEqual(['one/0']);
+  });
+
+  it('is left as it is where taking it back fails, until somebody lets that go on', async () => {
+    const { runs, begin, on, outside } = world();
+    const broken = pays('two', { needs: ['one'], undo: { skill: 'breaks' } });
+    const last = { id: 'last', skill: 'breaks', needs: ['two'] };
+    const { runId, ended } = await begin([pays('one'), broken, last]);
+    expect(await on(ended)).toMatchObject({
+      step: 'undo:two',
+      item: 0,
+      error: { code: 'UNDO_FAILED', details: { step: 'two' } },
+    });
+    const paid = outside.done.size;
+    expect(outside.refunds.size).toBe(0);
+    expect(await on(runs.retry(runId, { by: 'ada', output: null }))).toMatchObject({ ok: true });
+    expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: false, step: 'last' } });
+    expect([...outside.refunds.keys()]).toEqual(['one/0']);
+    // What had failed is not done again for it.
+    expect(outside.done.size).toBe(paid);
+    expect(await on(runs.retry(runId, { by: 'ada' }))).toMatchObject({
+      error: { code: 'RUN_CONFLICT', details: { state: 'taken back' } },
+    });
+    const forked = valueIn(
+      await on(runs.fork(runId, { by: 'ada', from: 'last', mayRepeat: true })),
+    );
+    expect(forked).toMatchObject({ kept: [], steps: ['one', 'two', 'last'] });
+  });
+});

@@ -1,0 +1,89 @@
+/** The table of runs follows the journal, whatever becomes of its own file. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { expect, it } from 'vitest';
+import { simulatedTime } from '../../../chaos/world/index.ts';
+import type { JournalEvent } from '../../../contracts/index.ts';
+import { addedCounts, asTheyAre, newestRuns } from '../../../runs/failover/cluster-runs.ts';
+import { type RunFilter, RunIndex } from '../../../runs/history/run-index.ts';
+import { memoryJournal } from '../../../store/index.ts';
+import { valueIn } from '../../conformance/journal-suite.ts';
+
+it('answers also while its file takes nothing, as on a full disk', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-index-'));
+  const time = simulatedTime();
+  const journal = memoryJournal(time);
+  const index = new RunIndex(journal, time.timers, join(folder, 'runs.db'));
+  const begin = async (run: string) => {
+    const body = { correlationId: run, tenant: 't', node: 'n', plan: 'p', skills: [] };
+    valueIn(await journal.append(`run/${run}`, [{ type: 'run.started', body }]));
+  };
+  const known = async () => valueIn(await index.search({ limit: 9 })).map(({ runId }) => runId);
+  await begin('one');
+  expect(await known()).toEqual(['one']);
+  const other = new DatabaseSync(join(folder, 'runs.db'));
+  other.exec('BEGIN IMMEDIATE');
+  await begin('two');
+  expect((await known()).sort()).toEqual(['one', 'two']);
+  other.close();
+  index.close();
+  rmSync(folder, { recursive: true });
+});
+
+it('finds the runs that began in a span of time, its end excluded', async () => {
+  const time = simulatedTime();
+  const journal = memoryJournal(time);
+  const index = new RunIndex(journal, time.timers);
+  const firstMs = time.clock.wallMs();
+  for (const run of ['one', 'two', 'three']) {
+    const body = { correlationId: run, tenant: 't', node: 'n', plan: 'p', skills: [] };
+    valueIn(await journal.append(`run/${run}`, [{ type: 'run.started', body }]));
+    await time.advance(1_000);
+  }
+  const found = valueIn(
+    await index.search({ sinceMs: firstMs + 1_000, untilMs: firstMs + 2_000, limit: 9 }),
+  );
+  expect(found.map(({ runId }) => runId)).toEqual(['two']);
+  index.close();
+});
+
+it('counts how a run ended once in a cluster, and finds it as the last who had it says', async () => {
+  const time = simulatedTime();
+  const nodes = [memoryJournal(time), memoryJournal(time)].map((journal) => ({
+    journal,
+    index: new RunIndex(journal, time.timers),
+  }));
+  const [stoodIn, home] = nodes as [(typeof nodes)[0], (typeof nodes)[0]];
+  const started = { correlationId: 'c', tenant: 't', node: 'n', plan: 'p', skills: [] };
+  const failed = { outcome: { ok: false, error: { code: 'EFFECT_UNKNOWN' }, elapsedMs: 1 } };
+  const events = [
+    { type: 'run.started', body: started },
+    { type: 'run.completed', body: failed },
+  ];
+  valueIn(await stoodIn.journal.append('run/one', events));
+  const heard = events.map(({ type, body }) => ({ type, body: { atMs: 1, ...body } }));
+  valueIn(await home.journal.append('run/one', heard));
+  const ends = async () =>
+    addedCounts(await Promise.all(nodes.map(async ({ index }) => valueIn(await index.ends(0)))));
+  expect(await ends()).toEqual({ EFFECT_UNKNOWN: 1 });
+
+  await time.advance(10);
+  const again: readonly JournalEvent[] = [
+    { type: 'run.retried', body: { by: 'ada' } },
+    { type: 'run.completed', body: { outcome: { ok: true, value: {}, elapsedMs: 2 } } },
+  ];
+  valueIn(await home.journal.append('run/one', again));
+  const ask = async (query: Partial<RunFilter>) =>
+    newestRuns(
+      await Promise.all(
+        nodes.map(async ({ index }) => valueIn(await index.search({ limit: 9, ...query }))),
+      ),
+    );
+  const found = async (filter: Pick<RunFilter, 'state' | 'code'>) =>
+    (await asTheyAre(await ask(filter), filter, ask)).map(({ runId }) => runId);
+  expect(await found({ state: 'failed' })).toEqual([]);
+  expect(await found({ code: 'EFFECT_UNKNOWN' })).toEqual([]);
+  expect(await found({ state: 'succeeded' })).toEqual(['one']);
+});

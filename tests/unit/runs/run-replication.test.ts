@@ -1,0 +1,458 @@
+/** The records of runs that nodes share: each entry has one writer, and what a node has left others can read, wherever it stopped. */
+import { describe, expect, it } from 'vitest';
+import {
+  portsOf,
+  SimulatedLife,
+  seededRandom,
+  simulatedState,
+  simulatedTime,
+} from '../../../chaos/world/index.ts';
+import {
+  failure,
+  type JournalEvent,
+  type Json,
+  type NodeId,
+  type RunId,
+  type SharedState,
+  success,
+} from '../../../contracts/index.ts';
+import { RunHomes, type RunHomesParts } from '../../../runs/failover/run-failover.ts';
+import { SharedRuns } from '../../../runs/failover/run-replication.ts';
+import { RunIndex } from '../../../runs/history/run-index.ts';
+import { recordOf } from '../../../runs/history/run-record.ts';
+import { Contents, memoryJournal, memoryState } from '../../../store/index.ts';
+import { valueIn } from '../../conformance/journal-suite.ts';
+import { recordingLog } from '../../support/systems.ts';
+
+const RUN = 'run-0000000000000001' as RunId;
+const [A, B] = ['n-a', 'n-b'] as NodeId[] as [NodeId, NodeId];
+
+const NOT_NOW = { operation: 'get', key: '', reason: 'not now', mayHaveHappened: false };
+
+function world() {
+  const time = simulatedTime();
+  const state = memoryState();
+  const member = (node: NodeId, through: SharedState = state) => {
+    const journal = memoryJournal(time);
+    const random = seededRandom(node);
+    const contents = new Contents(journal, time.clock);
+    const parts = { state: through, node, journal, contents, timers: time.timers, random };
+    const shared = new SharedRuns({ ...parts, isNeeded: () => true });
+    const write = (type: string, body: Json = {}) =>
+      journal.append(`run/${RUN}`, [{ type, body }]).then(() => shared.keep(RUN));
+    const events = async () => {
+      const read = await journal.read(`run/${RUN}`);
+      return read.ok ? read.value.map(({ type }) => type) : [];
+    };
+    const adopt = async (home: NodeId) => {
+      const found: RunId[] = [];
+      const logs = shared.logsOf(home);
+      await logs.whole();
+      await shared.adopt(home, logs.all(), (runs) => found.push(...runs));
+      logs.close();
+      return found;
+    };
+    /** So many later runs that the next takes the place of the first that is over. */
+    const doOthers = async () => {
+      for (let at = 0; at < 99; at++) {
+        const run = `run-1${String(at).padStart(15, '0')}` as RunId;
+        await journal.append(`run/${run}`, [{ type: 'run.started', body: {} }]);
+        await shared.keep(run);
+        await journal.append(`run/${run}`, [{ type: 'run.completed', body: {} }]);
+        await shared.keep(run);
+        shared.end(run);
+      }
+    };
+    return { journal, contents, shared, write, events, adopt, doOthers };
+  };
+  return { time, state, member };
+}
+
+describe('a run that two nodes believe is theirs', () => {
+  it('belongs to the one that writes next, and the other learns it', async () => {
+    const { member } = world();
+    const [a, b] = [member(A), member(B)];
+    await a.write('run.started');
+    expect(await a.write('step.started')).toBe('kept');
+    expect(await b.adopt(A)).toEqual([RUN]);
+    expect(await b.events()).toEqual(['run.started', 'step.started']);
+    expect(await b.write('run.resumed')).toBe('kept');
+    expect(await a.write('attempt.started')).toBe('lost');
+    expect(await b.write('run.completed')).toBe('kept');
+    expect(await member('n-c' as NodeId).adopt(A)).toEqual([]);
+  });
+
+  it('stays lost for a node that has read its log again', async () => {
+    const { member } = world();
+    const [a, b] = [member(A), member(B)];
+    await a.write('run.started');
+    await b.adopt(A);
+    await b.write('run.resumed');
+    await a.adopt(A);
+    expect(await a.write('attempt.started')).toBe('lost');
+  });
+});
+
+it('what people said while the cluster was away is known to the node that heard it, and not to who went on', async () => {
+  const { member } = world();
+  const [a, b] = [member(A), member(B)];
+  await a.write('run.started');
+  const signal = { name: 'go', by: 'ada' };
+  await a.write('run.signalled', { ...signal, value: { value: 1 } });
+  const said: readonly JournalEvent[] = [
+    { type: 'run.signalled', body: { ...signal, name: 'pay', value: { value: 2 } } },
+    { type: 'run.completed', body: { outcome: { ok: false, error: { code: 'RUN_CANCELLED' } } } },
+  ];
+  await a.journal.append(`run/${RUN}`, said);
+  await b.adopt(A);
+  await b.write('run.resumed');
+  const logs = a.shared.logsOf(A);
+  await logs.whole();
+  const pay = { name: 'pay', by: 'ada', value: 2 };
+  expect(await a.shared.unheard(logs)).toEqual([{ run: RUN, signal: pay }, { run: RUN }]);
+  logs.close();
+});
+
+it('what its node had not written whole does not keep others from the rest', async () => {
+  const { state, member } = world();
+  let left = 3;
+  const dying: SharedState = {
+    ...state,
+    create: async (key, value) =>
+      left-- > 0
+        ? state.create(key, value)
+        : new Promise<never>(() => undefined).then(() =>
+            failure('STATE_UNAVAILABLE', { operation: '', key, reason: '', mayHaveHappened: true }),
+          ),
+  };
+  const a = member(A, dying);
+  await a.write('run.started');
+  const large = a.contents.store('x'.repeat(50_000)).stored as unknown as Json;
+  void a.write('attempt.succeeded', { output: large });
+  await new Promise((done) => setImmediate(done));
+  const b = member(B);
+  expect(await b.adopt(A)).toEqual([RUN]);
+  expect(await b.events()).toEqual(['run.started']);
+  await b.write('run.resumed');
+  const c = member('n-c' as NodeId);
+  expect(await c.adopt(A)).toEqual([RUN]);
+  expect(await c.events()).toEqual(['run.started', 'run.resumed']);
+});
+
+it('what the state has lost of earlier runs does not cost a node its next one', async () => {
+  const { state, member } = world();
+  const a = member(A);
+  await a.write('run.started');
+  await a.write('run.completed');
+  a.shared.end(RUN);
+  await a.doOthers();
+  const before = valueIn(await state.keys('log.'));
+  const [entry = ''] = before.toSorted();
+  valueIn(await state.delete(entry));
+  const next = 'run-0000000000000002' as RunId;
+  await a.journal.append(`run/${next}`, [{ type: 'run.started', body: {} }]);
+  expect(await a.shared.keep(next)).toBe('kept');
+  expect(valueIn(await state.keys('log.')).toSorted()).toEqual(before.toSorted());
+});
+
+describe('what a server lost with its power', () => {
+  /** A has written three events, of which the server loses the last `writes`. */
+  async function afterLoss(writes: number, last: string) {
+    const { time, member } = world();
+    const server = simulatedState(time, seededRandom('power'));
+    const joined = (node: NodeId) => member(node, server.join(node, new SimulatedLife()));
+    const [a, b] = [joined(A), joined(B)];
+    const done = async <T>(work: Promise<T>): Promise<T> => {
+      await time.advance(10_000);
+      return work;
+    };
+    await done(Promise.resolve(a.shared.homes(() => undefined)));
+    for (const type of ['run.started', 'attempt.reached', last]) await done(a.write(type));
+    if (last === 'run.completed') a.shared.end(RUN);
+    server.faults.flushMs = 120_000;
+    expect(server.crash(writes)).toBe(writes);
+    await time.advance(1_000);
+    server.heal();
+    return { server, a, b, done, pass: () => time.advance(10_000) };
+  }
+
+  it.each([1, 2, 3, 4])('is written again (%i writes): an ended run stays so', async (writes) => {
+    const { server, b, done, pass } = await afterLoss(writes, 'run.completed');
+    await pass();
+    expect(await done(b.adopt(A))).toEqual([]);
+    const keys = await done(server.join('reader', new SimulatedLife()).keys(''));
+    expect(valueIn(keys)).toEqual(['home.n-a', 'log.n-a.0.0', 'log.n-a.0.1', 'log.n-a.0.2']);
+  });
+
+  it('leaves no gap before what was written since', async () => {
+    const { a, b, done } = await afterLoss(2, 'attempt.succeeded');
+    expect(await done(a.write('step.succeeded'))).toBe('kept');
+    expect(await done(b.adopt(A))).toEqual([RUN]);
+    expect(await b.events()).toEqual(await a.events());
+  });
+
+  it('is not written over what another node has put there, and the run is lost to the first', async () => {
+    const { server, a, b, done, pass } = await afterLoss(1, 'attempt.succeeded');
+    const mend = server.cut(A);
+    expect(await done(b.adopt(A))).toEqual([RUN]);
+    expect(await done(b.write('run.resumed'))).toBe('kept');
+    mend();
+    await pass();
+    expect(await done(a.write('step.succeeded'))).toBe('lost');
+    expect(await done(b.write('run.completed'))).toBe('kept');
+  });
+});
+
+it('how the last runs of a node ended is known to whoever stands in for it', async () => {
+  const { member } = world();
+  const [a, b] = [member(A), member(B)];
+  const value = a.contents.store({ text: 'x'.repeat(5_000) }).stored as unknown as Json;
+  await a.write('run.started');
+  await a.write('run.completed', { outcome: { ok: true, output: value } });
+  a.shared.end(RUN);
+  expect(await b.adopt(A)).toEqual([]);
+  const logs = b.shared.logsOf(A);
+  await logs.whole();
+  await b.shared.remember(A, logs.all());
+  expect(await b.events()).toEqual(['run.started', 'run.completed']);
+  const { hash } = value as { hash: string };
+  expect(await b.journal.read(`content/${hash}`)).toMatchObject({ ok: true });
+  logs.close();
+});
+
+describe('a node that starts again', () => {
+  const logsOf = async (shared: SharedRuns, home: NodeId) => {
+    const logs = shared.logsOf(home);
+    await logs.whole();
+    return logs;
+  };
+
+  it('goes on with what it has written last, and leaves the rest to whoever has it', async () => {
+    const { member } = world();
+    const [a, b] = [member(A), member(B)];
+    const other = 'run-0000000000000002' as RunId;
+    await a.write('run.started');
+    await a.journal.append(`run/${other}`, [{ type: 'run.started', body: {} }]);
+    await a.shared.keep(other);
+    await b.adopt(A);
+    await b.write('run.resumed');
+    const next = member(A);
+    const found: RunId[] = [];
+    await next.shared.recall(await logsOf(next.shared, A), (runs) => found.push(...runs));
+    expect(found).toEqual([other]);
+    expect([...next.shared.elsewhere]).toEqual([RUN]);
+  });
+
+  it('begins no log where one is that has no end', async () => {
+    const { state, member } = world();
+    const [a, b] = [member(A), member(B)];
+    await a.write('run.started');
+    await b.adopt(A);
+    await b.write('run.resumed');
+    // What it cannot read now stays where it is.
+    let isBlind = true;
+    const get: SharedState['get'] = async (key) =>
+      isBlind ? failure('STATE_UNAVAILABLE', NOT_NOW) : state.get(key);
+    const next = member(A, { ...state, get });
+    await next.shared.recall(await logsOf(next.shared, A), () => undefined);
+    const later = 'run-0000000000000002' as RunId;
+    await next.journal.append(`run/${later}`, [{ type: 'run.started', body: {} }]);
+    isBlind = false;
+    expect(await next.shared.keep(later)).toBe('kept');
+    expect(await b.write('attempt.started')).toBe('kept');
+    expect(valueIn(await state.keys('log.n-a.0.'))).toHaveLength(3);
+  });
+
+  it('whoever comes back to a log that has given its place to another writes nothing there', async () => {
+    const { member } = world();
+    const [a, b] = [member(A), member(B)];
+    await a.write('run.started');
+    await a.write('step.started');
+    await b.adopt(A);
+    await a.write('run.completed');
+    a.shared.end(RUN);
+    await a.doOthers();
+    const next = 'run-0000000000000002' as RunId;
+    for (const type of ['run.started', 'step.started', 'attempt.started']) {
+      await a.journal.append(`run/${next}`, [{ type, body: {} }]);
+      expect(await a.shared.keep(next)).toBe('kept');
+    }
+    expect(await b.write('run.resumed')).toBe('lost');
+  });
+});
+
+it('brings the values that its events speak of, and the place of a run that is over is free', async () => {
+  const { member } = world();
+  const [a, b] = [member(A), member(B)];
+  const value = { text: 'é"\n'.repeat(20_000) };
+  const stored = a.contents.store(value).stored as unknown as Json;
+  await a.write('run.started');
+  await a.write('attempt.succeeded', { output: stored });
+  await b.adopt(A);
+  const { hash } = stored as { hash: string };
+  expect(await b.journal.read(`content/${hash}`)).toMatchObject({ ok: true });
+  await a.write('run.completed', { outcome: { ok: false } });
+  a.shared.end(RUN);
+  // It failed, and somebody lets it go on: its log begins anew where the old one stood.
+  await a.write('run.retried');
+  const c = member('n-c' as NodeId);
+  expect(await c.adopt(A)).toEqual([RUN]);
+  expect((await c.events()).at(-1)).toBe('run.retried');
+});
+
+describe('the home of a node', () => {
+  /** A node that stands in for another, B: which it has heard of, and which may answer. */
+  async function standIn() {
+    const time = simulatedTime();
+    const { state, member } = world();
+    const home = member(B);
+    home.shared.homes(() => undefined);
+    const known = new Set([A]);
+    const members = () =>
+      [...known].map((node) => ({ node, status: 'alive', facts: { labels: {}, load: 0 } }));
+    const resumed: RunId[] = [];
+    const runs = {
+      resume: (more: readonly RunId[]) => resumed.push(...more),
+      leave: async () => undefined,
+      share: () => undefined,
+      wakeDue: async () => undefined,
+    };
+    const now = { answers: false, takesWork: true, room: 1 };
+    const ports = portsOf(new SimulatedLife(), time, seededRandom('homes'));
+    const homes = new RunHomes({
+      hearApprovals: async () => undefined,
+      system: { node: A, log: recordingLog().log },
+      ports,
+      journal: memoryJournal(time),
+      members,
+      runs: () => runs,
+      unfinished: async () => [],
+      open: async () => [],
+      openState: async () => success({ ...state, room: async () => success(now.room) }),
+      answers: async () => now.answers,
+      takesWork: () => now.takesWork,
+    } as unknown as RunHomesParts);
+    await homes.open();
+    await time.advance(7_000);
+    return { time, home, known, homes, resumed, now };
+  }
+
+  it('is left alone when that has just joined, and its runs go on when it is gone', async () => {
+    const { time, home, known, homes, resumed } = await standIn();
+    known.add(B);
+    await home.write('run.started');
+    await time.advance(4_000);
+    expect(resumed).toEqual([]);
+    known.delete(B);
+    homes.reconsider();
+    await time.advance(10_000);
+    expect(resumed).toEqual([RUN]);
+    await homes.close();
+  });
+
+  it('is left alone when that answers, though nobody has heard of it yet', async () => {
+    const { time, home, homes, resumed, now } = await standIn();
+    now.answers = true;
+    await home.write('run.started');
+    await time.advance(10_000);
+    expect(resumed).toEqual([]);
+    now.answers = false;
+    await time.advance(2_000);
+    expect(resumed).toEqual([RUN]);
+    await homes.close();
+  });
+
+  it('says when the cluster has no room for one more record, and when it has again', async () => {
+    const { time, homes, known, now } = await standIn();
+    known.add(B);
+    now.room = 0.05;
+    await time.advance(6_000);
+    expect(homes.hasRoom()).toBe(false);
+    known.delete(B);
+    expect(homes.hasRoom(), 'alone it keeps none').toBe(true);
+    known.add(B);
+    now.room = 0.5;
+    await time.advance(6_000);
+    expect(homes.hasRoom()).toBe(true);
+    await homes.close();
+  });
+
+  it('is left alone by a node that ends itself', async () => {
+    const { time, home, homes, resumed, now } = await standIn();
+    now.takesWork = false;
+    await home.write('run.started');
+    await time.advance(10_000);
+    expect(resumed).toEqual([]);
+    await homes.close();
+  });
+});
+
+it('a run that a node gave away, and that nobody took, is its own again', async () => {
+  const { member } = world();
+  const a = member(A);
+  await a.write('run.started');
+  await a.write('run.parked', { wakeAtMs: null });
+  a.shared.release(RUN);
+  await a.journal.append(`run/${RUN}`, [{ type: 'run.moved', body: {} }]);
+  // Its next life has the same journal.
+  expect(await a.adopt(A)).toEqual([RUN]);
+  expect((await a.events()).at(-1)).toBe('run.resumed');
+  expect(await a.write('run.parked', { wakeAtMs: null })).toBe('kept');
+});
+
+it('a run that somebody has paused stays paused, however often its node starts again', async () => {
+  const { member } = world();
+  const a = member(A);
+  const index = new RunIndex(a.journal, simulatedTime().timers);
+  await a.write('run.started', { plan: 'p', skills: [], correlationId: 'c', tenant: 't', node: A });
+  await a.write('run.paused', { by: 'ada' });
+  for (let life = 0; life < 3; life++) {
+    a.shared.release(RUN);
+    await a.journal.append(`run/${RUN}`, [{ type: 'run.moved', body: {} }]);
+    expect(valueIn(await index.find(RUN))).toBeUndefined();
+    expect(await a.adopt(A)).toEqual([RUN]);
+    expect(valueIn(await index.find(RUN))).toMatchObject({ state: 'paused' });
+    expect(recordOf(valueIn(await a.journal.read(`run/${RUN}`)))?.paused).toMatchObject({
+      by: 'ada',
+    });
+  }
+  index.close();
+});
+
+it('a run that nobody else has heard of is not taken for lost when its node ends while the cluster is away', async () => {
+  const time = simulatedTime();
+  const journal = memoryJournal(time);
+  const away = async () => failure('STATE_UNAVAILABLE', NOT_NOW);
+  const shared = new SharedRuns({
+    state: { ...memoryState(), get: away, create: away, update: away },
+    node: A,
+    journal,
+    contents: new Contents(journal, time.clock),
+    random: seededRandom('away'),
+    timers: time.timers,
+    isNeeded: () => true,
+  });
+  await journal.append(`run/${RUN}`, [{ type: 'run.started', body: {} }]);
+  let kept: string | undefined;
+  void shared.keep(RUN).then((how) => {
+    kept = how;
+  });
+  await time.advance(10_000);
+  shared.close();
+  await time.advance(10_000);
+  expect(kept).toBeUndefined();
+});
+
+it('a node that died before it could say how a run ended says so first, and nobody does it once more', async () => {
+  const { member } = world();
+  const a = member(A);
+  await a.write('run.started');
+  // Its next life has the same journal, and nothing of what it knew.
+  await a.journal.append(`run/${RUN}`, [
+    { type: 'run.completed', body: { outcome: { ok: true } } },
+  ]);
+  a.shared.release(RUN);
+  expect(await a.adopt(A)).toEqual([]);
+  await a.shared.settled();
+  expect(await member(B).adopt(A)).toEqual([]);
+});

@@ -1,0 +1,164 @@
+/** Plans that run by themselves, on virtual time: when they do, when not, and that each time is one run whichever node begins it. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { portsOf, SimulatedLife, seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import { VirtualActors } from '../../../cluster/index.ts';
+import { failure, type NodeId, type RunId, success } from '../../../contracts/index.ts';
+import { ActorSystem } from '../../../kernel/index.ts';
+import { readSchedules, ScheduledRuns } from '../../../runs/schedules.ts';
+import type { SkeinNode } from '../../../runtime/skein-node.ts';
+import { memoryState } from '../../../store/index.ts';
+import { valueIn } from '../../conformance/journal-suite.ts';
+import { recordingLog } from '../../support/systems.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'skein-schedules-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+let files = 0;
+const read = (text: string) => {
+  const file = join(folder, `${++files}.yaml`);
+  writeFileSync(file, text);
+  return readSchedules(file);
+};
+
+/** A node that carries nothing out: each run ends when it is told to. */
+function world(start = '2026-01-01T00:00Z') {
+  const time = simulatedTime(Date.parse(start));
+  const state = memoryState();
+  const runs = new Map<string, { state: string; atMs: number }>();
+  const node: Pick<SkeinNode, 'execute' | 'query'> = {
+    execute: (request, onEvent) => {
+      const { runId = '' as RunId } = request;
+      runs.set(runId, { state: 'running', atMs: time.clock.wallMs() });
+      onEvent?.({ type: 'run.started' } as never);
+      return new Promise(() => undefined);
+    },
+    query: (async ({ run }: { run: string }) => {
+      const found = runs.get(run);
+      return found ? success({ run: found }) : failure('RUN_NOT_FOUND', { runId: run });
+    }) as never,
+  };
+  const begin = async (text: string) => {
+    const schedules = valueIn(await read(text));
+    const ports = portsOf(new SimulatedLife(), time, seededRandom('schedules'));
+    const { log } = recordingLog();
+    const system = new ActorSystem({ node: 'n-1' as NodeId, ports, log });
+    const actors = valueIn(
+      VirtualActors.open({
+        system,
+        ports,
+        log,
+        openState: async () => success({ ...state, close: async () => undefined }),
+        candidates: () => [{ node: 'n-1' as NodeId, labels: {}, weight: 1 }],
+        terms: { isStateForgetful: false },
+      }),
+    );
+    const scheduled = new ScheduledRuns(actors, {
+      schedules,
+      node,
+      timers: time.timers,
+      log: recordingLog().log,
+    });
+    const opened = scheduled.open();
+    await time.advance(100);
+    valueIn(await opened);
+    await time.advance(1_000);
+    const on = async <T>(promise: Promise<T>): Promise<T> => {
+      await time.advance(100);
+      return promise;
+    };
+    return { scheduled, on, end: () => on(actors.handOverAll()) };
+  };
+  const times = () =>
+    [...runs.values()].map(({ atMs }) => new Date(atMs).toISOString().slice(0, 16));
+  const finish = () => {
+    for (const run of runs.values()) run.state = 'succeeded';
+  };
+  /** In steps, as a clock does. */
+  const until = async (date: string) => {
+    while (time.clock.wallMs() < Date.parse(date)) {
+      await time.advance(Math.min(60_000, Date.parse(date) - time.clock.wallMs()));
+    }
+  };
+  return { time, runs, begin, times, finish, until };
+}
+
+const SKILL = 'skill: hello';
+
+describe('a schedule', () => {
+  it('begins a run at each of its times, in its time zone, also when the clocks change', async () => {
+    const { begin, times, finish, until } = world('2026-03-27T12:00Z');
+    const { end } = await begin(`a: { cron: 0 8 * * *, timeZone: Europe/Vienna, ${SKILL} }`);
+    for (const day of [28, 29, 30]) {
+      await until(`2026-03-${day}T12:00Z`);
+      finish();
+    }
+    expect(times()).toEqual(['2026-03-28T07:00', '2026-03-29T06:00', '2026-03-30T06:00']);
+    await end();
+  });
+
+  it.each([
+    ['skip', ['00:01', '00:05']],
+    ['wait', ['00:01', '00:04']],
+    ['allow', ['00:01', '00:02', '00:03', '00:04', '00:05']],
+  ])('that finds its last run at work does what it says: %s', async (overlap, expected) => {
+    const { begin, times, finish, until } = world();
+    const { end } = await begin(`a: { cron: "* * * * *", ${SKILL}, overlap: ${overlap} }`);
+    await until('2026-01-01T00:04:20Z');
+    finish();
+    await until('2026-01-01T00:05:30Z');
+    expect(times().map((at) => at.slice(11))).toEqual(expected);
+    await end();
+  });
+
+  it.each([
+    ['', []],
+    ['catchUp: 7h', ['2026-01-01T08:00']],
+  ])(
+    'that was missed while no node was there is made up for within its time: "%s"',
+    async (more, expected) => {
+      const { begin, times, until } = world();
+      const text = `a: { cron: 0 2 * * *, ${SKILL}${more && `, ${more}`} }`;
+      await (await begin(text)).end();
+      await until('2026-01-01T08:00Z');
+      const { scheduled, on, end } = await begin(text);
+      await until('2026-01-01T09:00Z');
+      expect(times()).toEqual(expected);
+      expect(valueIn(await on(scheduled.list()))).toMatchObject([
+        { nextAtMs: Date.parse('2026-01-02T02:00Z'), skipped: expected.length === 0 ? 1 : 0 },
+      ]);
+      await end();
+    },
+  );
+
+  it('begins none while it is paused, and one when somebody says so', async () => {
+    const { begin, times, until } = world();
+    const { scheduled, on, end } = await begin(`a: { cron: 0 * * * *, ${SKILL} }`);
+    expect(valueIn(await on(scheduled.steer('a', 'pause')))).toMatchObject({ nextAtMs: null });
+    await until('2026-01-01T02:30Z');
+    expect(times()).toEqual([]);
+    expect(valueIn(await on(scheduled.steer('a', 'run')))).toMatchObject({
+      last: { state: 'running' },
+    });
+    expect(times()).toEqual(['2026-01-01T02:30']);
+    valueIn(await on(scheduled.steer('a', 'resume')));
+    expect(await on(scheduled.steer('b', 'run'))).toMatchObject({
+      error: { code: 'SCHEDULE_NOT_FOUND' },
+    });
+    await end();
+  });
+});
+
+it.each([
+  ['a: { cron: 0 0 31 2 *, skill: x }', '/a/cron'],
+  ['a: { cron: 61 * * * *, skill: x }', '/a/cron'],
+  ['a: { cron: 0 2 * * *, timeZone: Mars/Olympus, skill: x }', '/a/timeZone'],
+  ['a: { cron: 0 2 * * * }', '/a'],
+  ['a: { cron: 0 2 * * *, skill: x, plan: y }', '/a'],
+  ['a: { cron: 0 2 * * *, skill: x, overlap: never }', '/a/overlap'],
+])('says where the file is wrong: %s', async (text, pointer) => {
+  expect(await read(text)).toMatchObject({
+    error: { code: 'CONFIG_INVALID', details: { line: 1, pointer } },
+  });
+});

@@ -1,0 +1,198 @@
+/** A plan that reads what no step gives is known before it begins; one that may be right is left alone. */
+import { expect, test } from 'vitest';
+import type { Plan, SkillPackage } from '../../../contracts/index.ts';
+import { certainFault } from '../../../runs/plan/static-analysis.ts';
+
+const closed = (properties: object) => ({
+  type: 'object',
+  properties,
+  additionalProperties: false,
+});
+const skill = (name: string, output: unknown) =>
+  [name, { manifest: { name, output } } as SkillPackage] as const;
+const skills = new Map([
+  skill(
+    'fetch',
+    closed({ status: {}, body: {}, parts: { type: 'array', items: closed({ price: {} }) } }),
+  ),
+  skill('loose', { type: 'object', properties: { status: {} } }),
+  skill('json_transform', {}),
+  skill('ask_model', closed({ text: {}, value: {} })),
+]);
+const steps: Plan['steps'] = [
+  { id: 'one', skill: 'fetch' },
+  { id: 'each', skill: 'fetch', forEach: { items: [1, 2] } },
+  { id: 'open', skill: 'loose' },
+  { id: 'far', skill: 'of-another-node' },
+  {
+    id: 'inner',
+    skill: 'json_transform',
+    input: { value: { price: '${steps.one.body}', all: '${steps.one}' }, ops: [] },
+  },
+  { id: 'think', skill: 'ask_model', input: { schema: closed({ best: { type: 'string' } }) } },
+  { id: 'may', skill: 'fetch', mayFail: true },
+  { id: 'counts', skill: 'json_transform', input: { value: { a: 1 }, ops: [{ count: true }] } },
+];
+const told = (more: Partial<Plan>): unknown => {
+  const fault = certainFault({ plan: 'p', steps, ...more }, { city: 'Graz' }, skills);
+  return fault?.error.details;
+};
+
+test.each([
+  ['steps.one.statsu', 'one gives no statsu, but status'],
+  ['steps.one["x y"]', 'one gives no x y, but status, body, parts'],
+  ['steps.one.parts.price', 'one gives a list there, of which [0] is the first'],
+  ['steps.one.parts[0].prize', 'one gives no prize, but price'],
+  ['steps.each.status', 'each gives a list there, of which [0] is the first'],
+  ['steps.each[0].statsu', 'each gives no statsu, but status'],
+  ['steps.inner.prize', 'there is no prize, but price'],
+  ['steps.inner.all.statsu', 'one gives no statsu, but status'],
+  ['steps.each[2].status', 'each gives 2, and the first is [0]'],
+  ['steps.think.value.bset', 'think gives no bset, but best'],
+  ['input.town', 'there is no town, but city'],
+])('%s is read, and never there', (reference, reason) => {
+  expect(told({ output: `it is \${${reference}}` })).toEqual({ step: 'output', reference, reason });
+});
+
+test.each([
+  'input.city',
+  'steps.one',
+  'steps.one.body.any[3]',
+  'steps.one.parts[0].price',
+  'steps.one.parts.length',
+  'steps.each.length',
+  'steps.each[1].status',
+  'steps.open.any',
+  'steps.may.error.code',
+  'steps.think.value.best.any',
+  'steps.think.text.any',
+  'steps.far.any',
+  'steps.inner.price.any',
+  'steps.inner.all.status',
+  'steps.counts.any',
+])('%s may be there', (reference) => {
+  expect(told({ output: { it: [`\${${reference}}`] } })).toBeUndefined();
+});
+
+test('conditions, lists and what takes a step back are looked at too', () => {
+  const last = (more: object) =>
+    told({ steps: [...steps, { id: 'last', skill: 'fetch', ...more }] });
+  expect(last({ when: 'steps.one.statsu > 3' })).toMatchObject({ step: 'last' });
+  expect(last({ when: 'has(steps.open.any)' })).toBeUndefined();
+  expect(last({ forEach: { items: '${steps.one.bodies}' } })).toMatchObject({ step: 'last' });
+  const undo = (input: string) => ({ forEach: { items: [1] }, undo: { skill: 'fetch', input } });
+  expect(last(undo('${steps.last.statsu}'))).toMatchObject({ step: 'undo:last' });
+  expect(last(undo('${steps.last.status}'))).toBeUndefined();
+});
+
+test('a chain of steps that give what others gave ends', () => {
+  const chain = Array.from({ length: 1_000 }, (_, at) => ({
+    id: `s${at}`,
+    skill: 'json_transform',
+    input: { value: `\${steps.s${at + 1}}`, ops: [] },
+  }));
+  expect(told({ steps: chain, output: '${steps.s0.any}' })).toBeUndefined();
+});
+
+const price = {
+  type: 'object',
+  properties: {
+    item: { type: 'string' },
+    count: { type: 'integer', minimum: 1, maximum: 9 },
+    way: { enum: ['sea', 'air'] },
+    parts: { type: 'array', items: { type: 'number' } },
+  },
+  required: ['item'],
+  additionalProperties: false,
+};
+const wrongInput = (input: unknown, more: object = {}) => {
+  const all = new Map([
+    ...skills,
+    ['price', { manifest: { name: 'price', input: price } } as never],
+  ]);
+  all.set('typed', {
+    manifest: { output: closed({ n: { type: 'number' }, t: { type: 'string' } }) },
+  } as never);
+  const given = [
+    ...steps,
+    { id: 'known', skill: 'typed' },
+    { id: 'p', skill: 'price', input, ...more },
+  ];
+  const fault = certainFault({ plan: 'p', steps: given }, { city: 'Graz', five: 5 }, all);
+  const { pointer, found, reason } = (fault?.error.details ?? {}) as Readonly<
+    Record<string, string>
+  >;
+  return fault && `${pointer ?? ''} ${found ?? reason}`;
+};
+
+test.each([
+  [{ itm: 'tea' }, '/itm unknown field itm'],
+  [{}, '/ no item'],
+  [{ item: 5 }, '/item 5'],
+  [{ item: '${input.five}' }, '/item 5'],
+  [{ item: '${steps.known.n}' }, '/item a value of type number, which known gives'],
+  [{ item: 'x', count: 1.5 }, '/count 1.5'],
+  [{ item: 'x', count: '${steps.known.t}' }, '/count a value of type string, which known gives'],
+  [{ item: 'x', count: 0 }, '/count 0'],
+  [{ item: 'x', count: 10 }, '/count 10'],
+  [{ item: 'x', way: 'rail' }, '/way "rail"'],
+  [{ item: 'x', parts: [1, '2'] }, '/parts/1 "2"'],
+  [{ item: 'x', parts: { a: 1 } }, '/parts {"a":1}'],
+  ['${steps.known}', '/ no item'],
+])('a skill never takes %o', (input, fault) => {
+  expect(wrongInput(input)).toBe(fault);
+});
+
+test.each([
+  [{ item: '${input.city}', count: '${steps.known.n}', parts: ['${steps.known.n}', 2.5] }],
+  [{ item: 'to ${steps.known.n}', way: '${steps.one.body}' }],
+  ['${steps.one.body}'],
+])('a skill may take %o', (input) => expect(wrongInput(input)).toBeUndefined());
+
+test('each item of a list is looked at', () => {
+  const forEach = (items: unknown) => ({ forEach: { items } });
+  const input = { item: '${item.name}' };
+  expect(wrongInput(input, forEach([{ name: 'a' }, { name: 'b' }]))).toBeUndefined();
+  expect(wrongInput(input, forEach([{ name: 'a' }, { naem: 'b' }]))).toBe(
+    ' there is no name, but naem',
+  );
+  expect(wrongInput(input, forEach([{ name: 'a' }, { name: 7 }]))).toBe('/item 7');
+  expect(wrongInput(input, forEach('${steps.each}'))).toBe(
+    ' each gives no name, but status, body, parts',
+  );
+});
+
+test('a plan that is looked at for long is tried instead', () => {
+  const items = Array.from({ length: 100 }, () => Array.from({ length: 100 }, () => 1));
+  const input = { item: 'x', parts: '${item}' };
+  const many = Array.from({ length: 900 }, (_, at) => ({
+    id: `m${at}`,
+    skill: 'price',
+    forEach: { items: '${input.items}' },
+    input,
+  }));
+  const all = new Map([['price', { manifest: { name: 'price', input: price } } as never]]);
+  expect(certainFault({ plan: 'p', steps: many }, { items }, all)).toBeUndefined();
+});
+
+test('a number is not compared with a text', () => {
+  const typed = closed({ n: { type: 'number' }, t: { type: 'string' }, any: {} });
+  const all = new Map([['typed', { manifest: { output: typed } } as never]]);
+  const faultOf = (when: string) => {
+    const steps = [
+      { id: 'a', skill: 'typed' },
+      { id: 'b', skill: 'typed', when },
+    ];
+    return certainFault({ plan: 'p', steps }, { limit: '5' }, all)?.error.code;
+  };
+  for (const wrong of ['steps.a.n == "3"', '"3" != steps.a.n', 'steps.a.t > 3', 'input.limit < 3'])
+    expect(faultOf(wrong), wrong).toBe('CONDITION_FAILED');
+  for (const sound of [
+    'steps.a.n == 3',
+    'steps.a.n > 2.5',
+    'steps.a.t == "3"',
+    'steps.a.any == "3"',
+  ])
+    expect(faultOf(sound), sound).toBeUndefined();
+  expect(faultOf('steps.a.n == null || size(steps.a.t) > 3')).toBeUndefined();
+});

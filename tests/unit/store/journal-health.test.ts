@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { simulatedTime } from '../../../chaos/world/index.ts';
+import { failure, type Journal } from '../../../contracts/index.ts';
+import { memoryJournal } from '../../../store/index.ts';
+import { damageIn, settleDamage, watchJournal } from '../../../store/journal-health.ts';
+
+it('a journal that took nothing is tried again by itself, and says from when to when nothing was written', async () => {
+  const time = simulatedTime();
+  const kept = memoryJournal(time);
+  let isFull = true;
+  const full = failure('JOURNAL_UNAVAILABLE', { reason: 'the disk is full' });
+  const append: Journal['append'] = async (...args) => (isFull ? full : kept.append(...args));
+  const { journal, problem } = watchJournal({ ...kept, append }, time);
+  expect(problem()).toBeUndefined();
+  const sinceMs = time.clock.wallMs();
+  await journal.append('run/1', [{ type: 'noted', body: null }]);
+  expect(problem()).toBe('the disk is full');
+  await time.advance(5_000);
+  expect(problem()).toBe('the disk is full');
+  isFull = false;
+  await time.advance(1_000);
+  expect(problem()).toBeUndefined();
+  const body = { reason: 'the disk is full', sinceMs, untilMs: sinceMs + 6_000 };
+  expect(await journal.read('journal')).toMatchObject({ value: [{ type: 'journal.back', body }] });
+});
+
+it('remembers what a journal has lost until that is seen to, over restarts too', async () => {
+  const journal = memoryJournal(simulatedTime());
+  expect(await damageIn(journal)).toBeUndefined();
+  expect(await damageIn(journal, 'its end is gone')).toBe('its end is gone');
+  expect(await damageIn(journal)).toBe('its end is gone');
+  await settleDamage(journal);
+  expect(await damageIn(journal)).toBeUndefined();
+});
