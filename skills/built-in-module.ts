@@ -20,8 +20,8 @@ import { gzipSync } from 'node:zlib';
 import type { Plugin } from 'esbuild';
 import { SkeinException } from '../contracts/index.ts';
 import { makeFolder } from '../host/index.ts';
+import { packageOf, readManifest } from './packages/skill-package.ts';
 import { PLATFORM, platform } from './platform.ts';
-import { packageOf, readManifest } from './skill-package.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const KEPT = join(ROOT, 'node_modules/.cache/skein-skills');

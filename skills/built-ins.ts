@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Result, type SkillManifest, type SkillPackage, success } from '../contracts/index.ts';
-import { findEntry, packageOf, readManifest } from './skill-package.ts';
+import { findEntry, packageOf, readManifest } from './packages/skill-package.ts';
 import { withoutTypes } from './without-types.ts';
 
 const NAMES = [

@@ -1,12 +1,8 @@
 /** Skill packages: how they are loaded, which of them a node holds, and the built-in ones. */
 
 export { loadBuiltIns } from './built-ins.ts';
-export { declaredExports, globalsIn } from './bundle.ts';
-export { SkillCatalog } from './catalog.ts';
-export { type Comparison, compareVersions, type Sample } from './fitness.ts';
-export { type HeldSkill, merged } from './held-skill.ts';
-export { ImportBoundary } from './import-boundary.ts';
-export { type Generation, Lineages, type Promotion, PromotionSchema } from './lineage.ts';
+export { declaredExports, globalsIn } from './packages/bundle.ts';
+export { ImportBoundary } from './packages/import-boundary.ts';
 export {
   encodePackage,
   fileHashOf,
@@ -17,11 +13,28 @@ export {
   type Sbom,
   type SignedPackage,
   signPackage,
-} from './package-file.ts';
-export { folderPackageStore, memoryPackageStore, type PackageStore } from './package-store.ts';
-export type { PublishOptions } from './publication.ts';
-export { type RegistryEntry, type RegistryTrust, SkillRegistry } from './registry.ts';
-export { RegistryReplica } from './replica.ts';
+} from './packages/package-file.ts';
+export {
+  bundleFolder,
+  findEntry,
+  loadSkillPackage,
+  packageOf,
+  placeOf,
+  readManifest,
+} from './packages/skill-package.ts';
+export { packageToHold } from './packages/unbundled-source.ts';
+export { SkillCatalog } from './registry/catalog.ts';
+export { type Generation, Lineages, type Promotion, PromotionSchema } from './registry/lineage.ts';
+export {
+  folderPackageStore,
+  memoryPackageStore,
+  type PackageStore,
+} from './registry/package-store.ts';
+export type { PublishOptions } from './registry/publication.ts';
+export { type RegistryEntry, type RegistryTrust, SkillRegistry } from './registry/registry.ts';
+export { RegistryReplica } from './registry/replica.ts';
+export { type HeldSkill, merged } from './registry/stored-skill.ts';
+export { type Comparison, compareVersions, type Sample } from './registry/version-comparison.ts';
 export {
   judgeSignatures,
   keyIdOf,
@@ -34,12 +47,3 @@ export {
   type TrustedSigner,
   TrustFile,
 } from './signing/index.ts';
-export {
-  bundleFolder,
-  findEntry,
-  loadSkillPackage,
-  packageOf,
-  placeOf,
-  readManifest,
-} from './skill-package.ts';
-export { packageToHold } from './unbundled-source.ts';

@@ -1,6 +1,5 @@
 /** What outlives a process: journal, key-value, shared state, values by their hash, memories, books. */
 
-export type { Damage } from './chain-verifier.ts';
 export type { BlobStore, Content } from './content/blob-store.ts';
 export {
   Contents,
@@ -13,16 +12,6 @@ export {
   valuesIn,
 } from './content/contents.ts';
 export { MovedValues } from './content/moved-values.ts';
-export { copyDatabase } from './copy-database.ts';
-export { syncFolder, writeFileDurably } from './database-file.ts';
-export type { JournalReading } from './durable-journal.ts';
-export { durableJournal } from './durable-journal.ts';
-export { forgottenText } from './event-codec.ts';
-export type { EventStore } from './event-store.ts';
-export { tryLock } from './file-lock.ts';
-export type { ChainHead } from './hash-chain.ts';
-export { GENESIS } from './hash-chain.ts';
-export { headRecord, parseHeadRecord } from './head-file.ts';
 export {
   type Inspection,
   inspectJournal,
@@ -31,30 +20,41 @@ export {
   isInUse,
   journalOrigin,
 } from './inspect.ts';
-export { openJetStreamObjects } from './jetstream-objects.ts';
-export { type JetStreamProbed, probeJetStream } from './jetstream-probe.ts';
-export { type JetStreamStateOptions, openJetStreamState } from './jetstream-state.ts';
-export { damageIn, settleDamage, watchJournal } from './journal-health.ts';
-export type { Judgement } from './judgement.ts';
-export { judge } from './judgement.ts';
-export { readKeyValueFile, type StoredKeyValue } from './key-value-file.ts';
-export { memoryJournal } from './memory-journal.ts';
-export { memoryKeyValue } from './memory-key-value.ts';
-export { memoryState } from './memory-state.ts';
-export { memoryObjects, type Objects, objectsIn } from './objects.ts';
-export { SealedValues } from './sealed-values.ts';
-export { SharedKeyValue } from './shared-key-value.ts';
-export { unavailable } from './sqlite-errors.ts';
-export { openSqliteJournal, type SqliteJournal } from './sqlite-journal.ts';
-export { openSqliteKeyValue, type SqliteKeyValue } from './sqlite-key-value.ts';
-export { openSqliteState } from './sqlite-state.ts';
-export type { BucketWrite } from './state-bucket.ts';
-export { changeOf, StateBucket } from './state-bucket.ts';
-export { openStoppedJournal } from './stopped-journal.ts';
+export { type JetStreamProbed, probeJetStream } from './jetstream/probe.ts';
 export {
   readStreamExport,
   type StreamExport,
   type StreamExports,
   streamExports,
-} from './stream-export.ts';
-export { openView } from './view-file.ts';
+} from './jetstream/stream-export.ts';
+export type { Damage } from './journal/chain-verifier.ts';
+export type { JournalReading } from './journal/durable-journal.ts';
+export { durableJournal } from './journal/durable-journal.ts';
+export { forgottenText } from './journal/event-codec.ts';
+export type { EventStore } from './journal/event-store.ts';
+export type { ChainHead } from './journal/hash-chain.ts';
+export { GENESIS } from './journal/hash-chain.ts';
+export { headRecord, parseHeadRecord } from './journal/head-file.ts';
+export type { Judgement } from './journal/integrity-check.ts';
+export { judge } from './journal/integrity-check.ts';
+export { damageIn, settleDamage, watchJournal } from './journal/journal-health.ts';
+export { memoryJournal } from './journal/memory-journal.ts';
+export { openSqliteJournal, type SqliteJournal } from './journal/sqlite-journal.ts';
+export { openStoppedJournal } from './journal/stopped-journal.ts';
+export { readKeyValueFile, type StoredKeyValue } from './kv/key-value-file.ts';
+export { memoryKeyValue } from './kv/memory-key-value.ts';
+export { SharedKeyValue } from './kv/shared-key-value.ts';
+export { openSqliteKeyValue, type SqliteKeyValue } from './kv/sqlite-key-value.ts';
+export { openJetStreamObjects } from './objects/jetstream-objects.ts';
+export { memoryObjects, type Objects, objectsIn } from './objects/objects.ts';
+export { copyDatabase } from './sqlite/copy-database.ts';
+export { syncFolder, writeFileDurably } from './sqlite/database-file.ts';
+export { unavailable } from './sqlite/errors.ts';
+export { tryLock } from './sqlite/file-lock.ts';
+export { openView } from './sqlite/view-file.ts';
+export { type JetStreamStateOptions, openJetStreamState } from './state/jetstream-state.ts';
+export { memoryState } from './state/memory-state.ts';
+export { SealedValues } from './state/sealed-values.ts';
+export { openSqliteState } from './state/sqlite-state.ts';
+export type { BucketWrite } from './state/state-bucket.ts';
+export { changeOf, StateBucket } from './state/state-bucket.ts';

@@ -2,13 +2,13 @@
 import fs from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { failure, type Result, success, type Timers } from '../contracts/index.ts';
-import type { Damage } from './chain-verifier.ts';
-import { openUntouched, refuseLater } from './database-file.ts';
-import { readHeadFile } from './head-file.ts';
-import { isFirst, JOURNAL_SHAPE, judgeJournal } from './journal-file.ts';
-import { judgeKeyValue } from './key-value-file.ts';
-import { isBusy, notOpened, speaksOfContent } from './sqlite-errors.ts';
-import { readStateFile } from './state-file.ts';
+import type { Damage } from './journal/chain-verifier.ts';
+import { readHeadFile } from './journal/head-file.ts';
+import { isFirst, JOURNAL_SHAPE, judgeJournal } from './journal/journal-file.ts';
+import { judgeKeyValue } from './kv/key-value-file.ts';
+import { openUntouched, refuseLater } from './sqlite/database-file.ts';
+import { isBusy, notOpened, speaksOfContent } from './sqlite/errors.ts';
+import { readStateFile } from './state/state-file.ts';
 
 /** `missing`: there is none yet. `in use`: a process writes it. */
 export type Inspection =

@@ -17,7 +17,7 @@ import {
 } from '../../contracts/index.ts';
 import { readDocument } from '../../contracts/schemas.ts';
 import { parseKeyText } from '../../transport/index.ts';
-import { payloadOf, type SignedPackage } from '../package-file.ts';
+import { payloadOf, type SignedPackage } from '../packages/package-file.ts';
 import { isSignatureOf, keyIdOf, type PackageSignature } from './dsse.ts';
 
 const time = (description: string) =>

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { SkillManifest } from '../../contracts/index.ts';
-import { readIndexEntry, withYanked } from '../../skills/cluster-index.ts';
 import {
   encodePackage,
   folderPackageStore,
@@ -19,6 +18,7 @@ import {
   SkillRegistry,
   signPackage,
 } from '../../skills/index.ts';
+import { readIndexEntry, withYanked } from '../../skills/registry/cluster-index.ts';
 import { codeIn, valueIn } from '../conformance/journal-suite.ts';
 import {
   manifestOf,

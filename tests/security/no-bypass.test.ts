@@ -71,7 +71,7 @@ const RUNS_TEXT: readonly Rule[] = [
       'contracts/check.ts': 'typebox, by its name, with the first value that is checked',
       'host/package-file.ts': 'finds the package that the file is in, and loads nothing',
       'host/task-pool.ts': 'piscina, by its name, with the first thread',
-      'skills/bundle.ts':
+      'skills/packages/bundle.ts':
         'is written into the module of a skill that an operator lets run without the sandbox, in a process of its own',
     },
   },
@@ -192,10 +192,12 @@ const GATES: readonly Rule[] = [
       'chaos/world/simulated-host.ts': 'names one of the simulator’s own functions',
       'cli/authoring/import-tools.ts':
         'is written into the folders of new skills, for people to read',
-      'skills/package-store.ts': 'compares it with its content hash',
-      'skills/unbundled-source.ts': 'compares a stored package with the entry file of a folder',
-      'skills/skill-package.ts': 'a folder’s bundle becomes a package',
-      'skills/registry.ts': 'the same, before each call: what was changed gets no host process',
+      'skills/registry/package-store.ts': 'compares it with its content hash',
+      'skills/packages/unbundled-source.ts':
+        'compares a stored package with the entry file of a folder',
+      'skills/packages/skill-package.ts': 'a folder’s bundle becomes a package',
+      'skills/registry/registry.ts':
+        'the same, before each call: what was changed gets no host process',
     },
   },
 ];

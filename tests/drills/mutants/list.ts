@@ -115,13 +115,13 @@ const ACTORS: readonly Mutant[] = [
   },
   {
     name: 'numbers of a transaction that failed are not given again',
-    file: 'store/chain-writer.ts',
+    file: 'store/journal/chain-writer.ts',
     from: '    rollback: () => {\n      count = head.count;',
     to: '    rollback: () => {',
   },
   {
     name: 'a torn tail is trusted',
-    file: 'store/judgement.ts',
+    file: 'store/journal/integrity-check.ts',
     from: 'damage = uncoveredEvents(reached, headRow) ?? damage;',
     to: '',
   },
@@ -196,7 +196,7 @@ const ACTORS: readonly Mutant[] = [
   },
   {
     name: 'what is missing behind a torn tail hides it',
-    file: 'store/judgement.ts',
+    file: 'store/journal/integrity-check.ts',
     from: 'damage = uncoveredEvents(reached, headRow) ?? damage;',
     to: 'damage ??= uncoveredEvents(reached, headRow);',
   },

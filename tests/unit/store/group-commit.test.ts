@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { simulatedTime } from '../../../chaos/world/index.ts';
 import { type Result, success } from '../../../contracts/index.ts';
-import { groupCommit } from '../../../store/group-commit.ts';
 import { openSqliteJournal } from '../../../store/index.ts';
+import { groupCommit } from '../../../store/sqlite/group-commit.ts';
 
 /** A storage whose commits come to the disk when the test says so. */
 function world() {

@@ -3,13 +3,13 @@ import canonicalize from 'canonicalize';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkedCanonicalJson, DATA_FORMAT } from '../../../contracts/index.ts';
-import { chainVerifier, type StoredRow } from '../../../store/chain-verifier.ts';
-import { chainWriter } from '../../../store/chain-writer.ts';
-import { eventText, recordedEvent } from '../../../store/event-codec.ts';
-import { acceptAppend } from '../../../store/event-limits.ts';
-import { GENESIS, linkHash } from '../../../store/hash-chain.ts';
-import { headRecord, parseHeadRecord } from '../../../store/head-file.ts';
-import { StreamIndex } from '../../../store/stream-index.ts';
+import { chainVerifier, type StoredRow } from '../../../store/journal/chain-verifier.ts';
+import { chainWriter } from '../../../store/journal/chain-writer.ts';
+import { eventText, recordedEvent } from '../../../store/journal/event-codec.ts';
+import { acceptAppend } from '../../../store/journal/event-limits.ts';
+import { GENESIS, linkHash } from '../../../store/journal/hash-chain.ts';
+import { headRecord, parseHeadRecord } from '../../../store/journal/head-file.ts';
+import { StreamIndex } from '../../../store/journal/stream-index.ts';
 
 interface Row extends StoredRow {
   readonly sequence: number;

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/world/index.ts';
 import { failure, type Journal } from '../../../contracts/index.ts';
 import { memoryJournal } from '../../../store/index.ts';
-import { damageIn, settleDamage, watchJournal } from '../../../store/journal-health.ts';
+import { damageIn, settleDamage, watchJournal } from '../../../store/journal/journal-health.ts';
 
 it('a journal that took nothing is tried again by itself, and says from when to when nothing was written', async () => {
   const time = simulatedTime();

@@ -9,8 +9,8 @@ import {
   auditActor,
   storableAuditEvent,
 } from '../../../../sandbox/index.ts';
-import { acceptAppend, JOURNAL_BOUNDS } from '../../../../store/event-limits.ts';
 import { memoryJournal } from '../../../../store/index.ts';
+import { acceptAppend, JOURNAL_BOUNDS } from '../../../../store/journal/event-limits.ts';
 import { testSystem } from '../../../support/systems.ts';
 
 const HALF = 'hi \ud83d';

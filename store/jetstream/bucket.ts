@@ -1,0 +1,143 @@
+/**
+ * The bucket of a shared state: a JetStream stream in the layout of NATS key-value (`KV_<bucket>`, subjects `$KV.<bucket>.<key>`,
+ * header `KV-Operation` for deletes), so that `nats kv` shows it.
+ * https://github.com/nats-io/nats-architecture-and-design/blob/main/adr/ADR-8.md
+ */
+import {
+  DiscardPolicy,
+  JetStreamApiError,
+  type JetStreamManager,
+  RetentionPolicy,
+  StorageType,
+  type StreamConfig,
+} from '@nats-io/jetstream';
+import {
+  BUCKETS,
+  failure,
+  isSafeName,
+  LIMITS,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
+import { changesSubject } from '../../transport/index.ts';
+
+export interface BucketOptions {
+  readonly cluster: string;
+  /** Letters, digits and `-`: no `_`, so that no two pairs of cluster and name give one bucket. */
+  readonly name: string;
+  /** Servers that keep a copy, 1 to 5; default 1. Of an odd number a minority may fail. */
+  readonly replicas?: number;
+}
+
+export interface Bucket {
+  readonly stream: string;
+  /** What a key's subject begins with. */
+  readonly subjectPrefix: string;
+  /** What the subject begins with on which the server says that a key was written. */
+  readonly changesPrefix: string;
+  /** Nothing stays of a key that is deleted: there are ever new ones, and nobody watches them. */
+  readonly forgetsDeleted: boolean;
+}
+
+export interface BucketSize {
+  readonly valueBytes: number;
+  readonly bytes: number;
+}
+
+const LARGE: ReadonlySet<string> = new Set([BUCKETS.memories, BUCKETS.runs, BUCKETS.values]);
+const HEAD_BYTES = 1_024;
+const NAME_TAKEN = 10_058;
+const NOT_FOUND = 10_059;
+/** https://github.com/nats-io/nats-server/blob/main/server/errors.json: JSStorageResourcesExceededErr */
+const NO_ROOM = 10_047;
+
+/** Opens the bucket, or makes it. Failures: ARGUMENT_INVALID, NATS_FAILED. */
+export async function openBucket(
+  jsm: JetStreamManager,
+  options: BucketOptions,
+  size: BucketSize = {
+    valueBytes: LIMITS.stateValueBytes,
+    bytes: LARGE.has(options.name) ? LIMITS.largeStateBytes : LIMITS.stateBytes,
+  },
+): Promise<Result<Bucket>> {
+  const { cluster, name, replicas = 1 } = options;
+  if (!isSafeName(cluster) || cluster.includes('.'))
+    return refuse('cluster', cluster, 'a name of letters, digits, "-" and "_"');
+  if (!/^[A-Za-z0-9-]{1,64}$/.test(name))
+    return refuse('name', name, 'up to 64 letters, digits and "-"');
+  if (!Number.isInteger(replicas) || replicas < 1 || replicas > 5)
+    return refuse('replicas', String(replicas), '1 to 5');
+  const bucket = `SKEIN_${cluster}_${name}`;
+  const stream = `KV_${bucket}`;
+  const subjectPrefix = `$KV.${bucket}.`;
+  const changesPrefix = `${changesSubject(cluster)}.${name}.`;
+  const republish = { src: `${subjectPrefix}>`, dest: `${changesPrefix}>` };
+  try {
+    const { config } = await infoOrNew(jsm, { ...configOf(bucket, replicas, size), republish });
+    const { mirror, sources, max_msgs_per_subject: history, storage } = config;
+    // A stream that somebody else made could carry what is written to where he wants it.
+    const isPlain = config.republish?.dest === republish.dest && !mirror && !sources?.length;
+    const isOurs = history === 1 && storage === StorageType.File && isPlain;
+    const forgetsDeleted = name === BUCKETS.values;
+    if (isOurs) return success({ stream, subjectPrefix, changesPrefix, forgetsDeleted });
+    return failure('NATS_FAILED', {
+      reason: `bucket ${bucket} exists, but not as Skein makes it: history 1 on files, changes told on ${republish.dest}, connected to no other`,
+    });
+  } catch (thrown) {
+    const mib = Math.ceil(size.bytes / 1_048_576);
+    const why = isApiError(thrown, NO_ROOM)
+      ? `it may grow to ${mib} MiB, and the nats-server has set less than that aside: raise max_file_store in its jetstream block, or free its disk`
+      : reasonOf(thrown);
+    return failure('NATS_FAILED', { reason: `bucket ${bucket}: ${why}` });
+  }
+}
+
+/** Direct reads are off: a follower may answer them with what was overwritten long ago. */
+const configOf = (
+  bucket: string,
+  replicas: number,
+  { valueBytes, bytes }: BucketSize,
+): Partial<StreamConfig> & { name: string } => ({
+  name: `KV_${bucket}`,
+  subjects: [`$KV.${bucket}.>`],
+  retention: RetentionPolicy.Limits,
+  storage: StorageType.File,
+  num_replicas: replicas,
+  max_msgs_per_subject: 1,
+  max_msg_size: valueBytes + HEAD_BYTES,
+  max_bytes: bytes,
+  discard: DiscardPolicy.New,
+  // One message with such a header could empty the whole bucket.
+  allow_rollup_hdrs: false,
+  allow_direct: false,
+  deny_delete: !bucket.endsWith(`_${BUCKETS.values}`),
+  deny_purge: true,
+});
+
+async function infoOrNew(jsm: JetStreamManager, config: Partial<StreamConfig> & { name: string }) {
+  try {
+    const found = await jsm.streams.info(config.name);
+    const { max_bytes: bytes, max_msg_size: valueBytes } = found.config;
+    const max_bytes = Math.max(bytes, Number(config.max_bytes));
+    const max_msg_size = Math.max(valueBytes, Number(config.max_msg_size));
+    if (max_bytes === bytes && max_msg_size === valueBytes) return found;
+    // One of an earlier version grows, where whoever opens it may do that.
+    const larger = { ...found.config, max_bytes, max_msg_size };
+    return await jsm.streams.update(config.name, larger).catch(() => found);
+  } catch (thrown) {
+    if (!isApiError(thrown, NOT_FOUND)) throw thrown;
+  }
+  try {
+    return await jsm.streams.add(config);
+  } catch (thrown) {
+    if (!isApiError(thrown, NAME_TAKEN)) throw thrown;
+    return jsm.streams.info(config.name);
+  }
+}
+
+const isApiError = (thrown: unknown, code: number): boolean =>
+  thrown instanceof JetStreamApiError && thrown.code === code;
+
+const refuse = (argument: string, found: string, expected: string): Result<never> =>
+  failure('ARGUMENT_INVALID', { argument, found: found.slice(0, 100), expected });

@@ -1,0 +1,78 @@
+/** Where the events of streams stand, in tables beside them: a row for each stretch of a stream, not one for each event. */
+import type { DatabaseSync } from 'node:sqlite';
+import { speaksOfContent } from '../sqlite/errors.ts';
+import type { ChainHead } from './hash-chain.ts';
+import type { Places, Stretch } from './stream-index.ts';
+
+/** `kept`: up to where they are here; what comes after is found by walking. */
+export const PLACES_TABLES = {
+  places:
+    'CREATE TABLE places (stream TEXT, after INTEGER, sequences TEXT NOT NULL, PRIMARY KEY (stream, after)) STRICT, WITHOUT ROWID',
+  kept: 'CREATE TABLE kept (one INTEGER PRIMARY KEY CHECK (one = 1), count INTEGER NOT NULL, hash TEXT NOT NULL) STRICT',
+} as const;
+
+/** Places that outlive the process. Each of its functions throws what SQLite threw. */
+export interface KeptPlaces extends Places {
+  /** The last event whose place is here; undefined: there is none. */
+  readonly head: () => ChainHead | undefined;
+  readonly keep: (recent: ReadonlyMap<string, Stretch>, head: ChainHead) => void;
+  readonly forget: (stream: string) => void;
+  /** What they say was wrong. */
+  readonly clear: () => void;
+}
+
+/** Undefined where the tables are missing: all events are judged then. */
+export function placesIn(database: DatabaseSync): KeptPlaces | undefined {
+  try {
+    return keptPlaces(database);
+  } catch (thrown) {
+    if (!speaksOfContent(thrown)) throw thrown;
+    return undefined;
+  }
+}
+
+function keptPlaces(database: DatabaseSync): KeptPlaces {
+  const last = database.prepare(
+    'SELECT after, sequences FROM places WHERE stream = ? ORDER BY after DESC LIMIT 1',
+  );
+  const from = database.prepare(
+    `SELECT after, sequences FROM places WHERE stream = ?1 AND after >=
+       (SELECT coalesce(max(after), 0) FROM places WHERE stream = ?1 AND after <= ?2) ORDER BY after`,
+  );
+  const kept = database.prepare('SELECT count, hash FROM kept');
+  const read = (row: unknown): Stretch => {
+    const { after, sequences } = row as { readonly after: number; readonly sequences: string };
+    return { after, sequences: JSON.parse(sequences) as readonly number[] };
+  };
+  return {
+    lastOf: (stream) => {
+      const row = last.get(stream);
+      if (!row) return 0;
+      const { after, sequences } = read(row);
+      return after + sequences.length;
+    },
+    slice: (stream, { afterStreamSequence, limit }) => {
+      const found: number[] = [];
+      for (const row of from.iterate(stream, afterStreamSequence)) {
+        const { after, sequences } = read(row);
+        for (const sequence of sequences.slice(Math.max(0, afterStreamSequence - after))) {
+          if (found.length === limit) return found;
+          found.push(sequence);
+        }
+      }
+      return found;
+    },
+    head: () => {
+      const { count, hash } = kept.get() ?? {};
+      return count === undefined ? undefined : { count: Number(count), hash: String(hash) };
+    },
+    keep: (recent, { count, hash }) => {
+      const insert = database.prepare('INSERT INTO places VALUES (?, ?, ?)');
+      for (const [stream, { after, sequences }] of recent)
+        insert.run(stream, after, JSON.stringify(sequences));
+      database.prepare('INSERT OR REPLACE INTO kept VALUES (1, ?, ?)').run(count, hash);
+    },
+    forget: (stream) => void database.prepare('DELETE FROM places WHERE stream = ?').run(stream),
+    clear: () => database.exec('DELETE FROM places; DELETE FROM kept'),
+  };
+}

@@ -1,0 +1,110 @@
+/** The key-value store in memory: the port's body for tests, for the simulator, and for a node that keeps nothing. */
+import { type Clock, failure, type KeyValue, type Result, success } from '../../contracts/index.ts';
+import {
+  acceptList,
+  acceptPlace,
+  acceptPut,
+  decideDelete,
+  decidePut,
+  forgotten,
+  isExpired,
+  isFull,
+  type KeyWrite,
+  mustForget,
+  NEW_SPACE,
+  type SpaceFacts,
+  type StoredEntry,
+  textAt,
+} from './key-value-rules.ts';
+
+interface Space {
+  facts: SpaceFacts;
+  readonly entries: Map<string, StoredEntry>;
+}
+
+/** A key-value store that ends with its process. */
+export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
+  const spaces = new Map<string, Space>();
+  let closed = false;
+  const unavailable = (): Result<never> =>
+    failure('JOURNAL_UNAVAILABLE', { reason: 'it is closed' });
+
+  const store = (name: string, key: string, { entry, facts }: KeyWrite): void => {
+    const space = spaces.get(name) ?? { facts, entries: new Map<string, StoredEntry>() };
+    spaces.set(name, space);
+    space.entries.set(key, entry);
+    space.facts = mustForget(facts) ? forgotten(facts, forgetDeleted(space.entries)) : facts;
+  };
+
+  /** A new key takes the place of those that have expired. */
+  const makeRoom = (name: string): void => {
+    const space = spaces.get(name);
+    if (!space || !isFull(space.facts)) return;
+    for (const [key, entry] of space.entries) {
+      const write = isExpired(wallMs(), entry) && decideDelete(entry, space.facts);
+      if (write) store(name, key, write);
+    }
+  };
+
+  return {
+    get: async (space, key) => {
+      if (closed) return unavailable();
+      const accepted = acceptPlace({ space, key });
+      if (!accepted.ok) return accepted;
+      const entry = spaces.get(space)?.entries.get(key);
+      const text = textAt(wallMs(), entry);
+      const revision = entry?.revision ?? 0;
+      return success(text === undefined ? undefined : { value: JSON.parse(text), revision });
+    },
+    put: async (space, key, value, options) => {
+      if (closed) return unavailable();
+      const text = acceptPut({ space, key }, value, options);
+      if (!text.ok) return text;
+      makeRoom(space);
+      const held = spaces.get(space);
+      const facts = held?.facts ?? NEW_SPACE;
+      const state = { entry: held?.entries.get(key), facts, nowMs: wallMs() };
+      const write = decidePut({ space, key }, text.value, state, options);
+      if (!write.ok) return write;
+      store(space, key, write.value);
+      return success({ revision: write.value.entry.revision });
+    },
+    delete: async (space, key) => {
+      if (closed) return unavailable();
+      const accepted = acceptPlace({ space, key });
+      if (!accepted.ok) return accepted;
+      const held = spaces.get(space);
+      const entry = held?.entries.get(key);
+      const existed = textAt(wallMs(), entry) !== undefined;
+      const write = held && decideDelete(entry, held.facts);
+      if (write) store(space, key, write);
+      return success(existed);
+    },
+    list: async (space, options) => {
+      if (closed) return unavailable();
+      const accepted = acceptList(space, options);
+      if (!accepted.ok) return accepted;
+      const { prefix, limit } = accepted.value;
+      const nowMs = wallMs();
+      const entries = [...(spaces.get(space)?.entries ?? [])]
+        .filter(([key, entry]) => textAt(nowMs, entry) !== undefined && key.startsWith(prefix))
+        .sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)))
+        .slice(0, limit);
+      return success(entries.map(([key, { text = 'null' }]) => ({ key, value: JSON.parse(text) })));
+    },
+    close: async () => {
+      closed = true;
+    },
+  };
+}
+
+/** @returns the highest revision among what was forgotten */
+function forgetDeleted(entries: Map<string, StoredEntry>): number {
+  let revisionMax = 0;
+  for (const [key, { text, revision }] of entries) {
+    if (text !== undefined) continue;
+    revisionMax = Math.max(revisionMax, revision);
+    entries.delete(key);
+  }
+  return revisionMax;
+}

@@ -1,0 +1,270 @@
+/**
+ * The key-value store that the nodes of a cluster have together, over their shared state: a record for each key, under a name that says nothing
+ * of the key. The revision of a key is that of its record, so it grows with each write, and by more than one.
+ */
+import { hash } from 'node:crypto';
+import {
+  type Clock,
+  type ErrorDetails,
+  failure,
+  type Json,
+  type KeyValue,
+  type KeyValueEntry,
+  LIMITS,
+  type PutOptions,
+  type Result,
+  type SharedState,
+  type StateEntry,
+  type StateWrite,
+  success,
+} from '../../contracts/index.ts';
+import {
+  acceptList,
+  acceptPlace,
+  acceptPut,
+  isExpired,
+  type ListOptions,
+} from './key-value-rules.ts';
+
+export interface SharedKeyValueOptions {
+  /** Called with the first call, and again until it succeeds. */
+  readonly openState: () => Promise<Result<SharedState>>;
+  readonly clock: Clock;
+}
+
+type KeyRecord = {
+  readonly key: string;
+  readonly value: Json;
+  readonly expiresAtMs?: number;
+};
+
+interface Found {
+  /** Of a key that exists now. */
+  readonly record: KeyRecord | undefined;
+  /** 0 where there is none. */
+  readonly revision: number;
+}
+
+/** A space is counted again after this, since other nodes write to it too. */
+const COUNTED_FOR_MS = 60_000;
+/** One that is full is not counted for each key that somebody tries. */
+const FULL_FOR_MS = 5_000;
+const SPACES_COUNTED_MAX = 1_000;
+const AT_ONCE = 64;
+
+/** Values by key, the same for all nodes of a cluster. Failures beside those of the port: STATE_UNAVAILABLE, and those of `openState`. */
+export class SharedKeyValue implements KeyValue {
+  readonly #options: SharedKeyValueOptions;
+  readonly #room: SpaceRoom;
+  /** The last call for each key. */
+  readonly #underWay = new Map<string, Promise<unknown>>();
+  #opening: Promise<Result<SharedState>> | undefined;
+  #isClosed = false;
+
+  constructor(options: SharedKeyValueOptions) {
+    this.#options = options;
+    this.#room = new SpaceRoom(options.clock);
+  }
+
+  async get(space: string, key: string): Promise<Result<KeyValueEntry | undefined>> {
+    const stateKey = stateKeyOf(space, key);
+    return this.#do(acceptPlace({ space, key }), stateKey, async (state) => {
+      const found = await this.#read(state, stateKey);
+      if (!found.ok) return found;
+      const { record, revision } = found.value;
+      return success(record && { value: record.value, revision });
+    });
+  }
+
+  async put(
+    space: string,
+    key: string,
+    value: Json,
+    options: PutOptions = {},
+  ): Promise<Result<StateWrite>> {
+    const { expectedRevision: expected, expiresInMs } = options;
+    const stateKey = stateKeyOf(space, key);
+    return this.#do(acceptPut({ space, key }, value, options), stateKey, async (state, text) => {
+      const found = await this.#read(state, stateKey);
+      if (!found.ok) return found;
+      const { record, revision } = found.value;
+      const current = record ? revision : 0;
+      const stream = `${space}/${key}`;
+      if (expected !== undefined && expected !== current)
+        return failure('JOURNAL_CONFLICT', { stream, expected, current });
+      const room = revision === 0 ? await this.#room.take(state, space) : success(undefined);
+      if (!room.ok) return room;
+      const next: KeyRecord = {
+        key,
+        value: JSON.parse(text),
+        ...(expiresInMs !== undefined && {
+          expiresAtMs: this.#options.clock.wallMs() + expiresInMs,
+        }),
+      };
+      if (expected === undefined) return state.put(stateKey, next);
+      const written = await (revision === 0
+        ? state.create(stateKey, next)
+        : state.update(stateKey, next, revision));
+      if (written.ok || written.error.code !== 'JOURNAL_CONFLICT') return written;
+      const { current: now } = written.error.details as ErrorDetails['JOURNAL_CONFLICT'];
+      return failure('JOURNAL_CONFLICT', { stream, expected, current: now });
+    });
+  }
+
+  async delete(space: string, key: string): Promise<Result<boolean>> {
+    const stateKey = stateKeyOf(space, key);
+    return this.#do(acceptPlace({ space, key }), stateKey, async (state) => {
+      const found = await this.#read(state, stateKey);
+      if (!found.ok) return found;
+      if (found.value.revision === 0) return success(false);
+      const deleted = await state.delete(stateKey);
+      if (deleted.ok) this.#room.give(space);
+      return deleted.ok ? success(found.value.record !== undefined) : deleted;
+    });
+  }
+
+  /** Reads the whole space: for people who look what a skill remembers. */
+  async list(space: string, options?: ListOptions): Promise<Result<readonly KeyRecord[]>> {
+    return this.#do(
+      acceptList(space, options),
+      prefixOf(space),
+      async (state, { prefix, limit }) => {
+        const keys = await state.keys(prefixOf(space));
+        if (!keys.ok) return keys;
+        const found: KeyRecord[] = [];
+        for (const each of await inParts(keys.value, (key) => this.#read(state, key))) {
+          if (!each.ok) return each;
+          const { record } = each.value;
+          if (record?.key.startsWith(prefix)) found.push(record);
+        }
+        found.sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));
+        return success(found.slice(0, limit).map(({ key, value }) => ({ key, value })));
+      },
+    );
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.allSettled(this.#underWay.values());
+    const opened = await this.#opening;
+    if (opened?.ok) await opened.value.close();
+  }
+
+  /** In the order in which it was called, for each key: nobody has to wait for a write before the next. */
+  async #do<A, T>(
+    accepted: Result<A>,
+    stateKey: string,
+    work: (state: SharedState, accepted: A) => Promise<Result<T>>,
+  ): Promise<Result<T>> {
+    if (!accepted.ok) return accepted;
+    if (this.#isClosed) return failure('JOURNAL_UNAVAILABLE', { reason: 'it is closed' });
+    const before = this.#underWay.get(stateKey);
+    const working = (async () => {
+      await before?.catch(() => undefined);
+      const state = await this.#open();
+      return state.ok ? work(state.value, accepted.value) : state;
+    })();
+    this.#underWay.set(stateKey, working);
+    try {
+      return await working;
+    } finally {
+      if (this.#underWay.get(stateKey) === working) this.#underWay.delete(stateKey);
+    }
+  }
+
+  async #open(): Promise<Result<SharedState>> {
+    this.#opening ??= this.#options.openState();
+    const opened = await this.#opening;
+    if (!opened.ok) this.#opening = undefined;
+    return opened;
+  }
+
+  async #read(state: SharedState, stateKey: string): Promise<Result<Found>> {
+    const found = await state.get(stateKey);
+    return found.ok ? success(foundIn(found.value, this.#options.clock.wallMs())) : found;
+  }
+}
+
+/** Holds each space to its number of keys, as far as this node knows: others write too. */
+class SpaceRoom {
+  readonly #clock: Clock;
+  readonly #counts = new Map<string, Count>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** For one key more. Failures: ARGUMENT_INVALID when there is none, those of the state. */
+  async take(state: SharedState, space: string): Promise<Result<undefined>> {
+    const nowMs = this.#clock.monotonicMs();
+    let count = this.#counts.get(space);
+    if (!count || nowMs - count.atMs >= (isFull(count) ? FULL_FOR_MS : COUNTED_FOR_MS)) {
+      if (this.#counts.size >= SPACES_COUNTED_MAX) this.#counts.clear();
+      count = { keys: 0, atMs: nowMs, counted: this.#count(state, space) };
+      this.#counts.set(space, count);
+    }
+    const counted = await count.counted;
+    if (!counted.ok) this.#counts.delete(space);
+    if (!counted.ok) return counted;
+    if (isFull(count)) return FULL;
+    count.keys++;
+    return success(undefined);
+  }
+
+  give(space: string): void {
+    const count = this.#counts.get(space);
+    if (count) count.keys--;
+  }
+
+  /** What has expired gives its place. */
+  async #count(state: SharedState, space: string): Promise<Result<undefined>> {
+    const found = await state.keys(prefixOf(space));
+    if (!found.ok) return found;
+    const isCrowded = found.value.length >= LIMITS.kvKeysPerTenant;
+    const gone = isCrowded
+      ? await inParts(found.value, (key) => this.#deleteExpired(state, key))
+      : [];
+    const count = this.#counts.get(space);
+    if (count) count.keys += found.value.length - gone.filter(Boolean).length;
+    return success(undefined);
+  }
+
+  async #deleteExpired(state: SharedState, key: string): Promise<boolean> {
+    const found = await state.get(key);
+    if (!found.ok || !found.value || foundIn(found.value, this.#clock.wallMs()).record)
+      return false;
+    return (await state.delete(key, found.value.revision)).ok;
+  }
+}
+
+interface Count {
+  keys: number;
+  readonly atMs: number;
+  readonly counted: Promise<Result<undefined>>;
+}
+
+const isFull = ({ keys }: Count): boolean => keys >= LIMITS.kvKeysPerTenant;
+
+const FULL = failure('ARGUMENT_INVALID', {
+  argument: 'key',
+  found: 'a new key',
+  expected: `at most ${LIMITS.kvKeysPerTenant} keys in a space`,
+});
+
+/** Names of any length and with any character; and whoever runs the server does not learn them. */
+const nameOf = (text: string): string => hash('sha256', String(text), 'base64url');
+const prefixOf = (space: string): string => `${nameOf(space)}.`;
+const stateKeyOf = (space: string, key: string): string => prefixOf(space) + nameOf(key);
+
+function foundIn(entry: StateEntry | undefined, nowMs: number): Found {
+  if (!entry) return { record: undefined, revision: 0 };
+  const record = entry.value as unknown as KeyRecord;
+  return { record: isExpired(nowMs, record) ? undefined : record, revision: entry.revision };
+}
+
+async function inParts<T>(keys: readonly string[], work: (key: string) => Promise<T>) {
+  const done: T[] = [];
+  for (let at = 0; at < keys.length; at += AT_ONCE)
+    done.push(...(await Promise.all(keys.slice(at, at + AT_ONCE).map(work))));
+  return done;
+}

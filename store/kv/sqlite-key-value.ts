@@ -1,0 +1,349 @@
+/**
+ * The key-value store on disk: one SQLite database of its own, opened by one process; a write settles after the fsync of the
+ * transaction that all writes of an event-loop turn share. Each row is verified when the store is opened and when it is
+ * read. There is no chain: an older copy of a row, put back whole, is not noticed.
+ */
+import type { DatabaseSync } from 'node:sqlite';
+import { isDeepStrictEqual } from 'node:util';
+import {
+  type Clock,
+  failure,
+  invariant,
+  type Json,
+  type KeyValue,
+  type Result,
+  success,
+  type Timers,
+} from '../../contracts/index.ts';
+import { openForWriting } from '../sqlite/database-file.ts';
+import { notOpened, readFailure, unavailable } from '../sqlite/errors.ts';
+import { groupCommit } from '../sqlite/group-commit.ts';
+import { finishReplacement, type Recovered } from '../sqlite/quarantine.ts';
+import { sqliteTransactions } from '../sqlite/transactions.ts';
+import {
+  createIfMissing,
+  entryWriter,
+  judgeKeyValue,
+  keepReadable,
+  spaceWriter,
+  verifiedEntry,
+  verifiedFacts,
+} from './key-value-file.ts';
+import {
+  acceptList,
+  acceptPlace,
+  acceptPut,
+  decideDelete,
+  decidePut,
+  forgotten,
+  isExpired,
+  isFull,
+  type KeyPlace,
+  type KeyWrite,
+  mustForget,
+  NEW_SPACE,
+  type SpaceFacts,
+  type StoredEntry,
+  textAt,
+} from './key-value-rules.ts';
+
+export interface SqliteKeyValueOptions {
+  /** Made when it does not exist; its folder must. Not the file of a journal. */
+  readonly file: string;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** `fail` (default): a damaged store is not opened and not touched. `keep-readable`: see `keepReadable`. */
+  readonly onDamage?: 'fail' | 'keep-readable';
+}
+
+/** A key-value store on the disk. */
+export interface SqliteKeyValue extends KeyValue {
+  /** There when opening met damage; `sequence` counts entries in key order. */
+  readonly recovered?: Recovered;
+  /** Whether any space that begins with `prefix` has a key. */
+  readonly hasAny: (prefix: string) => boolean;
+  /** Gives another store what stands in spaces that begin with `prefix`, unless it has such a key, and forgets it here. @returns how many keys */
+  readonly moveTo: (
+    other: KeyValue,
+    prefix: string,
+    onDisplaced?: (place: KeyPlace) => void,
+  ) => Promise<Result<number>>;
+}
+
+/** Failures: JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE (unreadable, or another process has it). Never rejects. */
+export async function openSqliteKeyValue(
+  options: SqliteKeyValueOptions,
+): Promise<Result<SqliteKeyValue>> {
+  const { file, onDamage = 'fail' } = options;
+  try {
+    let recovered = finishReplacement(file);
+    const damage = createIfMissing(file) ?? judgeKeyValue(file);
+    if (damage && onDamage === 'fail') return failure('JOURNAL_CORRUPT', { file, ...damage });
+    if (damage) recovered = keepReadable(file, damage);
+    const store = storeOver(openForWriting(file), options);
+    return success(recovered ? { ...store, recovered } : store);
+  } catch (thrown) {
+    return notOpened(thrown);
+  }
+}
+
+function storeOver(
+  database: DatabaseSync,
+  { file, clock, timers }: SqliteKeyValueOptions,
+): SqliteKeyValue {
+  const rows = rowsOf(database);
+  const commits = groupCommit({
+    transactions: sqliteTransactions(database),
+    timers,
+    beforeCommit: () => undefined,
+    committed: () => undefined,
+    rolledBack: () => undefined,
+  });
+
+  /** A damaged row found while it is needed for a write must not undo the writes it shares a transaction with. */
+  const submit = <T>(bytes: number, write: () => Result<T>): Promise<Result<T>> =>
+    commits.submit(bytes, () => {
+      try {
+        return write();
+      } catch (thrown) {
+        if (thrown instanceof DamagedRow) return corrupt(file, thrown);
+        throw thrown;
+      }
+    });
+  const { write, makeRoom } = writesOver(rows, clock);
+
+  const store: SqliteKeyValue = {
+    get: async (space, key) => {
+      const accepted = acceptPlace({ space, key });
+      if (!accepted.ok) return accepted;
+      if (!database.isOpen) return unavailable('it is closed');
+      // Transactions begin and end within a turn: one that is open now could not be undone, and shows what is not kept.
+      if (database.isTransaction) return unavailable('a failed write could not be undone');
+      try {
+        const entry = rows.entry({ space, key });
+        const text = textAt(clock.wallMs(), entry);
+        const revision = entry?.revision ?? 0;
+        return success(text === undefined ? undefined : { value: JSON.parse(text), revision });
+      } catch (thrown) {
+        if (thrown instanceof DamagedRow) return corrupt(file, thrown);
+        return readFailure(thrown, { file, sequence: 0 });
+      }
+    },
+    put: async (space, key, value, options) => {
+      const text = acceptPut({ space, key }, value, options);
+      if (!text.ok) return text;
+      return submit(text.value.length + key.length, () => {
+        makeRoom(space);
+        const entry = rows.entry({ space, key });
+        const state = { entry, facts: rows.facts(space), nowMs: clock.wallMs() };
+        const decided = decidePut({ space, key }, text.value, state, options);
+        if (!decided.ok) return decided;
+        write({ space, key }, decided.value);
+        return success({ revision: decided.value.entry.revision });
+      });
+    },
+    delete: async (space, key) => {
+      const accepted = acceptPlace({ space, key });
+      if (!accepted.ok) return accepted;
+      return submit(key.length, () => {
+        const entry = rows.entry({ space, key });
+        const existed = textAt(clock.wallMs(), entry) !== undefined;
+        const decided = decideDelete(entry, rows.facts(space));
+        if (decided) write({ space, key }, decided);
+        return success(existed);
+      });
+    },
+    list: async (space, options) => {
+      const accepted = acceptList(space, options);
+      if (!accepted.ok) return accepted;
+      if (!database.isOpen) return unavailable('it is closed');
+      if (database.isTransaction) return unavailable('a failed write could not be undone');
+      try {
+        const found: { readonly key: string; readonly value: Json }[] = [];
+        for (const [key, { text }] of rows.entries(space, accepted.value, clock.wallMs())) {
+          if (text !== undefined) found.push({ key, value: JSON.parse(text) });
+        }
+        return success(found);
+      } catch (thrown) {
+        if (thrown instanceof DamagedRow) return corrupt(file, thrown);
+        return readFailure(thrown, { file, sequence: 0 });
+      }
+    },
+    close: async () => {
+      if (!database.isOpen) return;
+      await commits.close();
+      if (database.isOpen) database.close();
+    },
+    hasAny: (prefix) => rows.some(prefix).length > 0,
+    moveTo: (...given) => moveAll({ store, rows, clock }, ...given),
+  };
+  return store;
+}
+
+async function moveAll(
+  { store, rows, clock }: { store: KeyValue; rows: Rows; clock: Clock },
+  other: KeyValue,
+  prefix: string,
+  onDisplaced: (place: KeyPlace) => void = () => undefined,
+): Promise<Result<number>> {
+  let moved = 0;
+  for (let found = rows.some(prefix); found.length > 0; found = rows.some(prefix)) {
+    for (const [{ space, key }, { text = 'null', expiresAtMs }] of found) {
+      const leftMs =
+        expiresAtMs === undefined ? undefined : Math.ceil(expiresAtMs - clock.wallMs());
+      const options = { expectedRevision: 0, ...(leftMs !== undefined && { expiresInMs: leftMs }) };
+      if (leftMs === undefined || leftMs > 0) {
+        const given = await other.put(space, key, JSON.parse(text), options);
+        // Another node has written the key. This node's value is not in use any more, but it is not destroyed.
+        const isTaken = !given.ok && given.error.code === 'JOURNAL_CONFLICT';
+        const kept = isTaken ? await keepDisplaced({ space, key }, text, store, other) : given;
+        if (!kept.ok) return kept;
+        if (kept.value === 'displaced') onDisplaced({ space, key });
+      }
+      const removed = await store.delete(space, key);
+      if (!removed.ok) return removed;
+      moved++;
+    }
+  }
+  return success(moved);
+}
+
+/** Keeps a value that differs from the other store's under `displaced/SPACE`. */
+async function keepDisplaced(
+  { space, key }: KeyPlace,
+  text: string,
+  store: KeyValue,
+  other: KeyValue,
+): Promise<Result<'displaced' | 'equal'>> {
+  const theirs = await other.get(space, key);
+  if (!theirs.ok) return theirs;
+  const value = JSON.parse(text) as Json;
+  if (isDeepStrictEqual(theirs.value?.value, value)) return success('equal');
+  const kept = await store.put(`displaced/${space}`, key, value);
+  return kept.ok ? success('displaced') : kept;
+}
+
+/** How a decided write is stored, and how a new key takes the place of those that have expired. */
+function writesOver(rows: Rows, clock: Clock) {
+  const write = ({ space, key }: KeyPlace, { entry, facts }: KeyWrite): void => {
+    rows.writeEntry({ space, key }, entry);
+    rows.writeSpace(space, mustForget(facts) ? forgotten(facts, rows.forgetDeleted(space)) : facts);
+  };
+  const makeRoom = (space: string): void => {
+    if (!isFull(rows.facts(space))) return;
+    const nowMs = clock.wallMs();
+    for (const [key, expiresAtMs] of rows.expiries(space)) {
+      if (expiresAtMs > nowMs) continue;
+      const decided = decideDelete(rows.entry({ space, key }), rows.facts(space));
+      if (decided) write({ space, key }, decided);
+    }
+  };
+  return { write, makeRoom };
+}
+
+class DamagedRow extends Error {}
+
+/** Rows have no sequence of their own: 0 stands for "while it was in use". */
+const corrupt = (file: string, { message }: DamagedRow): Result<never> =>
+  failure('JOURNAL_CORRUPT', { file, sequence: 0, reason: message });
+
+interface Rows {
+  /** Keys that exist, by their bytes, each verified. @throws DamagedRow */
+  readonly entries: (
+    space: string,
+    options: { readonly prefix: string; readonly limit: number },
+    nowMs: number,
+  ) => readonly (readonly [string, StoredEntry])[];
+  /** Of spaces that begin with `prefix`; those that cannot be read are left. */
+  readonly some: (prefix: string) => readonly (readonly [KeyPlace, StoredEntry])[];
+  /** @throws DamagedRow, as does `facts` */
+  readonly entry: (place: KeyPlace) => StoredEntry | undefined;
+  readonly facts: (space: string) => SpaceFacts;
+  /** When keys of a space expire, or have expired. The first call reads the space, the next ones know. */
+  readonly expiries: (space: string) => ReadonlyMap<string, number>;
+  readonly writeEntry: (place: KeyPlace, entry: StoredEntry) => void;
+  readonly writeSpace: (space: string, facts: SpaceFacts) => void;
+  /** @returns the highest revision among the deleted keys that are forgotten */
+  readonly forgetDeleted: (space: string) => number;
+}
+
+function rowsOf(database: DatabaseSync): Rows {
+  const selectEntry = database.prepare(
+    'SELECT value, revision, hash FROM entries WHERE space = ? AND key = ?',
+  );
+  const selectEntries = database.prepare(
+    `SELECT key, value, revision, hash FROM entries
+     WHERE space = ? AND key >= ? AND value IS NOT NULL ORDER BY key`,
+  );
+  const selectSome = database.prepare(
+    `SELECT * FROM entries WHERE space >= ?1 AND space < ?1 || char(1114111) AND value IS NOT NULL LIMIT 100`,
+  );
+  const selectFacts = database.prepare(
+    'SELECT live, deleted, floor, hash FROM spaces WHERE space = ?',
+  );
+  const highestDeleted = database.prepare(
+    'SELECT max(revision) AS revision FROM entries WHERE space = ? AND value IS NULL',
+  );
+  const deleteDeleted = database.prepare('DELETE FROM entries WHERE space = ? AND value IS NULL');
+  const selectExpiring = database.prepare(
+    "SELECT key, value, revision, hash FROM entries WHERE space = ? AND value >= '@' AND value < 'A'",
+  );
+  const writeEntry = entryWriter(database);
+  const expiries = new Map<string, Map<string, number>>();
+
+  return {
+    entries: (space, { prefix, limit }, nowMs) => {
+      const found: [string, StoredEntry][] = [];
+      for (const row of selectEntries.iterate(space, prefix)) {
+        const key = String(row.key);
+        if (!key.startsWith(prefix) || found.length >= limit) break;
+        const entry = verifiedEntry({ space, key }, row);
+        if (!entry) throw new DamagedRow(`an entry of ${space} is not what was written`);
+        if (!isExpired(nowMs, entry)) found.push([key, entry]);
+      }
+      return found;
+    },
+    some: (prefix) =>
+      selectSome.all(prefix).flatMap((row) => {
+        const place = { space: String(row.space), key: String(row.key) };
+        const entry = verifiedEntry(place, row);
+        return entry ? [[place, entry] as const] : [];
+      }),
+    entry: (place) => {
+      const row = selectEntry.get(place.space, place.key);
+      const entry = row && verifiedEntry(place, row);
+      if (row && !entry) throw new DamagedRow(`an entry of ${place.space} is not what was written`);
+      return entry;
+    },
+    facts: (space) => {
+      const row = selectFacts.get(space);
+      const facts = row ? verifiedFacts(space, row) : NEW_SPACE;
+      if (!facts) throw new DamagedRow(`the counts of ${space} are not what was written`);
+      return facts;
+    },
+    expiries: (space) => {
+      const known = expiries.get(space) ?? new Map<string, number>();
+      if (!expiries.has(space)) {
+        for (const row of selectExpiring.iterate(space)) {
+          const key = String(row.key);
+          const { expiresAtMs } = verifiedEntry({ space, key }, row) ?? {};
+          if (expiresAtMs !== undefined) known.set(key, expiresAtMs);
+        }
+        expiries.set(space, known);
+      }
+      return known;
+    },
+    writeEntry: ({ space, key }, entry) => {
+      writeEntry({ space, key }, entry);
+      if (entry.expiresAtMs === undefined) expiries.get(space)?.delete(key);
+      else expiries.get(space)?.set(key, entry.expiresAtMs);
+    },
+    writeSpace: spaceWriter(database),
+    forgetDeleted: (space) => {
+      const revision = highestDeleted.get(space)?.revision;
+      invariant(typeof revision === 'number', 'a space with deleted keys has a highest one');
+      deleteDeleted.run(space);
+      return revision;
+    },
+  };
+}

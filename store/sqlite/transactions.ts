@@ -1,0 +1,21 @@
+/** Transactions of a connection that writes alone. */
+import type { DatabaseSync } from 'node:sqlite';
+import { meetFullDisk } from '../../host/index.ts';
+import type { Transactions } from '../journal/event-store.ts';
+import { isPassing } from './errors.ts';
+
+export function sqliteTransactions(database: DatabaseSync): Transactions {
+  const begin = database.prepare('BEGIN IMMEDIATE');
+  const commit = database.prepare('COMMIT');
+  return {
+    begin: () => {
+      meetFullDisk();
+      begin.run();
+    },
+    commit: () => void commit.run(),
+    rollback: (thrown) => {
+      if (database.isTransaction) database.exec('ROLLBACK');
+      return isPassing(thrown);
+    },
+  };
+}

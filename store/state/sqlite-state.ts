@@ -1,0 +1,130 @@
+/**
+ * The shared state of a node that has no cluster: one SQLite database, opened by one process. A write settles, and watchers are
+ * told of it, after the fsync of the transaction that all writes of an event-loop turn share. All of it is in memory too.
+ */
+
+import {
+  failure,
+  type Result,
+  type SharedState,
+  type StateEntry,
+  type StateWrite,
+  sharedStateOver,
+  success,
+  type Timers,
+  type WantedWrite,
+} from '../../contracts/index.ts';
+import { openForWriting } from '../sqlite/database-file.ts';
+import { notOpened } from '../sqlite/errors.ts';
+import { groupCommit } from '../sqlite/group-commit.ts';
+import { finishReplacement } from '../sqlite/quarantine.ts';
+import { sqliteTransactions } from '../sqlite/transactions.ts';
+import { type BucketWrite, StateBucket } from './state-bucket.ts';
+import {
+  createStateIfMissing,
+  entryWriter,
+  headWriter,
+  keepReadableState,
+  readStateFile,
+  type StateContent,
+} from './state-file.ts';
+import { StateWatches } from './state-watches.ts';
+
+export interface SqliteStateOptions {
+  /** Made when it does not exist; its folder must. */
+  readonly file: string;
+  readonly timers: Timers;
+  /** `fail` (default): a damaged state is not opened and not touched. `keep-readable`: it is set aside, what can be read is kept. */
+  readonly onDamage?: 'fail' | 'keep-readable';
+  /** What is deleted, or written over, is gone from the disk too before the write settles. It costs a second fsync. */
+  readonly deletesForGood?: boolean;
+}
+
+/** Failures: JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE (unreadable, or another process has it). Never rejects. */
+export async function openSqliteState({
+  file,
+  timers,
+  onDamage = 'fail',
+  deletesForGood = false,
+}: SqliteStateOptions): Promise<Result<SharedState>> {
+  try {
+    finishReplacement(file);
+    let content = createStateIfMissing(file) ?? readStateFile(file);
+    if ('reason' in content && onDamage === 'keep-readable') {
+      keepReadableState(file, content);
+      content = readStateFile(file);
+    }
+    if ('reason' in content) return failure('JOURNAL_CORRUPT', { file, ...content });
+    const database = openForWriting(file);
+    if (deletesForGood) database.exec('PRAGMA secure_delete = ON');
+    return success(stateOver(database, content, { timers, deletesForGood }));
+  } catch (thrown) {
+    return notOpened(thrown);
+  }
+}
+
+function stateOver(
+  database: ReturnType<typeof openForWriting>,
+  content: StateContent,
+  { timers, deletesForGood }: Required<Pick<SqliteStateOptions, 'timers' | 'deletesForGood'>>,
+): SharedState {
+  const bucket = new StateBucket(content);
+  const watches = new StateWatches(bucket);
+  const [writeEntry, writeHead] = [entryWriter(database), headWriter(database)];
+  /** Of the transaction that is open. */
+  let batch: BucketWrite[] = [];
+  const commits = groupCommit({
+    transactions: sqliteTransactions(database),
+    timers,
+    beforeCommit: () => {
+      const last = batch.at(-1);
+      if (last) writeHead(last.revision);
+    },
+    committed: () => {
+      const writes = batch;
+      batch = [];
+      // The log still has what was there before.
+      if (deletesForGood) database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
+      bucket.flush(0);
+      for (const write of writes) watches.tell(write);
+    },
+    rolledBack: () => {
+      bucket.rollBack(batch.length);
+      batch = [];
+    },
+  });
+  bucket.onWrite((write) => {
+    batch.push(write);
+    writeEntry(write);
+  });
+  const away = (operation: string, key: string, reason: string, mayHaveHappened: boolean) =>
+    failure('STATE_UNAVAILABLE', { operation, key, reason, mayHaveHappened });
+  const closed = (operation: string, key: string) => away(operation, key, 'it is closed', false);
+
+  const write = async (wanted: WantedWrite): Promise<Result<StateWrite>> => {
+    const { operation, key, text = '' } = wanted;
+    if (!database.isOpen) return closed(operation, key);
+    const written = await commits.submit(key.length + text.length, () => bucket.write(wanted));
+    if (written.ok || ['JOURNAL_CONFLICT', 'STATE_UNAVAILABLE'].includes(written.error.code))
+      return written;
+    return away(operation, key, written.error.message, true);
+  };
+
+  return sharedStateOver({
+    get: async (key): Promise<Result<StateEntry | undefined>> =>
+      database.isOpen ? success(bucket.get(key)) : closed('get', key),
+    write,
+    room: async () => (database.isOpen ? success(bucket.room()) : closed('room', '')),
+    keys: async (prefix) =>
+      database.isOpen ? success(bucket.keys(prefix)) : closed('keys', prefix),
+    watch: (prefix, onChange) =>
+      database.isOpen ? success(watches.watch(prefix, onChange)) : closed('watch', prefix),
+    close: async () => {
+      if (!database.isOpen) return;
+      await commits.close();
+      if (!database.isOpen) return;
+      database.close();
+      watches.end();
+    },
+  });
+}
