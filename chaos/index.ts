@@ -1,8 +1,6 @@
 /** Faults and plans of them, and the simulator that runs a whole cluster on virtual time. */
-export type { Checker, Fact, MakeChecker, Report } from './checker.ts';
-export { type FaultPlan, loadProfile, readFaultPlan } from './fault-plan.ts';
-export { describeEvent } from './fault-schedule.ts';
-export { FAULTS } from './fault-table.ts';
+export type { Checker, Fact, MakeChecker, Report } from './checkers/checker.ts';
+export { FAULTS } from './faults/fault-table.ts';
 export {
   Experiment,
   type ExperimentReport,
@@ -23,9 +21,11 @@ export {
   worstRuns,
 } from './live/report.ts';
 export { type LiveNode, plannedId } from './live/world.ts';
-export { type Shrunk, shrink } from './shrink.ts';
-export { simulate } from './simulation.ts';
-export type { SimulationOptions } from './simulation-options.ts';
+export { type FaultPlan, loadProfile, readFaultPlan } from './plans/fault-plan.ts';
+export { describeEvent } from './plans/fault-schedule.ts';
+export { simulate } from './simulator/simulation.ts';
+export type { SimulationOptions } from './simulator/simulation-options.ts';
+export { type Shrunk, shrink } from './sweep/shrink.ts';
 
 export {
   type FailedSeed,
@@ -34,5 +34,5 @@ export {
   type SweepProgress,
   type SweepReport,
   sweep,
-} from './sweep.ts';
-export { sweepPool } from './sweep-pool.ts';
+} from './sweep/sweep.ts';
+export { sweepPool } from './sweep/sweep-pool.ts';

@@ -3,7 +3,7 @@
  * time shows where it throws, and the second stops there. There is no wall around it.
  */
 import { pathToFileURL } from 'node:url';
-import { ReplayDiffered, replayTape, type SkillRun } from '../chaos/kit/index.ts';
+import { ReplayDiffered, replayTape, type SkillRun } from '../chaos/test-kit/index.ts';
 import { failure, printable, type Result, reasonOf, success } from '../contracts/index.ts';
 import { stopAt } from '../host/index.ts';
 import { type RecordedCall, type RunRecording, tapeFileOf, whyNot } from '../runs/index.ts';

@@ -23,7 +23,7 @@ const ENTRIES = [
   'actors/sandbox-keeper.ts',
   'actors/verifier-worker.ts',
   'cluster/membership/gossip-thread.ts',
-  'chaos/sweep-thread.ts',
+  'chaos/sweep/sweep-thread.ts',
   'features/ai/memory/text-thread.ts',
   'cli/authoring/testing/*.ts',
 ];

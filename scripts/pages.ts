@@ -1,6 +1,6 @@
 /** Generated pages, as functions from the sources to text. */
 
-import { FAULTS } from '../chaos/fault-table.ts';
+import { FAULTS } from '../chaos/faults/fault-table.ts';
 import {
   ERROR_TABLE,
   type Scope,

@@ -5,7 +5,7 @@
  *     node bench/agents/classes.ts
  */
 import { readFileSync } from 'node:fs';
-import { startModelServer } from '../../chaos/kit/index.ts';
+import { startModelServer } from '../../chaos/test-kit/index.ts';
 import { DEFAULT_TENANT, type Json, type StructuredOutcome } from '../../contracts/index.ts';
 import { report } from '../../examples/agents/stand-in.mjs';
 import { type SkeinNode, startNode } from '../../runtime/index.ts';

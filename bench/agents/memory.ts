@@ -4,7 +4,7 @@
  *
  *     node bench/agents/memory.ts
  */
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { LIMITS } from '../../contracts/index.ts';
 import { MemoryIndex, packedVector } from '../../features/ai/memory/memory-index.ts';
 import { contest, type Question } from '../harness/contest.ts';

@@ -4,7 +4,7 @@
  *
  *     node bench/agents/models.ts
  */
-import { type ModelServer, startModelServer } from '../../chaos/kit/index.ts';
+import { type ModelServer, startModelServer } from '../../chaos/test-kit/index.ts';
 import type { LlmModel } from '../../contracts/index.ts';
 import { startNode } from '../../runtime/index.ts';
 import { contest, type Question } from '../harness/contest.ts';

@@ -7,7 +7,7 @@
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { parseArgs } from 'node:util';
-import { simulatedIdentity } from '../../chaos/world/index.ts';
+import { simulatedIdentity } from '../../chaos/environment/index.ts';
 import type { NodeId, ThreadName } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { createLog } from '../../telemetry/index.ts';

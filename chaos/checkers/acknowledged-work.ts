@@ -1,5 +1,5 @@
 /** What was acknowledged is there for every owner that comes later, nothing in between is lost, and no request is carried out twice. */
-import type { Checker, Report } from '../checker.ts';
+import type { Checker, Report } from './checker.ts';
 
 export function acknowledgedWorkChecker(report: Report): Checker {
   const counts = new Map<string, number>();

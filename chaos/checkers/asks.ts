@@ -2,7 +2,7 @@
  * Every ask ends once, near its deadline at the latest, as what it was: an answer is the right one, what was not delivered was not
  * run, and nothing is run twice.
  */
-import type { Checker, Fact, Report } from '../checker.ts';
+import type { Checker, Fact, Report } from './checker.ts';
 
 interface Ask {
   readonly untilMs: number;

@@ -3,8 +3,9 @@
  * one key a task, whatever the nodes; a step that is said to be done is done, with the right answer; one node does what one attempt does outside once.
  * Nobody is told that it is not known, unless its node was really lost; and nobody waits for a node that is.
  */
-import type { Checker, Fact, Report } from '../checker.ts';
-import type { Effects } from '../delegation-facts.ts';
+
+import type { Effects } from '../facts/delegation-facts.ts';
+import type { Checker, Fact, Report } from './checker.ts';
 
 interface Task {
   readonly effects: Effects;

@@ -1,5 +1,5 @@
 /** A key is given back when its copy has ended, not before; and a copy that has not ended bars the next on the same node. */
-import { type Checker, lifeOf, type Report } from '../checker.ts';
+import { type Checker, lifeOf, type Report } from './checker.ts';
 
 interface Active {
   readonly copy: string;

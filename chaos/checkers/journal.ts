@@ -3,8 +3,9 @@
  * bit turned over, is found and said. Sequences have no gaps, in the journal and in each stream; a run's events tell one story; events
  * that were appended together are all there, or none is.
  */
-import { type Checker, nodeOf, type Report } from '../checker.ts';
-import { BATCH_EVENTS, BATCH_STREAM } from '../simulated-runs.ts';
+
+import { BATCH_EVENTS, BATCH_STREAM } from '../workloads/runs.ts';
+import { type Checker, nodeOf, type Report } from './checker.ts';
 
 interface Disk {
   /** Confirmed events by their sequence. */

@@ -2,7 +2,7 @@
  * Who is alive is known: after the healing all views are right, and a death is in all of them. Nobody who is alive and can be reached
  * is declared dead. Incarnations only grow, and nobody but the member itself raises them.
  */
-import { type Checker, nodeOf, type Report } from '../checker.ts';
+import { type Checker, nodeOf, type Report } from './checker.ts';
 
 interface Seen {
   readonly incarnation: number;

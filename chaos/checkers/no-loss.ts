@@ -1,5 +1,5 @@
 /** As long as nothing was killed, every message that was sent arrives or is a dead letter: none is lost in silence. */
-import type { Checker, Report } from '../checker.ts';
+import type { Checker, Report } from './checker.ts';
 
 /** What the workload sends as numbered messages. */
 const TYPES: ReadonlySet<string> = new Set(['item', 'note']);

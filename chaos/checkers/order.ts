@@ -1,5 +1,5 @@
 /** Messages of one sender to one receiver arrive in the order they were sent, none twice. */
-import type { Checker, Report } from '../checker.ts';
+import type { Checker, Report } from './checker.ts';
 
 export function orderChecker(report: Report): Checker {
   const last = new Map<string, number>();

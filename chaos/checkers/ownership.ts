@@ -3,7 +3,7 @@
  * acknowledged. Nobody acts for a key for longer than its lease was last written for, and the resource behind the key admits no token
  * lower than the highest. When all is whole every key has an owner, and in the end the one to whom it belongs.
  */
-import type { Checker, Report } from '../checker.ts';
+import type { Checker, Report } from './checker.ts';
 
 interface Token {
   readonly revision: number;

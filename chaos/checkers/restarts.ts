@@ -1,6 +1,6 @@
 /** A supervisor restarts whom its scope names, all of them, and gives up when the restart intensity is exceeded: not before, not after. */
-import { BRITTLE_INTENSITY } from '../brittle.ts';
-import type { Checker, Report } from '../checker.ts';
+import { BRITTLE_INTENSITY } from '../workloads/flaky-supervisors.ts';
+import type { Checker, Report } from './checker.ts';
 
 interface Group {
   readonly scope: string;

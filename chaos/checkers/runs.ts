@@ -2,7 +2,7 @@
  * Every run ends once, with the right value or a code that says why, and not before its end is in the journal; one whose beginning is in the
  * journal ends, whatever became of its node; what may be done once is done at most once.
  */
-import type { Checker, Report } from '../checker.ts';
+import type { Checker, Report } from './checker.ts';
 
 export function runChecker(report: Report): Checker {
   const open = new Set<string>();

@@ -3,9 +3,10 @@
  * everybody who asks later, until the state loses what it had acknowledged; nothing is done twice, nothing that was said not to be,
  * and nothing of a turn that failed; reminders come one after the other. When all is whole everybody is answered, and reminded.
  */
-import type { Checker, Report } from '../checker.ts';
-import { FAILED_ID } from '../virtual-counter.ts';
-import type { CounterAsk } from '../virtual-facts.ts';
+
+import type { CounterAsk } from '../facts/virtual-actor-facts.ts';
+import { FAILED_ID } from '../workloads/virtual-counter.ts';
+import type { Checker, Report } from './checker.ts';
 
 interface Asked {
   readonly key: string;

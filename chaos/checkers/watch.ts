@@ -1,5 +1,5 @@
 /** Whoever watches an actor hears of its end: once, and, as long as nothing was killed, always. */
-import type { Checker, Report } from '../checker.ts';
+import type { Checker, Report } from './checker.ts';
 
 export function watchChecker(report: Report): Checker {
   const watches = new Map<string, { readonly actor: string; told: number }>();

@@ -1,6 +1,6 @@
 /** A direction carries few bytes a second. */
 import Type from 'typebox';
-import { between, type Fault } from '../fault.ts';
+import { between, type Fault } from './fault.ts';
 
 export const bandwidth: Fault = {
   name: 'bandwidth',

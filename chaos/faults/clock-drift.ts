@@ -1,6 +1,6 @@
 /** All clocks of a node go too fast or too slow. */
 import Type from 'typebox';
-import { type Fault, share } from '../fault.ts';
+import { type Fault, share } from './fault.ts';
 
 export const clockDrift: Fault = {
   name: 'clock-drift',

@@ -1,6 +1,6 @@
 /** The wall clock of a node jumps. */
 import Type from 'typebox';
-import { between, type Fault } from '../fault.ts';
+import { between, type Fault } from './fault.ts';
 
 export const clockJump: Fault = {
   name: 'clock-jump',

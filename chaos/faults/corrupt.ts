@@ -1,6 +1,6 @@
 /** Packets are changed in one bit. */
 import Type from 'typebox';
-import { type Fault, share } from '../fault.ts';
+import { type Fault, share } from './fault.ts';
 
 export const corrupt: Fault = {
   name: 'corrupt',

@@ -1,5 +1,5 @@
 /** The process of a node is killed, and starts again. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const crashNode: Fault = {
   name: 'crash-node',

@@ -1,5 +1,5 @@
 /** A node does not reach the shared state, and hears nothing of it. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const cutState: Fault = {
   name: 'cut-state',

@@ -1,6 +1,6 @@
 /** Nothing gets through in one direction. */
 import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import type { Fault } from './fault.ts';
 
 export const cut: Fault = {
   name: 'cut',

@@ -1,5 +1,5 @@
 /** One character on a disk becomes another. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const diskFlip: Fault = {
   name: 'disk-flip',

@@ -1,5 +1,5 @@
 /** The disk of a node takes nothing more. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const diskFull: Fault = {
   name: 'disk-full',

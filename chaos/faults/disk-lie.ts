@@ -1,5 +1,5 @@
 /** A disk confirms flushes that it has not done. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const diskLie: Fault = {
   name: 'disk-lie',

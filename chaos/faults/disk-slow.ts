@@ -1,6 +1,6 @@
 /** Each flush of a node’s disk takes longer. */
 import Type from 'typebox';
-import { between, type Fault } from '../fault.ts';
+import { between, type Fault } from './fault.ts';
 
 export const diskSlow: Fault = {
   name: 'disk-slow',

@@ -1,6 +1,6 @@
 /** Packets are repeated. */
 import Type from 'typebox';
-import { type Fault, share } from '../fault.ts';
+import { type Fault, share } from './fault.ts';
 
 export const duplicate: Fault = {
   name: 'duplicate',

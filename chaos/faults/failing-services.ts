@@ -1,6 +1,6 @@
 /** Services that the skills of a node call refuse: with a status, as 429 or 503, or with no connection at all. */
 import Type from 'typebox';
-import { type Fault, share } from '../fault.ts';
+import { type Fault, share } from './fault.ts';
 
 export const failingServices: Fault = {
   name: 'failing-services',

@@ -1,6 +1,6 @@
 /** Something takes memory in the process of a node. A simulated node has enough. */
 import Type from 'typebox';
-import { between, type Fault } from '../fault.ts';
+import { between, type Fault } from './fault.ts';
 
 export const fillMemory: Fault = {
   name: 'fill-memory',

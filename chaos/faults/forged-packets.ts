@@ -1,6 +1,6 @@
 /** Somebody on the bus sends a node packets that look like those of others and are signed by nobody who could. */
 import Type from 'typebox';
-import { between, type Fault } from '../fault.ts';
+import { between, type Fault } from './fault.ts';
 
 export const forgedPackets: Fault = {
   name: 'forged-packets',

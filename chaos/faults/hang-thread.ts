@@ -1,5 +1,5 @@
 /** A thread does nothing for a while. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const hangThread: Fault = {
   name: 'hang-thread',

@@ -1,6 +1,6 @@
 /** A node hears nobody and is heard by nobody. */
 import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import type { Fault } from './fault.ts';
 
 export const isolate: Fault = {
   name: 'isolate',

@@ -1,5 +1,5 @@
 /** One of a node's own actors fails, and its supervisor restarts it. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const killActor: Fault = {
   name: 'kill-actor',

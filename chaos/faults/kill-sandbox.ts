@@ -1,5 +1,5 @@
 /** A sandbox host process is killed. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const killSandbox: Fault = {
   name: 'kill-sandbox',

@@ -1,6 +1,6 @@
 /** A worker thread ends in the middle of its work. */
 import { MAIN_THREAD } from '../../contracts/index.ts';
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const killThread: Fault = {
   name: 'kill-thread',

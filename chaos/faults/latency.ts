@@ -1,6 +1,6 @@
 /** Packets of a direction are late. */
 import Type from 'typebox';
-import { between, type Fault } from '../fault.ts';
+import { between, type Fault } from './fault.ts';
 
 export const latency: Fault = {
   name: 'latency',

@@ -1,6 +1,6 @@
 /** Two nodes do not hear each other for longer than a peer may be silent. */
 import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import type { Fault } from './fault.ts';
 import { partition } from './partition.ts';
 
 export const longPartition: Fault = {

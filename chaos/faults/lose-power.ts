@@ -1,6 +1,6 @@
 /** The machine of a node loses its power, and what was never flushed. */
 import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import type { Fault } from './fault.ts';
 
 export const losePower: Fault = {
   name: 'lose-power',

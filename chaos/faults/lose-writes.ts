@@ -3,7 +3,7 @@
  * crash until after it, and know then what is no longer so.
  */
 import Type from 'typebox';
-import { between, type Fault } from '../fault.ts';
+import { between, type Fault } from './fault.ts';
 
 const WAKES_MS = 200;
 

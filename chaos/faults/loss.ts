@@ -1,6 +1,6 @@
 /** Packets are lost. */
 import Type from 'typebox';
-import { type Fault, share } from '../fault.ts';
+import { type Fault, share } from './fault.ts';
 
 export const loss: Fault = {
   name: 'loss',

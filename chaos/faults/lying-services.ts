@@ -1,6 +1,6 @@
 /** Services that the skills of a node call do what they are asked for, and answer with nonsense. */
 import Type from 'typebox';
-import { type Fault, share } from '../fault.ts';
+import { type Fault, share } from './fault.ts';
 
 export const lyingServices: Fault = {
   name: 'lying-services',

@@ -1,5 +1,5 @@
 /** Nothing: shows that the schedule, the workload and the checkers work without faults. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const noop: Fault = {
   name: 'noop',

@@ -1,6 +1,6 @@
 /** Two nodes do not hear each other. */
 import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import type { Fault } from './fault.ts';
 
 export const partition: Fault = {
   name: 'partition',

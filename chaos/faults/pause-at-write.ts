@@ -1,5 +1,5 @@
 /** A node stands still at the moment in which a write of its own to the shared state is done, before it hears of that. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const pauseAtWrite: Fault = {
   name: 'pause-at-write',

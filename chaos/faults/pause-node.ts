@@ -1,5 +1,5 @@
 /** The whole process of a node stands still: a machine that was suspended, or swaps. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const pauseNode: Fault = {
   name: 'pause-node',

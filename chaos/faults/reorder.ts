@@ -1,6 +1,6 @@
 /** Packets take different times and change places. */
 import Type from 'typebox';
-import { between, type Fault } from '../fault.ts';
+import { between, type Fault } from './fault.ts';
 
 export const reorder: Fault = {
   name: 'reorder',

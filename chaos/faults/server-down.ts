@@ -1,6 +1,6 @@
 /** The NATS server is away. */
 import Type from 'typebox';
-import type { Fault } from '../fault.ts';
+import type { Fault } from './fault.ts';
 
 export const serverDown: Fault = {
   name: 'server-down',

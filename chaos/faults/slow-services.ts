@@ -1,6 +1,6 @@
 /** Services that the skills of a node call answer late. */
 import Type from 'typebox';
-import { between, type Fault, share } from '../fault.ts';
+import { between, type Fault, share } from './fault.ts';
 
 export const slowServices: Fault = {
   name: 'slow-services',

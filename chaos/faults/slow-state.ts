@@ -1,6 +1,6 @@
 /** The shared state answers late or not at all, and tells its watchers late. */
 import Type from 'typebox';
-import { between, type Fault, share } from '../fault.ts';
+import { between, type Fault, share } from './fault.ts';
 
 const QUICK = { jitterMs: 0.5, watchLagMs: 0, requestLoss: 0, answerLoss: 0 };
 

@@ -1,6 +1,6 @@
 /** A node gets a share of the processor time that it wants: others keep the machine busy. */
 import Type from 'typebox';
-import { type Fault, share } from '../fault.ts';
+import { type Fault, share } from './fault.ts';
 
 export const starveNode: Fault = {
   name: 'starve-node',

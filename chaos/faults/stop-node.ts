@@ -1,5 +1,5 @@
 /** A node is told to end, as by Ctrl-C, and is started again. */
-import { type Fault, NO_ATTRIBUTES } from '../fault.ts';
+import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const stopNode: Fault = {
   name: 'stop-node',

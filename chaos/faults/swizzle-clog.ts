@@ -1,7 +1,7 @@
 /** Some nodes are cut off one after the other, and come back in another order. After FoundationDB's simulator. */
 import Type from 'typebox';
 import type { Random } from '../../contracts/index.ts';
-import { between, type Fault } from '../fault.ts';
+import { between, type Fault } from './fault.ts';
 
 export const swizzleClog: Fault = {
   name: 'swizzle-clog',

@@ -13,11 +13,11 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { FaultIntent } from '../../runtime/index.ts';
-import type { FaultPlan } from '../fault-plan.ts';
-import { runSchedule } from '../fault-runner.ts';
-import { type FaultEvent, scheduleWith } from '../fault-schedule.ts';
-import { FAULTS } from '../fault-table.ts';
-import { seededRandom } from '../world/index.ts';
+import { seededRandom } from '../environment/index.ts';
+import { FAULTS } from '../faults/fault-table.ts';
+import type { FaultPlan } from '../plans/fault-plan.ts';
+import { runSchedule } from '../plans/fault-runner.ts';
+import { type FaultEvent, scheduleWith } from '../plans/fault-schedule.ts';
 import { figuresOf, targetIn } from './report.ts';
 import { type LiveNode, LiveWorld, type LiveWorldParts, plannedId } from './world.ts';
 

@@ -26,7 +26,7 @@ import {
   type FaultWish,
   type Reached,
 } from '../../runtime/index.ts';
-import type { BreakableNode, FaultWorld } from '../fault.ts';
+import type { BreakableNode, FaultWorld } from '../faults/fault.ts';
 
 /** A node of the cluster, and what can be done with it from here. */
 export interface LiveNode {

@@ -1,4 +1,9 @@
-import { portsOf, SimulatedLife, seededRandom, simulatedTime } from '../../chaos/world/index.ts';
+import {
+  portsOf,
+  SimulatedLife,
+  seededRandom,
+  simulatedTime,
+} from '../../chaos/environment/index.ts';
 import { DriftingClock, realClock } from '../../host/index.ts';
 import { clockSuite } from './clock-suite.ts';
 import { realPassing, simulatedPassing } from './passing.ts';

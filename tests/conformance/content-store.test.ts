@@ -1,7 +1,7 @@
 /** Every kind of store gives back what was put or says why not, and is used again when it is back. */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { seededRandom, simulatedTime } from '../../chaos/world/index.ts';
+import { seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import { sleep } from '../../contracts/index.ts';
 import { backendAt } from '../../features/blob-store/backends.ts';
 import { ContentStore } from '../../features/blob-store/content-store.ts';

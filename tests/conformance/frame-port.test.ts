@@ -4,7 +4,7 @@ import {
   seededRandom,
   simulatedThreads,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import { framePort } from '../../host/frame-port.ts';
 import { ringEnds, ringPort } from '../../host/ring-port.ts';
 import { memoryPorts } from '../support/memory-port.ts';

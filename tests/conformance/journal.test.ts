@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll } from 'vitest';
-import { openSimulatedJournal, SimulatedDisk } from '../../chaos/world/index.ts';
+import { openSimulatedJournal, SimulatedDisk } from '../../chaos/environment/index.ts';
 import { realTimers } from '../../host/index.ts';
 import { memoryJournal, openSqliteJournal } from '../../store/index.ts';
 import { journalSuite, valueIn } from './journal-suite.ts';

@@ -1,4 +1,4 @@
-import { simulatedTime } from '../../chaos/world/index.ts';
+import { simulatedTime } from '../../chaos/environment/index.ts';
 import { createLog } from '../../telemetry/index.ts';
 import { recordingLog } from '../support/systems.ts';
 import { logSuite } from './log-suite.ts';

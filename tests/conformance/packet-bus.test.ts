@@ -4,7 +4,7 @@ import {
   seededRandom,
   simulatedBus,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import { connectNats, type NatsBus } from '../../transport/index.ts';
 import { startTestNats, type TestNats } from '../support/nats.ts';
 import { recordingLog } from '../support/systems.ts';

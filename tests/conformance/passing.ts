@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { vi } from 'vitest';
-import type { SimulatedTime } from '../../chaos/world/index.ts';
+import type { SimulatedTime } from '../../chaos/environment/index.ts';
 import { until } from '../support/until.ts';
 
 // Real threads and processes take what the machine takes to start them.

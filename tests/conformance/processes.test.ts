@@ -6,7 +6,7 @@ import {
   seededRandom,
   simulatedProcesses,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import { realProcesses } from '../../host/index.ts';
 import { realPassing, simulatedPassing } from './passing.ts';
 import { PROCESS_MAINS } from './process-main.ts';

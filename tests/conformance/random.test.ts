@@ -1,4 +1,4 @@
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { realRandom } from '../../host/index.ts';
 import { randomSuite } from './random-suite.ts';
 

@@ -7,7 +7,7 @@ import {
   seededRandom,
   simulatedState,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import { realRandom, realTimers } from '../../host/index.ts';
 import { memoryState, openSqliteState, SealedValues } from '../../store/index.ts';
 import type { Nats } from '../../transport/index.ts';

@@ -4,7 +4,7 @@ import {
   seededRandom,
   simulatedStreams,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import type { ByteStream } from '../../contracts/index.ts';
 import { realStreams } from '../../host/index.ts';
 import { codeIn, valueIn } from './journal-suite.ts';

@@ -3,7 +3,7 @@ import {
   seededRandom,
   simulatedThreads,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import { realThreads } from '../../host/index.ts';
 import { realPassing, simulatedPassing } from './passing.ts';
 import main from './thread-main.ts';

@@ -1,5 +1,10 @@
 import { expect, it } from 'vitest';
-import { portsOf, SimulatedLife, seededRandom, simulatedTime } from '../../chaos/world/index.ts';
+import {
+  portsOf,
+  SimulatedLife,
+  seededRandom,
+  simulatedTime,
+} from '../../chaos/environment/index.ts';
 import { realClock, realTimers } from '../../host/index.ts';
 import { realPassing, simulatedPassing } from './passing.ts';
 import { timersSuite } from './timers-suite.ts';

@@ -6,7 +6,7 @@
  */
 
 import { parseArgs } from 'node:util';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { placeOf } from '../../cluster/join/cluster-state.ts';
 import { realPorts } from '../../host/index.ts';
 import { openJetStreamState, SealedValues } from '../../store/index.ts';

@@ -9,7 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { liveNodes } from '../../api/experiments/index.ts';
 import { ControlClient } from '../../api/index.ts';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { pidIn } from '../../host/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import { dataDir, finished, skein, startSkein, startSkeinGroup } from '../support/skein-command.ts';

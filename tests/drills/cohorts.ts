@@ -14,7 +14,7 @@ import {
   seededRandom,
   simulatedState,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import { MemberLists } from '../../cluster/index.ts';
 import { valueIn } from '../../contracts/index.ts';
 import * as cohorts from '../../features/cohorts/cohorts.ts';

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type RunningGroup, startNodeGroup } from '../../ops/groups/start-group.ts';
 import type { NodeStatus } from '../../runtime/index.ts';

@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import type { Json, Plan, Result, StructuredOutcome } from '../../contracts/index.ts';
 import { type Forecast, startNode } from '../../runtime/index.ts';
 import { skillFolders } from '../support/skill-folder.ts';

@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import Type from 'typebox';
 import type { Operation } from '../../api/http/operation.ts';
 import { OPERATIONS } from '../../api/http/operations.ts';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { freePort } from '../../cli/front-door.ts';
 import { checker } from '../../contracts/index.ts';
 import { dataDir, root, skein, startSkeinUp } from '../support/skein-command.ts';

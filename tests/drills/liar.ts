@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import type { NodeId, Random, ThreadName } from '../../contracts/index.ts';
 import { realClock, realPorts, realStreams } from '../../host/index.ts';
 import { ActorRef, ActorSystem } from '../../kernel/index.ts';

@@ -6,7 +6,7 @@
 
 import { parseArgs } from 'node:util';
 import type { SinkReport } from '../../bench/soak/actors.ts';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import type { ThreadName } from '../../contracts/index.ts';
 import { type ActorContext, type ActorRef, defineActor } from '../../kernel/index.ts';
 import { startThreadWorld } from '../support/real-threads.ts';

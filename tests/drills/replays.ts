@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import type { Json, Plan, Result, RunId } from '../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../host/index.ts';
 import { Replay } from '../../runs/history/replay.ts';

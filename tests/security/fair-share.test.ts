@@ -1,7 +1,7 @@
 /** A tenant that floods a node with calls: it waits behind everybody else, and cannot fill the queue. */
 
 import { expect, it } from 'vitest';
-import type { SimulatedSkill } from '../../chaos/world/index.ts';
+import type { SimulatedSkill } from '../../chaos/environment/index.ts';
 import { LIMITS, type TenantId } from '../../contracts/index.ts';
 import { settled } from '../../testing.ts';
 import { delegationWorld, only } from '../support/delegation-world.ts';

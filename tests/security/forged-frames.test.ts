@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom, simulatedTime } from '../../chaos/world/index.ts';
+import { seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import type { FramePort, NodeId, ThreadName } from '../../contracts/index.ts';
 import { type Hello, keyOf, writeHello } from '../../transport/hello.ts';
 import {

@@ -6,7 +6,7 @@ import {
   simulatedBus,
   simulatedIdentity,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import { Gossip, type MemberReport, voiceOf } from '../../cluster/index.ts';
 import { decodeGossip, encodeGossip } from '../../cluster/membership/gossip-codec.ts';
 import type { Statement } from '../../cluster/membership/statement.ts';

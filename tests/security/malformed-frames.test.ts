@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { decodeGossip, encodeGossip } from '../../cluster/membership/gossip-codec.ts';
 import { mutated } from '../support/frame-mutations.ts';
 import { frameWorld, WAYS } from '../support/frame-world.ts';

@@ -38,7 +38,7 @@ const RUNS_TEXT: readonly Rule[] = [
     what: 'the Function constructor',
     pattern: /\bFunction\s*\(|\.constructor\s*\(/,
     allowed: {
-      'chaos/kit/test-actor.ts':
+      'chaos/test-kit/test-actor.ts':
         'the sandbox’s own turn of an actor, in the kit for authors; no node loads it',
     },
   },
@@ -54,7 +54,7 @@ const RUNS_TEXT: readonly Rule[] = [
     what: 'WebAssembly',
     pattern: /\bWebAssembly\b/,
     allowed: {
-      'chaos/kit/skill-world.ts': 'the realm of an author’s own tests; no node loads it',
+      'chaos/test-kit/skill-world.ts': 'the realm of an author’s own tests; no node loads it',
       'cli/authoring/pack.ts': 'a name among those that a skill may use',
       'cli/authoring/type-check.ts': 'its types, as text',
       'contracts/skill.ts': 'a description',
@@ -90,7 +90,7 @@ const RUNS_TEXT: readonly Rule[] = [
     allowed: {
       'host/thread-entry.ts': 'the main module of a worker thread, named by the supervisor',
       'kernel/load-actor.ts': 'the module of an actor; GATES below has all that are named',
-      'chaos/kit/load-handler.ts':
+      'chaos/test-kit/load-handler.ts':
         'an author’s own skill in the author’s own test; no node loads it',
       'cli/inspect-call.ts': 'an author’s own folder, named for the author’s own debugger',
       'cli/authoring/plan-module.ts':
@@ -111,7 +111,7 @@ const RUNS_TEXT: readonly Rule[] = [
     what: 'child processes',
     pattern: /['"](node:)?child_process['"]/,
     allowed: {
-      'chaos/world/forbid-ambient.ts': 'takes `spawn` away while a simulation runs',
+      'chaos/environment/forbid-ambient.ts': 'takes `spawn` away while a simulation runs',
       'host/faults/pause-process.ts':
         'a constant text beside a process that a fault lets stand still: it lets that go on',
       'host/find-program.ts': 'fetches a program that tests and examples run beside a node',
@@ -135,7 +135,7 @@ const GATES: readonly Rule[] = [
     pattern: /'invoke'/,
     allowed: {
       'runs/engine/attempt.ts': 'an attempt of a step',
-      'chaos/simulated-delegation.ts': 'the simulator, whose skills are its own functions',
+      'chaos/workloads/delegation.ts': 'the simulator, whose skills are its own functions',
       'actors/delegation/delegator-actor.ts': 'hands the call to the pool of this node',
       'actors/delegation/delegate-actor.ts':
         'hands the call of another node to the pool, under this node’s policy',
@@ -189,7 +189,7 @@ const GATES: readonly Rule[] = [
     what: 'the source text of a skill is read',
     pattern: /(?<!\.\.|\bd|\bHALT_ID)\.source\b/,
     allowed: {
-      'chaos/world/simulated-host.ts': 'names one of the simulator’s own functions',
+      'chaos/environment/simulated-host.ts': 'names one of the simulator’s own functions',
       'cli/authoring/import-tools.ts':
         'is written into the folders of new skills, for people to read',
       'skills/registry/package-store.ts': 'compares it with its content hash',

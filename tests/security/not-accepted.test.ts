@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { PACKET, PACKET_HEAD_BYTES, readPacket } from '../../transport/packet.ts';
 import { frameWorld } from '../support/frame-world.ts';
 

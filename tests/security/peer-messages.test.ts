@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { seededRandom, simulatedIdentity, simulatedTime } from '../../chaos/world/index.ts';
+import { seededRandom, simulatedIdentity, simulatedTime } from '../../chaos/environment/index.ts';
 import { MAIN_THREAD, type NodeId, type ThreadName } from '../../contracts/index.ts';
 import {
   type ActorContext,

@@ -1,6 +1,6 @@
 /** What another cluster member can and cannot make a supervisor do. Two nodes on virtual time, with real links between them. */
 import { describe, expect, it } from 'vitest';
-import { seededRandom, simulatedIdentity, simulatedTime } from '../../chaos/world/index.ts';
+import { seededRandom, simulatedIdentity, simulatedTime } from '../../chaos/environment/index.ts';
 import type { NodeId, ThreadName } from '../../contracts/index.ts';
 import {
   type ActorModule,

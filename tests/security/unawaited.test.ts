@@ -1,6 +1,6 @@
 /** What a skill does not wait for belongs to its run: it is carried out, and what fails in it fails the run. */
 import { expect, test } from 'vitest';
-import { testSkill } from '../../chaos/kit/index.ts';
+import { testSkill } from '../../chaos/test-kit/index.ts';
 import { realClock } from '../../host/index.ts';
 import { memoryKeyValue } from '../../store/index.ts';
 import { handlerOf, sandboxWorld } from '../support/sandbox.ts';

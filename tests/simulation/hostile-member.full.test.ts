@@ -4,7 +4,7 @@
  */
 
 import { expect, it } from 'vitest';
-import { seededRandom, simulatedIdentity, simulatedTime } from '../../chaos/world/index.ts';
+import { seededRandom, simulatedIdentity, simulatedTime } from '../../chaos/environment/index.ts';
 import type { NodeId } from '../../contracts/index.ts';
 import {
   type ActorContext,

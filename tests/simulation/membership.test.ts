@@ -6,7 +6,7 @@ import {
   simulatedBus,
   simulatedIdentity,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import { Gossip, isGone, type MemberReport } from '../../cluster/index.ts';
 import type { Log, NodeId } from '../../contracts/index.ts';
 import { rounds } from '../support/rounds.ts';

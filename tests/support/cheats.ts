@@ -1,5 +1,5 @@
 /** A cluster on virtual time in which each node gives jobs to the others, and some cheat. Links, pools, audits, signatures and books are the real ones. */
-import type { SimulatedSkill } from '../../chaos/world/index.ts';
+import type { SimulatedSkill } from '../../chaos/environment/index.ts';
 import { type Terms, valueIn } from '../../contracts/index.ts';
 import { settled } from '../../testing.ts';
 import { delegationWorld } from './delegation-world.ts';

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import type { Execution, Invocation } from '../../actors/index.ts';
 import { announce } from '../../actors/reach.ts';
-import { type SimulatedTime, seededRandom, simulatedTime } from '../../chaos/world/index.ts';
+import { type SimulatedTime, seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import {
   failure,
   type Journal,

@@ -21,7 +21,7 @@ import {
   simulatedHost,
   simulatedIdentity,
   simulatedProcesses,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import type { MemberReport } from '../../cluster/index.ts';
 import type {
   NodeId,

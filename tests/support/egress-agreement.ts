@@ -5,7 +5,7 @@
 
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import type { CapabilityGrants, TenantId } from '../../contracts/index.ts';
 import type { HttpSend } from '../../host/http-client.ts';
 import { type HttpClient, realHttpClient } from '../../host/index.ts';

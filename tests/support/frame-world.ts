@@ -11,7 +11,7 @@ import {
   simulatedBus,
   simulatedIdentity,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import { Gossip, voiceOf } from '../../cluster/index.ts';
 import { encodeGossip } from '../../cluster/membership/gossip-codec.ts';
 import type { FramePort, NodeId, ThreadName } from '../../contracts/index.ts';

@@ -1,5 +1,5 @@
 /** Books with parties that sign, on a journal that a test can cut off before or after a write. */
-import { simulatedKey } from '../../chaos/world/simulated-identity.ts';
+import { simulatedKey } from '../../chaos/environment/simulated-identity.ts';
 import {
   canonicalJson,
   type Journal,

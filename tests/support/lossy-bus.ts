@@ -1,5 +1,5 @@
 /** A bus in memory on virtual time that loses, repeats and delays packets as told. */
-import type { SimulatedTime } from '../../chaos/world/index.ts';
+import type { SimulatedTime } from '../../chaos/environment/index.ts';
 import type { PacketBus, Random } from '../../contracts/index.ts';
 
 export interface BusFaults {

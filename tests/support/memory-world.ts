@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { type ModelServer, startModelServer } from '../../chaos/kit/index.ts';
+import { type ModelServer, startModelServer } from '../../chaos/test-kit/index.ts';
 import { type Json, type TenantId, valueIn } from '../../contracts/index.ts';
 import { type SkeinNode, startNode } from '../../runtime/index.ts';
 

@@ -1,5 +1,5 @@
 /** Packages and signers for tests. */
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import type { SkillManifest } from '../../contracts/index.ts';
 import { packageOf, type SignedPackage, type SignerKey, signPackage } from '../../skills/index.ts';
 import { keyText, newSeed, nodeKeyOf } from '../../transport/index.ts';

@@ -1,6 +1,6 @@
 /** Random orders with repeats, disorder, skew and crashes, held to what must be true of any books. */
 import assert from 'node:assert/strict';
-import { seededRandom } from '../../chaos/world/index.ts';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { canonicalJson } from '../../contracts/index.ts';
 import type { Order } from '../../features/accounts/ledger/orders.ts';
 import { disputeIdOf, type Entry } from '../../features/accounts/ledger/postings.ts';

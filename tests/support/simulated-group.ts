@@ -5,7 +5,7 @@ import {
   seededRandom,
   simulatedProcesses,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
 import type { Processes, SkeinError } from '../../contracts/index.ts';
 import {
   type FromNode,

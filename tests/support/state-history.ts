@@ -2,7 +2,7 @@
  * Who asked what of a shared state, when, and what came of it; beside it every write at the moment it was done. `complaints`
  * compares the two: the history is linearizable when each operation fits a moment between its call and its answer.
  */
-import type { SimulatedState, SimulatedTime } from '../../chaos/world/index.ts';
+import type { SimulatedState, SimulatedTime } from '../../chaos/environment/index.ts';
 import type { Json, Result, StateEntry, StateWrite } from '../../contracts/index.ts';
 
 export interface Done {

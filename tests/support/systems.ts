@@ -1,6 +1,6 @@
 /** Actor systems on virtual time: one thread, or several joined by links in memory. Nothing here waits for a real clock. */
 
-import { type SimulatedTime, seededRandom, simulatedTime } from '../../chaos/world/index.ts';
+import { type SimulatedTime, seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import { type Log, MAIN_THREAD, type NodeId, type ThreadName } from '../../contracts/index.ts';
 import { ActorSystem } from '../../kernel/index.ts';
 import { memoryPorts } from './memory-port.ts';

@@ -1,4 +1,4 @@
-import type { SimulatedTime } from '../../chaos/world/index.ts';
+import type { SimulatedTime } from '../../chaos/environment/index.ts';
 
 /** Moves virtual time on until a promise has settled. */
 

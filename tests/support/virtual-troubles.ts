@@ -1,7 +1,7 @@
 /** What goes wrong in a world of virtual actors, drawn from its seed; the healing; and what has to be true after it. */
-import type { Fact } from '../../chaos/checker.ts';
+import type { Fact } from '../../chaos/checkers/checker.ts';
 import { virtualActorsChecker } from '../../chaos/checkers/virtual-actors.ts';
-import type { CounterState } from '../../chaos/virtual-counter.ts';
+import type { CounterState } from '../../chaos/workloads/virtual-counter.ts';
 import { VIRTUAL_KEYS, type VirtualMachine, type VirtualWorld } from './virtual-world.ts';
 
 /** A lease runs out (2.4 s), watches notice (3 s), every node before the last is waited for, a failed start rests; twice. */

@@ -4,7 +4,6 @@
  * own machine and its process lives.
  */
 
-import { type Counter, type CounterState, counterActor } from '../../chaos/virtual-counter.ts';
 import {
   portsOf,
   type SimulatedBus,
@@ -16,7 +15,12 @@ import {
   simulatedIdentity,
   simulatedState,
   simulatedTime,
-} from '../../chaos/world/index.ts';
+} from '../../chaos/environment/index.ts';
+import {
+  type Counter,
+  type CounterState,
+  counterActor,
+} from '../../chaos/workloads/virtual-counter.ts';
 import {
   type Candidate,
   type LeaseTerms,

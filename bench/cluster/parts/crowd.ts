@@ -5,7 +5,7 @@
  */
 
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { simulatedIdentity } from '../../../chaos/world/index.ts';
+import { simulatedIdentity } from '../../../chaos/environment/index.ts';
 import { Gossip, isGone } from '../../../cluster/index.ts';
 import type { NodeId, PacketBus } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';

@@ -5,7 +5,7 @@
  */
 
 import { isMainThread, Worker, workerData } from 'node:worker_threads';
-import { simulatedIdentity } from '../../../chaos/world/index.ts';
+import { simulatedIdentity } from '../../../chaos/environment/index.ts';
 import { Gossip, isGone, type MemberReport } from '../../../cluster/index.ts';
 import type { NodeId, PacketBus } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';

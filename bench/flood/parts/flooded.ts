@@ -1,5 +1,5 @@
 /** The node that is flooded, which sends back what it gets; or the flood. `node flooded.ts ROLE NATS_URL RATE` */
-import { simulatedIdentity } from '../../../chaos/world/index.ts';
+import { simulatedIdentity } from '../../../chaos/environment/index.ts';
 import type { NodeId, ThreadName } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { createLog } from '../../../telemetry/index.ts';

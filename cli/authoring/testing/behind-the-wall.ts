@@ -3,9 +3,9 @@
  * skill runs in the tests' own process: what never ends, or takes all memory, ends at its limits and is named.
  */
 import { resourcesOf } from '../../../actors/index.ts';
-import { fakeEffects } from '../../../chaos/kit/fake-effects.ts';
-import type { SkillRecording } from '../../../chaos/kit/index.ts';
-import { steppedTime } from '../../../chaos/kit/stepped-time.ts';
+import { fakeEffects } from '../../../chaos/test-kit/fake-effects.ts';
+import type { SkillRecording } from '../../../chaos/test-kit/index.ts';
+import { steppedTime } from '../../../chaos/test-kit/stepped-time.ts';
 import {
   type CapabilityGrants,
   type CorrelationId,

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { replayTape, type SkillRecording, testSkill } from '../../../chaos/kit/index.ts';
+import { replayTape, type SkillRecording, testSkill } from '../../../chaos/test-kit/index.ts';
 import type { Json } from '../../../contracts/index.ts';
 import { makeFolder } from '../../../host/index.ts';
 import { describeSandboxFailure, openWall } from './behind-the-wall.ts';

@@ -1,5 +1,5 @@
 /** Malformed frames against every entry of a node from the bus: one at a time from a file, or valid packets changed by a seed. */
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { decodeGossip } from '../../../cluster/membership/gossip-codec.ts';
 import { reasonOf } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';

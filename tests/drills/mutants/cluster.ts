@@ -114,7 +114,7 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'stale directory: a client keeps a route that led nowhere',
-    file: 'chaos/key-client.ts',
+    file: 'chaos/workloads/key-client.ts',
     from: '      this.#routes.delete(key);\n',
     to: '',
   },

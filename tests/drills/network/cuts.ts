@@ -1,5 +1,5 @@
 /** Cables are cut and mended, one after the other, while everybody sends to everybody: how long until all is as before? */
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { CheckContext } from './check.ts';
 import { begin, judgeDelivery, othersOf } from './exchange.ts';
 import { findings, percentileOf } from './finding.ts';

@@ -8,7 +8,7 @@ import {
   type ModelSays,
   type ModelServer,
   startModelServer,
-} from '../../../chaos/kit/index.ts';
+} from '../../../chaos/test-kit/index.ts';
 import type { Json, RunId } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { Replay } from '../../../runs/history/replay.ts';

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { askJournals, askNode } from '../../../cli/ask-node.ts';
 import { releaseWithoutNode, standingWithoutNode } from '../../../cli/halt-offline.ts';
 import { startOwnNode } from '../../../cli/own-node.ts';

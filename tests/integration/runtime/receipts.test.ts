@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { verifyReceipt } from '../../../bin/verify-receipt.mjs';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { RunId } from '../../../contracts/index.ts';
 import type { Receipt } from '../../../features/receipts/run-receipt.ts';
 import { packageFile, runProgram } from '../../../host/index.ts';

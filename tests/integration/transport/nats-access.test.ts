@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { BUCKETS } from '../../../contracts/index.ts';
 import { findProgram, realPorts, realProcesses } from '../../../host/index.ts';
 import {

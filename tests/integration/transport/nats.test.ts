@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { connect } from '@nats-io/transport-node';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { simulatedIdentity } from '../../../chaos/world/index.ts';
+import { simulatedIdentity } from '../../../chaos/environment/index.ts';
 import type { NodeId } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { ActorSystem, defineActor, joinBus } from '../../../kernel/index.ts';

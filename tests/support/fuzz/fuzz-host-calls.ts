@@ -2,7 +2,7 @@
  * The boundary between a host process and the node, under a host that says anything: frames, calls of every capability, logs,
  * endings, deaths. Each run has one typed end, nothing is reached without a grant, and nothing is said to a host that is over.
  */
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import {
   type CapabilityGrants,
   type CorrelationId,

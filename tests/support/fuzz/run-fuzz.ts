@@ -2,7 +2,7 @@
  * Runs cases of a fuzz target. Case `n` of a seed is the same whatever came before it, so a failure is had again by itself.
  * What is wrong with a case: it throws, a promise is left rejected, a prototype has changed, or it takes too long three times.
  */
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { Clock } from '../../../contracts/index.ts';
 import { realClock, realTimers } from '../../../host/index.ts';
 import { type Draw, drawFrom } from './draw.ts';

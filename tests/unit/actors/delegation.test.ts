@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type CallSite, nodesFor } from '../../../actors/delegation/place.ts';
 import { verifierActor } from '../../../actors/index.ts';
-import type { SimulatedSkill } from '../../../chaos/world/index.ts';
+import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { MemberReport } from '../../../cluster/index.ts';
 import { type Json, LIMITS, type NodeId } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';

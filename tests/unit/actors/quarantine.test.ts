@@ -1,7 +1,7 @@
 /** A skill whose hosts die in native code: it costs its own callers, for a while, and nobody else. */
 
 import { describe, expect, it } from 'vitest';
-import type { SimulatedSkill } from '../../../chaos/world/index.ts';
+import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { TenantId } from '../../../contracts/index.ts';
 import { settled } from '../../../testing.ts';
 import { delegationWorld } from '../../support/delegation-world.ts';

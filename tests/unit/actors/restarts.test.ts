@@ -1,7 +1,7 @@
 /** The obligations of the pool, the delegator and the delegate outlive their restart. */
 import { expect, it } from 'vitest';
 import type { Execution } from '../../../actors/index.ts';
-import type { SimulatedSkill } from '../../../chaos/world/index.ts';
+import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { AskResult } from '../../../kernel/index.ts';
 import { settled } from '../../../testing.ts';
 import { delegationWorld, only } from '../../support/delegation-world.ts';

@@ -1,6 +1,6 @@
 /** Who gets a slot, when the calls of one skill wait for something outside all the time. */
 import { expect, it } from 'vitest';
-import type { SimulatedSkill } from '../../../chaos/world/index.ts';
+import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { WAIT } from '../../../sandbox/call-table.ts';
 import { settled } from '../../../testing.ts';

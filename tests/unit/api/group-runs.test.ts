@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ControlRun, RunAnswer } from '../../../api/control-client.ts';
 import { GroupRuns } from '../../../api/group-runs.ts';
-import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import {
   type CorrelationId,
   failure,

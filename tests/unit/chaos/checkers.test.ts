@@ -1,7 +1,7 @@
 /** A checker that cannot fail checks nothing: each is shown a history that cannot be, beside one that can. */
 import { describe, expect, it } from 'vitest';
-import type { Checker, Fact, Report } from '../../../chaos/checker.ts';
 import { askChecker } from '../../../chaos/checkers/asks.ts';
+import type { Checker, Fact, Report } from '../../../chaos/checkers/checker.ts';
 import { journalChecker } from '../../../chaos/checkers/journal.ts';
 import { noLossChecker } from '../../../chaos/checkers/no-loss.ts';
 import { orderChecker } from '../../../chaos/checkers/order.ts';

@@ -1,11 +1,11 @@
 /** Histories of members and owners that cannot be, each beside one that can. */
 import { describe, expect, it } from 'vitest';
-import type { Fact, MakeChecker } from '../../../chaos/checker.ts';
 import { acknowledgedWorkChecker } from '../../../chaos/checkers/acknowledged-work.ts';
+import type { Fact, MakeChecker } from '../../../chaos/checkers/checker.ts';
 import { handOverChecker } from '../../../chaos/checkers/hand-over.ts';
 import { membershipChecker } from '../../../chaos/checkers/membership.ts';
 import { ownershipChecker } from '../../../chaos/checkers/ownership.ts';
-import { ClusterMarks, type ClusterSometimes } from '../../../chaos/cluster-marks.ts';
+import { ClusterMarks, type ClusterSometimes } from '../../../chaos/coverage/cluster-marks.ts';
 
 type At = readonly [atMs: number, fact: Fact];
 

@@ -1,9 +1,12 @@
 /** Histories of steps done elsewhere that cannot be, each beside one that can. */
 import { describe, expect, it } from 'vitest';
-import type { Fact } from '../../../chaos/checker.ts';
+import type { Fact } from '../../../chaos/checkers/checker.ts';
 import { delegationChecker } from '../../../chaos/checkers/delegation.ts';
-import type { Effects } from '../../../chaos/delegation-facts.ts';
-import { DelegationMarks, type DelegationSometimes } from '../../../chaos/delegation-marks.ts';
+import {
+  DelegationMarks,
+  type DelegationSometimes,
+} from '../../../chaos/coverage/delegation-marks.ts';
+import type { Effects } from '../../../chaos/facts/delegation-facts.ts';
 
 const TASK = 'n-1#1 task 1';
 const [N2, N3] = ['n-2#1', 'n-3#1'] as const;

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { scheduleOf } from '../../../chaos/fault-schedule.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { FAULTS, type FaultPlan, loadProfile, readFaultPlan } from '../../../chaos/index.ts';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { scheduleOf } from '../../../chaos/plans/fault-schedule.ts';
 import type { NodeId, ThreadName } from '../../../contracts/index.ts';
 
 const profiles = new URL('../../../profiles/', import.meta.url);

@@ -1,8 +1,8 @@
 /** What an experiment on a live cluster concludes, on virtual time and with nodes that only say what they would. */
 import { expect, it } from 'vitest';
+import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import { Experiment, type LiveNode, type RunEnd, readFaultPlan } from '../../../chaos/index.ts';
 import { markdownOf, pictureOf } from '../../../chaos/live/report.ts';
-import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
 import {
   type NodeId,
   type StandingFaults,

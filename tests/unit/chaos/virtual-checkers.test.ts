@@ -1,9 +1,12 @@
 /** Histories of virtual actors that cannot be, each beside one that can. */
 import { describe, expect, it } from 'vitest';
-import type { Fact } from '../../../chaos/checker.ts';
+import type { Fact } from '../../../chaos/checkers/checker.ts';
 import { virtualActorsChecker } from '../../../chaos/checkers/virtual-actors.ts';
-import type { CounterAsk } from '../../../chaos/virtual-facts.ts';
-import { VirtualMarks, type VirtualSometimes } from '../../../chaos/virtual-marks.ts';
+import {
+  VirtualMarks,
+  type VirtualSometimes,
+} from '../../../chaos/coverage/virtual-actor-marks.ts';
+import type { CounterAsk } from '../../../chaos/facts/virtual-actor-facts.ts';
 
 const began = (copy: string, revision: number): Fact => ({
   kind: 'activation began',

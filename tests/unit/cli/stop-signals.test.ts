@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { onStopSignal } from '../../../cli/stop-signals.ts';
 
 it('a signal that comes from the terminal and from whoever started the process counts once', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { Greeting } from '../../../cluster/membership/greeting.ts';
 
 const greeting = () => new Greeting(seededRandom('greeting'), { pauseMs: 10_000, nowMs: 0 });

@@ -7,7 +7,7 @@ import {
   seededRandom,
   simulatedState,
   simulatedTime,
-} from '../../../chaos/world/index.ts';
+} from '../../../chaos/environment/index.ts';
 import {
   acceptTerms,
   acquireLease,

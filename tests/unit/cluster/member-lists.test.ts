@@ -7,7 +7,7 @@ import {
   seededRandom,
   simulatedState,
   simulatedTime,
-} from '../../../chaos/world/index.ts';
+} from '../../../chaos/environment/index.ts';
 import { type MemberLists, membersBy } from '../../../cluster/index.ts';
 import { MemberLists as Lists } from '../../../cluster/member-lists.ts';
 import type { Json } from '../../../contracts/index.ts';

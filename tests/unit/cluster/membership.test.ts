@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seededRandom, simulatedIdentity, simulatedKey } from '../../../chaos/world/index.ts';
+import { seededRandom, simulatedIdentity, simulatedKey } from '../../../chaos/environment/index.ts';
 import { decodeGossip, encodeGossip } from '../../../cluster/membership/gossip-codec.ts';
 import { LocalHealth } from '../../../cluster/membership/local-health.ts';
 import { type MemberStatus, overrides } from '../../../cluster/membership/member.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom, simulatedIdentity } from '../../../chaos/world/index.ts';
+import { seededRandom, simulatedIdentity } from '../../../chaos/environment/index.ts';
 import { memberHash, readHashes, writeHashes } from '../../../cluster/membership/digest.ts';
 import { buried, byItsWord, suspected } from '../../../cluster/membership/known-member.ts';
 import { Membership } from '../../../cluster/membership/membership.ts';

@@ -9,7 +9,7 @@ import {
   seededRandom,
   simulatedState,
   simulatedTime,
-} from '../../../chaos/world/index.ts';
+} from '../../../chaos/environment/index.ts';
 import {
   type Candidate,
   defineVirtualActor,

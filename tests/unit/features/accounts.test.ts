@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { BILL_DAYS, Bills } from '../../../features/accounts/bills.ts';
 import { Refusals } from '../../../features/accounts/refusals.ts';
 import { fingerprintOf } from '../../../host/index.ts';

@@ -1,6 +1,6 @@
 /** Large values move to the operator's store when their runs are over, and none is lost on the way or left behind there. */
 import { expect, it } from 'vitest';
-import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, type Journal, type Json, type NodeId } from '../../../contracts/index.ts';
 import { ContentStore } from '../../../features/blob-store/content-store.ts';
 import { Retention } from '../../../runs/history/retention.ts';

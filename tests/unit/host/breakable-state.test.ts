@@ -5,7 +5,7 @@ import {
   seededRandom,
   simulatedState,
   simulatedTime,
-} from '../../../chaos/world/index.ts';
+} from '../../../chaos/environment/index.ts';
 import type { StateChange } from '../../../contracts/index.ts';
 import { breakableState } from '../../../host/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { Deadline, Deadlines } from '../../../kernel/deadlines.ts';
 
 const BUCKET_MS = 8;

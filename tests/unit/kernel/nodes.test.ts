@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom, simulatedIdentity, simulatedTime } from '../../../chaos/world/index.ts';
+import {
+  seededRandom,
+  simulatedIdentity,
+  simulatedTime,
+} from '../../../chaos/environment/index.ts';
 import { LIMITS, MAIN_THREAD, type NodeId, type WhileAway } from '../../../contracts/index.ts';
 import {
   type ActorContext,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, type NodeId, success } from '../../../contracts/index.ts';
 import { type AlertFacts, Alerts, alertsIn } from '../../../ops/alerts/alerts.ts';
 import { recordingLog } from '../../support/systems.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { GroupOperator } from '../../../ops/groups/group-operator.ts';
 import { placerOf, type RunningGroup } from '../../../ops/groups/start-group.ts';
 import type { RolloutStep } from '../../../supervisor/index.ts';

@@ -9,10 +9,10 @@ const SIDE_DOORS = new Set([
   'sandbox/host-main.ts > host/timers.ts',
   'sandbox/plain-main.ts > host/timers.ts',
   // The world of the test kit, which authors do not import.
-  'cli/authoring/testing/behind-the-wall.ts > chaos/kit/fake-effects.ts',
-  'cli/authoring/testing/behind-the-wall.ts > chaos/kit/stepped-time.ts',
+  'cli/authoring/testing/behind-the-wall.ts > chaos/test-kit/fake-effects.ts',
+  'cli/authoring/testing/behind-the-wall.ts > chaos/test-kit/stepped-time.ts',
   // Its other files run inside the wall alone.
-  'chaos/kit/skill-world.ts > skills/platform/for-tests.ts',
+  'chaos/test-kit/skill-world.ts > skills/platform/for-tests.ts',
 ]);
 /** Commands name the file of what they need, so that each loads only its own; the names are those of the room's index all the same. */
 const isQuickWay = (file: string, target: string): boolean => {

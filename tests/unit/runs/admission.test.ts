@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { LIMITS, type NodeId, type RunId } from '../../../contracts/index.ts';
 import { RunGate } from '../../../runs/engine/admission.ts';
 

@@ -1,6 +1,6 @@
 /** Conditions of steps: what they may say, and that none holds the thread. */
 import { describe, expect, it, test } from 'vitest';
-import { settled } from '../../../chaos/kit/index.ts';
+import { settled } from '../../../chaos/test-kit/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
 import { conditionFault, holds, referencesOf } from '../../../runs/plan/conditions.ts';
 import { readPlan } from '../../../runs/plan/plan-file.ts';

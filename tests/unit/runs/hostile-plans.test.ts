@@ -1,7 +1,7 @@
 /** A plan may come from anybody: what it may cost the node to read and to hold is bounded. */
 
 import { describe, expect, it } from 'vitest';
-import type { SimulatedSkill } from '../../../chaos/world/index.ts';
+import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import { LIMITS, type Plan, skeinError } from '../../../contracts/index.ts';
 import { planChunks } from '../../../runs/engine/file-chunks.ts';
 import { HeldOutputs } from '../../../runs/engine/output-memory.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import {
   AUDIT_STREAM,
   type JournalEvent,

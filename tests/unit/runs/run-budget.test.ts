@@ -1,6 +1,6 @@
 /** What the budgets of runs and steps are worth: nothing is overspent, however many spend at once, and little is left unused. */
 import { describe, expect, it } from 'vitest';
-import type { SimulatedSkill } from '../../../chaos/world/index.ts';
+import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
 import { settled } from '../../../testing.ts';
 import { delegationWorld, only } from '../../support/delegation-world.ts';

@@ -1,6 +1,6 @@
 /** What people do with runs that were begun: they follow, cancel, pause and retry them, on a node that keeps what it writes. */
 import { describe, expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { Plan, RunId } from '../../../contracts/index.ts';
 import type { FailureRule } from '../../../runs/engine/failure-rules.ts';
 import type { RunEvent } from '../../../runs/history/events.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { JournalEvent } from '../../../contracts/index.ts';
 import { addedCounts, asTheyAre, newestRuns } from '../../../runs/failover/cluster-runs.ts';
 import { type RunFilter, RunIndex } from '../../../runs/history/run-index.ts';

@@ -6,7 +6,7 @@ import {
   seededRandom,
   simulatedState,
   simulatedTime,
-} from '../../../chaos/world/index.ts';
+} from '../../../chaos/environment/index.ts';
 import {
   failure,
   type JournalEvent,

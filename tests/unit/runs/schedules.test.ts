@@ -3,7 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { portsOf, SimulatedLife, seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import {
+  portsOf,
+  SimulatedLife,
+  seededRandom,
+  simulatedTime,
+} from '../../../chaos/environment/index.ts';
 import { VirtualActors } from '../../../cluster/index.ts';
 import { failure, type NodeId, type RunId, success } from '../../../contracts/index.ts';
 import { ActorSystem } from '../../../kernel/index.ts';

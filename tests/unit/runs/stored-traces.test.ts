@@ -1,6 +1,6 @@
 /** Traces in the journal: written when a run has ended, read by whoever looks for them later. */
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { CorrelationId } from '../../../contracts/index.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import { KeptTraces, traceIn } from '../../../runs/history/stored-traces.ts';

@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { openNodeKey } from '../../../runtime/data-directory/node-key-file.ts';
 
 let folder: string;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { AUDIT_STREAM, valueIn } from '../../../contracts/index.ts';
 import {
   type AuditSummary,

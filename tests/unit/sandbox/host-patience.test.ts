@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { HostPatience } from '../../../sandbox/host-patience.ts';
 

@@ -1,7 +1,7 @@
 /** A host process that lies, floods, stalls or dies, played by the test in virtual time: the node ends it, typed. */
 
 import { describe, expect, test } from 'vitest';
-import { type SimulatedTime, simulatedTime } from '../../../chaos/world/index.ts';
+import { type SimulatedTime, simulatedTime } from '../../../chaos/environment/index.ts';
 import {
   failure,
   type ProcessHandle,

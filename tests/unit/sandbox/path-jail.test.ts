@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { Result } from '../../../contracts/index.ts';
 import { byDescriptor, byName } from '../../../sandbox/files/descriptors.ts';
 import { PathJail } from '../../../sandbox/files/path-jail.ts';

@@ -1,6 +1,6 @@
 /** The calls of one skill that share a host process, which the test plays in virtual time. */
 import { describe, expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { type Json, skeinError, type TenantId } from '../../../contracts/index.ts';
 import { HostProcess } from '../../../sandbox/host-process.ts';
 import { RunQueue } from '../../../sandbox/run-queue.ts';

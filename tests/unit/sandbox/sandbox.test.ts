@@ -1,7 +1,7 @@
 /** The sandbox around played processes: it fails closed, keeps its stock, holds its bound, and leaves nothing behind. */
 
 import { describe, expect, test } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { ProcessHandle, ProcessSpec, TenantId } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { type SandboxOptions, startSandbox } from '../../../sandbox/index.ts';

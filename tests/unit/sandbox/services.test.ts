@@ -2,7 +2,7 @@
 
 import { createHmac } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { LlmModel, NotifyChannel, TenantId } from '../../../contracts/index.ts';
 import { ModelService } from '../../../features/ai/models/model-service.ts';
 import type { HttpReply, HttpSend } from '../../../host/http-client.ts';

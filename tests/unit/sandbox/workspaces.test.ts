@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import { LIMITS, type TenantId } from '../../../contracts/index.ts';
 import type { FileRequest } from '../../../sandbox/files/file-request.ts';
 import { Workspaces } from '../../../sandbox/files/workspaces.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { hashOf } from '../../../runs/engine/attempt.ts';
 import { compareVersions, type Sample } from '../../../skills/index.ts';
 

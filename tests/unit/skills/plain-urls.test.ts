@@ -1,6 +1,6 @@
 /** `fetch` leaves URLs alone that the standard leaves alone too, and has the others read by it. */
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { hrefOf } from '../../../skills/platform/fetch.ts';
 
 const PARTS = {

@@ -8,7 +8,7 @@ import {
   seededRandom,
   simulatedState,
   simulatedTime,
-} from '../../../chaos/world/index.ts';
+} from '../../../chaos/environment/index.ts';
 import { failure, type Random, type Result, type SharedState } from '../../../contracts/index.ts';
 import { memoryPackageStore, RegistryReplica, SkillRegistry } from '../../../skills/index.ts';
 import { memoryObjects, type Objects } from '../../../store/index.ts';

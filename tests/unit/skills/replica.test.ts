@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type SimulatedTime, simulatedTime } from '../../../chaos/world/index.ts';
+import { type SimulatedTime, simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, type Json, type SharedState } from '../../../contracts/index.ts';
 import {
   encodePackage,

@@ -10,7 +10,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { realTimers } from '../../../host/index.ts';
 import {
   judgeSignatures,

@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { type Result, success } from '../../../contracts/index.ts';
 import { openSqliteJournal } from '../../../store/index.ts';
 import { groupCommit } from '../../../store/sqlite/group-commit.ts';

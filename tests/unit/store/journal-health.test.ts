@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, type Journal } from '../../../contracts/index.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { damageIn, settleDamage, watchJournal } from '../../../store/journal/journal-health.ts';

@@ -5,7 +5,7 @@ import os from 'node:os';
 import path from 'node:path';
 import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
-import { simulatedTime } from '../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { Journal, Json, Result } from '../../../contracts/index.ts';
 import { memoryJournal, openSqliteJournal } from '../../../store/index.ts';
 

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { hasGrownFrom } from '../../../features/receipts/checkpoints.ts';
 import { TransparencyLog } from '../../../features/receipts/transparency-log.ts';
 import { newSeed, nodeKeyOf } from '../../../transport/index.ts';

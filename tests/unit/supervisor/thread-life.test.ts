@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import type { ThreadExit, ThreadName } from '../../../contracts/index.ts';
 import { liveThread } from '../../../supervisor/index.ts';
 import { type FromThread, onControl, postControl } from '../../../supervisor/thread-control.ts';

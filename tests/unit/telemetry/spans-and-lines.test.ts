@@ -1,6 +1,6 @@
 import { trace } from '@opentelemetry/api';
 import { describe, expect, it } from 'vitest';
-import { seededRandom, simulatedTime } from '../../../chaos/world/index.ts';
+import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import { LIMITS, printable } from '../../../contracts/index.ts';
 import { parentContext, traceOf } from '../../../kernel/index.ts';
 import { createLog, type SpanRecord, SpanStore, startTracing } from '../../../telemetry/index.ts';

@@ -5,7 +5,7 @@ import {
   simulatedBus,
   simulatedIdentity,
   simulatedTime,
-} from '../../../chaos/world/index.ts';
+} from '../../../chaos/environment/index.ts';
 import type { NodeId, ThreadName } from '../../../contracts/index.ts';
 import { RefusedPackets, SealedDatagrams } from '../../../transport/index.ts';
 import type { CallUse } from '../../../transport/sealed-datagrams.ts';

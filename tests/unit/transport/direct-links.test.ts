@@ -7,7 +7,7 @@ import {
   simulatedIdentity,
   simulatedStreams,
   simulatedTime,
-} from '../../../chaos/world/index.ts';
+} from '../../../chaos/environment/index.ts';
 import type { FramePort, NodeId, StreamAddress, ThreadName } from '../../../contracts/index.ts';
 import { DirectLinks, type Peer, PeerSessions, RefusedPackets } from '../../../transport/index.ts';
 import type { PacketKey } from '../../../transport/sealing.ts';

@@ -7,7 +7,7 @@ import {
   seededRandom,
   simulatedProcesses,
   simulatedTime,
-} from '../../../chaos/world/index.ts';
+} from '../../../chaos/environment/index.ts';
 import { type NatsServer, startNatsServer } from '../../../transport/index.ts';
 import { recordingLog } from '../../support/systems.ts';
 import { until } from '../../support/until.ts';

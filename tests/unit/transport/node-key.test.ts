@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { NodeId } from '../../../contracts/index.ts';
 import { KnownKeys } from '../../../transport/known-keys.ts';
 import {

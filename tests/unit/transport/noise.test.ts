@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { newPacket, PACKET, PACKET_HEAD_BYTES, shortHead } from '../../../transport/packet.ts';
 import { seal, unseal } from '../../../transport/sealing.ts';
 import {

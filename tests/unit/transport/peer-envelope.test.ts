@@ -1,6 +1,6 @@
 /** The keys of a question between two clusters: both make the same, and nobody else does. */
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../chaos/world/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { keyText, newEnvelope, openEnvelope, peerKeyOf } from '../../../transport/index.ts';
 
 const random = seededRandom('envelopes');

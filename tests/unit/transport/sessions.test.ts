@@ -1,6 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seededRandom, simulatedIdentity, simulatedTime } from '../../../chaos/world/index.ts';
+import {
+  seededRandom,
+  simulatedIdentity,
+  simulatedTime,
+} from '../../../chaos/environment/index.ts';
 import { type FramePort, LIMITS, type NodeId, type ThreadName } from '../../../contracts/index.ts';
 import { type Peer, PeerSessions, RefusedPackets, subjectOf } from '../../../transport/index.ts';
 import { type BusFaults, type LossyBus, lossyBus, NO_FAULTS } from '../../support/lossy-bus.ts';

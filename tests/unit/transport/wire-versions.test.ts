@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom, simulatedIdentity, simulatedTime } from '../../../chaos/world/index.ts';
+import {
+  seededRandom,
+  simulatedIdentity,
+  simulatedTime,
+} from '../../../chaos/environment/index.ts';
 import type { FramePort, NodeId, ThreadName } from '../../../contracts/index.ts';
 import {
   PeerSessions,

@@ -1,7 +1,7 @@
 /** The control channel on virtual time, over a state that the test plays: what counts, and when the node halts itself. */
 
 import { expect, it } from 'vitest';
-import { seededRandom, simulatedTime } from '../../../../chaos/world/index.ts';
+import { seededRandom, simulatedTime } from '../../../../chaos/environment/index.ts';
 import {
   type Result,
   type SharedState,

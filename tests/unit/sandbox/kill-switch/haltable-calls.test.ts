@@ -1,7 +1,7 @@
 /** Calls that a node makes for skills outside their threads, and the kill switch over them. */
 
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../../chaos/environment/index.ts';
 import { type Result, success, type TenantId } from '../../../../contracts/index.ts';
 import type { HttpClient } from '../../../../host/index.ts';
 import {

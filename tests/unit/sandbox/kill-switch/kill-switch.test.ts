@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { seededRandom, simulatedTime } from '../../../../chaos/world/index.ts';
+import { seededRandom, simulatedTime } from '../../../../chaos/environment/index.ts';
 import { failure, type Result, success } from '../../../../contracts/index.ts';
 import {
   HaltFolder,

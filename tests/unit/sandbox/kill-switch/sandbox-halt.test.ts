@@ -1,7 +1,7 @@
 /** The kill switch of a sandbox around played processes: what it kills, what it gives up, what it refuses. */
 
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../../chaos/world/index.ts';
+import { simulatedTime } from '../../../../chaos/environment/index.ts';
 import type { TenantId } from '../../../../contracts/index.ts';
 import type { HttpClient } from '../../../../host/index.ts';
 import { type HaltJudge, haltedError, orderOver, startSandbox } from '../../../../sandbox/index.ts';

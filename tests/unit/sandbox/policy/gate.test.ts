@@ -1,7 +1,7 @@
 /** The gate in front of what capabilities do: whatever the engine does but permit, nothing is served. */
 
 import { describe, expect, it } from 'vitest';
-import { type SimulatedTime, simulatedTime } from '../../../../chaos/world/index.ts';
+import { type SimulatedTime, simulatedTime } from '../../../../chaos/environment/index.ts';
 import {
   type CapabilityGrants,
   type CorrelationId,

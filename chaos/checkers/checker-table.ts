@@ -1,0 +1,32 @@
+/** All checkers, always on. */
+
+import { acknowledgedWorkChecker } from './acknowledged-work.ts';
+import { askChecker } from './asks.ts';
+import type { MakeChecker } from './checker.ts';
+import { delegationChecker } from './delegation.ts';
+import { handOverChecker } from './hand-over.ts';
+import { journalChecker } from './journal.ts';
+import { membershipChecker } from './membership.ts';
+import { noLossChecker } from './no-loss.ts';
+import { orderChecker } from './order.ts';
+import { ownershipChecker } from './ownership.ts';
+import { restartChecker } from './restarts.ts';
+import { runChecker } from './runs.ts';
+import { virtualActorsChecker } from './virtual-actors.ts';
+import { watchChecker } from './watch.ts';
+
+export const CHECKERS: readonly MakeChecker[] = [
+  orderChecker,
+  noLossChecker,
+  askChecker,
+  watchChecker,
+  restartChecker,
+  runChecker,
+  journalChecker,
+  membershipChecker,
+  ownershipChecker,
+  handOverChecker,
+  acknowledgedWorkChecker,
+  delegationChecker,
+  virtualActorsChecker,
+];

@@ -1,0 +1,370 @@
+/**
+ * Fault plans: what is done to a cluster, as data. The file says what has to hold before and after, what may be touched at once,
+ * and the faults with their targets; names and numbers are checked before anything runs.
+ */
+
+import { readdirSync, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import Type, { type Static } from 'typebox';
+import { Value } from 'typebox/value';
+import {
+  checker,
+  closed,
+  failure,
+  isSystemActor,
+  LIMITS,
+  nearest,
+  type Result,
+  reasonOf,
+  SYSTEM_ACTOR_NAMES,
+  success,
+} from '../../contracts/index.ts';
+import { readDocument } from '../../contracts/schemas.ts';
+import { packageFile } from '../../host/index.ts';
+import { INVARIANTS } from '../checkers/checker.ts';
+import { ALL_SOMETIMES } from '../coverage/sometimes.ts';
+import { type Fault, targetOf } from '../faults/fault.ts';
+import { FAULTS } from '../faults/fault-table.ts';
+import { WORKLOADS, type Workload } from '../workloads/names.ts';
+
+const ms = (description: string) =>
+  Type.Optional(Type.Integer({ minimum: 0, maximum: 86_400_000, description }));
+
+export const TargetSchema = Type.Union([
+  Type.Object(
+    {
+      names: Type.Array(Type.String({ maxLength: 100 }), {
+        minItems: 1,
+        maxItems: 1_000,
+        description: 'As `n-1`, `n-1/t1`, `n-1>n-2` or `cluster`, whatever the fault aims at.',
+      }),
+    },
+    closed,
+  ),
+  Type.Object(
+    {
+      any: Type.Integer({
+        minimum: 1,
+        maximum: 1_000,
+        description: 'So many of them, as the seed decides.',
+      }),
+    },
+    closed,
+  ),
+]);
+
+export const PlannedFaultSchema = Type.Object(
+  {
+    fault: Type.String({ maxLength: 100, description: 'Its name; `skein sim --list` shows all.' }),
+    atMs: ms('From the beginning; default 0.'),
+    everyMs: Type.Optional(
+      Type.Integer({ minimum: 100, maximum: 86_400_000, description: 'Again and again.' }),
+    ),
+    forMs: ms('Until it is undone; default 0: at once.'),
+    probability: Type.Optional(
+      Type.Number({ minimum: 0, maximum: 1, description: 'Of each time; default 1.' }),
+    ),
+    target: Type.Optional(TargetSchema),
+    service: Type.Optional(
+      Type.String({
+        pattern: '^[A-Za-z0-9._-]{1,90}(:[0-9]{1,5})?$',
+        description:
+          'Of faults of services: this one alone, as `api.example.com` or `localhost:8080`; default: all.',
+      }),
+    ),
+    actor: Type.Optional(
+      Type.String({
+        maxLength: 100,
+        description:
+          'The system actor that `kill-actor` kills, such as `gossip`; default: a random one.',
+      }),
+    ),
+    attributes: Type.Optional(Type.Record(Type.String(), Type.Number())),
+  },
+  closed,
+);
+
+export const WorkloadSchema = Type.Unsafe<Workload>({
+  enum: [...WORKLOADS],
+  description: 'Which parts of the workload run; default `actors`.',
+});
+
+const least = (minimum: number) => Type.Integer({ minimum, maximum: 1_000 });
+export const WorldSchema = Type.Object(
+  {
+    nodes: Type.Optional(
+      Type.Object(
+        { min: least(1), max: least(1) },
+        { ...closed, description: 'How many, as the seed decides.' },
+      ),
+    ),
+    threads: Type.Optional(
+      Type.Integer({ minimum: 0, maximum: 16, description: 'Worker threads of each node.' }),
+    ),
+  },
+  closed,
+);
+
+export const DrawSchema = Type.Object(
+  {
+    faults: Type.Array(Type.String({ maxLength: 100 }), {
+      minItems: 1,
+      maxItems: 100,
+      description: 'Those that a seed may have; what they do to whom is drawn.',
+    }),
+    share: Type.Optional(
+      Type.Number({ minimum: 0, maximum: 1, description: 'Of them that a seed has; default 1.' }),
+    ),
+    everyMs: Type.Optional(
+      Type.Integer({
+        minimum: 100,
+        maximum: 86_400_000,
+        description: 'Mean time from the beginning of one to the next; default 2,500.',
+      }),
+    ),
+  },
+  closed,
+);
+
+export const FaultPlanSchema = Type.Object(
+  {
+    version: Type.Literal(1),
+    title: Type.String({ minLength: 1, maxLength: 200 }),
+    seed: Type.Optional(
+      Type.Integer({ minimum: 0, maximum: 2 ** 32, description: 'Default: the one of the run.' }),
+    ),
+    steadyState: Type.Optional(
+      Type.Object(
+        {
+          answersWithinMs: Type.Integer({
+            minimum: 100,
+            maximum: 600_000,
+            description: 'Every thread answers every node, before the faults and after them.',
+          }),
+        },
+        closed,
+      ),
+    ),
+    blastRadius: Type.Optional(
+      Type.Object(
+        {
+          nodes: Type.Integer({
+            minimum: 0,
+            maximum: 1_000,
+            description: 'So many nodes are touched at the same time, at most.',
+          }),
+        },
+        closed,
+      ),
+    ),
+    workload: Type.Optional(WorkloadSchema),
+    world: Type.Optional(WorldSchema),
+    faults: Type.Optional(Type.Array(PlannedFaultSchema, { maxItems: 200 })),
+    draw: Type.Optional(DrawSchema),
+    sometimes: Type.Optional(
+      Type.Array(Type.String({ maxLength: 100 }), {
+        maxItems: 200,
+        description: 'What a sweep of 150 seeds or more has to meet; default: nothing.',
+      }),
+    ),
+    verify: Type.Optional(
+      Type.Array(Type.String({ maxLength: 100 }), {
+        maxItems: 50,
+        description: 'Invariants that count; default: all.',
+      }),
+    ),
+    expect: Type.Optional(
+      Type.Object(
+        {
+          failedShare: Type.Optional(
+            Type.Number({
+              minimum: 0,
+              maximum: 1,
+              description: 'Of the runs, at most; default: no run may fail.',
+            }),
+          ),
+          p99Ms: Type.Optional(
+            Type.Integer({ minimum: 1, maximum: 600_000, description: 'Of the runs, at most.' }),
+          ),
+        },
+        {
+          ...closed,
+          description: 'What has to hold on a live cluster while the faults are at work.',
+        },
+      ),
+    ),
+    stopWhen: Type.Optional(
+      Type.Object(
+        {
+          failedShare: Type.Number({
+            minimum: 0,
+            maximum: 1,
+            description: 'Of the runs of the last 5 s. Then an experiment on a live cluster ends.',
+          }),
+        },
+        closed,
+      ),
+    ),
+    rollback: Type.Optional(
+      Type.Object(
+        {
+          withinMs: Type.Integer({
+            minimum: 4_000,
+            maximum: 600_000,
+            description: 'After the last fault is undone, until the steady state; default 40,000.',
+          }),
+        },
+        closed,
+      ),
+    ),
+  },
+  { ...closed, $id: 'https://skein.dev/schemas/fault-plan.json', title: 'Skein fault plan' },
+);
+/** Which faults come when, as a file says it. */
+export type FaultPlan = Static<typeof FaultPlanSchema>;
+export type PlannedFault = Static<typeof PlannedFaultSchema>;
+
+const check = checker(FaultPlanSchema);
+
+/** Failures: FILE_UNREADABLE, FAULT_PLAN_INVALID with the place and what is expected there. */
+export async function loadFaultPlan(file: string): Promise<Result<FaultPlan>> {
+  try {
+    return readFaultPlan(await readFile(file, 'utf8'), file);
+  } catch (thrown) {
+    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+  }
+}
+
+/** For a fault that is over at once. */
+const AGAIN_MS = 5_000;
+
+/** One fault for all of the time; one that is over at once comes again and again. */
+const planOf = ({ name, title, lastsMs }: Fault, forMs: number): FaultPlan => ({
+  version: 1,
+  title,
+  faults: [lastsMs ? { fault: name, forMs } : { fault: name, everyMs: AGAIN_MS }],
+});
+
+const NO_THROW = { throwIfNoEntry: false } as const;
+const NAME = /^[A-Za-z0-9][A-Za-z0-9_-]*$/;
+
+/** As `loadFaultPlan`; a word that is no file here is the name of a plan that comes with Skein, or of a fault, which lasts for `forMs` then. */
+export async function loadProfile(fileOrName: string, forMs = 30_000): Promise<Result<FaultPlan>> {
+  const isName = NAME.test(fileOrName) && !statSync(fileOrName, NO_THROW)?.isFile();
+  if (!isName) return loadFaultPlan(fileOrName);
+  const known = readdirSync(packageFile('profiles')).map((name) => name.replace(/\.yaml$/, ''));
+  if (known.includes(fileOrName)) return loadFaultPlan(packageFile(`profiles/${fileOrName}.yaml`));
+  if (Object.hasOwn(FAULTS, fileOrName)) return success(planOf(FAULTS[fileOrName] as Fault, forMs));
+  const near = nearest(fileOrName, [...known, ...Object.keys(FAULTS)]);
+  const expected = near ?? `a file, or one of ${known.join(', ')}`;
+  return failure('ARGUMENT_INVALID', { argument: 'profile', found: fileOrName, expected });
+}
+
+/** Reads a plan of faults from YAML. */
+export function readFaultPlan(text: string, file: string): Result<FaultPlan> {
+  if (text.length > LIMITS.manifestBytes) {
+    const expected = `at most ${LIMITS.manifestBytes} characters`;
+    return failure('FAULT_PLAN_INVALID', { file, pointer: '', found: 'more', expected });
+  }
+  const read = readDocument(text, check);
+  if (!read.ok) return failure('FAULT_PLAN_INVALID', { file, ...read.error });
+  const wrong = mistakeInPlan(read.value);
+  return wrong ? failure('FAULT_PLAN_INVALID', { ...wrong, file }) : success(read.value);
+}
+
+function mistakeInPlan({
+  faults,
+  draw,
+  world,
+  sometimes = [],
+  verify = [],
+}: FaultPlan): Mistake | undefined {
+  if (!faults && !draw) return { pointer: '', found: 'neither', expected: 'faults, draw or both' };
+  for (const [at, planned] of (faults ?? []).entries()) {
+    const wrong = mistakeIn(planned);
+    if (wrong) return { ...wrong, pointer: `/faults/${at}${wrong.pointer}` };
+  }
+  for (const [at, name] of (draw?.faults ?? []).entries()) {
+    const wrong = mistakeIn({ fault: name });
+    if (wrong) return { ...wrong, pointer: `/draw/faults/${at}` };
+  }
+  const { min = 1, max = 1 } = world?.nodes ?? {};
+  if (min > max) {
+    return { pointer: '/world/nodes/min', found: `${min}`, expected: `at most max, ${max}` };
+  }
+  return (
+    strangerIn('sometimes', sometimes, ALL_SOMETIMES) ?? strangerIn('verify', verify, INVARIANTS)
+  );
+}
+
+function strangerIn(
+  field: string,
+  names: readonly string[],
+  known: readonly string[],
+): Mistake | undefined {
+  const at = names.findIndex((name) => !known.includes(name));
+  const expected = `one of ${known.join(', ')}`;
+  return at < 0
+    ? undefined
+    : { pointer: `/${field}/${at}`, found: JSON.stringify(names[at]), expected };
+}
+
+interface Mistake {
+  readonly pointer: string;
+  readonly found: string;
+  readonly expected: string;
+}
+
+function mistakeIn({
+  fault: name,
+  target,
+  attributes,
+  service,
+  actor,
+}: PlannedFault): Mistake | undefined {
+  const fault = Object.hasOwn(FAULTS, name) ? FAULTS[name] : undefined;
+  if (!fault) {
+    const expected = `one of ${Object.keys(FAULTS).join(', ')}`;
+    return { pointer: '/fault', found: JSON.stringify(name), expected };
+  }
+  if (service !== undefined && !name.endsWith('-services'))
+    return { pointer: '/service', found: service, expected: `none: ${name} is about no service` };
+  if (actor !== undefined && name !== 'kill-actor')
+    return { pointer: '/actor', found: actor, expected: 'none: only kill-actor takes an actor' };
+  if (actor !== undefined && !isSystemActor(actor))
+    return { pointer: '/actor', found: actor, expected: `one of ${SYSTEM_ACTOR_NAMES}` };
+  if (target && 'names' in target) {
+    for (const [at, each] of target.names.entries()) {
+      if (targetOf(fault.target, each)) continue;
+      const expected = SHAPES[fault.target];
+      return { pointer: `/target/names/${at}`, found: JSON.stringify(each), expected };
+    }
+  }
+  return attributes && mistakeInAttributes(fault, attributes);
+}
+
+const SHAPES = {
+  cluster: '`cluster`',
+  node: 'a node, as `n-1`',
+  thread: 'a thread, as `n-1/t1`',
+  link: 'a direction, as `n-1>n-2`',
+} as const;
+
+function mistakeInAttributes(
+  fault: Fault,
+  attributes: Readonly<Record<string, number>>,
+): Mistake | undefined {
+  const { properties = {} } = fault.attributes as { readonly properties?: object };
+  const known = Object.keys(properties);
+  for (const [name, value] of Object.entries(attributes)) {
+    const pointer = `/attributes/${name}`;
+    if (!known.includes(name)) {
+      return { pointer, found: 'it', expected: `one of ${known.join(', ') || 'none'}` };
+    }
+    const schema = (properties as Record<string, { minimum?: number; maximum?: number }>)[name];
+    if (schema && Value.Check(schema as never, value)) continue;
+    const { minimum, maximum } = schema ?? {};
+    return { pointer, found: String(value), expected: `a number from ${minimum} to ${maximum}` };
+  }
+  return undefined;
+}

@@ -1,0 +1,594 @@
+/** One node of a simulated cluster: the node that users start, on a machine of virtual time whose threads, disk and network can fail. */
+
+import {
+  httpClientOf,
+  processesOf,
+  SANDBOX_KEEPER,
+  SKILL_ACTOR,
+  sandboxKeeper,
+  skillActor,
+  VERIFIER_WORKER,
+  verifierWorker,
+} from '../../actors/index.ts';
+import { GOSSIP_MAIN_URL, liveGossip, type MemberReport } from '../../cluster/index.ts';
+import {
+  failure,
+  type Journal,
+  LIMITS,
+  type Log,
+  MAIN_THREAD,
+  type NodeId,
+  type Ports,
+  type Random,
+  type ServiceFault,
+  type SkillPackage,
+  sleep,
+  success,
+  type ThreadName,
+} from '../../contracts/index.ts';
+import { breakableServices, type DriftingClock, type ThreadStart } from '../../host/index.ts';
+import { type ActorSystem, joinBus, provideModule } from '../../kernel/index.ts';
+import {
+  type Cluster,
+  cannotInvite,
+  type NodePorts,
+  type SkeinNode,
+  type Stores,
+  startNode,
+} from '../../runtime/index.ts';
+import { memoryPackageStore, SkillRegistry } from '../../skills/index.ts';
+import { memoryKeyValue, watchJournal } from '../../store/index.ts';
+import { type Joined, KILLED_ON_PURPOSE, liveThread, treeOf } from '../../supervisor/index.ts';
+import { NO_TRACING } from '../../telemetry/index.ts';
+import { DirectLinks, OWN_OPERATOR, type PeerSessions } from '../../transport/index.ts';
+import type { Fact } from '../checkers/checker.ts';
+import {
+  openSimulatedJournal,
+  portsOf,
+  prefixedState,
+  type SimulatedBus,
+  type SimulatedDisk,
+  SimulatedLife,
+  type SimulatedProcesses,
+  type SimulatedStreams,
+  type SimulatedThreads,
+  type SimulatedTime,
+  simulatedHost,
+  simulatedIdentity,
+  simulatedProcesses,
+  simulatedThreads,
+} from '../environment/index.ts';
+import { farBodies } from '../workloads/delegated-skills.ts';
+import { SimulatedDelegation } from '../workloads/delegation.ts';
+import { type ClusterTerms, SimulatedOwner } from '../workloads/key-owner.ts';
+import { heardJournal, readBack, SimulatedRuns } from '../workloads/runs.ts';
+import { bankClient, SIMULATED_PACKAGES, SIMULATED_SKILLS } from '../workloads/skills.ts';
+import { SimulatedVirtual, virtualFactOf } from '../workloads/virtual-actors.ts';
+
+export interface NodeWorld {
+  readonly time: SimulatedTime;
+  readonly random: Random;
+  readonly bus: SimulatedBus;
+  /** For direct links; undefined: there are none. */
+  readonly streams: SimulatedStreams | undefined;
+  readonly threads: number;
+  /** Of its machine, as the disk: both outlive the process. */
+  readonly clock: DriftingClock;
+  readonly disk: SimulatedDisk;
+  readonly brokenServices: ReadonlySet<ServiceFault>;
+  /** Whether somebody asks it for runs. */
+  readonly hasRuns: boolean;
+  /** Runs may sleep: by a wall clock that jumps that may take an hour. */
+  readonly mayNap: boolean;
+  /** Whether somebody owns keys, asks for virtual actors and has steps done elsewhere. */
+  readonly hasCluster: boolean;
+  readonly cluster: ClusterTerms;
+  readonly hear: (fact: Fact) => void;
+  readonly isQuiet: () => boolean;
+  /** Nothing more is begun. */
+  readonly isEnding: () => boolean;
+  readonly log: (place: string) => Log;
+  readonly onReady: (node: SimulatedNode, system: ActorSystem) => void;
+  /** It could not start, or gave itself up: its process is gone. */
+  readonly onEnd: (node: SimulatedNode, reason: string) => void;
+}
+
+const CLUSTER = 'sim';
+const HOP_MS_MAX = 0.1;
+/** Of a node that is starved: it runs for a part of each. */
+const PERIOD_MS = 100;
+const SLOTS_PER_THREAD = 3;
+/** Beside one for each slot: one that waits, and some that are on their way out. */
+const HOSTS_SPARE = 4;
+const ASKS_MAX = 10_000;
+/** Few, so that rooms are full now and then, and one that is never given free shows. */
+const TASKS_MAX = 6;
+/** So few that logs are written over by later ones. */
+const ENDED_RUNS_MAX = 2;
+/** Faults kill threads far more often than a real node would bear. */
+export const STRATEGY = {
+  scope: 'one-for-one',
+  intensity: { maxRestarts: 1_000, windowMs: 60_000 },
+  backoff: { minMs: 50, maxMs: 500, jitterRatio: 0.2 },
+} as const;
+provideModule(SKILL_ACTOR.url, { default: skillActor });
+provideModule(SANDBOX_KEEPER.url, { default: sandboxKeeper });
+provideModule(VERIFIER_WORKER.url, { default: verifierWorker });
+/** As `runs/failover/run-failover.ts` says it. */
+const ADOPTED = 'goes on with runs of a node that is gone';
+
+/** Of each node of the cluster. */
+const labelsOf = (node: NodeId): Readonly<Record<string, string>> => ({
+  node,
+  zone: Number(node.slice(2)) % 2 === 0 ? 'even' : 'odd',
+});
+
+export class SimulatedNode {
+  readonly id: NodeId;
+  /** `n-1#2`: the second life of `n-1`. */
+  readonly name: string;
+  readonly life = new SimulatedLife();
+  readonly bornMs: number;
+  readonly threadNames: readonly ThreadName[];
+  runs: SimulatedRuns | undefined;
+  owner: SimulatedOwner | undefined;
+  delegation: SimulatedDelegation | undefined;
+  virtual: SimulatedVirtual | undefined;
+  readonly #world: NodeWorld;
+  readonly #ports: Ports;
+  readonly #lifeNumber: number;
+  readonly #threads: SimulatedThreads;
+  readonly #gossip: SimulatedThreads;
+  readonly #hosts = new Map<string, SimulatedProcesses>();
+  readonly #seenAs = new Map<NodeId, string>();
+  readonly #victims: Random;
+  #node: SkeinNode | undefined;
+  #journal: Journal | undefined;
+  #listeners = 0;
+
+  /** `lifeNumber` counts the lives of the node's name, from 1. */
+  constructor(id: NodeId, lifeNumber: number, world: NodeWorld) {
+    const { time, clock, hear } = world;
+    this.id = id;
+    this.name = `${id}#${lifeNumber}`;
+    this.threadNames = Array.from({ length: world.threads }, (_, at) => `t${at + 1}` as ThreadName);
+    this.#world = world;
+    this.#lifeNumber = lifeNumber;
+    this.bornMs = time.clock.monotonicMs();
+    const { life } = this;
+    life.onDeath(() => hear({ kind: 'node ended', node: this.name }));
+    this.#ports = portsOf(life, time, this.#randomFor('main'), clock);
+    this.#victims = this.#randomFor('victims');
+    this.#threads = this.#simulateThreads('threads', (start) => this.#liveThread(start));
+    this.#gossip = this.#simulateThreads('gossip', (start) => this.#liveGossip(start));
+    void this.#begin();
+  }
+
+  get isAlive(): boolean {
+    return this.life.isAlive;
+  }
+
+  /** Undefined until it is ready. */
+  get system(): ActorSystem | undefined {
+    return this.#node?.system;
+  }
+
+  /** Whom the main thread knows, and how the thread of gossip sees them. */
+  view(): string {
+    return this.members()
+      .map((member) => `${member} ${this.#seenAs.get(member)}`)
+      .join(', ');
+  }
+
+  /** In the order of their names. */
+  members(): readonly NodeId[] {
+    return (this.#node?.facts().members ?? []).toSorted() as NodeId[];
+  }
+
+  /** All threads, the main one too. */
+  places(): readonly ThreadName[] {
+    return [MAIN_THREAD, ...this.threadNames];
+  }
+
+  lifeOf(thread: ThreadName): SimulatedLife | undefined {
+    return thread === MAIN_THREAD ? this.life : this.#threads.life(thread);
+  }
+
+  /** The process is gone in the middle of whatever it did. */
+  crash(): void {
+    this.life.die();
+  }
+
+  /** All of its threads stand still. @returns what lets them go on */
+  pause(): () => void {
+    const gossip = this.#gossip.life('gossip');
+    const own = this.places().flatMap((thread) => this.lifeOf(thread) ?? []);
+    const lives = gossip ? [...own, gossip] : own;
+    for (const life of lives) life.hang();
+    return () => {
+      for (const life of lives) life.wake();
+    };
+  }
+
+  /** As on a processor that others keep busy. */
+  starve(share: number): () => void {
+    const { timers } = this.#world.time;
+    let isOver = false;
+    let wake = this.pause();
+    const rest = (): void => {
+      wake();
+      if (isOver) return;
+      timers.after(PERIOD_MS * share, () => {
+        if (isOver) return;
+        wake = this.pause();
+        timers.after(PERIOD_MS * (1 - share), rest);
+      });
+    };
+    timers.after(PERIOD_MS * (1 - share), rest);
+    return () => {
+      isOver = true;
+      wake();
+    };
+  }
+
+  /** A simulated node has all the memory that there is. */
+  fill(): () => void {
+    return () => undefined;
+  }
+
+  killThread(thread: ThreadName): void {
+    this.#node?.threads.terminate(thread, { kind: 'threw', message: 'killed by a fault' });
+  }
+
+  killActor(actor: string | undefined): void {
+    const { system } = this;
+    if (!system || system.isStopping) return;
+    const tree = treeOf(system);
+    const names = tree.names();
+    const name = actor ?? names[Math.floor(this.#victims.next() * names.length)] ?? '';
+    this.life.act(() => tree.kill(name));
+  }
+
+  sandboxHosts(thread: ThreadName): ReturnType<SimulatedProcesses['alive']> {
+    return this.#hosts.get(thread)?.alive() ?? [];
+  }
+
+  /** What is over its bound now, in sentences. */
+  exceeded(): readonly string[] {
+    const { system, id } = this;
+    if (!system) return [];
+    const hostsMax = SLOTS_PER_THREAD + HOSTS_SPARE;
+    const found = this.places().map(
+      (thread) =>
+        [`sandbox hosts on ${id}/${thread}`, this.sandboxHosts(thread).length, hostsMax] as const,
+    );
+    const counts = [
+      [`dead letters kept by ${id}`, system.deadLetters.list().length, LIMITS.deadLetters],
+      [`open asks of ${id}`, system.pendingAsks, ASKS_MAX],
+      ...found,
+    ] as const;
+    return counts.flatMap(([what, count, max]) =>
+      count > max ? [`${count} ${what}, ${max} at most`] : [],
+    );
+  }
+
+  /** The system actors that failed although no fault killed them. A restart would otherwise hide the defect. */
+  defects(): readonly string[] {
+    if (!this.system || this.system.isStopping) return [];
+    return treeOf(this.system)
+      .report()
+      .branches.flatMap(({ name: branch, actors }) =>
+        // The actors of the other branches also fail when a fault ends their thread.
+        actors.filter(
+          ({ name }) => branch === 'services' || branch === 'peers' || name === 'gossip',
+        ),
+      )
+      .flatMap(({ name, lastFailure }) =>
+        lastFailure && !lastFailure.reason.includes(KILLED_ON_PURPOSE)
+          ? [`${name} of ${this.name} failed: ${lastFailure.reason}`]
+          : [],
+      );
+  }
+
+  /** Tells what its journal holds. */
+  async readBack(): Promise<void> {
+    if (this.#journal) await readBack(this.name, this.#journal, this.#world.hear);
+  }
+
+  /** Settles when everything of the node has ended in order. */
+  async stop(): Promise<void> {
+    await this.delegation?.close();
+    this.virtual?.close();
+    await this.owner?.stop();
+    await this.#node?.close();
+  }
+
+  async #begin(): Promise<void> {
+    const { id, life } = this;
+    const { cluster, onReady, onEnd } = this.#world;
+    const { lease: terms, patienceMs, handOverAfterMs } = cluster;
+    const started = await startNode(
+      {
+        dataDir: 'memory',
+        threads: this.threadNames.length,
+        warmHosts: 0,
+        slotsPerThread: SLOTS_PER_THREAD,
+        sandbox: { level: 'process' },
+        log: { level: 'info', format: 'json' },
+        cluster: { name: CLUSTER, labels: labelsOf(id) },
+        virtual: { terms, patienceMs, handOverAfterMs },
+      },
+      this.#machine(),
+    );
+    if (!life.isAlive) return;
+    if (!started.ok) return onEnd(this, started.error.message);
+    this.#node = started.value;
+    void started.value.ended.then(({ reason }) => {
+      if (life.isAlive && reason.kind !== 'shutdown')
+        onEnd(this, `it gave itself up: ${reason.kind}`);
+    });
+    this.#beginClients(started.value);
+    onReady(this, started.value.system);
+  }
+
+  #beginClients(node: SkeinNode): void {
+    const { id, name, life } = this;
+    const {
+      hasRuns,
+      mayNap,
+      hasCluster,
+      cluster: terms,
+      hear,
+      isQuiet,
+      isEnding,
+      log,
+    } = this.#world;
+    const portsFor = (part: string): Ports => ({ ...this.#ports, random: this.#randomFor(part) });
+    const shared = { id, name, life, node, hear };
+    const journal = this.#journal;
+    if (hasRuns && journal)
+      this.runs = new SimulatedRuns({
+        ...shared,
+        journal,
+        ports: portsFor('runs'),
+        isQuiet,
+        mayNap,
+      });
+    if (!hasCluster) return;
+    const { isTroubled } = terms;
+    this.delegation = new SimulatedDelegation({
+      ...shared,
+      ports: portsFor('delegation'),
+      isTroubled,
+    });
+    this.virtual = new SimulatedVirtual({
+      ...shared,
+      actors: node.virtual,
+      terms: terms.virtual,
+      ports: portsFor('virtual'),
+      isQuiet: isEnding,
+    });
+    this.owner = new SimulatedOwner({
+      ...shared,
+      system: node.system,
+      terms,
+      log: log(`${id}/owner`),
+      ports: portsFor('owner'),
+      isQuiet: isEnding,
+      candidates: () =>
+        this.members().map((member) => ({ node: member, labels: labelsOf(member), weight: 1 })),
+    });
+  }
+
+  /** What the node takes for its machine. */
+  #machine(): NodePorts {
+    const { id, life } = this;
+    const { key } = simulatedIdentity(id);
+    const { cluster, log } = this.#world;
+    return {
+      ...this.#ports,
+      openKey: () => success({ key, seed: Buffer.alloc(32, 1), life: this.#lifeNumber }),
+      openStores: () => this.#openStores(),
+      openRegistry: async (_options, trust) => {
+        const registry = await SkillRegistry.open(memoryPackageStore(), trust);
+        const held: readonly SkillPackage[] = [
+          ...SIMULATED_PACKAGES,
+          ...(cluster.skills.get(id) ?? []),
+        ];
+        if (registry.ok) for (const skill of held) registry.value.hold(skill);
+        return registry;
+      },
+      openCluster: async () => success(this.#cluster()),
+      threads: ({ main }) => (main === GOSSIP_MAIN_URL ? this.#gossip : this.#threads),
+      http: this.#httpFor(life, this.#randomFor('http')),
+      createLog: ({ bindings }) => this.#heardLog(log(`${id}/${bindings.thread}`)),
+      startTracing: () => NO_TRACING,
+      equip: (system) => this.#equip(system, life, this.#randomFor('equip')),
+      threadStrategy: STRATEGY,
+      restartLimit: STRATEGY.intensity,
+      tasksMax: TASKS_MAX,
+      endedRunsMax: ENDED_RUNS_MAX,
+    };
+  }
+
+  async #openStores(): ReturnType<NodePorts['openStores']> {
+    const { name, life } = this;
+    const { disk, hear } = this.#world;
+    const { clock, timers } = this.#ports;
+    const opened = await openSimulatedJournal({ disk, clock, timers, onDamage: 'keep-prefix' });
+    if (!opened.ok) {
+      const { code } = opened.error;
+      if (life.isAlive) hear({ kind: 'journal unreadable', node: name, stream: '', reason: code });
+      return opened;
+    }
+    const { journal, damage } = opened.value;
+    if (life.isAlive) hear({ kind: 'journal opened', node: name, damagedAt: damage?.sequence });
+    this.#journal = journal;
+    if (life.isAlive) await this.readBack();
+    const heard = heardJournal(journal, { name, hear, life });
+    const { journal: watched, problem } = watchJournal(heard, { clock, timers });
+    this.#journal = watched;
+    const stores: Stores = {
+      journal: watched,
+      keyValue: memoryKeyValue(clock),
+      journalProblem: problem,
+      recovered: damage ? [damage.reason] : [],
+    };
+    return success(stores);
+  }
+
+  #cluster(): Cluster {
+    const { id, life } = this;
+    const { state, objects } = this.#world.cluster;
+    const shared = (bucket: string) => prefixedState(state.join(id, life), `${bucket}.`);
+    return {
+      options: {
+        name: CLUSTER,
+        natsUrl: 'nats://simulated',
+        memberKeysFile: '',
+        keySeed: Buffer.alloc(32, 1),
+        life: this.#lifeNumber,
+      },
+      book: simulatedIdentity(id).book,
+
+      operatorOf: () => OWN_OPERATOR,
+      // As a connection that nobody takes.
+      join: async (system) =>
+        this.#world.bus.isDown()
+          ? failure('NATS_FAILED', { reason: 'the server of the bus is away' })
+          : success(joinedBy(this.#join(system, life))),
+      openState: async (bucket) => success(shared(bucket)),
+      openPackages: async () => success({ state: shared('skills'), objects }),
+      refused: () => ({}),
+      invite: () => cannotInvite('a simulated node'),
+      close: async () => undefined,
+    };
+  }
+
+  #simulateThreads(part: string, main: (start: ThreadStart) => Promise<void>): SimulatedThreads {
+    const { time, clock } = this.#world;
+    return simulatedThreads({
+      time,
+      clock,
+      life: this.life,
+      random: this.#randomFor(part),
+      main,
+      hopMsMax: HOP_MS_MAX,
+      streams: NO_STREAMS,
+    });
+  }
+
+  #liveThread(start: ThreadStart): Promise<void> {
+    const { thread } = start.boot as { readonly thread: ThreadName };
+    const life = this.#threads.life(thread);
+    return liveThread(start, {
+      log: this.#world.log(`${this.id}/${thread}`),
+      tracing: NO_TRACING,
+      join: async (system) => {
+        if (!life) return undefined;
+        this.#equip(system, life, start.ports.random);
+        return joinedBy(this.#join(system, life));
+      },
+    });
+  }
+
+  #liveGossip(start: ThreadStart): Promise<void> {
+    const { id } = this;
+    const { bus, log } = this.#world;
+    const life = this.#gossip.life('gossip');
+    if (!life) return Promise.resolve();
+    return liveGossip(start, {
+      log: log(`${id}/gossip`),
+      bus: bus.join(id, life),
+      identity: simulatedIdentity(id),
+      onChange: (member) => this.#seen(member),
+    });
+  }
+
+  #seen({ node, status, incarnation }: MemberReport): void {
+    const { hear, time } = this.#world;
+    this.#seenAs.set(node, status);
+    hear({ kind: 'member seen', by: this.name, node, status, incarnation });
+    // Once the main thread knows it too.
+    time.timers.after(1, () => this.life.act(() => this.owner?.reconsider()));
+  }
+
+  /** What the skills of a thread run in and reach out by. */
+  #equip(system: ActorSystem, life: SimulatedLife, random: Random): void {
+    const { time, hear } = this.#world;
+    const hosts = simulatedProcesses({
+      time,
+      random: random.fork('hosts'),
+      owner: life,
+      main: simulatedHost(new Map([...SIMULATED_SKILLS, ...farBodies(this.name, hear)])),
+    });
+    this.#hosts.set(system.thread, hosts);
+    processesOf(system, hosts);
+    httpClientOf(system, this.#httpFor(life, random));
+  }
+
+  #httpFor(life: SimulatedLife, random: Random) {
+    const { time, hear, cluster } = this.#world;
+    const bank = bankClient({
+      uniform: random.fork('bank').next,
+      sleep: (ms) => sleep(time.timers, ms),
+      paid: (key) => hear({ kind: 'effect', key }),
+    });
+    return breakableServices(cluster.ledger.client(this.name, life, bank), {
+      faults: () => [...this.#world.brokenServices],
+      hit: () => undefined,
+      timers: time.timers,
+      random: random.fork('services'),
+    });
+  }
+
+  #join(system: ActorSystem, life: SimulatedLife): PeerSessions {
+    const { bus, streams } = this.#world;
+    const sessions = joinBus(system, {
+      cluster: CLUSTER,
+      bus: bus.join(this.id, life),
+      identity: simulatedIdentity(this.id),
+    });
+    if (streams) {
+      const { timers, random, log, node, thread } = system;
+      // Nobody dials by the host's name in a simulation; each thread listens on a port of its own.
+      const host = `${node}-${thread}-${++this.#listeners}`;
+      const own = streams.join(this.id, life);
+      void DirectLinks.start({ sessions, streams: own, timers, random, log, host });
+    }
+    return sessions;
+  }
+
+  #heardLog(log: Log): Log {
+    return {
+      ...log,
+      info: (message, fields = {}) => {
+        if (message === ADOPTED) this.#world.hear({ kind: 'runs adopted', node: this.name });
+        log.info(message, fields);
+      },
+      debug: (message, fields = {}) => {
+        const fact = virtualFactOf(this.name, message, fields);
+        if (fact) this.#world.hear(fact);
+        log.debug(message, fields);
+      },
+    };
+  }
+
+  #randomFor(part: string): Random {
+    return this.#world.random.fork(`${this.name}/${part}`);
+  }
+}
+
+const joinedBy = (sessions: PeerSessions): Joined => ({
+  peers: () => sessions.status(),
+  isConnected: () => true,
+  isRefused: () => false,
+  refused: () => sessions.refused(),
+  mismatches: () => sessions.mismatches(),
+  close: () => sessions.close(),
+});
+
+const unused = (): never => {
+  throw new Error('nothing in the simulation asks for this');
+};
+const NO_STREAMS = { hostId: () => '', socketFolder: unused, listen: unused, dial: unused };

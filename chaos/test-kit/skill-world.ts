@@ -1,0 +1,88 @@
+/**
+ * What a skill under test sees of time and chance while it runs in the test's own realm: `Date` stands still between answers,
+ * `Math.random` gives the numbers that the sandbox gives for the same seed, the time zone is UTC, timers go by the clock of the run, and `fetch` is
+ * served by the fakes.
+ */
+import { PLATFORM, type Run, TEST_GLOBALS } from '../../skills/platform/for-tests.ts';
+import { uniformOf, xoshiro128 } from '../environment/index.ts';
+import { closeWorld } from './closed-world.ts';
+
+export interface SkillWorld {
+  readonly nowMs: () => number;
+  /** Four words of 32 bits. */
+  readonly seed: readonly number[];
+  readonly run: Run;
+}
+
+/** @returns what enters it, as often as it is called; that gives back what brings the real world back */
+export function skillWorld(world: SkillWorld): () => () => void {
+  const random = seededMath(world.seed);
+  const date = virtualDate(world.nowMs);
+  return () =>
+    closeWorld(
+      () => undefined,
+      () => {
+        const restore = furnish({ ...TEST_GLOBALS, WebAssembly: AT_ONCE, [PLATFORM]: world.run });
+        const { Date: realDate } = globalThis;
+        const { TZ } = process.env;
+        const refused = Reflect.get(Math, 'random');
+        Reflect.set(globalThis, 'Date', date);
+        Reflect.set(Math, 'random', random);
+        process.env.TZ = 'UTC';
+        return () => {
+          restore();
+          Reflect.set(globalThis, 'Date', realDate);
+          Reflect.set(Math, 'random', refused);
+          if (TZ === undefined) delete process.env.TZ;
+          else process.env.TZ = TZ;
+        };
+      },
+    );
+}
+
+type Assembly = Record<'Module' | 'Instance', new (...given: unknown[]) => object>;
+const { WebAssembly: assembly } = globalThis as unknown as { readonly WebAssembly: Assembly };
+/** As in the sandbox: what is compiled is there at once, so that a skill that waits for nothing else is done. */
+const AT_ONCE = Object.assign(Object.create(assembly), {
+  compile: async (bytes: unknown) => new assembly.Module(bytes),
+  instantiate: async (source: unknown, imports: unknown) => {
+    if (source instanceof assembly.Module) return new assembly.Instance(source, imports);
+    const module = new assembly.Module(source);
+    return { module, instance: new assembly.Instance(module, imports) };
+  },
+});
+
+/** @returns what puts back what was there */
+function furnish(globals: Readonly<Record<string | symbol, unknown>>): () => void {
+  const before = Reflect.ownKeys(globals).map((name) => {
+    const descriptor = Object.getOwnPropertyDescriptor(globalThis, name);
+    const value = globals[name];
+    Object.defineProperty(globalThis, name, { value, writable: true, configurable: true });
+    return [name, descriptor] as const;
+  });
+  return () => {
+    for (const [name, descriptor] of before)
+      if (descriptor) Object.defineProperty(globalThis, name, descriptor);
+      else Reflect.deleteProperty(globalThis, name);
+  };
+}
+
+function virtualDate(nowMs: () => number): DateConstructor {
+  return new Proxy(Date, {
+    apply: (real) => new real(nowMs()).toString(),
+    construct: (real, parts, target) =>
+      Reflect.construct(real, parts.length === 0 ? [nowMs()] : parts, target),
+    get: (real, key) => (key === 'now' ? nowMs : Reflect.get(real, key)),
+  });
+}
+
+/** Step for step as in the sandbox. */
+function seededMath([
+  first = 0,
+  second = 0,
+  third = 0,
+  fourth = 0,
+]: readonly number[]): () => number {
+  const nextWord = xoshiro128(first, second, third, fourth | 1);
+  return () => uniformOf(nextWord);
+}

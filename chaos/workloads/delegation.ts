@@ -1,0 +1,243 @@
+/**
+ * A client on a simulated node that has steps done wherever each is to be done, by other nodes too; and the node refuses work of others
+ * now and then.
+ */
+import { contractOf, type delegatorActor } from '../../actors/index.ts';
+import {
+  DEFAULT_TENANT,
+  type Json,
+  type NodeId,
+  type Ports,
+  type StepPlace,
+} from '../../contracts/index.ts';
+import type { RefOf } from '../../kernel/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import type { Fact } from '../checkers/checker.ts';
+import type { SimulatedLife } from '../environment/index.ts';
+import { EFFECTS, FAR_GRANTS, type FarInput, type FarSkill } from './delegated-skills.ts';
+
+export interface DelegationWorld {
+  /** `n-1#2`: the node and which of its lives. */
+  readonly name: string;
+  readonly node: SkeinNode;
+  readonly ports: Ports;
+  readonly life: SimulatedLife;
+  readonly hear: (fact: Fact) => void;
+  /** While it is, runs are begun, and the node refuses work now and then. */
+  readonly isTroubled: () => boolean;
+}
+
+interface Wish {
+  readonly skill: FarSkill;
+  readonly place: StepPlace;
+  readonly workMs: number;
+  readonly attempts: number;
+}
+
+/** More than a node does for others at once. */
+const CROWD = 8;
+const EVERY_MS = 2_000;
+const AT_ONCE_MAX = 3;
+const RUN_WALL_MS = 20_000;
+const ASK_MS = 40_000;
+const FULL_EVERY_MS = 4_000;
+const FULL_FOR_MS = 800;
+const TWICE_SHARE = 0.15;
+const AGAIN_MS = 400;
+/** Beside those that the plan names, for a lost thread. */
+const FREE_ATTEMPTS = 2;
+const RETRY = { minMs: 50, maxMs: 500 } as const;
+
+export class SimulatedDelegation {
+  readonly #world: DelegationWorld;
+  #count = 0;
+  #active = 0;
+  #refused = 0;
+  #isClosed = false;
+  #onIdle: (() => void) | undefined;
+
+  constructor(world: DelegationWorld) {
+    this.#world = world;
+    this.#next();
+    this.#refuseNowAndThen();
+  }
+
+  /** A run with one step that another node has to do now. @returns why it did not */
+  async probe(): Promise<string | undefined> {
+    const place = { elsewhere: true };
+    return this.#run({ skill: 'far-sum', place, workMs: 1, attempts: 1 });
+  }
+
+  /** One short step for `node`. @returns why it was not done */
+  give(node: NodeId): Promise<string | undefined> {
+    return this.#run({ skill: 'far-sum', place: { labels: { node } }, workMs: 1, attempts: 1 });
+  }
+
+  /** One step after the other, all done by `node`: more of them than it has room for at once. @returns why one was not done */
+  async crowd(node: NodeId): Promise<string | undefined> {
+    for (let step = 0; step < CROWD; step++) {
+      const wish = {
+        skill: 'far-sum',
+        place: { labels: { node } },
+        workMs: 1,
+        attempts: 1,
+      } as const;
+      const reason = await this.#run(wish);
+      if (reason !== undefined) return reason;
+    }
+    return undefined;
+  }
+
+  /** Long work that is given to `node`, and some to whoever takes it; resolves when it has ended, whatever its end. */
+  async burden(node: NodeId): Promise<void> {
+    const held = new Set(this.#world.node.skills().map(({ manifest }) => manifest.name));
+    const skills = (['far-pay', 'far-book'] as const).filter((skill) => held.has(skill));
+    const long = { workMs: 2_500, attempts: 1 };
+    await Promise.all([
+      ...skills.map((skill) => this.#run({ ...long, skill, place: { labels: { node } } })),
+      this.#run({ ...long, skill: 'far-sum', place: { elsewhere: true } }),
+    ]);
+  }
+
+  /** Begins nothing more; resolves when what is under way has ended. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    if (this.#active > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
+  }
+
+  #next(): void {
+    const { ports, isTroubled } = this.#world;
+    const { random, timers } = ports;
+    timers.after(-Math.log(1 - random.next()) * EVERY_MS, () => {
+      if (this.#isClosed || !isTroubled()) return;
+      const takesRuns = this.#world.node.facts().work === 'ready';
+      if (takesRuns && this.#active < AT_ONCE_MAX) {
+        if (random.next() < TWICE_SHARE) void this.#twice();
+        else void this.#run(this.#draw());
+      }
+      this.#next();
+    });
+  }
+
+  #draw(): Wish {
+    const { random } = this.#world.ports;
+    const chance = random.next();
+    const skill = (['far-sum', 'far-book', 'far-pay', 'far-keep'] as const)[
+      Math.floor(random.next() * 4)
+    ] as FarSkill;
+    const workMs = random.next() < 0.3 ? 500 + random.next() * 2_500 : random.next() * 60;
+    const zone = chance < 0.6 ? 'odd' : 'even';
+    const place = chance < 0.45 ? { elsewhere: true } : chance < 0.75 ? { labels: { zone } } : {};
+    return { skill, place, workMs: Math.floor(workMs), attempts: 3 };
+  }
+
+  /** @returns why it did not succeed */
+  async #run({ skill, place, workMs, attempts }: Wish): Promise<string | undefined> {
+    const length = skill === 'far-keep' ? 2 : 1;
+    const task = this.#begin(skill, length * (attempts + FREE_ATTEMPTS));
+    const input: FarInput = { task, value: this.#count, workMs };
+    // What the first step kept the second finds, wherever each is done.
+    const steps = Array.from({ length }, (_, at) => ({
+      id: `s${at}`,
+      skill,
+      input,
+      place,
+      retry: { attempts, ...RETRY },
+      ...(at > 0 ? { needs: [`s${at - 1}`] } : {}),
+    }));
+    const plan = { plan: task, steps, grants: FAR_GRANTS, budget: { wallMs: RUN_WALL_MS } };
+    const outcome = await this.#world.node.execute({ target: { kind: 'plan', plan } });
+    if (outcome.ok) this.#end(task, undefined, outcome.value === input.value);
+    else this.#end(task, outcome.error, false);
+    return outcome.ok ? undefined : `${outcome.error.code}: ${outcome.error.message}`;
+  }
+
+  /** One call that comes twice to the same node, as after a doubt. */
+  async #twice(): Promise<void> {
+    const { node: self, ports } = this.#world;
+    const { random, timers, clock } = ports;
+    const others = self.facts().members.filter((node) => node !== self.id);
+    const node = others[Math.floor(random.next() * others.length)];
+    const found = await self.describe('far-book');
+    const delegator = self.system.refAt(`skein://${self.id}/main/root/delegator`);
+    if (node === undefined || !found.ok || !delegator.ok) return;
+    const { value: skill } = found;
+    const contract = contractOf(skill.manifest, { grants: FAR_GRANTS, ceilings: [] });
+    if (!contract.ok) return;
+    const task = this.#begin('far-book', 1, 2);
+    const value = this.#count;
+    const workMs = 200;
+    const invocation = {
+      skill,
+      ...contract.value,
+      tenant: DEFAULT_TENANT,
+      place: { labels: { node } },
+      input: { task, value, workMs } as unknown as Json,
+      attempt: 1,
+      seed: task,
+      task,
+      startWallMs: Math.floor(clock.wallMs()),
+    };
+    const call = async (): Promise<void> => {
+      const ref = delegator.value as RefOf<typeof delegatorActor>;
+      const answer = await self.system.ask(ref, 'invoke', invocation, { timeoutMs: ASK_MS });
+      if (answer.kind !== 'answered') return this.#end(task, answer.error, false);
+      const { result } = answer.value;
+      if (result.ok) this.#end(task, undefined, result.value === value);
+      else this.#end(task, result.error, false);
+    };
+    void call();
+    timers.after(random.next() * AGAIN_MS, () => void call());
+  }
+
+  #begin(skill: FarSkill, attempts: number, calls = 1): string {
+    const { name, hear } = this.#world;
+    const task = `${name} task ${++this.#count}`;
+    this.#active += calls;
+    hear({ kind: 'task began', task, effects: EFFECTS[skill], attempts, calls });
+    return task;
+  }
+
+  #end(
+    task: string,
+    error: { readonly code: string; readonly details: unknown } | undefined,
+    isRight: boolean,
+  ): void {
+    const { life, hear } = this.#world;
+    const { code } = error ?? {};
+    const { node } = Object(error?.details) as { readonly node?: string };
+    const lost = code === 'DELEGATION_UNKNOWN' ? node : undefined;
+    if (life.isAlive) hear({ kind: 'task ended', task, code, isRight, lost });
+    if (--this.#active === 0) this.#onIdle?.();
+  }
+
+  /** As an operator who drains a node and thinks better of it. */
+  #refuseNowAndThen(): void {
+    const { name, ports, node, isTroubled, hear } = this.#world;
+    const { random, timers } = ports;
+    timers.after(-Math.log(1 - random.next()) * FULL_EVERY_MS, () => {
+      if (this.#isClosed || !isTroubled()) return;
+      void node.drain({ timeoutMs: FULL_FOR_MS }).then(({ ok }) => {
+        const { work, members } = node.facts();
+        // Alone it keeps what it has.
+        if (ok && work === 'drained' && members.length > 1)
+          hear({ kind: 'node drained', node: name });
+      });
+      timers.after(FULL_FOR_MS, () => {
+        hear({ kind: 'node resumed', node: name });
+        node.resume();
+        if (this.#isClosed) return;
+        void this.#tellRefused();
+        this.#refuseNowAndThen();
+      });
+    });
+  }
+
+  async #tellRefused(): Promise<void> {
+    const { name, node, hear, life } = this.#world;
+    const { cluster } = await node.status();
+    const refused = cluster?.delegation?.refusedToOthers ?? 0;
+    if (refused > this.#refused && life.isAlive) hear({ kind: 'offer refused', by: name });
+    this.#refused = refused;
+  }
+}

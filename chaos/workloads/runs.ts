@@ -1,0 +1,200 @@
+/** A client that asks one simulated node for one run after the other; and what its journal holds, as facts. */
+import { createHash } from 'node:crypto';
+import {
+  canonicalJson,
+  type Journal,
+  type JournalEvent,
+  type Json,
+  type Plan,
+  type Ports,
+  type RecordedEvent,
+} from '../../contracts/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import type { Fact } from '../checkers/checker.ts';
+import type { SimulatedLife } from '../environment/index.ts';
+import { GRANTS, type SimulatedSkillName } from './skills.ts';
+
+export interface RunsWorld {
+  /** `n-1#2`: the node and which of its lives. */
+  readonly name: string;
+  readonly node: SkeinNode;
+  readonly journal: Journal;
+  readonly ports: Ports;
+  readonly life: SimulatedLife;
+  readonly hear: (fact: Fact) => void;
+  readonly isQuiet: () => boolean;
+  readonly mayNap: boolean;
+}
+
+const EVERY_MS = 1_200;
+const AT_ONCE_MAX = 6;
+const RUN_WALL_MS = 20_000;
+const NAP = '4s';
+const NO_RETRY = { attempts: 1, minMs: 50, maxMs: 500 };
+const BATCH_SHARE = 0.3;
+/** A stream that grows by so many events at once, or not. */
+export const BATCH_STREAM = 'batches';
+export const BATCH_EVENTS = 3;
+
+export class SimulatedRuns {
+  readonly #world: RunsWorld;
+  #count = 0;
+  #active = 0;
+
+  constructor(world: RunsWorld) {
+    this.#world = world;
+    this.#next();
+  }
+
+  /** A run that has to succeed now. @returns why it did not */
+  async probe(): Promise<string | undefined> {
+    const outcome = await this.#execute({ skill: 'sum', input: { left: 1, right: 2 }, wanted: 3 });
+    return outcome.ok ? undefined : outcome.error.message;
+  }
+
+  #next(): void {
+    const { ports, isQuiet } = this.#world;
+    ports.timers.after(-Math.log(1 - ports.random.next()) * EVERY_MS, () => {
+      if (!isQuiet() && this.#active < AT_ONCE_MAX) void this.#execute(this.#draw());
+      if (!isQuiet() && ports.random.next() < BATCH_SHARE) void this.#appendBatch();
+      this.#next();
+    });
+  }
+
+  /** Several events at once: all of them are kept, or none. */
+  async #appendBatch(): Promise<void> {
+    const events = Array.from({ length: BATCH_EVENTS }, (_, at) => ({ type: 'batched', body: at }));
+    await this.#world.journal.append(BATCH_STREAM, events);
+  }
+
+  async #execute({ skill, input, wanted, times = 1, verify = false, naps = false }: Wish) {
+    const { name, hear, life, node } = this.#world;
+    const run = `${name} run ${++this.#count}`;
+    const steps: Plan['steps'] = Array.from({ length: times }, (_, at) => ({
+      id: `s${at}`,
+      skill,
+      input: skill === 'pay' ? `${run} step ${at}` : input,
+      ...(at > 0 ? { needs: [at === 1 && naps ? 'nap' : `s${at - 1}`] } : {}),
+      ...(verify ? { verify: { replicas: 2, quorum: 2 } } : {}),
+      retry: { attempts: 3, minMs: 50, maxMs: 500 },
+    }));
+    // It has no process meanwhile, and may be another node's when it is over.
+    if (naps && times > 1)
+      steps.push({
+        id: 'nap',
+        skill: 'sleep',
+        input: { for: NAP },
+        needs: ['s0'],
+        retry: NO_RETRY,
+      });
+    const output = `\${steps.s${times - 1}}`;
+    const plan = { plan: skill, steps, output, grants: GRANTS, budget: { wallMs: RUN_WALL_MS } };
+    this.#active++;
+    hear({ kind: 'run began', run });
+    const outcome = await node.execute({ target: { kind: 'plan', plan } });
+    this.#active--;
+    if (life.isAlive) {
+      const isRight = outcome.ok && (wanted === undefined || outcome.value === wanted);
+      const code = outcome.ok ? undefined : outcome.error.code;
+      hear({ kind: 'run ended', run, runId: outcome.runId, code, isRight });
+    }
+    return outcome;
+  }
+
+  #draw(): Wish {
+    const { random } = this.#world.ports;
+    const chance = random.next();
+    const verify = random.next() < 0.3;
+    if (chance < 0.4) {
+      const [left, right] = [random.next(), random.next()];
+      const sum = { input: { left, right }, wanted: left + right, verify };
+      if (chance < 0.1) return { skill: 'toil', times: 4 + Math.floor(random.next() * 12), ...sum };
+      return { skill: 'sum', times: 1 + Math.floor(random.next() * 3), ...sum };
+    }
+    if (chance < 0.55) return { skill: 'draw', input: null, verify };
+    if (chance < 0.65)
+      return { skill: 'count', input: `counter-${Math.floor(chance * 1_000) % 3}` };
+    const times = 1 + (Math.floor(chance * 100) % 8);
+    const naps = random.next() < 0.4 && this.#world.mayNap;
+    if (chance < 0.85) return { skill: 'pay', input: null, wanted: 200, verify, times, naps };
+    const [skill] = (['tire', 'wait', 'fault'] as const).slice(Math.floor(random.next() * 3));
+    return { skill: skill ?? 'wait', input: null };
+  }
+}
+
+interface Wish {
+  readonly skill: SimulatedSkillName;
+  readonly input: Json;
+  readonly wanted?: Json;
+  readonly times?: number;
+  readonly verify?: boolean;
+  /** Sleeps after its first step. */
+  readonly naps?: boolean;
+}
+
+const digestOf = ({ type, body }: JournalEvent): string =>
+  createHash('sha1')
+    .update(canonicalJson([type, body]))
+    .digest('hex')
+    .slice(0, 12);
+
+const foundFact = (node: string, event: RecordedEvent): Fact => {
+  const { sequence, stream, streamSequence, type } = event;
+  const digest = digestOf(event);
+  return { kind: 'journal found', node, sequence, stream, streamSequence, type, digest };
+};
+
+/** Tells what a journal holds. */
+export async function readBack(
+  node: string,
+  journal: Journal,
+  hear: (fact: Fact) => void,
+): Promise<void> {
+  const streams = new Set<string>();
+  hear({ kind: 'journal reading', node });
+  for (let at = 0, isMore = true; isMore; ) {
+    const page = await journal.follow('', at);
+    const { sequence } = page.ok
+      ? page.value
+      : (page.error.details as { readonly sequence?: number });
+    if (sequence === undefined) return;
+    if (page.ok) for (const { stream } of page.value.events) streams.add(stream);
+    else hear({ kind: 'journal unreadable', node, sequence, reason: page.error.message });
+    isMore = sequence > at;
+    at = sequence;
+  }
+  for (const stream of streams) {
+    const read = await journal.read(stream);
+    if (read.ok) for (const event of read.value) hear(foundFact(node, event));
+    else hear({ kind: 'journal unreadable', node, stream, reason: read.error.message });
+  }
+  hear({ kind: 'journal read', node });
+}
+
+/** Tells of every event that was confirmed. */
+export function heardJournal(
+  journal: Journal,
+  { name, hear, life }: Pick<RunsWorld, 'name' | 'hear' | 'life'>,
+): Journal {
+  return {
+    ...journal,
+    append: async (stream, events, options) => {
+      const appended = await journal.append(stream, events, options);
+      if (!appended.ok || !life.isAlive) return appended;
+      const { firstSequence, lastStreamSequence } = appended.value;
+      for (const [at, event] of events.entries()) {
+        hear({
+          kind: 'journaled',
+          node: name,
+          sequence: firstSequence + at,
+          stream,
+          type: event.type,
+          code: (event.body as { readonly error?: { readonly code?: string } } | null)?.error?.code,
+          streamSequence: lastStreamSequence - events.length + 1 + at,
+          digest: digestOf(event),
+        });
+      }
+      return appended;
+    },
+  };
+}

@@ -1,0 +1,177 @@
+/** A kind of virtual actors on a simulated node, and a client that asks for them, wherever they are. */
+import type { VirtualActors, VirtualContext } from '../../cluster/index.ts';
+import { type Ports, sleep } from '../../contracts/index.ts';
+import type { Fact } from '../checkers/checker.ts';
+import type { SimulatedLife } from '../environment/index.ts';
+import type { CounterAsk } from '../facts/virtual-actor-facts.ts';
+import { Copies } from '../simulator/activation-tracker.ts';
+import { type Counter, type CounterState, counterActor } from './virtual-counter.ts';
+
+/** What the virtual actors of one simulation share. */
+export class VirtualTerms {
+  readonly copies: Copies;
+  #asked = 0;
+
+  constructor(hear: (fact: Fact) => void) {
+    this.copies = new Copies((fact) => hear(asActivation(fact)));
+  }
+
+  nextId(): number {
+    return ++this.#asked;
+  }
+}
+
+export interface VirtualWorld {
+  /** `n-1#2`: the node and which of its lives. */
+  readonly name: string;
+  readonly actors: VirtualActors;
+  readonly ports: Ports;
+  readonly life: SimulatedLife;
+  readonly terms: VirtualTerms;
+  readonly hear: (fact: Fact) => void;
+  readonly isQuiet: () => boolean;
+}
+
+export const VIRTUAL_KEYS = ['a', 'account/7', 'räuber'] as const;
+/** Nobody asks for it between two looks: only its reminders wake it. */
+export const QUIET_KEY = 'quiet';
+const EVERY_MS = 1_500;
+const ASK_MS = 4_000;
+const AGAIN_MS = 200;
+const SLOW_SHARE = 0.1;
+const SLOW_MS = 800;
+const REMINDER_MS_MIN = 1_500;
+const REMINDER_MS_SPAN = 2_000;
+
+export class SimulatedVirtual {
+  readonly #world: VirtualWorld;
+  readonly #actors: VirtualActors;
+  readonly #counter: Counter;
+  /** Activations of this life, by nonce: what tells that each has ended. */
+  readonly #ends = new Map<string, { readonly isHeld: () => boolean; readonly end: () => void }>();
+  #isRegistered = false;
+  #isClosed = false;
+
+  constructor(world: VirtualWorld) {
+    this.#world = world;
+    const { name, actors, ports, hear } = world;
+    this.#actors = actors;
+    this.#counter = counterActor({
+      acts: (ctx) => this.#acts(ctx),
+      reminded: ({ key }) => hear({ kind: 'reminder fired', key, by: name }),
+      sleep: (ms) => sleep(ports.timers, ms),
+    });
+    void this.#register();
+    this.#next();
+  }
+
+  /** Asks for one key, and says what came of it. `turnMs`: of an increment; default: as chance has it. */
+  async ask(key: string, what: CounterAsk, turnMs?: number): Promise<void> {
+    if (!this.#isRegistered) return;
+    const { name, terms, ports, life, hear } = this.#world;
+    const { random } = ports;
+    const handle = this.#actors.get(this.#counter, key);
+    const id = terms.nextId();
+    hear({ kind: 'counter asked', id, key, what });
+    const options = { timeoutMs: ASK_MS };
+    const drawnMs = random.next() < SLOW_SHARE ? random.next() * SLOW_MS : 0;
+    const slowMs = turnMs ?? drawnMs;
+    const everyMs = Math.round(REMINDER_MS_MIN + random.next() * REMINDER_MS_SPAN);
+    if (what === 'remindMe') hear({ kind: 'reminder set', key, by: name });
+    const asked = {
+      increment: () => handle.ask('increment', { id, slowMs }, options),
+      read: () => handle.ask('read', undefined, options),
+      remindMe: () => handle.ask('remindMe', everyMs, options),
+      fail: () => handle.ask('fail', undefined, options),
+    };
+    const answer = await asked[what]();
+    if (!life.isAlive) return;
+    if (what === 'read' && answer.kind === 'answered') {
+      const { done, fired } = answer.value as CounterState;
+      hear({ kind: 'counter found', id, key, done: [...done], fired: [...fired] });
+    }
+    const code = answer.kind === 'answered' ? undefined : answer.error.code;
+    hear({ kind: 'counter told', id, outcome: answer.kind, code });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #next(): void {
+    const { ports, isQuiet } = this.#world;
+    const { random, timers } = ports;
+    timers.after(-Math.log(1 - random.next()) * EVERY_MS, () => {
+      if (this.#isClosed || isQuiet()) return;
+      const key = VIRTUAL_KEYS[Math.floor(random.next() * VIRTUAL_KEYS.length)] as string;
+      void this.ask(key, drawAsk(random.next()));
+      this.#next();
+    });
+  }
+
+  /** The state may be away when a node begins: it tries until it is there. */
+  async #register(): Promise<void> {
+    const { ports, life } = this.#world;
+    while (!this.#isClosed && life.isAlive) {
+      const registered = await this.#actors.register(this.#counter);
+      this.#isRegistered = registered.ok;
+      if (registered.ok) return;
+      await sleep(ports.timers, AGAIN_MS);
+    }
+  }
+
+  /** An activation is known by its turns: each may be its first, and tells that those before it on this node are over. */
+  #acts({ key, token, isHeld }: VirtualContext): void {
+    const { name, life, terms } = this.#world;
+    const known = this.#ends.get(token.nonce);
+    if (known) return;
+    for (const [nonce, earlier] of this.#ends) {
+      if (earlier.isHeld()) continue;
+      earlier.end();
+      this.#ends.delete(nonce);
+    }
+    const copy = `${name}/${token.revision}`;
+    const hold = { token, remainingMs: () => (isHeld() ? 1 : 0) };
+    this.#ends.set(token.nonce, { isHeld, end: terms.copies.begin({ copy, key, life, hold }) });
+  }
+}
+
+/** What a node says of its virtual actors in its log. */
+export function virtualFactOf(
+  by: string,
+  message: string,
+  { actor, node, reason }: Readonly<Record<string, unknown>>,
+): Fact | undefined {
+  if (message === 'a virtual actor is given up') {
+    const key = decodeURIComponent(String(actor).slice('skein://counter/'.length));
+    return { kind: 'actor given up', by, key, reason: String(reason) };
+  }
+  if (message === 'a virtual actor was not found where it was looked for')
+    return {
+      kind: 'stale route',
+      actor: String(actor),
+      node: String(node),
+      reason: String(reason),
+    };
+  return undefined;
+}
+
+function drawAsk(draw: number): CounterAsk {
+  if (draw < 0.03) return 'fail';
+  if (draw < 0.08) return 'remindMe';
+  return draw < 0.35 ? 'read' : 'increment';
+}
+
+/** What `Copies` tells, of virtual actors. */
+function asActivation(fact: Fact): Fact {
+  switch (fact.kind) {
+    case 'copy began':
+      return { ...fact, kind: 'activation began' };
+    case 'copy ended':
+      return { ...fact, kind: 'activation ended' };
+    case 'held':
+      return { ...fact, kind: 'activations' };
+    default:
+      return fact;
+  }
+}
