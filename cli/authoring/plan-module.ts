@@ -17,7 +17,7 @@ export const isModule = (file: string): boolean => /\.[cm]?[jt]s$/.test(file);
 /** Failure: PLAN_INVALID, with what the file threw. */
 export async function planTextOf(file: string): Promise<Result<string>> {
   const path = resolve(file);
-  const doors = moduleBeside(import.meta.url, 'testing/author-doors');
+  const doors = moduleBeside(import.meta.url, 'testing/resolve-hooks');
   const { output, fault } = await runProgram({
     file: process.execPath,
     args: [

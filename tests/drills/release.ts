@@ -60,7 +60,7 @@ write(
   'broken',
   next('91.0.0', () =>
     fs.appendFileSync(
-      at('clone/cli/node.ts'),
+      at('clone/cli/cluster/node.ts'),
       "if (process.argv.includes('--supervised')) process.exit(2);\n",
     ),
   ),

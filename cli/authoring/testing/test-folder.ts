@@ -150,7 +150,7 @@ async function runTests(
       '--disable-warning=ExperimentalWarning',
       `--max-old-space-size=${TEST_HEAP_MIB}`,
       '--import',
-      own('author-doors').href,
+      own('resolve-hooks').href,
       '--test',
       '--test-reporter',
       own('reporter').href,

@@ -76,14 +76,14 @@ describe('floors', () => {
 
 /** Whoever halts a cluster does not wait for the engine to load. */
 it.each([
-  'actors',
-  'halt',
-  'inspect',
-  'operate',
-  'run',
-  'runs',
-  'status',
-  'trace',
+  'skills/actors',
+  'policy/halt',
+  'skills/describe',
+  'cluster/drain-redeploy',
+  'runs/run',
+  'runs/runs',
+  'cluster/status',
+  'observe/trace',
   'policy/approvals',
   'policy/audit',
   'policy/policy',
