@@ -1,17 +1,38 @@
 /** Every command of `skein`, with its flags. What a command does is loaded when it is called, so that each costs only its own. */
 import { Argument, Command, Option } from 'commander';
 import { LIMITS } from '../contracts/limits.ts';
-import { addAccounts, addDisputes } from '../features/accounts/commands/commands.ts';
+import { addAccounts, addDisputes } from '../features/accounts/commands/index.ts';
+import type { ReportOptions } from '../features/accounts/commands/transparency-report.ts';
 import type { SelfVerifyOptions, UpgradeOptions } from '../features/releases/commands/releases.ts';
 import { VERSION } from '../host/package-file.ts';
-import { add, does } from './add-command.ts';
-import type { ChaosOptions, ChaosStopOptions } from './chaos.ts';
-import type { ChaosReportOptions } from './chaos-reports.ts';
+import type { ChaosOptions, ChaosStopOptions } from './chaos/experiments.ts';
+import type { ChaosReportOptions } from './chaos/reports.ts';
+import type { ReplayOptions, ShrinkOptions, SimOptions } from './chaos/sim.ts';
+import type { DrainOptions, RedeployOptions } from './cluster/drain-redeploy.ts';
+import type { NodeCommandOptions } from './cluster/node.ts';
+import type { NukeOptions } from './cluster/nuke.ts';
+import type { StatusOptions } from './cluster/status.ts';
+import type { UpOptions } from './cluster/up.ts';
 import type { DemoOptions } from './demo/demo-options.ts';
-import type { DevOptions } from './dev.ts';
-import type { DiagnoseOptions } from './diagnose.ts';
-import type { DoctorCommandOptions } from './doctor.ts';
-import type { DrillOptions } from './drill.ts';
+import { addServing } from './gateway/commands.ts';
+import type { LogsOptions } from './observe/logs.ts';
+import type { ProfileOptions } from './observe/profile.ts';
+import type { SloOptions } from './observe/slo.ts';
+import type { TracesOptions } from './observe/trace.ts';
+import { addApprovals, addPolicy } from './policy/commands.ts';
+import type { HaltWishes } from './policy/halt.ts';
+import {
+  addFailures,
+  addMemory,
+  addReceipts,
+  addReplays,
+  addSchedules,
+  addSimulation,
+  addSteering,
+} from './runs/commands.ts';
+import type { PlanOptions } from './runs/plan.ts';
+import type { RunOptions } from './runs/run.ts';
+import { add, does } from './shared/command.ts';
 import {
   ALL_SETTINGS,
   addSettings,
@@ -22,35 +43,14 @@ import {
   timeSince,
   timeSpan,
   wholeNumber,
-} from './flags.ts';
-import type { HaltWishes } from './halt.ts';
-import type { LogsOptions } from './logs.ts';
-import type { NodeCommandOptions } from './node.ts';
-import type { NukeOptions } from './nuke.ts';
-import type { DrainOptions, RedeployOptions } from './operate.ts';
-import type { GlobalOptions } from './output.ts';
-import type { PlanOptions } from './plan.ts';
-import { addApprovals, addPolicy } from './policy/commands.ts';
-import type { ProfileOptions } from './profile.ts';
-import type { RunOptions } from './run.ts';
-import {
-  addFailures,
-  addMemory,
-  addReceipts,
-  addReplays,
-  addSchedules,
-  addSimulation,
-  addSteering,
-} from './run-commands.ts';
-import { addServing } from './serve-commands.ts';
-import type { ReplayOptions, ShrinkOptions, SimOptions } from './sim.ts';
+} from './shared/flags.ts';
+import type { GlobalOptions } from './shared/output.ts';
 import { addActors, addPackages, addPromotions, addSkills } from './skills/commands.ts';
-import type { SloOptions } from './slo.ts';
-import type { StatusOptions } from './status.ts';
-import type { TracesOptions } from './trace.ts';
-import type { ReportOptions } from './transparency-report.ts';
-import type { UpOptions } from './up.ts';
-import type { ValidateOptions } from './validate.ts';
+import type { DevOptions } from './skills/dev.ts';
+import type { DiagnoseOptions } from './troubleshoot/diagnose.ts';
+import type { DoctorCommandOptions } from './troubleshoot/doctor.ts';
+import type { DrillOptions } from './troubleshoot/drill.ts';
+import type { ValidateOptions } from './troubleshoot/validate.ts';
 
 /** With its variable, its default and what it may be. */
 function describeOption(option: Option): string {
@@ -134,25 +134,29 @@ function addNodes(program: Command): void {
         .argParser(wholeNumber(0, 65_535)),
     );
   addSettings(up, ...ALL_SETTINGS).action(
-    does(async (options: UpOptions) => (await import('./up.ts')).upCommand(options)),
+    does(async (options: UpOptions) => (await import('./cluster/up.ts')).upCommand(options)),
   );
   const node = add(program, 'node', 'start a node that joins a cluster, until Ctrl-C').addOption(
     new Option('--supervised', 'answer to a group supervisor').hideHelp(),
   );
   addSettings(node, ...ALL_SETTINGS).action(
-    does(async (options: NodeCommandOptions) => (await import('./node.ts')).nodeCommand(options)),
+    does(async (options: NodeCommandOptions) =>
+      (await import('./cluster/node.ts')).nodeCommand(options),
+    ),
   );
   add(program, 'status', 'what the running node, or group of nodes, is doing')
     .option('--watch', 'again each second, until Ctrl-C')
     .option('--wait <time>', 'first wait until it takes work; exit code 1 if it does not', timeSpan)
     .action(
-      does(async (options: StatusOptions) => (await import('./status.ts')).statusCommand(options)),
+      does(async (options: StatusOptions) =>
+        (await import('./cluster/status.ts')).statusCommand(options),
+      ),
     );
   add(program, 'invite', 'let a node or group of another data directory into the cluster')
     .argument('<name>', 'what it is called on the list of members')
     .action(
       does(async (options, name: string) =>
-        (await import('./invite.ts')).inviteCommand(name, options),
+        (await import('./cluster/invite.ts')).inviteCommand(name, options),
       ),
     );
   const timeout = (forWhat: string): Option =>
@@ -163,7 +167,7 @@ function addNodes(program: Command): void {
     .option('--undo', 'let it take work again')
     .action(
       does(async (options: DrainOptions, node?: string) =>
-        (await import('./operate.ts')).drainCommand(node, options),
+        (await import('./cluster/drain-redeploy.ts')).drainCommand(node, options),
       ),
     );
   add(program, 'redeploy', 'replace the nodes of a group one by one, without failing a run')
@@ -174,7 +178,7 @@ function addNodes(program: Command): void {
     .addOption(timeout('for each drain, and for each start: 30s, 5m'))
     .action(
       does(async (options: RedeployOptions, node?: string) =>
-        (await import('./operate.ts')).redeployCommand(options, node),
+        (await import('./cluster/drain-redeploy.ts')).redeployCommand(options, node),
       ),
     );
 }
@@ -185,7 +189,9 @@ function addCare(program: Command): void {
     program,
     'top',
     'what keeps the nodes busy, until Ctrl-C; once, where no terminal reads',
-  ).action(does(async (options: GlobalOptions) => (await import('./top.ts')).topCommand(options)));
+  ).action(
+    does(async (options: GlobalOptions) => (await import('./observe/top.ts')).topCommand(options)),
+  );
   add(program, 'profile', 'where the processor time, or the memory, of a running node goes')
     .argument('[node]', 'name in the group, or node ID; default: the first')
     .option('--heap', 'write what is in memory; the node stands still meanwhile')
@@ -196,7 +202,7 @@ function addCare(program: Command): void {
     .option('--out <file>', 'a new file; default: one in this folder')
     .action(
       does(async (options: ProfileOptions, node?: string) =>
-        (await import('./profile.ts')).profileCommand(node, options),
+        (await import('./observe/profile.ts')).profileCommand(node, options),
       ),
     );
   add(
@@ -212,7 +218,7 @@ function addCare(program: Command): void {
     .argument('<folder>', 'it is made, and is a data directory to start from')
     .action(
       does(async (options: GlobalOptions, folder: string) =>
-        (await import('./backup.ts')).backupCommand(folder, options),
+        (await import('./cluster/backup.ts')).backupCommand(folder, options),
       ),
     );
 }
@@ -266,7 +272,7 @@ function addRuns(program: Command): void {
     .option('--local', 'on a node of its own, though a group that is away has the data directory');
   addSettings(run, ...RULES).action(
     does(async (options: RunOptions, target: string, files: string[]) =>
-      (await import('./run.ts')).runCommand(target, files, options),
+      (await import('./runs/run.ts')).runCommand(target, files, options),
     ),
   );
   const dev = add(program, 'dev', 'run a skill’s folder and test it, again at each save')
@@ -275,7 +281,7 @@ function addRuns(program: Command): void {
     .option('--yes', 'grant what the skill asks for, without asking', false);
   addSettings(dev, ...RULES).action(
     does(async (options: DevOptions, folder: string) =>
-      (await import('./dev.ts')).devCommand(folder, options),
+      (await import('./skills/dev.ts')).devCommand(folder, options),
     ),
   );
   addSteering(program);
@@ -292,7 +298,7 @@ function addRuns(program: Command): void {
     .option('--model <name>', 'a language model of the node writes it, and nothing of it is run');
   addSettings(plan, 'effects', 'secrets').action(
     does(async (options: PlanOptions, goal: string) =>
-      (await import('./plan.ts')).planCommand(goal, options),
+      (await import('./runs/plan.ts')).planCommand(goal, options),
     ),
   );
   add(program, 'demo', 'start a node and watch it get prices from a failing feed')
@@ -314,13 +320,15 @@ function addObserving(program: Command): void {
     .option('--explain', 'in a few sentences')
     .option('--all', 'every span, with the messages between actors')
     .action(
-      does(async (options, id: string) => (await import('./trace.ts')).traceCommand(id, options)),
+      does(async (options, id: string) =>
+        (await import('./observe/trace.ts')).traceCommand(id, options),
+      ),
     );
   const alerts = add(program, 'alerts', 'what is wrong now').action(
-    does(async (options) => (await import('./alerts.ts')).alertsCommand(options)),
+    does(async (options) => (await import('./observe/alerts.ts')).alertsCommand(options)),
   );
   add(alerts, 'test', 'send a note to whom alerts are sent').action(
-    does(async (options) => (await import('./alerts.ts')).testAlertsCommand(options)),
+    does(async (options) => (await import('./observe/alerts.ts')).testAlertsCommand(options)),
   );
   const objective = () =>
     new Option('--objective <percent>', 'of 100 runs so many are to end well')
@@ -328,12 +336,14 @@ function addObserving(program: Command): void {
       .argParser(percentage);
   const slo = add(program, 'slo', 'how well runs end, against what was promised')
     .addOption(objective())
-    .action(does(async (options: SloOptions) => (await import('./slo.ts')).sloCommand(options)));
+    .action(
+      does(async (options: SloOptions) => (await import('./observe/slo.ts')).sloCommand(options)),
+    );
   add(slo, 'rules', 'alerts for Prometheus, as a file of rules').action(
-    does(async (options: SloOptions) => (await import('./slo.ts')).rulesCommand(options)),
+    does(async (options: SloOptions) => (await import('./observe/slo.ts')).rulesCommand(options)),
   );
   add(slo, 'dashboard', 'a dashboard for Grafana, as JSON').action(
-    does(async () => (await import('./slo.ts')).dashboardCommand()),
+    does(async () => (await import('./observe/slo.ts')).dashboardCommand()),
   );
   add(program, 'logs', 'what all nodes have said, oldest first')
     .option('--run <id>', 'about one run, by its ID or its correlation ID')
@@ -352,7 +362,11 @@ function addObserving(program: Command): void {
       new Option('--limit <n>', 'the latest so many').default(100).argParser(wholeNumber(1, 1_000)),
     )
     .addOption(new Option('-f, --follow', 'and what comes, until Ctrl-C').conflicts('until'))
-    .action(does(async (options: LogsOptions) => (await import('./logs.ts')).logsCommand(options)));
+    .action(
+      does(async (options: LogsOptions) =>
+        (await import('./observe/logs.ts')).logsCommand(options),
+      ),
+    );
   add(program, 'traces', 'find traces that are worth a look, newest first')
     .option('--errors', 'of runs that failed')
     .option('--slow', 'the longest first')
@@ -361,7 +375,9 @@ function addObserving(program: Command): void {
     .option('--until <time>', 'before then: a span back (5m) or a time', timeSince)
     .addOption(new Option('--limit <n>', 'so many').default(20).argParser(wholeNumber(1, 1_000)))
     .action(
-      does(async (options: TracesOptions) => (await import('./trace.ts')).tracesCommand(options)),
+      does(async (options: TracesOptions) =>
+        (await import('./observe/trace.ts')).tracesCommand(options),
+      ),
     );
 }
 
@@ -384,11 +400,13 @@ function addHalt(program: Command): void {
     .option('--release <order>', 'let what the order stopped run again; all: every order')
     .option('--list', 'orders that stand')
     .option('--force', 'though no node holds a skill of that name')
-    .action(does(async (options: HaltWishes) => (await import('./halt.ts')).haltCommand(options)));
+    .action(
+      does(async (options: HaltWishes) => (await import('./policy/halt.ts')).haltCommand(options)),
+    );
 }
 
 function addChaos(program: Command): void {
-  const module = () => import('./chaos.ts');
+  const module = () => import('./chaos/experiments.ts');
   const chaos = add(program, 'chaos', 'faults on the nodes that run, undone by themselves');
   const profile = () =>
     new Argument(
@@ -438,7 +456,7 @@ function addChaos(program: Command): void {
     .option('--all', 'a line for each that there is')
     .action(
       does(async (options: ChaosReportOptions, names: string[]) =>
-        (await import('./chaos-reports.ts')).chaosReportCommand(names, options),
+        (await import('./chaos/reports.ts')).chaosReportCommand(names, options),
       ),
     );
 }
@@ -448,7 +466,7 @@ function addRunbooks(program: Command): void {
     .argument('[name]', 'one of them, or a file; default: a list of all')
     .action(
       does(async (options: GlobalOptions, name?: string) =>
-        (await import('./runbook.ts')).runbookCommand(options, name),
+        (await import('./troubleshoot/runbook.ts')).runbookCommand(options, name),
       ),
     );
   add(program, 'drill', 'make three nodes of its own ill, and mend them as a runbook says')
@@ -457,13 +475,13 @@ function addRunbooks(program: Command): void {
     .option('--by-hand', 'you are told of the alert, and mend it')
     .action(
       does(async (options: DrillOptions, names: string[]) =>
-        (await import('./drill.ts')).drillCommand(options, names),
+        (await import('./troubleshoot/drill.ts')).drillCommand(options, names),
       ),
     );
 }
 
 function addSimulator(program: Command): void {
-  const simulator = () => import('./sim.ts');
+  const simulator = () => import('./chaos/sim.ts');
   const sim = add(program, 'sim', 'run whole clusters on virtual time, one seed after the other');
   const world = (command: Command): Command =>
     command
@@ -526,7 +544,7 @@ function addChecks(program: Command): void {
   const doctor = add(program, 'doctor', 'look for what is wrong, from the ground up, and name it');
   addSettings(doctor, 'cluster', 'nats', 'natsCreds', 'natsCa').action(
     does(async (options: DoctorCommandOptions) =>
-      (await import('./doctor.ts')).doctorCommand(options),
+      (await import('./troubleshoot/doctor.ts')).doctorCommand(options),
     ),
   );
   add(program, 'validate', 'gates with pass or fail, for the data directory and its node')
@@ -539,7 +557,7 @@ function addChecks(program: Command): void {
     )
     .action(
       does(async (options: ValidateOptions) =>
-        (await import('./validate.ts')).validateCommand(options),
+        (await import('./troubleshoot/validate.ts')).validateCommand(options),
       ),
     );
   add(program, 'diagnose', 'print what somebody needs who is to help: no input, name or secret')
@@ -547,19 +565,25 @@ function addChecks(program: Command): void {
     .option('--yes', 'without asking')
     .action(
       does(async (options: DiagnoseOptions) =>
-        (await import('./diagnose.ts')).diagnoseCommand(options),
+        (await import('./troubleshoot/diagnose.ts')).diagnoseCommand(options),
       ),
     );
   add(program, 'report', 'a transparency report, from runs, audit log and accounts, as Markdown')
     .option('--since <time>', 'a span (90d) or a time (2027-01-31T12:00); default: 30d', timeSince)
     .action(
       does(async (options: ReportOptions) =>
-        (await import('./transparency-report.ts')).reportCommand(options),
+        (await import('../features/accounts/commands/transparency-report.ts')).reportCommand(
+          options,
+        ),
       ),
     );
   add(program, 'nuke', 'remove what Skein made in the data directory, and nothing else')
     .option('--dry-run', 'say what would go, remove nothing', false)
     .option('--yes', 'do not ask', false)
     .option('--report <dir>', 'keep a report in this folder')
-    .action(does(async (options: NukeOptions) => (await import('./nuke.ts')).nukeCommand(options)));
+    .action(
+      does(async (options: NukeOptions) =>
+        (await import('./cluster/nuke.ts')).nukeCommand(options),
+      ),
+    );
 }

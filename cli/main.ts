@@ -2,7 +2,7 @@
 import { writeSync } from 'node:fs';
 import { CommanderError } from 'commander';
 import { buildProgram } from './commands.ts';
-import { dropNo } from './flags.ts';
+import { dropNo } from './shared/flags.ts';
 
 /** Never rejects. The exit code is set on the process: 0 done, 1 failed outcome, 2 bad usage or input, 3 no node reached. */
 export async function main(args: readonly string[]): Promise<void> {
@@ -49,7 +49,7 @@ async function exitCodeOf(thrown: unknown, isJson: boolean): Promise<number> {
   if (thrown instanceof CommanderError && (thrown.exitCode === 0 || !isJson))
     return thrown.exitCode === 0 ? 0 : 2;
   const { errorOf, skeinError } = await import('../contracts/index.ts');
-  const { reportError } = await import('./output.ts');
+  const { reportError } = await import('./shared/output.ts');
   if (thrown instanceof CommanderError) {
     const found = thrown.message.replace(/^error: /, '');
     const facts = { argument: 'command line', found, expected: 'what `skein --help` shows' };

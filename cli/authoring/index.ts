@@ -1,5 +1,5 @@
 /** What an author of skills works with: types, bundling, tests and packages. No node loads it. */
-export { atEachSave, type SaveOptions } from './develop.ts';
+
 export { type Packed, packSkill } from './pack.ts';
 export { typesOfSchema } from './schema-types.ts';
 export { skillTypes, TYPES_FILE, writeSkillTypes } from './skill-types.ts';
@@ -11,3 +11,4 @@ export {
   testSkillFolder,
 } from './testing/test-folder.ts';
 export type { TypeCheck } from './type-check.ts';
+export { atEachSave, type SaveOptions } from './watch-folder.ts';

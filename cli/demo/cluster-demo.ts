@@ -11,14 +11,22 @@ import { type RunningGroup, startNodeGroup } from '../../ops/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import type { GroupEvent } from '../../supervisor/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
-import { bold, green, milliseconds, printJson, printLine, red, reportError } from '../output.ts';
-import { progressPrinter } from '../progress.ts';
-import { onStopSignal } from '../stop-signals.ts';
-import { showTrace } from '../trace.ts';
+import { showTrace } from '../observe/trace.ts';
+import { progressPrinter } from '../runs/progress.ts';
+import {
+  bold,
+  green,
+  milliseconds,
+  printJson,
+  printLine,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { onStopSignal } from '../shared/stop-signals.ts';
 import type { DemoOptions } from './demo-options.ts';
 import { type PriceFeed, startPriceFeed } from './price-feed.ts';
 import { clusterPlan } from './price-plan.ts';
-import { type ReportDesk, startReportDesk } from './report-desk.ts';
+import { type ReportDesk, startReportDesk } from './report-service.ts';
 
 const FRONT = 'n1';
 const LOOK_MS = 20;

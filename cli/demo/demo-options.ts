@@ -1,5 +1,5 @@
 /** What `skein demo` is told. */
-import type { GlobalOptions } from '../output.ts';
+import type { GlobalOptions } from '../shared/output.ts';
 
 export interface DemoOptions extends GlobalOptions {
   readonly once: boolean;

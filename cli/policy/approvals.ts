@@ -5,7 +5,7 @@
 import { resolve } from 'node:path';
 import { failure, printable, type Result } from '../../contracts/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
-import { askNode } from '../ask-node.ts';
+import { askNode } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
@@ -15,7 +15,7 @@ import {
   printLine,
   red,
   reportError,
-} from '../output.ts';
+} from '../shared/output.ts';
 
 export async function listApprovalsCommand(options: GlobalOptions): Promise<number> {
   const found = await askNode<readonly ApprovalView[]>(options.data, {

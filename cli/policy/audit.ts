@@ -1,7 +1,7 @@
 /** `skein audit`: what was denied, what was done and who approved it, from the log that the node keeps. */
 import { type Json, printable } from '../../contracts/index.ts';
 import { type AuditEntry, decisionIn } from '../../sandbox/policy/read-audit-log.ts';
-import { askJournals } from '../ask-node.ts';
+import { askJournals } from '../shared/ask-node.ts';
 import {
   dim,
   type GlobalOptions,
@@ -12,8 +12,8 @@ import {
   red,
   reportError,
   shortTime,
-} from '../output.ts';
-import { asJson, keepReport, timed } from '../report.ts';
+} from '../shared/output.ts';
+import { asJson, keepReport, timed } from '../shared/report.ts';
 
 export interface AuditOptions extends GlobalOptions {
   readonly since?: number;

@@ -1,7 +1,7 @@
 /** The commands for whoever answers for what skills may do. */
 import { type Command, Option } from 'commander';
-import { add, does } from '../add-command.ts';
-import { timeSince, wholeNumber } from '../flags.ts';
+import { add, does } from '../shared/command.ts';
+import { timeSince, wholeNumber } from '../shared/flags.ts';
 import type { VoteOptions } from './approvals.ts';
 import type { AuditOptions } from './audit.ts';
 import type { ExplainOptions } from './policy.ts';

@@ -7,7 +7,7 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import type { ExplainQuery, Explanation, PolicyLine, PolicyView } from '../../runtime/index.ts';
-import { askNode } from '../ask-node.ts';
+import { askNode } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
@@ -18,7 +18,7 @@ import {
   printNote,
   red,
   reportError,
-} from '../output.ts';
+} from '../shared/output.ts';
 
 /** Exit code 2 when a problem is an error. */
 export async function checkPolicyCommand(file: string, { json }: GlobalOptions): Promise<number> {

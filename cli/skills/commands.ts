@@ -1,9 +1,9 @@
 /** The commands for skills, the packages that they come in, and the actors in those. */
 import type { Command } from 'commander';
-import type { AskOptions } from '../actors.ts';
-import { add, does } from '../add-command.ts';
-import { timeSpan } from '../flags.ts';
-import type { GlobalOptions } from '../output.ts';
+import { add, does } from '../shared/command.ts';
+import { timeSpan } from '../shared/flags.ts';
+import type { GlobalOptions } from '../shared/output.ts';
+import type { AskOptions } from './actors.ts';
 import type { PromoteOptions } from './promote.ts';
 import type { PublishOptions, YankOptions } from './registry.ts';
 import type { SignOptions } from './signing.ts';
@@ -17,7 +17,7 @@ export function addSkills(program: Command, skills: Command): void {
     .argument('<folders...>', 'folders with skill.json')
     .action(
       does(async (options, folders: string[]) =>
-        (await import('../contract.ts')).addSkillsCommand(folders, options),
+        (await import('./contract.ts')).addSkillsCommand(folders, options),
       ),
     );
   add(skills, 'import', 'make a skill of each tool of an MCP server')
@@ -42,7 +42,7 @@ export function addSkills(program: Command, skills: Command): void {
     .option('--profile <file>', 'YAML: the caller’s ceiling')
     .action(
       does(async (options: GlobalOptions & { readonly profile?: string }, skill: string) =>
-        (await import('../contract.ts')).contractCommand(skill, options),
+        (await import('./contract.ts')).contractCommand(skill, options),
       ),
     );
   for (const [parent, name] of [
@@ -53,7 +53,7 @@ export function addSkills(program: Command, skills: Command): void {
       .argument('<skill>', 'name, name@range or folder')
       .action(
         does(async (options, skill: string) =>
-          (await import('../inspect.ts')).describeSkillCommand(skill, options),
+          (await import('./describe.ts')).describeSkillCommand(skill, options),
         ),
       );
   }
@@ -170,10 +170,10 @@ export function addActors(program: Command): void {
     .option('--timeout <time>', 'over all tries, as 10s, which is the default', timeSpan)
     .action(
       does(async (options: AskOptions, skill: string, key: string, type: string, text?: string) =>
-        (await import('../actors.ts')).askCommand({ skill, key, type }, text, options),
+        (await import('./actors.ts')).askCommand({ skill, key, type }, text, options),
       ),
     );
   add(actors, 'ls', 'list the actors that live on the node, or group of nodes, now').action(
-    does(async (options) => (await import('../actors.ts')).listCommand(options)),
+    does(async (options) => (await import('./actors.ts')).listCommand(options)),
   );
 }

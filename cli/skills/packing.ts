@@ -10,7 +10,7 @@ import {
   printLine,
   printNote,
   reportError,
-} from '../output.ts';
+} from '../shared/output.ts';
 import { writePackage } from './signing.ts';
 
 export async function typesCommand(path: string, options: GlobalOptions): Promise<number> {

@@ -14,8 +14,7 @@ import {
   type Promotion,
   type Sample,
 } from '../../skills/index.ts';
-import { type AskedNodes, withNodes } from '../each-node.ts';
-import { userName } from '../halt-by.ts';
+import { type AskedNodes, withNodes } from '../shared/each-node.ts';
 import {
   bold,
   folded,
@@ -26,8 +25,9 @@ import {
   printNote,
   reportError,
   shortTime,
-} from '../output.ts';
-import { nodesOf } from '../running.ts';
+} from '../shared/output.ts';
+import { nodesOf } from '../shared/running.ts';
+import { userName } from '../shared/user-name.ts';
 import { registryReport, versionIn } from './registry.ts';
 
 export interface PromoteOptions extends GlobalOptions {

@@ -4,7 +4,7 @@ import { failure, printable, type Result, success } from '../../contracts/index.
 import { realPorts } from '../../host/index.ts';
 import type { RegistryReport } from '../../runtime/index.ts';
 import type { RegistryEntry } from '../../skills/index.ts';
-import { askNode } from '../ask-node.ts';
+import { askNode } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
@@ -15,8 +15,8 @@ import {
   printLine,
   red,
   reportError,
-} from '../output.ts';
-import { clientOf } from '../running.ts';
+} from '../shared/output.ts';
+import { clientOf } from '../shared/running.ts';
 
 interface Published {
   readonly name: string;

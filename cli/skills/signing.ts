@@ -33,7 +33,7 @@ import {
   printLine,
   red,
   reportError,
-} from '../output.ts';
+} from '../shared/output.ts';
 
 export async function keygenCommand(path: string, options: GlobalOptions): Promise<number> {
   const file = resolve(path);

@@ -21,8 +21,8 @@ import {
   printNote,
   red,
   reportError,
-} from '../output.ts';
-import { onStopSignal } from '../stop-signals.ts';
+} from '../shared/output.ts';
+import { onStopSignal } from '../shared/stop-signals.ts';
 
 export async function initCommand(
   named: string | undefined,

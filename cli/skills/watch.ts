@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { realPorts } from '../../host/index.ts';
 import { atEachSave, testSkillFolder } from '../authoring/index.ts';
-import { dim, type GlobalOptions, printJson, printLine, reportError } from '../output.ts';
+import { dim, type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
 import { printReport, stopping } from './testing.ts';
 
 /** @returns the exit code */

@@ -10,7 +10,7 @@ import Type from 'typebox';
 import type { Operation } from '../../api/http/operation.ts';
 import { OPERATIONS } from '../../api/http/operations.ts';
 import { seededRandom } from '../../chaos/environment/index.ts';
-import { freePort } from '../../cli/front-door.ts';
+import { freePort } from '../../cli/gateway/gateway-process.ts';
 import { checker } from '../../contracts/index.ts';
 import { dataDir, root, skein, startSkeinUp } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';

@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
-import { drillCommand } from '../../cli/drill.ts';
-import { loadRunbook } from '../../cli/runbook.ts';
+import { drillCommand } from '../../cli/troubleshoot/drill.ts';
+import { loadRunbook } from '../../cli/troubleshoot/runbook.ts';
 import { valueIn } from '../../contracts/index.ts';
 import { dataDir } from '../support/skein-command.ts';
 

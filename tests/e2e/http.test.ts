@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
-import { freePort } from '../../cli/front-door.ts';
+import { freePort } from '../../cli/gateway/gateway-process.ts';
 import { dataDir, skein, startSkein, startSkeinUp } from '../support/skein-command.ts';
 import { FULL } from '../support/tiers.ts';
 import { until } from '../support/until.ts';

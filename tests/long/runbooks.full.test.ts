@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
-import { runbookNames } from '../../cli/runbook.ts';
+import { runbookNames } from '../../cli/troubleshoot/runbook.ts';
 import { dataDir, skein } from '../support/skein-command.ts';
 import { withNats } from '../support/with-nats.ts';
 

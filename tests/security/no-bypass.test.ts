@@ -66,7 +66,7 @@ const RUNS_TEXT: readonly Rule[] = [
     what: 'a loader of modules',
     pattern: /\b(createRequire|registerHooks|dlopen|_compile)\b/,
     allowed: {
-      'cli/authoring/testing/author-doors.ts':
+      'cli/authoring/testing/resolve-hooks.ts':
         'names `skein/testing` in the process of an author’s own tests; no node loads it',
       'contracts/check.ts': 'typebox, by its name, with the first value that is checked',
       'host/package-file.ts': 'finds the package that the file is in, and loads nothing',
@@ -92,7 +92,7 @@ const RUNS_TEXT: readonly Rule[] = [
       'kernel/load-actor.ts': 'the module of an actor; GATES below has all that are named',
       'chaos/test-kit/load-handler.ts':
         'an author’s own skill in the author’s own test; no node loads it',
-      'cli/inspect-call.ts': 'an author’s own folder, named for the author’s own debugger',
+      'cli/runs/debug-call.ts': 'an author’s own folder, named for the author’s own debugger',
       'cli/authoring/plan-module.ts':
         'an author’s own plan, in a process of its own that the command starts',
     },
@@ -161,10 +161,10 @@ const GATES: readonly Rule[] = [
     allowed: {
       'actors/skill-actor.ts': 'one sandbox a thread',
       'ops/doctor/node-checks.ts': 'starts one host to see that it can, and leases it to nobody',
-      'cli/authoring/testing/behind-the-wall.ts': 'an author’s examples on the author’s machine',
+      'cli/authoring/testing/sandbox-runner.ts': 'an author’s examples on the author’s machine',
       'features/accounts/commands/disputes.ts':
         'a disputed call, from its tape: no host call of it is served',
-      'cli/replay.ts': 'recorded calls, from their tapes: no host call of them is served',
+      'cli/runs/replay.ts': 'recorded calls, from their tapes: no host call of them is served',
     },
   },
   {
@@ -172,7 +172,7 @@ const GATES: readonly Rule[] = [
     pattern: /(?<!killSwitch)\.lease\(|sandbox(\.value)?\.queue\(/,
     allowed: {
       'actors/skill-actor.ts': 'for one skill of one tenant',
-      'cli/authoring/testing/behind-the-wall.ts': 'for the examples of one skill',
+      'cli/authoring/testing/sandbox-runner.ts': 'for the examples of one skill',
       'features/accounts/dispute-file.ts': 'for one disputed call',
       'runs/history/replay.ts': 'for recorded calls of one skill',
     },
@@ -182,7 +182,7 @@ const GATES: readonly Rule[] = [
     pattern: /\b(host|calls)(\.value)?\.run\(/,
     allowed: {
       'actors/skill-actor.ts': 'with the contract of the call',
-      'cli/authoring/testing/behind-the-wall.ts': 'with the contract of its manifest',
+      'cli/authoring/testing/sandbox-runner.ts': 'with the contract of its manifest',
     },
   },
   {

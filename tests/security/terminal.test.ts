@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
-import { green, printJson, terminalText } from '../../cli/output.ts';
+import { green, printJson, terminalText } from '../../cli/shared/output.ts';
 import { inspectPackageCommand } from '../../cli/skills/signing.ts';
 import { encodePackage, packageOf, signPackage } from '../../skills/index.ts';
 import { manifestOf, signerKey, unsignedPackage } from '../support/packages.ts';

@@ -1,7 +1,7 @@
 /** Two clusters of processes, set up by the commands that people type, and a client at home that follows runs while either is killed. */
 import { join } from 'node:path';
 import { ControlClient } from '../../api/index.ts';
-import { freePort } from '../../cli/front-door.ts';
+import { freePort } from '../../cli/gateway/gateway-process.ts';
 import { type RunEventView, type RunWish, SkeinClient } from '../../client.ts';
 import { valueIn } from '../../contracts/index.ts';
 import type { GroupStatus } from '../../ops/groups/group-operator.ts';

@@ -1,7 +1,7 @@
 /** A load of runs on a node or a group: so many in flight at any time, each counted with how it ended. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ControlClient } from '../../api/index.ts';
-import { overRestarts } from '../../cli/run.ts';
+import { overRestarts } from '../../cli/runs/run.ts';
 import type { SkeinError } from '../../contracts/index.ts';
 
 /** A step is tried again when the machine is too busy for its time limit; a run that is refused or lost is not. */

@@ -4,7 +4,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort } from '../../cli/front-door.ts';
+import { freePort } from '../../cli/gateway/gateway-process.ts';
 import { findProgram } from '../../host/index.ts';
 import { until } from './until.ts';
 

@@ -1,7 +1,7 @@
 /** A node with a run, and its front door, for benchmarks of their own. */
 import { fork } from 'node:child_process';
 import { type Agent, request } from 'node:http';
-import { freePort } from '../../../cli/front-door.ts';
+import { freePort } from '../../../cli/gateway/gateway-process.ts';
 import { dataDir, skein, startSkeinUp } from '../../../tests/support/skein-command.ts';
 import { until } from '../../../tests/support/until.ts';
 

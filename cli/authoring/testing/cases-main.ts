@@ -7,8 +7,8 @@ import { after, test } from 'node:test';
 import { replayTape, type SkillRecording, testSkill } from '../../../chaos/test-kit/index.ts';
 import type { Json } from '../../../contracts/index.ts';
 import { makeFolder } from '../../../host/index.ts';
-import { describeSandboxFailure, openWall } from './behind-the-wall.ts';
 import { CASES_VARIABLE, type CasesJob, GAVE } from './case-lines.ts';
+import { describeSandboxFailure, openWall } from './sandbox-runner.ts';
 
 const { source, manifest, examples, tapes, recordTo } = JSON.parse(
   readFileSync(process.env[CASES_VARIABLE] ?? '', 'utf8'),

@@ -61,7 +61,7 @@ export async function testSkillFolder(
   const { sandbox, examples = [] } = packed.value.signed.skill.manifest;
   // Examples run in a sandbox. Without any, the tests would pass on a machine where the skill cannot run.
   if (sandbox !== false && examples.length === 0) {
-    const { probeSandbox } = await import('./behind-the-wall.ts');
+    const { probeSandbox } = await import('./sandbox-runner.ts');
     const probed = await probeSandbox();
     if (!probed.ok) return probed;
   }

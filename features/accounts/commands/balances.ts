@@ -1,6 +1,6 @@
 /** `skein accounts`: each node of a group keeps books of its own, and its operator sees and fills them as one. */
 
-import { type AskedNodes, type EachNodeOptions, withNodes } from '../../../cli/each-node.ts';
+import { type AskedNodes, type EachNodeOptions, withNodes } from '../../../cli/shared/each-node.ts';
 import {
   bold,
   dim,
@@ -10,7 +10,7 @@ import {
   printLine,
   printNote,
   shortTime,
-} from '../../../cli/output.ts';
+} from '../../../cli/shared/output.ts';
 import { errorOf, failure, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { AccountStatement } from '../ledger/ledger.ts';

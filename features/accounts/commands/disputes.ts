@@ -1,7 +1,7 @@
 /** `skein dispute`: answers that audits found wrong, and how anybody judges them again. */
 
-import { type AskedNodes, type EachNodeOptions, withNodes } from '../../../cli/each-node.ts';
-import { userName } from '../../../cli/halt-by.ts';
+import { writeNew } from '../../../cli/runs/replay.ts';
+import { type AskedNodes, type EachNodeOptions, withNodes } from '../../../cli/shared/each-node.ts';
 import {
   bold,
   folded,
@@ -12,8 +12,8 @@ import {
   printNote,
   reportError,
   shortTime,
-} from '../../../cli/output.ts';
-import { writeNew } from '../../../cli/replay.ts';
+} from '../../../cli/shared/output.ts';
+import { userName } from '../../../cli/shared/user-name.ts';
 import { failure, preview, valueIn } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { startSandbox } from '../../../sandbox/index.ts';

@@ -2,7 +2,7 @@
 import { appendFileSync, rmSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type AskedNode, type EachNodeOptions, withNodes } from '../../../cli/each-node.ts';
+import { type AskedNode, type EachNodeOptions, withNodes } from '../../../cli/shared/each-node.ts';
 import {
   folded,
   green,
@@ -11,7 +11,7 @@ import {
   printNote,
   red,
   reportError,
-} from '../../../cli/output.ts';
+} from '../../../cli/shared/output.ts';
 import {
   canonicalJson,
   failure,

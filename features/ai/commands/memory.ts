@@ -1,6 +1,6 @@
 /** `skein memory`: who remembers what, and how it is forgotten. */
 
-import { askNode } from '../../../cli/ask-node.ts';
+import { askNode } from '../../../cli/shared/ask-node.ts';
 import {
   dim,
   folded,
@@ -9,7 +9,7 @@ import {
   printLine,
   printNote,
   reportError,
-} from '../../../cli/output.ts';
+} from '../../../cli/shared/output.ts';
 import { DEFAULT_TENANT, failure, printable, type TenantId } from '../../../contracts/index.ts';
 import type { QueryAnswers } from '../../../runtime/index.ts';
 

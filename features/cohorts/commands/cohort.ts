@@ -10,7 +10,7 @@ import {
   printNote,
   reportError,
   shortTime,
-} from '../../../cli/output.ts';
+} from '../../../cli/shared/output.ts';
 import { memberListsOf } from '../../../cluster/index.ts';
 import { failure, type TimerHandle } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';

@@ -13,7 +13,7 @@ import {
   printNote,
   red,
   reportError,
-} from '../../../cli/output.ts';
+} from '../../../cli/shared/output.ts';
 import { failure, printable, type Result, reasonOf, success } from '../../../contracts/index.ts';
 import { realHttpClient, realPorts } from '../../../host/index.ts';
 import { groupDirOf, keySeedOf } from '../../../runtime/index.ts';

@@ -1,7 +1,8 @@
 /** Receipts: what a run did, signed, and whether that is so. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { askNode } from '../../../cli/ask-node.ts';
+import { writeNew } from '../../../cli/runs/replay.ts';
+import { askNode } from '../../../cli/shared/ask-node.ts';
 import {
   type GlobalOptions,
   green,
@@ -10,8 +11,7 @@ import {
   printNote,
   red,
   reportError,
-} from '../../../cli/output.ts';
-import { writeNew } from '../../../cli/replay.ts';
+} from '../../../cli/shared/output.ts';
 import { failure, type Result, reasonOf, success } from '../../../contracts/index.ts';
 import type { Receipt } from '../run-receipt.ts';
 

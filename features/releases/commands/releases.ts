@@ -12,9 +12,9 @@ import {
   printLine,
   printNote,
   reportError,
-} from '../../../cli/output.ts';
-import { onStopSignal } from '../../../cli/stop-signals.ts';
-import { Timeline } from '../../../cli/timeline.ts';
+} from '../../../cli/shared/output.ts';
+import { onStopSignal } from '../../../cli/shared/stop-signals.ts';
+import { Timeline } from '../../../cli/shared/timeline.ts';
 import { failure, type Result, reasonOf, sleep, success } from '../../../contracts/index.ts';
 import { realPorts, runProgram } from '../../../host/index.ts';
 import { packageFile, VERSION } from '../../../host/package-file.ts';

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ApiKeys, type HttpServer, startHttpServer } from '../../../api/http/index.ts';
 import { OPERATIONS } from '../../../api/http/operations.ts';
 import { startControlServer } from '../../../api/index.ts';
-import { type Certificates, makeAuthority } from '../../../cli/authority.ts';
+import { type Certificates, makeAuthority } from '../../../cli/gateway/certificates.ts';
 import { SkeinClient, SkeinHttpError, type TraceView } from '../../../client.ts';
 import { checker, type RunId } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { requestOf } from '../../../cli/run.ts';
+import { requestOf } from '../../../cli/runs/run.ts';
 import { root, skein } from '../../support/skein-command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-typed-plan-'));

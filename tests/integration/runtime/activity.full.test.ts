@@ -1,8 +1,8 @@
 /** `skein top` and `skein profile` on a real node: a call that hangs, two actors that wait for each other, and a thread. */
 import { readFileSync } from 'node:fs';
 import { afterAll, expect, it } from 'vitest';
-import { costsIn } from '../../../cli/profile.ts';
-import { topLines } from '../../../cli/top.ts';
+import { costsIn } from '../../../cli/observe/profile.ts';
+import { topLines } from '../../../cli/observe/top.ts';
 import { type ActorContext, type ActorRef, defineActor } from '../../../kernel/index.ts';
 import { startNode } from '../../../runtime/index.ts';
 import { busySkill, startArrivals } from '../../support/busy-skills.ts';

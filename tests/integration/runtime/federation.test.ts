@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type AgentCard, verifyAgentCardSignature } from '@a2a-js/sdk';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { verifyReceipt } from '../../../bin/verify-receipt.mjs';
-import { makeAuthority } from '../../../cli/authority.ts';
+import { makeAuthority } from '../../../cli/gateway/certificates.ts';
 import { type RunEventView, SkeinClient } from '../../../client.ts';
 import { type Json, type TenantId, valueIn } from '../../../contracts/index.ts';
 import type { RunEvent } from '../../../runs/history/events.ts';

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { partingsOf } from '../../../cli/diff.ts';
+import { partingsOf } from '../../../cli/runs/diff.ts';
 import type { Json, RunId, StructuredOutcome } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { revealsSecret } from '../../../runs/engine/judged.ts';

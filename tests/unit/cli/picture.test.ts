@@ -1,7 +1,7 @@
 /** A plan as a picture: boxes do not lie on each other, and no arrow goes through one. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type DrawnStep, pictureOf } from '../../../cli/picture.ts';
+import { type DrawnStep, pictureOf } from '../../../cli/runs/picture.ts';
 
 const steps = fc
   .array(fc.array(fc.nat(20), { maxLength: 4 }), { minLength: 1, maxLength: 20 })

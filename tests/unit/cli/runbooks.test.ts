@@ -1,7 +1,12 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loadRunbook, readRunbook, runbookNames, saysSo } from '../../../cli/runbook.ts';
+import {
+  loadRunbook,
+  readRunbook,
+  runbookNames,
+  saysSo,
+} from '../../../cli/troubleshoot/runbook.ts';
 import { root } from '../../support/skein-command.ts';
 
 const PAGE = `# A disk is full

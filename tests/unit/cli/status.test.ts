@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, it } from 'vitest';
-import { groupLines } from '../../../cli/status.ts';
+import { groupLines } from '../../../cli/cluster/status.ts';
 import { skeinError } from '../../../contracts/index.ts';
 import { VERSION } from '../../../host/package-file.ts';
 import { type GroupNode, partsOf } from '../../../supervisor/index.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
-import { onStopSignal } from '../../../cli/stop-signals.ts';
+import { onStopSignal } from '../../../cli/shared/stop-signals.ts';
 
 it('a signal that comes from the terminal and from whoever started the process counts once', async () => {
   const time = simulatedTime();

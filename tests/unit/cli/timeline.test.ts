@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { asJson } from '../../../cli/report.ts';
-import { Timeline } from '../../../cli/timeline.ts';
+import { asJson } from '../../../cli/shared/report.ts';
+import { Timeline } from '../../../cli/shared/timeline.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-timeline-'));
 afterEach(() => {

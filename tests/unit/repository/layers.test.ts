@@ -9,8 +9,8 @@ const SIDE_DOORS = new Set([
   'sandbox/host-main.ts > host/timers.ts',
   'sandbox/plain-main.ts > host/timers.ts',
   // The world of the test kit, which authors do not import.
-  'cli/authoring/testing/behind-the-wall.ts > chaos/test-kit/fake-effects.ts',
-  'cli/authoring/testing/behind-the-wall.ts > chaos/test-kit/stepped-time.ts',
+  'cli/authoring/testing/sandbox-runner.ts > chaos/test-kit/fake-effects.ts',
+  'cli/authoring/testing/sandbox-runner.ts > chaos/test-kit/stepped-time.ts',
   // Its other files run inside the wall alone.
   'chaos/test-kit/skill-world.ts > skills/platform/for-tests.ts',
 ]);

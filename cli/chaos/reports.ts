@@ -1,0 +1,123 @@
+/** What experiments have shown: printed, kept beside the data, and compared. */
+import { join } from 'node:path';
+import { readReport, reportsIn } from '../../api/experiments/index.ts';
+import {
+  alertsIn,
+  type ExperimentReport,
+  figuresOf,
+  PHASES,
+  shareOf,
+  soon,
+} from '../../chaos/index.ts';
+import { failure } from '../../contracts/index.ts';
+import {
+  bold,
+  dim,
+  folded,
+  type GlobalOptions,
+  green,
+  milliseconds,
+  printJson,
+  printLine,
+  printNote,
+  red,
+  reportError,
+} from '../shared/output.ts';
+
+export interface ChaosReportOptions extends GlobalOptions {
+  readonly all?: boolean;
+}
+
+/** For programs. */
+export const figures = (report: ExperimentReport, what: 'run' | 'ask') =>
+  Object.fromEntries(PHASES.map((phase) => [phase, figuresOf(report, what, phase)]));
+
+export function showReport(report: ExperimentReport): void {
+  const { verdict, reasons, recoveredAfterMs, hits, confirmed } = report;
+  printLine(verdict === 'passed' ? green(bold(verdict)) : red(bold(verdict)));
+  for (const reason of reasons) printLine(`  ${folded(reason, 2)}`);
+  const during = figuresOf(report, 'run', 'during');
+  if (verdict === 'passed' && during.answered < during.count) {
+    const share = `${during.count - during.answered} of ${during.count} runs did not succeed meanwhile`;
+    printLine(`  ${folded(`${share}; \`expect\` in the plan says how many may`, 2)}`);
+  }
+  if (verdict === 'not started') return;
+  if (recoveredAfterMs !== null)
+    printLine(`  all worked again ${soon(recoveredAfterMs)} the last fault`);
+  if (confirmed.length > 0)
+    printLine(`  undone, as they say themselves, on ${confirmed.join(', ')}`);
+  for (const line of alertsIn(report)) printLine(`  ${folded(line, 2)}`);
+  const struck = Object.values(hits).flatMap((found) => Object.entries(found));
+  const sums = new Map<string, number>();
+  for (const [what, count] of struck) sums.set(what, (sums.get(what) ?? 0) + count);
+  if (sums.size > 0)
+    printLine(`  ${folded([...sums].map(([what, count]) => `${count} ${what}`).join(', '), 2)}`);
+  printLine();
+  printLine(
+    dim(
+      `${''.padEnd(18)}${['count', 'answered', 'failed', 'unknown', 'p50', 'p99'].map((name) => name.padStart(10)).join('')}`,
+    ),
+  );
+  for (const what of ['run', 'ask'] as const)
+    for (const phase of PHASES) {
+      const found = figuresOf(report, what, phase);
+      const { count, failed, unknown, p50Ms, p99Ms } = found;
+      const cells = [
+        String(count),
+        shareOf(found),
+        String(failed),
+        String(unknown),
+        ...[p50Ms, p99Ms].map((ms) => (ms === null ? '-' : milliseconds(ms))),
+      ];
+      const name = `${what === 'run' ? 'runs' : 'questions'} ${phase}`;
+      printLine(`${name.padEnd(18)}${cells.map((cell) => cell.padStart(10)).join('')}`);
+    }
+}
+
+/** One whole, or several in a line each, to compare. */
+export async function chaosReportCommand(
+  wanted: readonly string[],
+  { data, json, all: isAll = false }: ChaosReportOptions,
+): Promise<number> {
+  const all = reportsIn(data);
+  const names = isAll || wanted.length === 0 ? all.slice(0, isAll ? all.length : 1) : wanted;
+  const found = names.map((name) => all.find((each) => each.includes(name)));
+  const missing = found.indexOf(undefined);
+  if (missing >= 0 || found.length === 0) {
+    const expected = all.length === 0 ? 'a report: `skein chaos run` writes one' : all.join(', ');
+    const argument = { argument: 'report', found: names[missing] ?? 'none', expected };
+    return reportError(failure('ARGUMENT_INVALID', argument).error, json);
+  }
+  const reports = (found as readonly string[]).map((name) => ({
+    name,
+    report: readReport(data, name),
+  }));
+  const [first] = reports;
+  if (json) printJson(reports.length === 1 ? first?.report : reports);
+  else if (reports.length > 1 || isAll) compare(reports);
+  else if (first) {
+    const { title, seed, startedAtMs } = first.report;
+    printLine(`${bold(title)}, seed ${seed}, ${new Date(startedAtMs).toISOString()}`);
+    showReport(first.report);
+    printNote(`all of it: ${join(data, 'chaos', first.name, 'report.md')}`);
+    if (all.length > 1) printNote('the others: skein chaos report --all');
+  }
+  return 0;
+}
+
+/** What runs met while the faults were at work. */
+function compare(
+  reports: readonly { readonly name: string; readonly report: ExperimentReport }[],
+): void {
+  const cells = (of: readonly string[]): string => of.map((each) => each.padStart(9)).join('');
+  printLine(dim(`${'runs during the faults'.padEnd(44)}${cells(['answered', 'p50', 'p99'])}`));
+  for (const { name, report } of reports) {
+    const found = figuresOf(report, 'run', 'during');
+    const times = [found.p50Ms, found.p99Ms].map((ms) => (ms === null ? '-' : milliseconds(ms)));
+    const { verdict } = report;
+    const shown = (verdict === 'passed' ? green : red)(verdict.padEnd(10));
+    printLine(
+      `${name.slice(5).padEnd(34).slice(0, 34)}${shown}${cells([shareOf(found), ...times])}`,
+    );
+  }
+}

@@ -1,0 +1,177 @@
+/** `skein status`: one screen about a node or a group, once or again each second. */
+
+import type { ControlClient } from '../../api/control-client.ts';
+import { sleep } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { VERSION } from '../../host/package-file.ts';
+import type { GroupStatus } from '../../ops/index.ts';
+import type { NodeStatus } from '../../runtime/index.ts';
+import {
+  bold,
+  folded,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { clientOf } from '../shared/running.ts';
+import { drawLines, lookAgain } from '../shared/screen.ts';
+import { groupOrderLines, nodeLines } from './node-status.ts';
+
+export interface StatusOptions extends GlobalOptions {
+  readonly watch?: boolean;
+  /** Milliseconds. */
+  readonly wait?: number;
+}
+
+type Status = NodeStatus | (GroupStatus & { readonly waitingRuns: number });
+
+const WATCH_MS = 1_000;
+const ASK_AGAIN_MS = 250;
+
+export async function statusCommand(options: StatusOptions): Promise<number> {
+  const client = clientOf(options.data);
+  const show = async (): Promise<number> => {
+    const status = await client.get<Status>('/v1/status');
+    if (!status.ok) return reportError(status.error, options.json);
+    if (options.json) printJson(status.value);
+    else if (options.watch) drawLines(await linesOf(client, status.value));
+    else printLine((await linesOf(client, status.value)).join('\n'));
+    return 0;
+  };
+  const isReady = options.wait === undefined || (await readyWithin(client, options.wait));
+  const exitCode = (await show()) || (isReady ? 0 : 1);
+  if (!options.watch || exitCode !== 0) return exitCode;
+  // A node that does not answer is said so, and asked again.
+  await lookAgain(WATCH_MS, show);
+  return 0;
+}
+
+/** Whether it took work before the time was up; a group with all of its nodes. */
+async function readyWithin(client: ControlClient, waitMs: number): Promise<boolean> {
+  const endMs = realPorts.clock.monotonicMs() + waitMs;
+  for (;;) {
+    const status = await client.get<Status>('/v1/status');
+    if (status.ok && isReadyNow(status.value)) return true;
+    if (realPorts.clock.monotonicMs() >= endMs) return false;
+    await sleep(realPorts.timers, ASK_AGAIN_MS);
+  }
+}
+
+const isReadyNow = (status: Status): boolean =>
+  'nodes' in status
+    ? status.nodes.every((node) => stateOf(node) === 'ready')
+    : status.readiness.isReady;
+
+const linesOf = async (client: ControlClient, status: Status): Promise<readonly string[]> =>
+  'nodes' in status
+    ? [...groupLines(status), ...(await groupOrderLines(client)).map((line) => `  ${line}`)]
+    : nodeLines(status);
+
+const HEAD = ['name', 'node', 'pid', 'state', 'heard', 'up', 'load', 'runs', 'restarts'];
+
+/** Asked for now: each row says how long ago its node spoke. */
+export function groupLines(status: GroupStatus & { readonly waitingRuns?: number }): string[] {
+  const {
+    cluster,
+    nats,
+    pid,
+    uptimeMs,
+    nodes,
+    parts = [],
+    isRedeploying,
+    waitingRuns = 0,
+  } = status;
+  const ready = nodes.filter((node) => stateOf(node) === 'ready').length;
+  const rows = nodes.map((node) => {
+    const { facts, heardMsAgo, uptimeMs: upMs } = node;
+    return [
+      node.name,
+      node.node ?? '-',
+      String(node.pid ?? '-'),
+      stateOf(node),
+      heardMsAgo === null ? '-' : `${(heardMsAgo / 1_000).toFixed(1)} s`,
+      upMs > 0 ? span(upMs) : '-',
+      facts?.load.toFixed(2) ?? '-',
+      String(facts?.activeRuns ?? '-'),
+      String(node.restarts),
+    ];
+  });
+  const widths = HEAD.map((title, at) =>
+    Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)),
+  );
+  const line = (cells: readonly string[]): string =>
+    cells.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join(' ');
+  const doing = isRedeploying ? ', redeploy under way' : '';
+  const waiting = waitingRuns > 0 ? `, ${waitingRuns} runs wait for a node` : '';
+  return [
+    `${bold(`cluster ${cluster}`)}  ${ready} of ${nodes.length} nodes ready${doing}${waiting}`,
+    `  ${pid === 0 ? red('its supervisor is gone: skein up brings one') : `supervisor ${pid}, up ${span(uptimeMs)}`}, NATS at ${nats}${status.isNatsAnswering === false ? red(' does not answer') : ''}`,
+    ...otherRelease(status),
+    `  ${line(HEAD).trimEnd()}`,
+    ...rows.map((row) => `  ${tint(row[3] ?? '')(line(row).trimEnd())}`),
+    ...whyNot(nodes),
+    ...(parts.length > 1 && status.isNatsAnswering !== false
+      ? [red(`  they do not hear each other: ${parts.join(' | ')}`)]
+      : []),
+    ...otherMembers(nodes),
+  ];
+}
+
+/** What an upgrade leaves that was interrupted, or that moved another data directory. */
+const otherRelease = ({ release }: GroupStatus): readonly string[] =>
+  release && release.version !== VERSION
+    ? [`  the supervisor is of release ${release.version}, this command of ${VERSION}`]
+    : [];
+
+type Node = GroupStatus['nodes'][number];
+
+/** In one word: what answers and is in trouble takes no work either. */
+export function stateOf({ state, facts }: Node): string {
+  if (state !== 'ready' || !facts || facts.troubles.length === 0) return state;
+  return facts.troubles.some((each) => each.startsWith('it is halted')) ? 'halted' : 'in trouble';
+}
+
+/** One line for what several nodes have in common. */
+function whyNot(nodes: readonly Node[]): readonly string[] {
+  const names = new Map<string, string[]>();
+  for (const { name, state, error, facts } of nodes) {
+    const isDown = !['ready', 'draining', 'drained'].includes(state);
+    const known = facts ? [...facts.troubles, ...facts.warnings] : [];
+    const troubles = isDown ? (error ? [error.message] : []) : known;
+    for (const each of troubles) names.set(each, [...(names.get(each) ?? []), name]);
+  }
+  return [...names].map(([why, who]) => `  ${folded(`${who.join(', ')}: ${why}`, 4)}`);
+}
+
+/** Who is in the cluster beside the nodes of this group. */
+function otherMembers(nodes: readonly Node[]): readonly string[] {
+  const own = new Set<string | null>(nodes.map(({ node }) => node));
+  const seen = new Set(
+    nodes.flatMap(({ state, facts }) => (state === 'ready' && facts?.members) || []),
+  );
+  const others = [...seen].filter((id) => !own.has(id));
+  return others.length === 0
+    ? []
+    : [`  ${folded(`also in the cluster: ${others.sort().join(', ')}`, 4)}`];
+}
+
+function span(ms: number): string {
+  const minutes = Math.floor(ms / 60_000);
+  if (minutes < 1) return `${Math.floor(ms / 1_000)} s`;
+  if (minutes < 60) return `${minutes} min`;
+  const hours = Math.floor(minutes / 60);
+  return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} days`;
+}
+
+const same = (text: string): string => text;
+const tint = (state: string) => (state === 'ready' ? green : BAD.has(state) ? red : same);
+const BAD: ReadonlySet<string> = new Set([
+  'failed',
+  'waiting',
+  'unresponsive',
+  'halted',
+  'in trouble',
+]);

@@ -1,0 +1,298 @@
+/** `skein up --nodes N` and `skein up -f cluster.yaml`: node processes under a supervisor, until Ctrl-C. */
+
+import { join, resolve } from 'node:path';
+import { ControlClient, startGroupServer } from '../../api/index.ts';
+import {
+  ERROR_TABLE,
+  failure,
+  type Result,
+  type Settings,
+  sleep,
+  success,
+} from '../../contracts/index.ts';
+import { watchCohorts } from '../../features/cohorts/commands/cohort.ts';
+import {
+  endNoted,
+  isProcessAlive,
+  notedIn,
+  realPorts,
+  SUPERVISOR_FILE,
+  signalProcess,
+} from '../../host/index.ts';
+import { VERSION } from '../../host/package-file.ts';
+import {
+  equalNodes,
+  GroupOperator,
+  type GroupStatus,
+  type RunningGroup,
+  readClusterFile,
+  type StartGroupOptions,
+  startNodeGroup,
+} from '../../ops/index.ts';
+import type { GroupEvent } from '../../supervisor/index.ts';
+import { openFrontDoor } from '../gateway/gateway-process.ts';
+import { settingsAmong } from '../shared/flags.ts';
+import { TERM_DRAIN_MS } from '../shared/local-node.ts';
+import {
+  bold,
+  milliseconds,
+  printJson,
+  printLine,
+  printNote,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { asJson } from '../shared/report.ts';
+import { onStopSignal } from '../shared/stop-signals.ts';
+import { Timeline } from '../shared/timeline.ts';
+import type { UpOptions } from './up.ts';
+
+type GroupPlan = Pick<StartGroupOptions, 'settings' | 'nodes' | 'file'>;
+
+/** `kept`: the rules of the last start, where none are said anew; `before`: the nodes that the directory had then. */
+export async function upGroupCommand(
+  options: UpOptions,
+  kept: Settings,
+  before: readonly string[],
+): Promise<number> {
+  const plan = await planOf(options, kept, VERSION);
+  if (!plan.ok) return reportError(plan.error, options.json);
+  const taken = await new ControlClient(options.data).get<{ readonly pid: number }>('/v1/status');
+  const pidFile = join(options.data, SUPERVISOR_FILE);
+  if (taken.ok) {
+    const { pid } = taken.value;
+    const left = options.takeOver
+      ? await leftBy(pid, options.data)
+      : failure('NODE_RUNNING', { dataDir: options.data, pid });
+    if (!left.ok) return reportError(left.error, options.json);
+  } else if (taken.error.code === 'NODE_UNRESPONSIVE') {
+    // Its nodes work, and wait for orders that never come.
+    if (!options.takeOver || !endNoted(pidFile)) return reportError(taken.error, options.json);
+    const ended = await overWhen(() => notedIn(pidFile) === undefined, options.data);
+    if (!ended.ok) return reportError(ended.error, options.json);
+    printNote('the supervisor did not answer and was ended');
+  }
+  const names = plan.value.nodes.map(({ name }) => name);
+  const away = before.filter((name) => !names.includes(name));
+  if (away.length > 0)
+    printNote(
+      `${away.join(', ')} of the last start stay away, and with them the runs and skills that they alone have`,
+    );
+  const timeline = new Timeline('up', options);
+  const group = await start(plan.value, options, timeline);
+  if (!group.ok) {
+    await timeline.report('failed', asJson({ error: group.error }));
+    return reportError(group.error, options.json);
+  }
+  const operator = new GroupOperator(group.value, VERSION);
+  let isLeft = false;
+  const left = operator.left.then(() => {
+    isLeft = true;
+  });
+  const interrupted = Promise.race([interruption(group.value), left]);
+  const code = await serve(group.value, operator, { options, timeline, interrupted });
+  if (isLeft) {
+    printNote('another supervisor takes over; the nodes work on');
+    await group.value.leave();
+    const release = await operator.left;
+    if (release !== undefined) become(release);
+    return 0;
+  }
+  await group.value.stop();
+  return code;
+}
+
+/** The same command of another release, in this process: whoever has started it, a terminal or systemd, sees none end. */
+function become(release: string): void {
+  const { execPath, execArgv, argv, env } = process;
+  const args = [execPath, ...execArgv, join(release, 'bin/skein.js'), ...argv.slice(2)];
+  process.execve?.(execPath, args, env);
+}
+
+const LEAVE_MS = 20_000;
+const LOOK_AGAIN_MS = 50;
+
+/** Settles when the supervisor of a group is gone and has left its nodes. Failures: NODE_UNREACHABLE, OVERLOADED while it replaces them. */
+async function leftBy(pid: number, dataDir: string): Promise<Result<void>> {
+  const left = await new ControlClient(dataDir).post<void>('/v1/leave', {});
+  return left.ok ? overWhen(() => !isProcessAlive(pid), dataDir) : left;
+}
+
+/** Failure: NODE_UNREACHABLE, when that takes too long. */
+async function overWhen(isOver: () => boolean, endpoint: string): Promise<Result<void>> {
+  const { clock, timers } = realPorts;
+  const untilMs = clock.monotonicMs() + LEAVE_MS;
+  while (!isOver()) {
+    if (clock.monotonicMs() > untilMs)
+      return failure('NODE_UNREACHABLE', { endpoint, reason: 'its supervisor does not end' });
+    await sleep(timers, LOOK_AGAIN_MS);
+  }
+  return success(undefined);
+}
+
+/** The nodes of a file, or equal ones. What flags and variables say goes before what the file does. */
+async function planOf(
+  options: UpOptions,
+  kept: Settings,
+  version: string,
+): Promise<Result<GroupPlan>> {
+  const { file, nodes } = options;
+  const told = settingsAmong(options);
+  if (file === undefined)
+    return success({ settings: { ...kept, ...told }, nodes: equalNodes(nodes ?? 1) });
+  if (nodes !== undefined) {
+    const argument = '--nodes';
+    const found = 'it beside --file';
+    return failure('ARGUMENT_INVALID', { argument, found, expected: 'one without the other' });
+  }
+  const plan = await readClusterFile(file, version);
+  if (!plan.ok) return plan;
+  const settings = { ...plan.value.settings, ...told };
+  return success({ ...plan.value, settings, file: resolve(file) });
+}
+
+async function start(
+  plan: GroupPlan,
+  options: UpOptions,
+  timeline: Timeline,
+): Promise<Result<RunningGroup>> {
+  const isPlain = !options.json && process.stderr.isTTY === true;
+  const group = await startNodeGroup({
+    ...plan,
+    dataDir: options.data,
+    logFormat: isPlain ? 'plain' : 'json',
+    onEvent: (event) => noteEvent(timeline, event),
+    takeOver: (dataDir) => new ControlClient(dataDir).takeOver(),
+  });
+  if (group.ok) timeline.note('nats', { detail: group.value.nats });
+  return group;
+}
+
+function noteEvent(timeline: Timeline, event: GroupEvent): void {
+  const { name } = event;
+  if (event.kind === 'phase') {
+    const detail = `${event.phase} (${Math.round(event.phaseMs)} ms)`;
+    return timeline.note(`${name} phase`, { detail });
+  }
+  const isBad = event.state === 'failed' || event.state === 'waiting';
+  const detail = event.detail ?? (event.state === 'ready' ? (event.node ?? undefined) : undefined);
+  timeline.note(`${name} ${event.state}`, {
+    ok: !isBad,
+    detail,
+  });
+}
+
+/** The first Ctrl-C ends the group in order, SIGTERM lets its runs end before; the second ends all at once. */
+function interruption(group: RunningGroup): Promise<void> {
+  const { promise, resolve: interrupted } = Promise.withResolvers<void>();
+  onStopSignal(async (signal, isAgain) => {
+    const { supervisor } = group;
+    if (isAgain) {
+      // Left to themselves they would wait for a NATS that is gone too. Their runs go on with the next start.
+      for (const { pid } of supervisor.nodes()) if (pid !== null) signalProcess(pid, 'SIGKILL');
+      process.exit(signal === 'SIGINT' ? 130 : 143);
+    }
+    const isDrained = signal === 'SIGTERM';
+    printNote(`${isDrained ? 'draining' : 'stopping'}; once more to stop at once`);
+    const working = supervisor.nodes().filter(({ state }) => isDrained && state === 'ready');
+    const drained = working.map(({ name }) => supervisor.drain(name, TERM_DRAIN_MS));
+    for (const result of await Promise.all(drained))
+      if (!result.ok) printNote(`${result.error.message}`);
+    void group.stop();
+    interrupted();
+  });
+  return promise;
+}
+
+interface Serving {
+  readonly options: UpOptions;
+  readonly timeline: Timeline;
+  readonly interrupted: Promise<void>;
+}
+
+async function serve(
+  group: RunningGroup,
+  operator: GroupOperator,
+  { options, timeline, interrupted }: Serving,
+): Promise<number> {
+  const control = await startGroupServer(operator, options.data, realPorts);
+  if (!control.ok) return reportError(control.error, options.json);
+  const opening = openFrontDoor(options);
+  const isOver = await Promise.race([
+    group.supervisor.settled().then(() => false),
+    interrupted.then(() => true),
+  ]);
+  const door = await opening;
+  const status = operator.status();
+  const down = status.nodes.filter(({ state }) => state !== 'ready');
+  const isWhole = down.length === 0;
+  const readyMs = isWhole ? timeline.elapsedMs() : null;
+  const report = await timeline.report(
+    isWhole ? 'done' : 'failed',
+    asJson({ ...status, readyMs, error: down[0]?.error ?? null }),
+  );
+  let code = 0;
+  // What works goes on: one node that cannot start is no reason to have none.
+  if (isOver) code = 130;
+  else if (down.length < status.nodes.length) {
+    sayReady(status, { options, elapsedMs: timeline.elapsedMs(), report, url: door?.url });
+    if (group.nodeBefore !== undefined)
+      printNote(`the node that had ${options.data} to itself is ${group.nodeBefore} now`);
+    if (group.takenOver.length > 0)
+      printNote(
+        `${group.takenOver.join(', ')} worked on meanwhile, with the settings of their start: skein redeploy gives them those of now`,
+      );
+    const endWatch = watchCohorts(options.data);
+    await interrupted;
+    endWatch();
+  } else if (down[0]?.error) code = reportError(down[0].error, options.json);
+  door?.close();
+  await control.value.close();
+  return code;
+}
+
+function sayReady(
+  status: GroupStatus,
+  said: {
+    options: UpOptions;
+    elapsedMs: number;
+    report: string | undefined;
+    url: string | undefined;
+  },
+): void {
+  const { options, elapsedMs, report, url } = said;
+  const { cluster, nats, pid, nodes: all } = status;
+  const nodes = all.filter(({ state }) => state === 'ready');
+  const down = all.filter(({ state }) => state !== 'ready');
+  if (options.json) {
+    const ids = nodes.map(({ name, node, pid: nodePid, dataDir }) => ({
+      name,
+      node,
+      pid: nodePid,
+      dataDir,
+    }));
+    const ready = { cluster, nats, pid, dataDir: options.data, nodes: ids, report: report ?? null };
+    const failed = down.map(({ name, error }) => ({ name, error }));
+    return printJson({ ready: { ...ready, ...(down.length > 0 ? { down: failed } : {}) } });
+  }
+  printLine();
+  printLine(
+    bold(
+      `cluster ${cluster}: ${down.length > 0 ? `${nodes.length} of ${all.length}` : nodes.length} nodes are ready after ${milliseconds(elapsedMs)}`,
+    ),
+  );
+  for (const { name, node, pid: nodePid, dataDir } of nodes)
+    printLine(`  ${name.padEnd(12)} ${node}  process ${nodePid}  ${dataDir}`);
+  for (const { name, state, error } of down) {
+    printLine(`  ${red(`${name.padEnd(12)} is down`)}: ${error?.message ?? state}`);
+    if (error) printLine(`    ${ERROR_TABLE[error.code].advice}`);
+  }
+  if (url !== undefined) printLine(`  programs ask at ${url}`);
+  if (report !== undefined) printLine(`  report in ${report}`);
+  const data = options.data === '.skein' ? '' : ` --data ${options.data}`;
+  printLine('next, in another terminal:');
+  printLine(`  skein${data} status --watch`);
+  printLine(`  skein${data} run hello --input '{"name":"you"}'`);
+  printLine(`  skein${data} redeploy`);
+  printLine('Ctrl-C ends them all.');
+}

@@ -1,0 +1,106 @@
+/** The front door of what `up` and `demo` start: `skein serve` in a process of its own, which is begun again when it ends. */
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { type ProcessHandle, sleep, type TimerHandle } from '../../contracts/index.ts';
+import { realPorts, realProcesses } from '../../host/index.ts';
+
+const AGAIN_MS = 1_000;
+const AGAIN_MS_MAX = 30_000;
+/** One that lasts so long had no trouble with its start. */
+const WORKED_MS = 5_000;
+const OPEN_MS = 10_000;
+const LOOK_AGAIN_MS = 20;
+
+/** Where it is, and what ends it. */
+export interface FrontDoor {
+  /** Undefined: it did not open, and has said why. It is tried again. */
+  readonly url: string | undefined;
+  readonly close: () => void;
+}
+
+/** Settles when it is open. Undefined: nobody wants one. Its other settings come from the environment, as those of `skein serve` do. */
+export async function openFrontDoor({
+  data,
+  httpPort,
+}: {
+  readonly data: string;
+  readonly httpPort?: number | undefined;
+}): Promise<FrontDoor | undefined> {
+  if (httpPort === undefined) return undefined;
+  const port = httpPort === 0 ? await freePort(0) : httpPort;
+  let door: ProcessHandle | undefined;
+  let again: TimerHandle | undefined;
+  let isClosed = false;
+  const open = (waitMs: number): void => {
+    const beganMs = realPorts.clock.monotonicMs();
+    const args = [
+      ...process.execArgv,
+      process.argv[1] ?? 'skein',
+      'serve',
+      '--supervised',
+      '--data',
+      data,
+      '--port',
+      `${port}`,
+    ];
+    door = realProcesses.start({
+      file: process.execPath,
+      args,
+      env: process.env as Record<string, string>,
+      sharesStderr: true,
+    });
+    door.onExit(() => {
+      if (isClosed) return;
+      const hasWorked = realPorts.clock.monotonicMs() - beganMs > WORKED_MS;
+      const nextMs = hasWorked ? AGAIN_MS : Math.min(2 * waitMs, AGAIN_MS_MAX);
+      again = realPorts.timers.after(waitMs, () => open(nextMs));
+    });
+  };
+  // Somebody else would answer in its place.
+  const isTaken = (await freePort(port)) !== port;
+  open(AGAIN_MS);
+  const ended = new Promise<false>((hear) => door?.onExit(() => hear(false)));
+  const isOpen = !isTaken && (await Promise.race([ended, answers(port)]));
+  const close = (): void => {
+    isClosed = true;
+    again?.cancel();
+    door?.kill();
+  };
+  return { url: isOpen ? frontDoorUrl(port) : undefined, close };
+}
+
+/** Whether somebody takes connections there, in time. */
+async function answers(port: number): Promise<boolean> {
+  const { SKEIN_HTTP_HOST: host = '127.0.0.1' } = process.env;
+  const { clock, timers } = realPorts;
+  for (const untilMs = clock.monotonicMs() + OPEN_MS; clock.monotonicMs() < untilMs; ) {
+    const isThere = await new Promise<boolean>((resolve) => {
+      const socket = connect(port, host, () => resolve(true));
+      socket.once('error', () => resolve(false));
+      socket.once('connect', () => socket.destroy());
+    });
+    if (isThere) return true;
+    await sleep(timers, LOOK_AGAIN_MS);
+  }
+  return false;
+}
+
+/** That port, or any other while somebody has it. */
+export async function freePort(wanted: number): Promise<number> {
+  for (const port of [wanted, 0]) {
+    const server = createServer();
+    const isFree = await new Promise<boolean>((resolve) => {
+      server.once('error', () => resolve(false));
+      server.listen(port, '127.0.0.1', () => resolve(true));
+    });
+    const found = isFree ? (server.address() as AddressInfo).port : undefined;
+    server.close();
+    if (found !== undefined) return found;
+  }
+  return wanted;
+}
+
+/** As it is reached from this machine. */
+function frontDoorUrl(port: number): string {
+  const { SKEIN_HTTP_TLS_CERT: cert, SKEIN_HTTP_HOST: host = '127.0.0.1' } = process.env;
+  return `${cert === undefined ? 'http' : 'https'}://${host}:${port}`;
+}

@@ -1,0 +1,34 @@
+/** `skein alerts`: what is wrong now, for people; and whether they would hear of it. */
+import type { StandingAlert } from '../../ops/index.ts';
+import {
+  bold,
+  dim,
+  folded,
+  type GlobalOptions,
+  printJson,
+  printLine,
+  reportError,
+  shortTime,
+} from '../shared/output.ts';
+import { clientOf, withNodeNames } from '../shared/running.ts';
+
+export async function alertsCommand({ data, json }: GlobalOptions): Promise<number> {
+  const found = await clientOf(data).get<readonly StandingAlert[]>('/v1/alerts');
+  if (!found.ok) return reportError(found.error, json);
+  if (json) printJson(found.value);
+  else if (found.value.length === 0) printLine('nothing is wrong');
+  else
+    for (const { summary, advice, sinceMs } of await withNodeNames(found.value, data)) {
+      printLine(`${bold(folded(summary, 0))}`);
+      printLine(dim(folded(`since ${shortTime(sinceMs)}; look at: ${advice}`, 2)));
+    }
+  return 0;
+}
+
+export async function testAlertsCommand({ data, json }: GlobalOptions): Promise<number> {
+  const sent = await clientOf(data).post('/v1/alerts/test', {});
+  if (!sent.ok) return reportError(sent.error, json);
+  if (json) printJson({ sent: true });
+  else printLine('a test is on its way to the channel of --alerts-to');
+  return 0;
+}

@@ -1,0 +1,104 @@
+/** `skein logs`: what all nodes have said, about one request, by one skill, or anything; also nodes that do not run now. */
+import { printable, type RunId, sleep } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import type { LogFilter, LogLine } from '../../telemetry/index.ts';
+import { askJournals } from '../shared/ask-node.ts';
+import {
+  bold,
+  dim,
+  folded,
+  type GlobalOptions,
+  printJson,
+  printLine,
+  printNote,
+  red,
+  reportError,
+  shortTime,
+} from '../shared/output.ts';
+import { withNodeNames } from '../shared/running.ts';
+
+export interface LogsOptions extends GlobalOptions, Omit<LogFilter, 'of' | 'sinceMs' | 'untilMs'> {
+  readonly run?: string;
+  /** Of the wall clock. */
+  readonly since?: number;
+  readonly until?: number;
+  readonly follow?: boolean;
+}
+
+const AGAIN_MS = 500;
+
+export async function logsCommand(options: LogsOptions): Promise<number> {
+  const { run, skill, level, since, until, limit, follow = false, data, json } = options;
+  const about = run === undefined ? undefined : await asked(run, data);
+  const of: string[] = about?.ok ? [about.value.run.runId, about.value.run.correlationId] : [];
+  // A run that is forgotten may have left lines.
+  if (about?.ok === false && run !== undefined) of.push(run);
+  const filter = {
+    of,
+    limit,
+    ...(skill === undefined ? {} : { skill }),
+    ...(level === undefined ? {} : { level }),
+    ...(until === undefined ? {} : { untilMs: until }),
+  };
+  let told = new Set<string>();
+  for (let sinceMs = since ?? 0; ; ) {
+    const found = await askJournals(data, { kind: 'logs', ...filter, sinceMs });
+    if (!found.ok) return reportError(found.error, json);
+    const texts = found.value.map((line) => JSON.stringify(line));
+    const fresh = found.value.filter((_, at) => !told.has(texts[at] ?? ''));
+    if (about?.ok === false && told.size + fresh.length === 0)
+      return reportError(about.error, json);
+    if (json) fresh.forEach(printJson);
+    else if (fresh.length > 0)
+      for (const line of counted(await withNodeNames(fresh, data))) printLine(line);
+    if (!follow) {
+      if (fresh.length === limit)
+        printNote(`the newest ${limit}, since ${fresh[0]?.time}; --limit shows more`);
+      if (fresh.length === 0 && !json) printLine('nothing like that was said');
+      return 0;
+    }
+    // Lines of the same moment may come from several nodes.
+    const last = found.value.at(-1);
+    if (last) [sinceMs, told] = [Date.parse(last.time), new Set(texts)];
+    await sleep(realPorts.timers, AGAIN_MS);
+  }
+}
+
+/** Lines about a run say its ID, or that of its request. */
+const asked = (id: string, data: string) =>
+  askJournals(data, { kind: 'budget', runId: id as RunId });
+
+const FIRST: ReadonlySet<string> = new Set(['level', 'time', 'message', 'node', 'thread']);
+const INDENT = 21;
+const NODE_LENGTH = 10;
+
+/** Those that say the same one after the other as one line, with how often. */
+function counted(lines: readonly LogLine[]): readonly string[] {
+  const shown: string[] = [];
+  for (let at = 0; at < lines.length; ) {
+    const line = lines[at] as LogLine;
+    let next = at + 1;
+    while (lines[next] && isSame(lines[next] as LogLine, line)) next++;
+    shown.push(lineOf(line, next - at));
+    at = next;
+  }
+  return shown;
+}
+
+const isSame = (one: LogLine, other: LogLine): boolean =>
+  (['message', 'level', 'node', 'correlationId'] as const).every((key) => one[key] === other[key]);
+
+function lineOf(line: LogLine, times: number): string {
+  const { level, time, message, node } = line;
+  const paint = level === 'error' ? red : level === 'warn' ? bold : (text: string) => text;
+  const fields = Object.entries(line)
+    .filter(([key]) => !FIRST.has(key))
+    .map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
+  const again = times === 1 ? '' : ` (${times} times, the first:)`;
+  const said = printable(`${message}${again}`);
+  const facts = printable([...fields, `on ${node.slice(0, NODE_LENGTH)}`].join(' '));
+  const head = `${shortTime(Date.parse(time))} ${level.padEnd(INDENT - 16)} `;
+  // Whoever searches in them wants each whole on a line.
+  if (!process.stdout.isTTY) return `${head}${said}  ${facts}`;
+  return `${head}${paint(folded(said, INDENT))}\n${' '.repeat(INDENT)}${dim(folded(facts, INDENT))}`;
+}

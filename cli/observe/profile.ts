@@ -1,0 +1,99 @@
+/** `skein profile`: where the processor time, or the memory, of a running node goes. */
+import { readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { printable } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import {
+  dim,
+  type GlobalOptions,
+  printJson,
+  printLine,
+  printNote,
+  reportError,
+} from '../shared/output.ts';
+import { clientOf, whatRuns } from '../shared/running.ts';
+
+export interface ProfileOptions extends GlobalOptions {
+  readonly heap?: boolean;
+  readonly thread: string;
+  /** Milliseconds. */
+  readonly for: number;
+  readonly out?: string;
+}
+
+/** What of the format of V8 is read here: https://chromedevtools.github.io/devtools-protocol/v8/Profiler/#type-Profile */
+interface CpuProfile {
+  readonly nodes: readonly {
+    readonly id: number;
+    readonly callFrame: {
+      readonly functionName: string;
+      readonly url: string;
+      readonly lineNumber: number;
+    };
+  }[];
+  readonly samples: readonly number[];
+  readonly timeDeltas: readonly number[];
+}
+
+const SHOWN = 12;
+const URL_COLUMNS = 44;
+
+export async function profileCommand(
+  name: string | undefined,
+  { data, json, heap, thread, for: forMs, out }: ProfileOptions,
+): Promise<number> {
+  const running = await whatRuns(data);
+  const node = name ?? running?.nodeNames?.[0] ?? 'self';
+  const kind = heap ? 'heap' : 'cpu';
+  const file = resolve(out ?? `${node}-${thread}-${compactTime()}.${ENDINGS[kind]}`);
+  if (!json)
+    printNote(
+      heap ? `${node} stands still while it writes` : `watching ${node} for ${forMs / 1_000} s`,
+    );
+  const path = `/v1/nodes/${encodeURIComponent(node)}/profile`;
+  const written = await clientOf(data).post<null>(path, { kind, thread, forMs, file });
+  if (!written.ok) return reportError(written.error, json);
+  const costs = heap ? [] : costsIn(JSON.parse(await readFile(file, 'utf8')));
+  if (json) {
+    printJson({ node, thread, file, costs });
+    return 0;
+  }
+  for (const { what, where, share } of costs.slice(0, SHOWN))
+    printLine(
+      `${`${share.toFixed(1)} %`.padStart(7)}  ${printable(what)}  ${dim(printable(where))}`,
+    );
+  if (!heap) printLine(dim('skills run in processes of their own: skein top shows what they use'));
+  printLine(
+    `written to ${file}; Chrome opens it under DevTools, ${heap ? 'Memory' : 'Performance'}`,
+  );
+  return 0;
+}
+
+/** `20270131T115930`: names of files that stand in the order of time. */
+const compactTime = (): string =>
+  new Date(realPorts.clock.wallMs()).toISOString().slice(0, 19).replaceAll(/[:-]/g, '');
+
+/** By which programs know them. */
+const ENDINGS = { cpu: 'cpuprofile', heap: 'heapsnapshot' } as const;
+
+/** Functions by the time that they took themselves, in hundredths of what was watched. */
+export function costsIn({ nodes, samples, timeDeltas }: CpuProfile) {
+  const names = new Map(nodes.map(({ id, callFrame }) => [id, callFrame]));
+  const spent = new Map<string, { what: string; where: string; us: number }>();
+  samples.forEach((id, at) => {
+    const { functionName, url, lineNumber } = names.get(id) ?? NOWHERE;
+    // To watch costs something, too.
+    if (/^node:inspector/.test(url)) return;
+    const what = functionName || 'a function without a name';
+    const where = url === '' ? '' : `${url.slice(-URL_COLUMNS)}:${lineNumber + 1}`;
+    const known = spent.get(`${what} ${where}`) ?? { what, where, us: 0 };
+    known.us += timeDeltas[at] ?? 0;
+    spent.set(`${what} ${where}`, known);
+  });
+  const totalUs = timeDeltas.reduce((sum, each) => sum + each, 0) || 1;
+  return [...spent.values()]
+    .sort((a, b) => b.us - a.us)
+    .map(({ what, where, us }) => ({ what, where, share: (us / totalUs) * 100 }));
+}
+
+const NOWHERE = { functionName: '', url: '', lineNumber: 0 };

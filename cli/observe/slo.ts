@@ -1,0 +1,68 @@
+/** `skein slo`: how well runs end, against what was promised; and rules and a dashboard for those who have Prometheus and Grafana. */
+import { realPorts } from '../../host/index.ts';
+import type { Ends } from '../../ops/index.ts';
+import { askJournals } from '../shared/ask-node.ts';
+import {
+  dim,
+  folded,
+  type GlobalOptions,
+  printJson,
+  printLine,
+  reportError,
+} from '../shared/output.ts';
+
+export interface SloOptions extends GlobalOptions {
+  /** Of a hundred runs so many are to end well. */
+  readonly objective: number;
+}
+
+const HOUR_MS = 3_600_000;
+const SHOWN = 5;
+
+export async function sloCommand({ objective: percent, data, json }: SloOptions): Promise<number> {
+  const { causesIn, DAYS, levelOf } = await import('../../ops/index.ts');
+  const nowMs = realPorts.clock.wallMs();
+  const spans = { 'last hour': 1, 'last day': 24, [`last ${DAYS} days`]: DAYS * 24 };
+  const levels: Record<string, ReturnType<typeof levelOf>> = {};
+  let ends: Ends = {};
+  for (const [span, hours] of Object.entries(spans)) {
+    const found = await askJournals(data, { kind: 'ends', sinceMs: nowMs - hours * HOUR_MS });
+    if (!found.ok) return reportError(found.error, json);
+    ends = found.value;
+    levels[span] = levelOf(ends, { percent });
+  }
+  const causes = causesIn(ends);
+  if (json) {
+    printJson({ objective: percent, levels, causes: Object.fromEntries(causes) });
+    return 0;
+  }
+  printLine(`of 100 runs ${percent} are to end well`);
+  printLine();
+  printLine(dim(lineOf(['', 'runs', 'not well', 'well', 'failures allowed'])));
+  for (const [span, { runs, notWell, well, burnRate }] of Object.entries(levels)) {
+    const share = `${(Math.floor(well * 10_000) / 100).toFixed(2)} %`;
+    const spent = `${Math.round(burnRate * 100)} % used`;
+    printLine(lineOf([span, String(runs), String(notWell), share, runs === 0 ? '' : spent]));
+  }
+  if (causes.length === 0) return 0;
+  const named = causes.slice(0, SHOWN).map(([code, count]) => `${code} ${count}`);
+  printLine();
+  printLine(folded(`not well: ${named.join(', ')}`, 10));
+  printLine(dim('skein traces --errors shows the runs'));
+  return 0;
+}
+
+const lineOf = ([span = '', runs = '', bad = '', well = '', spent = '']: readonly string[]) =>
+  `${span.padEnd(14)} ${runs.padStart(8)} ${bad.padStart(9)} ${well.padStart(9)}  ${spent}`.trimEnd();
+
+export async function rulesCommand({ objective: percent }: SloOptions): Promise<number> {
+  const { prometheusRules } = await import('../../ops/index.ts');
+  process.stdout.write(prometheusRules({ percent }));
+  return 0;
+}
+
+export async function dashboardCommand(): Promise<number> {
+  const { grafanaDashboard } = await import('../../ops/index.ts');
+  process.stdout.write(grafanaDashboard());
+  return 0;
+}

@@ -1,0 +1,184 @@
+/** `skein top`: what keeps the nodes busy now, down to single calls of skills and single actors. */
+
+import type { NodeLook } from '../../api/group-answers.ts';
+import { printable, sleep } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { type BusyActor, describeRing, ringsIn } from '../../kernel/index.ts';
+import type { NodeActivity } from '../../runtime/index.ts';
+import {
+  dim,
+  folded,
+  type GlobalOptions,
+  milliseconds,
+  printJson,
+  printLine,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { clientOf } from '../shared/running.ts';
+import { drawLines, lookAgain } from '../shared/screen.ts';
+
+/** What was used in between becomes a share of it. */
+const BETWEEN_MS = 1_000;
+const CALLS_SHOWN = 10;
+const ACTORS_SHOWN = 8;
+/** An actor that is at one message for a moment is worth no line. */
+const LONG_MS = 1_000;
+const COLUMNS = 80;
+
+type Looks = readonly NodeLook[];
+
+export async function topCommand({ data, json }: GlobalOptions): Promise<number> {
+  const client = clientOf(data);
+  const look = () => client.get<Looks>('/v1/activity');
+  const first = await look();
+  if (!first.ok) return reportError(first.error, json);
+  let before = first.value;
+  const show = async (print: (lines: readonly string[]) => void): Promise<number> => {
+    const now = await look();
+    if (!now.ok) return reportError(now.error, json);
+    if (json) printJson(now.value);
+    else print(topLines(now.value, before));
+    before = now.value;
+    return 0;
+  };
+  if (!json && process.stdout.isTTY) {
+    await lookAgain(BETWEEN_MS, () => show(drawLines));
+    return 0;
+  }
+  await sleep(realPorts.timers, BETWEEN_MS);
+  return show((lines) => printLine(lines.join('\n')));
+}
+
+/** The look before gives what the one now is compared with. */
+export function topLines(looks: Looks, before: Looks): readonly string[] {
+  const now = withNames(looks);
+  const shares = new Map(before.map(({ name, activity }) => [name, activity]));
+  const used = now.map(({ name, activity }) => shareOf(activity, shares.get(name) ?? null));
+  return [...nodeLines(now, used), ...callLines(now, used), ...actorLines(now), ...ringLines(now)];
+}
+
+/** Addresses name a node as people do. */
+const withNames = (looks: Looks): Looks =>
+  JSON.parse(
+    looks.reduce(
+      (text, { name, activity }) => (activity ? text.replaceAll(activity.node, name) : text),
+      JSON.stringify(looks),
+    ),
+  );
+
+/** In hundredths of one processor, by thread and by process; empty: there is nothing to compare with. */
+type Shares = ReadonlyMap<string, number>;
+
+function shareOf(now: NodeActivity | null, before: NodeActivity | null): Shares {
+  const spanMs = (now?.atMs ?? 0) - (before?.atMs ?? 0);
+  if (!now || !before || spanMs <= 0) return new Map();
+  const had = new Map(usedIn(before));
+  const used = usedIn(now).map(([who, cpuMs]) => {
+    const usedMs = Math.max(0, cpuMs - (had.get(who) ?? 0));
+    return [who, Math.round((usedMs / spanMs) * 100)] as const;
+  });
+  return new Map(used);
+}
+
+const usedIn = ({ threads }: NodeActivity): readonly (readonly [string, number])[] =>
+  threads.flatMap(({ thread, cpuMs, calls }) => [
+    [thread, cpuMs] as const,
+    ...calls.map((call) => [String(call.pid), call.cpuMs] as const),
+  ]);
+
+const percent = (share: number | undefined): string => (share === undefined ? '' : `${share} %`);
+
+function nodeLines(now: Looks, used: readonly Shares[]): readonly string[] {
+  const rows = now.map(({ name, state, activity }, at) => {
+    if (!activity) return [name, state === 'ready' ? 'does not answer' : state];
+    const shares = used[at] ?? new Map();
+    const threads = activity.threads.map(
+      ({ thread }) => `${thread} ${percent(shares.get(thread))}`,
+    );
+    return [
+      name,
+      percent([...shares.values()].reduce((sum, each) => sum + each, 0)),
+      `${Math.round(activity.residentBytes / 2 ** 20)} MB`,
+      String(activity.activeRuns),
+      String(activity.waitingCalls),
+      threads.join(', '),
+    ];
+  });
+  return table(['node', 'processor', 'memory', 'runs', 'calls waiting', 'threads'], rows);
+}
+
+function callLines(now: Looks, used: readonly Shares[]): readonly string[] {
+  const calls = now
+    .flatMap(({ name, activity }, at) =>
+      (activity?.threads ?? []).flatMap((thread) =>
+        thread.calls.map((call) => ({ ...call, name, share: used[at]?.get(String(call.pid)) })),
+      ),
+    )
+    .toSorted((a, b) => b.forMs - a.forMs);
+  const shown = calls.slice(0, CALLS_SHOWN);
+  const rows = shown.map(({ skill, version, name, forMs, share, waitsFor }) => [
+    `${skill} ${version}`,
+    name,
+    milliseconds(forMs),
+    percent(share),
+    waitsFor === null ? 'computes' : 'waits',
+  ]);
+  const below = shown.map(
+    ({ task, waitsFor }) => `  ${task}${waitsFor === null ? '' : `: ${waitsFor}`}`,
+  );
+  return table(['skill', 'node', 'for', 'processor', 'doing'], rows, { below, all: calls.length });
+}
+
+function actorLines(now: Looks): readonly string[] {
+  const actors = actorsIn(now).filter(
+    ({ kind, waiting, turn }) => waiting > 0 || (kind !== 'skill' && (turn?.forMs ?? 0) >= LONG_MS),
+  );
+  const rows = actors
+    .toSorted((a, b) => b.waiting - a.waiting)
+    .slice(0, ACTORS_SHOWN)
+    .map(({ address, waiting, turn }) => [
+      shortOf(address),
+      String(waiting),
+      turn ? `${turn.type}, for ${milliseconds(turn.forMs)}` : '',
+    ]);
+  return table(['actor', 'messages waiting', 'doing'], rows, { all: actors.length });
+}
+
+const actorsIn = (now: Looks): readonly BusyActor[] =>
+  now.flatMap(({ activity }) => activity?.threads.flatMap(({ actors }) => actors) ?? []);
+
+const shortOf = (address: string): string => address.replace('skein://', '');
+
+/** Under a line of titles; `below`: what stands under each row; `all`: how many there are. Nothing when there are none. */
+function table(
+  titles: readonly string[],
+  rows: readonly (readonly string[])[],
+  { below = [], all = rows.length }: { below?: readonly string[]; all?: number } = {},
+): readonly string[] {
+  if (rows.length === 0) return [];
+  const widths = titles.map((title, at) =>
+    Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)),
+  );
+  const line = (cells: readonly string[]): string =>
+    cells
+      .map((cell, at) => cell.padEnd(widths[at] ?? 0))
+      .join('  ')
+      .trimEnd();
+  const lines = rows.flatMap((row, at) => [line(row), ...below.slice(at, at + 1)]);
+  const more = all > rows.length ? [dim(`and ${all - rows.length} more`)] : [];
+  return [
+    dim(line(titles)),
+    ...lines.map((each) => printable(each).slice(0, COLUMNS)),
+    ...more,
+    '',
+  ];
+}
+
+/** Actors each of which has asked the next, and does nothing else until it has its answer. */
+function ringLines(now: Looks): readonly string[] {
+  const waits = actorsIn(now).flatMap(({ address, turn, asked }) =>
+    turn ? [[address, asked] as const] : [],
+  );
+  return ringsIn(new Map(waits)).map((ring) => red(folded(describeRing(ring.map(shortOf)), 2)));
+}

@@ -1,0 +1,169 @@
+/**
+ * `halt --local` and `halt --release` without the node: an order goes straight into the folder of orders. A node that does not run begins under it; the
+ * threads of one that hangs see it within 250 ms, and its main thread when it can.
+ */
+import { basename, join } from 'node:path';
+import { ALIVE_PATH, ControlClient } from '../../api/index.ts';
+import { failure, type Result, success } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { type HaltAnswer, inspectNodeKey, nodeDirsIn } from '../../runtime/index.ts';
+import {
+  type Confirmation,
+  HaltFolder,
+  type HaltOrder,
+  type HaltRecord,
+  type HaltRecords,
+  type HaltWish,
+  NOTHING_STOPPED,
+  standingIn as ordersStandingIn,
+  signOrder,
+  signReceipt,
+  signRelease,
+  withRecord,
+} from '../../sandbox/index.ts';
+import { isInUse } from '../../store/index.ts';
+import { type NodeKey, nodeKeyOf } from '../../transport/index.ts';
+import { inTime } from '../shared/ask-node.ts';
+
+const HANGS =
+  'it runs and does not answer: its threads read the order within 250 ms, but nothing says so; end its process to be sure';
+
+const SIGN_OF_LIFE_MS = 500;
+
+/**
+ * To each node of a data directory by itself, past whoever supervises them. One that gives no sign of life is not waited for: its threads
+ * read the order from its folder. Failures: as of `orderWithoutNode`, when no node got the order.
+ */
+export async function orderToEach(
+  dataDir: string,
+  wish: HaltWish & { readonly id: string },
+  timeoutMs: number,
+): Promise<Result<HaltAnswer>> {
+  const [own = dataDir, ...ofGroup] = nodeDirsIn(dataDir);
+  const { scope } = wish;
+  const named = ofGroup.filter((each) => scope.kind === 'node' && basename(each) === scope.name);
+  const give = async (each: string): Promise<Result<HaltAnswer>> => {
+    // In a group nodes have names too.
+    const key = named.length > 0 ? inspectNodeKey(each) : undefined;
+    const id = key?.ok && key.value ? nodeKeyOf(key.value.seed).id : undefined;
+    const order = id === undefined ? wish : { ...wish, scope: { kind: 'node', name: id } as const };
+    const client = new ControlClient(each);
+    const sign = await inTime(client.get(ALIVE_PATH), SIGN_OF_LIFE_MS);
+    const asked =
+      sign !== 'late' && sign.ok && client.post<HaltAnswer>('/v1/halts', { ...order, timeoutMs });
+    const answer = asked && (await inTime(asked, timeoutMs));
+    return answer && answer !== 'late' && answer.ok ? answer : orderWithoutNode(each, order);
+  };
+  const wanted = [named, ofGroup, [own]].find((each) => each.length > 0) ?? [];
+  const answers = await Promise.all(wanted.map(give));
+  const given = answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
+  const [first] = given;
+  if (!first) return answers[0] ?? orderWithoutNode(own, wish);
+  return success({ ...first, confirmations: given.flatMap(({ confirmations }) => confirmations) });
+}
+
+/** For every node below a group's data directory. Failures: FILE_UNREADABLE, NODE_KEY_UNUSABLE, NODE_UNREACHABLE when none ever ran. */
+async function orderWithoutNode(
+  dataDir: string,
+  wish: HaltWish & { readonly id: string },
+): Promise<Result<HaltAnswer>> {
+  const confirmations: Confirmation[] = [];
+  let record: HaltRecord | undefined;
+  for (const each of nodeDirsIn(dataDir)) {
+    const secret = inspectNodeKey(each);
+    if (!secret.ok) return secret;
+    if (!secret.value) continue;
+    const key = nodeKeyOf(secret.value.seed);
+    const order = signOrder({ ...wish, atMs: Math.floor(realPorts.clock.wallMs()) }, key);
+    record = { id: wish.id, order, release: null };
+    const kept = new HaltFolder(each).keep(record);
+    if (!kept.ok) return kept;
+    const isRunning = await isInUse(join(each, 'journal.db'));
+    confirmations.push(isRunning ? silent(key) : confirmed(wish.id, key));
+  }
+  if (record) return success({ record, confirmations });
+  return failure('NODE_UNREACHABLE', { endpoint: dataDir, reason: 'no node has ever run there' });
+}
+
+/**
+ * Releases one order, or `all`, for whoever starts there next. Only where nothing runs: a node that does would not hear of it. `others`
+ * says that those that run were told.
+ */
+export async function releaseWithoutNode(
+  dataDir: string,
+  wanted: string,
+  {
+    others,
+    ...said
+  }: { readonly reason: string; readonly by: string; readonly others: 'told' | 'away' },
+): Promise<Result<readonly HaltAnswer[]>> {
+  const released = new Map<string, { record: HaltRecord; confirmations: Confirmation[] }>();
+  const stopped: string[] = [];
+  for (const each of nodeDirsIn(dataDir)) {
+    const isRunning = await isInUse(join(each, 'journal.db'));
+    if (!isRunning) stopped.push(each);
+    // All or none: half a release would be told as a failure.
+    else if (others === 'away')
+      return failure('NODE_UNREACHABLE', { endpoint: each, reason: HANGS });
+  }
+  for (const each of stopped) {
+    const secret = inspectNodeKey(each);
+    if (!secret.ok) return secret;
+    if (!secret.value) continue;
+    const key = nodeKeyOf(secret.value.seed);
+    const folder = new HaltFolder(each);
+    for (const record of folder.read().records) {
+      if (record.release || (wanted !== 'all' && wanted !== record.id)) continue;
+      const atMs = Math.floor(realPorts.clock.wallMs());
+      const release = signRelease({ ...said, id: record.id, atMs }, key);
+      const kept = folder.keep({ ...record, release });
+      if (!kept.ok) return kept;
+      const facts = { order: record.id, act: 'release', atMs } as const;
+      const receipt = signReceipt({ ...facts, elapsedMs: 0, stopped: NOTHING_STOPPED }, key);
+      const answer = released.get(record.id) ?? {
+        record: { ...record, release },
+        confirmations: [],
+      };
+      answer.confirmations.push({ node: key.id, receipt, elapsedMs: 0, reason: null });
+      released.set(record.id, answer);
+    }
+  }
+  return success([...released.values()]);
+}
+
+/** Nodes of a group that do not run, with the orders under which they will begin. */
+export async function haltedWithoutNode(dataDir: string) {
+  const halted: { readonly name: string; readonly standing: readonly HaltOrder[] }[] = [];
+  for (const each of nodeDirsIn(dataDir).slice(1)) {
+    const standing = standingIn(each);
+    if (standing.length > 0 && !(await isInUse(join(each, 'journal.db'))))
+      halted.push({ name: basename(each), standing });
+  }
+  return halted;
+}
+
+/** Orders that stand in the data directory, or in that of any node below it. */
+export const standingWithoutNode = (dataDir: string): readonly HaltOrder[] =>
+  standingIn(...nodeDirsIn(dataDir));
+
+function standingIn(...dataDirs: readonly string[]): readonly HaltOrder[] {
+  let records: HaltRecords = new Map();
+  const folders = dataDirs.map((each) => new HaltFolder(each).read());
+  for (const record of folders.flatMap((each) => each.records))
+    records = withRecord(records, record);
+  return [...folders.flatMap(({ damage }) => damage), ...ordersStandingIn(records)];
+}
+
+const silent = ({ id: node }: NodeKey): Confirmation => ({
+  node,
+  receipt: null,
+  elapsedMs: null,
+  reason: HANGS,
+});
+
+/** Nobody has the journal open, so nothing of the node runs: that can be said in its name. */
+function confirmed(order: string, key: NodeKey): Confirmation {
+  const facts = { order, act: 'halt', atMs: Math.floor(realPorts.clock.wallMs()) } as const;
+  const receipt = signReceipt({ ...facts, elapsedMs: 0, stopped: NOTHING_STOPPED }, key);
+  return { node: key.id, receipt, elapsedMs: 0, reason: null };
+}

@@ -1,0 +1,285 @@
+/** `skein halt`: throws the kill switch, waits for the receipt of every node, and releases what was halted. */
+import { RELEASE_GRACE_MS } from '../../api/control-protocol.ts';
+import { nearest, type SkeinError, skeinError } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import type { HaltAnswer, HaltReleased, HaltStatus } from '../../runtime/index.ts';
+import type {
+  Confirmation,
+  HaltScope,
+  readReceipt as ReadReceipt,
+  Stopped,
+} from '../../sandbox/index.ts';
+import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
+import { type GroupHalts, orderLine } from '../cluster/node-status.ts';
+import { inTime } from '../shared/ask-node.ts';
+import {
+  bold,
+  folded,
+  type GlobalOptions,
+  green,
+  milliseconds,
+  printJson,
+  printLine,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { clientOf, whatRuns } from '../shared/running.ts';
+import { userName } from '../shared/user-name.ts';
+
+export interface HaltOptions extends GlobalOptions {
+  readonly all?: boolean;
+  readonly node?: string;
+  readonly skill?: string;
+  readonly tenant?: string;
+  readonly reason: string;
+  readonly by?: string;
+  readonly local?: boolean;
+  /** Milliseconds. */
+  readonly timeout: number;
+  readonly release?: string;
+  readonly list?: boolean;
+  /** Though no node holds a skill of that name. */
+  readonly force?: boolean;
+}
+
+export type HaltWishes = Omit<HaltOptions, 'timeout'> & Partial<Pick<HaltOptions, 'timeout'>>;
+
+const RECEIPT_MS = 2_000;
+/** Nobody is in danger meanwhile, and nodes that begin anew have much to do. */
+const RELEASE_MS = 10_000;
+/** On top of the time that receipts have: the node gathers them. */
+const GRACE_MS = 1_500;
+/** For the names of the skills that there are. */
+const KNOWN_MS = 1_000;
+
+/** What needs the keys and folders of nodes: loaded when an order is on its way. */
+const withoutNode = () => import('./halt-offline.ts');
+
+/** Exit code 1 when a node has not confirmed. */
+export async function haltCommand(wishes: HaltWishes): Promise<number> {
+  const patienceMs = wishes.release === undefined ? RECEIPT_MS : RELEASE_MS;
+  const options = { timeout: patienceMs, ...wishes };
+  const { json, release } = options;
+  const scopes = scopesIn(options);
+  const wanted = scopes.length + Number(release !== undefined) + Number(options.list === true);
+  const [scope] = scopes;
+  if (wanted !== 1) return reportError(oneOf(wanted), json);
+  if (options.list) return list(options);
+  if (release !== undefined) return releaseOrder(release, options);
+  return order(scope as HaltScope, options);
+}
+
+function scopesIn({ all, node, skill, tenant }: HaltOptions): readonly HaltScope[] {
+  return [
+    ...(all ? [{ kind: 'all' } as const] : []),
+    ...(node === undefined ? [] : [{ kind: 'node', name: node } as const]),
+    ...(skill === undefined ? [] : [{ kind: 'skill', name: skill } as const]),
+    ...(tenant === undefined ? [] : [{ kind: 'tenant', name: tenant } as const]),
+  ];
+}
+
+const oneOf = (wanted: number): SkeinError =>
+  skeinError('ARGUMENT_INVALID', {
+    argument: 'what to halt',
+    found: wanted === 0 ? 'nothing' : `${wanted} of them`,
+    expected: 'one of --all, --node, --skill, --tenant, --release, --list',
+  });
+
+/** A mistyped name would be confirmed by every node, and what was meant would run on. */
+async function unknownSkill(
+  scope: HaltScope,
+  { data, force = false }: HaltOptions,
+): Promise<SkeinError | undefined> {
+  if (scope.kind !== 'skill' || force) return undefined;
+  const asked = clientOf(data).get<readonly { readonly name: string }[]>('/v1/skills');
+  const answer = await inTime(asked, KNOWN_MS);
+  // Who does not answer now is given the order at once.
+  if (answer === 'late' || !answer.ok) return undefined;
+  const names = answer.value.map(({ name }) => name);
+  if (names.includes(scope.name)) return undefined;
+  const near = nearest(scope.name, names);
+  // One that is run from its folder is held by nobody.
+  if (near === undefined) return undefined;
+  const found = `${scope.name}, which no node holds: nothing is halted`;
+  const expected = `${near}; --force halts what has that name all the same, such as a skill run from a folder`;
+  return skeinError('ARGUMENT_INVALID', { argument: '--skill', found, expected });
+}
+
+async function order(scope: HaltScope, options: HaltOptions): Promise<number> {
+  const { json, local = false, timeout, data } = options;
+  const unknown = await unknownSkill(scope, options);
+  if (unknown) return reportError(unknown, json);
+  const { reason, by = userName() } = options;
+  const id = `h-${Buffer.from(realPorts.random.bytes(8)).toString('hex')}`;
+  const wish = { id, scope, reach: local ? 'local' : 'cluster', reason, by } as const;
+  if (local) {
+    const given = await (await withoutNode()).orderToEach(data, wish, timeout);
+    return given.ok ? show([given.value], options) : reportError(given.error, json);
+  }
+  const asked = clientOf(data).post<HaltAnswer>('/v1/halts', {
+    ...wish,
+    timeoutMs: timeout,
+  });
+  const answer = await inTime(asked, timeout + GRACE_MS);
+  if (answer === 'late' || !answer.ok) {
+    if (answer !== 'late' && answer.error.code !== 'NODE_UNREACHABLE')
+      return reportError(answer.error, json);
+    return reportError(answer === 'late' ? hangs(data, timeout) : stopped(data), json);
+  }
+  return show([answer.value], options);
+}
+
+const stopped = (dataDir: string): SkeinError =>
+  skeinError('NODE_UNREACHABLE', {
+    endpoint: dataDir,
+    reason: 'nothing is halted; --local gives the order to whatever starts there',
+  });
+
+const hangs = (endpoint: string, timeoutMs: number): SkeinError =>
+  skeinError('NODE_UNRESPONSIVE', { endpoint, waitedMs: timeoutMs + GRACE_MS });
+
+async function releaseOrder(id: string, options: HaltOptions): Promise<number> {
+  const { json, timeout, data } = options;
+  const { reason, by = userName() } = options;
+  const asked = clientOf(data).post<HaltReleased>(`/v1/halts/${encodeURIComponent(id)}/release`, {
+    reason,
+    by,
+    timeoutMs: timeout,
+  });
+  const patienceMs = timeout + RELEASE_GRACE_MS;
+  const answer = await inTime(asked, patienceMs + GRACE_MS);
+  if (answer === 'late') return reportError(hangs(data, patienceMs), json);
+  const others = !answer.ok && answer.error.code === 'NODE_UNREACHABLE' ? 'away' : 'told';
+  // Nodes of a group that do not run would begin under it again, and may have orders that nobody else knows.
+  const offline = await (await withoutNode()).releaseWithoutNode(data, id, { reason, by, others });
+  if (!offline.ok) return reportError(offline.error, json);
+  if (!answer.ok && offline.value.length === 0) return reportError(answer.error, json);
+  const { released: told, setAside } = answer.ok ? answer.value : { released: [], setAside: [] };
+  const released = mergedById([...told, ...offline.value]);
+  if (!json) for (const file of setAside) printLine(`${file} is set aside`);
+  if (released.length === 0 && !json && setAside.length === 0) printLine('no order stands');
+  return show(released, options, setAside);
+}
+
+const mergedById = (answers: readonly HaltAnswer[]): readonly HaltAnswer[] =>
+  [...Map.groupBy(answers, ({ record }) => record.id).values()].map((same) => ({
+    ...(same[0] as HaltAnswer),
+    confirmations: same.flatMap(({ confirmations }) => confirmations),
+  }));
+
+interface Judged {
+  readonly node: string;
+  readonly confirmed: boolean;
+  readonly elapsedMs: number | null;
+  readonly reason: string | null;
+  readonly stopped: Stopped | null;
+}
+
+/** What a receipt says counts only with the signature of its node. */
+function judge(
+  { record }: HaltAnswer,
+  confirmation: Confirmation,
+  readReceipt: typeof ReadReceipt,
+): Judged {
+  const { node, receipt, elapsedMs, reason } = confirmation;
+  const act = record.release ? 'release' : 'halt';
+  if (!receipt) return { node, confirmed: false, elapsedMs: null, reason, stopped: null };
+  const read = readReceipt(receipt, { node, order: record.id, act });
+  if (typeof read !== 'string')
+    return { node, confirmed: true, elapsedMs, reason: null, stopped: read.stopped };
+  const why = `its receipt is not to be believed: ${read}`;
+  return { node, confirmed: false, elapsedMs: null, reason: why, stopped: null };
+}
+
+async function show(
+  answers: readonly HaltAnswer[],
+  options: HaltOptions,
+  setAside: readonly string[] = [],
+): Promise<number> {
+  const { readReceipt } = await import('../../sandbox/index.ts');
+  const judged = answers.map((answer) => ({
+    order: answer.record.id,
+    record: answer.record,
+    nodes: answer.confirmations.map((each) => judge(answer, each, readReceipt)),
+    receipts: answer.confirmations.flatMap(({ receipt }) => (receipt ? [receipt] : [])),
+  }));
+  const isDone = judged.every(({ nodes }) => nodes.every(({ confirmed }) => confirmed));
+  if (options.json)
+    printJson({ ok: isDone, orders: judged, ...(setAside.length > 0 ? { setAside } : {}) });
+  else {
+    const running = await whatRuns(options.data);
+    const names = new Map(running?.group?.map(({ node, name }) => [String(node), name]));
+    for (const { record, nodes } of judged) {
+      const { order, release, id } = record;
+      const scope = order ? describeScope(order.scope) : 'unknown';
+      const what = release ? `no longer halts ${scope}` : `halts ${scope}`;
+      const said = release ?? order;
+      printLine(bold(`order ${id} ${what}, by ${said?.by}: ${said?.reason}`));
+      for (const each of nodes) {
+        const name = names.get(each.node) ?? each.node;
+        printLine(`  ${folded(line(name, each, release === null), 4)}`);
+      }
+      if (!release) printLine(`  until: skein halt --release ${id}`);
+    }
+  }
+  return isDone ? 0 : 1;
+}
+
+function line(
+  name: string,
+  { confirmed, elapsedMs, reason, stopped }: Judged,
+  isHalt: boolean,
+): string {
+  if (!confirmed) return `${name}  ${red('FAILED')}  ${reason}`;
+  const head = `${name}  ${green('CONFIRMED')} in ${milliseconds(elapsedMs ?? 0)}`;
+  if (!isHalt || !stopped) return reason ? `${head}  ${reason}` : head;
+  const { runs, hostCalls, sandboxHosts, actors } = stopped;
+  return `${head}  stopped ${runs} runs, ${hostCalls} host calls, ${sandboxHosts} sandbox hosts, ${actors} actors`;
+}
+
+async function list(options: HaltOptions): Promise<number> {
+  const asked = clientOf(options.data).get<HaltStatus | GroupHalts>('/v1/halts');
+  const answer = await inTime(asked, options.timeout);
+  if (answer === 'late') return reportError(hangs(options.data, options.timeout), options.json);
+  if (!answer.ok && answer.error.code === 'NODE_UNREACHABLE') return listStopped(options);
+  if (!answer.ok) return reportError(answer.error, options.json);
+  const stopped =
+    'nodes' in answer.value ? await (await withoutNode()).haltedWithoutNode(options.data) : [];
+  if (options.json) printJson({ ...answer.value, stopped });
+  else for (const each of listLines(answer.value)) printLine(each);
+  for (const { name, standing } of options.json ? [] : stopped) {
+    printLine(`${name}  does not run; it will begin under the orders of its group, and`);
+    for (const order of standing) printLine(`  ${orderLine(order)}`);
+  }
+  return 0;
+}
+
+/** What whoever starts there will begin under. */
+async function listStopped({ data, json }: HaltOptions): Promise<number> {
+  const standing = (await withoutNode()).standingWithoutNode(data);
+  if (json) printJson({ haltedBy: null, standing, channel: null });
+  else {
+    printLine(`nothing runs on ${data}; what starts there begins under`);
+    for (const each of standing.length > 0 ? standing.map(orderLine) : ['no halt order'])
+      printLine(`  ${each}`);
+  }
+  return 0;
+}
+
+/** Of a group what its nodes have in common is said once. */
+function listLines(status: HaltStatus | GroupHalts): readonly string[] {
+  if (!('nodes' in status)) return standingLines(status);
+  const same = Map.groupBy(status.nodes, ({ halts }) =>
+    halts ? standingLines(halts).join('\n  ') : 'does not answer',
+  );
+  return [...same].flatMap(([lines, nodes]) => [
+    nodes.map(({ name }) => name).join(', '),
+    `  ${lines}`,
+  ]);
+}
+
+function standingLines({ standing, channel }: HaltStatus): readonly string[] {
+  const away = channel === 'away' ? ['the control channel is away'] : [];
+  if (standing.length === 0) return ['no halt order stands', ...away];
+  return [...standing.map(orderLine), ...away];
+}

@@ -1,0 +1,347 @@
+/**
+ * Runs that were, once more: `skein replay` repeats their calls from the record without asking anything outside, `skein export` lets that happen on
+ * another machine, and `skein fork` begins a new run in the middle of an old one.
+ */
+
+import { existsSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import {
+  failure,
+  type Json,
+  printable,
+  type Result,
+  reasonOf,
+  type SkillPackage,
+  success,
+  whyFailed,
+} from '../../contracts/index.ts';
+import { makeFolder, realPorts, realProcesses } from '../../host/index.ts';
+import {
+  type Forked,
+  firstDifference,
+  type RecordedCall,
+  Replay,
+  type Replayed,
+  type RunRecording,
+  readRecording,
+  tapeFileOf,
+  whyNot,
+} from '../../runs/index.ts';
+import { startSandbox } from '../../sandbox/index.ts';
+import { loadSkillPackage } from '../../skills/index.ts';
+import { askJournals, askNode } from '../shared/ask-node.ts';
+import {
+  bold,
+  dim,
+  folded,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  red,
+  reportError,
+  shortTime,
+} from '../shared/output.ts';
+import { clientOf, whatRuns } from '../shared/running.ts';
+import { userName } from '../shared/user-name.ts';
+import { readInput, requestOf } from './run.ts';
+import { followCommand } from './runs.ts';
+
+export interface ReplayRunOptions extends GlobalOptions {
+  /** This one alone. */
+  readonly step?: string;
+  /** A folder of a skill, in the place of the one that the run had. */
+  readonly with?: string;
+  /** Makes tests of that skill out of the calls that had failed. */
+  readonly keep?: boolean;
+  /** Stops a debugger where the first of these calls threw. */
+  readonly inspect?: boolean;
+}
+
+export async function exportCommand(
+  id: string,
+  file: string | undefined,
+  { data, json }: GlobalOptions,
+): Promise<number> {
+  const recording = await recordingOn(data, id);
+  if (!recording.ok) return reportError(recording.error, json);
+  const { runId, calls } = recording.value;
+  if (file === '-') {
+    printJson(recording.value);
+    return 0;
+  }
+  const path = resolve(file ?? `${runId}.json`);
+  const written = writeNew(path, recording.value);
+  if (!written.ok) return reportError(written.error, json);
+  const lacking = calls.flatMap((call) => whyNot(recording.value, call)?.error.message ?? []);
+  if (json) printJson({ run: runId, file: path, calls: calls.length, lacking: lacking.length });
+  else {
+    printLine(`${green('written')} ${path}: ${many(calls.length)}`);
+    printNote('it has what people gave, and what services answered; secrets are not in it');
+    const [first] = lacking;
+    if (first) printNote(folded(`${many(lacking.length)} cannot be repeated from it: ${first}`, 2));
+    printNote(`npx skein replay ${file ?? `${runId}.json`}   # on any machine`);
+  }
+  return 0;
+}
+
+/** `run`: its ID, or a file that `skein export` has written. */
+export async function replayRunCommand(run: string, options: ReplayRunOptions): Promise<number> {
+  const { json, step, with: folder, keep, inspect } = options;
+  const recording = await recordingFor(run, options.data);
+  if (!recording.ok) return reportError(recording.error, json);
+  if (folder === undefined && (keep || inspect)) {
+    const argument = keep ? '--keep' : '--inspect';
+    const expected = '--with FOLDER as well: the skill that it is about';
+    const alone = failure('ARGUMENT_INVALID', { argument, found: 'alone', expected });
+    return reportError(alone.error, json);
+  }
+  const mended =
+    folder === undefined ? success(undefined) : await mendedSkill(recording.value, folder);
+  if (!mended.ok) return reportError(mended.error, json);
+  const calls = callsOf(recording.value, step, mended.value);
+  if (!calls.ok) return reportError(calls.error, json);
+  if (inspect && folder !== undefined) {
+    const { inspectCall } = await import('./debug-call.ts');
+    const [first] = calls.value.toSorted((a, b) => Number(a.result.ok) - Number(b.result.ok));
+    const call = first as RecordedCall;
+    const wanted = { call, name: nameOfCall(recording.value, call) };
+    return inspectCall(recording.value, wanted, resolve(folder), options);
+  }
+  const sandbox = await startSandbox({ ports: realPorts, processes: realProcesses, warmHosts: 0 });
+  if (!sandbox.ok) return reportError(sandbox.error, json);
+  const replay = new Replay(recording.value, sandbox.value);
+  if (!json) showRun(recording.value);
+  const tally = new Tally(recording.value, json, mended.value !== undefined);
+  let toldMs = realPorts.clock.monotonicMs();
+  for (const [at, made] of calls.value.entries()) {
+    const replayed = await replay.repeat(made, mended.value);
+    tally.add(made, replayed);
+    if (realPorts.clock.monotonicMs() - toldMs > NEWS_MS) {
+      toldMs = realPorts.clock.monotonicMs();
+      printNote(`${at + 1} of ${calls.value.length} calls`);
+    }
+    const isKept = keep && folder !== undefined && !made.result.ok && replayed.now.ok;
+    if (isKept) keepAsTest(folder, recording.value, made, replayed);
+  }
+  replay.close();
+  await sandbox.value.close();
+  tally.end();
+  return tally.isGood ? 0 : 1;
+}
+
+export interface ForkOptions extends GlobalOptions {
+  readonly from?: string;
+  /** JSON, @file or -. */
+  readonly input?: string;
+  readonly newSkills?: boolean;
+  /** A file. */
+  readonly plan?: string;
+  readonly yes?: boolean;
+}
+
+/** Begins a new run out of one that was, and shows it to its end. */
+export async function forkCommand(id: string, options: ForkOptions): Promise<number> {
+  const { data, json, from, newSkills, yes } = options;
+  const input = await readInput(options.input);
+  if (!input.ok) return reportError(input.error, json);
+  const given = input.value === undefined ? {} : { input: input.value as Json };
+  const other =
+    options.plan === undefined ? undefined : await requestOf(options.plan, [], undefined, data);
+  if (other?.ok === false) return reportError(other.error, json);
+  const target = other ? { target: other.value.target } : {};
+  const wish = { by: userName(), ...(from === undefined ? {} : { from }), ...given, ...target };
+  const ask = (mayRepeat: boolean): Promise<Result<Forked>> => {
+    const body = { ...wish, mayRepeat, skills: newSkills === true };
+    const path = `/v1/runs/${encodeURIComponent(id)}/fork`;
+    return askNode<Forked>(data, { path, body });
+  };
+  let forked = await ask(yes === true);
+  const mayAsk = !forked.ok && forked.error.code === 'EFFECT_REPEATED' && process.stdin.isTTY;
+  if (!forked.ok && mayAsk) {
+    const { askUser } = await import('./plan-consent.ts');
+    if (await askUser([forked.error.message], 'Do it again? [y/N] ')) forked = await ask(true);
+  }
+  if (!forked.ok) return reportError(forked.error, json);
+  const { runId, kept, steps } = forked.value;
+  const taken = kept.length > 0 ? `takes over ${kept.join(', ')}, and ` : '';
+  printNote(folded(`${runId} ${taken}does ${steps.join(', ')}`, 2));
+  if (await whatRuns(data, clientOf(data))) return followCommand(runId, options);
+  if (json) printJson(forked.value);
+  else printLine(`${runId} begins once a node runs there: skein up`);
+  return 0;
+}
+
+/** `wanted`: the ID of a run, or a file that `skein export` has written. */
+export const recordingFor = (wanted: string, data: string): Promise<Result<RunRecording>> =>
+  /[./]/.test(wanted) || existsSync(wanted)
+    ? readRecording(resolve(wanted))
+    : recordingOn(data, wanted);
+
+/** Another machine of the cluster may have it: then the run is known here, and its record is not. */
+export async function recordingOn(data: string, run: string): Promise<Result<RunRecording>> {
+  const found = await askJournals(data, { kind: 'recording', run });
+  if (found.ok || found.error.code !== 'RUN_NOT_FOUND') return found;
+  const report = await askJournals(data, { kind: 'run', run });
+  if (!report.ok) return found;
+  const reason = `its record is on the machine of node ${report.value.run.node}: say it there`;
+  return failure('TAPE_MISSING', { skill: report.value.run.runId, reason });
+}
+
+/** Failures: those of `loadSkillPackage`, and ARGUMENT_INVALID for one that the run has not called. */
+async function mendedSkill(
+  { skills }: RunRecording,
+  folder: string,
+): Promise<Result<SkillPackage>> {
+  const skill = await loadSkillPackage(folder);
+  if (!skill.ok) return skill;
+  const names = [...new Set(skills.map(({ manifest }) => manifest.name))];
+  const { name: found } = skill.value.manifest;
+  if (names.includes(found)) return skill;
+  const expected = `a skill of this run: ${names.join(', ')}`;
+  return failure('ARGUMENT_INVALID', { argument: '--with', found, expected });
+}
+
+/** Those that are wanted. Failure: ARGUMENT_INVALID when there are none. */
+function callsOf(
+  { plan, skills, calls }: RunRecording,
+  step: string | undefined,
+  mended: SkillPackage | undefined,
+): Result<readonly RecordedCall[]> {
+  const steps = stepsOf({ plan, calls });
+  if (step !== undefined && !steps.includes(step)) {
+    const expected = `a step of the plan: ${steps.join(', ')}`;
+    return failure('ARGUMENT_INVALID', { argument: '--step', found: step, expected });
+  }
+  const wanted = calls.filter(
+    (call) =>
+      (step === undefined || call.step === step) &&
+      (!mended || skills[call.skill]?.manifest.name === mended.manifest.name),
+  );
+  if (wanted.length > 0) return success(wanted);
+  const found =
+    step === undefined ? 'no call of a skill on its record' : `${step}, which has called nothing`;
+  const called = [...new Set(calls.map((call) => call.step))].join(', ');
+  const expected = called ? `a step that has: ${called}` : 'a run that has called one';
+  return failure('ARGUMENT_INVALID', {
+    argument: step === undefined ? 'run' : '--step',
+    found,
+    expected,
+  });
+}
+
+/** `skein skills test` repeats it from now on. */
+function keepAsTest(
+  folder: string,
+  recording: RunRecording,
+  made: RecordedCall,
+  { now }: Replayed,
+): void {
+  const { runId } = recording;
+  const { step, call } = made;
+  const path = join(resolve(folder), 'tapes', `${runId.slice(0, 8)}-${step}-${call}.json`);
+  makeFolder(join(resolve(folder), 'tapes'), 0o777);
+  const written = writeNew(path, tapeFileOf(recording, made, now));
+  printNote(written.ok ? `${path}: a test from now on` : written.error.message);
+}
+
+/** Failure: FILE_UNWRITABLE, also where there is one. */
+export function writeNew(path: string, value: object): Result<void> {
+  try {
+    writeFileSync(path, `${JSON.stringify(value)}\n`, { mode: 0o600, flag: 'wx' });
+    return success(undefined);
+  } catch (thrown) {
+    const isThere = (thrown as { readonly code?: unknown }).code === 'EEXIST';
+    const reason = isThere ? 'it is there already: name another' : reasonOf(thrown);
+    return failure('FILE_UNWRITABLE', { file: path, reason });
+  }
+}
+
+// --- what people see ------------------------------------------------------------------------------------------------
+
+function showRun({ plan, startedAtMs, outcome }: RunRecording): void {
+  const end = outcome === null ? 'is not over' : outcome.ok ? 'succeeded' : whyFailed(outcome);
+  const said = `${bold(printable(plan.plan))}, ${shortTime(startedAtMs)}: ${printable(end)}`;
+  printLine(folded(said, 2));
+}
+
+const SHOWN_MAX = 20;
+const NEWS_MS = 5_000;
+const BAD = ['different', 'not repeated', 'cannot tell'] as const;
+const VALUE_LENGTH = 300;
+const many = (calls: number): string => (calls === 1 ? '1 call' : `${calls} calls`);
+/** As much of it as people read. */
+export const shortened = (text: string): string =>
+  printable(text.length > VALUE_LENGTH ? `${text.slice(0, VALUE_LENGTH)} …` : text);
+const textOf = (result: Result<Json>): string =>
+  shortened(
+    result.ok ? JSON.stringify(result.value) : `${result.error.code}: ${result.error.message}`,
+  );
+
+/** Of its plan, and those that took them back. */
+export const stepsOf = ({
+  plan,
+  calls,
+}: Pick<RunRecording, 'plan' | 'calls'>): readonly string[] => [
+  ...new Set([...plan.steps.map(({ id }) => id), ...calls.map(({ step }) => step)]),
+];
+
+/** `fetch, item 3, attempt 2`, as far as it needs saying. */
+export function nameOfCall({ plan }: RunRecording, { step, call, attempt }: RecordedCall): string {
+  // What takes a step back is made as often as the step was.
+  const own = plan.steps.find(({ id }) => id === step || step.endsWith(`:${id}`));
+  const isOfMany = own?.forEach !== undefined;
+  const item = isOfMany ? `, item ${call}` : own?.tools ? `, call ${call}` : '';
+  return `${step}${item}${attempt > 1 ? `, attempt ${attempt}` : ''}`;
+}
+
+/** Tells of each call that did not give its value again, and counts all. */
+class Tally {
+  readonly #recording: RunRecording;
+  readonly #isJson: boolean;
+  readonly #hasMended: boolean;
+  readonly #counts = new Map<string, number>();
+  #told = 0;
+
+  constructor(recording: RunRecording, isJson: boolean, hasMended: boolean) {
+    this.#recording = recording;
+    this.#isJson = isJson;
+    this.#hasMended = hasMended;
+  }
+
+  get isGood(): boolean {
+    return !BAD.some((said) => this.#counts.has(said));
+  }
+
+  add(made: RecordedCall, { verdict, now }: Replayed): void {
+    const { step, call, attempt, result: then } = made;
+    const isMended = !then.ok && now.ok && verdict === 'different';
+    const asksAnew = this.#hasMended && !now.ok && now.error.code === 'TAPE_DIVERGED';
+    const said = isMended ? 'mended' : asksAnew ? 'cannot tell' : verdict;
+    this.#counts.set(said, (this.#counts.get(said) ?? 0) + 1);
+    if (this.#isJson) return printJson({ step, call, attempt, verdict: said, then, now });
+    if ((said === 'same' && then.ok) || ++this.#told > SHOWN_MAX) return;
+    const paint = said === 'different' ? red : said === 'mended' ? green : dim;
+    printLine(`${nameOfCall(this.#recording, made)}: ${paint(said)}`);
+    if (said === 'same') return printLine(`  ${folded(textOf(then), 2)}`);
+    printLine(`  then  ${folded(textOf(then), 8)}`);
+    printLine(`  now   ${folded(textOf(now), 8)}`);
+    const place = then.ok && now.ok ? firstDifference(then.value, now.value) : undefined;
+    if (place) printLine(`  they differ first at ${printable(place.pointer || '/')}`);
+  }
+
+  end(): void {
+    if (this.#isJson) return;
+    if (this.#told > SHOWN_MAX) printLine(`and ${this.#told - SHOWN_MAX} more like these`);
+    const calls = [...this.#counts.values()].reduce((sum, count) => sum + count, 0);
+    const counts = [...this.#counts].map(([said, count]) => `${count} ${said}`);
+    const left = this.#counts.get('not repeated') ?? 0;
+    const all = left === 0 ? many(calls) : `${calls - left} of ${many(calls)}`;
+    printLine(`${all} repeated, nothing asked outside: ${counts.join(', ')}`);
+    if (this.#counts.has('cannot tell'))
+      printNote(
+        'cannot tell: it asks for what it had not asked for then, and no answer is on record',
+      );
+  }
+}

@@ -1,0 +1,445 @@
+/** `skein run`: a plan, a skill folder or a skill by name, on the running node or on one of its own. */
+
+import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import type { ControlClient, ControlRun, RunAnswer } from '../../api/control-client.ts';
+import {
+  ERROR_TABLE,
+  failure,
+  flagOf,
+  type Json,
+  LIMITS,
+  type Plan,
+  type Result,
+  type RunId,
+  reasonOf,
+  type Settings,
+  type SkeinError,
+  sleep,
+  success,
+  type TenantId,
+  whyFailed,
+} from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { isPassing, type RunEvent } from '../../runs/history/events.ts';
+import type { RunReport } from '../../runs/index.ts';
+import type { SpanRecord } from '../../telemetry/index.ts';
+import { unlessBusy } from '../shared/ask-node.ts';
+import { RULES } from '../shared/flags.ts';
+import {
+  bold,
+  type GlobalOptions,
+  milliseconds,
+  printJson,
+  printNote,
+  printValue,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { clientOf } from '../shared/running.ts';
+import { progressPrinter } from './progress.ts';
+
+export interface RunOptions extends GlobalOptions, Settings {
+  readonly input?: string;
+  readonly out?: string;
+  /** The value alone, or why there is none. */
+  readonly quiet?: boolean;
+  /** Runs a plan from elsewhere without asking. */
+  readonly yes?: boolean;
+  readonly profile?: string;
+  readonly label?: Readonly<Record<string, string>>;
+  /** Begins the run and leaves. */
+  readonly detach?: boolean;
+  readonly tenant?: string;
+  /** A file of inputs: a run for each. */
+  readonly each?: string;
+  /** On a node of the command's own, though a group has the data directory. */
+  readonly local?: boolean;
+}
+
+/** @returns the exit code. */
+export async function runCommand(
+  target: string,
+  files: readonly string[],
+  options: RunOptions,
+): Promise<number> {
+  const request = await requestOf(target, files, options.input, options.data);
+  if (!request.ok) return reportError(request.error, options.json);
+  const unwritable = options.out === undefined ? undefined : await whyUnwritable(options.out);
+  if (unwritable) return reportError(unwritable.error, options.json);
+  const { target: asked } = request.value;
+  if (asked.kind === 'plan') {
+    const { agreeToPlan } = await import('./plan-consent.ts');
+    const plan = { plan: asked.plan as Plan, file: target, input: request.value.input };
+    const agreed = await agreeToPlan(plan, options.yes ?? false);
+    if (!agreed.ok) return reportError(agreed.error, options.json);
+    await warnOfUnreadInput(plan.plan, request.value.input, options);
+  }
+  const allowed = await withGrants(request.value, options);
+  if (!allowed.ok) return reportError(allowed.error, options.json);
+  const profile =
+    options.profile === undefined
+      ? success(undefined)
+      : await (await import('../skills/contract.ts')).profileOf(options.profile);
+  if (!profile.ok) return reportError(profile.error, options.json);
+  const wanted = {
+    ...allowed.value,
+    ...(profile.value ? { profile: profile.value } : {}),
+    ...(options.label ? { labels: options.label } : {}),
+    ...(options.tenant === undefined ? {} : { tenant: options.tenant as TenantId }),
+  };
+  if (options.detach || options.each !== undefined) {
+    const { beginEach, beginOne } = await import('./detached.ts');
+    return options.each === undefined
+      ? beginOne(wanted, options)
+      : beginEach(wanted, options.each, options);
+  }
+  const { clock } = realPorts;
+  const tell =
+    options.json || options.quiet ? () => undefined : progressPrinter(clock.monotonicMs, printNote);
+  let missing = 0;
+  const onEvent = (event: RunEvent): void => {
+    if (event.type === 'attempt.succeeded' && event.hasFailed) missing++;
+    tell(event);
+  };
+  const answer = await unlessBusy(options.data, () => execute(wanted, options, onEvent));
+  if (!answer.ok) return reportError(answer.error, options.json);
+  const code = await showAnswer(answer.value, options);
+  if (missing > 0 && code === 0 && !options.json)
+    printNote(
+      red(`${missing === 1 ? '1 call' : `${missing} calls`} failed: its output says of what`),
+    );
+  // Who names files, as to `cat`, is told by the exit code that one was not read; a plan has allowed it.
+  return missing > 0 && asked.kind === 'plan' && asked.folder === undefined ? 1 : code;
+}
+
+/** The node logs it too, but the person who typed the name reads this terminal. */
+async function warnOfUnreadInput(
+  plan: Plan,
+  input: Json | undefined,
+  { quiet }: RunOptions,
+): Promise<void> {
+  if (quiet || input === undefined) return;
+  const warning = (await import('../../runs/index.ts')).unreadInputWarning(plan, input);
+  if (warning !== undefined) printNote(`warning: ${warning}`);
+}
+
+/** A skill by itself has nobody else to grant it something: what it asks for it gets when the user agrees, and otherwise nothing. */
+async function withGrants(request: ControlRun, options: RunOptions): Promise<Result<ControlRun>> {
+  const { target } = request;
+  const canAgree = options.yes || (process.stdin.isTTY === true && !options.json);
+  if (target.kind !== 'skill' || !canAgree) return success(request);
+  const { findManifest } = await import('../skills/describe.ts');
+  const manifest = await findManifest(target.skill, options.data);
+  // Whatever is wrong with it the run says too.
+  if (!manifest.ok) return success(request);
+  const { grantsFor } = await import('../skills/consent.ts');
+  const grants = await grantsFor(target.skill, manifest.value, options, request.input);
+  return grants.ok ? success(granted(request, target.skill, grants.value)) : grants;
+}
+
+/** A skill by itself that has these grants. */
+export function granted(request: ControlRun, skill: string, grants: object): ControlRun {
+  const steps = [{ id: 'call', skill, input: '${input}' }];
+  return {
+    ...request,
+    target: { kind: 'plan', plan: { plan: skill.slice(0, 200), steps, grants } },
+  };
+}
+
+/** `spans`: of a node that was there for this run alone. */
+type Answer = RunAnswer & { readonly spans?: readonly SpanRecord[] };
+
+/** On the node that runs there, or on one of its own. */
+export async function execute(
+  request: ControlRun,
+  options: RunOptions,
+  onEvent: Parameters<ControlClient['run']>[1],
+): Promise<Result<Answer>> {
+  const { data, typed = [], local = false } = options;
+  const own = RULES.find((flag) => typed.includes(flag));
+  const client = clientOf(data);
+  if (own !== undefined && (await client.get('/v1/status')).ok) {
+    const found = 'it, and a running node with rules of its own';
+    return failure('ARGUMENT_INVALID', { argument: flagOf(own), found, expected: 'one of them' });
+  }
+  if (!local) {
+    const remote = await overRestarts(
+      client,
+      (hear) => client.run(request, hear),
+      sayWhenLeft(onEvent),
+    );
+    if (remote.ok || remote.error.code !== 'NODE_UNREACHABLE') return remote;
+  }
+  const { checkTarget } = await import('../../runs/index.ts');
+  const sound = await checkTarget(request);
+  if (!sound.ok) return sound;
+  const { startOwnNode } = await import('../shared/temporary-node.ts');
+  // For one run a second thread would be started and not used.
+  const threads = options.threads ?? 1;
+  let over: Promise<unknown> = Promise.resolve();
+  const patience = () => over;
+  const node = await startOwnNode({ ...options, threads, mayBeLocal: true, patience });
+  if (!node.ok) return node;
+  if (!options.quiet && !options.json)
+    printNote(`no node runs on ${data}: ${node.value.id}, started for this run, does it`);
+  const ended = node.value.execute(request, (event) => {
+    // Who ends the command ends the run: no node that is started here later is to go on with it.
+    if (event.type === 'run.started')
+      process.once('SIGINT', () => {
+        over = ended;
+        void node.value.runs.cancel(event.runId, 'Ctrl-C');
+      });
+    onEvent(event);
+  });
+  const outcome = await ended;
+  const spans = await node.value.trace(outcome.correlationId, 'asked');
+  await node.value.close();
+  return success({ outcome, spans });
+}
+
+/** Said before the run: its value would have no place. */
+async function whyUnwritable(file: string) {
+  const unwritable = (reason: string) => failure('FILE_UNWRITABLE', { file, reason });
+  try {
+    const found = await stat(file).catch(() => undefined);
+    if (found?.isDirectory()) return unwritable('it is a folder');
+    await access(found ? file : dirname(resolve(file)), constants.W_OK);
+    return undefined;
+  } catch (thrown) {
+    return unwritable(reasonOf(thrown));
+  }
+}
+
+/** Who leaves before the end learns that the run goes on without them. */
+export function sayWhenLeft(onEvent: Parameters<ControlClient['run']>[1]): typeof onEvent {
+  return (event) => {
+    if (event.type === 'run.started')
+      process.once('SIGINT', () => {
+        const { runId } = event;
+        printNote(`\n${runId} goes on. \`skein runs follow ${runId}\` shows how it ends,`);
+        printNote(`\`skein runs cancel ${runId}\` ends it.`);
+        process.exit(130);
+      });
+    onEvent(event);
+  };
+}
+
+const BACK_MS = 30_000;
+const AGAIN_MS = 500;
+
+/** Hears a run to its end though its node ends meanwhile: whoever runs it may start it again. */
+export async function overRestarts(
+  client: ControlClient,
+  begin: (onEvent: Parameters<ControlClient['run']>[1]) => Promise<Result<RunAnswer>>,
+  onEvent: Parameters<ControlClient['run']>[1],
+): Promise<Result<RunAnswer>> {
+  const { clock, timers } = realPorts;
+  let told = 0;
+  let at = 0;
+  let runId: string | undefined;
+  const hear = (event: Parameters<typeof onEvent>[0]): void => {
+    if (event.type === 'run.started') runId = event.runId;
+    if (isPassing(event)) return onEvent(event);
+    if (++at <= told) return;
+    told = at;
+    onEvent(event);
+  };
+  const quiet = sayWhyQuiet(client, () => ({ runId, at }));
+  let answer = await begin(hear);
+  quiet.abort();
+  for (let untilMs = clock.monotonicMs() + BACK_MS, isSaid = false; ; ) {
+    const error = whyUnheard(answer);
+    const { code, details, message } = error ?? {};
+    const cut =
+      code === 'RUN_INTERRUPTED' ? (details as { runId: string; reason: string }) : undefined;
+    runId ??= cut?.runId;
+    // Nothing has begun, or it is over.
+    if (!error || runId === undefined) return answer;
+    if (clock.monotonicMs() > untilMs) {
+      const reason = cut?.reason ?? message ?? '';
+      return failure('RUN_INTERRUPTED', { runId: runId as RunId, reason });
+    }
+    if (at > 0 && !isSaid) printNote(`its node is away; ${runId} goes on when it is back`);
+    isSaid = true;
+    at = 0;
+    await sleep(timers, AGAIN_MS);
+    answer = await client.follow(runId, hear);
+    if (at > 0) untilMs = clock.monotonicMs() + BACK_MS;
+  }
+}
+
+const QUIET_MS = 10_000;
+
+/** Once: that nothing happens since NATS is away. Until it is aborted. */
+function sayWhyQuiet(
+  client: ControlClient,
+  heard: () => { readonly runId: string | undefined; readonly at: number },
+): AbortController {
+  const over = new AbortController();
+  const look = async (before: number): Promise<void> => {
+    const { runId, at } = heard();
+    const isQuiet = runId !== undefined && at === before && !over.signal.aborted;
+    const query = { kind: 'run', run: runId };
+    const found = isQuiet ? await client.post<RunReport>('/v1/queries', query) : undefined;
+    const wait = found?.ok && found.value.waits.find(({ kind }) => kind === 'nats');
+    if (over.signal.aborted) return;
+    if (wait) printNote(`${runId} waits ${(await import('./runs.ts')).waitText(wait)}`);
+    else realPorts.timers.after(QUIET_MS, () => void look(at));
+  };
+  realPorts.timers.after(QUIET_MS, () => void look(heard().at));
+  return over;
+}
+
+/** Whoever answers says nothing of how the run ended. */
+function whyUnheard(answer: Result<RunAnswer>): SkeinError | undefined {
+  const { error } = answer.ok ? { error: undefined, ...answer.value.outcome } : answer;
+  if (!error) return undefined;
+  const isOfRun = answer.ok && error.code !== 'RUN_INTERRUPTED';
+  return isOfRun || FINAL.has(error.code) ? undefined : error;
+}
+/** Waiting for a node does not help. */
+const FINAL: ReadonlySet<string> = new Set([
+  'JOURNAL_CORRUPT',
+  'ARGUMENT_INVALID',
+  'STORE_UNAVAILABLE',
+  'CONTENT_DAMAGED',
+]);
+
+export async function showAnswer(
+  answer: Answer,
+  options: Pick<RunOptions, 'data' | 'json' | 'out' | 'quiet'>,
+): Promise<number> {
+  const { outcome } = answer;
+  if (options.json) {
+    const spans = answer.spans ?? (await traceFrom(options.data, outcome.correlationId));
+    printJson({ ...outcome, spans });
+  }
+  if (!outcome.ok)
+    return options.json
+      ? ERROR_TABLE[outcome.error.code].exitCode
+      : reportError({ ...outcome.error, message: whyFailed(outcome) }, false);
+  const text =
+    typeof outcome.value === 'string' ? outcome.value : JSON.stringify(outcome.value, null, 2);
+  if (options.out !== undefined) {
+    try {
+      await writeFile(options.out, text.endsWith('\n') ? text : `${text}\n`);
+    } catch (thrown) {
+      // What the run has made is not lost.
+      if (!options.json) printValue(text);
+      const facts = { file: options.out, reason: reasonOf(thrown) };
+      return reportError(failure('FILE_UNWRITABLE', facts).error, false);
+    }
+    if (!options.quiet) printNote(`written: ${options.out}`);
+  }
+  if (options.json) return 0;
+  if (options.out === undefined) printValue(text);
+  if (options.quiet) return 0;
+  const { attempts, elapsedMs, usage, correlationId } = outcome;
+  const tries = attempts === 1 ? '1 attempt' : `${attempts} attempts`;
+  const trace = `; skein trace ${correlationId} shows where the time went`;
+  printNote(
+    `${bold('ok')} ${tries}, ${milliseconds(elapsedMs)}, cpu ${milliseconds(usage.cpuMs)}${trace}`,
+  );
+  return 0;
+}
+
+/** What runs there may have ended since. */
+async function traceFrom(dataDir: string, id: string): Promise<readonly SpanRecord[]> {
+  const spans = await clientOf(dataDir).get<readonly SpanRecord[]>(`/v1/traces/${id}`);
+  return spans.ok ? spans.value : [];
+}
+
+/** Files after the target become `input.files`, as absolute paths. A skill that takes `data` is called for each, with its bytes. */
+export async function requestOf(
+  target: string,
+  files: readonly string[],
+  inputText: string | undefined,
+  dataDir: string,
+): Promise<Result<ControlRun>> {
+  const input = await readInput(inputText);
+  if (!input.ok) return input;
+  const withFiles =
+    files.length === 0
+      ? input.value
+      : { ...(input.value as object), files: files.map((file) => resolve(file)) };
+  const given = withFiles === undefined ? {} : { input: withFiles as Json };
+  const ofSkill = async (skill: string): Promise<Result<ControlRun>> => {
+    const plan = files.length > 0 && (await callForEach(skill, files, dataDir));
+    return success({ target: plan ? { kind: 'plan', plan } : { kind: 'skill', skill }, ...given });
+  };
+  const found = await stat(target).catch(() => undefined);
+  if (found?.isDirectory()) return ofSkill(resolve(target));
+  if (found?.isFile()) {
+    const { readPlan } = await import('../../runs/index.ts');
+    const { readBounded } = await import('../../host/index.ts');
+    const { isModule, planTextOf } = await import('../authoring/plan-module.ts');
+    const text = await (isModule(target)
+      ? planTextOf(target)
+      : readBounded(target, LIMITS.planBytes));
+    if (!text.ok) return text;
+    const plan = readPlan(text.value, target);
+    if (!plan.ok) return plan;
+    const folder = dirname(resolve(target));
+    return success({ target: { kind: 'plan', plan: plan.value, folder }, ...given });
+  }
+  if (/[/\\]|\.(ya?ml|json|[cm]?[jt]s)$/.test(target)) {
+    return failure('FILE_UNREADABLE', { file: target, reason: 'there is no such file or folder' });
+  }
+  return ofSkill(target);
+}
+
+/** @returns undefined for a skill that takes no `data`, or asks for something that somebody has to grant */
+async function callForEach(
+  skill: string,
+  { length }: readonly string[],
+  dataDir: string,
+): Promise<Plan | undefined> {
+  const { findManifest } = await import('../skills/describe.ts');
+  const { wishesOf } = await import('../skills/consent.ts');
+  const manifest = await findManifest(skill, dataDir);
+  if (!manifest.ok || Object.keys(wishesOf(manifest.value, null)).length > 0) return undefined;
+  const { properties = {} } = Object(manifest.value.input) as { readonly properties?: object };
+  if (!('data' in properties)) return undefined;
+  const forEach = { items: '${input.files}', encoding: 'base64' } as const;
+  return {
+    plan: skill.slice(0, 200),
+    // One that cannot be read keeps nobody from the others.
+    steps: [
+      { id: 'call', skill, forEach, input: '${item}', ...(length > 1 ? { mayFail: true } : {}) },
+    ],
+    output: length === 1 ? '${steps.call[0]}' : '${steps.call}',
+  };
+}
+
+/** `--input`: JSON, `@file`, or `-` for standard input. */
+export async function readInput(
+  text: string | undefined,
+  argument = '--input',
+): Promise<Result<Json | undefined>> {
+  if (text === undefined) return success(undefined);
+  const file = text.startsWith('@') ? text.slice(1) : undefined;
+  let json = text;
+  try {
+    if (file !== undefined) json = await readFile(file, 'utf8');
+    else if (text === '-') json = await readStdin();
+  } catch (thrown) {
+    return failure('FILE_UNREADABLE', { file: file ?? 'standard input', reason: reasonOf(thrown) });
+  }
+  try {
+    return success(JSON.parse(json) as Json);
+  } catch {
+    const isFile = file === undefined && (await stat(text).catch(() => undefined))?.isFile();
+    return failure('ARGUMENT_INVALID', {
+      argument,
+      found: file === undefined ? 'no JSON' : `no JSON in ${file}`,
+      expected: isFile ? `@${text}` : 'JSON, @file with JSON, or - for standard input',
+    });
+  }
+}
+
+export async function readStdin(): Promise<string> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
+  return Buffer.concat(chunks).toString('utf8');
+}

@@ -1,0 +1,62 @@
+/** `skein schedules`: plans that run by themselves. */
+import { printable } from '../../contracts/index.ts';
+import type { ScheduleView } from '../../runs/index.ts';
+import {
+  dim,
+  type GlobalOptions,
+  printJson,
+  printLine,
+  red,
+  reportError,
+  shortTime,
+} from '../shared/output.ts';
+import { clientOf } from '../shared/running.ts';
+import { userName } from '../shared/user-name.ts';
+
+export async function schedulesCommand({ data, json }: GlobalOptions): Promise<number> {
+  const found = await clientOf(data).get<readonly ScheduleView[]>('/v1/schedules');
+  if (!found.ok) return reportError(found.error, json);
+  if (json) printJson(found.value);
+  else if (found.value.length === 0) printLine('there are none: skein up --schedules FILE');
+  else {
+    printLine(dim(lineOf(['name', 'next', 'last', 'run', 'state'])));
+    for (const view of found.value) for (const line of linesOf(view)) printLine(line);
+  }
+  return 0;
+}
+
+const lineOf = ([name = '', next = '', last = '', run = '', state = '']: readonly string[]) =>
+  `${name.padEnd(16)} ${next.padEnd(14)} ${last.padEnd(14)} ${run.padEnd(20)} ${state}`;
+
+function linesOf({
+  name,
+  isPaused,
+  nextAtMs,
+  last,
+  skipped,
+  error,
+}: ScheduleView): readonly string[] {
+  const next = nextAtMs === null ? (isPaused ? 'paused' : 'in a moment') : shortTime(nextAtMs);
+  const before = last ? [shortTime(last.atMs), last.runId, last.state ?? 'forgotten'] : [];
+  const short = name.length > 16 ? `${name.slice(0, 15)}…` : name;
+  return [
+    lineOf([short, next, ...before]),
+    ...(skipped > 0
+      ? [dim(`  ${skipped} times no run began: late, or the one before was not over`)]
+      : []),
+    ...(error === null ? [] : [red(`  ${printable(error)}`)]),
+  ];
+}
+
+export async function steerScheduleCommand(
+  wish: 'run' | 'pause' | 'resume',
+  name: string,
+  { data, json }: GlobalOptions,
+): Promise<number> {
+  const path = `/v1/schedules/${encodeURIComponent(name)}`;
+  const view = await clientOf(data).post<ScheduleView>(path, { wish, by: userName() });
+  if (!view.ok) return reportError(view.error, json);
+  if (json) printJson(view.value);
+  else for (const line of linesOf(view.value)) printLine(line);
+  return 0;
+}

@@ -1,0 +1,149 @@
+/** `skein simulate`: what a plan would do, told without doing any of it. */
+
+import type { ControlRun } from '../../api/control-client.ts';
+import { printable, type Result } from '../../contracts/index.ts';
+import type { Forecast, ForecastStep, Span } from '../../runtime/index.ts';
+import { askNode } from '../shared/ask-node.ts';
+import {
+  bold,
+  dim,
+  folded,
+  type GlobalOptions,
+  green,
+  milliseconds,
+  printJson,
+  printLine,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { wishesOf } from '../skills/consent.ts';
+import { findManifest } from '../skills/describe.ts';
+import { type DrawnStep, drawTo } from './picture.ts';
+import { granted, requestOf } from './run.ts';
+
+export interface SimulateOptions extends GlobalOptions {
+  readonly input?: string;
+  /** An SVG file. */
+  readonly picture?: string;
+}
+
+/** @returns 1 when it would fail for sure */
+export async function simulateCommand(
+  target: string,
+  files: readonly string[],
+  { input, data, json, picture }: SimulateOptions,
+): Promise<number> {
+  const request = await requestOf(target, files, input, data);
+  if (!request.ok) return reportError(request.error, json);
+  const body = { kind: 'simulate', request: await asIfAgreed(request.value, data) } as const;
+  const told: Result<Forecast> = await askNode<Forecast>(data, {
+    path: '/v1/queries',
+    body,
+    isQuestion: true,
+  });
+  if (!told.ok) return reportError(told.error, json);
+  const { steps, short } = told.value;
+  const isDenied = steps.some(({ asks }) => asks.some(({ verdict }) => verdict === 'denied'));
+  if (json) printJson(told.value);
+  else show(told.value);
+  const drawn =
+    picture === undefined ? undefined : drawTo(picture, told.value.plan, steps.map(drawnStep));
+  if (drawn?.ok === false) return reportError(drawn.error, json);
+  return isDenied || short.some(({ isCertain }) => isCertain) ? 1 : 0;
+}
+
+/** A skill by itself gets what it asks for when its user agrees, as `skein run` asks them to. */
+async function asIfAgreed(request: ControlRun, data: string): Promise<ControlRun> {
+  const { target, input } = request;
+  if (target.kind !== 'skill') return request;
+  const manifest = await findManifest(target.skill, data);
+  return manifest.ok ? granted(request, target.skill, wishesOf(manifest.value, input)) : request;
+}
+
+function drawnStep({ step: id, skill, needs, when, calls, asks }: ForecastStep): DrawnStep {
+  const isDenied = asks.some(({ verdict }) => verdict === 'denied');
+  const isAsked = asks.some(({ verdict }) => verdict === 'asks');
+  const many = calls !== null && calls !== 1 ? `, ${calls} calls` : '';
+  const colour = isDenied ? 'bad' : isAsked ? 'busy' : calls === 0 ? 'faint' : 'plain';
+  return { id, needs, about: `${skill}${many}`, colour, isOpen: when !== null };
+}
+
+const UNITS = {
+  wallMs: 'time',
+  cpuMs: 'processor time',
+  attempts: 'calls',
+  egressBytes: 'bytes of network',
+  tokens: 'tokens',
+  cost: 'money',
+} as const;
+
+function show({ plan, steps, runs, expected, short, risks }: Forecast): void {
+  const from =
+    runs === 0
+      ? 'no run of it has succeeded here yet'
+      : `figures of ${runs === 1 ? 'its last run' : `its last ${runs} runs`}`;
+  printLine(`${bold(printable(plan))}: nothing is done; ${from}`);
+  for (const step of steps) showStep(step);
+  printLine();
+  for (const { step, reference } of risks)
+    printLine(
+      folded(`${step} reads ${printable(reference)}, and fails when that step is left out`, 2),
+    );
+  for (const [figure, span] of Object.entries(expected) as [keyof typeof UNITS, Span][])
+    printLine(`${UNITS[figure].padEnd(17)} ${between(span, figure)}`);
+  for (const { figure, most, isCertain } of short) {
+    const said = `${UNITS[figure]}: its budget of ${figureOf(most, figure)}`;
+    printLine(isCertain ? red(`${said} is not enough`) : `${said} may not be enough`);
+  }
+}
+
+const SAID = {
+  asks: ['waits  ', bold],
+  depends: ['depends', bold],
+  denied: ['denied ', red],
+} as const;
+
+function showStep({ step, skill, needs, when, calls, elapsedMs, asks, quote }: ForecastStep): void {
+  const made =
+    calls === 0 ? ', is left out' : calls === null || calls === 1 ? '' : `, ${calls} calls`;
+  const took = elapsedMs ? `, ${between(elapsedMs, 'wallMs')}` : '';
+  const after = needs.length > 0 ? dim(` after ${needs.join(', ')}`) : '';
+  printLine();
+  printLine(`${bold(step)}  ${skill}${made}${took}${after}`);
+  if (when !== null) printLine(`  only if ${folded(printable(when), 10)}`);
+  if (quote) showQuote(quote, calls);
+  const allowed = asks.filter(({ verdict, call }) => verdict === 'allowed' && call !== 'run');
+  if (allowed.length > 0)
+    printLine(
+      `  ${green('may')}     ${folded(printable(allowed.map(({ call }) => call).join(', ')), 10)}`,
+    );
+  for (const { call, verdict, why } of asks) {
+    if (verdict === 'allowed') continue;
+    const [word, paint] = SAID[verdict];
+    printLine(`  ${paint(word)} ${folded(printable(`${call}: ${why.join('; ')}`), 10)}`);
+  }
+}
+
+function showQuote(quote: NonNullable<ForecastStep['quote']>, calls: number | null): void {
+  const { confidence, auditRatio, verifiers, most, held } = quote;
+  const others =
+    verifiers === 1 ? 'another operator' : `${verifiers} operators, who all have to agree`;
+  const share = `${Number((auditRatio * 100).toFixed(2))} % of what other nodes answer`;
+  const audit = `confidence ${confidence}: ${share} is done again ${verifiers > 0 ? `by ${others} (here, where there are too few)` : 'here'}`;
+  if (confidence > 0) printLine(`  audit   ${folded(audit, 10)}`);
+  const checked = held === most ? '' : `, ${held} with those who verify`;
+  const all = calls !== null && calls > 1 ? `; ${BigInt(held) * BigInt(calls)} for all calls` : '';
+  const price = `up to ${most} units a call on another node${checked}${all}`;
+  if (held !== '0') printLine(`  price   ${folded(price, 10)}`);
+}
+
+const between = ([least, most]: Span, figure: keyof typeof UNITS): string => {
+  const [from, to] = [figureOf(least, figure), figureOf(most, figure)];
+  if (from === to) return from;
+  return least === 0 ? `up to ${to}` : `${from} to ${to}`;
+};
+
+const figureOf = (value: number, figure: keyof typeof UNITS): string =>
+  figure === 'wallMs' || figure === 'cpuMs'
+    ? milliseconds(value)
+    : String(figure === 'cost' ? Number(value.toFixed(4)) : Math.round(value));

@@ -1,0 +1,111 @@
+/** `skein runs show ID --step STEP`: what the calls of one step were given and gave. Of one with tools that is what was said and done, turn by turn. */
+import { stringify } from 'yaml';
+import { failure, type Json, printable } from '../../contracts/index.ts';
+import type { RecordedCall } from '../../runs/index.ts';
+import {
+  bold,
+  dim,
+  folded,
+  type GlobalOptions,
+  printJson,
+  printLine,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { recordingOn, stepsOf } from './replay.ts';
+
+export async function callsCommand(
+  id: string,
+  step: string,
+  { data, json }: GlobalOptions,
+): Promise<number> {
+  const recording = await recordingOn(data, id);
+  if (!recording.ok) return reportError(recording.error, json);
+  const { calls, waited = [], skills, plan, runId } = recording.value;
+  const steps = stepsOf(recording.value);
+  if (!steps.includes(step)) {
+    const wrong = { argument: '--step', found: step, expected: `one of ${steps.join(', ')}` };
+    return reportError(failure('ARGUMENT_INVALID', wrong).error, json);
+  }
+  const made = [...calls, ...waited.map((each) => ({ ...each, skill: undefined }))]
+    .filter((call) => call.step === step)
+    .toSorted((a, b) => a.call - b.call || a.attempt - b.attempt);
+  if (json) {
+    printJson(made.map(({ skill, ...call }) => ({ ...call, skill: nameOf(skill, skills) })));
+    return 0;
+  }
+  if (made.length === 0) printLine(`no call of ${step} is over yet`);
+  const { tools = [] } = plan.steps.find((each) => each.id === step) ?? {};
+  const settled = tools.flatMap((tool) =>
+    typeof tool === 'string' ? [] : Object.keys(tool.input ?? {}),
+  );
+  for (const call of made) show(call, nameOf(call.skill, skills), settled);
+  const last = made.at(-1)?.call;
+  if (tools.length > 0 && last !== undefined)
+    printLine(
+      dim(
+        `\nskein fork ${runId} --from ${step}/${last}   begins anew with that call; --yes, if it may do again what it did`,
+      ),
+    );
+  return 0;
+}
+
+const nameOf = (skill: number | undefined, skills: readonly { manifest: { name: string } }[]) =>
+  skill === undefined ? null : (skills[skill]?.manifest.name ?? null);
+
+const INDENT = 9;
+
+function show(
+  { call, attempt, input, result }: Pick<RecordedCall, 'call' | 'attempt' | 'input' | 'result'>,
+  skill: string | null,
+  settled: readonly string[],
+): void {
+  const again = attempt > 1 ? dim(`, attempt ${attempt}`) : '';
+  printLine(`${String(call).padStart(3)}  ${bold(skill ?? 'nobody was called')}${again}`);
+  const row = (name: string, text: string): void =>
+    printLine(`     ${dim(name.padEnd(6))} ${folded(text, INDENT + 3)}`);
+  const given = input.ok ? newIn(input.value, call > 0 ? settled : []) : undefined;
+  if (given !== undefined) block('given', given);
+  if (result.ok) block('gave', saidIn(result.value));
+  else row('failed', red(printable(`${result.error.code}: ${result.error.message}`)));
+}
+
+/** Whoever is asked once more is told all that was before, which stands above; what the plan has settled for tools stands there. */
+function newIn(input: Json, settled: readonly string[]): Json | undefined {
+  if (typeof input !== 'object' || input === null || Array.isArray(input)) return input;
+  const { turns, tools, turnsLeft, ...given } = input as Readonly<Record<string, Json>>;
+  if (turnsLeft !== undefined) return Array.isArray(turns) && turns.length > 0 ? undefined : given;
+  return Object.fromEntries(Object.entries(input).filter(([name]) => !settled.includes(name)));
+}
+
+/** Of an answer of a model what it says. */
+function saidIn(output: Json): Json {
+  const { text, value, calls, usage } = Object(output) as Readonly<Record<string, Json>>;
+  if (typeof text !== 'string' || usage === undefined) return output;
+  const wants: Readonly<Record<string, Json>> = Array.isArray(calls)
+    ? { wants: calls.map(wantIn) }
+    : {};
+  const all: Readonly<Record<string, Json>> = { ...(text ? { text } : {}), ...wants };
+  return value === undefined ? all : value;
+}
+const wantIn = (call: Json): Json => {
+  const { tool, input } = Object(call) as { readonly tool: string; readonly input: Json };
+  return { [tool]: input };
+};
+
+const LINES_MAX = 40;
+
+/** As people write it, so that a letter reads like one. */
+function block(name: string, value: Json): void {
+  const text = typeof value === 'string' ? value : stringify(value, { lineWidth: 0 }).trimEnd();
+  const lines = text
+    // Nobody reads the bytes of a file.
+    .replace(/\S{300,}/g, (word) => `${word.slice(0, 50)}… (${word.length} characters)`)
+    .split('\n')
+    .flatMap((line) => printable(line).match(/.{1,69}(?: |$)|.{1,69}/g) ?? ['']);
+  const shown = lines.slice(0, LINES_MAX);
+  const more = lines.length - shown.length;
+  for (const [at, line] of shown.entries())
+    printLine(`     ${dim((at === 0 ? name : '').padEnd(6))}${line.trimEnd()}`);
+  if (more > 0) printLine(dim(`           and ${more} lines more; --json has all of it`));
+}

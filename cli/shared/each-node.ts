@@ -1,0 +1,74 @@
+/** For commands that have many questions to each node of a data directory. Where none runs, they are started for that long. */
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { ControlClient } from '../../api/control-client.ts';
+import { errorOf, failure, type Result, success, valueIn } from '../../contracts/index.ts';
+import { unlessBusy } from './ask-node.ts';
+import { type GlobalOptions, printNote, reportError } from './output.ts';
+import { clientOf, hungOn, whatRuns } from './running.ts';
+
+export interface AskedNode {
+  readonly name: string;
+  /** A path without a slash in front is below `/v1/nodes/self/`. @throws the failure as a `SkeinException` */
+  readonly ask: <T>(path: string, body?: object) => Promise<T>;
+}
+export type AskedNodes = readonly [AskedNode, ...AskedNode[]];
+
+export interface EachNodeOptions extends GlobalOptions {
+  /** Of a group this one alone. */
+  readonly node?: string | undefined;
+  /** Default: the command only looks. */
+  readonly changes?: boolean;
+}
+
+/** What `work` throws is reported. @returns the exit code */
+export async function withNodes(
+  { data, json, node: only, changes = false }: EachNodeOptions,
+  work: (nodes: AskedNodes) => Promise<number>,
+): Promise<number> {
+  const done = (nodes: readonly AskedNode[]): Promise<Result<number>> =>
+    work(nodes as AskedNodes).then(success, (thrown) => ({ ok: false, error: errorOf(thrown) }));
+  const ended = await unlessBusy(data, async (): Promise<Result<number>> => {
+    const running = await whatRuns(data, clientOf(data));
+    const hung = !running && (await hungOn(data));
+    if (hung) return { ok: false, error: hung };
+    const last = running ? undefined : (await import('../../runtime/index.ts')).readLastStart(data);
+    const names = running?.nodeNames ?? (last?.ok ? last.value?.nodes : undefined);
+    if (only !== undefined && !names?.includes(only)) {
+      const expected = names?.join(', ') ?? 'none: this directory has one node';
+      return failure('ARGUMENT_INVALID', { argument: '--node', found: only, expected });
+    }
+    for (const name of names && !only ? readdirSync(join(data, 'nodes')) : [])
+      if (!names?.includes(name) && existsSync(join(data, 'nodes', name, 'accounts.db')))
+        printNote(`${name} has left the group; its books: --data ${join(data, 'nodes', name)}`);
+    const folders = (only ? [only] : names)?.map((name) => join(data, 'nodes', name)) ?? [data];
+    if (!running) return started(folders, changes, done);
+    const clients = folders.map((folder) => [folder, new ControlClient(folder)] as const);
+    return done(
+      clients.map(([folder, client]) => asked(folder, (...call) => client.post(...call))),
+    );
+  });
+  return ended.ok ? ended.value : reportError(ended.error, json);
+}
+
+const asked = (
+  folder: string,
+  post: (path: string, body: object) => Promise<Result<unknown>>,
+): AskedNode => ({
+  name: basename(folder),
+  ask: async <T>(path: string, body = {}) =>
+    valueIn(await post(path.startsWith('/') ? path : `/v1/nodes/self/${path}`, body)) as T,
+});
+
+async function started(
+  [folder, ...rest]: readonly string[],
+  changes: boolean,
+  work: (nodes: readonly AskedNode[]) => Promise<Result<number>>,
+): Promise<Result<number>> {
+  if (folder === undefined) return work([]);
+  const { askAlone, askHere } = await import('./temporary-node.ts');
+  return askAlone(folder, { isQuestion: !changes }, (node) => {
+    const first = asked(folder, (path, body) => askHere(node, path, body));
+    return started(rest, changes, (others) => work([first, ...others]));
+  });
+}

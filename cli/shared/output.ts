@@ -1,0 +1,103 @@
+/** How commands speak: answers on stdout, everything else on stderr, one exit code for each kind of end. */
+import { ERROR_TABLE, printable, type SkeinError } from '../../contracts/index.ts';
+
+export interface GlobalOptions {
+  readonly json: boolean;
+  readonly data: string;
+  /** Names of the flags that were typed, not taken from the environment or a default. */
+  readonly typed?: readonly string[];
+}
+
+/** The same data, with escapes for the characters that JSON leaves bare and a terminal obeys. */
+export const printJson = (value: unknown): void => {
+  process.stdout.write(`${printable(JSON.stringify(value) ?? 'null')}\n`);
+};
+/** What a skill gave: to a terminal as any line, to a file or a program as it is. */
+export const printValue = (text: string): void =>
+  process.stdout.isTTY ? printLine(text) : void process.stdout.write(`${text}\n`);
+/** Of what skills, packages and other nodes wrote in it nothing reaches the terminal as a command, but the colours that `paint` gives. */
+export const printLine = (text = ''): void => {
+  process.stdout.write(`${terminalText(text)}\n`);
+};
+
+/** What is no answer: progress, advice, what went wrong. A file that it is written to gets no colours. */
+export const printNote = (text: string): void => {
+  const shown = terminalText(text);
+  process.stderr.write(`${process.stderr.isTTY ? shown : shown.replaceAll(COLOUR, '')}\n`);
+};
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the sequences that `paint` writes
+const COLOUR = /\u001b\[\d{1,2}m/g;
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the one sequence that is let through
+const KEPT = /(\u001b\[\d{1,2}m|[\n\t])/;
+export const terminalText = (text: string): string =>
+  text
+    .split(KEPT)
+    .map((part, at) => (at % 2 === 0 ? printable(part) : part))
+    .join('');
+
+/** Files and programs get lines as they are. */
+const perhapsFolded = (text: string): string => (process.stderr.isTTY ? folded(text, 2) : text);
+
+/** Says what went wrong and what to do. @returns the exit code. */
+export function reportError(error: SkeinError, json: boolean): number {
+  const { advice, exitCode } = ERROR_TABLE[error.code];
+  if (json) printJson({ ok: false, error });
+  else
+    printNote(
+      `${perhapsFolded(`error ${error.code}: ${error.message}`)}\n  ${perhapsFolded(advice)}`,
+    );
+  return exitCode;
+}
+
+const COLUMNS = 80;
+/** Text in lines of a terminal, the second and later ones under the first, which begins at column `indent`. */
+export function folded(text: string, indent: number): string {
+  const lines = [''];
+  let width = indent;
+  for (const word of text.split(' ').flatMap((word) => parts(word, COLUMNS - indent))) {
+    const needed = columnsOf(word);
+    const isFirst = lines.at(-1) === '';
+    if (!isFirst && width + 1 + needed > COLUMNS) {
+      lines.push(word);
+      width = indent + needed;
+    } else {
+      lines[lines.length - 1] += isFirst ? word : ` ${word}`;
+      width += needed + (isFirst ? 0 : 1);
+    }
+  }
+  return lines.join(`\n${' '.repeat(indent)}`);
+}
+
+const WIDE =
+  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]|\p{Emoji_Presentation}/u;
+/** Chinese, Japanese and Korean characters take two, as emoji do. */
+const columnsOf = (text: string): number =>
+  /^[ -~]*$/.test(text)
+    ? text.length
+    : [...text].reduce((sum, character) => sum + (WIDE.test(character) ? 2 : 1), 0);
+
+/** A word that is longer than a line, in pieces: some languages write without spaces. */
+function parts(word: string, columns: number): readonly string[] {
+  if (columnsOf(word) <= columns || !/[^ -~]/.test(word)) return [word];
+  const pieces = [''];
+  for (const character of word)
+    if (columnsOf(`${pieces.at(-1)}${character}`) > columns) pieces.push(character);
+    else pieces[pieces.length - 1] += character;
+  return pieces;
+}
+
+const isColourful = process.stdout.isTTY === true && process.env.NO_COLOR === undefined;
+const paint = (code: number) => (text: string) =>
+  isColourful ? `\u001b[${code}m${text}\u001b[0m` : text;
+export const green = paint(32);
+export const red = paint(31);
+export const dim = paint(2);
+export const bold = paint(1);
+
+/** Of the day and the second, UTC: `12-17 10:53:30`. `--json` has the year. */
+export const shortTime = (ms: number): string =>
+  new Date(ms).toISOString().slice(5, 19).replace('T', ' ');
+
+export const milliseconds = (ms: number): string =>
+  ms >= 1_000 ? `${(ms / 1_000).toFixed(2)} s` : `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;

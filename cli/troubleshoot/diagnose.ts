@@ -1,0 +1,187 @@
+/**
+ * `skein diagnose`: what somebody needs who is to help with a node, packed, shown, and sent to nobody without a yes. Nothing is taken out of it afterwards: it
+ * is made of counts, codes and Skein's own sentences, so no input, name, address or secret gets in.
+ */
+import { existsSync } from 'node:fs';
+import { arch, availableParallelism, platform, release, totalmem } from 'node:os';
+import { join } from 'node:path';
+import { ControlClient } from '../../api/control-client.ts';
+import {
+  canonicalJson,
+  ERROR_TABLE,
+  failure,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
+import { realHttpClient, realPorts } from '../../host/index.ts';
+import { VERSION } from '../../host/package-file.ts';
+import {
+  askStoppedNode,
+  inspectNodeKey,
+  type NodeStatus,
+  nodeDirsIn,
+} from '../../runtime/index.ts';
+import { keyIdOf, preAuthentication } from '../../skills/index.ts';
+import type { LogLine } from '../../telemetry/index.ts';
+import { keyText, type NodeKey, nodeKeyOf } from '../../transport/index.ts';
+import { askUser } from '../runs/plan-consent.ts';
+import { askJournals } from '../shared/ask-node.ts';
+import {
+  type GlobalOptions,
+  printJson,
+  printLine,
+  printNote,
+  reportError,
+} from '../shared/output.ts';
+
+export interface DiagnoseOptions extends GlobalOptions {
+  readonly send?: string;
+  readonly yes?: boolean;
+}
+
+const PAYLOAD_TYPE = 'application/vnd.skein.diagnostics+json';
+const DAY_MS = 86_400_000;
+const SEND_MS = 30_000;
+
+export async function diagnoseCommand(options: DiagnoseOptions): Promise<number> {
+  const { data, json, send, yes } = options;
+  const url = send === undefined ? undefined : URL.parse(send);
+  const isSafe =
+    url?.protocol === 'https:' || (url?.protocol === 'http:' && url.hostname === '127.0.0.1');
+  const hasUser = Boolean(url?.username || url?.password);
+  if (send !== undefined && (!isSafe || hasUser)) {
+    const found = hasUser ? 'a URL with a user or a password' : send.slice(0, 100);
+    const wrong = { argument: '--send', found, expected: 'https://HOST/PATH' };
+    return reportError(failure('ARGUMENT_INVALID', wrong).error, json);
+  }
+  if (!nodeDirsIn(data).some((folder) => existsSync(join(folder, 'journal.db')))) {
+    const none = failure('FILE_UNREADABLE', { file: data, reason: 'no node has a journal there' });
+    return reportError(none.error, json);
+  }
+  const key = keyIn(data);
+  const packed = {
+    ...(await pack(data)),
+    key: key.ok ? keyText(key.value.publicKey) : key.error.code,
+  };
+  if (json) printJson(packed);
+  else printLine(JSON.stringify(packed, null, 2));
+  if (!url) return 0;
+  if (!key.ok) return reportError(key.error, json);
+  const shown = [`That is all that ${url.host} would get, signed with the key that it names.`];
+  // Nobody is asked about what went to a file.
+  const isSeen = process.stdin.isTTY && process.stdout.isTTY;
+  const isAgreed = yes || (isSeen && (await askUser(shown, 'Send it? [y/N] ')));
+  if (!isAgreed) {
+    printNote('nothing was sent; --yes agrees');
+    return 1;
+  }
+  const payload = Buffer.from(canonicalJson(packed));
+  const sig = Buffer.from(key.value.sign(preAuthentication(PAYLOAD_TYPE, payload))).toString(
+    'base64',
+  );
+  const sent = await post(url, {
+    payloadType: PAYLOAD_TYPE,
+    payload: payload.toString('base64'),
+    signatures: [{ keyid: keyIdOf(key.value.publicKey), sig }],
+  });
+  if (!sent.ok) return reportError(sent.error, json);
+  printNote(`it was sent to ${url.host}`);
+  return 0;
+}
+
+function keyIn(data: string): Result<NodeKey> {
+  const secret = inspectNodeKey(data);
+  if (!secret.ok) return secret;
+  return secret.value
+    ? success(nodeKeyOf(secret.value.seed))
+    : failure('FILE_UNREADABLE', { file: join(data, 'node.key'), reason: 'it is not there' });
+}
+
+/** Why a node tells nothing, and whether its journal does. */
+async function ofSilent(folder: string, code: string) {
+  if (code !== 'NODE_UNREACHABLE') return { error: code };
+  if (!existsSync(join(folder, 'journal.db'))) return { error: code, journal: 'missing' };
+  const read = await askStoppedNode(folder, { kind: 'audit-summary' }, realPorts.timers);
+  return { error: code, journal: read.ok ? 'readable' : read.error.code };
+}
+
+/** What cannot be read is told by its code: that is when somebody needs help. */
+async function pack(data: string) {
+  const nowMs = realPorts.clock.wallMs();
+  const sinceMs = nowMs - DAY_MS;
+  const ends = await askJournals(data, { kind: 'ends', sinceMs });
+  const lines = await askJournals(data, { kind: 'logs', level: 'warn', sinceMs, limit: 1_000 });
+  const folders = nodeDirsIn(data);
+  const nodes = (folders.length > 1 ? folders.slice(1) : folders).map(async (folder) => {
+    const status = await new ControlClient(folder).get<NodeStatus>('/v1/status');
+    return status.ok ? figuresOf(status.value) : ofSilent(folder, status.error.code);
+  });
+  return {
+    at: new Date(nowMs).toISOString(),
+    skein: VERSION,
+    node: process.version,
+    machine: {
+      system: `${platform()} ${arch()} ${/^[\d.]*/.exec(release())}`,
+      processors: availableParallelism(),
+      memoryMiB: Math.round(totalmem() / 2 ** 20),
+    },
+    nodes: await Promise.all(nodes),
+    runsOfLastDay: ends.ok ? ends.value : ends.error.code,
+    warningsOfLastDay: lines.ok ? counted(lines.value) : lines.error.code,
+  };
+}
+
+const figuresOf = (status: NodeStatus) => ({
+  work: status.work,
+  troubles: status.readiness.troubles.length,
+  uptimeMs: Math.round(status.uptimeMs),
+  livesOfThreads: status.threads.map(({ life }) => life),
+  activeRuns: status.activeRuns,
+  actors: status.actors,
+  deadLetters: status.deadLetters,
+  quarantined: status.quarantined.length,
+  halts: status.halts.standing.length,
+  members: status.cluster?.members.length ?? null,
+  hostProcesses: status.sandboxes.map(({ living }) => living),
+});
+
+/** The sentence of a line is Skein's and its facts stand beside it; but skills and actors say what they like. */
+function counted(lines: readonly LogLine[]): Readonly<Record<string, number>> {
+  const said = Map.groupBy(lines, (line) => {
+    if (line.skill !== undefined || line.actor !== undefined) return 'of a skill or an actor';
+    const { code, error } = line as { readonly code?: unknown; readonly error?: unknown };
+    const known = String(code ?? Object(error).code);
+    return `${line.message}${Object.hasOwn(ERROR_TABLE, known) ? `: ${known}` : ''}`;
+  });
+  return Object.fromEntries([...said].map(([sentence, all]) => [sentence, all.length]));
+}
+
+/** Failure: EGRESS_FAILED. */
+async function post(url: URL, envelope: object): Promise<Result<void>> {
+  const { hostname, host } = url;
+  const failed = (reason: string) => failure('EGRESS_FAILED', { url: host, reason });
+  try {
+    const [address = ''] = await realHttpClient.resolve(hostname);
+    const secure = url.protocol === 'https:';
+    const reply = await realHttpClient.send({
+      address,
+      hostname,
+      secure,
+      hostHeader: host,
+      port: Number(url.port || (secure ? 443 : 80)),
+      method: 'POST',
+      path: `${url.pathname}${url.search}`,
+      body: JSON.stringify(envelope),
+      headers: { 'content-type': 'application/json' },
+      signal: new AbortController().signal,
+      timeoutMs: SEND_MS,
+      maxBytes: 65_536,
+    });
+    if (reply.kind !== 'answered')
+      return failed(reply.kind === 'failed' ? reply.reason : reply.kind);
+    return reply.status < 300 ? success(undefined) : failed(`status ${reply.status}`);
+  } catch (thrown) {
+    return failed(reasonOf(thrown));
+  }
+}

@@ -1,0 +1,143 @@
+/** `skein doctor`: what is wrong, from the ground up. */
+import { existsSync } from 'node:fs';
+import { basename } from 'node:path';
+import { controlSocket } from '../../api/index.ts';
+import { type ClusterPlace, readPlace, urlToDial } from '../../cluster/index.ts';
+import { failure, isSafeName, printable } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { type CheckReport, examine } from '../../ops/index.ts';
+import { inspectNodeKey, nodeDirsIn } from '../../runtime/index.ts';
+import { silentLog } from '../../telemetry/index.ts';
+import {
+  bold,
+  dim,
+  folded,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { asJson, keepReport, type Step, timed } from '../shared/report.ts';
+import { hungOn, type Running, whatRuns } from '../shared/running.ts';
+
+export interface DoctorCommandOptions extends GlobalOptions {
+  readonly nats?: string;
+  readonly natsCreds?: string;
+  readonly natsCa?: string;
+  readonly cluster?: string;
+}
+
+/** Names of the nodes of a group that answer, each by itself. */
+async function answeringIn(dataDir: string): Promise<readonly string[]> {
+  const [, ...folders] = nodeDirsIn(dataDir);
+  const found = folders.map(async (each) => ((await whatRuns(each)) ? [basename(each)] : []));
+  return (await Promise.all(found)).flat();
+}
+
+export async function doctorCommand(options: DoctorCommandOptions): Promise<number> {
+  const { data: dataDir, json } = options;
+  const hung = await hungOn(dataDir);
+  if (hung) return reportError(hung, json);
+  const running = await whatRuns(dataDir);
+  const place = readPlace(dataDir);
+  const kept = place.ok ? place.value : undefined;
+  const cluster = options.cluster ?? running?.cluster ?? kept?.cluster ?? 'default';
+  if (!isSafeName(cluster) || cluster.includes('.')) {
+    const expected = 'a name of letters, digits, "-" and "_"';
+    const details = { argument: 'cluster', found: cluster.slice(0, 100), expected };
+    return reportError(failure('ARGUMENT_INVALID', details).error, json);
+  }
+  const access = accessOf(options, running ?? wayOf(kept), kept);
+  const asked = await Promise.all(
+    (running?.group ?? []).map(async ({ name, dataDir: own }) => {
+      const status = (await whatRuns(own))?.status;
+      return status ? [{ name, status }] : [];
+    }),
+  );
+  const unsupervised = running ? [] : await answeringIn(dataDir);
+  const log = silentLog(realPorts.clock);
+  const { elapsedMs, finish } = timed('doctor');
+  const steps: Step[] = [];
+  const diagnosis = await examine({
+    dataDir,
+    cluster,
+    ports: realPorts,
+    log,
+    // Who closes takes its socket away.
+    wasKilled: !running && existsSync(controlSocket(dataDir).path),
+    unsupervised,
+    slowConsumers: running?.slowConsumers ?? null,
+    ...(access ? { access } : {}),
+    ...(running?.status ? { status: running.status } : {}),
+    ...(running?.group ? { group: running.group, asked: asked.flat() } : {}),
+    onCheck: (check) => {
+      const { layer, verdict, found } = check;
+      const detail = `${verdict}: ${found}`;
+      steps.push({ name: layer, elapsedMs: elapsedMs(), ok: verdict !== 'fail', detail });
+      if (!json && verdict !== 'skipped') show(check);
+    },
+  });
+  const { failing, exitCode } = diagnosis;
+  if (!json) {
+    showSkipped(diagnosis.checks);
+    if (failing) {
+      const { layer, advice = '' } = failing;
+      printLine(`\n${red('failing')} ${folded(`${layer}. ${advice}`, 8)}`);
+    } else printLine(`\n${green('nothing fails')}`);
+  }
+  const report = await keepReport(dataDir, finish(exitCode === 0, steps, asJson(diagnosis)), json);
+  if (json)
+    printJson({ ...diagnosis, groupNodes: running?.nodeNames ?? null, report: report ?? null });
+  return exitCode;
+}
+
+type Way = Pick<Running, 'nats' | 'natsCredsFile' | 'natsCaFile'>;
+
+/** Of what runs there when something does. A server of its own runs only then. */
+const wayOf = (place: ClusterPlace | undefined): Way | undefined =>
+  place && { nats: place.nats, natsCredsFile: place.natsCreds, natsCaFile: place.natsCa };
+
+/** What flags name; without them, what the running node uses. */
+function accessOf(
+  options: DoctorCommandOptions,
+  running: Way | undefined,
+  kept: ClusterPlace | undefined,
+) {
+  const { nats, natsCreds, natsCa } = options;
+  const url = nats ?? running?.nats;
+  if (url === undefined) return undefined;
+  const isSame = url === running?.nats;
+  const credsFile = natsCreds ?? (isSame ? (running?.natsCredsFile ?? kept?.natsCreds) : undefined);
+  const caFile = natsCa ?? (isSame ? (running?.natsCaFile ?? kept?.natsCa) : undefined);
+  const key = inspectNodeKey(options.data);
+  return {
+    url: urlToDial(url, kept),
+    credsFile,
+    caFile,
+    ...(key.ok && key.value ? { keySeed: key.value.seed } : {}),
+  };
+}
+
+const MARKS: Readonly<Record<CheckReport['verdict'], string>> = {
+  ok: green('ok     '),
+  warn: bold('warn   '),
+  fail: red('FAIL   '),
+  skipped: dim('skipped'),
+};
+
+/** Many are skipped for one reason: it is said once. */
+function showSkipped(checks: readonly CheckReport[]): void {
+  const skipped = checks.filter(({ verdict }) => verdict === 'skipped');
+  for (const [why, same] of Map.groupBy(skipped, ({ found }) => found))
+    printLine(
+      `${MARKS.skipped} ${folded(`${same.map(({ layer }) => layer).join(', ')}: ${printable(why)}`, 8)}`,
+    );
+}
+
+const INDENT = 28;
+function show({ layer, verdict, found, advice }: CheckReport): void {
+  printLine(`${MARKS[verdict]} ${layer.padEnd(19)} ${folded(printable(found), INDENT)}`);
+  if (advice !== undefined) printLine(`${' '.repeat(INDENT)}${folded(advice, INDENT)}`);
+}

@@ -1,0 +1,372 @@
+/**
+ * `skein drill`: three nodes of its own fall ill, and a runbook shows what it is worth. Are people told, do its commands name the
+ * cause, does the cluster get well by them, and is every run known afterwards?
+ */
+
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ControlClient } from '../../api/control-client.ts';
+import type { ExperimentReport } from '../../chaos/index.ts';
+import { failure, type ProcessHandle, reasonOf, sleep, within } from '../../contracts/index.ts';
+import {
+  dyingWithParent,
+  packageFile,
+  realPorts,
+  realProcesses,
+  runProgram,
+  signalProcess,
+} from '../../host/index.ts';
+import type { StandingAlert } from '../../ops/index.ts';
+import {
+  bold,
+  dim,
+  folded,
+  type GlobalOptions,
+  green,
+  milliseconds,
+  printJson,
+  printLine,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { withNodeNames } from '../shared/running.ts';
+import { onStopSignal } from '../shared/stop-signals.ts';
+import { loadRunbook, type Runbook, type RunbookStep, runbookNames, saysSo } from './runbook.ts';
+
+export interface DrillOptions extends GlobalOptions {
+  readonly all?: boolean;
+  /** Whoever practises mends it. */
+  readonly byHand?: boolean;
+}
+
+/** What a drill has shown. */
+interface DrillResult {
+  readonly name: string;
+  /** From the cause until people were told; null: they were not. */
+  readonly toldAfterMs: number | null;
+  /** From the cause until everything worked again; null: it did not. */
+  readonly wellAfterMs: number | null;
+  /** In sentences; empty: the runbook is worth its name. */
+  readonly problems: readonly string[];
+}
+
+/** Of the folder in which the commands of a runbook run, as they do for its reader. */
+const DATA = '.skein';
+const PREFIX = 'skein-drill-';
+const DAY_MS = 86_400_000;
+const COMMAND_MS = 180_000;
+const COMMAND_ATTEMPTS = 3;
+const UNRESPONSIVE = /^error\s+NODE_UNRESPONSIVE/m;
+const TOLD_MS = 180_000;
+const LOOK_MS = 500;
+const END_MS = 60_000;
+/** As an experiment says it. */
+const BEGUN = /\d+ faults? in /;
+
+export async function drillCommand(
+  { json, all = false, byHand = false }: DrillOptions,
+  wanted: readonly string[],
+): Promise<number> {
+  const names = all ? runbookNames() : wanted;
+  if (names.length === 0 || (all && wanted.length > 0)) {
+    const expected = `either --all or some of ${runbookNames().join(', ')}`;
+    const none = { argument: 'runbook', found: all ? 'both' : 'none', expected };
+    return reportError(failure('ARGUMENT_INVALID', none).error, json);
+  }
+  const books: Runbook[] = [];
+  for (const name of names) {
+    const book = loadRunbook(name);
+    if (!book.ok) return reportError(book.error, json);
+    books.push(book.value);
+  }
+  const results: DrillResult[] = [];
+  for (const book of books) {
+    const drill = new Drill(book, json ? () => undefined : printLine);
+    const forget = onStopSignal(() => void drill.end().then(() => process.exit(130)));
+    results.push(await drill.run(byHand).finally(() => drill.end()));
+    forget();
+  }
+  if (json) printJson(results);
+  else for (const result of results) show(result);
+  return results.every(({ problems }) => problems.length === 0) ? 0 : 1;
+}
+
+function show({ name, toldAfterMs, wellAfterMs, problems }: DrillResult): void {
+  const told = toldAfterMs === null ? 'nobody was told' : `told after ${milliseconds(toldAfterMs)}`;
+  const well = wellAfterMs === null ? 'not well' : `well after ${milliseconds(wellAfterMs)}`;
+  const verdict = problems.length === 0 ? green('passed') : red('failed');
+  printLine(`${bold(name.padEnd(20))} ${verdict}  ${told}, ${well}`);
+  for (const problem of problems) printLine(`  ${folded(problem, 2)}`);
+}
+
+/** Sockets have names of a hundred characters at most. What killed drills have left goes after a day. */
+function shortTemporary(): string {
+  const folder = tmpdir().length > 40 ? '/tmp' : tmpdir();
+  for (const name of readdirSync(folder).filter((each) => each.startsWith(PREFIX))) {
+    const { mtimeMs = Number.POSITIVE_INFINITY } =
+      statSync(join(folder, name), { throwIfNoEntry: false }) ?? {};
+    if (realPorts.clock.wallMs() - mtimeMs > DAY_MS)
+      rmSync(join(folder, name), { recursive: true, force: true });
+  }
+  return folder;
+}
+
+/** One runbook on a cluster that is made for it and removed again. */
+class Drill {
+  readonly #book: Runbook;
+  readonly #say: (text: string) => void;
+  readonly #folder = mkdtempSync(join(shortTemporary(), PREFIX));
+  readonly #processes = dyingWithParent(realProcesses);
+  readonly #startedMs = realPorts.clock.monotonicMs();
+  readonly #problems: string[] = [];
+  readonly #stop = new AbortController();
+  #group: Started | undefined;
+  /** The load, with the faults if there are any. */
+  #load: Started | undefined;
+
+  constructor(book: Runbook, say: (text: string) => void) {
+    this.#book = book;
+    this.#say = say;
+    writeFileSync(join(this.#folder, 'skein'), launcher(this.#folder), { mode: 0o755 });
+  }
+
+  async run(isByHand: boolean): Promise<DrillResult> {
+    const { name, title, Look, Mend, Practise } = this.#book;
+    const none = { name, toldAfterMs: null, wellAfterMs: null, problems: this.#problems };
+    this.#say(`${bold(title)}`);
+    this.#tell(`three nodes begin in ${this.#folder}`);
+    this.#group = this.#start('skein up --nodes 3 --threads 1 --unsupervised 5s');
+    if ((await this.#do('skein status --wait 2m')).exitCode !== 0) {
+      this.#problems.push(`the nodes did not begin: ${this.#group.said()}`);
+      return none;
+    }
+    if (!(await this.#plant(Practise))) return none;
+    const illMs = this.#nowMs();
+    const toldAfterMs = await this.#told(illMs);
+    if (isByHand) await this.#letMend();
+    else
+      for (const step of [...Look, ...Mend])
+        if (!this.#stop.signal.aborted) await this.#follow(step, Mend.includes(step));
+    if (this.#stop.signal.aborted) {
+      this.#problems.push('somebody interrupted it');
+      return { ...none, toldAfterMs };
+    }
+    const wellMs = await this.#well();
+    return { ...none, toldAfterMs, wellAfterMs: wellMs === null ? null : wellMs - illMs };
+  }
+
+  /** The cluster ends, and nothing of it stays. */
+  async end(): Promise<void> {
+    this.#stop.abort();
+    for (const started of [this.#load, this.#group]) await started?.end();
+    rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 });
+  }
+
+  // --- what a page says -------------------------------------------------------------------------------------------
+
+  /** @returns whether the cause is there */
+  async #plant(steps: readonly RunbookStep[]): Promise<boolean> {
+    for (const step of steps) {
+      if ('byHand' in step) continue;
+      const { command } = step;
+      this.#tell(`cause: ${command}`);
+      if (command.endsWith('&')) {
+        this.#load = this.#start(`${command.slice(0, -1)} --json > load.json`);
+        if (await this.#load.says(BEGUN)) continue;
+        const report = this.#readLoad();
+        const why = typeof report === 'string' ? report : report.reasons.join('; ');
+        this.#problems.push(`the cause could not be planted: ${why}`);
+        return false;
+      }
+      const { exitCode, output } = await this.#do(command);
+      if (exitCode === 0) continue;
+      this.#problems.push(`the cause could not be planted: ${command}: ${output.trim()}`);
+      return false;
+    }
+    return true;
+  }
+
+  /** Until somebody would have been woken. @returns how long that took */
+  async #told(sinceMs: number): Promise<number | null> {
+    const { alert } = this.#book;
+    const data = join(this.#folder, DATA);
+    const client = new ControlClient(data, () => undefined);
+    const seen = new Set<string>();
+    this.#tell(`waiting until people are told: ${alert}`);
+    while (this.#nowMs() - sinceMs < TOLD_MS && !this.#stop.signal.aborted) {
+      const found = await client.get<readonly StandingAlert[]>('/v1/alerts');
+      for (const { summary, isTold } of found.ok ? await withNodeNames(found.value, data) : []) {
+        seen.add(summary);
+        if (!isTold || !saysSo(summary, alert)) continue;
+        const afterMs = this.#nowMs() - sinceMs;
+        this.#tell(`${red('alert')} after ${milliseconds(afterMs)}: ${summary}`);
+        return afterMs;
+      }
+      await sleep(realPorts.timers, LOOK_MS);
+    }
+    if (this.#stop.signal.aborted) return null;
+    const others =
+      seen.size > 0 ? `they were told: ${[...seen].join('; ')}` : 'nor of anything else';
+    this.#problems.push(`nobody was told of "${alert}" in ${milliseconds(TOLD_MS)}, ${others}`);
+    return null;
+  }
+
+  async #follow(step: RunbookStep, isRepair: boolean, attempt = 1): Promise<void> {
+    if ('byHand' in step) {
+      this.#tell(`by hand: ${step.byHand}`);
+      // What people mend outside is the fault here.
+      await this.#endLoad();
+      return;
+    }
+    const { command, expected } = step;
+    this.#tell(`$ ${command}`);
+    const { exitCode, output, fault } = await this.#do(command);
+    if (fault && !this.#stop.signal.aborted) {
+      this.#problems.push(`"${command}" did not end: ${fault}`);
+      return;
+    }
+    // A diagnosis may exit with an error by design. A repair with no expected output has only its exit code to show that it worked.
+    if (isRepair && expected.length === 0 && exitCode !== 0 && !this.#stop.signal.aborted) {
+      this.#problems.push(`"${command}" failed with exit code ${exitCode}: ${output.trim()}`);
+      return;
+    }
+    const missing = expected.filter((line) => !saysSo(output, line));
+    // A diagnosis changes nothing, so it is repeated when a busy node was left out of its output.
+    const isIncomplete = !isRepair && missing.length > 0 && output.includes('does not answer');
+    if (isIncomplete && attempt < COMMAND_ATTEMPTS)
+      return this.#follow(step, isRepair, attempt + 1);
+    for (const line of expected) if (!missing.includes(line)) this.#say(dim(`            ${line}`));
+    if (missing.length === 0) return;
+    this.#say(output.trimEnd());
+    this.#problems.push(`"${command}" does not say: ${missing.join(' / ')}`);
+  }
+
+  async #letMend(): Promise<void> {
+    this.#tell('your turn. In another terminal `skein` is that of these nodes after');
+    this.#say(`\n  cd '${this.#folder}' && PATH="$PWD:$PATH"\n`);
+    this.#say(`            Look what is wrong, and mend what commands can mend. Press Enter
+            here when you know what has to be done outside (a disk, a network):
+            it is done then.`);
+    const isThere = await new Promise<boolean>((answered) =>
+      process.stdin.once('data', () => answered(true)).once('end', () => answered(false)),
+    );
+    process.stdin.pause();
+    if (!isThere) this.#problems.push('nobody was there to mend it');
+  }
+
+  /** By the experiment whose load it was. @returns when everything worked again */
+  async #well(): Promise<number | null> {
+    await this.#endLoad();
+    const report = this.#readLoad();
+    if (typeof report === 'string') {
+      this.#problems.push(`nobody knows how the runs went: ${report}`);
+      return null;
+    }
+    const { recoveredAfterMs, lost, verdict, reasons } = report;
+    if (lost.length > 0 || verdict === 'failed') this.#problems.push(...reasons);
+    else this.#tell('all works, and no run is lost');
+    return recoveredAfterMs === null ? null : this.#healedMs + recoveredAfterMs;
+  }
+
+  #healedMs = 0;
+
+  async #endLoad(): Promise<void> {
+    if (this.#healedMs > 0) return;
+    this.#healedMs = this.#nowMs();
+    await this.#load?.end();
+  }
+
+  #readLoad(): ExperimentReport | string {
+    try {
+      const said = JSON.parse(readFileSync(join(this.#folder, 'load.json'), 'utf8'));
+      return 'error' in said ? String(said.error.message) : (said as ExperimentReport);
+    } catch (thrown) {
+      return this.#load?.said() || reasonOf(thrown);
+    }
+  }
+
+  // --- processes --------------------------------------------------------------------------------------------------
+
+  get #env(): Readonly<Record<string, string>> {
+    return { PATH: `${this.#folder}:${process.env.PATH}`, NO_COLOR: '1' };
+  }
+
+  /** On a busy machine a healthy node can miss the liveness check of a command. An operator would repeat the command, so the drill does. */
+  async #do(command: string) {
+    const run = {
+      file: 'sh',
+      args: ['-c', `exec 2>&1; ${command}`],
+      cwd: this.#folder,
+      env: this.#env,
+    };
+    for (let attempt = 1; ; attempt++) {
+      const ran = await runProgram({ ...run, timeoutMs: COMMAND_MS, signal: this.#stop.signal });
+      const isUnheard =
+        ran.exitCode !== 0 && command.startsWith('skein ') && UNRESPONSIVE.test(ran.output);
+      if (!isUnheard || attempt === COMMAND_ATTEMPTS) return ran;
+    }
+  }
+
+  #start(command: string): Started {
+    const env = { ...process.env, ...this.#env } as Readonly<Record<string, string>>;
+    const args = ['-c', `exec ${command}`];
+    return new Started(this.#processes.start({ file: '/bin/sh', args, env, cwd: this.#folder }));
+  }
+
+  #nowMs(): number {
+    return realPorts.clock.monotonicMs() - this.#startedMs;
+  }
+
+  #tell(what: string): void {
+    const at = `${(this.#nowMs() / 1_000).toFixed(1)} s`.padStart(8);
+    this.#say(`${dim(at)}  ${folded(what, 10)}`);
+  }
+}
+
+/** `skein` for this cluster alone: whatever names another in the terminal of the reader counts for nothing here. */
+const launcher = (folder: string): string => `#!/bin/sh
+for name in $(env | sed -n 's/^\\(SKEIN_[A-Z_]*\\)=.*/\\1/p'); do unset "$name"; done
+export SKEIN_DATA_DIR='${join(folder, DATA)}'
+exec '${process.execPath}' --disable-warning=ExperimentalWarning '${packageFile('bin/skein.js')}' "$@"
+`;
+
+const SAID_MAX = 4_000;
+
+/** A command that goes on beside others. */
+class Started {
+  readonly #handle: ProcessHandle;
+  readonly #exited: Promise<void>;
+  readonly #heard = new Set<() => void>();
+  #said = '';
+
+  constructor(handle: ProcessHandle) {
+    this.#handle = handle;
+    handle.onStderr((bytes) => {
+      this.#said = `${this.#said}${Buffer.from(bytes)}`.slice(-SAID_MAX);
+      for (const hear of this.#heard) hear();
+    });
+    this.#exited = new Promise((exited) => handle.onExit(() => exited()));
+  }
+
+  said(): string {
+    return this.#said.trim();
+  }
+
+  /** @returns false: it ended before */
+  async says(what: RegExp): Promise<boolean> {
+    const { promise: heard, resolve } = Promise.withResolvers<boolean>();
+    const hear = () => what.test(this.#said) && resolve(true);
+    this.#heard.add(hear);
+    const isHeard = await Promise.race([heard, this.#exited.then(() => false)]);
+    this.#heard.delete(hear);
+    return isHeard;
+  }
+
+  /** As by Ctrl-C. */
+  async end(): Promise<void> {
+    const { pid } = this.#handle;
+    if (pid !== undefined) signalProcess(pid, 'SIGINT');
+    if ((await within(realPorts.timers, END_MS, this.#exited)) === 'late') this.#handle.kill();
+  }
+}

@@ -1,0 +1,76 @@
+/** `skein validate`: gates with pass or fail, for a data directory and the node that runs on it; of a group for each of its nodes. */
+
+import { join } from 'node:path';
+import { printable } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { VERSION } from '../../host/package-file.ts';
+import { type GateReport, validate } from '../../ops/index.ts';
+import { readLastStart } from '../../runtime/index.ts';
+import {
+  bold,
+  dim,
+  folded,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  red,
+  reportError,
+} from '../shared/output.ts';
+import { asJson, keepReport, type Step, timed } from '../shared/report.ts';
+import { hungOn, whatRuns } from '../shared/running.ts';
+
+export interface ValidateOptions extends GlobalOptions {
+  readonly policy?: string;
+  readonly file?: string;
+  readonly deadLetters: number;
+}
+
+export async function validateCommand(options: ValidateOptions): Promise<number> {
+  const { data, json, policy: policyFile, file: clusterFile, deadLetters } = options;
+  const { elapsedMs, finish } = timed('validate');
+  const hung = await hungOn(data);
+  if (hung) return reportError(hung, json);
+  const steps: Step[] = [];
+  const start = readLastStart(data);
+  const names = (start.ok ? start.value?.nodes : undefined) ?? [];
+  const gates: (GateReport & { readonly node?: string })[] = [];
+  for (const node of [undefined, ...names]) {
+    const dataDir = node === undefined ? data : join(data, 'nodes', node);
+    const status = async () => (await whatRuns(dataDir))?.status;
+    const facts = node === undefined ? { clusterFile } : { clusterFile: undefined };
+    const world = { dataDir, policyFile, version: VERSION, status, ...facts };
+    if (node !== undefined && !json) printLine(`\n${bold(node)}`);
+    await validate({ ...world, deadLettersMax: deadLetters, ports: realPorts }, (gate) => {
+      const { id, result, why } = gate;
+      const of = node === undefined ? '' : `${node} `;
+      const detail = `${result}: ${why}`;
+      steps.push({ name: of + id, elapsedMs: elapsedMs(), ok: result !== 'fail', detail });
+      gates.push(node === undefined ? gate : { ...gate, node });
+      // What a group keeps beside its nodes has none of what is looked for in a node.
+      const isOfNodes = node === undefined && names.length > 0 && result === 'skip';
+      if (!json && !isOfNodes) show(gate);
+    });
+  }
+  const failed = steps.filter(({ ok }) => !ok).map(({ name }) => name);
+  const outcome = { failed, gates, groupNodes: names.length > 0 ? names : null };
+  if (!json)
+    printLine(
+      failed.length > 0 ? `\n${red('failed')} ${failed.join(', ')}` : `\n${green('valid')}`,
+    );
+  const report = await keepReport(data, finish(failed.length === 0, steps, asJson(outcome)), json);
+  if (json) printJson({ ...outcome, report: report ?? null });
+  return failed.length === 0 ? 0 : 1;
+}
+
+const MARKS: Readonly<Record<GateReport['result'], string>> = {
+  pass: green('pass'),
+  fail: red('FAIL'),
+  skip: dim('skip'),
+};
+
+const INDENT = 22;
+function show({ id, result, why, advice }: GateReport): void {
+  printLine(`${MARKS[result]} ${id.padEnd(16)} ${folded(printable(why), INDENT)}`);
+  if (advice !== undefined) printLine(`${' '.repeat(INDENT)}${folded(advice, INDENT)}`);
+}
