@@ -1,4 +1,5 @@
 /** The control endpoint of a node, both sides. */
+export { layOutGraph } from './console/graph-layout.ts';
 export { ControlClient, type ControlRun, type RunAnswer } from './control-client.ts';
 export { ALIVE_PATH, controlSocket, RELEASE_GRACE_MS } from './control-protocol.ts';
 export { startControlServer, startGroupServer } from './control-server.ts';
