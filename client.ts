@@ -9,9 +9,9 @@ import type {
 import type { ForecastView } from './api/http/forecasts.ts';
 import type { ApprovalOfCaller } from './api/http/governance.ts';
 import type { NodeDetailView } from './api/http/nodes.ts';
-import type { RunWish } from './api/http/own-runs.ts';
 import type { LogLineView } from './api/http/run-details.ts';
 import type { CallView, RunSummaryView, RunView } from './api/http/run-views.ts';
+import type { RunWish } from './api/http/tenant-runs.ts';
 import type { SpanView, StretchView, TraceView } from './api/http/traces.ts';
 import { canonicalJson } from './contracts/canonical-json.ts';
 import { nearest } from './contracts/nearest.ts';

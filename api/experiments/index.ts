@@ -1,15 +1,16 @@
 /** Experiments with faults on nodes that run, for commands and for the front door. */
-export {
-  carryOut,
-  readReport,
-  reportName,
-  reportsIn,
-} from './carry-out.ts';
+
 export {
   faultProfiles,
   isBarred,
   liveNodes,
   type ReadyExperiment,
   readyExperiment,
-} from './ready.ts';
+} from './prepare-experiment.ts';
+export {
+  carryOut,
+  readReport,
+  reportName,
+  reportsIn,
+} from './run-experiment.ts';
 export { stopFaults } from './stop-faults.ts';

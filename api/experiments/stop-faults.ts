@@ -6,9 +6,9 @@ import { reasonOf, within } from '../../contracts/index.ts';
 import { NO_FAULTS, realPorts, signalProcess } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
 import { FAULTS_BARRED_FILE, nodeDirsIn } from '../../runtime/index.ts';
-import { ControlClient } from '../control-client.ts';
+import { ControlClient } from '../control/client.ts';
 
-import { natsPidOf } from './ready.ts';
+import { natsPidOf } from './prepare-experiment.ts';
 
 const ANSWER_MS = 5_000;
 

@@ -5,9 +5,9 @@ import { closed, failure, type Result, success } from '../../contracts/index.ts'
 import { realPorts } from '../../host/index.ts';
 import type { GroupStatus, StandingAlert } from '../../ops/index.ts';
 import type { HaltAnswer, HaltReleased, HaltStatus, NodeStatus } from '../../runtime/index.ts';
-import type { NodeLook } from '../group-answers.ts';
+import type { NodeLook } from '../control/group-queries.ts';
 import { type Asked, type Operation, operation } from './operation.ts';
-import { nameOf, withNodeNames } from './own-runs.ts';
+import { nameOf, withNodeNames } from './tenant-runs.ts';
 
 const text = Type.String();
 const textOrNull = Type.Union([text, Type.Null()]);

@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Timers } from '../../contracts/index.ts';
 import { isPassing, type RunEvent } from '../../runs/index.ts';
-import type { ControlClient } from '../control-client.ts';
+import type { ControlClient } from '../control/client.ts';
 import { eventOf } from './run-views.ts';
 
 const HEARTBEAT_MS = 15_000;

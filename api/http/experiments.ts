@@ -5,7 +5,7 @@ import type { ExperimentReport } from '../../chaos/index.ts';
 import { closed, failure, type Json, type Result, sleep, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type Asked, type Operation, operation } from './operation.ts';
-import { nameOf, skillsOf, targetFor } from './own-runs.ts';
+import { nameOf, skillsOf, targetFor } from './tenant-runs.ts';
 
 const text = Type.String();
 const count = Type.Integer({ minimum: 0 });

@@ -6,7 +6,7 @@ import { type Explanation, passWithoutPeople } from '../../runtime/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import { type AuditEntry, decisionIn } from '../../sandbox/index.ts';
 import { type Asked, type Operation, operation } from './operation.ts';
-import { refuseFile } from './own-runs.ts';
+import { refuseFile } from './tenant-runs.ts';
 
 const text = Type.String();
 const textOrNull = Type.Union([text, Type.Null()]);

@@ -3,7 +3,7 @@ import { within } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
 import { ACTORS_DOWN, DEGRADED, type NodeStatus } from '../../runtime/index.ts';
-import type { ControlClient } from '../control-client.ts';
+import type { ControlClient } from '../control/client.ts';
 
 interface Health {
   readonly ready: boolean;

@@ -5,10 +5,10 @@ import { closed, failure, MAIN_THREAD, type Result, success } from '../../contra
 import type { DeadLetter } from '../../kernel/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
-import { ControlClient } from '../control-client.ts';
-import type { NodeLook } from '../group-answers.ts';
+import { ControlClient } from '../control/client.ts';
+import type { NodeLook } from '../control/group-queries.ts';
 import { type Asked, type Operation, operation } from './operation.ts';
-import { withNodeNames } from './own-runs.ts';
+import { withNodeNames } from './tenant-runs.ts';
 
 const text = Type.String();
 const textOrNull = Type.Union([text, Type.Null()]);

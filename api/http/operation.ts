@@ -1,9 +1,9 @@
 /** One thing that can be asked by HTTP: its path, what it takes and answers, and who may ask it. */
 import type { Static, TObject, TSchema } from 'typebox';
 import type { Result } from '../../contracts/index.ts';
-import type { ControlClient } from '../control-client.ts';
+import type { ControlClient } from '../control/client.ts';
 import type { Caller, Role } from './api-keys.ts';
-import type { Quotas } from './tenants.ts';
+import type { Quotas } from './quotas.ts';
 
 /** A request that was checked. */
 export interface Asked<Query = unknown, Body = unknown> {

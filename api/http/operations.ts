@@ -11,6 +11,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { PlanSchema } from '../../contracts/schemas.ts';
+import { ACCOUNT } from '../../features/accounts/http/index.ts';
 import {
   ChatSchema,
   CompletionSchema,
@@ -24,16 +25,15 @@ import {
 import { realPorts } from '../../host/index.ts';
 import { type Forked, type RunReport, type RunSummary, readPlan } from '../../runs/index.ts';
 import type { Forecast, RegistryReport } from '../../runtime/index.ts';
-import { ACCOUNT } from './account.ts';
 import { CLUSTER } from './cluster.ts';
 import { EXPERIMENTS } from './experiments.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
 import { GOVERNANCE } from './governance.ts';
 import { NODES } from './nodes.ts';
 import { type Asked, type Operation, operation } from './operation.ts';
-import { beginRun, nameOf, overIn, ownRun, skillsOf, targetFor } from './own-runs.ts';
 import { RUN_DETAILS } from './run-details.ts';
 import { RunSchema, RunSummarySchema, type RunView, summaryOf, viewOf } from './run-views.ts';
+import { beginRun, nameOf, overIn, ownRun, skillsOf, targetFor } from './tenant-runs.ts';
 
 /** Of a request that brings an input. */
 export const INPUT_BYTES = 16 * 1024 * 1024;

@@ -5,8 +5,8 @@ import { closed, success } from '../../contracts/index.ts';
 import type { RunRecording } from '../../runs/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import { type Operation, operation } from './operation.ts';
-import { ownRun } from './own-runs.ts';
 import { CallSchema, callOf } from './run-views.ts';
+import { ownRun } from './tenant-runs.ts';
 import { TRACE } from './traces.ts';
 
 const text = Type.String();

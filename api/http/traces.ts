@@ -10,8 +10,8 @@ import {
   type Stretch,
 } from '../../telemetry/index.ts';
 import { operation } from './operation.ts';
-import { ownRun, withNodeNames } from './own-runs.ts';
 import { detailOf } from './run-views.ts';
+import { ownRun, withNodeNames } from './tenant-runs.ts';
 
 const text = Type.String();
 const textOrNull = Type.Union([text, Type.Null()]);

@@ -1,7 +1,7 @@
 /** `skein drain` and `skein redeploy`: what an operator does to running nodes, with a timeline and a report. */
 
 import { resolve } from 'node:path';
-import { ControlClient } from '../../api/control-client.ts';
+import { ControlClient } from '../../api/control/client.ts';
 import { type SkeinError, skeinError } from '../../contracts/index.ts';
 import type { DrainReport } from '../../supervisor/index.ts';
 import {

@@ -1,6 +1,6 @@
 /** Nodes and the halt orders that stand, as lines for a person. */
 
-import type { ControlClient } from '../../api/control-client.ts';
+import type { ControlClient } from '../../api/control/client.ts';
 import { skeinError } from '../../contracts/index.ts';
 import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
 import type { HaltOrder, SandboxLevel } from '../../sandbox/index.ts';

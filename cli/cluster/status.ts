@@ -1,6 +1,6 @@
 /** `skein status`: one screen about a node or a group, once or again each second. */
 
-import type { ControlClient } from '../../api/control-client.ts';
+import type { ControlClient } from '../../api/control/client.ts';
 import { sleep } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';

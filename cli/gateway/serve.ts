@@ -1,6 +1,6 @@
 /** `skein serve`: lets programs ask a node or a group by HTTP, until Ctrl-C; `skein keys`: who may. */
 import { existsSync, readFileSync, watchFile } from 'node:fs';
-import { ControlClient } from '../../api/control-client.ts';
+import { ControlClient } from '../../api/control/client.ts';
 import {
   API_KEYS_FILE,
   type ApiKey,

@@ -1,6 +1,6 @@
 /** `skein top`: what keeps the nodes busy now, down to single calls of skills and single actors. */
 
-import type { NodeLook } from '../../api/group-answers.ts';
+import type { NodeLook } from '../../api/control/group-queries.ts';
 import { printable, sleep } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type BusyActor, describeRing, ringsIn } from '../../kernel/index.ts';

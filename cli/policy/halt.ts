@@ -1,5 +1,5 @@
 /** `skein halt`: throws the kill switch, waits for the receipt of every node, and releases what was halted. */
-import { RELEASE_GRACE_MS } from '../../api/control-protocol.ts';
+import { RELEASE_GRACE_MS } from '../../api/control/protocol.ts';
 import { nearest, type SkeinError, skeinError } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { HaltAnswer, HaltReleased, HaltStatus } from '../../runtime/index.ts';

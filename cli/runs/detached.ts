@@ -2,7 +2,7 @@
 
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
-import type { ControlClient, ControlRun } from '../../api/control-client.ts';
+import type { ControlClient, ControlRun } from '../../api/control/client.ts';
 import {
   type CorrelationId,
   type Durability,

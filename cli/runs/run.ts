@@ -2,7 +2,7 @@
 
 import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import type { ControlClient, ControlRun, RunAnswer } from '../../api/control-client.ts';
+import type { ControlClient, ControlRun, RunAnswer } from '../../api/control/client.ts';
 import {
   ERROR_TABLE,
   failure,

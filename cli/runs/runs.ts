@@ -1,5 +1,5 @@
 /** `skein runs`: what ran, how one run stands, and what can be done with it: follow, cancel, pause, resume, retry. */
-import { ControlClient } from '../../api/control-client.ts';
+import { ControlClient } from '../../api/control/client.ts';
 import {
   failure,
   type Json,

@@ -1,6 +1,6 @@
 /** `skein simulate`: what a plan would do, told without doing any of it. */
 
-import type { ControlRun } from '../../api/control-client.ts';
+import type { ControlRun } from '../../api/control/client.ts';
 import { printable, type Result } from '../../contracts/index.ts';
 import type { Forecast, ForecastStep, Span } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';

@@ -1,6 +1,6 @@
 /** Asks what runs on a data directory and, where nothing does, a node that is started for just that question. */
 
-import { ControlClient } from '../../api/control-client.ts';
+import { ControlClient } from '../../api/control/client.ts';
 import { type Result, sleep, within } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { JournalQuery, QueryAnswers } from '../../runtime/index.ts';

@@ -1,7 +1,7 @@
 /** For commands that have many questions to each node of a data directory. Where none runs, they are started for that long. */
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { ControlClient } from '../../api/control-client.ts';
+import { ControlClient } from '../../api/control/client.ts';
 import { errorOf, failure, type Result, success, valueIn } from '../../contracts/index.ts';
 import { unlessBusy } from './ask-node.ts';
 import { type GlobalOptions, printNote, reportError } from './output.ts';

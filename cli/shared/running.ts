@@ -1,6 +1,6 @@
 /** What runs on a data directory, as its control endpoint says: a node, or a group of nodes in directories below it. */
 import { join } from 'node:path';
-import { ControlClient } from '../../api/control-client.ts';
+import { ControlClient } from '../../api/control/client.ts';
 import type { SkeinError } from '../../contracts/index.ts';
 import { notedIn, SUPERVISOR_FILE } from '../../host/leftover.ts';
 import type { GroupStatus } from '../../ops/index.ts';

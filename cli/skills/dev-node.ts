@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
-import type { ControlClient } from '../../api/control-client.ts';
+import type { ControlClient } from '../../api/control/client.ts';
 import {
   type Result,
   type Settings,

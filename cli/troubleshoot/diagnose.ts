@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { arch, availableParallelism, platform, release, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { ControlClient } from '../../api/control-client.ts';
+import { ControlClient } from '../../api/control/client.ts';
 import {
   canonicalJson,
   ERROR_TABLE,

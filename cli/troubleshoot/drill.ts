@@ -6,7 +6,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ControlClient } from '../../api/control-client.ts';
+import { ControlClient } from '../../api/control/client.ts';
 import type { ExperimentReport } from '../../chaos/index.ts';
 import { failure, type ProcessHandle, reasonOf, sleep, within } from '../../contracts/index.ts';
 import {

@@ -1,7 +1,7 @@
 /** `skein halt` as an operator types it: beside a node that runs, one that hangs, one that is not there. */
 import type { ChildProcess } from 'node:child_process';
 import { afterAll, expect, it } from 'vitest';
-import type { NodeLook } from '../../api/group-answers.ts';
+import type { NodeLook } from '../../api/control/group-queries.ts';
 import { ControlClient } from '../../api/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import { busySkill } from '../support/busy-skills.ts';

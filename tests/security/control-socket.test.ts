@@ -12,8 +12,8 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { listenForControl } from '../../api/control-http.ts';
-import { controlSocket } from '../../api/control-protocol.ts';
+import { controlSocket } from '../../api/control/protocol.ts';
+import { listenForControl } from '../../api/control/socket.ts';
 import { ControlClient } from '../../api/index.ts';
 import { codeIn } from '../conformance/journal-suite.ts';
 

@@ -1,7 +1,7 @@
 /** For operators: break the nodes on purpose, see what that does to runs, and end it. */
 import { useState } from 'preact/hooks';
 import type { ExperimentView, ExperimentWish, SkeinClient } from 'skein/client';
-import { Age, Problem } from './parts.tsx';
+import { Age, Problem } from './components.tsx';
 import { ago, jsonOf, span, useSeen, useWork } from './session.ts';
 
 const NOW = 'under way';

@@ -2,17 +2,17 @@
 import { render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type SkeinClient, SkeinHttpError } from 'skein/client';
+import { WaitingPage } from './approvals-page.tsx';
 import { ChaosPage, ExperimentPage, Faults } from './chaos-page.tsx';
+import { Problem } from './components.tsx';
 import { NodePage } from './node-page.tsx';
 import { Alerts, HaltAll, Halts, NodesPage } from './nodes-page.tsx';
-import { Problem } from './parts.tsx';
 import { PlansPage } from './plans-page.tsx';
 import { RunPage } from './run-page.tsx';
 import { RunsPage } from './runs-page.tsx';
 import { clientOf, focused, useKey, useRoute, useSeen } from './session.ts';
 import { SkillsPage } from './skills-page.tsx';
 import { TracePage } from './trace-page.tsx';
-import { WaitingPage } from './waiting-page.tsx';
 
 function ComeIn({ why }: { why?: string | undefined }) {
   const [key, write] = useState('');

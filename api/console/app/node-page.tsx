@@ -1,8 +1,8 @@
 /** One node from within: its threads and why some began again, what they are at, whom it talks to, and messages that nobody received. */
 import { useRef } from 'preact/hooks';
 import type { NodeDetailView, SkeinClient } from 'skein/client';
+import { Age, Problem } from './components.tsx';
 import { Node } from './nodes-page.tsx';
-import { Age, Problem } from './parts.tsx';
 import { ago, span, useSeen, useWork } from './session.ts';
 
 type Thread = NodeDetailView['threads'][number];

@@ -1,7 +1,7 @@
 /** For operators: how each node is, and what stands still on purpose. */
 import { useEffect, useState } from 'preact/hooks';
 import type { HaltView, NodeView, SkeinClient } from 'skein/client';
-import { Age, Problem, Sure } from './parts.tsx';
+import { Age, Problem, Sure } from './components.tsx';
 import { ago, focused, useSeen, useWork } from './session.ts';
 
 /** Stops all that runs, from any page. */

@@ -1,8 +1,8 @@
 /** A plan while somebody writes it: its graph, what it would ask for, take and cost, before anything is done. */
 import { useEffect, useState } from 'preact/hooks';
 import { type ForecastView, type SkeinClient, SkeinHttpError } from 'skein/client';
+import { Problem } from './components.tsx';
 import { Graph } from './graph.tsx';
-import { Problem } from './parts.tsx';
 import { jsonOf, many, span, useWork, wordsOf } from './session.ts';
 
 /** Where a plan is kept while somebody writes it. */

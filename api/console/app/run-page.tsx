@@ -1,10 +1,10 @@
 /** One run: where it failed and what went in, its steps as a graph and over time, and what can be done with it. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { RunView, SkeinClient, SpanView, TraceView } from 'skein/client';
-import { Again } from './again.tsx';
+import { Age, Problem, Sure } from './components.tsx';
 import { Graph } from './graph.tsx';
-import { Age, Problem, Sure } from './parts.tsx';
 import { KEPT, KEPT_INPUT } from './plans-page.tsx';
+import { Again } from './rerun.tsx';
 import { State, tookOf } from './runs-page.tsx';
 import { focused, json, jsonOf, many, OVER, span, useSeen, useWork } from './session.ts';
 import { Detail } from './step-detail.tsx';

@@ -1,7 +1,7 @@
 /** What runs, newest first, with what failed in reach of one press. */
 import { useState } from 'preact/hooks';
 import type { RunSummaryView, SkeinClient } from 'skein/client';
-import { Age } from './parts.tsx';
+import { Age } from './components.tsx';
 import { ago, span, useSeen } from './session.ts';
 
 const EVERY_MS = 2_000;

@@ -1,7 +1,7 @@
 /** The skills that runs can name, and a form to try one: made from its schema. */
 import { useState } from 'preact/hooks';
 import type { RunWish, SkeinClient, SkillView } from 'skein/client';
-import { Age, Opened, Problem } from './parts.tsx';
+import { Age, Opened, Problem } from './components.tsx';
 import { json, jsonOf, many, span, useSeen, useWork } from './session.ts';
 
 interface Field {

@@ -1,7 +1,7 @@
 /** What the calls of a step were given, gave and said. */
 import { useEffect, useState } from 'preact/hooks';
 import type { CallView, LogLineView, RunView, SkeinClient } from 'skein/client';
-import { Age } from './parts.tsx';
+import { Age } from './components.tsx';
 import { json, OVER, useSeen } from './session.ts';
 
 const CALLS_MAX = 10;

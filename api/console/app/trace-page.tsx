@@ -1,7 +1,7 @@
 /** Where the time of a run went: what its end depended on, on which thread things were done, and everything in it. */
 import { useMemo, useState } from 'preact/hooks';
 import type { SkeinClient, SpanView, TraceView } from 'skein/client';
-import { Age } from './parts.tsx';
+import { Age } from './components.tsx';
 import { span as lasting, useSeen } from './session.ts';
 import { type Axis, axisOf, isWork, Key, kindOf, Lane, type While } from './time.tsx';
 

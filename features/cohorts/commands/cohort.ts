@@ -1,6 +1,6 @@
 /** `skein cohort status`: how far a cluster has grown, and what has really run; and the watch that `skein up` keeps for it. */
 import { join } from 'node:path';
-import { ControlClient } from '../../../api/control-client.ts';
+import { ControlClient } from '../../../api/control/client.ts';
 import {
   bold,
   folded,

@@ -2,7 +2,7 @@
 
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { ControlClient } from '../../../api/control-client.ts';
+import { ControlClient } from '../../../api/control/client.ts';
 import * as installer from '../../../bin/install.mjs';
 import {
   bold,

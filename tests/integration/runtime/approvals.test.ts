@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { approvalsOfAll, askAll, ofWhoeverHas } from '../../../api/group-answers.ts';
+import { approvalsOfAll, askAll, ofWhoeverHas } from '../../../api/control/group-queries.ts';
 import { ControlClient, startControlServer } from '../../../api/index.ts';
 import { voteCommand } from '../../../cli/policy/approvals.ts';
 import { realPorts } from '../../../host/index.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withSilent } from '../../../api/group-halts.ts';
+import { withSilent } from '../../../api/control/group-halts.ts';
 import type { NodeId } from '../../../contracts/index.ts';
 import type { HaltAnswer } from '../../../runtime/index.ts';
 import type { GroupNode } from '../../../supervisor/index.ts';

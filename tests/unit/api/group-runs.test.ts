@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { ControlRun, RunAnswer } from '../../../api/control-client.ts';
-import { GroupRuns } from '../../../api/group-runs.ts';
+import type { ControlRun, RunAnswer } from '../../../api/control/client.ts';
+import { GroupRuns } from '../../../api/control/group-runs.ts';
 import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import {
   type CorrelationId,

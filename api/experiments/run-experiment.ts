@@ -25,9 +25,9 @@ import {
 } from '../../contracts/index.ts';
 import { makeFolder, realPorts } from '../../host/index.ts';
 import type { StandingAlert } from '../../ops/index.ts';
-import { ControlClient, type ControlRun } from '../control-client.ts';
+import { ControlClient, type ControlRun } from '../control/client.ts';
 
-import type { ExperimentWanted, ReadyExperiment } from './ready.ts';
+import type { ExperimentWanted, ReadyExperiment } from './prepare-experiment.ts';
 
 const FIND_MS = 20_000;
 

@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
-import { type Failure, failure, type StructuredOutcome } from '../contracts/index.ts';
-import type { RunEvent } from '../runs/index.ts';
-import type { RolloutReport, RolloutStep } from '../supervisor/index.ts';
+import { type Failure, failure, type StructuredOutcome } from '../../contracts/index.ts';
+import type { RunEvent } from '../../runs/index.ts';
+import type { RolloutReport, RolloutStep } from '../../supervisor/index.ts';
 
 /** Answered at once by whatever listens. */
 export const ALIVE_PATH = '/v1/alive';

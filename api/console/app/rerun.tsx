@@ -1,7 +1,7 @@
 /** Again from a step: a new run that takes over what this one did before a step, with another input where one is wanted. */
 import { useState } from 'preact/hooks';
 import { type RunView, type SkeinClient, SkeinHttpError } from 'skein/client';
-import { Problem } from './parts.tsx';
+import { Problem } from './components.tsx';
 import { focused, jsonOf, useWork } from './session.ts';
 
 export function Again({ client, run }: { client: SkeinClient; run: RunView }) {

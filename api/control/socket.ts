@@ -16,9 +16,9 @@ import {
   reasonOf,
   type SkeinError,
   success,
-} from '../contracts/index.ts';
-import { makeFolder, streamOver } from '../host/index.ts';
-import { ALIVE_PATH, controlSocket, folderProblem, SUPERVISE_PATH } from './control-protocol.ts';
+} from '../../contracts/index.ts';
+import { makeFolder, streamOver } from '../../host/index.ts';
+import { ALIVE_PATH, controlSocket, folderProblem, SUPERVISE_PATH } from './protocol.ts';
 
 const UPGRADED = 'Connection: Upgrade\r\nUpgrade: skein';
 

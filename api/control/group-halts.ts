@@ -7,19 +7,19 @@ import {
   sleep,
   success,
   within,
-} from '../contracts/index.ts';
-import type { GroupOperator } from '../ops/index.ts';
+} from '../../contracts/index.ts';
+import type { GroupOperator } from '../../ops/index.ts';
 import {
   type HaltAnswer,
   type HaltReleased,
   type HaltStatus,
   inspectNodeKey,
-} from '../runtime/index.ts';
-import type { Confirmation, HaltWish } from '../sandbox/index.ts';
-import { nodeKeyOf } from '../transport/index.ts';
-import { ControlClient } from './control-client.ts';
-import { RELEASE_GRACE_MS } from './control-protocol.ts';
-import type { Call, Group } from './group-answers.ts';
+} from '../../runtime/index.ts';
+import type { Confirmation, HaltWish } from '../../sandbox/index.ts';
+import { nodeKeyOf } from '../../transport/index.ts';
+import { ControlClient } from './client.ts';
+import type { Call, Group } from './group-queries.ts';
+import { RELEASE_GRACE_MS } from './protocol.ts';
 
 type Node = ReturnType<GroupOperator['nodes']>[number];
 

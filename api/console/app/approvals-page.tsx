@@ -1,7 +1,7 @@
 /** What waits for people: the exact action, who asks, and until when. Whoever decides signs with their own key, which stays in the page. */
 import { useEffect, useState } from 'preact/hooks';
 import type { ApprovalOfCaller, SkeinClient } from 'skein/client';
-import { Age, Problem } from './parts.tsx';
+import { Age, Problem } from './components.tsx';
 import { ago, useSeen, useWork } from './session.ts';
 
 /** So long a button has to stand there before it can be pressed. */

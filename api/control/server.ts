@@ -1,10 +1,14 @@
 /** The control endpoint of a node, and of a group: the table of routes, for the commands of the same user on the same machine. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { failure, type Ports, type Result } from '../contracts/index.ts';
-import { withWorkingDir } from '../host/index.ts';
-import type { GroupOperator } from '../ops/index.ts';
-import type { SkeinNode } from '../runtime/index.ts';
-import { AnswersOut } from './answers-out.ts';
+import { failure, type Ports, type Result } from '../../contracts/index.ts';
+import { withWorkingDir } from '../../host/index.ts';
+import type { GroupOperator } from '../../ops/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import type { Call } from './group-queries.ts';
+import { GroupRuns } from './group-runs.ts';
+import { AnswersOut } from './pending-responses.ts';
+import { WORKING_DIR_HEADER } from './protocol.ts';
+import { calledOn, type Route, routeOf } from './routes.ts';
 import {
   type ControlServer,
   listenForControl,
@@ -12,11 +16,7 @@ import {
   readChecked,
   sendResult,
   startLines,
-} from './control-http.ts';
-import { WORKING_DIR_HEADER } from './control-protocol.ts';
-import type { Call } from './group-answers.ts';
-import { GroupRuns } from './group-runs.ts';
-import { calledOn, type Route, routeOf } from './routes.ts';
+} from './socket.ts';
 
 /** Failures: NODE_RUNNING, CONFIG_INVALID. */
 export const startControlServer = (

@@ -4,7 +4,7 @@
  */
 
 import Type, { type Static, type TSchema } from 'typebox';
-import type { ActorMessage, ProfileWish } from '../actors/index.ts';
+import type { ActorMessage, ProfileWish } from '../../actors/index.ts';
 import {
   type Checked,
   checker,
@@ -15,20 +15,21 @@ import {
   type Result,
   success,
   type TenantId,
-} from '../contracts/index.ts';
+} from '../../contracts/index.ts';
 import {
   BlowSchema,
   CeilingSchema,
   PlanSchema,
   StandingFaultsSchema,
-} from '../contracts/schemas.ts';
-import type { Order } from '../features/accounts/ledger/orders.ts';
-import type { ExecuteRequest, ForkRun, RetryRun, RunEvent } from '../runs/index.ts';
-import type { Query, SkeinNode } from '../runtime/index.ts';
-import type { HaltWish } from '../sandbox/index.ts';
-import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../sandbox/index.ts';
-import { PromotionSchema, packageToHold } from '../skills/index.ts';
-import type { ControlRun } from './control-client.ts';
+} from '../../contracts/schemas.ts';
+import type { Order } from '../../features/accounts/ledger/orders.ts';
+import type { ExecuteRequest, ForkRun, RetryRun, RunEvent } from '../../runs/index.ts';
+import type { Query, SkeinNode } from '../../runtime/index.ts';
+import type { HaltWish } from '../../sandbox/index.ts';
+import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../../sandbox/index.ts';
+import { PromotionSchema, packageToHold } from '../../skills/index.ts';
+import type { ControlRun } from './client.ts';
+import { groupHalts, haltGroup, releaseGroup } from './group-halts.ts';
 import {
   activityOfGroup,
   actorsOfGroup,
@@ -44,8 +45,7 @@ import {
   queryGroup,
   traceOfGroup,
   whoeverHas,
-} from './group-answers.ts';
-import { groupHalts, haltGroup, releaseGroup } from './group-halts.ts';
+} from './group-queries.ts';
 
 type Answer = Result<unknown> | Promise<Result<unknown>>;
 

@@ -9,8 +9,8 @@ import {
   type SkeinError,
   success,
 } from '../../contracts/index.ts';
-import type { ControlClient } from '../control-client.ts';
-import type { BodyBound } from '../control-http.ts';
+import type { ControlClient } from '../control/client.ts';
+import type { BodyBound } from '../control/socket.ts';
 import type { ApiKeys, Caller } from './api-keys.ts';
 
 /** What the entrance has to know of the server. */

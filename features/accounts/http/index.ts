@@ -1,10 +1,10 @@
 /** What a tenant has left to pay other nodes with. No request names an account, so none can guess at another's. */
 
 import Type from 'typebox';
-import { closed, success } from '../../contracts/index.ts';
-import type { AccountStatement } from '../../features/accounts/ledger/ledger.ts';
-import type { GroupStatus } from '../../ops/index.ts';
-import { type Operation, operation } from './operation.ts';
+import { type Operation, operation } from '../../../api/http/operation.ts';
+import { closed, success } from '../../../contracts/index.ts';
+import type { GroupStatus } from '../../../ops/index.ts';
+import type { AccountStatement } from '../ledger/ledger.ts';
 
 const units = Type.String({ description: 'Whole units, in digits.', examples: ['1000'] });
 

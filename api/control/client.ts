@@ -14,11 +14,11 @@ import {
   type StructuredOutcome,
   sleep,
   success,
-} from '../contracts/index.ts';
-import { currentWorkingDir, processOver, realPorts } from '../host/index.ts';
-import type { RedeployRequest } from '../ops/index.ts';
-import type { ExecuteRequest, RunEvent } from '../runs/index.ts';
-import type { RolloutReport, RolloutStep } from '../supervisor/index.ts';
+} from '../../contracts/index.ts';
+import { currentWorkingDir, processOver, realPorts } from '../../host/index.ts';
+import type { RedeployRequest } from '../../ops/index.ts';
+import type { ExecuteRequest, RunEvent } from '../../runs/index.ts';
+import type { RolloutReport, RolloutStep } from '../../supervisor/index.ts';
 import {
   ALIVE_PATH,
   type ControlSocket,
@@ -28,7 +28,7 @@ import {
   type RunLine,
   SUPERVISE_PATH,
   WORKING_DIR_HEADER,
-} from './control-protocol.ts';
+} from './protocol.ts';
 
 /** How a run ended. */
 export interface RunAnswer {
@@ -109,7 +109,7 @@ export class ControlClient {
     const alive = await this.#alive();
     if (!alive.ok) return alive;
     if (this.#standIn !== undefined) {
-      const { answerTogether } = await import('./without-supervisor.ts');
+      const { answerTogether } = await import('./unsupervised-group.ts');
       const answer = await answerTogether(this.#dataDir, method, path, body && JSON.parse(body));
       if (answer) return answer as Result<T>;
     }

@@ -13,12 +13,12 @@ import {
   type RunId,
   type SkeinError,
   type StructuredOutcome,
-} from '../contracts/index.ts';
-import type { GroupOperator } from '../ops/index.ts';
-import { isPassing, type RunEvent } from '../runs/index.ts';
-import { isOwnOrder } from '../sandbox/index.ts';
-import type { GroupNode } from '../supervisor/index.ts';
-import { ControlClient, type ControlRun, type RunAnswer } from './control-client.ts';
+} from '../../contracts/index.ts';
+import type { GroupOperator } from '../../ops/index.ts';
+import { isPassing, type RunEvent } from '../../runs/index.ts';
+import { isOwnOrder } from '../../sandbox/index.ts';
+import type { GroupNode } from '../../supervisor/index.ts';
+import { ControlClient, type ControlRun, type RunAnswer } from './client.ts';
 
 /** How long a run waits for a node that is ready: longer than a node takes to be replaced. */
 const PATIENCE_MS = 30_000;

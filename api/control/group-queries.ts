@@ -7,8 +7,8 @@ import {
   type SkeinError,
   success,
   within,
-} from '../contracts/index.ts';
-import { realPorts } from '../host/index.ts';
+} from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
 import {
   type BackedUp,
   backUp,
@@ -16,7 +16,7 @@ import {
   type GroupOperator,
   type GroupStatus,
   type StandingAlert,
-} from '../ops/index.ts';
+} from '../../ops/index.ts';
 import {
   addedCounts,
   asTheyAre,
@@ -27,19 +27,19 @@ import {
   type RunRecording,
   type RunReport,
   type RunSummary,
-} from '../runs/index.ts';
+} from '../../runs/index.ts';
 import {
   type ActiveActor,
   askStoppedNode,
   type JournalQuery,
   type NodeActivity,
   onceEach,
-} from '../runtime/index.ts';
-import type { ApprovalView } from '../sandbox/index.ts';
-import { type AuditEntry, type AuditSummary, addSummaries } from '../sandbox/index.ts';
-import type { GroupNode } from '../supervisor/index.ts';
-import { type LogLine, runIn, type SpanRecord, withGaps } from '../telemetry/index.ts';
-import { ControlClient } from './control-client.ts';
+} from '../../runtime/index.ts';
+import type { ApprovalView } from '../../sandbox/index.ts';
+import { type AuditEntry, type AuditSummary, addSummaries } from '../../sandbox/index.ts';
+import type { GroupNode } from '../../supervisor/index.ts';
+import { type LogLine, runIn, type SpanRecord, withGaps } from '../../telemetry/index.ts';
+import { ControlClient } from './client.ts';
 import type { GroupRuns } from './group-runs.ts';
 
 /** One node, as somebody sees it who looks at all. */

@@ -21,7 +21,7 @@ import {
 import { packageFile, pidIn, realPorts } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
 import { FAULTS_BARRED_FILE, type NodeStatus, nodeDirsIn } from '../../runtime/index.ts';
-import { ControlClient } from '../control-client.ts';
+import { ControlClient } from '../control/client.ts';
 
 const SEED_MAX = 1_000_000;
 const LOOK_MS = 500;

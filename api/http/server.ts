@@ -35,17 +35,17 @@ import {
   consoleFile,
   packedFile,
 } from '../console/serve-console.ts';
-import { ControlClient } from '../control-client.ts';
-import { type BodyBound, readChecked } from '../control-http.ts';
+import { ControlClient } from '../control/client.ts';
+import { type BodyBound, readChecked } from '../control/socket.ts';
 import { type ApiKeys, ROLES } from './api-keys.ts';
-import { Crowd, callerIn, LOOPBACK, permit, refuseMany, strangerIn } from './entrance.ts';
+import { Crowd, callerIn, LOOPBACK, permit, refuseMany, strangerIn } from './auth.ts';
 import { EventStreams } from './event-stream.ts';
 import { healthOf } from './health.ts';
 import { openApi } from './openapi.ts';
 import type { Asked, Operation } from './operation.ts';
 import { INPUT_BYTES, OPERATIONS } from './operations.ts';
+import { Quotas } from './quotas.ts';
 import { detailOf } from './run-views.ts';
-import { Quotas } from './tenants.ts';
 
 /** PEM. */
 export interface HttpTls {

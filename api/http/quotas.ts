@@ -11,7 +11,7 @@ import {
 } from '../../contracts/index.ts';
 import type { RunSummary } from '../../runs/index.ts';
 import { type Tenant, TenantTerms } from '../../runtime/index.ts';
-import type { ControlClient } from '../control-client.ts';
+import type { ControlClient } from '../control/client.ts';
 
 /** Lets runs of tenants begin, or says that they have enough. */
 export class Quotas {

@@ -19,10 +19,10 @@ import {
 import { realPorts } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
 import type { RunEvent, RunReport } from '../../runs/index.ts';
-import type { ControlClient, ControlRun } from '../control-client.ts';
+import type { ControlClient, ControlRun } from '../control/client.ts';
 import type { Caller } from './api-keys.ts';
+import type { Quotas } from './quotas.ts';
 import { KEY_LABEL, REQUEST_LABEL } from './run-views.ts';
-import type { Quotas } from './tenants.ts';
 
 interface Door {
   readonly caller: Caller;

@@ -1,13 +1,13 @@
 /** A group whose supervisor is gone: whoever asks puts together what its nodes answer, as the supervisor did. */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Result, success } from '../contracts/index.ts';
-import type { GroupStatus } from '../ops/index.ts';
-import { loadOf } from '../runs/index.ts';
-import type { NodeStatus } from '../runtime/index.ts';
-import { type NodeFacts, partsOf } from '../supervisor/index.ts';
-import { ControlClient } from './control-client.ts';
-import type { NodesOfGroup } from './group-answers.ts';
+import { type Result, success } from '../../contracts/index.ts';
+import type { GroupStatus } from '../../ops/index.ts';
+import { loadOf } from '../../runs/index.ts';
+import type { NodeStatus } from '../../runtime/index.ts';
+import { type NodeFacts, partsOf } from '../../supervisor/index.ts';
+import { ControlClient } from './client.ts';
+import type { NodesOfGroup } from './group-queries.ts';
 import { calledOn, isOfNodes, routeOf } from './routes.ts';
 
 /** Undefined: it takes the supervisor, or a node of its own. */
