@@ -5,15 +5,15 @@
 
 import type { Clock, Journal, Log, NodeId, Random, Result } from '../../contracts/index.ts';
 import { success } from '../../contracts/index.ts';
-import type { RunIndex } from '../../runs/index.ts';
+import type { RunIndex } from '../../runs/history/run-index.ts';
+import type { BlobStore } from '../../store/index.ts';
 import { type Contents, FRESH_MS, loadValue, MovedValues, textIn } from '../../store/index.ts';
-import type { ContentStore } from './content-store.ts';
 
 export interface ValueMoverParts {
   readonly node: NodeId;
   readonly journal: Journal;
   /** Undefined: nothing moves, and what has moved before is removed when there is one again. */
-  readonly store: ContentStore | undefined;
+  readonly store: BlobStore | undefined;
   readonly contents: Pick<Contents, 'forget'>;
   readonly index: Pick<RunIndex, 'movable' | 'moved' | 'lastMoved'>;
   readonly clock: Clock;
@@ -74,7 +74,7 @@ export class ValueMover {
     return isMissed ? read : success(undefined);
   }
 
-  async #work(store: ContentStore, mayGoOn: () => boolean): Promise<Result<unknown>> {
+  async #work(store: BlobStore, mayGoOn: () => boolean): Promise<Result<unknown>> {
     const { node, clock } = this.#parts;
     const endMs = clock.monotonicMs() + ROUND_MS;
     const goesOn = (): boolean => mayGoOn() && clock.monotonicMs() < endMs;
@@ -93,7 +93,7 @@ export class ValueMover {
   }
 
   /** @returns whether any has left the journal */
-  async #moveSome(store: ContentStore, goesOn: () => boolean): Promise<Result<boolean>> {
+  async #moveSome(store: BlobStore, goesOn: () => boolean): Promise<Result<boolean>> {
     const { index, journal, contents, clock, node, random } = this.#parts;
     const overSinceMs = clock.wallMs() - FRESH_MS;
     const due = await index.movable(overSinceMs, AT_ONCE);

@@ -14,10 +14,10 @@ import {
   type SharedState,
   success,
 } from '../../contracts/index.ts';
-import type { ContentStore } from '../../features/blob-store/content-store.ts';
 import { realPorts, realStreams } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { addedCounts } from '../../runs/index.ts';
+import type { BlobStore } from '../../store/index.ts';
 import { type Objects, objectsIn, openJetStreamObjects } from '../../store/index.ts';
 import {
   type ClusterOptions,
@@ -63,7 +63,7 @@ export interface Cluster {
   /** What its members share. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE. */
   readonly openState: (bucket: SharedBucket, log: Log) => Promise<Result<SharedState>>;
   /** Where packages of skills are published. Failures: those of `openState`. */
-  readonly openPackages: (log: Log, store?: ContentStore) => Promise<Result<PackagesState>>;
+  readonly openPackages: (log: Log, store?: BlobStore) => Promise<Result<PackagesState>>;
   /** Entries there that no member has written. */
   readonly refused: () => RefusalCounts;
   /** Of the server that this node runs itself. */

@@ -10,7 +10,7 @@ import {
   reasonOf,
   success,
 } from '../../contracts/index.ts';
-import type { ContentStore } from '../../features/blob-store/content-store.ts';
+import type { BlobStore } from '../../store/index.ts';
 import {
   isInUse,
   memoryJournal,
@@ -28,7 +28,7 @@ import { makeDataDir } from './create-directory.ts';
 /** Where a node keeps what has to last. */
 export interface Stores {
   /** `store`: the operator's, to which large values of it move. */
-  readonly journal: Journal & { readonly store?: ContentStore | undefined };
+  readonly journal: Journal & { readonly store?: BlobStore | undefined };
   /** Of this node alone. */
   readonly keyValue: KeyValue & Partial<Pick<SqliteKeyValue, 'hasAny' | 'moveTo'>>;
   /** Why the journal takes nothing now. */
