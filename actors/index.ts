@@ -1,15 +1,15 @@
 /** The kinds of actor a node runs: skills, their pool, runs, verification, the key-value store. */
 
-export { Audits, findOut } from './delegation/audits.ts';
-export { type DelegateArgs, delegateActor } from './delegation/delegate-actor.ts';
-export type { DelegationCounts } from './delegation/delegation.ts';
-export { delegatorActor } from './delegation/delegator-actor.ts';
 export {
   type Distrust,
   type Evidence,
   Jobs,
   type Question,
-} from './delegation/jobs.ts';
+} from '../features/accounts/jobs.ts';
+export { Audits, findOut } from '../features/accounts/spot-checks.ts';
+export { type DelegateArgs, delegateActor } from './delegation/delegate-actor.ts';
+export type { DelegationCounts } from './delegation/delegation.ts';
+export { delegatorActor } from './delegation/delegator-actor.ts';
 export { costOf, type Quote, quoteOf } from './delegation/quote.ts';
 export { QuestionSchema } from './delegation/task.ts';
 export { effectsActor, linesActor } from './effects-actor.ts';

@@ -15,6 +15,7 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
+import type { Audits } from '../../features/accounts/spot-checks.ts';
 import {
   type ActorContext,
   type ActorRef,
@@ -25,7 +26,6 @@ import {
 import { type Execution, failedExecution } from '../execution.ts';
 import { contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
-import type { Audits } from './audits.ts';
 import {
   checkOffer,
   type Offer,

@@ -16,6 +16,8 @@ import {
   type TraceContext,
   within,
 } from '../../contracts/index.ts';
+import { type Job, termsOf } from '../../features/accounts/jobs.ts';
+import type { Audits, Verifiers } from '../../features/accounts/spot-checks.ts';
 import {
   type ActorRef,
   type ActorSystem,
@@ -29,9 +31,7 @@ import { hashOf, isOnce } from '../../runs/engine/attempt.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { type Execution, failedExecution, type Invocation } from '../execution.ts';
 import { announce } from '../reach.ts';
-import type { Audits, Verifiers } from './audits.ts';
 import { delegateOf } from './delegate-ref.ts';
-import { type Job, termsOf } from './jobs.ts';
 import type { Losses } from './losses.ts';
 import type { PeerSkills } from './peer-skills.ts';
 import { purseGate } from './purse-gate.ts';

@@ -6,6 +6,8 @@
 import type { MemberReport } from '../../cluster/index.ts';
 import { LIMITS, type NodeId, sleep } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
+import type { Distrust } from '../../features/accounts/jobs.ts';
+import type { Audits } from '../../features/accounts/spot-checks.ts';
 import {
   type ActorContext,
   type ActorRef,
@@ -18,9 +20,7 @@ import { keyValueSpace } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { type Execution, executionOf, type Invocation } from '../execution.ts';
 import type { skillPoolActor } from '../skill-pool-actor.ts';
-import type { Audits } from './audits.ts';
 import { type DelegationCounts, delegate } from './delegation.ts';
-import type { Distrust } from './jobs.ts';
 import { kvGate } from './kv-gate.ts';
 import { Losses } from './losses.ts';
 import { PeerSkills } from './peer-skills.ts';

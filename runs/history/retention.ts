@@ -4,10 +4,10 @@
  */
 
 import { reasonOf, type TimerHandle, type Timers, within } from '../../contracts/index.ts';
-import { ValueMover, type ValueMoverParts } from '../../features/blob-store/value-mover.ts';
 import type { Keeping, RunIndex, RunSummary } from './run-index.ts';
 import { runStream } from './run-log.ts';
 import { traceStream } from './stored-traces.ts';
+import { ValueMover, type ValueMoverParts } from './value-mover.ts';
 
 const DAY_MS = 86_400_000;
 const MIB = 1_048_576;

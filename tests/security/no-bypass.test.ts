@@ -141,7 +141,8 @@ const GATES: readonly Rule[] = [
         'hands the call of another node to the pool, under this node’s policy',
       'actors/skill-pool-actor.ts': 'hands the call to a skill actor',
       'actors/module/module-turn.ts': 'a turn of a packaged actor, as a call of the pool',
-      'actors/delegation/audits.ts': 'what another node did, from its tape, through the same pool',
+      'features/accounts/spot-checks.ts':
+        'what another node did, from its tape, through the same pool',
       'actors/verifier-actor.ts': 're-execution from the tape, through the same pool',
     },
   },

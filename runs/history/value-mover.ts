@@ -5,9 +5,9 @@
 
 import type { Clock, Journal, Log, NodeId, Random, Result } from '../../contracts/index.ts';
 import { success } from '../../contracts/index.ts';
-import type { RunIndex } from '../../runs/history/run-index.ts';
 import type { BlobStore } from '../../store/index.ts';
 import { type Contents, FRESH_MS, loadValue, MovedValues, textIn } from '../../store/index.ts';
+import type { RunIndex } from './run-index.ts';
 
 export interface ValueMoverParts {
   readonly node: NodeId;

@@ -3,6 +3,11 @@
  * signed answer is there. Verifiers can spare this node the work, and cannot accuse anybody: where one objects or is silent it does the call itself.
  */
 
+import { delegateOf } from '../../actors/delegation/delegate-ref.ts';
+import { hasLabels } from '../../actors/delegation/place.ts';
+import { type Execution, failedExecution } from '../../actors/execution.ts';
+import type { skillPoolActor } from '../../actors/skill-pool-actor.ts';
+import { outcomeOf, PATIENCE } from '../../actors/verification.ts';
 import type { MemberReport } from '../../cluster/index.ts';
 import {
   failure,
@@ -17,12 +22,7 @@ import type { ActorRef, RefOf } from '../../kernel/index.ts';
 import { ATTEMPT_MS } from '../../runs/engine/attempt.ts';
 import { revealsSecret } from '../../runs/engine/judged.ts';
 import { CONTESTED } from '../../transport/index.ts';
-import { type Execution, failedExecution } from '../execution.ts';
-import type { skillPoolActor } from '../skill-pool-actor.ts';
-import { outcomeOf, PATIENCE } from '../verification.ts';
-import { delegateOf } from './delegate-ref.ts';
 import type { Job, Jobs, Question, SignedAnswer } from './jobs.ts';
-import { hasLabels } from './place.ts';
 import { KEPT_MAX } from './rate-limits.ts';
 
 /** How the verifiers of one job are reached. */

@@ -4,6 +4,10 @@
  */
 import { hash } from 'node:crypto';
 import Type, { type Static } from 'typebox';
+import { delegateOf } from '../../actors/delegation/delegate-ref.ts';
+import { costOf, forSkill, type Quote, quoteOf } from '../../actors/delegation/quote.ts';
+import type { JobTerms, SkillName, Task } from '../../actors/delegation/task.ts';
+import type { Execution, Invocation } from '../../actors/execution.ts';
 import {
   failure,
   fits,
@@ -13,25 +17,15 @@ import {
   success,
   type Terms,
 } from '../../contracts/index.ts';
-import {
-  CLAIM_SKEW_MS,
-  type Claim,
-  ClaimSchema,
-  isGenuine,
-  signClaim,
-} from '../../features/accounts/ledger/claims.ts';
-import type { Ledger } from '../../features/accounts/ledger/ledger.ts';
-import type { Order } from '../../features/accounts/ledger/orders.ts';
-import { disputeIdOf, type Entry } from '../../features/accounts/ledger/postings.ts';
-import type { Dispute } from '../../features/accounts/ledger/tables.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { hashOf } from '../../runs/engine/attempt.ts';
 import { type Identity, keyText, OWN_OPERATOR, parseKeyText } from '../../transport/index.ts';
-import type { Execution, Invocation } from '../execution.ts';
-import { delegateOf } from './delegate-ref.ts';
-import { costOf, forSkill, type Quote, quoteOf } from './quote.ts';
+import { CLAIM_SKEW_MS, type Claim, ClaimSchema, isGenuine, signClaim } from './ledger/claims.ts';
+import type { Ledger } from './ledger/ledger.ts';
+import type { Order } from './ledger/orders.ts';
+import { disputeIdOf, type Entry } from './ledger/postings.ts';
+import type { Dispute } from './ledger/tables.ts';
 import { RateLimits } from './rate-limits.ts';
-import type { JobTerms, SkillName, Task } from './task.ts';
 
 /** What a node deals with others by. */
 export interface JobParts extends Identity {
