@@ -11,7 +11,6 @@ import {
   defineActor,
   type RefOf,
 } from '../kernel/index.ts';
-import type { Passing } from '../runs/history/events.ts';
 import type {
   ActorCall,
   Actors,
@@ -29,6 +28,7 @@ import type {
   WorkspaceOwner,
   Workspaces,
 } from '../sandbox/index.ts';
+import type { Passing } from './run-protocol.ts';
 
 export interface NodeEffects {
   readonly workspaces: Workspaces;

@@ -1,6 +1,9 @@
 /** One execution of a skill: what is asked of a skill actor and what comes back. Plain data: it crosses threads. */
+
+import { hash } from 'node:crypto';
 import {
   type CapabilityGrants,
+  canonicalJson,
   type Failure,
   type Json,
   NO_USAGE,
@@ -14,8 +17,8 @@ import {
   type Usage,
 } from '../contracts/index.ts';
 import type { ActorRef, AskResult } from '../kernel/index.ts';
-import type { OfAttempt, PeerAnswered } from '../runs/history/events.ts';
-import type { EffectTape, RunEntry, Withheld } from '../sandbox/index.ts';
+import type { EffectTape, RunEntry, TapedEffect, Withheld } from '../sandbox/index.ts';
+import type { OfAttempt } from './run-protocol.ts';
 
 export interface ExecutionRequest {
   readonly input: Json;
@@ -105,3 +108,18 @@ export const executionOf = (
   answer.kind === 'answered'
     ? answer.value
     : failedExecution({ ok: false, error: answer.error }, invocation, thread);
+
+/** A peer has signed that its `run`, on its `node`, made the output of the input by the plan with that hash. */
+export type PeerAnswered = Readonly<
+  Record<'name' | 'key' | 'run' | 'node' | 'plan' | 'signature', string>
+>;
+
+/** For one attempt, whatever its step says. */
+export const ATTEMPT_MS = 600_000;
+
+/** SHA-256, hex, of a value as canonical JSON. */
+export const hashOf = (value: unknown): string => hash('sha256', canonicalJson(value));
+
+/** What it told the skill may be anywhere in what came after. */
+export const revealsSecret = ({ name, answer }: TapedEffect): boolean =>
+  name === 'secret.get' && answer?.ok === true;

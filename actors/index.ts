@@ -14,7 +14,14 @@ export { costOf, type Quote, quoteOf } from './delegation/quote.ts';
 export { QuestionSchema } from './delegation/task.ts';
 export { effectsActor, linesActor } from './effects-actor.ts';
 export type { Execution, Invocation } from './execution.ts';
-export { executionOf, failedWith } from './execution.ts';
+export {
+  ATTEMPT_MS,
+  executionOf,
+  failedWith,
+  hashOf,
+  type PeerAnswered,
+  revealsSecret,
+} from './execution.ts';
 export { kvActor } from './kv-actor.ts';
 export { FREE, type ModelCost, mostOf, mostOfTexts, usedBy } from './metered-effects.ts';
 export type { ActorMessage } from './module/actor-message.ts';
@@ -29,6 +36,7 @@ export {
   type Origin,
   resourcesOf,
 } from './resources.ts';
+export type { Cost, Granted, OfAttempt, OfCall, Passing } from './run-protocol.ts';
 export {
   BUSY_ACTORS_MAX,
   type ProfileWish,
@@ -41,6 +49,7 @@ export {
   type SandboxStatus,
   type ThreadOrders,
 } from './sandbox-keeper-module.ts';
+export { isOnce, reachesOut } from './side-effects.ts';
 export { httpClientOf, processesOf, skillActor } from './skill-actor.ts';
 export {
   type Quarantine,

@@ -1,11 +1,10 @@
 /** What skills send, and what they ask of models, under the budget of their run: each takes what it may cost before it begins. */
 import type { Json, Result } from '../contracts/index.ts';
 import type { HttpClient, HttpReply } from '../host/index.ts';
-import type { ActorRef, Detached, RefOf } from '../kernel/index.ts';
-import type { runActor } from '../runs/engine/run-actor.ts';
-import type { Cost, Granted } from '../runs/engine/run-budget.ts';
+import type { ActorRef, Detached } from '../kernel/index.ts';
 import type { Completion, Embedding, HostEffects, Models, TokenPrice } from '../sandbox/index.ts';
 import type { ExecutionRequest } from './execution.ts';
+import type { Cost, Granted, RunRef } from './run-protocol.ts';
 
 /** Others of the same run may have to give something back first. */
 const ASK_MS = 60_000;
@@ -16,12 +15,12 @@ const TOKENS_OF_TOOLS = 600;
 
 /** The budget of the run that a call is made for. */
 class Purse {
-  readonly #run: RefOf<typeof runActor>;
+  readonly #run: RunRef;
   readonly #call: string;
   readonly #send: Detached;
 
   constructor({ run, call }: { readonly run: ActorRef; readonly call: string }, send: Detached) {
-    this.#run = run as RefOf<typeof runActor>;
+    this.#run = run as RunRef;
     this.#call = call;
     this.#send = send;
   }

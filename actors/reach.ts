@@ -3,9 +3,9 @@
  * and makes the call again, or whether nobody knows.
  */
 import { type Result, success } from '../contracts/index.ts';
-import type { Detached, RefOf } from '../kernel/index.ts';
-import type { runActor } from '../runs/engine/run-actor.ts';
+import type { Detached } from '../kernel/index.ts';
 import type { ExecutionRequest } from './execution.ts';
+import type { RunRef } from './run-protocol.ts';
 
 /** As long as a cluster that is away may take to have it on record. */
 const ASK_MS = 600_000;
@@ -18,7 +18,7 @@ export async function announce(
   if (!reach) return success(null);
   const { run, ...attempt } = reach;
   const options = { timeoutMs: ASK_MS };
-  const answer = await sender.ask(run as RefOf<typeof runActor>, 'reach', attempt, options);
+  const answer = await sender.ask(run as RunRef, 'reach', attempt, options);
   if (answer.kind !== 'answered') return { ok: false, error: answer.error };
   return answer.value ? { ok: false, error: answer.value } : success(null);
 }

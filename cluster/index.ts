@@ -38,6 +38,7 @@ export { GOSSIP_HEAP_MIB, GOSSIP_MAIN_URL, Members } from './membership/members.
 export type { PeerHealthReport } from './membership/peer-health.ts';
 export { voiceOf } from './membership/statement.ts';
 export type { Activate, Hold } from './ownership/activation.ts';
+export { candidatesAmong } from './ownership/candidates.ts';
 export { Fence, type FencingToken } from './ownership/fence.ts';
 export { acquireLease, Lease } from './ownership/lease.ts';
 export {

@@ -1,7 +1,7 @@
 /** Workflow runs: plans, the engine that executes them, their event histories, and failover. */
 
 export { loadOf, RunGate } from './engine/admission.ts';
-export { hashOf, isOnce } from './engine/attempt.ts';
+
 export { undoName } from './engine/compensation.ts';
 export type { FailureRule } from './engine/failure-rules.ts';
 export { isOfCalls } from './engine/failure-rules.ts';
@@ -11,8 +11,9 @@ export {
   readFailureRules,
   rulesInForce,
 } from './engine/failure-rules-file.ts';
-export type { Forward, Heard, Peers } from './engine/forwarding.ts';
-export { revealsSecret, tellApprovals } from './engine/judged.ts';
+export type { Forward, Heard, RemoteSteps } from './engine/forwarding.ts';
+export { type NodeApprovals, runOf, tellApprovals } from './engine/judged.ts';
+export type { RunCounter } from './engine/node-runs.ts';
 export { NodeRuns } from './engine/node-runs.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';
@@ -22,6 +23,7 @@ export { RunController } from './engine/run-control.ts';
 export { readRequest } from './engine/run-request.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
 export { toolsOf } from './engine/tool-calls.ts';
+export type { RunQuery } from './failover/cluster-runs.ts';
 export {
   addedCounts,
   asTheyAre,
@@ -32,7 +34,7 @@ export {
   RunsOfAll,
 } from './failover/cluster-runs.ts';
 export { RunHomes } from './failover/run-failover.ts';
-export type { Passing, PeerAnswered, RunEvent, RunStarted } from './history/events.ts';
+export type { RunEvent, RunStarted } from './history/events.ts';
 export { isPassing } from './history/events.ts';
 export type { Forked, ForkRun } from './history/fork-run.ts';
 export { outcomeOf, readRun } from './history/load-run.ts';
@@ -47,7 +49,7 @@ export {
   tapeFileOf,
   whyNot,
 } from './history/replay.ts';
-export type { KeepSettings } from './history/retention.ts';
+export type { KeepSettings, ValueOffloader } from './history/retention.ts';
 export { Retention } from './history/retention.ts';
 export type { RunFilter, RunState, RunSummary } from './history/run-index.ts';
 export { RunIndex } from './history/run-index.ts';
@@ -62,7 +64,8 @@ export { dependenciesOf } from './plan/plan-graph.ts';
 export type { Goal } from './plan/planner.ts';
 export { planFor, unplannedWords } from './plan/planner.ts';
 export { referencesIn, resolveReferences, stepOf } from './plan/references.ts';
-export { nameIn, ofPeer, skillsIn } from './plan/remote-steps.ts';
+export type { PeerRules } from './plan/remote-steps.ts';
+export { nameIn, ofPeer, serves, skillsIn } from './plan/remote-steps.ts';
 export { certainFault } from './plan/static-analysis.ts';
 export type { Schedules, ScheduleView } from './schedules.ts';
 export { readSchedules, ScheduledRuns } from './schedules.ts';

@@ -7,6 +7,7 @@ import { hash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
 import { Cron } from 'croner';
 import { defineVirtualActor, type VirtualActors, type VirtualContext } from '../cluster/index.ts';
+import type { StructuredOutcome } from '../contracts/index.ts';
 import {
   checker,
   failure,
@@ -25,9 +26,10 @@ import {
 } from '../contracts/index.ts';
 import { SchedulesFileSchema } from '../contracts/schemas.ts';
 import { readBounded, readConfig } from '../host/index.ts';
-import type { SkeinNode } from '../runtime/skein-node.ts';
 import type { ExecuteRequest } from './engine/prepare-run.ts';
+import type { RunEvent } from './history/events.ts';
 import type { RunState } from './history/run-index.ts';
+import type { RunReport } from './history/run-report.ts';
 import { moduleFault, readPlan } from './plan/plan-file.ts';
 
 /** A plan and its times. */
@@ -147,7 +149,17 @@ const lastBefore = (times: Times, atMs: number): number | undefined =>
 export interface ScheduledParts {
   readonly log: Log;
   readonly schedules: Schedules;
-  readonly node: Pick<SkeinNode, 'execute' | 'query'>;
+  readonly node: {
+    readonly execute: (
+      request: ExecuteRequest,
+      onEvent: (event: RunEvent) => void,
+      left: AbortSignal,
+    ) => Promise<StructuredOutcome>;
+    readonly query: (query: {
+      readonly kind: 'run';
+      readonly run: string;
+    }) => Promise<Result<RunReport>>;
+  };
   readonly timers: Timers;
 }
 
@@ -316,7 +328,7 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
 /** Settles when the run is on the record: it goes on by itself. @returns why it has not begun */
 function beginRun(
   request: ExecuteRequest,
-  { execute }: Pick<SkeinNode, 'execute'>,
+  { execute }: ScheduledParts['node'],
 ): Promise<SkeinError | undefined> {
   return new Promise((settle) => {
     const left = new AbortController();

@@ -1,13 +1,15 @@
 /** Wires the parts of a node together. They do nothing until `NodeLifecycle.start`. */
+
 import { join } from 'node:path';
 import { VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
 import type { MemberReport } from '../cluster/index.ts';
 import type { NodeId, Result, RunId } from '../contracts/index.ts';
 import { NodeAccounts } from '../features/accounts/node-accounts.ts';
+import { ValueMover } from '../features/blob-store/value-mover.ts';
 import { Forwarder } from '../features/federation/forwarder.ts';
 import { Witnesses } from '../features/receipts/witnesses.ts';
 import type { ActorRef } from '../kernel/index.ts';
-import type { PrepareParts, ScheduledRuns } from '../runs/index.ts';
+import type { NodeApprovals, PrepareParts, ScheduledRuns } from '../runs/index.ts';
 import {
   failureRules,
   KeptTraces,
@@ -26,9 +28,10 @@ import { OWN_OPERATOR } from '../transport/index.ts';
 import { NodeCluster } from './cluster/node-cluster.ts';
 import type { NodeVirtual } from './cluster/node-virtual.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
+import { groupDirOf } from './data-directory/last-start.ts';
 import { countRuns } from './observability/node-metrics.ts';
 import { startTraces, type Trace } from './observability/node-traces.ts';
-import { hearApprovals, type NodeApprovals } from './policy/node-approvals.ts';
+import { hearApprovals } from './policy/node-approvals.ts';
 import { answerQuery, type Query, type QueryAnswers, type QueryParts } from './queries/query.ts';
 import type { NodeActors } from './services/node-actors.ts';
 import { NodeFaults } from './services/node-faults.ts';
@@ -115,7 +118,7 @@ export class NodeParts {
       policy: options.policy,
       hasPolicyFile: () => rules.hasFile,
       findElsewhere: this.place?.delegation.find,
-      peers: this.peers,
+      peers: () => this.peers,
     };
     this.runs = this.#openRuns();
     this.#ownControl = this.#openControl();
@@ -217,7 +220,7 @@ export class NodeParts {
       verifier: this.#startVerifiers(pool),
       approvals: rules.refs.approvals,
       effects: effects.poolArgs.effects,
-      peers: this.peers,
+      peers: () => this.peers,
       journal: opened.stores.journal,
       contents: this.#contents,
       index: this.index,
@@ -229,7 +232,7 @@ export class NodeParts {
       knowsOthers: () => !this.homes || this.homes.shared() !== undefined,
       giveUpCalls: (run) => keepersGiveUp(system, keepers, names, run),
       resumes: options.resumesRuns ?? true,
-      failureRules: failureRules(options.dataDir, system.log),
+      failureRules: failureRules(options.dataDir, () => groupDirOf(options.dataDir), system.log),
       ceilingOf: (tenant) => effects.tenants.ceilingOf(tenant),
     });
   }
@@ -267,16 +270,24 @@ export class NodeParts {
     const { journal } = opened.stores;
     // A node that runs for one command, or keeps nothing, only reads from the operator's store.
     const onlyReads = this.durability === 'memory' || options.resumesRuns === false;
-    return new Retention({
+    const mover = new ValueMover({
       node: main.system.node,
       journal,
       contents: this.#contents,
       index: this.index,
       store: onlyReads ? undefined : journal.store,
+      clock: ports.clock,
+      random: ports.random,
+      log: main.system.log,
+    });
+    return new Retention({
+      journal,
+      contents: this.#contents,
+      index: this.index,
+      mover,
       keep: options.keep,
       clock: ports.clock,
       timers: ports.timers,
-      random: ports.random,
       log: main.system.log,
     });
   }

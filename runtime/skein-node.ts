@@ -14,7 +14,13 @@ import type { AgentMemories } from '../features/ai/memory/agent-memories.ts';
 import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
 import type { Alerts } from '../ops/alerts/alerts.ts';
 import type { BackedUp } from '../ops/backup.ts';
-import type { ExecuteRequest, RunControl, RunEvent, ScheduledRuns } from '../runs/index.ts';
+import type {
+  ExecuteRequest,
+  NodeApprovals,
+  RunControl,
+  RunEvent,
+  ScheduledRuns,
+} from '../runs/index.ts';
 import type { Generation, Promotion, PublishOptions } from '../skills/index.ts';
 import type {
   DrainReport,
@@ -27,7 +33,6 @@ import type { ClusterStatus } from './cluster/open-cluster.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
 import type { NodeActivity } from './observability/node-activity.ts';
 import type { Trace } from './observability/node-traces.ts';
-import type { NodeApprovals } from './policy/node-approvals.ts';
 import type { PolicyStatus } from './policy/node-policy.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
 import type { Readiness } from './readiness.ts';

@@ -3,9 +3,8 @@
  */
 import Type from 'typebox';
 import { fits, type Result } from '../../contracts/index.ts';
-import { type ActorContext, type ActorRef, defineActor, type RefOf } from '../../kernel/index.ts';
-import type { runActor } from '../../runs/engine/run-actor.ts';
-import type { Cost, Granted } from '../../runs/engine/run-budget.ts';
+import { type ActorContext, type ActorRef, defineActor } from '../../kernel/index.ts';
+import type { Cost, Granted, RunRef } from '../run-protocol.ts';
 
 interface GateState {
   readonly run: ActorRef;
@@ -38,7 +37,7 @@ export const purseGate = defineActor({
     close: (_state, _none: undefined, ctx) => ctx.stop(),
     spend: ({ run, call, open }, asked: { readonly wanted: Cost }, ctx: ActorContext) => {
       const wanted = isCost(asked?.wanted) ? asked.wanted : {};
-      const taking = ctx.detached().ask(run as RefOf<typeof runActor>, 'spend', { call, wanted });
+      const taking = ctx.detached().ask(run as RunRef, 'spend', { call, wanted });
       return ctx.replyLater(
         taking.then((answer): Result<Granted> => {
           if (answer.kind !== 'answered') return { ok: false, error: answer.error };
@@ -63,7 +62,7 @@ export const purseGate = defineActor({
           return [name, given];
         }),
       );
-      ctx.tell(run as RefOf<typeof runActor>, 'giveBack', { call, taken, used: spent.used });
+      ctx.tell(run as RunRef, 'giveBack', { call, taken, used: spent.used });
     },
   },
 });

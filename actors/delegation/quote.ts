@@ -1,8 +1,8 @@
 /** What a call will take when another node does it: how often it is checked, by whom, and what it may cost. Pure. */
 import { LIMITS, type Price, type Terms } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
-import { isOnce, reachesOut } from '../../runs/engine/attempt.ts';
 import type { Invocation } from '../execution.ts';
+import { isOnce, reachesOut } from '../side-effects.ts';
 
 /** Known before the call is made. */
 export interface Quote {

@@ -1,4 +1,5 @@
 /** `skein failures`: what runs have failed of lately, the same causes together; `skein explain CODE`: what a code means, and how often it was met here. */
+
 import { stringify } from 'yaml';
 import {
   ERROR_TABLE,
@@ -17,6 +18,7 @@ import {
   type RunReport,
   rulesInForce,
 } from '../../runs/index.ts';
+import { groupDirOf } from '../../runtime/data-directory/last-start.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
   bold,
@@ -202,7 +204,7 @@ export async function explainCommand(
   const sinceMs = realPorts.clock.wallMs() - 30 * DAY_MS;
   const ends = await askJournals(data, { kind: 'ends', sinceMs });
   const runs = ends.ok ? (ends.value[code] ?? 0) : null;
-  const { file, rules: all } = rulesInForce(data);
+  const { file, rules: all } = rulesInForce(data, groupDirOf(data));
   const rules = all.filter(({ when }) => [when.code].flat().includes(code));
   if (json) {
     printJson({ code, category, retryable, exitCode, httpStatus, advice, runs, rules });

@@ -3,9 +3,11 @@ import Type from 'typebox';
 import {
   type Evidence,
   findOut,
+  hashOf,
   type Question,
   QuestionSchema,
   resourcesOf,
+  revealsSecret,
 } from '../../actors/index.ts';
 import {
   type Clock,
@@ -20,7 +22,6 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { checkManifest, unsoundJson } from '../../contracts/schemas.ts';
-import { hashOf, revealsSecret } from '../../runs/index.ts';
 import { grantsPolicy, type Sandbox } from '../../sandbox/index.ts';
 import { packageOf } from '../../skills/index.ts';
 import { Contents, loadValue, type StoredValue } from '../../store/index.ts';

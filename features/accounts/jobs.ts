@@ -3,22 +3,12 @@
  * held and paid in the books of the node that asks, and what the worker signs. Whether an answer is right is left to `audits.ts`.
  */
 import { hash } from 'node:crypto';
-import Type, { type Static } from 'typebox';
 import { delegateOf } from '../../actors/delegation/delegate-ref.ts';
 import { costOf, forSkill, type Quote, quoteOf } from '../../actors/delegation/quote.ts';
 import type { JobTerms, SkillName, Task } from '../../actors/delegation/task.ts';
-import type { Execution, Invocation } from '../../actors/execution.ts';
-import {
-  failure,
-  fits,
-  type Json,
-  type NodeId,
-  type Result,
-  success,
-  type Terms,
-} from '../../contracts/index.ts';
+import { type Execution, type Invocation, hashOf } from '../../actors/execution.ts';
+import { failure, fits, type Json, type NodeId, type Result, success, type Terms } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { hashOf } from '../../runs/engine/attempt.ts';
 import { type Identity, keyText, OWN_OPERATOR, parseKeyText } from '../../transport/index.ts';
 import { CLAIM_SKEW_MS, type Claim, ClaimSchema, isGenuine, signClaim } from './ledger/claims.ts';
 import type { Ledger } from './ledger/ledger.ts';
@@ -26,6 +16,7 @@ import type { Order } from './ledger/orders.ts';
 import { disputeIdOf, type Entry } from './ledger/postings.ts';
 import type { Dispute } from './ledger/tables.ts';
 import { RateLimits } from './rate-limits.ts';
+import Type, { type Static } from 'typebox';
 
 /** What a node deals with others by. */
 export interface JobParts extends Identity {

@@ -1,5 +1,6 @@
 /** The side of a cluster that gives work to its peers: what may leave, and what is believed of an answer. */
 
+import { hashOf } from '../../actors/index.ts';
 import {
   checkedCanonicalJson,
   ERROR_TABLE,
@@ -22,25 +23,19 @@ import {
   type CallRecord,
   type Forward,
   type Heard,
-  hashOf,
   nameIn,
   ofPeer,
-  type Peers,
+  type RemoteSteps,
   readRun,
   recordOf,
+  serves,
   skillsIn,
 } from '../../runs/index.ts';
 import type { HaltJudge } from '../../sandbox/index.ts';
 import { isSignedBy } from '../../transport/index.ts';
 import { checkNews, claimOf, HOLD_MS, type PeerNews, type PeerQuestion } from './messages.ts';
 import { askPeer, type LinePorts } from './peer-client.ts';
-import {
-  type Federation,
-  type FederationNow,
-  type Peer,
-  serves,
-  watchFederation,
-} from './peers-file.ts';
+import { type Federation, type FederationNow, type Peer, watchFederation } from './peers-file.ts';
 
 export interface ForwarderParts extends LinePorts {
   readonly dataDir: string;
@@ -60,7 +55,7 @@ const ASK_EVERY_MS = 100;
 const CANCEL_MS = [0, 1_000, 4_000, 15_000, 40_000, 240_000];
 
 /** Gives calls to other clusters. */
-export class Forwarder implements Peers {
+export class Forwarder implements RemoteSteps {
   readonly #parts: ForwarderParts;
   readonly #federation: FederationNow;
   readonly #closed = new AbortController();

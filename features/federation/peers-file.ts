@@ -7,7 +7,6 @@ import {
   type Checked,
   checker,
   closed,
-  DEFAULT_TENANT,
   failure,
   type Result,
   type SkeinError,
@@ -76,10 +75,6 @@ export interface Federation extends Omit<PeersFile, 'peers'> {
 
 /** Whose runs those of a peer are here. */
 export const tenantOf = ({ name }: Pick<Peer, 'name'>): string => `peer.${name}`;
-
-/** Whether work of a tenant may go there. */
-export const serves = ({ tenants = [DEFAULT_TENANT] }: Peer, tenant: string): boolean =>
-  tenants.includes(tenant);
 
 /** Failure: CONFIG_INVALID with the place. */
 export const parsePeers = (text: string, file: string, own: PeerKey): Result<PeersFile> =>

@@ -1,6 +1,8 @@
 /** The receipt of a run: what it did, in hashes, signed by the node that did it. Whoever has the data can check it, and nobody learns the data from it. */
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
+import type { PeerAnswered } from '../../actors/index.ts';
+import { hashOf } from '../../actors/index.ts';
 import {
   canonicalJson,
   failure,
@@ -11,8 +13,6 @@ import {
 } from '../../contracts/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
 import {
-  hashOf,
-  type PeerAnswered,
   type RecordedCall,
   type RunEvent,
   type RunRecording,

@@ -272,7 +272,9 @@ export function lookAround(parts: Surroundings): AlertsParts['look'] {
     const isFirst = (place?.members() ?? []).every((member) => member.node >= id);
     if (place?.isConnected() === false || !isFirst) return own;
     const tenants = readTenants(groupDirOf(dataDir) ?? dataDir);
-    const problem = rulesInForce(dataDir).problem ?? (tenants.ok ? undefined : tenants.error);
+    const problem =
+      rulesInForce(dataDir, groupDirOf(dataDir)).problem ??
+      (tenants.ok ? undefined : tenants.error);
     const brokenRules = (problem?.message ?? policy.problem ?? undefined)?.slice(0, 300);
     const nowMs = clock.wallMs();
     const endsIn = async (spanMs: number): Promise<Ends> => {

@@ -1,10 +1,18 @@
 /** One attempt of a call: what is asked of the pool, and what its failure means for the next. */
-import { hash } from 'node:crypto';
-import type { CallContract, skillPoolActor } from '../../actors/index.ts';
-import { type Execution, executionOf, failedWith, type Invocation } from '../../actors/index.ts';
+
+import type { CallContract, Granted, OfAttempt, skillPoolActor } from '../../actors/index.ts';
+import {
+  ATTEMPT_MS,
+  type Execution,
+  executionOf,
+  failedWith,
+  hashOf,
+  type Invocation,
+  isOnce,
+  reachesOut,
+} from '../../actors/index.ts';
 import {
   type Clock,
-  canonicalJson,
   type Json,
   NO_USAGE,
   type Result,
@@ -20,13 +28,13 @@ import { type ActorRef, type ActorSystem, type RefOf, recordPause } from '../../
 import { isOwnOrder, NOBODY_WAITS } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
-import type { OfAttempt, RunEvent } from '../history/events.ts';
+import type { RunEvent } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import { type CallRecord, isLost } from '../history/run-record.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
 import { type FailureRule, ruleFor } from './failure-rules.ts';
 import type { RunParts } from './run-args.ts';
-import type { Granted, RunBudget } from './run-budget.ts';
+import type { RunBudget } from './run-budget.ts';
 import { readsFiles } from './step-items.ts';
 
 /** A call as it is made. */
@@ -58,8 +66,6 @@ const FREE_RETRIES = 2;
 const CONFLICT_TRIES = 20;
 /** Longer than that nobody waits for a service, whatever it says. */
 const RETRY_AFTER_MS_MAX = 600_000;
-/** For one attempt, whatever its step says. */
-export const ATTEMPT_MS = 600_000;
 
 /** Of `Math.random` in a call: a replay draws the same. */
 export const seedOf = (runId: string, { step, call, attempt }: OfAttempt): string =>
@@ -163,34 +169,9 @@ const isFaultOfServer = ({ code, details }: SkeinError): boolean =>
   ['HTTP_STATUS', 'SKILL_THREW'].includes(code) &&
   [500, 502, 504].includes((details as { readonly status?: number }).status ?? 0);
 
-/** What a plain module does nobody sees: unless it says more, it is not done twice. */
-const effectsOf = ({ manifest: { effects, sandbox } }: SkillPackage) =>
-  effects ?? (sandbox === false ? 'once' : undefined);
-
 /** For the record. */
 export const packageOf = ({ manifest: { name, version }, peer }: SkillPackage) =>
   peer === undefined ? { skill: name, version } : { skill: `${peer}:${name}` };
-
-/** Whether it is never to be repeated. */
-export const isOnce = (skill: SkillPackage): boolean => effectsOf(skill) === 'once';
-
-/** Whether it may change something outside. */
-export const reachesOut = (skill: SkillPackage): boolean => {
-  const effects = effectsOf(skill);
-  return effects === undefined ? mayChange(skill.manifest) : !/none|read/.test(effects);
-};
-
-/** A workspace is the run's own. */
-const HARMLESS: ReadonlySet<string> = new Set(['log', 'clock', 'random', 'secret', 'fs']);
-/** They ask, and change nothing. https://www.rfc-editor.org/rfc/rfc9110#section-9.2.1 */
-const SAFE_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD']);
-
-/** As far as what it asks for tells. */
-function mayChange({ capabilities = {} }: SkillPackage['manifest']): boolean {
-  const { http, ...others } = capabilities;
-  const onlyReads = !http || http.methods?.every((method) => SAFE_METHODS.has(method)) === true;
-  return !onlyReads || Object.keys(others).some((name) => !HARMLESS.has(name));
-}
 
 /** Whether calls of it say so before they reach outside. Of a plain module nobody sees when it does. */
 const announces = (skill: SkillPackage): boolean =>
@@ -251,9 +232,6 @@ export const given = (
   output,
   ...(hasFailed ? { hasFailed } : {}),
 });
-
-/** SHA-256, hex, of a value as canonical JSON. */
-export const hashOf = (value: unknown): string => hash('sha256', canonicalJson(value));
 
 /** Whom it tells before it reaches outside. */
 export const reachOf = (made: Attempt, run: ActorRef): Pick<Invocation, 'reach'> =>

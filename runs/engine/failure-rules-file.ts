@@ -11,7 +11,6 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { fileStamp, readConfigSync } from '../../host/index.ts';
-import { groupDirOf } from '../../runtime/data-directory/last-start.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import { type FailureRule, FailureRulesSchema, mistakeInRules } from './failure-rules.ts';
 
@@ -36,9 +35,9 @@ interface InForce {
 }
 
 /** Those that hold now. While the file is broken the last sound ones do, on every node that has the file, and over restarts. */
-export function rulesInForce(dataDir: string): InForce {
+export function rulesInForce(dataDir: string, groupDir: string | undefined): InForce {
   const own = join(dataDir, FAILURE_RULES_FILE);
-  const folder = existsSync(own) ? dataDir : (groupDirOf(dataDir) ?? dataDir);
+  const folder = existsSync(own) ? dataDir : (groupDir ?? dataDir);
   const [file, sound] = [FAILURE_RULES_FILE, SOUND_RULES_FILE].map((name) =>
     join(folder, name),
   ) as [string, string];
@@ -65,14 +64,19 @@ function keep(file: string, copy: string): void {
 }
 
 /** For the runs of a node. */
-export function failureRules(dataDir: string, log: Log): () => readonly FailureRule[] {
+export function failureRules(
+  dataDir: string,
+  findGroupDir: () => string | undefined,
+  log: Log,
+): () => readonly FailureRule[] {
   let known: { readonly stamp: string; readonly rules: readonly FailureRule[] } | undefined;
   return () => {
-    const stamp = [dataDir, groupDirOf(dataDir) ?? dataDir]
+    const groupDir = findGroupDir();
+    const stamp = [dataDir, groupDir ?? dataDir]
       .map((folder) => fileStamp(join(folder, FAILURE_RULES_FILE)))
       .join();
     if (known?.stamp === stamp) return known.rules;
-    const { file, rules, problem } = rulesInForce(dataDir);
+    const { file, rules, problem } = rulesInForce(dataDir, groupDir);
     if (problem)
       log.error('failure rules are broken, and those from before hold', {
         reason: problem.message.slice(0, 300),

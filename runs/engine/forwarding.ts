@@ -4,7 +4,9 @@
  * cut off: its next life goes on listening. While the peer is away, or its run only waits, the run here needs no process either.
  */
 
-import { failedWith } from '../../actors/index.ts';
+import type { PeerAnswered } from '../../actors/index.ts';
+import { failedWith, hashOf } from '../../actors/index.ts';
+import type { RunId } from '../../contracts/index.ts';
 import {
   type Budget,
   type Ceiling,
@@ -17,9 +19,10 @@ import {
   type TraceContext,
   type Usage,
 } from '../../contracts/index.ts';
-import type { PeerAnswered, PeerEvent } from '../history/events.ts';
+import type { PeerEvent } from '../history/events.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
-import { hashOf, invocationOf } from './attempt.ts';
+import { type PeerRules, unknownPeer } from '../plan/remote-steps.ts';
+import { invocationOf } from './attempt.ts';
 import type { LiveCall } from './live-step.ts';
 import type { Run } from './run.ts';
 import { termsNow } from './run-args.ts';
@@ -60,10 +63,16 @@ export type Heard =
       };
     };
 
-/** What a run needs to reach other clusters. */
-export interface Peers {
-  /** Never rejects. A failure is that of the call. */
+/** Executes steps in peer clusters. The federation feature implements it. */
+export interface RemoteSteps {
+  /** Returns the forwarding rules of all peer clusters. Fails if peers.yaml is invalid. */
+  readonly all: () => Result<readonly PeerRules[]>;
+  /** Checks that steps can be sent to the named peer cluster. Fails with FORWARD_BARRED. */
+  readonly find: (name: string) => Result<unknown>;
+  /** Starts or polls a remote call. Never rejects; a failure is the failure of the call. */
   readonly forward: (forward: Forward, left: AbortSignal) => Promise<Result<Heard>>;
+  /** Cancels the remote calls of a run that has finished. */
+  readonly withdraw: (runId: RunId) => Promise<void>;
 }
 
 /** Between two looks: a quarter of what was waited so far, within these. */
@@ -112,8 +121,8 @@ export class Forwarding {
     };
     const ask = async (): Promise<Result<Heard> | SkeinError> =>
       (await run.beforeEffect(call)) ??
-      (await peers?.forward(forward, this.#left.signal)) ??
-      skeinError('FORWARD_BARRED', { peer: forward.peer, reason: 'this node has no peers' });
+      (await peers?.()?.forward(forward, this.#left.signal)) ??
+      unknownPeer(forward.peer);
     run.after(ask(), (heard) => {
       // The next life of the run asks the same.
       if (this.#left.signal.aborted) return;

@@ -1,7 +1,7 @@
 /** What a call may wait for beside its skill: people who decide about what it does, and others who do it again and compare. */
 
 import type { Execution, verifierActor } from '../../actors/index.ts';
-import { replicasOf, type Verdict } from '../../actors/index.ts';
+import { ATTEMPT_MS, replicasOf, revealsSecret, type Verdict } from '../../actors/index.ts';
 import {
   failure,
   type Journal,
@@ -13,12 +13,12 @@ import {
   type Verify,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
-import type { ApprovalEvent, approvalActor, TapedEffect } from '../../sandbox/index.ts';
+import type { ApprovalEvent, ApprovalView, approvalActor, Vote } from '../../sandbox/index.ts';
 import { loadValue, type StoredValue } from '../../store/index.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { CallRecord } from '../history/run-record.ts';
 import { traceOfCheck } from '../history/run-trace.ts';
-import { ATTEMPT_MS, type Attempt, invocationOf } from './attempt.ts';
+import { type Attempt, invocationOf } from './attempt.ts';
 
 const ASK_MS = 10_000;
 
@@ -88,10 +88,6 @@ export async function verdictOn(
   return failure('VERIFICATION_UNAVAILABLE', { step: step.id, reason: answer.error.message });
 }
 
-/** What it told the skill may be anywhere in what came after. */
-export const revealsSecret = ({ name, answer }: TapedEffect): boolean =>
-  name === 'secret.get' && answer?.ok === true;
-
 /** As the record has it. */
 export const howItWasMade = ({
   thread,
@@ -136,3 +132,16 @@ export async function pastExecution(
   const known = rest.value as unknown as Pick<Execution, 'tape' | 'limitTouched' | 'thread'>;
   return success({ ...known, result, usage: NO_USAGE, outputHash });
 }
+
+export interface NodeApprovals {
+  /** Newest first; of one tenant, or of all. */
+  readonly list: (limit?: number, tenant?: string) => Promise<Result<readonly ApprovalView[]>>;
+  /** Failure: APPROVAL_NOT_FOUND. */
+  readonly show: (approval: string) => Promise<Result<ApprovalView>>;
+  /** Approves or denies. Failures: APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED, APPROVAL_DENIED. */
+  readonly vote: (vote: Vote) => Promise<Result<ApprovalView>>;
+}
+
+/** What the run that has asked is found by. Those of one peer may share their correlation ID. */
+export const runOf = ({ askedBy, correlationId }: { askedBy?: string; correlationId: string }) =>
+  askedBy?.startsWith('run-') ? (askedBy.split('/')[0] as string) : correlationId;

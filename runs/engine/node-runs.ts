@@ -28,10 +28,7 @@ import {
   valueIn,
   within,
 } from '../../contracts/index.ts';
-import type { Forwarder } from '../../features/federation/forwarder.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
-import type { RunCounter } from '../../runtime/observability/node-metrics.ts';
-import { runOf } from '../../runtime/policy/node-approvals.ts';
 import type { ApprovalEvent, approvalActor, HaltJudge } from '../../sandbox/index.ts';
 import type { Contents } from '../../store/index.ts';
 import { settleDamage } from '../../store/index.ts';
@@ -46,7 +43,8 @@ import type { KeptTraces } from '../history/stored-traces.ts';
 import type { RunGate } from './admission.ts';
 import { isOwnHalt } from './attempt.ts';
 import { undoOf } from './compensation.ts';
-import { tellApprovals } from './judged.ts';
+import type { RemoteSteps } from './forwarding.ts';
+import { runOf, tellApprovals } from './judged.ts';
 import { type ExecuteRequest, type Prepared, type PrepareParts, prepare } from './prepare-run.ts';
 import { runActor } from './run-actor.ts';
 import type { RunDefinition, RunEnd, RunParts } from './run-args.ts';
@@ -54,7 +52,7 @@ import { beginTrace, begunBefore, logFailure, readRequest, runIdIn } from './run
 
 export interface NodeRunsParts extends PrepareParts, RunParts {
   readonly system: ActorSystem;
-  readonly peers?: Forwarder | undefined;
+  readonly peers?: (() => RemoteSteps | undefined) | undefined;
   readonly journal: Journal;
   readonly contents: Contents;
   /** Told of the end of each run, so that nothing of it stays. */
@@ -383,7 +381,7 @@ export class NodeRuns {
     const isQuiet = end?.kind === 'over' ? end.outcome.ok : end?.kind === 'parked';
     if (!isQuiet) this.#parts.giveUpCalls?.(runId);
     if (end?.kind === 'over' && [...definition.skills.values()].some(({ peer }) => peer))
-      void peers?.withdraw(runId);
+      void peers?.()?.withdraw(runId);
     if (answer.kind !== 'answered') this.#interrupted(run, answer.error.message);
     else if (answer.value.kind === 'over') this.#over(run, answer.value.outcome);
     else if (answer.value.kind === 'parked') this.#park(run, answer.value);
@@ -581,7 +579,7 @@ export class NodeRuns {
     const completed = { type: 'run.completed', body: { outcome } as unknown as Json };
     const written = await journal.append(runStream(runId), [completed]);
     if (!written.ok) return written;
-    void this.#parts.peers?.withdraw(runId);
+    void this.#parts.peers?.()?.withdraw(runId);
     const run = this.#runs.get(runId);
     if (run) this.#over(run, outcome);
     else {
@@ -596,4 +594,9 @@ type Parked = Extract<RunEnd, { readonly kind: 'parked' }>;
 
 function refuseFor(error: SkeinError | undefined): void {
   if (error) throw new SkeinException(error);
+}
+
+export interface RunCounter {
+  readonly event: (event: RunEvent) => void;
+  readonly outcome: (outcome: StructuredOutcome) => void;
 }

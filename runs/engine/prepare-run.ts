@@ -17,7 +17,6 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import { grantsFrom, isHeldHere } from '../../contracts/schemas.ts';
-import type { Forwarder } from '../../features/federation/forwarder.ts';
 import { loadSkillPackage, type SkillRegistry } from '../../skills/index.ts';
 import {
   checkPlan,
@@ -26,10 +25,11 @@ import {
   readPlan,
   unreadInputWarning,
 } from '../plan/plan-file.ts';
-import { standInFor, withPeers } from '../plan/remote-steps.ts';
+import { standInFor, unknownPeer, withPeers } from '../plan/remote-steps.ts';
 import { certainFault } from '../plan/static-analysis.ts';
 import { withSubPlans } from '../plan/sub-plans.ts';
 import { undoName } from './compensation.ts';
+import type { RemoteSteps } from './forwarding.ts';
 import type { RunDefinition } from './run-args.ts';
 import { ambiguousTool, skillsOf } from './tool-calls.ts';
 
@@ -67,7 +67,7 @@ export interface PrepareParts {
   /** Looks on other nodes for a skill that the registry lacks. Failure: SKILL_NOT_FOUND. */
   readonly findElsewhere?: ((wanted: string) => Promise<Result<SkillPackage>>) | undefined;
   /** Other clusters. Default: there are none. */
-  readonly peers?: Pick<Forwarder, 'all' | 'find'> | undefined;
+  readonly peers?: (() => Pick<RemoteSteps, 'all' | 'find'> | undefined) | undefined;
 }
 
 export type Prepared = Pick<RunDefinition, 'plan' | 'input' | 'skills' | 'terms' | 'folder'>;
@@ -86,7 +86,7 @@ export async function prepare(
   const folder = baseOf(target);
   const flat = await withSubPlans(read.value, folder);
   if (!flat.ok) return flat;
-  const peers = parts.peers?.all() ?? success([]);
+  const peers = parts.peers?.()?.all() ?? success([]);
   const whole = peers.ok ? withPeers(flat.value, peers.value, tenant) : peers;
   if (!whole.ok) return whole;
   const labels = { ...whole.value.labels, ...request.labels };
@@ -119,8 +119,7 @@ export async function findSkills(
     const standIn = standInFor(step.skill);
     if (standIn?.peer !== undefined) {
       const { peer } = standIn;
-      const known =
-        peers?.find(peer) ?? failure('FORWARD_BARRED', { peer, reason: 'there is none' });
+      const known = peers?.()?.find(peer) ?? unknownPeer(peer);
       if (!known.ok) return known;
       skills.set(step.skill, standIn);
       continue;

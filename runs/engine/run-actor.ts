@@ -1,11 +1,11 @@
 /** What a run is told: by whoever began it, by its calls, by people, and by itself. */
+
+import type { Cost, Granted, OfAttempt } from '../../actors/index.ts';
 import { type Json, type Result, type SkeinError, skeinError } from '../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
-import type { OfAttempt } from '../history/events.ts';
 import type { LiveCall } from './live-step.ts';
 import { Run } from './run.ts';
 import type { RunArgs } from './run-args.ts';
-import type { Cost, Granted } from './run-budget.ts';
 
 /** Carries out one plan. */
 export const runActor = defineActor({

@@ -19,7 +19,7 @@ import type { RunStarted } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { FailureRule } from './failure-rules.ts';
-import type { Peers } from './forwarding.ts';
+import type { RemoteSteps } from './forwarding.ts';
 
 /** What a run carries out, as it was at its start: whatever becomes of the files and the registry since. */
 export interface RunDefinition {
@@ -43,7 +43,7 @@ export interface RunParts {
   /** What the operator says about failures, as it is now. */
   readonly failureRules?: (() => readonly FailureRule[]) | undefined;
   /** Other clusters; without them a call that is to go to one fails. */
-  readonly peers?: Peers | undefined;
+  readonly peers?: (() => RemoteSteps | undefined) | undefined;
   /** What a tenant may have at most, as it is now. */
   readonly ceilingOf?: ((tenant: TenantId) => Ceiling) | undefined;
 }

@@ -2,6 +2,7 @@
  * What a run and its steps may spend, since the run began or was last told to go on. Several calls spend at once: each takes what it may need before
  * it begins, and gives back what it did not use. So nothing is overspent, and who finds too little waits while others may still give back.
  */
+import type { Cost, Granted } from '../../actors/index.ts';
 import {
   type Budget,
   type Clock,
@@ -21,12 +22,7 @@ const UNITS = {
   tokens: { unit: 'tokens', budget: 'of language models' },
   cost: { unit: 'of money', budget: 'for language models' },
 } as const;
-type Unit = keyof typeof UNITS;
-/** What something may cost, or has. */
-export type Cost = { readonly [Name in Unit]?: number };
-
-/** What may be spent. `short`: it is less than was wanted, and why, for whoever does not come out with it. */
-export type Granted = Cost & { readonly short?: SkeinError };
+type Unit = keyof Cost;
 
 /** Somebody who is about to spend. */
 export interface Taking {

@@ -1,5 +1,6 @@
 /** What people do with runs that were begun: they follow, cancel, pause and signal them, and let those go on that failed. */
 
+import { hashOf } from '../../actors/index.ts';
 import {
   type Budget,
   checker,
@@ -19,7 +20,6 @@ import {
   success,
   within,
 } from '../../contracts/index.ts';
-import type { Dispute } from '../../features/accounts/ledger/tables.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltJudge } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
@@ -30,7 +30,6 @@ import { outcomeOf, type Recalled, readRun, recallRun } from '../history/load-ru
 import { CallInputs } from '../history/recording.ts';
 import type { RunIndex, RunState, RunSummary } from '../history/run-index.ts';
 import { mergeInput, takenBy } from '../plan/plan-file.ts';
-import { hashOf } from './attempt.ts';
 import { toUndo } from './compensation.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { findSkills, type PrepareParts, planOf, prepare } from './prepare-run.ts';
@@ -186,11 +185,7 @@ export class RunController implements RunControl {
   };
 
   /** A run that has used a wrong answer fails, though it had succeeded, and takes back what it did. To say it twice changes nothing. */
-  async revoke({
-    id: dispute,
-    task,
-    claim,
-  }: Pick<Dispute, 'id' | 'task' | 'claim'>): Promise<Result<void>> {
+  async revoke({ id: dispute, task, claim }: RevokedAnswer): Promise<Result<void>> {
     const { runs, journal, system } = this.#parts;
     const [id = '', step = '', call] = task.split('/');
     const found = await this.#find(id);
@@ -426,3 +421,13 @@ const failureOf = (thrown: unknown): Result<never> => ({ ok: false, error: error
 
 const resultOf = (error: SkeinError | undefined): Result<void> =>
   error ? { ok: false, error } : success(undefined);
+
+/** A delegated result that a dispute has shown to be wrong. */
+interface RevokedAnswer {
+  /** The ID of the dispute. */
+  readonly id: string;
+  /** The call, as `run/step/call`. */
+  readonly task: string;
+  /** The node that signed the result, and the hash of the result. */
+  readonly claim: { readonly node: string; readonly result: string };
+}

@@ -1,5 +1,13 @@
-import type { skillPoolActor } from '../../actors/index.ts';
-import { contractOf, type Execution, failedWith, replicasOf } from '../../actors/index.ts';
+import type { Granted, skillPoolActor } from '../../actors/index.ts';
+import {
+  ATTEMPT_MS,
+  contractOf,
+  type Execution,
+  failedWith,
+  isOnce,
+  reachesOut,
+  replicasOf,
+} from '../../actors/index.ts';
 import {
   errorOf,
   failure,
@@ -28,17 +36,14 @@ import {
 import { WaitingSteps } from '../plan/plan-graph.ts';
 import { outputOf } from '../plan/references.ts';
 import {
-  ATTEMPT_MS,
   cutOff,
   execute,
   given,
   invocationOf,
-  isOnce,
   isOwnHalt,
   nameOf,
   nextAttempt,
   packageOf,
-  reachesOut,
   reachOf,
   sharedAtEnd,
   sharedFirst,
@@ -52,7 +57,7 @@ import { decisionOn, howItWasMade, toRepeat } from './judged.ts';
 import { type LiveCall, LiveStep } from './live-step.ts';
 import { heldOutputsOf, OutputsOfRun } from './output-memory.ts';
 import { type RunArgs, type RunEnd, startOf, termsNow } from './run-args.ts';
-import { type Granted, RunBudget } from './run-budget.ts';
+import { RunBudget } from './run-budget.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items.ts';
 import { verifyCall } from './verifying.ts';
 import { earliest, type Wait, waitOf } from './waits.ts';

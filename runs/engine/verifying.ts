@@ -1,13 +1,12 @@
 /** A call that has a value is made again by others, under the budget of its run, and counts when enough of them agree. */
 
-import type { Execution } from '../../actors/index.ts';
+import type { Execution, Granted } from '../../actors/index.ts';
 import { replicasOf, type Verdict, verificationMs } from '../../actors/index.ts';
 import type { Result } from '../../contracts/index.ts';
 import { nameOf } from './attempt.ts';
 import { pastExecution, verdictOn } from './judged.ts';
 import type { LiveCall } from './live-step.ts';
 import type { Run } from './run.ts';
-import type { Granted } from './run-budget.ts';
 
 /** Without an execution: that of an earlier life of the run. */
 export function verifyCall(run: Run, call: LiveCall, execution?: Execution): void {

@@ -17,22 +17,28 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { type ActorSystem, defineActor, type RefOf } from '../../kernel/index.ts';
-import type { Ends } from '../../ops/alerts/service-levels.ts';
-import type { NodeApprovals } from '../../runtime/policy/node-approvals.ts';
-import type { JournalQuery } from '../../runtime/queries/query.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import { type LogLine, LogLineSchema } from '../../telemetry/index.ts';
+import { type LogFilter, type LogLine, LogLineSchema } from '../../telemetry/index.ts';
+import type { NodeApprovals } from '../engine/judged.ts';
 import type { RunControl, RunController } from '../engine/run-control.ts';
 import { isPassing, type RunEvent } from '../history/events.ts';
 import type { RunFilter, RunSummary } from '../history/run-index.ts';
-import type { RunReport } from '../history/run-report.ts';
+import type { ReportWish, RunReport } from '../history/run-report.ts';
 
 /** What is done with one run; the first argument is its ID. */
 type Steering = Exclude<keyof RunControl, 'follow'>;
 
+/** A query that every node of the cluster answers from its own journal or logs. */
+export type RunQuery =
+  | ({ readonly kind: 'runs' } & Partial<RunFilter>)
+  | ({ readonly kind: 'run'; readonly run: string } & ReportWish)
+  | { readonly kind: 'budget'; readonly runId: RunId }
+  | { readonly kind: 'ends'; readonly sinceMs: number }
+  | ({ readonly kind: 'logs' } & LogFilter);
+
 interface Own {
-  readonly query: (query: JournalQuery) => Promise<Result<unknown>>;
+  readonly query: (query: RunQuery) => Promise<Result<unknown>>;
   readonly control: RunController;
   readonly approvals: NodeApprovals;
   /** False once it drains: what it had is for others. */
@@ -153,7 +159,7 @@ const runsActor = defineActor({
   kind: RUNS,
   initial: (own: Own) => own,
   receive: {
-    query: (own, query: JournalQuery, ctx) =>
+    query: (own, query: RunQuery, ctx) =>
       ctx.replyLater(ifSound(checks.query(query), () => own.query(query))),
     steer: (own, order: { readonly wish: Steering; readonly args: readonly Json[] }, ctx) => {
       const steer = own.control[order.wish] as (
@@ -211,7 +217,7 @@ export class RunsOfAll implements RunControl {
   }
 
   /** Of nodes that answer; of those that do not others know what goes on. */
-  async query(query: JournalQuery): Promise<Result<unknown>> {
+  async query(query: RunQuery): Promise<Result<unknown>> {
     const own = await this.#parts.query(query);
     const asked = this.#others();
     const others = await Promise.all(asked.map((node) => this.#ask<unknown>(node, 'query', query)));
@@ -229,7 +235,7 @@ export class RunsOfAll implements RunControl {
       const run = 'run' in query ? query.run : String((query as { runId?: unknown }).runId);
       return away < 0 ? own : unsure(run, asked[away] as NodeId);
     }
-    if (query.kind === 'ends') return success(addedCounts(good as Ends[]));
+    if (query.kind === 'ends') return success(addedCounts(good as Record<string, number>[]));
     if (query.kind === 'logs') return success(newestLines(good as LogLine[][], query.limit));
     if (query.kind === 'runs')
       return success(
@@ -453,7 +459,7 @@ export function newestRuns(
 export async function asTheyAre(
   found: readonly RunSummary[],
   { state, code }: Pick<RunFilter, 'state' | 'code'>,
-  ask: (query: JournalQuery & { readonly kind: 'runs' }) => Promise<readonly RunSummary[]>,
+  ask: (query: RunQuery & { readonly kind: 'runs' }) => Promise<readonly RunSummary[]>,
 ): Promise<readonly RunSummary[]> {
   if ((state === undefined && code === undefined) || found.length === 0) return found;
   const isLike = (run: RunSummary): boolean =>

@@ -4,7 +4,7 @@
  */
 
 import type { MemberReport } from '../../cluster/index.ts';
-import { Ownership } from '../../cluster/index.ts';
+import { candidatesAmong, Ownership } from '../../cluster/index.ts';
 import {
   type Journal,
   type NodeId,
@@ -16,8 +16,6 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { candidatesAmong } from '../../runtime/cluster/node-virtual.ts';
-import type { NodePorts } from '../../runtime/node-ports.ts';
 import type { Contents } from '../../store/index.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import type { RunControl } from '../engine/run-control.ts';
@@ -25,7 +23,7 @@ import { SharedRuns, type Unheard } from './run-replication.ts';
 
 export interface RunHomesParts {
   readonly system: ActorSystem;
-  readonly ports: Ports & Pick<NodePorts, 'endedRunsMax'>;
+  readonly ports: Ports & { readonly endedRunsMax?: number };
   readonly journal: Journal;
   readonly contents: Contents;
   readonly members: () => readonly MemberReport[];

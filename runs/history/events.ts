@@ -1,8 +1,8 @@
 /** What happens in a run, as events: journaled with a gap-free sequence, shown live, and all that is ever known of the run. */
+import type { Cost, OfAttempt, OfCall, Passing, PeerAnswered } from '../../actors/index.ts';
 import type {
   Budget,
   CorrelationId,
-  Json,
   NodeId,
   OutcomeFacts,
   RunId,
@@ -13,20 +13,8 @@ import type {
   Usage,
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
-import type { Cost } from '../engine/run-budget.ts';
 import type { Wait } from '../engine/waits.ts';
 import type { RunFailure } from './run-record.ts';
-
-/** One call of a step: a step with `forEach` has several, from 0. */
-interface OfCall {
-  readonly step: string;
-  readonly call: number;
-}
-/** Which attempt of which call. */
-export interface OfAttempt extends OfCall {
-  /** From 1. */
-  readonly attempt: number;
-}
 
 /** The first event of a run. */
 export interface RunStarted {
@@ -67,11 +55,6 @@ export interface PeerEvent {
   /** Of what has failed. */
   readonly code?: string;
 }
-
-/** A peer has signed that its `run`, on its `node`, made the output of the input by the plan with that hash. */
-export type PeerAnswered = Readonly<
-  Record<'name' | 'key' | 'run' | 'node' | 'plan' | 'signature', string>
->;
 
 /** How a run ended; its value may stand by itself. */
 export type RecordedOutcome =
@@ -209,28 +192,9 @@ export type RunEvent =
   | { readonly type: 'step.skipped'; readonly step: string; readonly because: string }
   | { readonly type: 'run.completed'; readonly outcome: RecordedOutcome }
   | Passing;
-
-/** What is heard by whoever listens then, and on no record. */
-export type Passing = SkillLogged | ModelStreamed;
 const PASSING: ReadonlySet<string> = new Set([
   'skill.logged',
   'model.streamed',
 ] satisfies Passing['type'][]);
 /** Whether it is on no record, and so has no place among the events of its run. */
 export const isPassing = ({ type }: Pick<RunEvent, 'type'>): boolean => PASSING.has(type);
-
-/** A piece of what a language model answers, as it comes. */
-export type ModelStreamed = {
-  readonly type: 'model.streamed';
-  readonly text: string;
-  /** How many characters came before; 0: it begins, perhaps once more. */
-  readonly at: number;
-} & OfCall;
-
-/** A log line of a skill. */
-export type SkillLogged = {
-  readonly type: 'skill.logged';
-  readonly level: 'debug' | 'info' | 'warn' | 'error';
-  readonly message: string;
-  readonly fields?: Json;
-} & OfCall;

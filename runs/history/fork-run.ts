@@ -1,5 +1,6 @@
 /** A new run out of one that was: what was done before a step is taken over, and the rest is done once more, with other input or mended skills. */
 
+import { reachesOut } from '../../actors/index.ts';
 import {
   canonicalJson,
   failure,
@@ -14,7 +15,6 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
-import { reachesOut } from '../engine/attempt.ts';
 import { undoName } from '../engine/compensation.ts';
 import type { ExecuteRequest, Prepared } from '../engine/prepare-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';

@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import Type from 'typebox';
 import type { ContractTerms } from '../../actors/index.ts';
+import { hashOf, revealsSecret } from '../../actors/index.ts';
 import {
   type CorrelationId,
   checker,
@@ -27,9 +28,7 @@ import {
 } from '../../contracts/schemas.ts';
 import type { TapedEffect } from '../../sandbox/index.ts';
 import { type JournalReading, loadValue, type StoredValue } from '../../store/index.ts';
-import { hashOf } from '../engine/attempt.ts';
 import { isUndo, outputsOf, undoName, undoOf } from '../engine/compensation.ts';
-import { revealsSecret } from '../engine/judged.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from '../engine/step-items.ts';
 import { givenTo } from '../engine/tool-calls.ts';
 import type { Scope } from '../plan/references.ts';

@@ -3,11 +3,11 @@
  * them sooner. Once in the life of a node it also looks for damage among the events that its opening did not judge.
  */
 
-import { reasonOf, type TimerHandle, type Timers, within } from '../../contracts/index.ts';
+import { reasonOf, type TimerHandle, type Timers, within, type Clock, type Journal, type Log, type Result } from '../../contracts/index.ts';
 import type { Keeping, RunIndex, RunSummary } from './run-index.ts';
 import { runStream } from './run-log.ts';
 import { traceStream } from './stored-traces.ts';
-import { ValueMover, type ValueMoverParts } from './value-mover.ts';
+import type { Contents } from '../../store/index.ts';
 
 const DAY_MS = 86_400_000;
 const MIB = 1_048_576;
@@ -29,7 +29,25 @@ const AT_ONCE = 25;
 const PAUSE_MS = 20;
 const NOT_AT_ALL: Keeping = { succeededMs: 0, failedMs: 0 };
 
-export interface RetentionParts extends ValueMoverParts {
+/** Moves large values from the journal to external storage. The blob-store feature implements it. */
+export interface ValueOffloader {
+  /** Whether a store is configured for writing. If so, the first round starts at once. */
+  readonly hasStore: boolean;
+  /** Why the last round failed, if it did. */
+  readonly problem: string | undefined;
+  /** Moves the values that are due. `mayForget`: they may then be deleted from the journal. */
+  round(isClosed: () => boolean, mayForget?: boolean): Promise<void>;
+  /** Schedules the deletion of values that no run references. */
+  forget(hashes: readonly string[]): Promise<Result<unknown>>;
+}
+
+export interface RetentionParts {
+  readonly journal: Journal;
+  readonly contents: Pick<Contents, 'forget'>;
+  /** Without it, all values stay in the journal. */
+  readonly mover?: ValueOffloader | undefined;
+  readonly clock: Clock;
+  readonly log: Log;
   readonly index: RunIndex;
   readonly timers: Timers;
   readonly keep: KeepSettings | undefined;
@@ -38,7 +56,7 @@ export interface RetentionParts extends ValueMoverParts {
 /** Forgets what a node need not keep any more. */
 export class Retention {
   readonly #parts: RetentionParts;
-  readonly #mover: ValueMover;
+  readonly #mover: ValueOffloader | undefined;
   #timer: TimerHandle | undefined;
   #isChecked = false;
   #isClosed = false;
@@ -46,14 +64,14 @@ export class Retention {
 
   constructor(parts: RetentionParts) {
     this.#parts = parts;
-    this.#mover = new ValueMover(parts);
+    this.#mover = parts.mover;
     // Whoever has mistyped a store learns it now.
-    this.#timer = parts.timers.after(parts.store ? 0 : EVERY_MS, () => void this.#look());
+    this.#timer = parts.timers.after(parts.mover?.hasStore ? 0 : EVERY_MS, () => void this.#look());
   }
 
   /** What is wrong with the operator's store, as of some seconds ago. */
   get storeProblem(): string | undefined {
-    return this.#mover.problem;
+    return this.#mover?.problem;
   }
 
   close(): void {
@@ -75,7 +93,7 @@ export class Retention {
 
   /** Moves and forgets what is due. */
   async tidy(): Promise<void> {
-    await this.#mover.round(() => this.#isClosed);
+    await this.#mover?.round(() => this.#isClosed);
     const { clock, log, keep = {} } = this.#parts;
     const { succeededMs = 30 * DAY_MS, failedMs = 90 * DAY_MS, journalMiB = 10_240 } = keep;
     const keeping = { succeededMs, failedMs };
@@ -115,7 +133,7 @@ export class Retention {
     if (!forgotten.ok || this.#isClosed) return undefined;
     index.drop(runs);
     const values = await contents.forget(index.unspoken(AT_ONCE));
-    if (!values.ok || !(await this.#mover.forget(values.value)).ok || this.#isClosed)
+    if (!values.ok || (await this.#mover?.forget(values.value))?.ok === false || this.#isClosed)
       return undefined;
     index.dropValues(values.value);
     return { bytes: forgotten.value.bytes, count: runs.length + values.value.length };
@@ -125,7 +143,7 @@ export class Retention {
     const { journal, timers, log } = this.#parts;
     const verifying = journal.verify(PAUSE_MS);
     while (!this.#isClosed && (await within(timers, EVERY_MS, verifying)) === 'late')
-      await this.#mover.round(() => this.#isClosed, false);
+      await this.#mover?.round(() => this.#isClosed, false);
     const verified = await verifying;
     if (this.#isClosed) return;
     this.#isChecked = true;

@@ -2,6 +2,8 @@
  * What a run is: its events, folded. The run actor decides by this what comes next, a node goes on from it after a restart, and whoever
  * asks about a run is answered from it.
  */
+
+import type { Cost } from '../../actors/index.ts';
 import {
   addUsage,
   type Budget,
@@ -11,7 +13,6 @@ import {
   type Usage,
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
-import type { Cost } from '../engine/run-budget.ts';
 import type { Wait } from '../engine/waits.ts';
 import type { RecordedOutcome, RunEvent, RunStarted } from './events.ts';
 

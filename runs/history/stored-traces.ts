@@ -12,7 +12,6 @@ import {
   reasonOf,
   type Timers,
 } from '../../contracts/index.ts';
-import type { Traces } from '../../runtime/observability/node-traces.ts';
 import type { JournalReading } from '../../store/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { readRun } from './load-run.ts';
@@ -35,7 +34,9 @@ export interface KeptTracesParts {
   readonly timers: Timers;
   readonly log: Log;
   /** What this node and those that it asked have of a trace, and no longer need to keep in memory. */
-  readonly collect: Traces['collect'];
+  readonly collect: (
+    correlationIds: readonly CorrelationId[],
+  ) => Promise<ReadonlyMap<CorrelationId, readonly SpanRecord[]>>;
 }
 
 /** Writes traces down. */

@@ -40,6 +40,10 @@ export class ValueMover {
     this.#moved = new MovedValues(parts.journal, parts.random);
   }
 
+  get hasStore(): boolean {
+    return this.#parts.store !== undefined;
+  }
+
   /** No run speaks of these any more. Never during a round. */
   forget(hashes: readonly string[]): Promise<Result<unknown>> {
     return this.#moved.forget(hashes);

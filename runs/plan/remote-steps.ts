@@ -3,7 +3,10 @@
  * `PEER:SKILL`. A whole plan that goes is such a step, with the plan in its `place`.
  */
 
+import { hashOf } from '../../actors/index.ts';
 import {
+  DEFAULT_TENANT,
+  type Failure,
   failure,
   type Plan,
   type Result,
@@ -12,14 +15,29 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { PEER_NAME } from '../../contracts/schemas.ts';
-import { type Peer, serves } from '../../features/federation/peers-file.ts';
-import { hashOf } from '../engine/attempt.ts';
 import { checkPlan } from './plan-file.ts';
 
 const OF_PEER = new RegExp(`^(${PEER_NAME}):(.*)$`);
 const SKILL = /^([a-z][a-z0-9_-]{0,63})(@[^/]*)?$/;
 /** Stands for a whole plan. */
 const PLAN = 'plan';
+
+/** The operator's rules for which work goes to a peer cluster. */
+export interface PeerRules {
+  readonly name: string;
+  /** The tenants whose work may go there. Default: the default tenant. */
+  readonly tenants?: readonly string[];
+  /** The skills and plans that are always forwarded there. */
+  readonly forward?: { readonly skills?: readonly string[]; readonly plans?: readonly string[] };
+}
+
+/** Returns whether a tenant's work may go to the peer cluster. */
+export const serves = ({ tenants = [DEFAULT_TENANT] }: PeerRules, tenant: string): boolean =>
+  tenants.includes(tenant);
+
+/** The failure of a step for a peer cluster that is not configured. */
+export const unknownPeer = (peer: string): Failure =>
+  failure('FORWARD_BARRED', { peer, reason: 'peers.yaml does not name it' });
 
 /** The peer in `mill:hello@^1`, and the skill as it is wanted there. Undefined: it is one of this cluster. */
 export function ofPeer(wanted: string): { peer: string; skill: string } | undefined {
@@ -46,7 +64,7 @@ export function stepOfPlan(step: Omit<Step, 'skill'>, peer: string, whole: Plan)
 }
 
 /** `peers`: whose rules count. Failure: PLAN_INVALID. */
-export function withPeers(plan: Plan, peers: readonly Peer[], tenant: string): Result<Plan> {
+export function withPeers(plan: Plan, peers: readonly PeerRules[], tenant: string): Result<Plan> {
   const ruled = (kind: 'skills' | 'plans', name: string): string | undefined =>
     peers.find((peer) => serves(peer, tenant) && peer.forward?.[kind]?.includes(name))?.name;
   const { place, output: _, ...rest } = plan;

@@ -2,18 +2,17 @@
  * The virtual actors of a node: over the cluster's JetStream state with a connection of its own, or over a file of the
  * data directory where there is no cluster. Who may have an actor follows from the membership; that alone never moves one, its lease does.
  */
+
 import fs from 'node:fs';
 import { join } from 'node:path';
 import {
-  type Candidate,
+  candidatesAmong,
   forgetLeases,
-  isGone,
   type LeaseTerms,
   type MemberReport,
   moveActors,
   VirtualActors,
   type VirtualActorsOptions,
-  weightUnderLoad,
 } from '../../cluster/index.ts';
 import {
   type Ports,
@@ -117,13 +116,3 @@ async function openAlone({
   await state.value.close();
   return forgotten;
 }
-
-/** Who is alive, as far as this node knows; the busier, the fewer keys. Who drains keeps those it has until they are handed over. */
-export const candidatesAmong = (members: readonly MemberReport[]): readonly Candidate[] =>
-  members
-    .filter((member) => !isGone(member))
-    .map(({ node, facts: { labels, load, state } }) => ({
-      node,
-      labels,
-      weight: state === 'draining' ? 0 : weightUnderLoad({ capacity: 1, loadRatio: load }),
-    }));

@@ -6,11 +6,11 @@
 import { statfs } from 'node:fs/promises';
 import type { Attributes, Meter, Observable } from '@opentelemetry/api';
 import { SLOT_WAIT } from '../../actors/index.ts';
-import type { Clock, StructuredOutcome, Usage } from '../../contracts/index.ts';
+import type { Clock, Usage } from '../../contracts/index.ts';
 import { LIMITS } from '../../contracts/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
-import type { RunEvent, RunIndex } from '../../runs/index.ts';
+import type { RunCounter, RunIndex } from '../../runs/index.ts';
 import type { NodeTree } from '../../supervisor/index.ts';
 import type { Metrics, SpanRecord } from '../../telemetry/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
@@ -37,11 +37,6 @@ const histogramOf = (meter: Meter, name: MetricName, explicitBucketBoundaries = 
     description: METRICS[name].help,
     advice: { explicitBucketBoundaries },
   });
-
-export interface RunCounter {
-  readonly event: (event: RunEvent) => void;
-  readonly outcome: (outcome: StructuredOutcome) => void;
-}
 
 export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCounter {
   const calls = counterOf(meter, 'skein_calls_total');

@@ -1,19 +1,10 @@
 /** The approvals of a node, for whoever approves. */
 
-import type { Journal, Result } from '../../contracts/index.ts';
+import type { Journal } from '../../contracts/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
-import { readRun, recordOf, tellApprovals } from '../../runs/index.ts';
-import type { ApprovalView, approvalActor, Vote } from '../../sandbox/index.ts';
-
-export interface NodeApprovals {
-  /** Newest first; of one tenant, or of all. */
-  readonly list: (limit?: number, tenant?: string) => Promise<Result<readonly ApprovalView[]>>;
-  /** Failure: APPROVAL_NOT_FOUND. */
-  readonly show: (approval: string) => Promise<Result<ApprovalView>>;
-  /** Approves or denies. Failures: APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED, APPROVAL_DENIED. */
-  readonly vote: (vote: Vote) => Promise<Result<ApprovalView>>;
-}
+import { type NodeApprovals, readRun, recordOf, runOf, tellApprovals } from '../../runs/index.ts';
+import type { approvalActor } from '../../sandbox/index.ts';
 
 const ASK_MS = 10_000;
 const LIST_MAX = 1_000;
@@ -61,7 +52,3 @@ export async function hearApprovals({
     if (record) await tellApprovals(record.approvals, { approvals, journal, system });
   }
 }
-
-/** What the run that has asked is found by. Those of one peer may share their correlation ID. */
-export const runOf = ({ askedBy, correlationId }: { askedBy?: string; correlationId: string }) =>
-  askedBy?.startsWith('run-') ? (askedBy.split('/')[0] as string) : correlationId;

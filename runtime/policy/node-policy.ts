@@ -10,7 +10,7 @@ import type { SkillPoolArgs } from '../../actors/index.ts';
 import type { Journal, Json, Result, SkeinError, TimerHandle } from '../../contracts/index.ts';
 import { fileStamp } from '../../host/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
-import type { Forward } from '../../runs/index.ts';
+import type { Forward, NodeApprovals } from '../../runs/index.ts';
 import {
   type ApprovalEvent,
   approvalActor,
@@ -30,7 +30,7 @@ import { groupDirOf } from '../data-directory/last-start.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { countDenials } from '../observability/node-metrics.ts';
 import { judgePerson } from './authorize-operator.ts';
-import { approvalsOf, type NodeApprovals } from './node-approvals.ts';
+import { approvalsOf } from './node-approvals.ts';
 
 export interface NodePolicyOptions {
   /** The operator's file; default `policy.cedar` in the data directory or in that of the group, when there is one. */

@@ -1,6 +1,6 @@
 /** What a plan would do, told without doing any of it: who is asked for what, who says no, how long it takes, and whether its budget is enough. */
 import { isIP } from 'node:net';
-import { contractOf, type Quote, quoteOf } from '../../actors/index.ts';
+import { contractOf, isOnce, type Quote, quoteOf } from '../../actors/index.ts';
 import {
   type Budget,
   type CapabilityGrants,
@@ -16,7 +16,6 @@ import type { RunIndex } from '../../runs/index.ts';
 import {
   dependenciesOf,
   type ExecuteRequest,
-  isOnce,
   itemsOf,
   type PrepareParts,
   prepare,

@@ -19,7 +19,13 @@ import type { Recalled } from '../../features/ai/memory/packing.ts';
 import { spentOn } from '../../features/ai/tenant-quotas.ts';
 import { type Receipt, type ReceiptQuery, receiptOf } from '../../features/receipts/run-receipt.ts';
 import type { Witnesses } from '../../features/receipts/witnesses.ts';
-import type { ExecuteRequest, RunFilter, RunIndex, RunSummary } from '../../runs/index.ts';
+import type {
+  ExecuteRequest,
+  RunFilter,
+  RunIndex,
+  RunQuery,
+  RunSummary,
+} from '../../runs/index.ts';
 import {
   type BudgetReport,
   outcomeOf,
@@ -165,7 +171,7 @@ export async function answerQuery<Q extends Query>(
 }
 
 /** The question is one about runs, which belong to the whole cluster. */
-export const isOfCluster = (query: Query): query is JournalQuery =>
+export const isOfCluster = (query: Query): query is Query & RunQuery =>
   ['runs', 'run', 'budget', 'logs', 'ends'].includes(query.kind) && !(query as OfCluster).isHere;
 
 /** What the journal alone answers: also when its node does not run. */

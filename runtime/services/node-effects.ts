@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Meter } from '@opentelemetry/api';
+import type { Passing } from '../../actors/index.ts';
 import { ActorWaits, effectsActor, linesActor } from '../../actors/index.ts';
 import {
   type Json,
@@ -21,7 +22,7 @@ import { openTextWork } from '../../features/ai/memory/text-work.ts';
 import { ModelService } from '../../features/ai/models/model-service.ts';
 import { modelsWithin } from '../../features/ai/tenant-quotas.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
-import type { Passing, RunIndex } from '../../runs/index.ts';
+import type { RunIndex } from '../../runs/index.ts';
 import type { TokenUse } from '../../sandbox/index.ts';
 import {
   HaltableCalls,

@@ -1,10 +1,10 @@
 /** Lets the name of a skill stand for a version, and enters that into the log that the receipts of this node are in. */
 
+import { hashOf } from '../../actors/index.ts';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import type { Dispute } from '../../features/accounts/ledger/tables.ts';
 import { openLog } from '../../features/receipts/run-receipt.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { hashOf } from '../../runs/index.ts';
 import type { Generation, Promotion } from '../../skills/index.ts';
 import { keyText } from '../../transport/index.ts';
 import type { NodeOptions } from '../node-options.ts';

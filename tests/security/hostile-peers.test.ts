@@ -1,9 +1,9 @@
 /** Between two clusters stands somebody who may do anything, or one of the two has turned: nothing is read, forged or done twice. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { hashOf } from '../../actors/execution.ts';
 import { type Json, valueIn } from '../../contracts/index.ts';
 import { bodiesOf, claimOf } from '../../features/federation/messages.ts';
 import { realPorts } from '../../host/index.ts';
-import { hashOf } from '../../runs/engine/attempt.ts';
 import { newEnvelope, openEnvelope, type PeerKey, peerKeyOf } from '../../transport/index.ts';
 import { refusingHost } from '../support/own-addresses.ts';
 import {

@@ -1,5 +1,6 @@
 /** The runs that a cluster does for a peer. It is a tenant like any who comes in by the door, with no more skills than are offered. */
 
+import { hashOf } from '../../../actors/index.ts';
 import type { Asked } from '../../../api/index.ts';
 import {
   beginRun,
@@ -26,7 +27,6 @@ import {
 import { realPorts } from '../../../host/index.ts';
 import {
   checkPlan,
-  hashOf,
   nameIn,
   type RunEvent,
   type RunRecording,

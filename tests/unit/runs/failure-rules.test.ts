@@ -18,16 +18,16 @@ const rule = (id: string, more = 'ask: true') =>
 const idsOf = (rules: readonly { readonly id: string }[]) => rules.map(({ id }) => id);
 
 it('while the file is broken the last sound rules hold, over restarts too; without a file there are none', () => {
-  const live = failureRules(folder, recordingLog().log);
+  const live = failureRules(folder, () => undefined, recordingLog().log);
   expect(live()).toEqual([]);
   writeFileSync(file, `rules:\n${rule('a')}`);
   expect(idsOf(live())).toEqual(['a']);
   writeFileSync(file, `rules:\n${rule('b', 'asks: true')}`);
   expect(idsOf(live())).toEqual(['a']);
-  expect(idsOf(failureRules(folder, recordingLog().log)())).toEqual(['a']);
-  expect(rulesInForce(folder).problem).toMatchObject({ code: 'CONFIG_INVALID' });
+  expect(idsOf(failureRules(folder, () => undefined, recordingLog().log)())).toEqual(['a']);
+  expect(rulesInForce(folder, undefined).problem).toMatchObject({ code: 'CONFIG_INVALID' });
   rmSync(file);
-  expect([live(), rulesInForce(folder)]).toMatchObject([[], { rules: [] }]);
+  expect([live(), rulesInForce(folder, undefined)]).toMatchObject([[], { rules: [] }]);
   writeFileSync(file, `rules:\n${rule('b', 'asks: true')}`);
   expect(live()).toEqual([]);
 });

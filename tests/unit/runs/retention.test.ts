@@ -3,20 +3,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
-import {
-  AUDIT_STREAM,
-  type JournalEvent,
-  type Json,
-  type NodeId,
-} from '../../../contracts/index.ts';
+import { simulatedTime } from '../../../chaos/environment/index.ts';
+import { AUDIT_STREAM, type JournalEvent, type Json } from '../../../contracts/index.ts';
 import { type KeepSettings, Retention } from '../../../runs/history/retention.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import { Contents, memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { recordingLog } from '../../support/systems.ts';
 
-const OWN = { node: 'n' as NodeId, random: seededRandom(1), store: undefined };
 const HOUR_MS = 3_600_000;
 const END = { succeeded: { ok: true, value: { value: 1 } }, failed: { ok: false, error: {} } };
 
@@ -28,7 +22,7 @@ function world(keep: KeepSettings, file?: string) {
   const { log, lines } = recordingLog();
   // It tidies when it is told to.
   const { timers } = simulatedTime();
-  const keeper = new Retention({ ...time, timers, ...OWN, journal, contents, index, log, keep });
+  const keeper = new Retention({ ...time, timers, journal, contents, index, log, keep });
   const run = async (id: string, value: Json, end?: keyof typeof END) => {
     const { stored } = contents.store(value);
     const started = { correlationId: id, tenant: 't', node: 'n', plan: 'p', skills: [] };
@@ -130,7 +124,7 @@ it.each(['run/', 'content/'])(
     const { log } = recordingLog();
     const nextKeeper = new Retention({
       ...time,
-      ...OWN,
+
       journal,
       contents,
       index: next,

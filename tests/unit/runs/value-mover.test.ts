@@ -1,8 +1,10 @@
 /** Large values move to the operator's store when their runs are over, and none is lost on the way or left behind there. */
+
 import { expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, type Journal, type Json, type NodeId } from '../../../contracts/index.ts';
 import { ContentStore } from '../../../features/blob-store/content-store.ts';
+import { ValueMover } from '../../../features/blob-store/value-mover.ts';
 import { Retention } from '../../../runs/history/retention.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import { Contents, loadValue, memoryJournal, textIn } from '../../../store/index.ts';
@@ -63,9 +65,16 @@ function world() {
       contents,
       index,
       log,
-      store,
-      random,
-      node: 'n-a' as NodeId,
+      mover: new ValueMover({
+        journal,
+        contents,
+        index,
+        log,
+        store,
+        random,
+        node: 'n-a' as NodeId,
+        clock: time.clock,
+      }),
       clock: time.clock,
       timers: simulatedTime().timers,
       keep: { succeededMs: HOUR_MS },

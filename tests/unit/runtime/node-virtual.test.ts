@@ -1,8 +1,8 @@
 /** Which nodes may have virtual actors, by what the membership knows of them. */
 import { expect, it } from 'vitest';
 import type { MemberReport, MemberStatus } from '../../../cluster/index.ts';
+import { candidatesAmong } from '../../../cluster/ownership/candidates.ts';
 import type { NodeId } from '../../../contracts/index.ts';
-import { candidatesAmong } from '../../../runtime/cluster/node-virtual.ts';
 
 const member = (
   name: string,

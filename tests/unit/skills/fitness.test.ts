@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { hashOf } from '../../../actors/execution.ts';
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import { hashOf } from '../../../runs/engine/attempt.ts';
 import { compareVersions, type Sample } from '../../../skills/index.ts';
 
 const right = (at: number) => hashOf(`answer ${at}`);
