@@ -1,6 +1,7 @@
 /**
- * Packets of one session as they come: repeated ones are dropped, those that come too early wait for the ones before them, and frames
- * that were cut into packets are put together. Bounded by the window, which a sender that keeps to the rules never exceeds.
+ * Reorders the incoming packets of one session. It drops duplicates, holds early packets until the
+ * gap before them is filled, and reassembles fragmented frames. Its size is bounded by the receive
+ * window, which a well-behaved sender never exceeds.
  */
 import { LIMITS } from '../contracts/index.ts';
 import { ageOf, PACKET_FLAG, PACKET_HEAD_BYTES } from './packet.ts';
@@ -10,12 +11,12 @@ interface Arrived {
   readonly atMs: number;
 }
 
-/** One packet, taken in order. */
+/** A packet delivered in sequence order. */
 export interface Taken {
   readonly packetBytes: number;
-  /** The frame that it completes, if it does. */
+  /** The frame that this packet completes, if any. */
   readonly frame: Uint8Array | undefined;
-  /** What the frame's first packet has waited at both ends. */
+  /** How long the frame's first packet was queued, at the sender and the receiver together. */
   readonly ageMs: number;
 }
 
@@ -29,12 +30,12 @@ export class Arrivals {
   #partsAgeMs = 0;
   #takenSeq = 0;
 
-  /** The last packet that was taken; all before it were, too. */
+  /** The sequence number up to which every packet has been delivered. */
   get takenSeq(): number {
     return this.#takenSeq;
   }
 
-  /** The first packet behind a hole; undefined when there is none. */
+  /** The first buffered packet after a gap, or undefined if there is no gap. */
   get behindHole(): number | undefined {
     return this.#firstEarly;
   }
@@ -63,7 +64,10 @@ export class Arrivals {
     return 'in order';
   }
 
-  /** The next packet in order, if it is there. @throws when a frame is over its limit. */
+  /**
+   * Returns the next packet in sequence, if it has arrived.
+   * @throws if a frame exceeds the size limit.
+   */
   take(nowMs: number): Taken | undefined {
     const next = this.#inOrder.shift();
     if (!next) return undefined;
@@ -78,7 +82,7 @@ export class Arrivals {
     this.#parts.push(body);
     this.#partsBytes += body.byteLength;
     if (this.#partsBytes > LIMITS.peerFrameBytes) {
-      throw new RangeError(`a frame is over the limit of ${LIMITS.peerFrameBytes} bytes`);
+      throw new RangeError(`a frame exceeds the limit of ${LIMITS.peerFrameBytes} bytes`);
     }
     return { packetBytes, frame: isMore ? undefined : this.#joined(), ageMs: this.#partsAgeMs };
   }

@@ -1,21 +1,24 @@
-/** Delays between tries: one rule for restarts, retries and reconnects. */
+/** Exponential backoff with jitter, shared by restarts, retries and reconnects. */
 import { invariant, type Random } from '../contracts/index.ts';
 
-/** Delays that grow from one try to the next. */
+/** The bounds of an exponential backoff. */
 export interface Backoff {
   readonly minMs: number;
   readonly maxMs: number;
-  /** Up to this share of the delay is added at random, 0..1. */
+  /** The largest fraction of the delay that is added at random, from 0 to 1. */
   readonly jitterRatio: number;
 }
 
 /**
- * Delay before try number `attempt` (1-based): doubles from `minMs`, capped at `maxMs`, then up to `jitterRatio` more, so
- * those that fell together do not return together. 100..1000 without jitter gives 100, 200, 400, 800, 1000, 1000.
- * @returns milliseconds
+ * Returns the delay in milliseconds before attempt number `attempt`, counted from 1. The delay
+ * doubles from `minMs` up to `maxMs`. Jitter is then added, so that clients that failed together do
+ * not retry together. Without jitter, 100..1000 gives 100, 200, 400, 800, 1000, 1000.
  */
 export function backoffDelayMs(backoff: Backoff, attempt: number, random: Random): number {
-  invariant(attempt >= 1 && backoff.minMs <= backoff.maxMs, 'backoff counts from 1 and grows');
+  invariant(
+    attempt >= 1 && backoff.minMs <= backoff.maxMs,
+    'the attempt is at least 1 and minMs does not exceed maxMs',
+  );
   const baseMs = Math.min(backoff.maxMs, backoff.minMs * 2 ** Math.min(attempt - 1, 52));
   return baseMs * (1 + random.next() * backoff.jitterRatio);
 }

@@ -1,6 +1,6 @@
 /**
- * How bodies are written on a link: between threads of one process, where both ends are ours and share what they know, or
- * between nodes, where nothing is taken on trust.
+ * The two encodings of message bodies. Threads of one process trust each other and share record
+ * shapes. Nodes do not trust each other and validate everything they read.
  */
 import { Packr, REUSE_BUFFER_MODE, Unpackr } from 'msgpackr';
 import { LIMITS } from '../contracts/index.ts';
@@ -8,41 +8,44 @@ import { decodeForeign, encodeForeign, foreignPackr } from './foreign-codec.ts';
 import { fromPortable, type RefText, toPortable } from './foreign-value.ts';
 import './wire-types.ts';
 
-/** Bytes in memory of the writer, valid until it writes again. */
+/** A range of the writer's buffer. It is valid until the next write. */
 export interface Written {
   bytes: Uint8Array;
   start: number;
   end: number;
-  /** The reader has to look for refs. */
+  /** Whether the body contains actor refs that the reader must restore. */
   hasRefs: boolean;
 }
 
 export interface BodyWriter {
   readonly messageBytesMax: number;
-  /** Frames leave the process: not a byte of them may be what memory happened to hold. */
+  /** Whether frames leave the process. If so, they must contain no uninitialised memory. */
   readonly isForeign: boolean;
-  /** Fills in and returns the same object each time. @throws for what is no value. */
+  /**
+   * Encodes a value, reusing the same result object on every call.
+   * @throws if the value cannot be serialised.
+   */
   readonly write: (value: unknown) => Written;
-  /** Shapes that the reader must know before it can read what was written last; undefined when it knows all. */
+  /** Returns the new record shapes that the reader needs for the last write, if there are any. */
   readonly newShapes: () => readonly (readonly string[])[] | undefined;
-  /** The same without shared shapes: for what the link says about itself. */
+  /** Encodes a value without shared shapes, for the link's own control messages. */
   readonly writePlain: (value: unknown) => Written;
 }
 
 export interface BodyReader {
-  /** @throws for what is not allowed. */
+  /** @throws if the bytes are malformed or contain a forbidden value. */
   readonly read: (bytes: Uint8Array, start: number, end: number, hasRefs: boolean) => unknown;
   readonly readPlain: (bytes: Uint8Array, start: number, end: number) => unknown;
   readonly addShapes: (shapes: readonly (readonly string[])[]) => void;
 }
 
-/** Made anew for each link, since shapes are a link's own. */
+/** Creates a writer and a reader for each link, because record shapes are per link. */
 export interface Dialect {
   readonly writer: () => BodyWriter;
   readonly reader: () => BodyReader;
 }
 
-/** Shapes that a link shares; a body of another shape carries it along. */
+/** The most record shapes that a link shares. A body of any further shape carries it inline. */
 const SHAPES_MAX = 256;
 
 const functionRefused = {
@@ -114,7 +117,7 @@ class ThreadReader implements BodyReader {
   readonly #place = { start: 0, end: 0 };
 
   constructor() {
-    // Asked for whenever a body refers to a shape that is not known yet.
+    // msgpackr calls this whenever a body refers to a shape that it does not know yet.
     const getStructures = () => this.#shapes.map((keys) => [...keys]);
     this.#unpackr = new Unpackr({ useRecords: true, moreTypes: true, getStructures });
   }
@@ -150,7 +153,7 @@ class ForeignWriter implements BodyWriter {
     this.#refs = refs;
   }
 
-  /** A message without a payload has no body at all. */
+  /** A message without a payload has an empty body. */
   write(value: unknown): Written {
     if (value === undefined) return fill(this.#written, NO_BODY, false);
     const portable = toPortable(value, this.#refs);
@@ -186,11 +189,11 @@ class ForeignReader implements BodyReader {
   }
 
   addShapes(): void {
-    throw new Error('nodes share no shapes');
+    throw new Error('shared record shapes are not allowed between nodes');
   }
 }
 
-/** How messages are written for another node, which may be hostile. */
+/** The encoding for links to other nodes, which may be hostile. */
 export const betweenNodes = (refs: RefText): Dialect => ({
   writer: () => new ForeignWriter(refs),
   reader: () => new ForeignReader(refs),

@@ -1,8 +1,10 @@
 /**
- * Direct links: when two threads that met on the bus can reach each other, their packets take a stream of their own. The end
- * with the lower number dials, by the unix socket of the same machine or by TLS; both prove that they hold the session's key.
- * Sequence numbers are the session's, so the change of way loses, repeats and reorders nothing. When the stream breaks, the
- * bus carries on and the dialler tries again.
+ * Direct links move a session's packets from NATS to a dedicated stream when the two threads can
+ * reach each other. The side with the lower session ID dials, over a Unix socket on the same
+ * machine and over TLS otherwise. Both sides prove that they hold the session key.
+ *
+ * Sequence numbers belong to the session, so switching paths never loses, duplicates or reorders a
+ * frame. If the stream breaks, the session falls back to NATS and the dialler retries.
  */
 import { timingSafeEqual } from 'node:crypto';
 import Type from 'typebox';
@@ -32,9 +34,11 @@ export interface DirectOptions {
   readonly timers: Timers;
   readonly random: Random;
   readonly log: Log;
-  /** Address of this machine on which others may dial by TLS; without it only the unix socket is offered. */
+  /**
+   * The local address that accepts TLS connections. Without it, only the Unix socket is offered.
+   */
   readonly host?: string;
-  /** Default: any free one. */
+  /** Defaults to any free port. */
   readonly port?: number;
 }
 
@@ -61,17 +65,17 @@ const PROOF_BYTES = 32;
 const JOIN_MS = 2_000;
 const REDIAL = { minMs: 100, maxMs: 60_000, jitterRatio: 0.2 };
 
-/** One session that may go direct. */
+/** A session that is eligible for a direct link. */
 interface Candidate {
   readonly facts: SessionFacts;
   readonly key: Uint8Array;
-  /** Where the other end listens; undefined for the end that waits to be dialled. */
+  /** The remote address to dial. Undefined on the side that waits to be dialled. */
   readonly address: StreamAddress | undefined;
   attempt: number;
   redial: TimerHandle | undefined;
 }
 
-/** Streams from node to node that do without NATS. */
+/** Opens and accepts node-to-node streams that bypass NATS. */
 export class DirectLinks implements DirectWays {
   readonly #options: DirectOptions;
   readonly #random: Random;
@@ -81,7 +85,7 @@ export class DirectLinks implements DirectWays {
   readonly #open = new Set<ByteStream>();
   #isClosed = false;
 
-  /** Failure: PORT_UNAVAILABLE. */
+  /** Starts listening. Fails with PORT_UNAVAILABLE. */
   static async start(options: DirectOptions): Promise<Result<DirectLinks>> {
     const { streams, sessions, host, port = 0 } = options;
     const folder = await streams.socketFolder();
@@ -118,7 +122,7 @@ export class DirectLinks implements DirectWays {
     this.#removeFolder = removeFolder;
   }
 
-  /** For a dialler that names the session it comes for. */
+  /** Returns the pre-shared key of the session that a dialler names. */
   keyOf(name: string): Uint8Array | undefined {
     return this.#candidates.get(Number(name))?.key;
   }
@@ -164,7 +168,7 @@ export class DirectLinks implements DirectWays {
     await this.#removeFolder();
   }
 
-  // --- dialling ---------------------------------------------------------------------------------------------------
+  // --- outgoing connections
 
   async #dial(candidate: Candidate): Promise<void> {
     const { facts, key, address } = candidate;
@@ -194,7 +198,7 @@ export class DirectLinks implements DirectWays {
     candidate.redial = this.#options.timers.after(delayMs, () => void this.#dial(candidate));
   }
 
-  // --- being dialled ----------------------------------------------------------------------------------------------
+  // --- incoming connections
 
   #welcome(stream: ByteStream, kind: StreamAddress['kind']): void {
     let joined: Candidate | undefined;
@@ -210,7 +214,7 @@ export class DirectLinks implements DirectWays {
     this.#track(stream, () => undefined);
   }
 
-  // --- both -------------------------------------------------------------------------------------------------------
+  // --- both directions
 
   #attach(
     { facts }: Candidate,
@@ -226,7 +230,7 @@ export class DirectLinks implements DirectWays {
     };
     if (!sessions.attach(facts.id, path)) return stream.close();
     stream.onClose(() => sessions.detach(facts.id, path));
-    log.debug('a link is direct', { ...facts.peer, kind });
+    log.debug('direct link established', { ...facts.peer, kind });
   }
 
   #track(stream: ByteStream, closed: () => void): void {

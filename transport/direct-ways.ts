@@ -1,17 +1,24 @@
-/** What sessions and direct links know of each other. */
+/** The interfaces between sessions and direct links. */
 import type { Peer } from './hello.ts';
 
-/** Another way than the bus for the packets of one session: faster, and free to vanish. */
+/**
+ * A path for one session's packets that bypasses the bus. It is faster, and may close at any time.
+ */
 export interface DirectPath {
   readonly kind: 'unix' | 'tls';
   readonly send: (packet: Uint8Array) => void;
   readonly close: () => void;
 }
 
-/** What two ends tell each other about direct ways, each in its hello. The table itself does not look into it. */
+/**
+ * Negotiates direct paths through offers carried in hellos. Sessions treat the offers as opaque.
+ */
 export interface DirectWays {
   readonly offer: (session: SessionFacts) => unknown;
-  /** Both ends know each other: the moment to look for a better way. `key` is known to them alone. */
+  /**
+   * Called when the handshake completes, so a direct path can be dialled. Only the two sides know
+   * `key`.
+   */
   readonly opened: (session: SessionFacts, peerOffer: unknown, key: Uint8Array) => void;
   readonly ended: (session: SessionFacts) => void;
   readonly close: () => Promise<void>;

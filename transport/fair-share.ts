@@ -1,20 +1,24 @@
 /**
- * Who may still send on a link whose other side does not keep up. Up to a quarter of the bound everybody; up to the half still, but it
- * is counted who sends; beyond that only senders with no more than an equal share of what was sent meanwhile; at the bound nobody.
- * So one that floods is refused first, and the others find room.
+ * Backpressure for a link whose receiver is falling behind. Up to a quarter of the backlog limit,
+ * every message is admitted. Up to half, messages are admitted and counted per sender. Above half,
+ * only senders that have used at most an equal share are admitted. Above the limit, none are. A
+ * flooding sender is therefore rejected first, which leaves capacity for the others.
  */
 import { LIMITS } from '../contracts/index.ts';
 
 const COUNTED_BYTES = LIMITS.linkBacklogBytes / 4;
 const SHARED_BYTES = LIMITS.linkBacklogBytes / 2;
-/** Beyond this many senders there is no flood of one. */
+/** The most senders that are tracked. With more than this, no single sender causes the backlog. */
 const SENDERS_MAX = 10_000;
 
 export class FairShare {
   readonly #counts = new Map<unknown, number>();
   #total = 0;
 
-  /** Counts the message when it may go. `sender` is whatever tells senders apart; undefined for those outside of actors. */
+  /**
+   * Returns whether the message is admitted, and counts it if so. `sender` is any value that
+   * identifies the sender, or undefined for code outside an actor.
+   */
   admits(sender: unknown, backlogBytes: number): boolean {
     if (backlogBytes <= COUNTED_BYTES) {
       if (this.#total > 0) this.#forget();

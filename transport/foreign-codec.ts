@@ -1,8 +1,14 @@
-/** msgpack for other nodes: its core alone, without extensions or shared shapes. Reading is checked part by part. */
+/**
+ * The msgpack codec for other nodes: core types only, with no extensions or shared shapes. Decoding
+ * validates every element.
+ */
 import { Packr } from 'msgpackr';
 import { ForeignReader } from './foreign-reader.ts';
 
-/** `variableMapSize` gives the shortest heads; without records and more types nothing but the core of msgpack comes out. */
+/**
+ * `variableMapSize` gives the shortest headers. Disabling records and `moreTypes` restricts the
+ * output to core msgpack.
+ */
 export const foreignPackr = new Packr({
   useRecords: false,
   moreTypes: false,
@@ -11,9 +17,12 @@ export const foreignPackr = new Packr({
 
 const reader = new ForeignReader();
 
-/** For a value that is portable already (`foreign-value.ts`). */
+/** Encodes a value that is already portable (see `toPortable`). */
 export const encodeForeign = (value: unknown): Buffer => foreignPackr.pack(value);
 
-/** @throws with a reason for anything but one allowed value from `start` to `end`. */
+/**
+ * Decodes the bytes from `start` to `end`.
+ * @throws unless they hold exactly one allowed value.
+ */
 export const decodeForeign = (bytes: Uint8Array, start = 0, end = bytes.byteLength): unknown =>
   reader.read(bytes, start, end);

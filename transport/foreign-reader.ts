@@ -1,7 +1,10 @@
 /**
- * Reads msgpack from another node, in one pass that checks each part before it is built: what is looked at and what is built
- * cannot differ. Nothing is allocated by what a length claims. Refused: what is cut, too deep or too wide, extensions, keys that
- * are no short text, text that is not UTF-8, numbers that JavaScript would round, NaN and infinities.
+ * Decodes msgpack from another node in a single pass that validates each element before building
+ * it, so the validated value and the built value cannot differ. It never allocates on the strength
+ * of a declared length.
+ *
+ * It rejects truncated input, excessive depth or width, extension types, keys that are not short
+ * strings, invalid UTF-8, integers that JavaScript would round, NaN and infinities.
  * https://github.com/msgpack/msgpack/blob/master/spec.md
  */
 import { isUtf8 } from 'node:buffer';
@@ -19,7 +22,7 @@ export class ForeignReader {
   #at = 0;
   #end = 0;
 
-  /** @throws with a reason unless exactly one allowed value lies from `start` to `end`. */
+  /** @throws unless the bytes from `start` to `end` hold exactly one allowed value. */
   read(bytes: Uint8Array, start: number, end: number): unknown {
     const { buffer, byteOffset, byteLength } = bytes;
     const { buffer: known, byteOffset: at, byteLength: size } = this.#bytes;
@@ -30,7 +33,7 @@ export class ForeignReader {
     this.#at = start;
     this.#end = end;
     const value = this.#value(0);
-    if (this.#at !== end) this.#refuse(`${end - this.#at} bytes too many`);
+    if (this.#at !== end) this.#refuse(`${end - this.#at} trailing bytes`);
     return value;
   }
 
@@ -83,7 +86,7 @@ export class ForeignReader {
       case 0xdf:
         return this.#map(this.#size(2 << (code - 0xde)), depth);
       default:
-        return this.#refuse(code === 0xc1 ? 'a code that is never used' : 'an extension');
+        return this.#refuse(code === 0xc1 ? 'a reserved type code' : 'an extension type');
     }
   }
 
@@ -107,15 +110,16 @@ export class ForeignReader {
   }
 
   #deeper(parts: number, depth: number): void {
-    if (depth >= LIMITS.foreignDepth) this.#refuse(`more than ${LIMITS.foreignDepth} levels`);
-    // Each part takes a byte at least.
-    if (parts > this.#end - this.#at) this.#refuse('the value is cut');
+    if (depth >= LIMITS.foreignDepth)
+      this.#refuse(`more than ${LIMITS.foreignDepth} levels of nesting`);
+    // Each element takes at least one byte.
+    if (parts > this.#end - this.#at) this.#refuse('truncated input');
   }
 
   #key(): string {
     const code = this.#bytes[this.#take(1)] as number;
     const isText = (code >= 0xa0 && code < 0xc0) || (code >= 0xd9 && code <= 0xdb);
-    if (!isText) this.#refuse('a key that is no text');
+    if (!isText) this.#refuse('a key that is not a string');
     const size = code < 0xc0 ? code & 0x1f : this.#size(1 << (code - 0xd9));
     if (size > LIMITS.foreignKeyBytes) this.#refuse(`a key of ${size} bytes`);
     const key = this.#text(size);
@@ -133,7 +137,7 @@ export class ForeignReader {
     return this.#bytes.toString('utf8', start, end);
   }
 
-  /** A copy, so that a few bytes do not keep a large frame alive. */
+  /** Returns a copy, so that a small value does not keep a large frame in memory. */
   #binary(size: number): Uint8Array {
     const start = this.#take(size);
     return new Uint8Array(this.#bytes.subarray(start, start + size));
@@ -145,7 +149,7 @@ export class ForeignReader {
       : (this.#refuse('a number that is not finite') as never);
   }
 
-  /** 64 bits whose upper half has been read. */
+  /** Reads the low word of a 64-bit integer whose high word has been read. */
   #wide(high: number): number {
     const low = this.#view.getUint32(this.#take(4));
     const isExact = high <= LAST_EXACT_HIGH_WORD && high >= -LAST_EXACT_HIGH_WORD - 1;
@@ -160,10 +164,10 @@ export class ForeignReader {
     return width === 2 ? this.#view.getUint16(at) : this.#view.getUint32(at);
   }
 
-  /** @returns where the next `count` bytes lie, which are taken then. */
+  /** Consumes the next `count` bytes and returns their offset. */
   #take(count: number): number {
     const at = this.#at;
-    if (count > this.#end - at) this.#refuse('the value is cut');
+    if (count > this.#end - at) this.#refuse('truncated input');
     this.#at = at + count;
     return at;
   }

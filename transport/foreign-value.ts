@@ -1,21 +1,25 @@
 /**
- * Values on their way to another node: nil, booleans, finite numbers, text, bytes, lists and maps with text keys. Refs of
- * actors go as maps of one reserved key and come back as refs. Anything else (a Date, a Map, a class, a function) is refused
- * with a reason, at the sender, since the receiver would refuse it.
+ * The values that can be sent to another node: null, booleans, finite numbers, strings, bytes,
+ * lists and maps with string keys. An actor ref travels as a map with one reserved key. Anything
+ * else (a Date, a Map, a class instance, a function) is rejected at the sender, because the
+ * receiver would reject it.
  */
 import { LIMITS } from '../contracts/index.ts';
 
-/** How the owner of refs writes them as text and reads them back. */
+/** Converts actor refs to and from strings. */
 export interface RefText {
   readonly isRef: (value: object) => boolean;
   readonly write: (ref: object) => string;
-  /** @throws when the text is no ref. */
+  /** @throws if the string is not a valid ref. */
   readonly read: (text: string) => object;
 }
 
 const REF_KEY = '$actor';
 
-/** What a look at a value finds: it can be packed as it is, or has parts to be replaced first. */
+/**
+ * Flags returned by `inspect`: a value is encodable as it is, or has undefined parts or refs to
+ * replace.
+ */
 const PLAIN = 0;
 const HAS_GAPS = 1;
 const HAS_REFS = 2;
@@ -25,21 +29,29 @@ export interface Portable {
   readonly hasRefs: boolean;
 }
 
-/** Fields that are undefined are left out and items become null, as JSON does it. @throws for what is no value. */
+/**
+ * Prepares a value for encoding. As in JSON, undefined fields are omitted and undefined items
+ * become null.
+ * @throws if the value cannot be sent to another node.
+ */
 export function toPortable(value: unknown, refs: RefText): Portable {
   const found = look(value, refs, 0);
   if (found === PLAIN) return { value, hasRefs: false };
   return { value: replaced(value, refs), hasRefs: (found & HAS_REFS) !== 0 };
 }
 
-/** The way back, for a value that was sent with refs. @throws for a ref that is none. */
+/**
+ * Restores the refs in a decoded value.
+ * @throws if a ref is malformed.
+ */
 export function fromPortable(value: unknown, refs: RefText): unknown {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
   if (Array.isArray(value)) return value.map((item) => fromPortable(item, refs));
   const fields = value as Readonly<Record<string, unknown>>;
   const text = fields[REF_KEY];
   if (text !== undefined) {
-    if (typeof text !== 'string' || Object.keys(fields).length !== 1) refuse('a ref that is none');
+    if (typeof text !== 'string' || Object.keys(fields).length !== 1)
+      refuse('a malformed actor ref');
     return refs.read(text as string);
   }
   return mapFields(fields, (field) => fromPortable(field, refs));
@@ -62,7 +74,8 @@ function look(value: unknown, refs: RefText, depth: number): number {
 }
 
 function lookInside(value: object, refs: RefText, depth: number): number {
-  if (depth >= LIMITS.foreignDepth) refuse(`more than ${LIMITS.foreignDepth} levels, or a cycle,`);
+  if (depth >= LIMITS.foreignDepth)
+    refuse(`a cycle or more than ${LIMITS.foreignDepth} levels of nesting`);
   let found = PLAIN;
   if (Array.isArray(value)) {
     if (value.length > LIMITS.foreignItems) refuse(`a list of ${value.length} items`);

@@ -1,6 +1,7 @@
 /**
- * Where hellos are judged, the cheap questions first: a signature costs 100 us, and nobody may make this thread check more of them
- * than it can bear. What was refused changes nothing here but the one bucket for all.
+ * Admission control for hellos. The cheap checks come first, and signature checks are rate limited,
+ * because each takes about 100 µs of this thread's time. A rejected hello changes no state except
+ * the shared token bucket.
  */
 import { type Clock, LIMITS, type SkeinError, TokenBucket } from '../contracts/index.ts';
 import {
@@ -20,34 +21,34 @@ import { ReplayWindow } from './replay-window.ts';
 import { commonVersion, type WireRange } from './wire-versions.ts';
 
 export interface HelloGateOptions {
-  /** What this thread listens on. */
+  /** The subject that this thread listens on. */
   readonly subject: string;
   readonly book: KeyBook;
   readonly clock: Clock;
-  /** Versions that this node speaks. */
+  /** The wire versions that this node supports. */
   readonly wire: WireRange;
 }
 
-/** One thread that has proved itself, in its latest life. */
+/** An authenticated remote thread, in its latest incarnation. */
 interface Sender {
   readonly epoch: number;
   readonly window: ReplayWindow;
   readonly bucket: TokenBucket;
 }
 
-/** A hello to all. */
+/** The context of a broadcast hello. */
 export interface Call {
-  /** Where it came. */
+  /** The subject that it arrived on. */
   readonly subject: string;
-  /** Asked before the signature is checked, of who says to have made it. */
+  /** Decides from the unverified contents whether the hello is worth a signature check. */
   readonly isWanted: (hello: Hello) => boolean;
 }
 
 export type Admission =
   | { readonly hello: Hello }
-  /** Nothing is wrong with it, as far as it was looked at. */
+  /** The hello passed the checks so far, but the caller has no use for it. */
   | { readonly isUnwanted: true }
-  /** It is authentic, but nothing that follows could be understood. */
+  /** The hello is authentic, but its sender shares no wire version with this node. */
   | {
       readonly refusal: 'version';
       readonly sender: string;
@@ -57,14 +58,14 @@ export type Admission =
   | { readonly refusal: Refusal; readonly sender?: string };
 
 const WINDOW_WORDS = 9;
-/** All of a burst are checked in one go, while everything else waits. */
+/** A whole burst is verified at once and blocks the thread meanwhile, so the burst is small. */
 const ALL = { perSecond: LIMITS.hellosPerSecond, burst: LIMITS.hellosAtOnce };
 const ONE = { perSecond: LIMITS.hellosPerSecondOfOne, burst: 2 * LIMITS.hellosPerSecondOfOne };
 
 export class HelloGate {
   readonly #options: HelloGateOptions;
   readonly #all: TokenBucket;
-  /** By node and thread, the one that was heard longest ago first. */
+  /** Keyed by node and thread, least recently seen first. */
   readonly #senders = new Map<string, Sender>();
 
   constructor(options: HelloGateOptions) {
@@ -72,14 +73,14 @@ export class HelloGate {
     this.#all = new TokenBucket(ALL, options.clock.monotonicMs());
   }
 
-  /** `call`: of a packet that came to all and not to this thread alone. */
+  /** Validates a hello. `broadcast` is given for a packet that was sent to all nodes. */
   admit({ seq }: PacketHead, packet: Uint8Array, call?: Call): Admission {
     if (isHelloTooLarge(packet)) return { refusal: 'too large' };
     if (packet.byteLength < HELLO_BYTES_MIN) return { refusal: 'unsigned' };
     const nowMs = this.#options.clock.monotonicMs();
     if (!this.#all.has(nowMs)) return { refusal: 'too many' };
     const read = readHello(packet);
-    // What is unwanted takes nothing of what others need.
+    // An unwanted hello does not consume a token.
     if (read.ok && call && !call.isWanted(read.value)) return { isUnwanted: true };
     this.#all.take(nowMs);
     if (!read.ok) return { refusal: 'malformed' };

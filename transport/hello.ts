@@ -1,6 +1,7 @@
 /**
- * What a node signs: hellos, and the reset that says that a session is not known. A packet whose body says who speaks, with a
- * signature behind it over a domain tag, the subject that it is for, and all bytes before the signature as they are on the wire.
+ * The packets that a node signs: hellos, and resets for unknown sessions. The body identifies the
+ * sender. The signature follows it and covers a domain tag, the destination subject and all
+ * preceding bytes as they are on the wire.
  */
 import {
   failure,
@@ -18,22 +19,22 @@ import { newPacket, PACKET_HEAD_BYTES, type PacketHead } from './packet.ts';
 import { HALF_BYTES } from './session-keys.ts';
 import { isWireRange, type WireRange } from './wire-versions.ts';
 
-/** A thread of a node. */
+/** Identifies one thread of a node. */
 export interface Peer {
   readonly node: NodeId;
   readonly thread: ThreadName;
 }
 
 export interface Hello extends Peer {
-  /** Which life of the thread speaks; a later one has a higher number. */
+  /** The sending thread's incarnation. It increases with each restart. */
   readonly epoch: number;
-  /** The node's ed25519 key. */
+  /** The node's Ed25519 public key. */
   readonly key: Uint8Array;
-  /** The thread's half of an X25519 exchange. */
+  /** The thread's ephemeral X25519 public key. */
   readonly half: Uint8Array;
-  /** An offer of direct ways, or what else goes with a hello; not looked into here. */
+  /** An offer of direct paths, or the payload of a broadcast. It is opaque here. */
   readonly direct: unknown;
-  /** Versions of the wire that it speaks. */
+  /** The wire versions that the sender supports. */
   readonly wire: WireRange;
 }
 
@@ -41,13 +42,13 @@ const HELLO_KEYS = ['node', 'thread', 'wire', 'epoch', 'key', 'half', 'direct'];
 const DOMAIN = 'skein hello 2\0';
 export const HELLO_BYTES_MIN = PACKET_HEAD_BYTES + SIGNATURE_BYTES + 1;
 
-/** The NATS subject on which a thread of a node is reached. */
+/** Returns the NATS subject that a thread of a node listens on. */
 export const subjectOf = (cluster: string, { node, thread }: Peer): string =>
   `skein.${cluster}.thread.${node}.${thread}`;
 
 export const keyOf = ({ node, thread }: Peer): string => `${node}/${thread}`;
 
-/** `subject`: whom it is for. Nobody else takes it. */
+/** Builds a signed hello. The signature binds it to `subject`, so no other receiver accepts it. */
 export function writeHello(
   head: PacketHead,
   hello: Hello,
@@ -72,7 +73,7 @@ export const signatureOf = (packet: Uint8Array): Uint8Array =>
 export const isHelloTooLarge = (packet: Uint8Array): boolean =>
   packet.byteLength > LIMITS.helloBytes;
 
-/** What it says, whoever wrote it: the signature is not looked at. Failure: FRAME_INVALID. */
+/** Parses a hello without verifying its signature. Fails with FRAME_INVALID. */
 export function readHello(packet: Uint8Array): Result<Hello> {
   const refuse = (reason: string) => failure('FRAME_INVALID', { reason: `hello: ${reason}` });
   let said: Readonly<Record<string, unknown>>;
@@ -82,15 +83,19 @@ export function readHello(packet: Uint8Array): Result<Hello> {
   } catch (thrown) {
     return refuse(reasonOf(thrown));
   }
-  if (typeof said !== 'object' || said === null || Array.isArray(said)) return refuse('not a map');
+  if (typeof said !== 'object' || said === null || Array.isArray(said))
+    return refuse('the body is not a map');
   const unknown = Object.keys(said).find((key) => !HELLO_KEYS.includes(key));
   if (unknown !== undefined) return refuse(`unknown key ${JSON.stringify(unknown.slice(0, 64))}`);
   const { node, thread, wire, epoch, key, half, direct } = said;
-  if (!isWireRange(wire)) return refuse('no range of wire versions');
-  if (typeof node !== 'string' || typeof thread !== 'string') return refuse('no node and thread');
-  if (!isSafeName(node) || !isSafeName(thread)) return refuse('node or thread is no name');
-  if (!Number.isSafeInteger(epoch) || (epoch as number) < 0) return refuse('no epoch');
-  if (!isBytes(key, PUBLIC_KEY_BYTES) || !isBytes(half, HALF_BYTES)) return refuse('no keys');
+  if (!isWireRange(wire)) return refuse('the wire version range is missing or invalid');
+  if (typeof node !== 'string' || typeof thread !== 'string')
+    return refuse('the node or thread is missing');
+  if (!isSafeName(node) || !isSafeName(thread)) return refuse('the node or thread name is invalid');
+  if (!Number.isSafeInteger(epoch) || (epoch as number) < 0)
+    return refuse('the epoch is missing or invalid');
+  if (!isBytes(key, PUBLIC_KEY_BYTES) || !isBytes(half, HALF_BYTES))
+    return refuse('a public key is missing or invalid');
   const peer = { node: node as NodeId, thread: thread as ThreadName };
   return success({ ...peer, epoch: epoch as number, key, half, direct, wire });
 }

@@ -1,4 +1,6 @@
-/** Links between threads and nodes: frames, sessions, keys and lists of members, NATS. */
+/**
+ * Communication between threads and nodes: links, encrypted sessions, keys, member lists and NATS.
+ */
 
 export { type Backoff, backoffDelayMs } from './backoff.ts';
 export { betweenNodes } from './dialect.ts';

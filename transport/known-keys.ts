@@ -1,23 +1,27 @@
 /**
- * Whose key is whose: the ID has to follow from the key, and the list of members has to hold it.
+ * Key authorisation. A key is accepted if the node ID is derived from it and it is on the member
+ * list.
  */
 import type { Clock, NodeId } from '../contracts/index.ts';
 import { MemberKeys } from './member-keys.ts';
 import { keyText, type NodeKey, nodeIdOf } from './node-key.ts';
 
-/** Tells whose signatures count. */
+/** Decides which nodes' signatures are trusted. */
 export interface KeyBook {
-  /** Judges before the signature is looked at. */
+  /** Called before the signature is verified. */
   readonly accepts: (node: NodeId, publicKey: Uint8Array) => boolean;
 }
 
-/** Judges an end of a session again, once a second: who is taken off the list is a stranger from then on. */
+/**
+ * Rechecks a session's remote key once a second, so that removal from the member list ends the
+ * session.
+ */
 export class Listed {
   readonly #book: KeyBook;
   readonly #clock: Clock;
   #judgedMs: number;
 
-  /** It was judged just now. */
+  /** The caller has just checked the key, so the first recheck is due in a second. */
   constructor(book: KeyBook, clock: Clock) {
     this.#book = book;
     this.#clock = clock;
@@ -28,24 +32,24 @@ export class Listed {
     const nowMs = this.#clock.monotonicMs();
     if (!publicKey || nowMs - this.#judgedMs < JUDGE_MS) return true;
     const isListed = this.#book.accepts(node, publicKey);
-    // Who is not is judged at each packet, until the session has ended.
+    // A rejection is not cached: it repeats for every packet until the session ends.
     if (isListed) this.#judgedMs = nowMs;
     return isListed;
   }
 }
 const JUDGE_MS = 1_000;
 
-/** Who a thread is on the bus, and whom it believes. */
+/** A thread's own key and the keys that it trusts. */
 export interface Identity {
   readonly key: NodeKey;
   readonly book: KeyBook;
 }
 
-/** Those of the list in a file, which is read again when it changes. */
+/** Trusts the keys in a member list file, which is reloaded when it changes. */
 export const knownKeysOf = (memberKeysFile: string): KnownKeys =>
   new KnownKeys(new MemberKeys(memberKeysFile));
 
-/** Takes the keys that stand on the list of members. */
+/** Accepts the keys on the member list. */
 export class KnownKeys implements KeyBook {
   readonly #members: Pick<MemberKeys, 'has'>;
 

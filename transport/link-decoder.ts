@@ -1,4 +1,7 @@
-/** Frames into messages, for one link: the other half of `link-encoder.ts`, with the same tables built from what it tells. */
+/**
+ * Decodes the frames of one link into messages. It rebuilds the tables of `link-encoder.ts` from
+ * the stream.
+ */
 import { type CorrelationId, invariant, type TraceContext } from '../contracts/index.ts';
 import { type BodyReader, betweenThreads } from './dialect.ts';
 import { AT, aligned, FLAG, HEAD_BYTES, KIND, TRACED_HEAD_BYTES } from './message-header.ts';
@@ -14,7 +17,7 @@ export class LinkDecoder {
   readonly #events: DecodedEvents;
   readonly #names: unknown[] = [undefined];
   readonly #reader: BodyReader;
-  /** What deadlines in this frame have lost already. */
+  /** How long the current frame was queued. This is subtracted from its deadlines. */
   #ageMs = 0;
 
   constructor(events: DecodedEvents, reader: BodyReader = betweenThreads.reader()) {
@@ -22,17 +25,20 @@ export class LinkDecoder {
     this.#reader = reader;
   }
 
-  /** Gives on what is in the frame, in order. The frame is the decoder's from here on. @throws when it cannot be read. */
+  /**
+   * Delivers the frame's messages in order and takes ownership of `bytes`.
+   * @throws if the frame is malformed.
+   */
   decode(bytes: Uint8Array, ageMs = 0): void {
     this.#ageMs = ageMs;
-    invariant(bytes.byteLength > 0, 'a frame holds a message');
+    invariant(bytes.byteLength > 0, 'a frame holds at least one message');
     const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength);
     for (let at = 0; at < frame.byteLength; ) {
       const sizeBytes = view.getUint32(at + AT.size, true);
       invariant(
         sizeBytes >= HEAD_BYTES && at + sizeBytes <= frame.byteLength,
-        'a message lies within its frame',
+        'a message ends within its frame',
       );
       this.#message(frame, view, at, at + sizeBytes);
       at += aligned(sizeBytes);
@@ -59,7 +65,7 @@ export class LinkDecoder {
         return this.#events.onOther(this.#plain(frame, at, end) as OtherMessage);
       case KIND.names: {
         const [name, value] = this.#plain(frame, at, end) as [number, unknown];
-        invariant(name === this.#names.length, 'names are given in order');
+        invariant(name === this.#names.length, 'names are defined in sequence');
         this.#names.push(value);
         return;
       }
@@ -69,7 +75,7 @@ export class LinkDecoder {
       case KIND.shapes:
         return this.#reader.addShapes(this.#plain(frame, at, end) as string[][]);
       default:
-        invariant(false, 'a message is of a kind that is known');
+        invariant(false, 'the message kind is known');
     }
   }
 
@@ -98,7 +104,7 @@ export class LinkDecoder {
 
   #name(name: number): unknown {
     const value = this.#names[name];
-    invariant(value !== undefined, 'a name is told before it is used');
+    invariant(value !== undefined, 'a name is defined before it is used');
     return value;
   }
 

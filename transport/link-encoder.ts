@@ -1,8 +1,11 @@
 /**
- * Messages into frames, for one link. What every message repeats (who it is for, of which type, from whom, the shape of its
- * body) is said once and referred to by a number from then on; both sides keep the same tables because frames arrive in order.
- * A message is encoded when it is sent: what the sender changes afterwards stays with the sender. One that is no value (it
- * holds a function, a symbol, a promise, a cycle) is refused with a reason and leaves no trace in the next.
+ * Encodes the messages of one link into frames. Repeated values (target, type, sender and body
+ * shape) are sent once and then referred to by number. Frames arrive in order, so both sides keep
+ * the same tables.
+ *
+ * A message is encoded when it is sent, so later changes by the sender do not affect it. A message
+ * that cannot be serialised (it holds a function, a symbol, a promise or a cycle) is rejected with
+ * a reason and does not affect the next one.
  */
 import { LIMITS, reasonOf } from '../contracts/index.ts';
 import { type BodyWriter, betweenThreads, type Written } from './dialect.ts';
@@ -11,7 +14,7 @@ import type { Answer, OtherMessage, UserMessage } from './wire-message.ts';
 
 export type Encoded = { readonly ok: true } | { readonly ok: false; readonly reason: string };
 
-/** Beyond this many names the tables begin anew. */
+/** The name tables are reset when they exceed this size. */
 const NAMES_MAX = 16_384;
 const ENCODED: Encoded = { ok: true };
 
@@ -28,7 +31,7 @@ export class LinkEncoder {
   #messages = 0;
   readonly #words = new WordCopy();
 
-  /** `post` gets whole frames, and copies what it gets. */
+  /** `post` receives whole frames and must copy them, because the buffer is reused. */
   constructor(post: (frame: Uint8Array) => void, writer: BodyWriter = betweenThreads.writer()) {
     this.#post = post;
     this.#writer = writer;
@@ -89,7 +92,7 @@ export class LinkEncoder {
     }
   }
 
-  /** Sends what is there, if anything. */
+  /** Sends the pending frame, unless it is empty. */
   flush(): void {
     if (this.#end === 0) return;
     this.#post(this.#frame.subarray(0, this.#end));
@@ -105,17 +108,19 @@ export class LinkEncoder {
 
   #write(value: unknown): Written {
     const body = this.#writer.write(value);
-    // A body that needs a new shape is sent after it.
+    // A new shape must be sent before the body that uses it.
     const shapes = this.#writer.newShapes();
     if (shapes !== undefined) this.#put(KIND.shapes, shapes);
     const sizeBytes = body.end - body.start;
     const maxBytes = this.#writer.messageBytesMax;
     if (sizeBytes > maxBytes)
-      throw new RangeError(`${sizeBytes} bytes, over the limit of ${maxBytes}`);
+      throw new RangeError(
+        `the message size of ${sizeBytes} bytes is over the limit of ${maxBytes}`,
+      );
     return body;
   }
 
-  /** A name that is new is told before the message that uses it. */
+  /** Returns the number for a value. A new value is defined on the link before its first use. */
   readonly #newName = (value: unknown): number => {
     const known = this.#names.get(value);
     if (known !== undefined) return known;
@@ -131,7 +136,9 @@ export class LinkEncoder {
     for (const last of [this.#targets, this.#types, this.#senders]) last.forget();
   }
 
-  /** @returns where in the frame the message begins; a frame that has no room for it leaves first. */
+  /**
+   * Reserves space for a message and returns its offset. A frame that is too full is flushed first.
+   */
   #begin(headBytes: number, body: Written): number {
     const bytes = aligned(headBytes + body.end - body.start);
     const isFull = this.#end + bytes > LIMITS.frameBytes || this.#messages >= LIMITS.frameEnvelopes;
@@ -160,7 +167,9 @@ export class LinkEncoder {
   }
 }
 
-/** Streams repeat themselves: the last name is looked at before the table is. */
+/**
+ * A one-entry cache in front of the name table, since consecutive messages usually repeat a name.
+ */
 class LastName {
   readonly #look: (value: unknown) => number;
   #value: unknown;
@@ -183,15 +192,15 @@ class LastName {
   }
 }
 
-/** Below this, a loop over words is faster than a view and a native copy. */
+/** Below this size, copying words in a loop is faster than creating a view for a native copy. */
 const LOOP_BYTES = 512;
 
-/** Bytes as words of 4, kept as long as the same bytes come again: making such a view costs more than a short copy. */
+/** A cached 32-bit view of a buffer. Creating a view costs more than a short copy. */
 class Words {
   #bytes: Uint8Array = new Uint8Array(0);
   all: Int32Array = new Int32Array(0);
 
-  /** @returns whether the bytes can be seen as words. */
+  /** Points the view at `bytes`. Returns false if they are not aligned to 4 bytes. */
   see(bytes: Uint8Array): boolean {
     if (bytes === this.#bytes) return true;
     if (bytes.byteOffset % 4 !== 0) return false;
@@ -201,7 +210,7 @@ class Words {
   }
 }
 
-/** Up to 7 bytes more than asked for may be copied, into the padding of the message. */
+/** Copies word by word. It may copy up to 7 extra bytes, which land in the message's padding. */
 class WordCopy {
   readonly #from = new Words();
   readonly #to = new Words();

@@ -1,8 +1,11 @@
 /**
- * A link to one other thread, of this node or another: messages that become ready in the same turn leave as one frame, in
- * order. Lossless and ordered as the port beneath is; when that closes, the link is over and says so once. When the other side
- * does not keep up, messages of actors are refused beyond a bound, those of who sends most first; answers and signals, which are
- * bounded by what they answer, still go.
+ * A link to one other thread, on this node or another. Messages sent in the same event loop turn
+ * are batched into one frame. Like the underlying port, the link is ordered and lossless. When the
+ * port closes, the link closes and reports that once.
+ *
+ * If the receiver falls behind, actor messages are rejected above a backlog limit, starting with
+ * the busiest sender. Replies and signals are always sent, since the requests that cause them bound
+ * their number.
  */
 import { type FramePort, reasonOf } from '../contracts/index.ts';
 import { betweenThreads, type Dialect } from './dialect.ts';
@@ -12,13 +15,16 @@ import { type Encoded, LinkEncoder } from './link-encoder.ts';
 import type { Answer, OtherMessage, UserMessage } from './wire-message.ts';
 
 export interface LinkEvents extends DecodedEvents {
-  /** A frame that cannot be read ends the link: nothing after it can be trusted to be in order. */
+  /**
+   * Called once. A malformed frame also closes the link, because later frames depend on its
+   * contents.
+   */
   readonly onClosed: (reason: string) => void;
-  /** Such a frame has come. */
+  /** Called when a malformed frame arrives. */
   readonly onUnreadable?: () => void;
 }
 
-/** Carries messages between two threads, in order, many in a frame. */
+/** Carries messages between two threads, in order and batched into frames. */
 export class Link {
   readonly #port: FramePort;
   readonly #events: LinkEvents;
@@ -34,13 +40,16 @@ export class Link {
     this.#decoder = new LinkDecoder(events, dialect.reader());
   }
 
-  /** From here on it hears what comes: what has come already at once, so whoever made it has to be ready. */
+  /**
+   * Starts receiving. Frames that have already arrived are delivered at once, so the owner must be
+   * ready.
+   */
   listen(): void {
     this.#port.onFrame((frame, ageMs = 0) => this.#receive(frame, ageMs));
     this.#port.onClose((reason) => this.close(reason));
   }
 
-  /** Whether this sender's next message may go: too much may wait for the other side already. */
+  /** Returns whether the backlog allows another message from this sender. */
   admits(sender: unknown): boolean {
     return this.#share.admits(sender, this.#port.backlogBytes());
   }
@@ -49,7 +58,7 @@ export class Link {
     return this.#port.isAway?.() ?? false;
   }
 
-  /** Takes the message's value now; it leaves with the next `flush`, or at once when the frame is full. */
+  /** Encodes the message now. It is sent with the next `flush`, or as soon as the frame is full. */
   user(message: UserMessage): Encoded {
     return this.#encoder.user(message);
   }
@@ -62,7 +71,7 @@ export class Link {
     return this.#encoder.other(message);
   }
 
-  /** Takes at once what has come. */
+  /** Delivers any frames that have arrived, synchronously. */
   pull(): void {
     if (this.#open) this.#port.pull?.();
   }
@@ -84,7 +93,7 @@ export class Link {
       this.#decoder.decode(frame, ageMs);
     } catch (thrown) {
       this.#events.onUnreadable?.();
-      this.close(`a frame could not be read: ${reasonOf(thrown)}`);
+      this.close(`a frame could not be decoded: ${reasonOf(thrown)}`);
     }
   }
 }

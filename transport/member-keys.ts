@@ -1,10 +1,11 @@
 /**
- * The list of a cluster's members: a text with a line for each, who it is, its public key and its name.
+ * The member list of a cluster: a text file with one line per member, giving its kind, public key
+ * and name.
  *
  *     node KEY n1
- *     group KEY machine-2                              its own list counts too
- *     group KEY volunteer 2                            of its list two nodes count, and nobody else
- *     invited KEY machine-3 2026-12-18T10:00:00.000Z   the first to use the invitation takes its place, until then
+ *     group KEY machine-2                              the group's own list is trusted too
+ *     group KEY volunteer 2                            only two nodes of its list are trusted
+ *     invited KEY machine-3 2026-12-18T10:00:00.000Z   single use, valid until that time
  */
 import fs from 'node:fs';
 import {
@@ -18,30 +19,39 @@ import {
 import { nodeIdOf, parseKeyText } from './node-key.ts';
 
 const MAX_BYTES = 4_194_304;
-/** More are not written down: of a name of the greatest length so many fit. */
+/** The most members in a list. This many fit the file size limit even with the longest names. */
 export const MEMBERS_MAX = 20_000;
 
-/** One line of the list of members. */
+/** One entry of a member list. */
 export interface MemberLine {
   readonly kind: 'node' | 'group' | 'invited';
-  /** As `keyText` writes it. */
+  /** The public key, in the format of `keyText`. */
   readonly key: string;
   readonly name: string;
-  /** Of a group: so many of its nodes count, and nobody whom it lets in. Default: all. */
+  /**
+   * For a group: trust only this many of its nodes, and no group that it admits. The default is no
+   * limit.
+   */
   readonly seats?: number;
-  /** Of an invitation: when it ends. */
+  /** For an invitation: when it expires. */
   readonly untilMs?: number;
-  /** The name of the group on the own list through which it came; none for what the own list has as a node. */
+  /** The group on the local list that introduced this member. Unset for nodes on the local list. */
   readonly through?: string;
 }
 
-/** Of the nodes that the own list names one by one. No group can have this name. */
+/** The operator of the nodes that the local list names directly. No group can have this name. */
 export const OWN_OPERATOR = 'this/group';
-/** Of a node that two guests have on their lists: nobody can say whom it is independent of. */
+/**
+ * The operator of a node that several groups list. Such a node cannot be shown to be independent of
+ * any of them.
+ */
 export const CONTESTED = 'several/groups';
 const THROUGH = '# through ';
 
-/** Lines under headings that say through whom they came. To a reader that does not know those they are comments. */
+/**
+ * Formats entries under headings that name the introducing group. Older readers treat the headings
+ * as comments.
+ */
 export const writeMemberLines = (lines: readonly MemberLine[]): readonly string[] =>
   lines.flatMap((line, at) => [
     ...(line.through === lines[at - 1]?.through ? [] : [THROUGH + (line.through ?? OWN_OPERATOR)]),
@@ -50,7 +60,7 @@ export const writeMemberLines = (lines: readonly MemberLine[]): readonly string[
 
 const LINE = /^(node|group|invited) (\S+) (\S+)(?: (\S+))?$/;
 
-/** @returns undefined for what is no line of a list */
+/** Parses one line of a member list. Returns undefined if it is invalid. */
 export function readMemberLine(text: string): MemberLine | undefined {
   const [, said, key = '', name = '', more] = LINE.exec(text.trim().replace(/\s+/g, ' ')) ?? [];
   const kind = said as MemberLine['kind'];
@@ -64,7 +74,7 @@ export function readMemberLine(text: string): MemberLine | undefined {
   return Number.isNaN(untilMs) ? undefined : { kind, key, name, untilMs };
 }
 
-/** The text of one line of the list. */
+/** Formats one line of a member list. */
 export const writeMemberLine = ({ kind, key, name, seats, untilMs }: MemberLine): string =>
   [kind, key, name, untilMs === undefined ? (seats ?? []) : new Date(untilMs).toISOString()]
     .flat()
@@ -72,11 +82,13 @@ export const writeMemberLine = ({ kind, key, name, seats, untilMs }: MemberLine)
 
 export interface MemberList {
   readonly lines: readonly MemberLine[];
-  /** What is neither a line nor a comment, with where it stands. It counts for nobody. */
+  /**
+   * The lines that are neither entries nor comments, with their line numbers. They admit no member.
+   */
   readonly wrong: readonly { readonly at: number; readonly text: string }[];
 }
 
-/** Reads a list of members. */
+/** Parses a member list, collecting invalid lines separately. */
 export function parseMemberList(text: string): MemberList {
   const lines: MemberLine[] = [];
   const wrong: { at: number; text: string }[] = [];
@@ -92,15 +104,21 @@ export function parseMemberList(text: string): MemberList {
   return { lines, wrong };
 }
 
-/** @throws what the file system threw, and for a file that is none or too large */
+/**
+ * Reads a member list file.
+ * @throws if reading fails, or the file is too large or not a regular file.
+ */
 export function readMemberFile(file: string): string {
   const found = fs.statSync(file);
-  if (!found.isFile()) throw new Error('it is no regular file');
-  if (found.size > MAX_BYTES) throw new Error(`it is larger than ${MAX_BYTES} bytes`);
+  if (!found.isFile()) throw new Error('the path is not a regular file');
+  if (found.size > MAX_BYTES) throw new Error(`the file is larger than ${MAX_BYTES} bytes`);
   return fs.readFileSync(file, 'utf8');
 }
 
-/** Failures: FILE_UNREADABLE, and CONFIG_INVALID with the first line that is wrong. */
+/**
+ * Reads and validates a member list. Fails with FILE_UNREADABLE, or CONFIG_INVALID for the first
+ * invalid line.
+ */
 export function openMemberList(file: string): Result<MemberList> {
   try {
     const list = parseMemberList(readMemberFile(file));
@@ -117,14 +135,17 @@ export const wrongLine = (file: string, { at, text }: MemberList['wrong'][number
     line: at,
     pointer: '',
     found: JSON.stringify(text.slice(0, 80)),
-    expected: '`node KEY NAME` or `group KEY NAME [SEATS]`, with a key as `skein status` shows it',
+    expected:
+      '`node KEY NAME` or `group KEY NAME [SEATS]`, with a key as printed by `skein status`',
   });
 
-/** Who is on a list, now: the file is looked at whenever a key is, so a line counts as soon as it is there, and no longer. */
+/**
+ * A live view of a member list file. Every lookup checks the file, so changes apply immediately.
+ */
 export class MemberKeys {
   readonly #file: string;
   #seen = '';
-  /** Each with its operator. */
+  /** Maps each key to its operator. */
   #keys: ReadonlyMap<string, string> = new Map();
   #nodes: ReadonlyMap<NodeId, string> | undefined;
 
@@ -132,12 +153,18 @@ export class MemberKeys {
     this.#file = file;
   }
 
-  /** @param key as `keyText` writes it. A file that is gone holds nobody; one that cannot be read, whom it held before. */
+  /**
+   * Takes a key in the format of `keyText`. A missing file has no members. An unreadable file keeps
+   * its previous members.
+   */
   has(key: string): boolean {
     return this.#now().has(key);
   }
 
-  /** All whom a guest lets in count as that guest: nobody makes more operators of himself. Undefined: it is no member. */
+  /**
+   * Returns the node's operator, or undefined for a non-member. Every node that a group admits
+   * counts as that group, so a group cannot pose as several operators.
+   */
   operatorOf(node: NodeId): string | undefined {
     const keys = this.#now();
     this.#nodes ??= new Map(
@@ -168,5 +195,5 @@ export class MemberKeys {
   }
 }
 
-/** An invitation is none yet. */
+/** Returns false for an invitation, which is not a member until it is used. */
 export const isMember = ({ kind }: MemberLine): boolean => kind !== 'invited';

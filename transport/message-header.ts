@@ -1,28 +1,29 @@
 /**
- * The head of a message in a frame: fields in fixed places, little endian, so that nothing of it is parsed. The body follows
- * as msgpack; the next message begins at a multiple of 8.
+ * The header of a message in a frame. Its fields are little-endian and at fixed offsets, so it
+ * needs no parsing. The msgpack body follows, and the next message starts at a multiple of 8.
  *
- *     0 kind u8 | 1 flags u8 | 4 size of head and body u32 | 8 target u32 | 12 type u32 | 16 sender u32 | 20 ask u32
- *     24 what is left of the deadline, ms, f64
- *     32 trace ID, 16 bytes | 48 span ID, 8 bytes | 56 sent at, wall clock, ms, f64      (with the flag TRACED only)
+ *     0 kind u8 | 1 flags u8 | 4 total size u32 | 8 target u32 | 12 type u32 | 16 sender u32
+ *     20 ask u32 | 24 time left until the deadline, ms, f64
+ *     32 trace ID, 16 bytes | 48 span ID, 8 bytes | 56 send time, wall clock, ms, f64
  *
- * Targets, types and senders are numbers that a `names` message of the same link has given before (see `link-encoder.ts`).
+ * The last row is present only with the `traced` flag. Targets, types and senders are numbers
+ * defined by an earlier `names` message on the same link (see `link-encoder.ts`).
  */
 export const HEAD_BYTES = 32;
 export const TRACED_HEAD_BYTES = 64;
 
 export const KIND = {
-  /** Anything rare: the body is the whole message. */
+  /** An infrequent message, encoded entirely in the body. */
   other: 0,
   user: 1,
   answered: 2,
-  /** An answer that is `not-delivered` or `unknown`; the body is the result. */
+  /** A `not-delivered` or `unknown` reply. The body is the result. */
   unanswered: 3,
-  /** New numbers for objects and words; the body is `[number, value]`. */
+  /** Defines a number for a ref or a string. The body is `[number, value]`. */
   names: 4,
-  /** All numbers given so far are void. */
+  /** Resets the name table. */
   forget: 5,
-  /** Shapes of records that later bodies refer to; the body is a list of lists of keys. */
+  /** Defines record shapes for later bodies. The body is a list of key lists. */
   shapes: 6,
 } as const;
 

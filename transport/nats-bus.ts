@@ -1,19 +1,19 @@
 /**
- * NATS as a bus for packets, over one connection. While it is away nothing is stored here, since sessions keep what was not
- * acknowledged and send it again.
+ * A packet bus over one NATS connection. It buffers nothing while disconnected, because sessions
+ * retransmit whatever was not acknowledged.
  */
 import { failure, type PacketBus, type Result, success } from '../contracts/index.ts';
 import { faultHit, realPorts, standingFaults, toxicBus } from '../host/index.ts';
 import { dialNats, type Nats, type NatsOptions } from './nats-connection.ts';
 import { PAYLOAD_BYTES_MIN } from './nats-info.ts';
 
-/** Packets over NATS. */
+/** A packet bus backed by NATS. */
 export interface NatsBus extends PacketBus {
   readonly isRefused: () => boolean;
   readonly close: () => Promise<void>;
 }
 
-/** Failure: NATS_FAILED, with what the client or the server said. */
+/** Connects to NATS. Fails with NATS_FAILED, which quotes the client's or server's error. */
 export async function connectNats(options: NatsOptions): Promise<Result<NatsBus>> {
   const dialled = await dialNats(options);
   if (!dialled.ok) return dialled;
@@ -22,18 +22,18 @@ export async function connectNats(options: NatsOptions): Promise<Result<NatsBus>
   if (maxBytes >= PAYLOAD_BYTES_MIN)
     return success(breakable(busOver(dialled.value), options.name.split('/', 1)[0] ?? ''));
   await close();
-  const reason = `${url} takes ${maxBytes} bytes a message; Skein needs max_payload of ${PAYLOAD_BYTES_MIN}`;
+  const reason = `${url} has a max_payload of ${maxBytes} bytes; Skein needs at least ${PAYLOAD_BYTES_MIN}`;
   return failure('NATS_FAILED', { reason });
 }
 
-/** With the toxics of faults that are injected into this process. */
+/** Applies the network faults that are injected into this process. */
 const breakable = (bus: NatsBus, from: string): NatsBus =>
   toxicBus(bus, {
     ...realPorts,
     from,
     toxics: () => standingFaults().links,
     hit: (what) => faultHit(`packets ${what}`),
-    // `skein.CLUSTER.KIND.NODE…`, or `all`.
+    // Subjects have the form `skein.CLUSTER.KIND.NODE…`, where NODE may be `all`.
     nodeOf: (subject) => {
       const [, , , node] = subject.split('.', 4);
       return node === 'all' ? undefined : node;

@@ -1,24 +1,29 @@
 /**
- * The configuration of a nats-server of Skein's own. An operator may keep one: a file that does not begin with the line that Skein
- * writes is used as it is. Who gets in stands beside it, in a file that Skein writes whenever the members change. https://docs.nats.io/running-a-nats-service/configuration
+ * The configuration of the nats-server that Skein manages. An operator can take the file over: if
+ * its first line is not Skein's, it is used unchanged. Users are in a separate file, which Skein
+ * rewrites whenever the members change.
+ * https://docs.nats.io/running-a-nats-service/configuration
  */
 import { renameSync, writeFileSync } from 'node:fs';
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { accountsConfig, type ServerAccess, usersConfig } from './nats-users.ts';
 
-/** What the configuration of a server of Skein's own is called. */
+/** The name of the managed server's configuration file. */
 export const CONFIG_FILE = 'nats-server.conf';
 export const USERS_FILE = 'users.conf';
-/** Whoever keeps the file changes this line. */
+/**
+ * Marks the file as generated. Existing files are compared with this exact text, so it must not
+ * change.
+ */
 export const CONFIG_FIRST_LINE =
   '# Written by Skein at each start of its nats-server. Change this line, and Skein uses the file as it is.';
 
 export interface ServerConfig {
   readonly dataDir: string;
-  /** -1: a free one. */
+  /** The client port, or -1 for any free port. */
   readonly port: number;
-  /** Default: whoever reaches the port may do anything. */
+  /** Without it, any client that can reach the port has full access. */
   readonly access: ServerAccess | undefined;
 }
 
@@ -31,7 +36,8 @@ export function serverConfig({ dataDir, port, access }: ServerConfig): string {
     'max_pending: 64MB',
     ...(access ? accountsConfig(access) : []),
     'jetstream {',
-    // By itself the server takes what was free at its start, and a group that began on a full disk would stay without state.
+    // The default limit is the free space at startup, so a group that started on a full disk could
+    // never store state.
     '  max_file_store: 64GB',
     `  store_dir: ${JSON.stringify(join(dataDir, 'jetstream'))}`,
     '}',
@@ -39,21 +45,27 @@ export function serverConfig({ dataDir, port, access }: ServerConfig): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** Who gets in, from the next time that the server reads it, which never finds half of it. @throws what the file system threw */
+/**
+ * Replaces the users file atomically. It applies when the server next reloads.
+ * @throws if writing fails.
+ */
 export function writeUsers(dataDir: string, access: ServerAccess): void {
   const file = join(dataDir, USERS_FILE);
   writeFileSync(`${file}.new`, usersConfig(access), { mode: 0o600 });
   renameSync(`${file}.new`, file);
 }
 
-/** The port of the last start, where clients look for the server. */
+/** Returns the port of the previous start, where clients expect the server. */
 export async function lastPort(dataDir: string): Promise<number | undefined> {
   const text = await readFile(join(dataDir, CONFIG_FILE), 'utf8').catch(() => '');
   const port = Number(/^port: (\d+)$/m.exec(text)?.[1]);
   return port > 0 ? port : undefined;
 }
 
-/** Writes the file unless an operator keeps it. @throws what the file system threw */
+/**
+ * Writes the configuration unless an operator maintains it.
+ * @throws if reading or writing fails.
+ */
 export async function writeServerConfig(
   config: ServerConfig,
 ): Promise<{ readonly file: string; readonly isKept: boolean }> {

@@ -1,6 +1,6 @@
 /**
- * A connection to NATS, kept up for as long as it is wanted: it tries again for ever, and says when the way is gone and when it is
- * there again. https://github.com/nats-io/nats.js
+ * A NATS connection that reconnects indefinitely and reports disconnects and reconnects.
+ * https://github.com/nats-io/nats.js
  */
 import {
   connect,
@@ -14,64 +14,81 @@ import { credentialsOf } from './nats-credentials.ts';
 import { inboxOf } from './nats-users.ts';
 import { nodeKeyOf } from './node-key.ts';
 
-/** Where NATS is and what it is shown. A user and a password may be in the URL. */
+/** The address of NATS and the credentials for it. The URL may contain a user and a password. */
 export interface NatsAccess {
-  /** `nats://HOST:PORT`; `tls://HOST:PORT` goes nowhere without TLS. */
+  /** `nats://HOST:PORT`, or `tls://HOST:PORT` to require TLS. */
   readonly url: string;
-  /** A `.creds` file or one with the seed of an nkey. */
+  /** A `.creds` file, or a file with an nkey seed. */
   readonly credsFile?: string;
-  /** The secret of the key of a node or group, which a server of Skein's own takes for credentials. */
+  /** The secret key of a node or group. A managed server accepts it as a credential. */
   readonly keySeed?: Uint8Array;
-  /** Certificates of the authorities that vouch for the server, as PEM; with it TLS is a must. Default: those of Node. */
+  /**
+   * A PEM file of trusted certificate authorities. Setting it requires TLS. Defaults to those of
+   * Node.js.
+   */
   readonly caFile?: string;
 }
 
-/** Which server, and as whom. */
+/** The options of one NATS connection. */
 export interface NatsOptions extends NatsAccess {
-  /** Shown in the server's list of connections. */
+  /** The name shown in the server's connection list. */
   readonly name: string;
   readonly log: Log;
-  /** Another connection of its node tells operators when the way is lost and found: this one keeps to level `debug`. */
+  /**
+   * Logs disconnects and reconnects at `debug` level, because another connection of the node
+   * reports them.
+   */
   readonly isSecond?: boolean;
-  /** Keeps trying while no server answers. Default: one try. */
+  /** Retries the first connection until a server responds. By default it fails instead. */
   readonly isPatient?: boolean;
-  /** Hears what it says itself. Default: no. */
+  /** Receives its own publications. Defaults to false. */
   readonly isEchoed?: boolean;
 }
 
-/** A connection to NATS, for who needs more of it than packets. */
+/** A NATS connection, for callers that need more than a packet bus. */
 export interface Nats {
   readonly connection: NatsConnection;
-  /** Without its password, for logs and errors. */
+  /** The URL without credentials, for logs and errors. */
   readonly url: string;
-  /** What answers to this connection begin with; undefined: as the client library has it. */
+  /**
+   * The prefix of this connection's reply subjects. Undefined means the client library's default.
+   */
   readonly inbox: string | undefined;
   readonly isConnected: () => boolean;
-  /** The server was there when it was last tried, and let nobody in with these credentials. */
+  /** Whether the server rejected the credentials on the latest attempt. */
   readonly isRefused: () => boolean;
-  /** Both return a function that ends the telling. */
+  /** `onLost` and `onReturn` each return a function that removes the listener. */
   readonly onLost: (tell: () => void) => () => void;
   readonly onReturn: (tell: () => void) => () => void;
   readonly close: () => Promise<void>;
 }
 
-/** A try that began during a cut must not outlast it by much: TCP repeats what opens a connection after 1 and 3 s. */
+/**
+ * An attempt made during a partition must not outlast it by much: TCP retransmits a SYN after 1 s
+ * and 3 s.
+ */
 const CONNECT_TIMEOUT_MS = 3_000;
-/** The third without an answer ends the connection: TCP by itself repeats after a cut of 10 s with pauses of 6 s. */
+/**
+ * The third unanswered ping closes the connection. After a 10 s partition, TCP alone would
+ * retransmit only every 6 s.
+ */
 const PING_MS = 1_000;
 const RECONNECT_MS = 250;
 const KNOCKS = 10;
 const TIMEOUTS = 3;
 const KNOCK_MS = 250;
 
-/** Failures: NATS_FAILED, with what the client or the server said; NATS_CREDENTIALS_UNUSABLE. */
+/**
+ * Connects to NATS. Fails with NATS_CREDENTIALS_UNUSABLE, or NATS_FAILED, which quotes the client's
+ * or server's error.
+ */
 export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
   const { url, name, isPatient = false, isEchoed = false } = options;
   const shown = withoutPassword(url);
   const key = options.keySeed && nodeKeyOf(options.keySeed);
   const authenticator = credentialsOf({ ...options, ...(key ? { key } : {}) });
   if (!authenticator.ok) return authenticator;
-  // A server of Skein's own may learn of a new member a moment after the member itself does.
+  // A managed server may learn of a new member slightly later than the member does.
   const tries = key && !options.credsFile && !isPatient ? KNOCKS : 1;
   try {
     const connection = await knock(tries, {
@@ -83,7 +100,7 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
       reconnectTimeWait: RECONNECT_MS,
       noEcho: !isEchoed,
       waitOnFirstConnect: isPatient,
-      // Who is put on the list of members while it knocks is let in.
+      // Keep reconnecting after a rejection: the node may be added to the member list meanwhile.
       ignoreAuthErrorAbort: true,
       ...(key ? { inboxPrefix: inboxOf(key) } : {}),
       ...tlsOf(options),
@@ -104,7 +121,7 @@ async function knock(
   try {
     return await connect(options);
   } catch (thrown) {
-    // A machine with much to do may not answer in time.
+    // A heavily loaded machine may miss the timeout.
     if (thrown instanceof errors.TimeoutError && timeouts > 1)
       return knock(tries, options, timeouts - 1);
     if (tries <= 1 || layerOf(thrown) !== 'credentials') throw thrown;
@@ -113,7 +130,7 @@ async function knock(
   return knock(tries - 1, options, timeouts);
 }
 
-/** Whether the server has to be met by TLS. */
+/** Returns whether the connection must use TLS. */
 export const isTlsWanted = ({ url, caFile }: NatsAccess): boolean =>
   url.startsWith('tls://') || caFile !== undefined;
 
@@ -122,7 +139,7 @@ function tlsOf(access: NatsAccess): Pick<NodeConnectionOptions, 'tls'> {
   return { tls: access.caFile === undefined ? {} : { caFile: access.caFile } };
 }
 
-/** Where connecting came to its end. */
+/** The stage at which a connection attempt failed. */
 export type NatsLayer = 'server' | 'tls' | 'credentials';
 
 function layerOf(thrown: unknown): NatsLayer {
@@ -132,7 +149,7 @@ function layerOf(thrown: unknown): NatsLayer {
     readonly code?: unknown;
     readonly message?: unknown;
   };
-  // Node's and OpenSSL's codes of certificates that are not believed, and the client's own words.
+  // Match the certificate error codes of Node.js and OpenSSL, and the NATS client's messages.
   const isTls = /TLS|SSL|CERT|SELF_SIGNED|UNABLE_TO|ISSUER/.test(String(code));
   return isTls || /\btls\b|certificate/i.test(String(message)) ? 'tls' : 'server';
 }
@@ -145,34 +162,36 @@ function followed(
   const tell = isSecond ? log.debug : log.warn;
   let isConnected = true;
   let isRefused = false;
-  /** Since the last connection: each try may end with the same one. */
+  /**
+   * The last error since connecting. Every retry may fail the same way, and is logged only once.
+   */
   let lastError = '';
   const onLost = listeners();
   const onReturn = listeners();
   const follow = async (): Promise<void> => {
     for await (const status of connection.status()) {
       if (status.type === 'disconnect') {
-        // Each try of one that is not let in ends this way again.
+        // Each rejected reconnect attempt reports another disconnect.
         if (!isConnected) continue;
         isConnected = false;
-        tell('NATS is away; messages wait until it is back', { url });
+        tell('NATS disconnected; messages are queued until it reconnects', { url });
         onLost.tell();
       } else if (status.type === 'reconnect') {
         isConnected = true;
         isRefused = false;
         lastError = '';
-        tell('NATS is back', { url });
+        tell('NATS reconnected', { url });
         onReturn.tell();
       } else if (status.type === 'error') {
         const reason = status.error.message;
         if (status.error instanceof errors.AuthorizationError) isRefused = true;
-        if (reason !== lastError) log.error('NATS says that something is wrong', { url, reason });
+        if (reason !== lastError) log.error('NATS reported an error', { url, reason });
         lastError = reason;
       }
     }
   };
   follow().catch((thrown: unknown) =>
-    log.error('NATS is no longer watched', { reason: reasonOf(thrown) }),
+    log.error('NATS status monitoring failed', { reason: reasonOf(thrown) }),
   );
   return {
     connection,
@@ -200,7 +219,7 @@ function listeners() {
   };
 }
 
-/** For logs, errors and status. */
+/** Strips the credentials from a URL, for logs, errors and status output. */
 export function withoutPassword(url: string): string {
   try {
     const parsed = new URL(url);

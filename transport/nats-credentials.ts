@@ -1,6 +1,7 @@
 /**
- * Credentials for NATS: a file with the seed of an nkey (`SU…`), or a `.creds` file with a JWT and its seed. Signing is the
- * client's own. https://docs.nats.io/running-a-nats-service/configuration/securing_nats/auth_intro/nkey_auth
+ * NATS credentials: a file with an nkey seed (`SU…`), or a `.creds` file with a JWT and its seed.
+ * The NATS client does the signing.
+ * https://docs.nats.io/running-a-nats-service/configuration/securing_nats/auth_intro/nkey_auth
  */
 import fs from 'node:fs';
 import {
@@ -19,8 +20,9 @@ const FILE_BYTES = 64 * 1024;
 const JWT_BEGINS = '-----BEGIN NATS USER JWT-----';
 
 /**
- * Of the file, else user and password in the URL (a user alone is a token), which the client does not look for by itself, else the key of
- * the node, by which a server of Skein's own knows it.
+ * Chooses the first available credential: the credentials file; the user and password in the URL,
+ * which the client does not read by itself (a user alone is a token); or the node key, which a
+ * managed server accepts.
  */
 export function credentialsOf(access: {
   readonly url: string;
@@ -38,21 +40,24 @@ export function credentialsOf(access: {
 const unusable = (file: string, reason: string) =>
   failure('NATS_CREDENTIALS_UNUSABLE', { file, reason });
 
-/** Reads the file once. Failure: NATS_CREDENTIALS_UNUSABLE, which never quotes what the file holds. */
+/**
+ * Reads the file once. Fails with NATS_CREDENTIALS_UNUSABLE, which never quotes the file's
+ * contents.
+ */
 export function readNatsCredentials(file: string): Result<Authenticator> {
   try {
     if (fs.statSync(file).size > FILE_BYTES)
-      return unusable(file, `it has over ${FILE_BYTES} bytes`);
+      return unusable(file, `the file is larger than ${FILE_BYTES} bytes`);
     const bytes = fs.readFileSync(file);
     const text = bytes.toString('latin1');
     if (!text.includes(JWT_BEGINS)) {
       const key = publicKeyOf(text.trim());
       return key === undefined
-        ? unusable(file, 'it holds neither the seed of a user’s nkey nor a user’s JWT')
+        ? unusable(file, 'the file contains neither a user nkey seed nor a user JWT')
         : success(nkeyAuthenticator(Buffer.from(text.trim(), 'latin1')));
     }
     const authenticator = credsAuthenticator(bytes);
-    // Reads the file's parts now, so that a damaged one is found here and not while connecting.
+    // Sign once now, so that a damaged file fails here and not while connecting.
     authenticator('nonce');
     return success(authenticator);
   } catch (thrown) {

@@ -1,12 +1,15 @@
-/** What a NATS server says of itself before anybody is let in. https://docs.nats.io/reference/reference-protocols/nats-protocol#info */
+/**
+ * Parses the INFO line that a NATS server sends before authentication.
+ * https://docs.nats.io/reference/reference-protocols/nats-protocol#info
+ */
 import Type from 'typebox';
 import { checker, LIMITS } from '../contracts/index.ts';
 import { PACKET_HEAD_BYTES } from './packet.ts';
 
-/** The least `max_payload` with which packets between nodes find room. */
+/** The smallest `max_payload` that fits a packet between nodes. */
 export const PAYLOAD_BYTES_MIN = LIMITS.packetBytes + PACKET_HEAD_BYTES;
 
-/** What a NATS server says of itself before anybody logs in. */
+/** The properties that a NATS server announces before authentication. */
 export interface NatsServerInfo {
   readonly version: string;
   readonly maxPayloadBytes: number;
@@ -26,7 +29,7 @@ const check = checker(
   }),
 );
 
-/** @returns undefined for a line that no NATS server says */
+/** Parses an INFO line. Returns undefined if the line is not from a NATS server. */
 export function natsInfoIn(line: string): NatsServerInfo | undefined {
   const [, json] = /^INFO (\{.*\})\s*$/.exec(line) ?? [];
   if (json === undefined) return undefined;

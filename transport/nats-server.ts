@@ -1,7 +1,7 @@
 /**
- * A nats-server of our own: on a free loopback port, with JetStream, for the members of a cluster, its configuration in a file that
- * an operator may keep. When it dies it is started again on the same port, with growing delays, so that clients find it where it
- * was.
+ * Runs a managed nats-server with JetStream on a free loopback port, for the members of one
+ * cluster. An operator may take over its configuration file. If the server exits, it is restarted
+ * with backoff on the same port, so that clients can reconnect.
  */
 
 import { join } from 'node:path';
@@ -28,45 +28,52 @@ import { keyText, nodeKeyOf } from './node-key.ts';
 import { type SlowConsumerCount, SlowConsumers } from './slow-consumers.ts';
 
 export interface NatsServerOptions {
-  /** The program, found already (`findProgram`). */
+  /** The path of the nats-server executable (see `findProgram`). */
   readonly program: string;
-  /** Holds `nats-server.conf`, `users.conf` and JetStream's files; made when it is missing. */
+  /** Holds `nats-server.conf`, `users.conf` and JetStream's files. It is created if missing. */
   readonly dataDir: string;
-  /** Who gets in, each to what a member needs. Default: whoever reaches the port may do anything. */
+  /**
+   * The clients to admit, each with a member's permissions. Without it, any client has full access.
+   */
   readonly access?: ServerAccess;
   readonly processes: Processes;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
   readonly log: Log;
-  /** Default: that of the last start, else a free one. */
+  /** Defaults to the port of the previous start, or else a free port. */
   readonly port?: number;
-  /** Asks a server for a sign of life. One that gives none for LIMITS.nodeHangMs is killed and started again. Default: it is not asked. */
+  /**
+   * An optional liveness probe. A server that fails it for `LIMITS.nodeHangMs` is killed and
+   * restarted.
+   */
   readonly isAlive?: (host: string, port: number) => Promise<boolean>;
 }
 
-/** A nats-server that Skein has started and keeps running. */
+/** A nats-server process that Skein starts and supervises. */
 export interface NatsServer {
   readonly url: string;
   readonly port: number;
-  /** These get in from now on, and nobody else; who is in and not among them is put out. Failure: FILE_UNWRITABLE. */
+  /**
+   * Replaces the admitted members and disconnects all other clients. Fails with FILE_UNWRITABLE.
+   */
   readonly admit: (members: readonly MemberLine[]) => Result<void>;
   readonly slowConsumers: () => SlowConsumerCount;
-  /** Whether it gave a sign of life when it was last asked, which it is each second. */
+  /** Whether the latest liveness probe succeeded. The probe runs every second. */
   readonly isAnswering: () => boolean;
-  /** Of the process that runs now. */
+  /** The ID of the current server process. */
   readonly pid: () => number | undefined;
-  /** Ends the process, which is started again at once. */
+  /** Kills the process so that it is restarted. */
   readonly restart: () => void;
-  /** Ends the process for good; settles when it has exited. */
+  /** Stops the server permanently. Resolves when the process has exited. */
   readonly close: () => Promise<void>;
 }
 
 const START_MS = 10_000;
 const RESTART = { minMs: 100, maxMs: 5_000, jitterRatio: 0.2 };
-/** After this long a start counts as good, and the delays begin anew. */
+/** A server that has run this long is considered stable, and the backoff is reset. */
 const STEADY_MS = 30_000;
-/** For its last port, on which others look for the server. */
+/** How many times to try the previous port, where clients expect the server. */
 const PORT_TRIES = 40;
 const PORT_RETRY_MS = 250;
 const PATIENT_TRIES = 12;
@@ -78,7 +85,7 @@ const READY = /Server is ready/;
 const SLOW = /Slow Consumer/;
 const ANY_ADDRESS = ['0.0.0.0', '::', '[::]', ''];
 
-/** Failures: NATS_FAILED, FILE_UNWRITABLE. */
+/** Starts the server and supervises it. Fails with NATS_FAILED or FILE_UNWRITABLE. */
 export async function startNatsServer(options: NatsServerOptions): Promise<Result<NatsServer>> {
   const { dataDir, access, clock, log } = options;
   try {
@@ -86,27 +93,26 @@ export async function startNatsServer(options: NatsServerOptions): Promise<Resul
     if (access) writeUsers(dataDir, access);
     const last = options.port ?? (await lastPort(dataDir));
     const { file, isKept } = await writeServerConfig({ dataDir, port: last ?? -1, access });
-    if (isKept)
-      log.info('nats-server runs with the configuration that the operator keeps', { file });
+    if (isKept) log.info('nats-server is using an operator-maintained configuration', { file });
     const slow = new SlowConsumers(clock, log);
-    // Each start writes its own.
+    // Read the previous process ID now, because each start overwrites the file.
     const before = pidIn(join(dataDir, PID_FILE));
     let first = await startOnce(options, ['-c', file], slow);
     const isMovable = !first.ok && last !== undefined && options.port === undefined && !isKept;
-    // One that was killed may still end; one that stands still never does.
+    // A previous server may still be shutting down. A frozen one never exits and must be killed.
     for (let tries = 1; isMovable && !first.ok && tries < PORT_TRIES; tries++) {
       if (tries === PATIENT_TRIES && endLeftover(before, dataDir))
-        log.warn('a nats-server of an earlier start did not end and was killed', { port: last });
+        log.warn('killed a leftover nats-server from an earlier start', { port: last });
       await sleep(options.timers, PORT_RETRY_MS);
       first = await startOnce(options, ['-c', file], slow);
     }
     if (isMovable && !first.ok && !(access && hasGuests(access))) {
-      log.warn('nats-server cannot have its last port, and takes another', { port: last });
+      log.warn('previous nats-server port is unavailable; using another', { port: last });
       await writeServerConfig({ dataDir, port: -1, access });
       first = await startOnce(options, ['-c', file], slow);
     }
     if (!first.ok) return first;
-    // On this port from now on, whatever the file says of it.
+    // Restarts use this port, whatever the configuration file says.
     const { port: found } = first.value;
     if (!isKept) await writeServerConfig({ dataDir, port: found, access });
     const args = ['-c', file, '-p', String(found)];
@@ -116,7 +122,10 @@ export async function startNatsServer(options: NatsServerOptions): Promise<Resul
   }
 }
 
-/** Groups of others know the server by its port. */
+/**
+ * Returns whether other groups have joined. They know the server by its port, so it must not
+ * change.
+ */
 const hasGuests = ({ keySeed, members }: ServerAccess): boolean => {
   const own = keyText(nodeKeyOf(keySeed).publicKey);
   return members.some(({ kind, key }) => kind === 'group' && key !== own);
@@ -128,17 +137,18 @@ interface Started {
   readonly port: number;
 }
 
-/** Settles when the server says that it is ready, or with what it said instead. */
+/** Resolves when the server logs that it is ready, or with its last output if it fails. */
 function startOnce(
   options: NatsServerOptions,
   args: readonly string[],
   slow: SlowConsumers,
 ): Promise<Result<Started>> {
   const { program, processes, timers } = options;
-  // In a group of its own: the Ctrl-C that is meant for its owner does not reach it, and it serves until its owner ends it.
+  // A separate process group keeps Ctrl-C from reaching the server, so it serves until its owner
+  // stops it.
   const all = [...args, '-P', join(options.dataDir, PID_FILE)];
   const spec = { file: program, args: all, env: {}, isGroup: true };
-  // By SIGTERM, so that it puts its files in order.
+  // SIGTERM lets the server flush its files.
   const handle = dyingWithParent(processes, 'TERM').start(spec);
   const { promise, resolve } = Promise.withResolvers<Result<Started>>();
   let said = '';
@@ -146,7 +156,7 @@ function startOnce(
     resolve(failure('NATS_FAILED', { reason: `${reason}: ${lastLines(said)}` }));
   };
   const timer = timers.after(START_MS, () => {
-    fail(`nats-server was not ready in ${START_MS} ms`);
+    fail(`nats-server was not ready within ${START_MS} ms`);
     handle.kill();
   });
   let line = '';
@@ -163,7 +173,7 @@ function startOnce(
   });
   handle.onExit(({ exitCode, signal }) => {
     timer.cancel();
-    fail(`nats-server ended (${signal ?? `exit code ${exitCode}`})`);
+    fail(`nats-server exited (${signal ?? `exit code ${exitCode}`})`);
   });
   return promise;
 }
@@ -194,7 +204,7 @@ function supervise(
         if (isClosed) return;
         attempt = clock.monotonicMs() - sinceMs > STEADY_MS ? 1 : attempt + 1;
         const delayMs = backoffDelayMs(RESTART, attempt, random);
-        log.error('nats-server ended and is started again', { exitCode, signal, delayMs });
+        log.error('nats-server exited; restarting', { exitCode, signal, delayMs });
         timers.after(delayMs, restart);
       });
     });
@@ -210,14 +220,14 @@ function supervise(
   };
   const restart = async (): Promise<void> => {
     if (isClosed) return;
-    // It does not start without the file, whoever removed it.
+    // The server cannot start without the users file, which may have been deleted.
     write();
     const again = await startOnce(options, args, slow);
     if (again.ok && isClosed) again.value.handle.kill();
     else if (again.ok) watch(again.value.handle);
     else {
       attempt++;
-      log.error('nats-server could not be started', { error: again.error });
+      log.error('nats-server failed to start', { error: again.error });
       timers.after(backoffDelayMs(RESTART, attempt, random), restart);
     }
   };
@@ -229,13 +239,14 @@ function supervise(
     const nowMs = clock.monotonicMs();
     const silentMs = nowMs - (silentSinceMs ?? nowMs);
     if (isAlive) {
-      if (silentMs > 0) log.warn('nats-server answers again', { silentMs: Math.round(silentMs) });
+      if (silentMs > 0)
+        log.warn('nats-server is responding again', { silentMs: Math.round(silentMs) });
       silentSinceMs = undefined;
     } else if (silentSinceMs === undefined) {
       silentSinceMs = nowMs;
-      log.warn('nats-server does not answer', { pid: running?.pid });
+      log.warn('nats-server is not responding', { pid: running?.pid });
     } else if (silentMs >= LIMITS.nodeHangMs) {
-      log.error('nats-server hangs and is killed', { silentMs: Math.round(silentMs) });
+      log.error('nats-server is hung; killing it', { silentMs: Math.round(silentMs) });
       silentSinceMs = undefined;
       running?.kill();
     }

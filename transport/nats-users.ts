@@ -1,8 +1,9 @@
 /**
- * The users of a nats-server of Skein's own are the members of its cluster, each by the key that it is a member with, and each may say
- * and hear no more than a member needs. What they share is kept in an account of its own, of which they see the values alone: whatever a
- * server answers there, and wherever it is asked to, no order of theirs reaches JetStream. NATS writes an ed25519 key its own way:
- * https://github.com/nats-io/nkeys
+ * The users of a managed nats-server are the cluster's members, identified by their member keys.
+ * Each may publish and subscribe only where a member must. Shared state lives in a separate account
+ * that exports only access to values, so a member cannot administer JetStream, not even by pointing
+ * a reply subject at its API.
+ * NATS encodes Ed25519 keys as nkeys: https://github.com/nats-io/nkeys
  */
 import { createHmac } from 'node:crypto';
 import type { Authenticator } from '@nats-io/transport-node';
@@ -10,12 +11,15 @@ import { BUCKETS, invariant, PACKAGES_BUCKET } from '../contracts/index.ts';
 import type { MemberLine } from './member-keys.ts';
 import { base32, type NodeKey, nodeIdOf, nodeKeyOf, parseKeyText } from './node-key.ts';
 
-/** `U` in base32. */
+/** The prefix byte that encodes to `U` in base32. */
 const USER_PREFIX = 20 << 3;
-/** What a server sends to be signed. Whatever else Skein signs has a space in it, so neither can be taken for the other. */
+/**
+ * The form of a server's challenge. Everything else that Skein signs contains a space, so the two
+ * cannot be confused.
+ */
 const NONCE = /^[\w-]{1,64}$/;
 
-/** `U…`, as the configuration of a server names its users. */
+/** Encodes a public key as a user nkey (`U…`), as used in the server configuration. */
 export function natsUserOf(publicKey: Uint8Array): string {
   const bytes = Buffer.concat([Uint8Array.of(USER_PREFIX), publicKey, Buffer.alloc(2)]);
   bytes.writeUInt16LE(crc16(bytes.subarray(0, -2)), bytes.byteLength - 2);
@@ -32,7 +36,7 @@ function crc16(bytes: Uint8Array): number {
   return crc;
 }
 
-/** Shows a server the key of a node. One that asks for none is shown none. */
+/** Authenticates with a node key. It sends no credentials to a server that issues no challenge. */
 export const byKey =
   ({ publicKey, sign }: Pick<NodeKey, 'publicKey' | 'sign'>): Authenticator =>
   (nonce) => {
@@ -41,35 +45,38 @@ export const byKey =
     return { nkey: natsUserOf(publicKey), sig };
   };
 
-/** What a connection hears answers on: nobody else of the same server may. */
+/** Returns a connection's reply subject prefix, to which no other user may subscribe. */
 export const inboxOf = ({ id }: Pick<NodeKey, 'id'>): string => `_INBOX.${id}`;
 
 /**
- * Where a guest says that he comes, to whoever invited him, and where he is answered. He has no part in JetStream: what a server answers goes
- * wherever a message asks it to, with the rights of the server.
+ * Returns the subject on which a joining group contacts its inviter. An invitation gives no access
+ * to JetStream, because the server publishes replies to any subject that a request names, with its
+ * own permissions.
  */
 export const invitedSubject = (cluster: string, by: string, invitation: string): string =>
   `skein.${cluster}.invited.${by}.${invitation}`;
-/** The subject on which a guest with an invitation is answered. */
+/** Returns the subject on which a joining group receives its reply. */
 export const welcomeSubject = (cluster: string, invitation: string): string =>
   `skein.${cluster}.welcome.${invitation}`;
 
-/** Who gets into a server. */
+/** The clients that a managed server admits. */
 export interface ServerAccess {
   readonly cluster: string;
-  /** The key of whoever runs the server, who makes what is kept there: the others change no stream, nor make one. */
+  /** The secret key of the server's owner. Only the owner may create or change streams. */
   readonly keySeed: Uint8Array;
   readonly members: readonly MemberLine[];
 }
 
-/** Under the first part of this subject the server says what was written to the buckets of a cluster. */
+/** Returns the subject prefix under which the server republishes writes to a cluster's buckets. */
 export const changesSubject = (cluster: string): string => `skein.${cluster}.changes`;
 
-/** The only one who may make or change what is kept: whoever runs the server, by a key for this alone. */
+/**
+ * Derives the key of the only user that may create or change streams from the server owner's key.
+ */
 export const keeperSeedOf = ({ keySeed }: Pick<ServerAccess, 'keySeed'>): Uint8Array =>
   createHmac('sha256', keySeed).update('skein nats keeper').digest();
 
-/** `users.conf` says who is in the account of the members. */
+/** Builds the `accounts` block. The users of the members' account are in `users.conf`. */
 export function accountsConfig(access: ServerAccess): readonly string[] {
   const { cluster } = access;
   const services = ['$JS.API.INFO', ...bucketsOf(cluster)];
@@ -91,13 +98,13 @@ export function accountsConfig(access: ServerAccess): readonly string[] {
   ];
 }
 
-/** The part of the members' account that names who gets in. */
+/** Builds `users.conf`, which lists the users of the members' account. */
 export const usersConfig = ({ cluster, members }: ServerAccess): string =>
   `users: [\n${members.map((member) => userConfig(cluster, member)).join('\n')}\n]\n`;
 
 function userConfig(cluster: string, { kind, key }: MemberLine): string {
   const publicKey = parseKeyText(key);
-  invariant(publicKey, 'a line of a list has a key');
+  invariant(publicKey, 'a member list entry has a valid key');
   const id = nodeIdOf(publicKey);
   const inbox = `_INBOX.${id}.>`;
   const isGuest = kind === 'invited';
@@ -124,7 +131,10 @@ function userConfig(cluster: string, { kind, key }: MemberLine): string {
   return `  { nkey: ${natsUserOf(publicKey)}, permissions: { publish: ${allow(publish)}, subscribe: ${allow(subscribe)} } }`;
 }
 
-/** To write a value, to read one, and to see which there are; of what skills remember, also to forget one. */
+/**
+ * The subjects for writing, reading and listing values. Deleting is allowed only in the bucket of
+ * skill values.
+ */
 const bucketsOf = (cluster: string): readonly string[] =>
   [...Object.values(BUCKETS), PACKAGES_BUCKET].flatMap((name) => {
     const bucket = `SKEIN_${cluster}_${name}`;

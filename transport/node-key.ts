@@ -1,7 +1,8 @@
 /**
- * The key of a node: ed25519 (RFC 8032). Its public half is the node's identity and travels whole in every hello; the node ID is
- * its name for people and addresses, `n-` and the first 80 bits of its SHA-256 in base32. Anybody can see that the one follows from
- * the other, and nobody can search for a second key with the ID of another node.
+ * A node's Ed25519 key (RFC 8032). The public key is the node's identity and is included in every
+ * hello. The node ID, used in addresses and output, is `n-` plus the first 80 bits of the key's
+ * SHA-256 hash in base32. Anyone can verify an ID against its key, and finding a second key for a
+ * given ID is infeasible.
  */
 import {
   createHash,
@@ -13,27 +14,27 @@ import {
 } from 'node:crypto';
 import type { NodeId, Random } from '../contracts/index.ts';
 
-/** Of ed25519. */
+/** The size of an Ed25519 seed. */
 export const SEED_BYTES = 32;
-/** Of ed25519. */
+/** The size of an Ed25519 public key. */
 export const PUBLIC_KEY_BYTES = 32;
-/** Of ed25519. */
+/** The size of an Ed25519 signature. */
 export const SIGNATURE_BYTES = 64;
 
-/** DER heads of an ed25519 key (RFC 8410); the 32 bytes follow. */
+/** The DER prefixes of Ed25519 keys (RFC 8410). The 32 key bytes follow. */
 const PRIVATE_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
 const PUBLIC_HEAD = Buffer.from('302a300506032b6570032100', 'hex');
 const ID_DOMAIN = 'skein node id 1\0';
 const ID_BYTES = 10;
 
-/** The key of a node, by which others know it. */
+/** A node's identity and signing key. */
 export interface NodeKey {
   readonly id: NodeId;
   readonly publicKey: Uint8Array;
   readonly sign: (bytes: Uint8Array) => Uint8Array;
 }
 
-/** The key of which `seed`, 32 bytes, is the secret. */
+/** Derives a node key from a secret 32-byte seed. */
 export function nodeKeyOf(seed: Uint8Array): NodeKey {
   const der = Buffer.concat([PRIVATE_HEAD, seed]);
   const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
@@ -42,10 +43,10 @@ export function nodeKeyOf(seed: Uint8Array): NodeKey {
   return { id: nodeIdOf(publicKey), publicKey, sign: (bytes) => sign(null, bytes, key) };
 }
 
-/** Makes the secret of a new key. */
+/** Generates the secret seed of a new key. */
 export const newSeed = (random: Random): Uint8Array => random.bytes(SEED_BYTES);
 
-/** The ID that belongs to a public key. */
+/** Derives the node ID from a public key. */
 export function nodeIdOf(publicKey: Uint8Array): NodeId {
   const digest = createHash('sha256').update(ID_DOMAIN).update(publicKey).digest();
   return `n-${base32(digest.subarray(0, ID_BYTES)).toLowerCase()}` as NodeId;
@@ -53,7 +54,7 @@ export function nodeIdOf(publicKey: Uint8Array): NodeId {
 
 const BASE32 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
-/** RFC 4648 without padding, for a multiple of 5 bytes. */
+/** Encodes a multiple of 5 bytes as RFC 4648 base32, without padding. */
 export function base32(bytes: Uint8Array): string {
   let text = '';
   for (let at = 0; at < bytes.byteLength; at += 5) {
@@ -63,17 +64,17 @@ export function base32(bytes: Uint8Array): string {
   return text;
 }
 
-/** How a public key is written for people and in settings: base64url, 43 characters. */
+/** Formats a public key for output and configuration: 43 characters of base64url. */
 export const keyText = (publicKey: Uint8Array): string =>
   Buffer.from(publicKey).toString('base64url');
 
-/** @returns undefined for a text that `keyText` did not write */
+/** Parses the output of `keyText`. Returns undefined for any other string. */
 export function parseKeyText(text: string): Uint8Array | undefined {
   const bytes = Buffer.from(text, 'base64url');
   return bytes.byteLength === PUBLIC_KEY_BYTES && keyText(bytes) === text ? bytes : undefined;
 }
 
-/** False, too, for 32 bytes that are no key. */
+/** Verifies a signature. Also returns false if the public key is invalid. */
 export function isSignedBy(
   publicKey: Uint8Array,
   bytes: Uint8Array,
@@ -86,7 +87,7 @@ export function isSignedBy(
   }
 }
 
-/** Making one costs a fifth of checking a signature with it. */
+/** Parsed keys are cached, because parsing one costs a fifth as much as verifying a signature. */
 const PARSED_MAX = 1_000;
 const parsed = new Map<string, KeyObject>();
 

@@ -1,4 +1,7 @@
-/** Packets on a stream of bytes: each behind its size, 4 bytes, little endian. What a turn sends leaves as one write. */
+/**
+ * Frames packets on a byte stream with a 4-byte little-endian length prefix. Packets sent in one
+ * turn share a write.
+ */
 import { type ByteStream, LIMITS } from '../contracts/index.ts';
 import { PACKET_BYTES_MAX } from './packet.ts';
 
@@ -9,7 +12,7 @@ export class PacketStream {
   readonly #receive: (packet: Uint8Array) => void;
   #out: Uint8Array[] = [];
   #outBytes = 0;
-  /** The beginning of a packet whose rest has not come. */
+  /** The bytes of a partially received packet. */
   #rest: Buffer | undefined;
 
   constructor(stream: ByteStream, receive: (packet: Uint8Array) => void) {
@@ -45,7 +48,7 @@ export class PacketStream {
     this.#stream.write(joined);
   }
 
-  /** A size beyond the limit ends the stream before anything of it is kept. */
+  /** An oversized length prefix closes the stream before any of that packet is buffered. */
   #take(bytes: Buffer): void {
     const all = this.#rest ? Buffer.concat([this.#rest, bytes]) : bytes;
     this.#rest = undefined;

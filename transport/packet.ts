@@ -1,12 +1,14 @@
 /**
- * What crosses between two threads of different nodes: a packet of one session. Fixed head, little endian:
+ * The packet format of sessions between threads of different nodes. The header is fixed and
+ * little-endian:
  *
- *     0 mark 0x53 | 1 version | 2 kind | 3 flags | 4 window, bytes, u32 | 8 from f64 | 16 to f64 | 24 seq f64 | 32 ack f64
- *     40 age, ms, u32 | 44 zero
+ *     0 mark 0x53 | 1 version | 2 kind | 3 flags | 4 window, bytes, u32 | 8 from f64 | 16 to f64
+ *     24 seq f64 | 32 ack f64 | 40 age, ms, u32 | 44 zero
  *
- * `from` and `to` are the numbers that the two ends gave the session; 0 where the other's is not known yet. `ack` is the last
- * packet of the other side that was taken in order, `window` how many bytes beyond it may be on their way. `age` is how long the
- * packet has waited at its sender when it leaves: a deadline in it is that much nearer.
+ * `from` and `to` are the session IDs chosen by the two sides; `to` is 0 while unknown. `ack` is
+ * the last packet received in order, and `window` is how many bytes beyond it may be in flight.
+ * `age` is how long the packet was queued at the sender, which the receiver subtracts from its
+ * deadlines.
  */
 import { LIMITS } from '../contracts/index.ts';
 
@@ -14,28 +16,34 @@ export const PACKET_HEAD_BYTES = 48;
 export const PACKET_BYTES_MAX = LIMITS.packetBytes + PACKET_HEAD_BYTES;
 
 const MARK = 0x53;
-/** Grows when a field of the head, or the way a session is opened, changes its meaning. */
+/** Increment this when the meaning of a header field or of the handshake changes. */
 export const PACKET_VERSION = 2;
 
 export const PACKET = {
-  /** Opens a session, or asks whether it is still there; the body says who speaks. */
+  /** Opens a session or checks that it still exists. The body identifies the sender. */
   hello: 1,
   data: 2,
   ack: 3,
-  /** The session that this answers is not known here. */
+  /** Reports that the addressed session is unknown. */
   reset: 4,
-  /** The first packet on a direct connection: which session it is for; the body proves that the sender may. */
+  /**
+   * The first packet on a direct connection. It names the session, and its body proves knowledge of
+   * the key.
+   */
   join: 5,
 } as const;
 
 export const PACKET_FLAG = {
-  /** The frame goes on in the next packet. */
+  /** The frame continues in the next packet. */
   more: 1,
-  /** An ack that tells of a hole: all from `ack` + 1 to `seq` - 1 is missing. */
+  /** Marks an ack that reports a gap: packets `ack` + 1 to `seq` - 1 are missing. */
   hole: 2,
-  /** An ack that wants one. */
+  /** Marks an ack that requests an ack in return. */
   ask: 4,
-  /** A reset by somebody who knows no key of the session: signed by the node, as a hello is. */
+  /**
+   * Marks a reset from a sender without the session key. It is signed with the node key, like a
+   * hello.
+   */
   signed: 8,
 } as const;
 
@@ -53,13 +61,13 @@ export interface PacketHead {
   readonly ageMs: number;
 }
 
-/** Of a packet that carries nothing but who speaks to whom. */
+/** Builds a header that carries only the kind and the session IDs. */
 export const shortHead = (
   kind: number,
   { from, to }: { readonly from: number; readonly to: number },
 ): PacketHead => ({ kind, flags: 0, windowBytes: 0, from, to, seq: 0, ack: 0, ageMs: 0 });
 
-/** @returns a packet with room for the body, its head written. */
+/** Allocates a packet with space for the body and writes its header. */
 export function newPacket(head: PacketHead, bodyBytes: number): Uint8Array {
   const packet = Buffer.allocUnsafe(PACKET_HEAD_BYTES + bodyBytes);
   packet[0] = MARK;
@@ -77,7 +85,10 @@ export function newPacket(head: PacketHead, bodyBytes: number): Uint8Array {
   return packet;
 }
 
-/** A packet was cut when less was known: who the other end is, and what has come from it. */
+/**
+ * Updates the header of a queued packet, since the remote ID, the ack and the age change while it
+ * waits.
+ */
 export function renewPacket(packet: Uint8Array, to: number, ack: number, ageMs: number): void {
   const view = viewOf(packet);
   view.setFloat64(16, to, true);
@@ -87,7 +98,7 @@ export function renewPacket(packet: Uint8Array, to: number, ack: number, ageMs: 
 
 export const ageOf = (packet: Uint8Array): number => viewOf(packet).getUint32(40, true);
 
-/** @returns undefined for anything that is no packet of this version. */
+/** Parses a packet header. Returns undefined if it is invalid or of another version. */
 export function readPacket(packet: Uint8Array): PacketHead | undefined {
   if (packet.byteLength < PACKET_HEAD_BYTES) return undefined;
   if (packet[0] !== MARK || packet[1] !== PACKET_VERSION) return undefined;

@@ -1,12 +1,13 @@
-/** A secret that two nodes share by knowing each other's public key, without a message between them. */
+/** A secret that two nodes derive from each other's public keys, without exchanging messages. */
 import { hash } from 'node:crypto';
 import { exchangeKeyOf, sharedSecret } from './session-keys.ts';
 
 const PRIME = 2n ** 255n - 19n;
 
 /**
- * X25519 between two ed25519 keys, converted as libsodium's `crypto_sign_ed25519_*_to_curve25519` do (RFC 7748, section 4.1).
- * @returns undefined for a public key of small order, which is no node's
+ * Computes X25519 between two Ed25519 keys, converted as by libsodium's
+ * `crypto_sign_ed25519_*_to_curve25519` (RFC 7748, section 4.1). Returns undefined for a public key
+ * of small order, which no real node has.
  */
 export function pairSecret(ownSeed: Uint8Array, otherKey: Uint8Array): Uint8Array | undefined {
   const scalar = hash('sha512', ownSeed, 'buffer').subarray(0, 32);
@@ -20,7 +21,7 @@ export function pairSecret(ownSeed: Uint8Array, otherKey: Uint8Array): Uint8Arra
   }
 }
 
-/** By Fermat's little theorem. The value is public, so the time that it takes reveals nothing. */
+/** Inverts by Fermat's little theorem. The value is public, so timing reveals nothing. */
 function inverseOf(value: bigint): bigint {
   let result = 1n;
   for (const bit of (PRIME - 2n).toString(2))

@@ -1,41 +1,49 @@
 /**
- * What one cluster says to another, so that whoever carries it can neither read nor change it, nor say anything in their names.
+ * End-to-end encryption between peer clusters. An intermediary cannot read, alter or forge a
+ * message.
  *
- *     head   FROM.HALF.TIME.PROOF     in the clear; it can be checked before the body is read
- *     body   AES-256-GCM, base64      of the question, and of its answer
+ *     head   FROM.EPHEMERAL.TIME.PROOF   plaintext; verifiable before the body is read
+ *     body   AES-256-GCM, base64         for both the request and its response
  *
- * The keys follow from two exchanges of X25519 with the key of whoever is asked: with a half that is made for this question, and with the key of who
- * asks, as in the mode `auth` of HPKE (RFC 9180). An answer opens for its own question alone. A question can be repeated by whoever has seen it, so
- * its time is part of the keys. Whoever gets the secret of a cluster later can read what that one was asked.
+ * The keys derive from two X25519 exchanges with the recipient's key: one with an ephemeral key and
+ * one with the sender's static key, as in HPKE's `auth` mode (RFC 9180). A response can be
+ * decrypted only with its own request. An observer can replay a request, so the timestamp is bound
+ * into the keys. There is no forward secrecy: a cluster's leaked secret key exposes the requests
+ * that it received earlier.
  */
 import { createHash, hkdfSync, timingSafeEqual } from 'node:crypto';
 import type { Random } from '../contracts/index.ts';
 import { keyText, type NodeKey, nodeKeyOf, parseKeyText } from './node-key.ts';
 import { type ExchangeKey, exchangeKeyOf, newExchangeKey, sharedSecret } from './session-keys.ts';
 
-/** The key by which peers know a cluster: it signs, and it agrees on secrets. */
+/**
+ * The key that identifies a cluster to its peer clusters. It is used for signing and key agreement.
+ */
 export interface PeerKey extends NodeKey {
-  /** As people pass it on. */
+  /** The public key as text, as operators exchange it. */
   readonly text: string;
   readonly exchange: ExchangeKey;
 }
 
-/** The secret of one question, for both directions, and when it was asked. */
+/** The secret for one request and its response, with the time of the request. */
 export interface Envelope {
   readonly head: string;
   readonly secret: Uint8Array;
   readonly atMs: number;
 }
 
-/** The key of which `seed`, 32 bytes, is the secret. */
+/** Derives a cluster's key from a secret 32-byte seed. */
 export function peerKeyOf(seed: Uint8Array): PeerKey {
   const key = nodeKeyOf(seed);
-  // The scalar of ed25519 (RFC 8032, 5.1.5) serves X25519 as it is.
+  // The Ed25519 scalar (RFC 8032, 5.1.5) is also a valid X25519 private key.
   const scalar = createHash('sha512').update(seed).digest().subarray(0, 32);
   return { ...key, text: keyText(key.publicKey), exchange: exchangeKeyOf(scalar) };
 }
 
-/** For a question to the cluster with the key `to`. Undefined: that is no key. */
+/**
+ * Creates an envelope for a request to the cluster with public key `to`. Returns undefined if that
+ * key is invalid.
+ */
 export function newEnvelope(
   self: PeerKey,
   to: string,
@@ -51,10 +59,10 @@ export function newEnvelope(
 
 const HEAD = /^(([\w-]{43})\.([\w-]{43})\.(\d{1,15}))\.([\w-]{43})$/;
 
-/** Whose key a head names. Nothing is proven by that. */
+/** Returns the sender's key as claimed in a header, without verifying it. */
 export const senderOf = (head: string): string | undefined => HEAD.exec(head)?.[2];
 
-/** Undefined: whom it names has not made it, or not for this cluster. */
+/** Verifies a header. Returns undefined unless the named sender created it for this cluster. */
 export function openEnvelope(self: PeerKey, head: string): Envelope | undefined {
   const [, said, from = '', half = '', time, proof = ''] = HEAD.exec(head) ?? [];
   const keys = keysOf(`${said}.${self.text}`, () =>
@@ -65,7 +73,10 @@ export function openEnvelope(self: PeerKey, head: string): Envelope | undefined 
   return isProven ? { head, secret: keys.secret, atMs: Number(time) } : undefined;
 }
 
-/** Undefined: a half is none, or one with which anybody knows the secret. */
+/**
+ * Returns undefined if a public key is invalid or of small order, which would make the secret
+ * predictable.
+ */
 function keysOf(facts: string, shared: () => readonly Uint8Array[]) {
   try {
     const bytes = Buffer.from(
@@ -79,12 +90,15 @@ function keysOf(facts: string, shared: () => readonly Uint8Array[]) {
 
 const PRIME = 2n ** 255n - 19n;
 
-/** The key of X25519 that belongs to one of ed25519: u = (1 + y) / (1 - y), RFC 7748, 4.1. @throws for a text that is no key */
+/**
+ * Converts an Ed25519 public key to X25519: u = (1 + y) / (1 - y), RFC 7748, 4.1.
+ * @throws if the key is invalid.
+ */
 function halfOf(key: string): Uint8Array {
   const bytes = Buffer.from(parseKeyText(key) ?? []).reverse();
   const y = (BigInt(`0x${bytes.toString('hex')}`) % 2n ** 255n) % PRIME;
   let [u, power] = [1n + y, PRIME + 1n - y];
-  // To divide is to multiply by the power p - 2.
+  // Division is multiplication by the divisor to the power p - 2.
   for (let rest = PRIME - 2n; rest > 0n; rest >>= 1n, power = (power * power) % PRIME)
     if (rest & 1n) u = (u * power) % PRIME;
   return Buffer.from(u.toString(16).padStart(64, '0'), 'hex').reverse();

@@ -1,11 +1,12 @@
 /**
- * The sessions of one thread with threads of other nodes, all over one bus: who speaks is settled by a handshake in three
- * steps, as TCP opens a connection, so that a packet of an earlier life can neither open a session nor end one.
+ * All sessions between one thread and threads of other nodes, over one bus. As in TCP, a three-way
+ * handshake ensures that a packet from an earlier incarnation can neither open nor close a session:
  *
  *     hello(from a, to 0) ->   <- hello(from b, to a)   -> anything(from a, to b)
  *
- * An end that began anew is believed when it answers to a number that was only now made for it; then the old session is over.
- * Hellos are signed by the node's key, everything else is sealed with a key that both ends make of their hellos.
+ * A restarted peer is confirmed once it uses the session ID just created for it, which ends the old
+ * session. Hellos are signed with the node key. All other packets are encrypted with keys derived
+ * from the hellos.
  */
 import { type FramePort, LIMITS, type Random, type SkeinError } from '../contracts/index.ts';
 import { backoffDelayMs } from './backoff.ts';
@@ -35,7 +36,10 @@ interface Entry {
   readonly listed: Listed;
   readonly peer: Peer;
   readonly key: string;
-  /** Whether others find this session by its peer; one that only was asked for is not believed yet. */
+  /**
+   * Whether this is the peer's current session. A session that was only requested is not confirmed
+   * yet.
+   */
   isCurrent: boolean;
   direct: DirectPath | undefined;
   directSinceMs: number;
@@ -43,28 +47,28 @@ interface Entry {
 }
 
 const HELLO_BACKOFF = { minMs: 50, maxMs: 1_000, jitterRatio: 0.2 };
-/** Repetitions without news after which a direct path is not believed any more. */
+/** A direct path is dropped after this many retransmission timeouts without progress. */
 const DIRECT_DOUBTS_MAX = 3;
-/** What was on the bus when a path became direct has come by then. */
+/** This long after a switch to a direct path, packets sent earlier over the bus have arrived. */
 const DIRECT_SETTLED_MS = 1_000;
 const SESSION_IDS = 2 ** 48;
 const SEALED_BYTES_MAX = PACKET_BYTES_MAX + SEAL_BYTES;
-/** Outside of any session. */
+/** The hello fields for packets outside any session. */
 const NOTHING = { direct: null, half: NO_HALF };
 
-/** The encrypted sessions of a thread with threads of other nodes. */
+/** Manages a thread's encrypted sessions with threads of other nodes. */
 export class PeerSessions {
   readonly #options: PeerSessionsOptions;
   readonly #random: Random;
   readonly #byId = new Map<number, Entry>();
   readonly #byPeer = new Map<string, Entry>();
-  /** Asked for and not believed yet: one a peer, the newest. */
+  /** Requested but unconfirmed sessions. Only the newest is kept for each peer. */
   readonly #candidates = new Map<string, Entry>();
   readonly #unsubscribe: () => void;
   readonly #gate: HelloGate;
   readonly #wire: WireRange;
   readonly #exchanges: Random;
-  /** Counts hellos, and all else that is signed. */
+  /** The sequence number of signed packets: hellos and signed resets. */
   #signed = 0;
   #direct: DirectWays | undefined;
 
@@ -86,7 +90,7 @@ export class PeerSessions {
     this.#direct = direct;
   }
 
-  /** The session with a peer; a new one begins when there is none. */
+  /** Returns the session with a peer, opening one if necessary. */
   open(peer: Peer): FramePort {
     const known = this.#byPeer.get(keyOf(peer));
     if (known) return known.session;
@@ -96,7 +100,10 @@ export class PeerSessions {
     return entry.session;
   }
 
-  /** A packet on the direct path of one session, which needs no seal there and may be of no other. */
+  /**
+   * Handles a packet from a session's direct path. It has no packet encryption there, and must
+   * belong to that session.
+   */
   receiveDirect(id: number, packet: Uint8Array): void {
     const head = readPacket(packet);
     const entry = this.#byId.get(id);
@@ -105,17 +112,17 @@ export class PeerSessions {
     this.#take(entry, head, packet);
   }
 
-  /** Why nothing is understood of a node, by its ID and thread. */
+  /** Returns the wire version mismatches, by node ID and thread. */
   mismatches(): Mismatches {
     return this.#options.refused.mismatches();
   }
 
-  /** What was refused so far, by reason. */
+  /** Returns the number of rejected packets, by reason. */
   refused(): RefusalCounts {
     return this.#options.refused.totals();
   }
 
-  /** Packets of the session take this way from now on. @returns false when the session is over. */
+  /** Routes the session's packets over `path`. Returns false if the session has ended. */
   attach(id: number, path: DirectPath): boolean {
     const entry = this.#byId.get(id);
     if (!entry) return false;
@@ -125,7 +132,7 @@ export class PeerSessions {
     return true;
   }
 
-  /** The way is gone. */
+  /** Falls back to the bus after `path` has closed. */
   detach(id: number, path: DirectPath): void {
     const entry = this.#byId.get(id);
     if (entry?.direct === path) this.#dropDirect(entry);
@@ -147,7 +154,7 @@ export class PeerSessions {
 
   // --- packets ----------------------------------------------------------------------------------------------------
 
-  /** What is not sound, or not authentic, is refused and counted, never answered. */
+  /** Invalid or unauthenticated packets are counted and dropped without a reply. */
   #receive(bytes: Uint8Array): void {
     if (bytes.byteLength > SEALED_BYTES_MAX) return this.#refuse('too large');
     const head = readPacket(bytes);
@@ -184,7 +191,10 @@ export class PeerSessions {
     if (entry && isOf(entry, head) && entry.key === keyOf(hello)) entry.session.end(ENDED_THERE);
   }
 
-  /** Both sides are to know why. Who asks is told the versions of this node by a hello, which the other refuses as well. */
+  /**
+   * Records a version mismatch. An initiator gets a hello with this node's versions, so that it can
+   * report the mismatch too.
+   */
   #mismatched({ kind, from, to }: PacketHead, hello: Hello, error: SkeinError): void {
     this.#options.refused.mismatch(keyOf(hello), error);
     if (kind !== PACKET.hello) return;
@@ -193,10 +203,13 @@ export class PeerSessions {
     else if (entry?.key === keyOf(hello)) entry.session.end(error.message);
   }
 
-  /** Otherwise its session ends, on whatever way. */
+  /**
+   * Returns whether the peer is still on the member list. If not, its session is ended on every
+   * path.
+   */
   #isListed({ listed, peer, guard, session, key }: Entry): boolean {
     if (listed.isStill(peer.node, guard.otherKey)) return true;
-    this.#options.timers.immediate(() => session.end(`${key} is no member any more`));
+    this.#options.timers.immediate(() => session.end(`${key} is no longer a member`));
     return false;
   }
 
@@ -204,11 +217,12 @@ export class PeerSessions {
     this.#options.refused.count(reason, entry?.key);
   }
 
-  // --- opening ----------------------------------------------------------------------------------------------------
+  // --- handshake
 
   /**
-   * Both ends want a session at the same time: they have to mean the same one, or the second would end the first with all that waits
-   * in it. Whom its hello came from is asked again, since a stale hello makes a candidate as well.
+   * Adopts a session that the peer has requested. In a simultaneous open, both sides must settle on
+   * one session, or the second would end the first and discard its queue. The remote ID is cleared
+   * and requested again, because a stale hello also creates a candidate.
    */
   #takeCandidate(key: string): Entry | undefined {
     const candidate = this.#candidates.get(key);
@@ -267,7 +281,7 @@ export class PeerSessions {
     const { clock, timers } = this.#options;
     const waitedMs = clock.monotonicMs() - startedMs;
     if (waitedMs >= LIMITS.peerConnectMs) {
-      return session.end(`${entry.key} did not answer in ${Math.round(waitedMs)} ms`);
+      return session.end(`${entry.key} did not respond within ${Math.round(waitedMs)} ms`);
     }
     this.#hello(entry);
     const delayMs = backoffDelayMs(HELLO_BACKOFF, attempt, this.#random);
@@ -280,7 +294,7 @@ export class PeerSessions {
     this.#sayAsNode(peer, head, { direct: this.#direct?.offer(facts) ?? null, half: guard.half });
   }
 
-  /** By the bus, always: it finds whoever lives there now. */
+  /** Signed packets always use the bus, which reaches the peer's current incarnation. */
   #sayAsNode(peer: Peer, head: PacketHead, said: Pick<Hello, 'direct' | 'half'> = NOTHING): void {
     const { self, identity, bus, cluster, epoch } = this.#options;
     const { key } = identity;
@@ -301,7 +315,7 @@ export class PeerSessions {
     session.answerProbe();
   }
 
-  /** @returns false when there is no key to make with it. */
+  /** Derives the session keys from a hello. Returns false if key agreement fails. */
   #meet(entry: Entry, from: number, { key: publicKey, half, direct, wire }: Hello): boolean {
     const { cluster } = this.#options;
     const other = { id: from, subject: subjectOf(cluster, entry.peer), publicKey, half, wire };
@@ -314,7 +328,9 @@ export class PeerSessions {
     return true;
   }
 
-  /** Somebody wants a session. What a stale packet asks for is never confirmed, and so does no harm. */
+  /**
+   * Handles a request for a session. A replayed request is harmless, because it is never confirmed.
+   */
   #invited(from: number, peer: Peer, hello: Hello): void {
     const key = keyOf(peer);
     const current = this.#byPeer.get(key);
@@ -324,7 +340,7 @@ export class PeerSessions {
     }
     let candidate = this.#candidates.get(key);
     if (candidate?.session.remoteId !== from) {
-      candidate?.session.end('asked for anew');
+      candidate?.session.end('a newer session request replaced it');
       if (this.#byId.size >= LIMITS.peerSessions) {
         return this.#options.refused.count('too many', key);
       }
@@ -337,17 +353,17 @@ export class PeerSessions {
 
   #dropLater(candidate: Entry): void {
     this.#options.timers.after(LIMITS.peerConnectMs, () => {
-      if (!candidate.isCurrent) candidate.session.end('it was asked for and not taken up');
+      if (!candidate.isCurrent) candidate.session.end('the handshake was not completed');
     });
   }
 
-  /** The other end has used the number that was made for it: it is there, now. */
+  /** Opens the session: the peer has used the ID created for it, which proves that it is live. */
   #believe(entry: Entry): void {
     const { session, peer, key, guard } = entry;
     if (session.isOpen || session.isOver) return;
     if (!entry.isCurrent) {
       this.#candidates.delete(key);
-      this.#byPeer.get(key)?.session.end(`${key} began anew`);
+      this.#byPeer.get(key)?.session.end(`${key} restarted`);
       this.#become(entry);
       this.#options.onPeer(peer, session);
     }
@@ -361,13 +377,16 @@ export class PeerSessions {
     this.#byPeer.set(entry.key, entry);
   }
 
-  /** The other end sends by the bus again, so it does not hear the direct path either. */
+  /**
+   * The peer is sending over the bus again, so the direct path is probably broken in both
+   * directions.
+   */
   #doubtDirect(entry: Entry): void {
     const sinceMs = this.#options.clock.monotonicMs() - entry.directSinceMs;
     if (sinceMs > DIRECT_SETTLED_MS) this.#dropDirect(entry);
   }
 
-  /** What it may have lost goes out again on the bus. */
+  /** Closes the direct path and retransmits unacknowledged packets over the bus. */
   #dropDirect(entry: Entry): void {
     const { direct } = entry;
     if (!direct) return;

@@ -1,39 +1,41 @@
 /**
- * Packets that were refused, by reason. They are counted as they come and told of once a second, all senders in one line and few
- * of them by name: whoever sends a storm of packets, under however many names, makes no storm of lines.
+ * Counts rejected packets by reason and logs them once a second. All senders share one log line and
+ * only a few are named, so a packet flood cannot become a log flood, however many names it uses.
  */
 import { LIMITS, type Log, type SkeinError, type Timers } from '../contracts/index.ts';
 
-/** Why a packet was not taken. */
+/** The reason why a packet was rejected. */
 export type Refusal =
-  /** No packet of this version, or a hello that says nothing sound. */
+  /** The packet is invalid or of another packet version, or its hello cannot be parsed. */
   | 'malformed'
-  /** Too short to hold a signature or a MAC. */
+  /** The packet is too short to hold a signature or a MAC. */
   | 'unsigned'
   | 'forged'
-  /** Of a session, or of a life of the sender, that is over. */
+  /** The packet belongs to a closed session or an earlier incarnation of the sender. */
   | 'stale'
   | 'replayed'
-  /** The node ID does not follow from the key, or had another, or the key is not on the list. */
+  /**
+   * The node ID is not derived from the key, the key has changed, or it is not on the member list.
+   */
   | 'wrong key'
-  /** Of a node that speaks no version of the wire that this one does. */
+  /** The sender shares no wire version with this node. */
   | 'version'
   | 'too large'
   | 'too many';
 
-/** How many packets were not taken, by reason. */
+/** The number of rejected packets, by reason. */
 export type RefusalCounts = Readonly<Partial<Record<Refusal, number>>>;
 
-/** Why nothing is understood of a node, in a sentence, by its ID and thread. */
+/** A description of each wire version mismatch, by node ID and thread. */
 export type Mismatches = Readonly<Record<string, string>>;
 
 const TELL_MS = 1_000;
-/** Senders with figures of their own in one line. Whoever is beyond is counted among the others. */
+/** The most senders named in one log line. The rest are counted as `others`. */
 const SENDERS_MAX = 8;
 const OTHERS = 'others';
 const UNKNOWN = 'unknown';
 
-/** Counts packets that are not taken, and tells of them in few lines. */
+/** Counts rejected packets and logs rate-limited summaries. */
 export class RefusedPackets {
   readonly #timers: Timers;
   readonly #log: Log;
@@ -42,7 +44,7 @@ export class RefusedPackets {
   readonly #mismatches = new Map<string, string>();
   #bySender = new Map<string, Partial<Record<Refusal, number>>>();
 
-  /** `what`: what is counted, for the log; default `packets`. */
+  /** `what` names the counted items in the log, and defaults to `packets`. */
   constructor({
     timers,
     log,
@@ -57,7 +59,7 @@ export class RefusedPackets {
     this.#what = what;
   }
 
-  /** `sender` is who the packet says it is from: proved by nothing. */
+  /** `sender` is the packet's claimed origin, which is not authenticated. */
   count(reason: Refusal, sender = UNKNOWN): void {
     this.#totals[reason] = (this.#totals[reason] ?? 0) + 1;
     if (this.#bySender.size === 0) this.#timers.after(TELL_MS, () => this.#tell());
@@ -68,13 +70,16 @@ export class RefusedPackets {
     this.#bySender.set(name, counts);
   }
 
-  /** A node that proved itself and speaks another wire: told of once. @returns whether that is news */
+  /**
+   * Records an authenticated node with incompatible wire versions and logs it once. Returns whether
+   * it was new.
+   */
   mismatch(sender: string, { code, message }: SkeinError): boolean {
     this.count('version', sender);
     if (this.#mismatches.get(sender) === message) return false;
     if (this.#mismatches.size >= LIMITS.peerKeys) return false;
     this.#mismatches.set(sender, message);
-    this.#log.error('a node of the cluster speaks another wire', { code, reason: message });
+    this.#log.error('node uses an incompatible wire version', { code, reason: message });
     return true;
   }
 
@@ -82,7 +87,7 @@ export class RefusedPackets {
     return Object.fromEntries(this.#mismatches);
   }
 
-  /** Since the start. */
+  /** Returns the counts since startup. */
   totals(): RefusalCounts {
     return { ...this.#totals };
   }

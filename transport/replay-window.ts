@@ -1,4 +1,7 @@
-/** Which numbers of a sender have come: each is taken once, those far behind the highest never. The bitmap of RFC 6479. */
+/**
+ * The anti-replay bitmap of RFC 6479. It accepts each sequence number once, and rejects those far
+ * behind the highest.
+ */
 const WORD_BITS = 32;
 
 export class ReplayWindow {
@@ -6,7 +9,7 @@ export class ReplayWindow {
   readonly #size: number;
   #highest = 0;
 
-  /** @param words of 32 numbers each; one of them is being refilled */
+  /** @param words The size in 32-bit words. One word is always being recycled. */
   constructor(words: number) {
     this.#words = new Uint32Array(words);
     this.#size = (words - 1) * WORD_BITS;

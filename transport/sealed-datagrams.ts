@@ -1,12 +1,13 @@
 /**
- * Single packets between nodes, authentic and sent once: what is lost is lost. For those who say the same again anyway and must not
- * wait, as gossip does. Who speaks is settled as for sessions, by hellos that are signed and packets that are sealed:
+ * Authenticated datagrams between nodes, sent once and never retransmitted. They suit protocols
+ * such as gossip, which repeat themselves and must not block. As in sessions, signed hellos
+ * establish the keys and all other packets are encrypted:
  *
  *     hello(from a, to 0) ->   <- hello(from b, to a)   -> sealed(from a, to b)
  *
- * An end is met when it has used a number that was only now made for it, so nothing that was recorded earlier, be it from another
- * life, has an effect. A hello to all is signed and says who is there; nobody is met by it, but who hears it
- * and wants to introduces itself.
+ * A peer is confirmed ("met") once it uses the ID just created for it, so replayed packets have no
+ * effect, including those of earlier incarnations. A signed broadcast hello announces a node but
+ * confirms nothing. A receiver may respond to it by starting a handshake.
  */
 import {
   type Clock,
@@ -35,37 +36,44 @@ import { SessionGuard } from './session-guard.ts';
 import { NO_HALF, newExchangeKey } from './session-keys.ts';
 import { WIRE_VERSIONS, type WireRange } from './wire-versions.ts';
 
-/** What a call of a stranger may be used for. */
+/**
+ * What to do with a broadcast: ignore it, accept its payload (`hear`) or start a handshake
+ * (`meet`).
+ */
 export type CallUse = 'none' | 'hear' | 'meet';
 
 export interface DatagramEvents {
   /**
-   * What a call is good for, asked before its signature is checked: nothing, or to be listened to, if its author was met in the life that
-   * speaks (`isMet`), or to meet its author, which shows that it is there now. Default: the second where it can be, else the third.
+   * Decides what to do with a broadcast before its signature is verified. `hear` applies only if
+   * the sender's current incarnation is confirmed (`isMet`). `meet` starts a handshake, which
+   * proves that the sender is live. The default is `hear` where possible, and otherwise `meet`.
    */
   readonly useOf?: (node: NodeId, said: unknown, isMet: boolean) => CallUse;
-  /** Whether to meet one that was not met yet and whose call is authentic. Default: all. */
+  /** Whether to start a handshake with the sender of an authentic broadcast. Defaults to always. */
   readonly isWelcome?: (node: NodeId) => boolean;
-  /** The other end is there, now, and what it sends is taken. */
+  /** Called when a handshake completes. The node's packets are accepted from then on. */
   readonly onMet: (node: NodeId) => void;
   readonly onPacket: (node: NodeId, body: Uint8Array) => void;
-  /** What somebody who was met says to all. */
+  /** Called with the payload of a broadcast from a confirmed node. */
   readonly onCall: (node: NodeId, said: unknown) => void;
 }
 
 export interface SealedDatagramsOptions extends DatagramEvents {
   readonly self: Peer;
   readonly identity: Identity;
-  /** Which life of the thread this is; a later one has a higher number. Hellos of earlier ones are refused. */
+  /**
+   * This thread's incarnation, which increases with each restart. Hellos from earlier ones are
+   * rejected.
+   */
   readonly epoch: number;
-  /** Where a node listens, and all of them. */
+  /** Returns the subject of one node, or the broadcast subject. */
   readonly subjectOf: (node: NodeId | 'all') => string;
   readonly bus: PacketBus;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
   readonly refused: RefusedPackets;
-  /** Default: what this build speaks. */
+  /** Defaults to the wire versions of this build. */
   readonly wire?: WireRange;
 }
 
@@ -74,19 +82,22 @@ interface Entry {
   readonly node: NodeId;
   readonly guard: SessionGuard;
   readonly listed: Listed;
-  /** What could not go yet, the oldest first. */
+  /** Packets that wait for the handshake, oldest first. */
   readonly waiting: Uint8Array[];
   remoteId: number;
-  /** Which life of the other end it is. */
+  /** The remote incarnation. */
   epoch: number;
   isMet: boolean;
   helloAtMs: number;
-  /** Packets since anything came from it. */
+  /** The number of packets sent since the last one was received. */
   unheard: number;
 }
 
 const WAITING_MAX = 4;
-/** An answer and a question; who is still silent may have begun anew, and is asked for its number. */
+/**
+ * Allows for one reply and one request. A peer that stays silent may have restarted, so it gets a
+ * new hello.
+ */
 const UNHEARD_MAX = 2;
 const CALL_MS = 250;
 const CALLS = 3;
@@ -94,7 +105,7 @@ const SESSION_IDS = 2 ** 48;
 const SEALED_BYTES_MAX = PACKET_BYTES_MAX + SEAL_BYTES;
 const NOTHING = new Uint8Array(0);
 
-/** Signed and encrypted packets for a bus that everybody can read. */
+/** Sends signed and encrypted datagrams over an untrusted bus. */
 export class SealedDatagrams {
   readonly #options: SealedDatagramsOptions;
   readonly #random: Random;
@@ -103,7 +114,7 @@ export class SealedDatagrams {
   readonly #wire: WireRange;
   readonly #byId = new Map<number, Entry>();
   readonly #byNode = new Map<NodeId, Entry>();
-  /** Asked for and not met yet: one a node, the newest. */
+  /** Requested but unconfirmed handshakes. Only the newest is kept for each node. */
   readonly #candidates = new Map<NodeId, Entry>();
   readonly #ends: readonly (() => void)[];
   readonly counts = { sentPackets: 0, sentBytes: 0 };
@@ -123,7 +134,7 @@ export class SealedDatagrams {
     ];
   }
 
-  /** Sends it once; first of all it meets the other end, and keeps up to four packets for it until then. */
+  /** Sends a datagram once. Until the handshake completes, the latest four datagrams are queued. */
   send(node: NodeId, body: Uint8Array): void {
     const entry = this.#byNode.get(node) ?? this.#open(node);
     if (!entry || !this.#isListed(entry)) return;
@@ -137,14 +148,17 @@ export class SealedDatagrams {
     if (++entry.unheard > UNHEARD_MAX && sinceMs >= CALL_MS) this.#hello(entry);
   }
 
-  /** To everybody, signed. `said` is taken by those who have met this node. */
+  /**
+   * Sends a signed broadcast. Only nodes that have completed a handshake with this one accept the
+   * payload.
+   */
   call(said: unknown): void {
     const { subjectOf } = this.#options;
     const head = shortHead(PACKET.hello, { from: 0, to: 0 });
     this.#sign(subjectOf('all'), head, { direct: said, half: NO_HALF });
   }
 
-  /** A later life of the node is known to have begun: what was agreed with an earlier one is of no more use. */
+  /** Discards the keys agreed with an incarnation of the node older than `epoch`. */
   forgetEarlier(node: NodeId, epoch: number): void {
     const entry = this.#byNode.get(node);
     if (entry?.isMet && entry.epoch < epoch) this.#forget(entry);
@@ -157,7 +171,7 @@ export class SealedDatagrams {
     this.#candidates.clear();
   }
 
-  /** Otherwise it is forgotten. */
+  /** Returns whether the node is still on the member list, and discards its entry if not. */
   #isListed(entry: Entry): boolean {
     if (entry.listed.isStill(entry.node, entry.guard.otherKey)) return true;
     this.#forget(entry);
@@ -233,7 +247,10 @@ export class SealedDatagrams {
     return undefined;
   }
 
-  /** Who asked, or called for the first time, is told the versions of this node by a hello, which it refuses as well. */
+  /**
+   * Records a version mismatch. The sender of a handshake request or a first broadcast gets a hello
+   * with this node's versions, so that it can report the mismatch too.
+   */
   #mismatched({ from, to }: PacketHead, hello: Hello, error: SkeinError): void {
     const isNews = this.#options.refused.mismatch(keyOf(hello), error);
     if (to !== 0 || hello.node === this.#options.self.node || (from === 0 && !isNews)) return;
@@ -246,7 +263,7 @@ export class SealedDatagrams {
     const entry = this.#byId.get(to);
     if (!entry || entry.node !== hello.node) return this.#invited(from, hello);
     if (entry.isMet) {
-      // Asked whether it is still there; or by one that has begun anew.
+      // The hello is either a liveness check or from a restarted peer.
       if (entry.remoteId === from) this.#sayHere(entry);
       else this.#invited(from, hello);
       return;
@@ -254,11 +271,11 @@ export class SealedDatagrams {
     if (!this.#exchangeWith(entry, from, hello)) return;
     const isAwaited = entry.waiting.length > 0;
     this.#meet(entry);
-    // Only what is sealed shows the other end that this one is there.
+    // Only an encrypted packet confirms this side to the peer.
     if (!isAwaited) this.#sayHere(entry);
   }
 
-  /** What an old hello asks for is never taken up, and so does no harm. */
+  /** Handles a handshake request. A replayed request is harmless, because it is never confirmed. */
   #invited(from: number, hello: Hello): void {
     const { node } = hello;
     const current = this.#byNode.get(node);
@@ -267,9 +284,9 @@ export class SealedDatagrams {
     if (entry && this.#exchangeWith(entry, from, hello)) this.#hello(entry);
   }
 
-  // --- ends
+  // --- peer entries
 
-  /** @returns undefined when there are too many */
+  /** Returns undefined if the node limit has been reached. */
   #enter(node: NodeId): Entry | undefined {
     if (this.#byNode.size >= LIMITS.clusterNodes) {
       this.#options.refused.count('too many', node);

@@ -1,7 +1,8 @@
 /**
- * How a packet on the bus is closed with a key of its session: the head in the clear, the rest in AES-256-GCM (NIST SP 800-38D), with the
- * hash of the handshake and the head as additional data. Behind it stand the number of its transmission, which makes the nonce and is never used twice with one key, and
- * the tag. The bus sees who speaks to whom, how much and when, and not what.
+ * Packet encryption for the bus. The header stays in plaintext and the body is encrypted with
+ * AES-256-GCM (NIST SP 800-38D), with the handshake hash and the header as associated data. A
+ * transmission counter and the tag follow the body. The counter forms the nonce and is never reused
+ * with a key. The bus sees the endpoints, sizes and timing of packets, but not their contents.
  */
 import { createCipheriv, createDecipheriv, type KeyObject } from 'node:crypto';
 import { PACKET_HEAD_BYTES } from './packet.ts';
@@ -17,14 +18,16 @@ export interface Opened {
 
 const CIPHER = 'aes-256-gcm';
 
-/** Of one direction of one session. */
+/** The key for one direction of one session. */
 export interface PacketKey {
   readonly key: KeyObject;
-  /** Of the handshake: whoever thinks that he speaks with another than he does finds that nothing fits. */
+  /** The handshake hash. If the two sides disagree about either identity, decryption fails. */
   readonly hash: Uint8Array;
 }
 
-/** The packet as it goes on the bus. `number` counts what this end transmits in the session, from 1. */
+/**
+ * Encrypts a packet for the bus. `number` counts this side's transmissions in the session, from 1.
+ */
 export function seal(packet: Uint8Array, { key, hash }: PacketKey, number: number): Uint8Array {
   const end = packet.byteLength;
   const sealed = Buffer.allocUnsafe(end + SEAL_BYTES);
@@ -39,7 +42,7 @@ export function seal(packet: Uint8Array, { key, hash }: PacketKey, number: numbe
   return sealed;
 }
 
-/** @returns undefined when it was not sealed with this key, or not to the last bit like this */
+/** Decrypts a packet. Returns undefined if it was encrypted with another key or modified. */
 export function unseal(sealed: Uint8Array, { key, hash }: PacketKey): Opened | undefined {
   const end = sealed.byteLength - SEAL_BYTES;
   if (end < PACKET_HEAD_BYTES) return undefined;
@@ -60,7 +63,9 @@ export function unseal(sealed: Uint8Array, { key, hash }: PacketKey): Opened | u
 
 const NONCE_BYTES = 12;
 
-/** As Noise has it: four zeros, and the eight bytes of the number as they stand in the packet. */
+/**
+ * Builds the nonce as Noise does: four zero bytes, then the eight counter bytes from the packet.
+ */
 function nonceOf(number: Uint8Array): Buffer {
   const nonce = Buffer.alloc(NONCE_BYTES);
   nonce.set(number, NONCE_BYTES - NUMBER_BYTES);
@@ -69,7 +74,7 @@ function nonceOf(number: Uint8Array): Buffer {
 
 const HALF = 2 ** 32;
 
-/** 64 bits, the highest first. */
+/** Writes the counter as a big-endian 64-bit integer. */
 function writeNumber(sealed: Buffer, number: number, at: number): void {
   sealed.writeUInt32BE(Math.floor(number / HALF), at);
   sealed.writeUInt32BE(number % HALF, at + 4);

@@ -1,4 +1,7 @@
-/** What keeps one session on the bus authentic: its keys, the numbers of what was sent, and a window of what has come. */
+/**
+ * The cryptographic state of one session on the bus: its keys, its send counter and its replay
+ * window.
+ */
 import { invariant } from '../contracts/index.ts';
 import { PACKET_HEAD_BYTES } from './packet.ts';
 import type { Refusal } from './refused-packets.ts';
@@ -11,7 +14,7 @@ import {
   sessionKeys,
 } from './session-keys.ts';
 
-/** 4,096 packets: more than that and an early one are sent again anyway. */
+/** Covers 4,096 packets. A packet delayed by more than that is retransmitted anyway. */
 const WINDOW_WORDS = 129;
 
 export class SessionGuard {
@@ -27,7 +30,10 @@ export class SessionGuard {
     this.#self = { ...self, half: exchange.public };
   }
 
-  /** The other end has said who it is, in a hello that is authentic. @returns false when its half makes no key. */
+  /**
+   * Derives the keys from the remote side's authenticated hello. Returns false if key agreement
+   * fails.
+   */
   meet(other: SessionEnd): boolean {
     if (this.#keys && this.#other && isSame(this.#other, other)) return true;
     try {
@@ -39,17 +45,20 @@ export class SessionGuard {
     return true;
   }
 
-  /** This end's part of the exchange, made for this session alone: what is learned of one session opens no other. */
+  /**
+   * This side's ephemeral public key. It is unique to the session, so compromising one session
+   * exposes no other.
+   */
   get half(): Uint8Array {
     return this.#exchange.public;
   }
 
-  /** Whose session it is, once the other end has said so. */
+  /** The remote node's public key, once its hello has arrived. */
   get otherKey(): Uint8Array | undefined {
     return this.#other?.publicKey;
   }
 
-  /** For direct links. */
+  /** The key that authenticates direct links. */
   get directKey(): Uint8Array {
     return this.#met().direct;
   }
@@ -58,7 +67,7 @@ export class SessionGuard {
     return seal(packet, this.#met().send, ++this.#sent);
   }
 
-  /** @returns the packet without its seal, or why it is refused. */
+  /** Returns the decrypted packet, or the reason for rejecting it. */
   open(sealed: Uint8Array): Uint8Array | Refusal {
     if (sealed.byteLength < PACKET_HEAD_BYTES + SEAL_BYTES) return 'unsigned';
     const opened = unseal(sealed, this.#met().receive);
@@ -70,7 +79,7 @@ export class SessionGuard {
   }
 
   #met(): SessionKeys {
-    invariant(this.#keys !== undefined, 'packets are exchanged with an end that said who it is');
+    invariant(this.#keys !== undefined, 'session keys are derived before packets are exchanged');
     return this.#keys;
   }
 }

@@ -1,7 +1,8 @@
 /**
- * The keys of one session, which nobody but its two ends can make: X25519 (RFC 7748) of the halves that they told each other in signed
- * hellos, through the key schedule of a pattern of Noise, bound to all that does not change in those hellos. One key a direction is for packets on
- * the bus, so that no packet can be sent back to whoever made it; one is for direct links.
+ * Derives the keys of one session. The two sides exchange ephemeral X25519 keys (RFC 7748; `half`
+ * on the wire) in signed hellos. The shared secret goes through the Noise key schedule, bound to
+ * every fixed field of those hellos. Each direction has its own key on the bus, so a packet cannot
+ * be reflected to its sender. A third key authenticates direct links.
  */
 import {
   createHash,
@@ -19,24 +20,24 @@ import { commonVersion, type WireRange } from './wire-versions.ts';
 
 const KEY_BYTES = 32;
 export const HALF_BYTES = 32;
-/** In what a node signs outside of any session. */
+/** The placeholder for the ephemeral key in signed packets outside any session. */
 export const NO_HALF = new Uint8Array(HALF_BYTES);
 
-/** DER heads of an X25519 key (RFC 8410); the 32 bytes follow. */
+/** The DER prefixes of X25519 keys (RFC 8410). The 32 key bytes follow. */
 const PRIVATE_HEAD = Buffer.from('302e020100300506032b656e04220420', 'hex');
 const PUBLIC_HEAD = Buffer.from('302a300506032b656e032100', 'hex');
 
-/** The half of a key exchange that is made for one session. */
+/** An X25519 key pair. Each session uses a new one. */
 export interface ExchangeKey {
   readonly private: KeyObject;
-  /** What the other end is told. */
+  /** The public key, which is sent to the remote side. */
   readonly public: Uint8Array;
 }
 
 export const newExchangeKey = (random: Random): ExchangeKey =>
   exchangeKeyOf(random.bytes(KEY_BYTES));
 
-/** The one of which `secret`, 32 bytes, is the secret. */
+/** Derives an X25519 key pair from a 32-byte secret. */
 export function exchangeKeyOf(secret: Uint8Array): ExchangeKey {
   const der = Buffer.concat([PRIVATE_HEAD, secret]);
   const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
@@ -44,11 +45,11 @@ export function exchangeKeyOf(secret: Uint8Array): ExchangeKey {
   return { private: key, public: new Uint8Array(shown.subarray(PUBLIC_HEAD.byteLength)) };
 }
 
-/** What one end says of itself in every hello of a session. */
+/** The fields that one side repeats in every hello of a session. */
 export interface SessionEnd {
-  /** Its number for the session. */
+  /** This side's session ID. */
   readonly id: number;
-  /** The subject that it listens on: cluster, node and thread. */
+  /** The subject that this side listens on, which names its cluster, node and thread. */
   readonly subject: string;
   readonly publicKey: Uint8Array;
   readonly half: Uint8Array;
@@ -61,7 +62,7 @@ export interface SessionKeys {
   readonly receive: PacketKey;
 }
 
-/** @throws when the other half is none. */
+/** @throws if the remote ephemeral key is invalid. */
 export function sessionKeys(
   exchange: ExchangeKey,
   self: SessionEnd,
@@ -70,17 +71,23 @@ export function sessionKeys(
   return keysFrom(sharedSecret(exchange, other.half), self, other);
 }
 
-/** What both ends make of their own key and the half of the other. @throws when that half is none */
+/**
+ * Computes the X25519 shared secret.
+ * @throws if the remote public key is invalid.
+ */
 export function sharedSecret(exchange: ExchangeKey, half: Uint8Array): Buffer {
   const der = Buffer.concat([PUBLIC_HEAD, half]);
   const publicKey = createPublicKey({ key: der, format: 'der', type: 'spki' });
   return diffieHellman({ privateKey: exchange.private, publicKey });
 }
 
-/** Both ends have a version in common: `HelloGate` lets no other pass. The end with the lower number counts as the initiator. */
+/**
+ * The side with the lower session ID is the initiator. Hello admission has ensured that the sides
+ * share a wire version.
+ */
 export function keysFrom(shared: Uint8Array, self: SessionEnd, other: SessionEnd): SessionKeys {
   const version = commonVersion(other.subject, self.wire, other.wire);
-  invariant(version.ok, 'keys are made with an end that speaks a common version');
+  invariant(version.ok, 'both sides share a wire version');
   const isInitiator = self.id < other.id;
   const [initiator, responder] = isInitiator ? [self, other] : [other, self];
   const prologue = prologueOf(version.value, initiator, responder);
@@ -95,7 +102,9 @@ export function keysFrom(shared: Uint8Array, self: SessionEnd, other: SessionEnd
   };
 }
 
-/** All of both ends that does not change in the hellos of a session, but for their halves. */
+/**
+ * Builds the Noise prologue from the fixed hello fields of both sides, except the ephemeral keys.
+ */
 export function prologueOf(version: number, ...ends: readonly [SessionEnd, SessionEnd]): Buffer {
   const parts = ends.flatMap(({ id, subject, publicKey, wire }) => [
     Buffer.from(`${id} ${subject}\0`),
@@ -108,8 +117,10 @@ export function prologueOf(version: number, ...ends: readonly [SessionEnd, Sessi
 const PROTOCOL = 'Noise_NN_25519_AESGCM_SHA256';
 
 /**
- * What the pattern NN of the Noise Protocol Framework makes of both halves, which are its messages; their payloads are empty. Who speaks is
- * proved by the signatures of the hellos that bring the halves; that both mean the same, by each packet, which has the hash in it. https://noiseprotocol.org/noise.html
+ * The key schedule of the Noise NN pattern, whose two messages are the ephemeral keys with empty
+ * payloads. The signatures on the hellos authenticate the sides. Every packet includes the
+ * handshake hash as associated data, which proves that both saw the same handshake.
+ * https://noiseprotocol.org/noise.html
  */
 export function noiseKeys(
   prologue: Uint8Array,
@@ -117,10 +128,10 @@ export function noiseKeys(
   responder: Uint8Array,
   shared: Uint8Array,
 ): {
-  /** The hash of the handshake before the payload of the second message, and the key of that payload. */
+  /** The handshake hash before the second message's payload, and the key for that payload. */
   readonly hash: Buffer;
   readonly key: Buffer;
-  /** Of what the initiator sends, and the responder. */
+  /** The sending keys of the initiator (`first`) and the responder (`second`). */
   readonly first: Buffer;
   readonly second: Buffer;
 } {
@@ -136,12 +147,15 @@ export function noiseKeys(
   return { hash, key, first, second };
 }
 
-/** `HKDF(chaining_key, input, 2)` in the words of Noise. */
+/** `HKDF(chaining_key, input, 2)` in the Noise specification. */
 function twoKeys(chaining: Uint8Array, input: Uint8Array): readonly [Buffer, Buffer] {
   const both = Buffer.from(hkdfSync('sha256', input, chaining, '', 2 * KEY_BYTES));
   return [both.subarray(0, KEY_BYTES), both.subarray(KEY_BYTES)];
 }
 
-/** Shows that its sender holds the key, in one direction: it cannot be sent back as one's own. */
+/**
+ * Proves knowledge of the key. The proof includes the sender's session ID, so it cannot be
+ * reflected.
+ */
 export const proofOf = (key: Uint8Array, from: number): Buffer =>
   createHmac('sha256', key).update(`join from ${from}`).digest();

@@ -1,10 +1,11 @@
 /**
- * Frames between two threads of different nodes, whole, once and in order, over paths that may lose, repeat and reorder
- * packets. Sequence numbers, cumulative acknowledgement with a window in bytes, and repetition of what is missing: TCP's means
- * (RFC 9293), because a session outlives any one connection and may move from one path to another in the middle.
+ * Delivers frames between threads of different nodes whole, once and in order, over paths that may
+ * lose, duplicate and reorder packets. It uses TCP's mechanisms (RFC 9293): sequence numbers,
+ * cumulative acknowledgements, a byte window and retransmission. TCP itself is not enough, because
+ * a session outlives any connection and can switch paths.
  *
- * A session never begins anew: when the other end has forgotten it, or is silent for too long, it is over, and what was not
- * acknowledged may or may not have been taken.
+ * A session is never resumed. It ends when the remote side no longer knows it or is silent for too
+ * long. Unacknowledged frames may or may not have been delivered.
  */
 import {
   type Clock,
@@ -27,10 +28,13 @@ import {
 export interface SessionPorts {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Takes a packet; may lose it. The packet is not changed while `send` runs, and may be changed after. */
+  /** Sends a packet unreliably. The packet may be modified after `send` returns. */
   readonly send: (packet: Uint8Array) => void;
   readonly isAway: () => boolean;
-  /** Asks the other end whether it still knows the session. `doubts`: repetitions since anything was acknowledged. */
+  /**
+   * Asks the remote side whether it still knows the session. The argument counts retransmission
+   * timeouts since the last acknowledgement.
+   */
   readonly probe: (doubts: number) => void;
   readonly ended: () => void;
 }
@@ -40,26 +44,32 @@ interface Sent {
   readonly seq: number;
   readonly queuedMs: number;
   sentMs: number;
-  /** When it was last sent again. */
+  /** When the packet was last retransmitted. */
   repeatedMs: number;
 }
 
 const ACK_DELAY_MS = 20;
-/** After as many packets, or as much of the window, an acknowledgement goes out by itself. */
+/** An ack is sent immediately after this many packets, or after this fraction of the window. */
 const ACK_PACKETS = 32;
 const ACK_WINDOW_SHARE = 4;
 const REPEAT_MS_MIN = 200;
 const REPEAT_MS_MAX = 2_000;
 const HOLE_MS_MIN = 50;
 const KEEP_ALIVE_MS = 5_000;
-/** A silence after which the other end may have forgotten the session: then the question has to be signed. */
+/**
+ * After this much silence the remote side may have lost the session keys, so the probe must be
+ * signed.
+ */
 const DOUBT_SILENCE_MS = 9_000;
-/** Packets taken before the actors that got them have their turn: a burst must not fill mailboxes that would keep up. */
+/**
+ * The packets delivered before yielding to actors, so that a burst cannot overflow mailboxes that
+ * would otherwise keep up.
+ */
 const PACKETS_PER_TURN = 8;
 
 export class Session implements FramePort {
   readonly id: number;
-  /** The other end's number for this session; 0 until it is known. */
+  /** The remote side's ID for this session, or 0 until it is known. */
   remoteId = 0;
   readonly #ports: SessionPorts;
   #isOpen = false;
@@ -67,7 +77,7 @@ export class Session implements FramePort {
   #receive: ((frame: Uint8Array, ageMs: number) => void) | undefined;
   #closed: ((reason: string) => void) | undefined;
 
-  /** Cut, numbered, and held back by the window; then on their way. */
+  /** Packets wait in `#queue` for space in the window, then stay in `#unacked` while in flight. */
   #queue: Sent[] = [];
   #unacked: Sent[] = [];
   #queuedBytes = 0;
@@ -76,13 +86,16 @@ export class Session implements FramePort {
   #windowBytes: number = LIMITS.peerWindowBytes;
 
   readonly #arrivals = new Arrivals();
-  /** While packets wait for an earlier one: when to tell of the hole again, and how long to wait then. */
+  /** While there is a gap: the timer for reporting it again, and the next delay. */
   #holeTimer: TimerHandle | undefined;
   #holeMs = HOLE_MS_MIN;
-  /** The first packet behind the hole that was told of, and how far all had come then. */
+  /** The first packet after the reported gap, and the last delivered packet at that time. */
   #toldHole: number | undefined;
   #toldTakenSeq = 0;
-  /** After a pause without news: all up to this one may be lost. Repeated in batches that double with each news. */
+  /**
+   * After a timeout, all packets up to this one may be lost. They are retransmitted in batches that
+   * double with each ack.
+   */
   #doubtedSeq = 0;
   #doubtedMs = 0;
   #repeatPackets = 1;
@@ -112,9 +125,11 @@ export class Session implements FramePort {
     return this.#isOver;
   }
 
-  // --- the port ---------------------------------------------------------------------------------------------------
+  // --- FramePort
 
-  /** Takes a copy. Nothing is refused here: whoever sends looks at `backlogBytes` first. */
+  /**
+   * Copies and queues a frame. It never rejects one, so callers must check `backlogBytes` first.
+   */
   post(frame: Uint8Array): void {
     if (this.#isOver) return;
     for (let at = 0; at < frame.byteLength; at += LIMITS.packetBytes) {
@@ -125,7 +140,7 @@ export class Session implements FramePort {
     this.#sendQueued();
   }
 
-  /** Not acknowledged yet, whether sent or held back. */
+  /** Returns the unacknowledged bytes, whether sent or still queued. */
   backlogBytes(): number {
     return this.#queuedBytes + this.#unackedBytes;
   }
@@ -143,15 +158,15 @@ export class Session implements FramePort {
     this.#closed = closed;
   }
 
-  /** Ends it on both sides, as far as the news gets through. */
+  /** Ends the session and notifies the remote side on a best-effort basis. */
   close(): void {
     if (this.isOpen) this.#ports.send(newPacket(this.#head(PACKET.reset, 0, 0), 0));
-    this.end('closed here');
+    this.end('the session was closed locally');
   }
 
-  // --- for the table of sessions -----------------------------------------------------------------------------------
+  // --- called by PeerSessions
 
-  /** Both ends know each other's number: what waited goes out. */
+  /** Completes the handshake and sends the queued packets. */
   open(remoteId: number): void {
     if (this.#isOpen || this.#isOver) return;
     this.remoteId = remoteId;
@@ -174,7 +189,7 @@ export class Session implements FramePort {
     this.#closed?.(reason);
   }
 
-  /** A path came or went: what it may have lost is sent again. */
+  /** Retransmits all unacknowledged packets, which the previous path may have lost. */
   pathChanged(): void {
     if (!this.isOpen) return;
     this.#repeatMs = REPEAT_MS_MIN;
@@ -182,7 +197,7 @@ export class Session implements FramePort {
     this.#sendAck(0, 0);
   }
 
-  /** A packet that is addressed to this session by its other end. */
+  /** Handles a packet from the remote side of this session. */
   receive(head: PacketHead, packet: Uint8Array): void {
     if (!this.isOpen) return;
     this.#heard();
@@ -191,12 +206,12 @@ export class Session implements FramePort {
     if (head.kind === PACKET.data) this.#takeData(head, packet);
   }
 
-  /** Says that this end is there, with all that it knows. */
+  /** Replies to a probe with the current acknowledgement. */
   answerProbe(): void {
     this.#sendAck(0, 0);
   }
 
-  // --- sending ----------------------------------------------------------------------------------------------------
+  // --- sending
 
   #enqueue(part: Uint8Array, flags: number): void {
     const seq = ++this.#lastSeq;
@@ -253,7 +268,7 @@ export class Session implements FramePort {
       const nowMs = this.#ports.clock.monotonicMs();
       for (const sent of this.#unacked) {
         if (sent.seq >= seq) break;
-        // What was repeated only now is on its way.
+        // Skip a packet that was just retransmitted: it is still in flight.
         if (nowMs - sent.repeatedMs >= HOLE_MS_MIN) this.#transmit(sent);
       }
     }
@@ -268,14 +283,15 @@ export class Session implements FramePort {
     }
   }
 
-  // --- receiving --------------------------------------------------------------------------------------------------
+  // --- receiving
 
   #takeData({ seq }: PacketHead, packet: Uint8Array): void {
     const came = this.#arrivals.put(seq, packet, this.#ports.clock.monotonicMs());
     if (came === 'repeated') return this.#owe(0);
     if (came === 'early') return this.#holeTimer ? undefined : this.#tellHole();
     this.#deliver();
-    // The next hole is told of at once; the same one, while it is filled, is not: each telling brings all that is missing.
+    // A new gap is reported at once. A gap that is being filled is not, because each report
+    // retransmits the whole gap.
     if (this.#arrivals.behindHole === this.#toldHole) return;
     this.#holeTimer?.cancel();
     this.#holeTimer = undefined;
@@ -296,7 +312,7 @@ export class Session implements FramePort {
     this.#holeMs = Math.min(this.#holeMs * 2, REPEAT_MS_MAX);
   }
 
-  /** Gives on what is in order; after some packets the actors come first. */
+  /** Delivers packets in order, yielding to actors after `PACKETS_PER_TURN`. */
   #deliver(): void {
     while (this.#receive && !this.#isOver) {
       if (this.#takenThisTurn >= PACKETS_PER_TURN) return this.#planTurn();
@@ -356,13 +372,13 @@ export class Session implements FramePort {
     return { kind, flags, windowBytes, from, to, seq, ack: this.#arrivals.takenSeq, ageMs: 0 };
   }
 
-  // --- life -------------------------------------------------------------------------------------------------------
+  // --- liveness
 
   #heard(): void {
     this.#heardMs = this.#ports.clock.monotonicMs();
   }
 
-  /** One timer: for what has to be repeated, for an end that is silent, and for a look at one that has nothing to say. */
+  /** Arms the single timer that drives retransmission, keep-alives and the silence timeout. */
   #watchLife(): void {
     if (!this.isOpen) return;
     const isShort = this.#unacked.length > 0;
@@ -380,7 +396,7 @@ export class Session implements FramePort {
     const nowMs = this.#ports.clock.monotonicMs();
     const silentMs = nowMs - this.#heardMs;
     if (silentMs >= LIMITS.peerSilentMs) {
-      return this.end(`nothing was heard for ${Math.round(silentMs)} ms`);
+      return this.end(`no packet was received for ${Math.round(silentMs)} ms`);
     }
     const [oldest] = this.#unacked;
     if (oldest && nowMs - oldest.sentMs >= this.#repeatMs) this.#doubt(oldest, nowMs);

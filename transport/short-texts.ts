@@ -1,6 +1,6 @@
 /**
- * Short ASCII texts that have been read before: keys and words repeat, and making a string anew costs more than finding the last
- * one with these bytes. A table of fixed size, one place a hash; a text that hits another's place takes it.
+ * A direct-mapped cache of short ASCII strings. Keys and words repeat, and finding a cached string
+ * is cheaper than creating one. A collision replaces the previous entry.
  */
 const PLACES = 4_096;
 const TEXT_BYTES_MAX = 32;
@@ -9,7 +9,7 @@ const PRIME = 16_777_619;
 export class ShortTexts {
   readonly #texts = new Array<string>(PLACES).fill('');
 
-  /** @returns undefined for texts that are long or not ASCII. */
+  /** Returns undefined for a string that is too long or not ASCII. */
   find(bytes: Buffer, start: number, size: number): string | undefined {
     if (size > TEXT_BYTES_MAX) return undefined;
     const end = start + size;

@@ -1,16 +1,18 @@
-/** Counts what fell so far behind that a server cut it off, and raises an alarm, at most one a second. */
+/**
+ * Counts the slow consumers that a NATS server disconnects, and logs at most one error a second.
+ */
 import type { Clock, Log } from '../contracts/index.ts';
 
-/** How often NATS cut somebody off who read too slowly. */
+/** How often NATS has disconnected a client that read too slowly. */
 export interface SlowConsumerCount {
   readonly count: number;
-  /** By the wall clock; null: never. */
+  /** The wall-clock time of the latest disconnect, or null if there has been none. */
   readonly lastAtMs: number | null;
-  /** Who it was then, as it calls itself: node and thread. */
+  /** The connection name (node and thread) of the latest slow consumer. */
   readonly last?: string;
 }
 
-/** `"v3.4.0:nats.js:n2/gossip" - Slow Consumer Detected`. */
+/** Extracts the name from `"v3.4.0:nats.js:n2/gossip" - Slow Consumer Detected`. */
 const NAME = /"(?:[^":]*:)*([^":]+)" - Slow Consumer/;
 
 const ALARM_MS = 1_000;
@@ -35,7 +37,7 @@ export class SlowConsumers {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#alarmedAtMs < ALARM_MS) return;
     this.#alarmedAtMs = nowMs;
-    this.#log.error('NATS cut off a slow consumer: what it had not read is lost', {
+    this.#log.error('NATS cut off a slow consumer; its unread messages are lost', {
       what: what.slice(0, 200),
       total: this.#count,
     });

@@ -1,23 +1,27 @@
-/** What crosses from one thread to another. Frames carry any number of these, in order. */
+/** The messages that cross a link. A frame carries any number of them, in order. */
 import type { SkeinError, TraceContext } from '../contracts/index.ts';
 
-/** A message of an actor. */
+/** A message to an actor. */
 export interface UserMessage {
-  /** A ref: any object that the codec knows (`registerWireType`), known again by its identity. */
+  /**
+   * An actor ref: an object of a class registered with `registerWireType`, compared by identity.
+   */
   readonly target: object;
   readonly sender: object | undefined;
   readonly type: string;
   readonly payload: unknown;
-  /** The number of the ask on the sender's thread; 0 when nobody waits for an answer. */
+  /** The ID of the ask on the sender's thread, or 0 if no reply is expected. */
   readonly askId: number;
-  /** What is left of the deadline, ms; clocks of two machines differ, spans of time do not. */
+  /**
+   * The time left until the deadline. It is relative, because the clocks of two machines differ.
+   */
   readonly leftMs: number | undefined;
   readonly trace: TraceContext | undefined;
-  /** Wall clock of the sender when the message left, for the span of the hop; 0 unless sampled. */
+  /** The sender's wall-clock time, for the hop's span. It is 0 unless the trace is sampled. */
   readonly sentAtMs: number;
 }
 
-/** What came of a question to another thread. */
+/** The outcome of an ask to another thread. */
 export type Answer =
   | { readonly kind: 'answered'; readonly value: unknown }
   | { readonly kind: 'not-delivered' | 'unknown'; readonly error: SkeinError };
@@ -29,17 +33,17 @@ export interface WireSignal {
   readonly signal: unknown;
 }
 
-/** Starts an actor on the receiving thread for a parent that lives on another. */
+/** Starts an actor on the receiving thread for a parent on another thread. */
 export interface WireSpawn {
   readonly kind: 'spawn';
   readonly path: string;
   readonly incarnation: number;
   readonly parent: unknown;
-  /** URL of the ES module that exports the definition. */
+  /** The URL of the ES module that exports the definition. */
   readonly module: string;
   readonly exportName: string;
   readonly args: unknown;
 }
 
-/** The rare ones. */
+/** The infrequent control messages: signals and remote spawns. */
 export type OtherMessage = WireSignal | WireSpawn;

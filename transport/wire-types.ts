@@ -1,28 +1,29 @@
 /**
- * Classes that cross a link as themselves (refs, for one). A room registers its class here; the codec knows none by name.
- * Between threads of one process only: frames from other nodes are decoded without extensions.
+ * Registers classes, such as actor refs, whose instances can cross a link. The codec knows no class
+ * by name. This applies only between threads of one process: frames from other nodes are decoded
+ * without extensions.
  */
 import { addExtension } from 'msgpackr';
 
-// biome-ignore lint/suspicious/noExplicitAny: any constructor will do
+// biome-ignore lint/suspicious/noExplicitAny: the constructor's parameters are irrelevant
 type AnyClass<T> = new (...args: any[]) => T;
 
 export interface WireType<T, F extends readonly unknown[]> {
-  /** A msgpack extension type, 0 to 127, unique in the process. */
+  /** A msgpack extension type from 0 to 127, unique in the process. */
   readonly type: number;
   readonly class: AnyClass<T>;
   readonly pack: (value: T) => F;
   readonly unpack: (fields: F) => T;
 }
 
-/** Lets objects of a class cross threads. */
+/** Allows instances of a class to be sent between threads. */
 export function registerWireType<T, F extends readonly unknown[]>(wireType: WireType<T, F>): void {
   addExtension({
     Class: wireType.class,
     type: wireType.type,
     write: wireType.pack,
     read: wireType.unpack,
-    // biome-ignore lint/suspicious/noExplicitAny: the library's types know only byte-level extensions
+    // biome-ignore lint/suspicious/noExplicitAny: msgpackr's types cover only byte-level extensions
   } as any);
 }
 

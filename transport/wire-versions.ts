@@ -1,19 +1,22 @@
 /**
- * Which version of the wire two nodes speak with each other: the highest that both do. Each hello brings the range of its sender, and
- * is itself of a form that no version changes, so that nodes which have nothing in common can still tell each other so. Earlier versions
- * than 4 left packets readable, and are spoken no more.
+ * Wire version negotiation: two nodes use the highest version that both support. Each hello carries
+ * its sender's range. The hello format is the same in every version, so incompatible nodes can
+ * still report the mismatch. Versions before 4 did not encrypt packets and are not supported.
  */
 import { failure, type Result, success } from '../contracts/index.ts';
 
-/** Lowest and highest version. */
+/** The lowest and highest supported wire version. */
 export type WireRange = readonly [min: number, max: number];
 
-/** What this build speaks. With the next version it will be both: nodes are replaced one at a time. */
+/**
+ * The versions that this build supports. A new version must widen the range, because nodes are
+ * upgraded one at a time.
+ */
 export const WIRE_VERSIONS: WireRange = [4, 4];
 
 const VERSION_MAX = 65_535;
 
-/** Failure: WIRE_VERSION_MISMATCH. */
+/** Returns the highest version in both ranges. Fails with WIRE_VERSION_MISMATCH. */
 export function commonVersion(peer: string, ours: WireRange, theirs: WireRange): Result<number> {
   const highest = Math.min(ours[1], theirs[1]);
   if (highest >= Math.max(ours[0], theirs[0])) return success(highest);
