@@ -11,7 +11,7 @@ import {
 } from '../contracts/index.ts';
 import {
   betweenNodes,
-  ENDED_THERE,
+  CLOSED_BY_REMOTE,
   Link,
   type OtherMessage,
   type Peer,
@@ -52,7 +52,7 @@ const dialect = betweenNodes(refText);
 const SYSTEM_ENDED = 'the system ended';
 
 /** Ends that nobody has to look into. */
-const ORDERLY: ReadonlySet<string> = new Set([SYSTEM_ENDED, ENDED_THERE]);
+const ORDERLY: ReadonlySet<string> = new Set([SYSTEM_ENDED, CLOSED_BY_REMOTE]);
 const TYPE_LENGTH_MAX = 128;
 const LEFT_MS_MAX = 2 ** 31;
 

@@ -6,13 +6,13 @@
 import { LIMITS } from '../contracts/index.ts';
 import { ageOf, PACKET_FLAG, PACKET_HEAD_BYTES } from './packet.ts';
 
-interface Arrived {
+interface BufferedPacket {
   readonly packet: Uint8Array;
   readonly atMs: number;
 }
 
 /** A packet delivered in sequence order. */
-export interface Taken {
+export interface OrderedPacket {
   readonly packetBytes: number;
   /** The frame that this packet completes, if any. */
   readonly frame: Uint8Array | undefined;
@@ -20,9 +20,9 @@ export interface Taken {
   readonly ageMs: number;
 }
 
-export class Arrivals {
-  readonly #inOrder: Arrived[] = [];
-  readonly #early = new Map<number, Arrived>();
+export class ReorderBuffer {
+  readonly #inOrder: BufferedPacket[] = [];
+  readonly #early = new Map<number, BufferedPacket>();
   #earlyBytes = 0;
   #firstEarly: number | undefined;
   #parts: Uint8Array[] = [];
@@ -36,7 +36,7 @@ export class Arrivals {
   }
 
   /** The first buffered packet after a gap, or undefined if there is no gap. */
-  get behindHole(): number | undefined {
+  get firstAfterGap(): number | undefined {
     return this.#firstEarly;
   }
 
@@ -44,8 +44,8 @@ export class Arrivals {
     const expected = this.#takenSeq + this.#inOrder.length + 1;
     if (seq < expected) return 'repeated';
     if (seq > expected) {
-      const isRoom = this.#earlyBytes + packet.byteLength <= LIMITS.peerWindowBytes;
-      if (isRoom && !this.#early.has(seq)) {
+      const hasCapacity = this.#earlyBytes + packet.byteLength <= LIMITS.peerWindowBytes;
+      if (hasCapacity && !this.#early.has(seq)) {
         this.#early.set(seq, { packet, atMs });
         this.#earlyBytes += packet.byteLength;
         this.#firstEarly = Math.min(this.#firstEarly ?? seq, seq);
@@ -68,7 +68,7 @@ export class Arrivals {
    * Returns the next packet in sequence, if it has arrived.
    * @throws if a frame exceeds the size limit.
    */
-  take(nowMs: number): Taken | undefined {
+  take(nowMs: number): OrderedPacket | undefined {
     const next = this.#inOrder.shift();
     if (!next) return undefined;
     this.#takenSeq++;

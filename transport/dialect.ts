@@ -40,7 +40,7 @@ export interface BodyReader {
 }
 
 /** Creates a writer and a reader for each link, because record shapes are per link. */
-export interface Dialect {
+export interface BodyCodec {
   readonly writer: () => BodyWriter;
   readonly reader: () => BodyReader;
 }
@@ -63,7 +63,7 @@ type Packed = Buffer & { readonly start?: number; readonly end?: number };
 type Shapes = readonly (readonly string[])[] & { readonly sharedLength?: number };
 
 const NO_BODY: Packed = Buffer.alloc(0);
-const nothing = (): Written => ({ bytes: new Uint8Array(0), start: 0, end: 0, hasRefs: false });
+const emptyRange = (): Written => ({ bytes: new Uint8Array(0), start: 0, end: 0, hasRefs: false });
 
 function fill(written: Written, packed: Packed, hasRefs: boolean): Written {
   const { start = 0, end = packed.byteLength } = packed;
@@ -78,9 +78,9 @@ class ThreadWriter implements BodyWriter {
   readonly messageBytesMax = LIMITS.messageBytes;
   readonly isForeign = false;
   readonly #packr: Packr;
-  readonly #written = nothing();
-  readonly #plain = nothing();
-  #shapesTold = 0;
+  readonly #written = emptyRange();
+  readonly #plain = emptyRange();
+  #shapesSent = 0;
 
   constructor() {
     const options = {
@@ -100,10 +100,10 @@ class ThreadWriter implements BodyWriter {
   newShapes(): readonly (readonly string[])[] | undefined {
     const shapes = (this.#packr as unknown as { readonly structures: Shapes }).structures;
     const known = shapes.sharedLength ?? 0;
-    if (known <= this.#shapesTold) return undefined;
-    const told = this.#shapesTold;
-    this.#shapesTold = known;
-    return Array.from(shapes.slice(told, known), (keys) => [...keys]);
+    if (known <= this.#shapesSent) return undefined;
+    const sent = this.#shapesSent;
+    this.#shapesSent = known;
+    return Array.from(shapes.slice(sent, known), (keys) => [...keys]);
   }
 
   writePlain(value: unknown): Written {
@@ -137,7 +137,7 @@ class ThreadReader implements BodyReader {
   }
 }
 
-export const betweenThreads: Dialect = {
+export const betweenThreads: BodyCodec = {
   writer: () => new ThreadWriter(),
   reader: () => new ThreadReader(),
 };
@@ -146,8 +146,8 @@ class ForeignWriter implements BodyWriter {
   readonly messageBytesMax = LIMITS.peerMessageBytes;
   readonly isForeign = true;
   readonly #refs: RefText;
-  readonly #written = nothing();
-  readonly #plain = nothing();
+  readonly #written = emptyRange();
+  readonly #plain = emptyRange();
 
   constructor(refs: RefText) {
     this.#refs = refs;
@@ -194,7 +194,7 @@ class ForeignReader implements BodyReader {
 }
 
 /** The encoding for links to other nodes, which may be hostile. */
-export const betweenNodes = (refs: RefText): Dialect => ({
+export const betweenNodes = (refs: RefText): BodyCodec => ({
   writer: () => new ForeignWriter(refs),
   reader: () => new ForeignReader(refs),
 });

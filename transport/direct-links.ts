@@ -22,7 +22,7 @@ import {
   type Timers,
 } from '../contracts/index.ts';
 import { backoffDelayMs } from './backoff.ts';
-import type { DirectPath, DirectWays, SessionFacts } from './direct-ways.ts';
+import type { DirectPath, DirectPathProvider, SessionInfo } from './direct-ways.ts';
 import { newPacket, PACKET, PACKET_HEAD_BYTES, readPacket, shortHead } from './packet.ts';
 import { PacketStream } from './packet-stream.ts';
 import type { PeerSessions } from './peer-sessions.ts';
@@ -67,7 +67,7 @@ const REDIAL = { minMs: 100, maxMs: 60_000, jitterRatio: 0.2 };
 
 /** A session that is eligible for a direct link. */
 interface Candidate {
-  readonly facts: SessionFacts;
+  readonly facts: SessionInfo;
   readonly key: Uint8Array;
   /** The remote address to dial. Undefined on the side that waits to be dialled. */
   readonly address: StreamAddress | undefined;
@@ -76,7 +76,7 @@ interface Candidate {
 }
 
 /** Opens and accepts node-to-node streams that bypass NATS. */
-export class DirectLinks implements DirectWays {
+export class DirectLinks implements DirectPathProvider {
   readonly #options: DirectOptions;
   readonly #random: Random;
   readonly #listeners: readonly StreamListener[];
@@ -97,7 +97,7 @@ export class DirectLinks implements DirectWays {
       const listener = await streams.listen(
         address,
         (name) => links?.keyOf(name),
-        (stream) => (links ? links.#welcome(stream, address.kind) : stream.close()),
+        (stream) => (links ? links.#accept(stream, address.kind) : stream.close()),
       );
       if (!listener.ok) {
         for (const each of listeners) await each.close();
@@ -136,7 +136,7 @@ export class DirectLinks implements DirectWays {
     };
   }
 
-  opened(facts: SessionFacts, peerOffer: unknown, key: Uint8Array): void {
+  opened(facts: SessionInfo, peerOffer: unknown, key: Uint8Array): void {
     const offer = checkOffer(peerOffer);
     if (!offer.ok || this.#isClosed) return;
     const { machine, socket, tls } = offer.value;
@@ -155,7 +155,7 @@ export class DirectLinks implements DirectWays {
     void this.#dial(candidate);
   }
 
-  ended({ id }: SessionFacts): void {
+  ended({ id }: SessionInfo): void {
     this.#candidates.get(id)?.redial?.cancel();
     this.#candidates.delete(id);
   }
@@ -200,7 +200,7 @@ export class DirectLinks implements DirectWays {
 
   // --- incoming connections
 
-  #welcome(stream: ByteStream, kind: StreamAddress['kind']): void {
+  #accept(stream: ByteStream, kind: StreamAddress['kind']): void {
     let joined: Candidate | undefined;
     const packets: PacketStream = new PacketStream(stream, (packet) => {
       if (joined) return this.#options.sessions.receiveDirect(joined.facts.id, packet);

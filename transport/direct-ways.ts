@@ -13,18 +13,18 @@ export interface DirectPath {
 /**
  * Negotiates direct paths through offers carried in hellos. Sessions treat the offers as opaque.
  */
-export interface DirectWays {
-  readonly offer: (session: SessionFacts) => unknown;
+export interface DirectPathProvider {
+  readonly offer: (session: SessionInfo) => unknown;
   /**
    * Called when the handshake completes, so a direct path can be dialled. Only the two sides know
    * `key`.
    */
-  readonly opened: (session: SessionFacts, peerOffer: unknown, key: Uint8Array) => void;
-  readonly ended: (session: SessionFacts) => void;
+  readonly opened: (session: SessionInfo, peerOffer: unknown, key: Uint8Array) => void;
+  readonly ended: (session: SessionInfo) => void;
   readonly close: () => Promise<void>;
 }
 
-export interface SessionFacts {
+export interface SessionInfo {
   readonly id: number;
   readonly remoteId: number;
   readonly peer: Peer;

@@ -21,7 +21,7 @@ export class FairShare {
    */
   admits(sender: unknown, backlogBytes: number): boolean {
     if (backlogBytes <= COUNTED_BYTES) {
-      if (this.#total > 0) this.#forget();
+      if (this.#total > 0) this.#reset();
       return true;
     }
     if (backlogBytes > LIMITS.linkBacklogBytes) return false;
@@ -32,7 +32,7 @@ export class FairShare {
     return true;
   }
 
-  #forget(): void {
+  #reset(): void {
     this.#counts.clear();
     this.#total = 0;
   }

@@ -9,12 +9,12 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { LIMITS } from '../contracts/index.ts';
-import { ShortTexts } from './short-texts.ts';
+import { StringCache } from './short-texts.ts';
 
 const LAST_EXACT_HIGH_WORD = 0x1f_ffff;
 const PROTO = '__proto__';
 
-const texts = new ShortTexts();
+const texts = new StringCache();
 
 export class ForeignReader {
   #bytes: Buffer = Buffer.alloc(0);
@@ -66,7 +66,7 @@ export class ForeignReader {
       case 0xce:
         return this.#view.getUint32(this.#take(4));
       case 0xcf:
-        return this.#wide(this.#view.getUint32(this.#take(4)));
+        return this.#int64(this.#view.getUint32(this.#take(4)));
       case 0xd0:
         return this.#view.getInt8(this.#take(1));
       case 0xd1:
@@ -74,7 +74,7 @@ export class ForeignReader {
       case 0xd2:
         return this.#view.getInt32(this.#take(4));
       case 0xd3:
-        return this.#wide(this.#view.getInt32(this.#take(4)));
+        return this.#int64(this.#view.getInt32(this.#take(4)));
       case 0xd9:
       case 0xda:
       case 0xdb:
@@ -92,7 +92,7 @@ export class ForeignReader {
 
   #map(count: number, depth: number): unknown {
     if (count > LIMITS.foreignKeys) this.#refuse(`a map of ${count} keys`);
-    this.#deeper(count * 2, depth);
+    this.#checkNesting(count * 2, depth);
     const fields: Record<string, unknown> = {};
     for (let each = 0; each < count; each++) {
       const key = this.#key();
@@ -103,13 +103,13 @@ export class ForeignReader {
 
   #list(count: number, depth: number): unknown {
     if (count > LIMITS.foreignItems) this.#refuse(`a list of ${count} items`);
-    this.#deeper(count, depth);
+    this.#checkNesting(count, depth);
     const items: unknown[] = [];
     for (let each = 0; each < count; each++) items.push(this.#value(depth + 1));
     return items;
   }
 
-  #deeper(parts: number, depth: number): void {
+  #checkNesting(parts: number, depth: number): void {
     if (depth >= LIMITS.foreignDepth)
       this.#refuse(`more than ${LIMITS.foreignDepth} levels of nesting`);
     // Each element takes at least one byte.
@@ -150,7 +150,7 @@ export class ForeignReader {
   }
 
   /** Reads the low word of a 64-bit integer whose high word has been read. */
-  #wide(high: number): number {
+  #int64(high: number): number {
     const low = this.#view.getUint32(this.#take(4));
     const isExact = high <= LAST_EXACT_HIGH_WORD && high >= -LAST_EXACT_HIGH_WORD - 1;
     const number = high * 2 ** 32 + low;

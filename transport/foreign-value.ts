@@ -21,7 +21,7 @@ const REF_KEY = '$actor';
  * replace.
  */
 const PLAIN = 0;
-const HAS_GAPS = 1;
+const HAS_UNDEFINED = 1;
 const HAS_REFS = 2;
 
 export interface Portable {
@@ -35,7 +35,7 @@ export interface Portable {
  * @throws if the value cannot be sent to another node.
  */
 export function toPortable(value: unknown, refs: RefText): Portable {
-  const found = look(value, refs, 0);
+  const found = inspect(value, refs, 0);
   if (found === PLAIN) return { value, hasRefs: false };
   return { value: replaced(value, refs), hasRefs: (found & HAS_REFS) !== 0 };
 }
@@ -57,7 +57,7 @@ export function fromPortable(value: unknown, refs: RefText): unknown {
   return mapFields(fields, (field) => fromPortable(field, refs));
 }
 
-function look(value: unknown, refs: RefText, depth: number): number {
+function inspect(value: unknown, refs: RefText, depth: number): number {
   switch (typeof value) {
     case 'string':
     case 'boolean':
@@ -65,21 +65,21 @@ function look(value: unknown, refs: RefText, depth: number): number {
     case 'number':
       return Number.isFinite(value) ? PLAIN : refuse(`${value}`);
     case 'undefined':
-      return HAS_GAPS;
+      return HAS_UNDEFINED;
     case 'object':
-      return value === null ? PLAIN : lookInside(value, refs, depth);
+      return value === null ? PLAIN : inspectObject(value, refs, depth);
     default:
       return refuse(`a ${typeof value}`);
   }
 }
 
-function lookInside(value: object, refs: RefText, depth: number): number {
+function inspectObject(value: object, refs: RefText, depth: number): number {
   if (depth >= LIMITS.foreignDepth)
     refuse(`a cycle or more than ${LIMITS.foreignDepth} levels of nesting`);
   let found = PLAIN;
   if (Array.isArray(value)) {
     if (value.length > LIMITS.foreignItems) refuse(`a list of ${value.length} items`);
-    for (let at = 0; at < value.length; at++) found |= look(value[at], refs, depth + 1);
+    for (let at = 0; at < value.length; at++) found |= inspect(value[at], refs, depth + 1);
     return found;
   }
   const prototype = Object.getPrototypeOf(value);
@@ -94,7 +94,7 @@ function lookInside(value: object, refs: RefText, depth: number): number {
     if (key.length > LIMITS.foreignKeyBytes / 3) checkKey(key);
     if (key === REF_KEY || key === '__proto__' || key.includes('\0'))
       refuse(`the key ${JSON.stringify(key)}`);
-    found |= look((value as Readonly<Record<string, unknown>>)[key], refs, depth + 1);
+    found |= inspect((value as Readonly<Record<string, unknown>>)[key], refs, depth + 1);
   }
   return found;
 }

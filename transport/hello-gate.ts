@@ -13,17 +13,17 @@ import {
   signatureOf,
   signedBytes,
 } from './hello.ts';
-import type { KeyBook } from './known-keys.ts';
+import type { TrustStore } from './known-keys.ts';
 import { isSignedBy } from './node-key.ts';
 import type { PacketHead } from './packet.ts';
 import type { Refusal } from './refused-packets.ts';
 import { ReplayWindow } from './replay-window.ts';
 import { commonVersion, type WireRange } from './wire-versions.ts';
 
-export interface HelloGateOptions {
+export interface HelloAdmissionOptions {
   /** The subject that this thread listens on. */
   readonly subject: string;
-  readonly book: KeyBook;
+  readonly book: TrustStore;
   readonly clock: Clock;
   /** The wire versions that this node supports. */
   readonly wire: WireRange;
@@ -37,7 +37,7 @@ interface Sender {
 }
 
 /** The context of a broadcast hello. */
-export interface Call {
+export interface BroadcastContext {
   /** The subject that it arrived on. */
   readonly subject: string;
   /** Decides from the unverified contents whether the hello is worth a signature check. */
@@ -59,29 +59,32 @@ export type Admission =
 
 const WINDOW_WORDS = 9;
 /** A whole burst is verified at once and blocks the thread meanwhile, so the burst is small. */
-const ALL = { perSecond: LIMITS.hellosPerSecond, burst: LIMITS.hellosAtOnce };
-const ONE = { perSecond: LIMITS.hellosPerSecondOfOne, burst: 2 * LIMITS.hellosPerSecondOfOne };
+const TOTAL_RATE = { perSecond: LIMITS.hellosPerSecond, burst: LIMITS.hellosAtOnce };
+const SENDER_RATE = {
+  perSecond: LIMITS.hellosPerSecondOfOne,
+  burst: 2 * LIMITS.hellosPerSecondOfOne,
+};
 
-export class HelloGate {
-  readonly #options: HelloGateOptions;
+export class HelloAdmission {
+  readonly #options: HelloAdmissionOptions;
   readonly #all: TokenBucket;
   /** Keyed by node and thread, least recently seen first. */
   readonly #senders = new Map<string, Sender>();
 
-  constructor(options: HelloGateOptions) {
+  constructor(options: HelloAdmissionOptions) {
     this.#options = options;
-    this.#all = new TokenBucket(ALL, options.clock.monotonicMs());
+    this.#all = new TokenBucket(TOTAL_RATE, options.clock.monotonicMs());
   }
 
   /** Validates a hello. `broadcast` is given for a packet that was sent to all nodes. */
-  admit({ seq }: PacketHead, packet: Uint8Array, call?: Call): Admission {
+  admit({ seq }: PacketHead, packet: Uint8Array, broadcast?: BroadcastContext): Admission {
     if (isHelloTooLarge(packet)) return { refusal: 'too large' };
     if (packet.byteLength < HELLO_BYTES_MIN) return { refusal: 'unsigned' };
     const nowMs = this.#options.clock.monotonicMs();
     if (!this.#all.has(nowMs)) return { refusal: 'too many' };
     const read = readHello(packet);
     // An unwanted hello does not consume a token.
-    if (read.ok && call && !call.isWanted(read.value)) return { isUnwanted: true };
+    if (read.ok && broadcast && !broadcast.isWanted(read.value)) return { isUnwanted: true };
     this.#all.take(nowMs);
     if (!read.ok) return { refusal: 'malformed' };
     const hello = read.value;
@@ -90,15 +93,15 @@ export class HelloGate {
     const refuse = (refusal: Refusal): Admission => ({ refusal, sender });
     if (!this.#options.book.accepts(hello.node, hello.key)) return refuse('wrong key');
     if (known && hello.epoch < known.epoch) return refuse('stale');
-    const isSameLife = known?.epoch === hello.epoch;
-    const verdict = isSameLife ? known.window.judge(seq) : 'new';
+    const isSameEpoch = known?.epoch === hello.epoch;
+    const verdict = isSameEpoch ? known.window.check(seq) : 'new';
     if (verdict !== 'new') return refuse(verdict);
     if (known && !known.bucket.has(nowMs)) return refuse('too many');
-    const signed = signedBytes(packet, call?.subject ?? this.#options.subject);
+    const signed = signedBytes(packet, broadcast?.subject ?? this.#options.subject);
     if (!isSignedBy(hello.key, signed, signatureOf(packet))) return refuse('forged');
-    const window = isSameLife ? known.window : new ReplayWindow(WINDOW_WORDS);
-    const bucket = known?.bucket ?? new TokenBucket(ONE, nowMs);
-    window.take(seq);
+    const window = isSameEpoch ? known.window : new ReplayWindow(WINDOW_WORDS);
+    const bucket = known?.bucket ?? new TokenBucket(SENDER_RATE, nowMs);
+    window.record(seq);
     bucket.take(nowMs);
     this.#remember(sender, { epoch: hello.epoch, window, bucket });
     const version = commonVersion(sender, this.#options.wire, hello.wire);

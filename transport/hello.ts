@@ -16,7 +16,7 @@ import {
 import { decodeForeign, encodeForeign } from './foreign-codec.ts';
 import { type NodeKey, PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from './node-key.ts';
 import { newPacket, PACKET_HEAD_BYTES, type PacketHead } from './packet.ts';
-import { HALF_BYTES } from './session-keys.ts';
+import { EPHEMERAL_KEY_BYTES } from './session-keys.ts';
 import { isWireRange, type WireRange } from './wire-versions.ts';
 
 /** Identifies one thread of a node. */
@@ -76,25 +76,25 @@ export const isHelloTooLarge = (packet: Uint8Array): boolean =>
 /** Parses a hello without verifying its signature. Fails with FRAME_INVALID. */
 export function readHello(packet: Uint8Array): Result<Hello> {
   const refuse = (reason: string) => failure('FRAME_INVALID', { reason: `hello: ${reason}` });
-  let said: Readonly<Record<string, unknown>>;
+  let fields: Readonly<Record<string, unknown>>;
   try {
     const body = packet.subarray(PACKET_HEAD_BYTES, packet.byteLength - SIGNATURE_BYTES);
-    said = decodeForeign(body) as typeof said;
+    fields = decodeForeign(body) as typeof fields;
   } catch (thrown) {
     return refuse(reasonOf(thrown));
   }
-  if (typeof said !== 'object' || said === null || Array.isArray(said))
+  if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
     return refuse('the body is not a map');
-  const unknown = Object.keys(said).find((key) => !HELLO_KEYS.includes(key));
+  const unknown = Object.keys(fields).find((key) => !HELLO_KEYS.includes(key));
   if (unknown !== undefined) return refuse(`unknown key ${JSON.stringify(unknown.slice(0, 64))}`);
-  const { node, thread, wire, epoch, key, half, direct } = said;
+  const { node, thread, wire, epoch, key, half, direct } = fields;
   if (!isWireRange(wire)) return refuse('the wire version range is missing or invalid');
   if (typeof node !== 'string' || typeof thread !== 'string')
     return refuse('the node or thread is missing');
   if (!isSafeName(node) || !isSafeName(thread)) return refuse('the node or thread name is invalid');
   if (!Number.isSafeInteger(epoch) || (epoch as number) < 0)
     return refuse('the epoch is missing or invalid');
-  if (!isBytes(key, PUBLIC_KEY_BYTES) || !isBytes(half, HALF_BYTES))
+  if (!isBytes(key, PUBLIC_KEY_BYTES) || !isBytes(half, EPHEMERAL_KEY_BYTES))
     return refuse('a public key is missing or invalid');
   const peer = { node: node as NodeId, thread: thread as ThreadName };
   return success({ ...peer, epoch: epoch as number, key, half, direct, wire });

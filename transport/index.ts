@@ -8,7 +8,7 @@ export { DirectLinks } from './direct-links.ts';
 export { decodeForeign, encodeForeign } from './foreign-codec.ts';
 export type { RefText } from './foreign-value.ts';
 export { type Peer, subjectOf } from './hello.ts';
-export { type Identity, type KeyBook, KnownKeys, knownKeysOf } from './known-keys.ts';
+export { type Identity, KnownKeys, knownKeysOf, type TrustStore } from './known-keys.ts';
 export { Link } from './link.ts';
 
 export {
@@ -39,9 +39,9 @@ export {
 export { type NatsServerInfo, natsInfoIn, PAYLOAD_BYTES_MIN } from './nats-info.ts';
 export { type NatsServer, startNatsServer } from './nats-server.ts';
 export {
+  adminSeedOf,
   changesSubject,
   invitedSubject,
-  keeperSeedOf,
   type ServerAccess,
   welcomeSubject,
 } from './nats-users.ts';
@@ -67,14 +67,14 @@ export {
   senderOf,
 } from './peer-envelope.ts';
 export { PeerSessions } from './peer-sessions.ts';
-export { ENDED_THERE, type PeerStatus } from './peer-sessions-options.ts';
+export { CLOSED_BY_REMOTE, type PeerStatus } from './peer-sessions-options.ts';
 export {
   type Mismatches,
   type Refusal,
   type RefusalCounts,
   RefusedPackets,
 } from './refused-packets.ts';
-export { type CallUse, SealedDatagrams } from './sealed-datagrams.ts';
+export { type BroadcastUse, SealedDatagrams } from './sealed-datagrams.ts';
 export { type ExchangeKey, exchangeKeyOf, sharedSecret } from './session-keys.ts';
 export type { SlowConsumerCount } from './slow-consumers.ts';
 export type { Answer, OtherMessage, UserMessage } from './wire-message.ts';

@@ -7,7 +7,7 @@ import { MemberKeys } from './member-keys.ts';
 import { keyText, type NodeKey, nodeIdOf } from './node-key.ts';
 
 /** Decides which nodes' signatures are trusted. */
-export interface KeyBook {
+export interface TrustStore {
   /** Called before the signature is verified. */
   readonly accepts: (node: NodeId, publicKey: Uint8Array) => boolean;
 }
@@ -16,33 +16,33 @@ export interface KeyBook {
  * Rechecks a session's remote key once a second, so that removal from the member list ends the
  * session.
  */
-export class Listed {
-  readonly #book: KeyBook;
+export class KeyRecheck {
+  readonly #trust: TrustStore;
   readonly #clock: Clock;
-  #judgedMs: number;
+  #checkedMs: number;
 
   /** The caller has just checked the key, so the first recheck is due in a second. */
-  constructor(book: KeyBook, clock: Clock) {
-    this.#book = book;
+  constructor(book: TrustStore, clock: Clock) {
+    this.#trust = book;
     this.#clock = clock;
-    this.#judgedMs = clock.monotonicMs();
+    this.#checkedMs = clock.monotonicMs();
   }
 
-  isStill(node: NodeId, publicKey: Uint8Array | undefined): boolean {
+  isStillTrusted(node: NodeId, publicKey: Uint8Array | undefined): boolean {
     const nowMs = this.#clock.monotonicMs();
-    if (!publicKey || nowMs - this.#judgedMs < JUDGE_MS) return true;
-    const isListed = this.#book.accepts(node, publicKey);
+    if (!publicKey || nowMs - this.#checkedMs < RECHECK_MS) return true;
+    const isListed = this.#trust.accepts(node, publicKey);
     // A rejection is not cached: it repeats for every packet until the session ends.
-    if (isListed) this.#judgedMs = nowMs;
+    if (isListed) this.#checkedMs = nowMs;
     return isListed;
   }
 }
-const JUDGE_MS = 1_000;
+const RECHECK_MS = 1_000;
 
 /** A thread's own key and the keys that it trusts. */
 export interface Identity {
   readonly key: NodeKey;
-  readonly book: KeyBook;
+  readonly book: TrustStore;
 }
 
 /** Trusts the keys in a member list file, which is reloaded when it changes. */
@@ -50,7 +50,7 @@ export const knownKeysOf = (memberKeysFile: string): KnownKeys =>
   new KnownKeys(new MemberKeys(memberKeysFile));
 
 /** Accepts the keys on the member list. */
-export class KnownKeys implements KeyBook {
+export class KnownKeys implements TrustStore {
   readonly #members: Pick<MemberKeys, 'has'>;
 
   constructor(members: Pick<MemberKeys, 'has'>) {

@@ -40,7 +40,7 @@ export class LinkEncoder {
   user(message: UserMessage): Encoded {
     const { target, sender, type, askId, leftMs, trace } = message;
     try {
-      if (this.#names.size > NAMES_MAX) this.#forgetNames();
+      if (this.#names.size > NAMES_MAX) this.#resetNames();
       const body = this.#write(message.payload);
       const targetName = this.#targets.nameOf(target);
       const typeName = this.#types.nameOf(type);
@@ -130,7 +130,7 @@ export class LinkEncoder {
     return name;
   };
 
-  #forgetNames(): void {
+  #resetNames(): void {
     this.#put(KIND.forget, null);
     this.#names.clear();
     for (const last of [this.#targets, this.#types, this.#senders]) last.forget();
@@ -171,17 +171,17 @@ export class LinkEncoder {
  * A one-entry cache in front of the name table, since consecutive messages usually repeat a name.
  */
 class LastName {
-  readonly #look: (value: unknown) => number;
+  readonly #lookUp: (value: unknown) => number;
   #value: unknown;
   #name = 0;
 
-  constructor(look: (value: unknown) => number) {
-    this.#look = look;
+  constructor(lookUp: (value: unknown) => number) {
+    this.#lookUp = lookUp;
   }
 
   nameOf(value: unknown): number {
     if (value === this.#value) return this.#name;
-    const name = this.#look(value);
+    const name = this.#lookUp(value);
     this.#value = value;
     this.#name = name;
     return name;
@@ -196,12 +196,12 @@ class LastName {
 const LOOP_BYTES = 512;
 
 /** A cached 32-bit view of a buffer. Creating a view costs more than a short copy. */
-class Words {
+class WordView {
   #bytes: Uint8Array = new Uint8Array(0);
   all: Int32Array = new Int32Array(0);
 
   /** Points the view at `bytes`. Returns false if they are not aligned to 4 bytes. */
-  see(bytes: Uint8Array): boolean {
+  bind(bytes: Uint8Array): boolean {
     if (bytes === this.#bytes) return true;
     if (bytes.byteOffset % 4 !== 0) return false;
     this.#bytes = bytes;
@@ -212,13 +212,13 @@ class Words {
 
 /** Copies word by word. It may copy up to 7 extra bytes, which land in the message's padding. */
 class WordCopy {
-  readonly #from = new Words();
-  readonly #to = new Words();
+  readonly #from = new WordView();
+  readonly #to = new WordView();
 
   copy(from: Uint8Array, start: number, bytes: number, to: Uint8Array, at: number): void {
     const end = start + aligned(bytes);
     const fits = bytes <= LOOP_BYTES && start % 4 === 0 && end <= from.byteLength;
-    if (!fits || !this.#from.see(from) || !this.#to.see(to)) {
+    if (!fits || !this.#from.bind(from) || !this.#to.bind(to)) {
       return to.set(from.subarray(start, start + bytes), at);
     }
     const source = this.#from.all;

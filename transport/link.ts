@@ -8,7 +8,7 @@
  * their number.
  */
 import { type FramePort, reasonOf } from '../contracts/index.ts';
-import { betweenThreads, type Dialect } from './dialect.ts';
+import { type BodyCodec, betweenThreads } from './dialect.ts';
 import { FairShare } from './fair-share.ts';
 import { type DecodedEvents, LinkDecoder } from './link-decoder.ts';
 import { type Encoded, LinkEncoder } from './link-encoder.ts';
@@ -33,11 +33,11 @@ export class Link {
   readonly #share = new FairShare();
   #open = true;
 
-  constructor(port: FramePort, events: LinkEvents, dialect: Dialect = betweenThreads) {
+  constructor(port: FramePort, events: LinkEvents, codec: BodyCodec = betweenThreads) {
     this.#port = port;
     this.#events = events;
-    this.#encoder = new LinkEncoder((frame) => port.post(frame), dialect.writer());
-    this.#decoder = new LinkDecoder(events, dialect.reader());
+    this.#encoder = new LinkEncoder((frame) => port.post(frame), codec.writer());
+    this.#decoder = new LinkDecoder(events, codec.reader());
   }
 
   /**

@@ -144,7 +144,7 @@ export const wrongLine = (file: string, { at, text }: MemberList['wrong'][number
  */
 export class MemberKeys {
   readonly #file: string;
-  #seen = '';
+  #fileStamp = '';
   /** Maps each key to its operator. */
   #keys: ReadonlyMap<string, string> = new Map();
   #nodes: ReadonlyMap<NodeId, string> | undefined;
@@ -158,7 +158,7 @@ export class MemberKeys {
    * its previous members.
    */
   has(key: string): boolean {
-    return this.#now().has(key);
+    return this.#current().has(key);
   }
 
   /**
@@ -166,28 +166,28 @@ export class MemberKeys {
    * counts as that group, so a group cannot pose as several operators.
    */
   operatorOf(node: NodeId): string | undefined {
-    const keys = this.#now();
+    const keys = this.#current();
     this.#nodes ??= new Map(
       [...keys].map(([key, by]) => [nodeIdOf(Buffer.from(key, 'base64url')), by]),
     );
     return this.#nodes.get(node);
   }
 
-  #now(): ReadonlyMap<string, string> {
+  #current(): ReadonlyMap<string, string> {
     try {
       const { ino, size, mtimeMs } = fs.statSync(this.#file);
-      const seen = `${ino} ${size} ${mtimeMs}`;
-      if (seen !== this.#seen) {
+      const stamp = `${ino} ${size} ${mtimeMs}`;
+      if (stamp !== this.#fileStamp) {
         const { lines } = parseMemberList(readMemberFile(this.#file));
         this.#keys = new Map(
           lines.filter(isMember).map(({ key, through = OWN_OPERATOR }) => [key, through]),
         );
-        this.#seen = seen;
+        this.#fileStamp = stamp;
         this.#nodes = undefined;
       }
     } catch {
       if (fs.existsSync(this.#file)) return this.#keys;
-      this.#seen = '';
+      this.#fileStamp = '';
       this.#keys = new Map();
       this.#nodes = undefined;
     }

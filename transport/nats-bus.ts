@@ -20,14 +20,14 @@ export async function connectNats(options: NatsOptions): Promise<Result<NatsBus>
   const { connection, url, close } = dialled.value;
   const maxBytes = connection.info?.max_payload ?? 0;
   if (maxBytes >= PAYLOAD_BYTES_MIN)
-    return success(breakable(busOver(dialled.value), options.name.split('/', 1)[0] ?? ''));
+    return success(withInjectedFaults(busOver(dialled.value), options.name.split('/', 1)[0] ?? ''));
   await close();
   const reason = `${url} has a max_payload of ${maxBytes} bytes; Skein needs at least ${PAYLOAD_BYTES_MIN}`;
   return failure('NATS_FAILED', { reason });
 }
 
 /** Applies the network faults that are injected into this process. */
-const breakable = (bus: NatsBus, from: string): NatsBus =>
+const withInjectedFaults = (bus: NatsBus, from: string): NatsBus =>
   toxicBus(bus, {
     ...realPorts,
     from,

@@ -74,9 +74,9 @@ const CONNECT_TIMEOUT_MS = 3_000;
  */
 const PING_MS = 1_000;
 const RECONNECT_MS = 250;
-const KNOCKS = 10;
-const TIMEOUTS = 3;
-const KNOCK_MS = 250;
+const AUTH_ATTEMPTS = 10;
+const TIMEOUT_ATTEMPTS = 3;
+const AUTH_RETRY_MS = 250;
 
 /**
  * Connects to NATS. Fails with NATS_CREDENTIALS_UNUSABLE, or NATS_FAILED, which quotes the client's
@@ -89,9 +89,9 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
   const authenticator = credentialsOf({ ...options, ...(key ? { key } : {}) });
   if (!authenticator.ok) return authenticator;
   // A managed server may learn of a new member slightly later than the member does.
-  const tries = key && !options.credsFile && !isPatient ? KNOCKS : 1;
+  const attempts = key && !options.credsFile && !isPatient ? AUTH_ATTEMPTS : 1;
   try {
-    const connection = await knock(tries, {
+    const connection = await connectWithRetries(attempts, {
       servers: url,
       name,
       timeout: CONNECT_TIMEOUT_MS,
@@ -106,28 +106,31 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
       ...tlsOf(options),
       ...(authenticator.value ? { authenticator: authenticator.value } : {}),
     });
-    return success({ ...followed(connection, options, shown), inbox: key && inboxOf(key) });
+    return success({
+      ...monitorConnection(connection, options, shown),
+      inbox: key && inboxOf(key),
+    });
   } catch (thrown) {
     const reason = `${shown}: ${reasonOf(thrown)}`;
     return failure('NATS_FAILED', { reason, layer: layerOf(thrown) });
   }
 }
 
-async function knock(
-  tries: number,
+async function connectWithRetries(
+  attempts: number,
   options: NodeConnectionOptions,
-  timeouts = TIMEOUTS,
+  timeouts = TIMEOUT_ATTEMPTS,
 ): Promise<NatsConnection> {
   try {
     return await connect(options);
   } catch (thrown) {
     // A heavily loaded machine may miss the timeout.
     if (thrown instanceof errors.TimeoutError && timeouts > 1)
-      return knock(tries, options, timeouts - 1);
-    if (tries <= 1 || layerOf(thrown) !== 'credentials') throw thrown;
+      return connectWithRetries(attempts, options, timeouts - 1);
+    if (attempts <= 1 || layerOf(thrown) !== 'credentials') throw thrown;
   }
-  await delay(KNOCK_MS);
-  return knock(tries - 1, options, timeouts);
+  await delay(AUTH_RETRY_MS);
+  return connectWithRetries(attempts - 1, options, timeouts);
 }
 
 /** Returns whether the connection must use TLS. */
@@ -154,7 +157,7 @@ function layerOf(thrown: unknown): NatsLayer {
   return isTls || /\btls\b|certificate/i.test(String(message)) ? 'tls' : 'server';
 }
 
-function followed(
+function monitorConnection(
   connection: NatsConnection,
   { log, isSecond = false }: NatsOptions,
   url: string,

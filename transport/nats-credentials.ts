@@ -13,7 +13,7 @@ import {
   usernamePasswordAuthenticator,
 } from '@nats-io/transport-node';
 import { failure, type Result, reasonOf, success } from '../contracts/index.ts';
-import { byKey } from './nats-users.ts';
+import { keyAuthenticator } from './nats-users.ts';
 import type { NodeKey } from './node-key.ts';
 
 const FILE_BYTES = 64 * 1024;
@@ -31,7 +31,7 @@ export function credentialsOf(access: {
 }): Result<Authenticator | undefined> {
   if (access.credsFile !== undefined) return readNatsCredentials(access.credsFile);
   const url = URL.parse(access.url);
-  if (!url?.username) return success(access.key && byKey(access.key));
+  if (!url?.username) return success(access.key && keyAuthenticator(access.key));
   const user = decodeURIComponent(url.username);
   if (!url.password) return success(tokenAuthenticator(user));
   return success(usernamePasswordAuthenticator(user, decodeURIComponent(url.password)));

@@ -76,10 +76,10 @@ const STEADY_MS = 30_000;
 /** How many times to try the previous port, where clients expect the server. */
 const PORT_TRIES = 40;
 const PORT_RETRY_MS = 250;
-const PATIENT_TRIES = 12;
+const TRIES_BEFORE_KILL = 12;
 const PID_FILE = 'nats-server.pid';
-const SAID_BYTES = 4_096;
-const ASK_EVERY_MS = 1_000;
+const OUTPUT_BYTES = 4_096;
+const PROBE_INTERVAL_MS = 1_000;
 const LISTENING = /Listening for client connections on (\S*):(\d+)/;
 const READY = /Server is ready/;
 const SLOW = /Slow Consumer/;
@@ -96,17 +96,17 @@ export async function startNatsServer(options: NatsServerOptions): Promise<Resul
     if (isKept) log.info('nats-server is using an operator-maintained configuration', { file });
     const slow = new SlowConsumers(clock, log);
     // Read the previous process ID now, because each start overwrites the file.
-    const before = pidIn(join(dataDir, PID_FILE));
+    const previousPid = pidIn(join(dataDir, PID_FILE));
     let first = await startOnce(options, ['-c', file], slow);
     const isMovable = !first.ok && last !== undefined && options.port === undefined && !isKept;
     // A previous server may still be shutting down. A frozen one never exits and must be killed.
     for (let tries = 1; isMovable && !first.ok && tries < PORT_TRIES; tries++) {
-      if (tries === PATIENT_TRIES && endLeftover(before, dataDir))
+      if (tries === TRIES_BEFORE_KILL && endLeftover(previousPid, dataDir))
         log.warn('killed a leftover nats-server from an earlier start', { port: last });
       await sleep(options.timers, PORT_RETRY_MS);
       first = await startOnce(options, ['-c', file], slow);
     }
-    if (isMovable && !first.ok && !(access && hasGuests(access))) {
+    if (isMovable && !first.ok && !(access && hasOtherGroups(access))) {
       log.warn('previous nats-server port is unavailable; using another', { port: last });
       await writeServerConfig({ dataDir, port: -1, access });
       first = await startOnce(options, ['-c', file], slow);
@@ -126,7 +126,7 @@ export async function startNatsServer(options: NatsServerOptions): Promise<Resul
  * Returns whether other groups have joined. They know the server by its port, so it must not
  * change.
  */
-const hasGuests = ({ keySeed, members }: ServerAccess): boolean => {
+const hasOtherGroups = ({ keySeed, members }: ServerAccess): boolean => {
   const own = keyText(nodeKeyOf(keySeed).publicKey);
   return members.some(({ kind, key }) => kind === 'group' && key !== own);
 };
@@ -151,9 +151,9 @@ function startOnce(
   // SIGTERM lets the server flush its files.
   const handle = dyingWithParent(processes, 'TERM').start(spec);
   const { promise, resolve } = Promise.withResolvers<Result<Started>>();
-  let said = '';
+  let output = '';
   const fail = (reason: string): void => {
-    resolve(failure('NATS_FAILED', { reason: `${reason}: ${lastLines(said)}` }));
+    resolve(failure('NATS_FAILED', { reason: `${reason}: ${lastLines(output)}` }));
   };
   const timer = timers.after(START_MS, () => {
     fail(`nats-server was not ready within ${START_MS} ms`);
@@ -163,11 +163,11 @@ function startOnce(
   handle.onStderr((bytes) => {
     const text = Buffer.from(bytes).toString('utf8');
     const lines = (line + text).split('\n');
-    line = (lines.pop() ?? '').slice(-SAID_BYTES);
+    line = (lines.pop() ?? '').slice(-OUTPUT_BYTES);
     for (const each of lines) if (SLOW.test(each)) slow.add(each);
-    said = (said + text).slice(-SAID_BYTES);
-    const [, host = '', port] = LISTENING.exec(said) ?? [];
-    if (port === undefined || !READY.test(said)) return;
+    output = (output + text).slice(-OUTPUT_BYTES);
+    const [, host = '', port] = LISTENING.exec(output) ?? [];
+    if (port === undefined || !READY.test(output)) return;
     timer.cancel();
     resolve(success({ handle, host, port: Number(port) }));
   });
@@ -178,8 +178,8 @@ function startOnce(
   return promise;
 }
 
-const lastLines = (said: string): string =>
-  said.trim().split('\n').slice(-3).join(' | ') || 'silent';
+const lastLines = (output: string): string =>
+  output.trim().split('\n').slice(-3).join(' | ') || 'silent';
 
 function supervise(
   options: NatsServerOptions,
@@ -233,7 +233,7 @@ function supervise(
   };
   watch(first.handle);
   let silentSinceMs: number | undefined;
-  const look = async (): Promise<void> => {
+  const probe = async (): Promise<void> => {
     if (isClosed || !options.isAlive) return;
     const isAlive = running === undefined || (await options.isAlive(host, port));
     const nowMs = clock.monotonicMs();
@@ -250,9 +250,9 @@ function supervise(
       silentSinceMs = undefined;
       running?.kill();
     }
-    timers.after(ASK_EVERY_MS, look);
+    timers.after(PROBE_INTERVAL_MS, probe);
   };
-  timers.after(ASK_EVERY_MS, look);
+  timers.after(PROBE_INTERVAL_MS, probe);
   return {
     url: `nats://${host}:${port}`,
     port,

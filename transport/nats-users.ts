@@ -37,7 +37,7 @@ function crc16(bytes: Uint8Array): number {
 }
 
 /** Authenticates with a node key. It sends no credentials to a server that issues no challenge. */
-export const byKey =
+export const keyAuthenticator =
   ({ publicKey, sign }: Pick<NodeKey, 'publicKey' | 'sign'>): Authenticator =>
   (nonce) => {
     if (nonce === undefined || !NONCE.test(nonce)) return undefined;
@@ -73,7 +73,7 @@ export const changesSubject = (cluster: string): string => `skein.${cluster}.cha
 /**
  * Derives the key of the only user that may create or change streams from the server owner's key.
  */
-export const keeperSeedOf = ({ keySeed }: Pick<ServerAccess, 'keySeed'>): Uint8Array =>
+export const adminSeedOf = ({ keySeed }: Pick<ServerAccess, 'keySeed'>): Uint8Array =>
   createHmac('sha256', keySeed).update('skein nats keeper').digest();
 
 /** Builds the `accounts` block. The users of the members' account are in `users.conf`. */
@@ -87,7 +87,7 @@ export function accountsConfig(access: ServerAccess): readonly string[] {
     'accounts {',
     '  KEPT {',
     '    jetstream: enabled',
-    `    users: [{ nkey: ${natsUserOf(nodeKeyOf(keeperSeedOf(access)).publicKey)} }]`,
+    `    users: [{ nkey: ${natsUserOf(nodeKeyOf(adminSeedOf(access)).publicKey)} }]`,
     `    exports: [${[...services.map((each) => `{ service: ${JSON.stringify(each)} }`), `{ stream: ${JSON.stringify(changes)} }`].join(', ')}]`,
     '  }',
     '  MEMBERS {',
@@ -107,8 +107,8 @@ function userConfig(cluster: string, { kind, key }: MemberLine): string {
   invariant(publicKey, 'a member list entry has a valid key');
   const id = nodeIdOf(publicKey);
   const inbox = `_INBOX.${id}.>`;
-  const isGuest = kind === 'invited';
-  const publish = isGuest
+  const isInvited = kind === 'invited';
+  const publish = isInvited
     ? [invitedSubject(cluster, '*', key)]
     : [
         ...['thread', 'gossip', 'welcome'].map((kind) => `skein.${cluster}.${kind}.>`),
@@ -116,7 +116,7 @@ function userConfig(cluster: string, { kind, key }: MemberLine): string {
         '$JS.API.INFO',
         ...bucketsOf(cluster),
       ];
-  const subscribe = isGuest
+  const subscribe = isInvited
     ? [welcomeSubject(cluster, key)]
     : [
         invitedSubject(cluster, id, '*'),

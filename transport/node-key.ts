@@ -22,8 +22,8 @@ export const PUBLIC_KEY_BYTES = 32;
 export const SIGNATURE_BYTES = 64;
 
 /** The DER prefixes of Ed25519 keys (RFC 8410). The 32 key bytes follow. */
-const PRIVATE_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
-const PUBLIC_HEAD = Buffer.from('302a300506032b6570032100', 'hex');
+const PRIVATE_DER_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
+const PUBLIC_DER_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
 const ID_DOMAIN = 'skein node id 1\0';
 const ID_BYTES = 10;
 
@@ -36,10 +36,10 @@ export interface NodeKey {
 
 /** Derives a node key from a secret 32-byte seed. */
 export function nodeKeyOf(seed: Uint8Array): NodeKey {
-  const der = Buffer.concat([PRIVATE_HEAD, seed]);
+  const der = Buffer.concat([PRIVATE_DER_PREFIX, seed]);
   const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
-  const shown = createPublicKey(key).export({ format: 'der', type: 'spki' });
-  const publicKey = new Uint8Array(shown.subarray(PUBLIC_HEAD.byteLength));
+  const spki = createPublicKey(key).export({ format: 'der', type: 'spki' });
+  const publicKey = new Uint8Array(spki.subarray(PUBLIC_DER_PREFIX.byteLength));
   return { id: nodeIdOf(publicKey), publicKey, sign: (bytes) => sign(null, bytes, key) };
 }
 
@@ -92,7 +92,7 @@ const PARSED_MAX = 1_000;
 const parsed = new Map<string, KeyObject>();
 
 function publicKeyObject(publicKey: Uint8Array): KeyObject {
-  const der = Buffer.concat([PUBLIC_HEAD, publicKey]);
+  const der = Buffer.concat([PUBLIC_DER_PREFIX, publicKey]);
   const name = der.toString('latin1');
   const known = parsed.get(name);
   if (known) return known;

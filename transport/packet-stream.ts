@@ -19,7 +19,7 @@ export class PacketStream {
     this.#stream = stream;
     this.#receive = receive;
     stream.onData((bytes) =>
-      this.#take(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)),
+      this.#onData(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)),
     );
   }
 
@@ -49,7 +49,7 @@ export class PacketStream {
   }
 
   /** An oversized length prefix closes the stream before any of that packet is buffered. */
-  #take(bytes: Buffer): void {
+  #onData(bytes: Buffer): void {
     const all = this.#rest ? Buffer.concat([this.#rest, bytes]) : bytes;
     this.#rest = undefined;
     let at = 0;

@@ -89,7 +89,7 @@ export function newPacket(head: PacketHead, bodyBytes: number): Uint8Array {
  * Updates the header of a queued packet, since the remote ID, the ack and the age change while it
  * waits.
  */
-export function renewPacket(packet: Uint8Array, to: number, ack: number, ageMs: number): void {
+export function refreshHeader(packet: Uint8Array, to: number, ack: number, ageMs: number): void {
   const view = viewOf(packet);
   view.setFloat64(16, to, true);
   view.setFloat64(32, ack, true);

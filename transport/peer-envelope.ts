@@ -49,12 +49,12 @@ export function newEnvelope(
   to: string,
   { random, atMs }: { readonly random: Random; readonly atMs: number },
 ): Envelope | undefined {
-  const half = newExchangeKey(random);
-  const said = `${self.text}.${keyText(half.public)}.${Math.floor(atMs)}`;
-  const keys = keysOf(`${said}.${to}`, () =>
-    [half, self.exchange].map((own) => sharedSecret(own, halfOf(to))),
+  const ephemeral = newExchangeKey(random);
+  const prefix = `${self.text}.${keyText(ephemeral.public)}.${Math.floor(atMs)}`;
+  const keys = keysOf(`${prefix}.${to}`, () =>
+    [ephemeral, self.exchange].map((own) => sharedSecret(own, toX25519(to))),
   );
-  return keys && { head: `${said}.${keyText(keys.proof)}`, secret: keys.secret, atMs };
+  return keys && { head: `${prefix}.${keyText(keys.proof)}`, secret: keys.secret, atMs };
 }
 
 const HEAD = /^(([\w-]{43})\.([\w-]{43})\.(\d{1,15}))\.([\w-]{43})$/;
@@ -64,9 +64,11 @@ export const senderOf = (head: string): string | undefined => HEAD.exec(head)?.[
 
 /** Verifies a header. Returns undefined unless the named sender created it for this cluster. */
 export function openEnvelope(self: PeerKey, head: string): Envelope | undefined {
-  const [, said, from = '', half = '', time, proof = ''] = HEAD.exec(head) ?? [];
-  const keys = keysOf(`${said}.${self.text}`, () =>
-    [Buffer.from(half, 'base64url'), halfOf(from)].map((its) => sharedSecret(self.exchange, its)),
+  const [, prefix, from = '', ephemeral = '', time, proof = ''] = HEAD.exec(head) ?? [];
+  const keys = keysOf(`${prefix}.${self.text}`, () =>
+    [Buffer.from(ephemeral, 'base64url'), toX25519(from)].map((its) =>
+      sharedSecret(self.exchange, its),
+    ),
   );
   const given = parseKeyText(proof);
   const isProven = keys && given && timingSafeEqual(keys.proof, given);
@@ -77,10 +79,10 @@ export function openEnvelope(self: PeerKey, head: string): Envelope | undefined 
  * Returns undefined if a public key is invalid or of small order, which would make the secret
  * predictable.
  */
-function keysOf(facts: string, shared: () => readonly Uint8Array[]) {
+function keysOf(context: string, shared: () => readonly Uint8Array[]) {
   try {
     const bytes = Buffer.from(
-      hkdfSync('sha256', Buffer.concat(shared()), facts, 'skein peer 1', 64),
+      hkdfSync('sha256', Buffer.concat(shared()), context, 'skein peer 1', 64),
     );
     return { proof: bytes.subarray(0, 32), secret: bytes.subarray(32) };
   } catch {
@@ -94,7 +96,7 @@ const PRIME = 2n ** 255n - 19n;
  * Converts an Ed25519 public key to X25519: u = (1 + y) / (1 - y), RFC 7748, 4.1.
  * @throws if the key is invalid.
  */
-function halfOf(key: string): Uint8Array {
+function toX25519(key: string): Uint8Array {
   const bytes = Buffer.from(parseKeyText(key) ?? []).reverse();
   const y = (BigInt(`0x${bytes.toString('hex')}`) % 2n ** 255n) % PRIME;
   let [u, power] = [1n + y, PRIME + 1n - y];

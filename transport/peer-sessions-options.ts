@@ -33,4 +33,4 @@ export interface PeerSessionsOptions {
 }
 
 /** The close reason of a session that the remote side closed or no longer knows. */
-export const ENDED_THERE = 'the remote side closed the session';
+export const CLOSED_BY_REMOTE = 'the remote side closed the session';

@@ -10,10 +10,10 @@
  */
 import { type FramePort, LIMITS, type Random, type SkeinError } from '../contracts/index.ts';
 import { backoffDelayMs } from './backoff.ts';
-import type { DirectPath, DirectWays } from './direct-ways.ts';
+import type { DirectPath, DirectPathProvider } from './direct-ways.ts';
 import { type Hello, keyOf, type Peer, subjectOf, writeHello } from './hello.ts';
-import { HelloGate } from './hello-gate.ts';
-import { Listed } from './known-keys.ts';
+import { HelloAdmission } from './hello-gate.ts';
+import { KeyRecheck } from './known-keys.ts';
 import {
   PACKET,
   PACKET_BYTES_MAX,
@@ -22,18 +22,22 @@ import {
   readPacket,
   shortHead,
 } from './packet.ts';
-import { ENDED_THERE, type PeerSessionsOptions, type PeerStatus } from './peer-sessions-options.ts';
+import {
+  CLOSED_BY_REMOTE,
+  type PeerSessionsOptions,
+  type PeerStatus,
+} from './peer-sessions-options.ts';
 import type { Mismatches, Refusal, RefusalCounts } from './refused-packets.ts';
 import { SEAL_BYTES } from './sealing.ts';
 import { Session } from './session.ts';
-import { SessionGuard } from './session-guard.ts';
-import { NO_HALF, newExchangeKey } from './session-keys.ts';
+import { SessionCipher } from './session-guard.ts';
+import { NO_EPHEMERAL_KEY, newExchangeKey } from './session-keys.ts';
 import { WIRE_VERSIONS, type WireRange } from './wire-versions.ts';
 
 interface Entry {
   readonly session: Session;
-  readonly guard: SessionGuard;
-  readonly listed: Listed;
+  readonly guard: SessionCipher;
+  readonly listed: KeyRecheck;
   readonly peer: Peer;
   readonly key: string;
   /**
@@ -48,13 +52,13 @@ interface Entry {
 
 const HELLO_BACKOFF = { minMs: 50, maxMs: 1_000, jitterRatio: 0.2 };
 /** A direct path is dropped after this many retransmission timeouts without progress. */
-const DIRECT_DOUBTS_MAX = 3;
+const DIRECT_TIMEOUTS_MAX = 3;
 /** This long after a switch to a direct path, packets sent earlier over the bus have arrived. */
 const DIRECT_SETTLED_MS = 1_000;
 const SESSION_IDS = 2 ** 48;
 const SEALED_BYTES_MAX = PACKET_BYTES_MAX + SEAL_BYTES;
 /** The hello fields for packets outside any session. */
-const NOTHING = { direct: null, half: NO_HALF };
+const NO_SESSION = { direct: null, half: NO_EPHEMERAL_KEY };
 
 /** Manages a thread's encrypted sessions with threads of other nodes. */
 export class PeerSessions {
@@ -65,12 +69,12 @@ export class PeerSessions {
   /** Requested but unconfirmed sessions. Only the newest is kept for each peer. */
   readonly #candidates = new Map<string, Entry>();
   readonly #unsubscribe: () => void;
-  readonly #gate: HelloGate;
+  readonly #admission: HelloAdmission;
   readonly #wire: WireRange;
   readonly #exchanges: Random;
   /** The sequence number of signed packets: hellos and signed resets. */
   #signed = 0;
-  #direct: DirectWays | undefined;
+  #direct: DirectPathProvider | undefined;
 
   constructor(options: PeerSessionsOptions) {
     this.#options = options;
@@ -79,14 +83,14 @@ export class PeerSessions {
     const { bus, cluster, self, clock, identity } = options;
     const subject = subjectOf(cluster, self);
     this.#wire = options.wire ?? WIRE_VERSIONS;
-    this.#gate = new HelloGate({ subject, book: identity.book, clock, wire: this.#wire });
+    this.#admission = new HelloAdmission({ subject, book: identity.book, clock, wire: this.#wire });
     this.#unsubscribe = bus.subscribe(subject, (packet) => this.#receive(packet));
     bus.onReturn(() => {
       for (const { session, direct } of this.#byPeer.values()) if (!direct) session.pathChanged();
     });
   }
 
-  useDirect(direct: DirectWays): void {
+  useDirect(direct: DirectPathProvider): void {
     this.#direct = direct;
   }
 
@@ -95,8 +99,8 @@ export class PeerSessions {
     const known = this.#byPeer.get(keyOf(peer));
     if (known) return known.session;
     const entry = this.#takeCandidate(keyOf(peer)) ?? this.#newEntry(peer);
-    this.#become(entry);
-    this.#callOut(entry, 1, this.#options.clock.monotonicMs());
+    this.#makeCurrent(entry);
+    this.#retryHello(entry, 1, this.#options.clock.monotonicMs());
     return entry.session;
   }
 
@@ -107,9 +111,9 @@ export class PeerSessions {
   receiveDirect(id: number, packet: Uint8Array): void {
     const head = readPacket(packet);
     const entry = this.#byId.get(id);
-    if (head?.to !== id || !entry || !isOf(entry, head)) return this.#refuse('stale', entry);
+    if (head?.to !== id || !entry || !belongsTo(entry, head)) return this.#refuse('stale', entry);
     if (!this.#isListed(entry)) return this.#refuse('wrong key', entry);
-    this.#take(entry, head, packet);
+    this.#deliver(entry, head, packet);
   }
 
   /** Returns the wire version mismatches, by node ID and thread. */
@@ -164,22 +168,22 @@ export class PeerSessions {
       return this.#receiveSigned(head, bytes);
     }
     const entry = this.#byId.get(head.to);
-    if (!entry || !isOf(entry, head)) return this.#refuse('stale', entry);
+    if (!entry || !belongsTo(entry, head)) return this.#refuse('stale', entry);
     if (!this.#isListed(entry)) return this.#refuse('wrong key', entry);
     const opened = entry.guard.open(bytes);
     if (typeof opened === 'string') return this.#refuse(opened, entry);
-    this.#believe(entry);
-    if (head.kind === PACKET.data) this.#doubtDirect(entry);
-    this.#take(entry, head, opened);
+    this.#confirm(entry);
+    if (head.kind === PACKET.data) this.#dropStaleDirect(entry);
+    this.#deliver(entry, head, opened);
   }
 
-  #take({ session }: Entry, head: PacketHead, packet: Uint8Array): void {
-    if (head.kind === PACKET.reset) session.end(ENDED_THERE);
+  #deliver({ session }: Entry, head: PacketHead, packet: Uint8Array): void {
+    if (head.kind === PACKET.reset) session.end(CLOSED_BY_REMOTE);
     else if (head.kind === PACKET.data || head.kind === PACKET.ack) session.receive(head, packet);
   }
 
   #receiveSigned(head: PacketHead, packet: Uint8Array): void {
-    const admission = this.#gate.admit(head, packet);
+    const admission = this.#admission.admit(head, packet);
     if (!('hello' in admission)) {
       if ('from' in admission) return this.#mismatched(head, admission.from, admission.error);
       if ('isUnwanted' in admission) return;
@@ -188,7 +192,8 @@ export class PeerSessions {
     const { hello } = admission;
     if (head.kind === PACKET.hello) return this.#receiveHello(head, hello);
     const entry = this.#byId.get(head.to);
-    if (entry && isOf(entry, head) && entry.key === keyOf(hello)) entry.session.end(ENDED_THERE);
+    if (entry && belongsTo(entry, head) && entry.key === keyOf(hello))
+      entry.session.end(CLOSED_BY_REMOTE);
   }
 
   /**
@@ -199,7 +204,7 @@ export class PeerSessions {
     this.#options.refused.mismatch(keyOf(hello), error);
     if (kind !== PACKET.hello) return;
     const entry = this.#byId.get(to);
-    if (to === 0) this.#sayAsNode(hello, shortHead(PACKET.hello, { from: 0, to: from }));
+    if (to === 0) this.#sendSigned(hello, shortHead(PACKET.hello, { from: 0, to: from }));
     else if (entry?.key === keyOf(hello)) entry.session.end(error.message);
   }
 
@@ -208,7 +213,7 @@ export class PeerSessions {
    * path.
    */
   #isListed({ listed, peer, guard, session, key }: Entry): boolean {
-    if (listed.isStill(peer.node, guard.otherKey)) return true;
+    if (listed.isStillTrusted(peer.node, guard.otherKey)) return true;
     this.#options.timers.immediate(() => session.end(`${key} is no longer a member`));
     return false;
   }
@@ -244,8 +249,8 @@ export class PeerSessions {
         else bus.publish(subject, entry.guard.seal(packet));
       },
       isAway: () => entry.direct === undefined && !bus.isConnected(),
-      probe: (doubts) => {
-        if (doubts >= DIRECT_DOUBTS_MAX) this.#dropDirect(entry);
+      probe: (timeouts) => {
+        if (timeouts >= DIRECT_TIMEOUTS_MAX) this.#dropDirect(entry);
         this.#hello(entry);
       },
       ended: () => this.#ended(entry),
@@ -257,8 +262,8 @@ export class PeerSessions {
     const own = { id: session.id, subject: subjectOf(cluster, self), publicKey, wire };
     const entry: Entry = {
       session,
-      guard: new SessionGuard(newExchangeKey(this.#exchanges), own),
-      listed: new Listed(identity.book, clock),
+      guard: new SessionCipher(newExchangeKey(this.#exchanges), own),
+      listed: new KeyRecheck(identity.book, clock),
       peer,
       key,
       isCurrent: false,
@@ -275,7 +280,7 @@ export class PeerSessions {
     return this.#byId.has(id) ? this.#newId() : id;
   }
 
-  #callOut(entry: Entry, attempt: number, startedMs: number): void {
+  #retryHello(entry: Entry, attempt: number, startedMs: number): void {
     const { session } = entry;
     if (session.isOpen || session.isOver) return;
     const { clock, timers } = this.#options;
@@ -285,41 +290,45 @@ export class PeerSessions {
     }
     this.#hello(entry);
     const delayMs = backoffDelayMs(HELLO_BACKOFF, attempt, this.#random);
-    timers.after(delayMs, () => this.#callOut(entry, attempt + 1, startedMs));
+    timers.after(delayMs, () => this.#retryHello(entry, attempt + 1, startedMs));
   }
 
   #hello({ session, peer, guard }: Entry): void {
     const facts = { id: session.id, remoteId: session.remoteId, peer };
     const head = shortHead(PACKET.hello, { from: session.id, to: session.remoteId });
-    this.#sayAsNode(peer, head, { direct: this.#direct?.offer(facts) ?? null, half: guard.half });
+    this.#sendSigned(peer, head, { direct: this.#direct?.offer(facts) ?? null, half: guard.half });
   }
 
   /** Signed packets always use the bus, which reaches the peer's current incarnation. */
-  #sayAsNode(peer: Peer, head: PacketHead, said: Pick<Hello, 'direct' | 'half'> = NOTHING): void {
+  #sendSigned(
+    peer: Peer,
+    head: PacketHead,
+    fields: Pick<Hello, 'direct' | 'half'> = NO_SESSION,
+  ): void {
     const { self, identity, bus, cluster, epoch } = this.#options;
     const { key } = identity;
     const subject = subjectOf(cluster, peer);
-    const hello = { ...self, ...said, epoch, key: key.publicKey, wire: this.#wire };
+    const hello = { ...self, ...fields, epoch, key: key.publicKey, wire: this.#wire };
     bus.publish(subject, writeHello({ ...head, seq: ++this.#signed }, hello, { key, subject }));
   }
 
   #receiveHello(head: PacketHead, hello: Hello): void {
     const peer = { node: hello.node, thread: hello.thread };
-    if (head.to === 0) return this.#invited(head.from, peer, hello);
+    if (head.to === 0) return this.#onSessionRequest(head.from, peer, hello);
     const entry = this.#byId.get(head.to);
-    if (!entry || entry.key !== keyOf(peer)) return this.#tellReset(head, peer);
+    if (!entry || entry.key !== keyOf(peer)) return this.#sendReset(head, peer);
     const { session } = entry;
     if (session.isOpen && session.remoteId !== head.from) return;
-    if (!this.#meet(entry, head.from, hello)) return;
-    this.#believe(entry);
+    if (!this.#agreeKeys(entry, head.from, hello)) return;
+    this.#confirm(entry);
     session.answerProbe();
   }
 
   /** Derives the session keys from a hello. Returns false if key agreement fails. */
-  #meet(entry: Entry, from: number, { key: publicKey, half, direct, wire }: Hello): boolean {
+  #agreeKeys(entry: Entry, from: number, { key: publicKey, half, direct, wire }: Hello): boolean {
     const { cluster } = this.#options;
     const other = { id: from, subject: subjectOf(cluster, entry.peer), publicKey, half, wire };
-    if (!entry.guard.meet(other)) {
+    if (!entry.guard.deriveKeys(other)) {
       this.#refuse('wrong key', entry);
       return false;
     }
@@ -331,11 +340,11 @@ export class PeerSessions {
   /**
    * Handles a request for a session. A replayed request is harmless, because it is never confirmed.
    */
-  #invited(from: number, peer: Peer, hello: Hello): void {
+  #onSessionRequest(from: number, peer: Peer, hello: Hello): void {
     const key = keyOf(peer);
     const current = this.#byPeer.get(key);
     if (current && (current.session.remoteId === from || !current.session.isOpen)) {
-      if (this.#meet(current, from, hello)) this.#hello(current);
+      if (this.#agreeKeys(current, from, hello)) this.#hello(current);
       return;
     }
     let candidate = this.#candidates.get(key);
@@ -348,7 +357,7 @@ export class PeerSessions {
       this.#candidates.set(key, candidate);
       this.#dropLater(candidate);
     }
-    if (this.#meet(candidate, from, hello)) this.#hello(candidate);
+    if (this.#agreeKeys(candidate, from, hello)) this.#hello(candidate);
   }
 
   #dropLater(candidate: Entry): void {
@@ -358,13 +367,13 @@ export class PeerSessions {
   }
 
   /** Opens the session: the peer has used the ID created for it, which proves that it is live. */
-  #believe(entry: Entry): void {
+  #confirm(entry: Entry): void {
     const { session, peer, key, guard } = entry;
     if (session.isOpen || session.isOver) return;
     if (!entry.isCurrent) {
       this.#candidates.delete(key);
       this.#byPeer.get(key)?.session.end(`${key} restarted`);
-      this.#become(entry);
+      this.#makeCurrent(entry);
       this.#options.onPeer(peer, session);
     }
     session.open(session.remoteId);
@@ -372,7 +381,7 @@ export class PeerSessions {
     this.#direct?.opened(facts, entry.peerOffer, guard.directKey);
   }
 
-  #become(entry: Entry): void {
+  #makeCurrent(entry: Entry): void {
     entry.isCurrent = true;
     this.#byPeer.set(entry.key, entry);
   }
@@ -381,7 +390,7 @@ export class PeerSessions {
    * The peer is sending over the bus again, so the direct path is probably broken in both
    * directions.
    */
-  #doubtDirect(entry: Entry): void {
+  #dropStaleDirect(entry: Entry): void {
     const sinceMs = this.#options.clock.monotonicMs() - entry.directSinceMs;
     if (sinceMs > DIRECT_SETTLED_MS) this.#dropDirect(entry);
   }
@@ -395,9 +404,9 @@ export class PeerSessions {
     entry.session.pathChanged();
   }
 
-  #tellReset({ from, to }: PacketHead, peer: Peer): void {
+  #sendReset({ from, to }: PacketHead, peer: Peer): void {
     const head = { ...shortHead(PACKET.reset, { from: to, to: from }), flags: PACKET_FLAG.signed };
-    this.#sayAsNode(peer, head);
+    this.#sendSigned(peer, head);
   }
 
   #ended(entry: Entry): void {
@@ -411,5 +420,5 @@ export class PeerSessions {
   }
 }
 
-const isOf = ({ session }: Entry, { from }: PacketHead): boolean =>
+const belongsTo = ({ session }: Entry, { from }: PacketHead): boolean =>
   from !== 0 && session.remoteId === from;

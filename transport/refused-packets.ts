@@ -29,7 +29,7 @@ export type RefusalCounts = Readonly<Partial<Record<Refusal, number>>>;
 /** A description of each wire version mismatch, by node ID and thread. */
 export type Mismatches = Readonly<Record<string, string>>;
 
-const TELL_MS = 1_000;
+const LOG_INTERVAL_MS = 1_000;
 /** The most senders named in one log line. The rest are counted as `others`. */
 const SENDERS_MAX = 8;
 const OTHERS = 'others';
@@ -62,7 +62,7 @@ export class RefusedPackets {
   /** `sender` is the packet's claimed origin, which is not authenticated. */
   count(reason: Refusal, sender = UNKNOWN): void {
     this.#totals[reason] = (this.#totals[reason] ?? 0) + 1;
-    if (this.#bySender.size === 0) this.#timers.after(TELL_MS, () => this.#tell());
+    if (this.#bySender.size === 0) this.#timers.after(LOG_INTERVAL_MS, () => this.#logSummary());
     const isNamed = this.#bySender.has(sender) || this.#bySender.size < SENDERS_MAX;
     const name = isNamed ? sender : OTHERS;
     const counts = this.#bySender.get(name) ?? {};
@@ -92,7 +92,7 @@ export class RefusedPackets {
     return { ...this.#totals };
   }
 
-  #tell(): void {
+  #logSummary(): void {
     this.#log.warn(`${this.#what} were refused`, { bySender: Object.fromEntries(this.#bySender) });
     this.#bySender = new Map();
   }

@@ -15,13 +15,13 @@ export class ReplayWindow {
     this.#size = (words - 1) * WORD_BITS;
   }
 
-  judge(number: number): 'new' | 'replayed' | 'stale' {
+  check(number: number): 'new' | 'replayed' | 'stale' {
     if (number > this.#highest) return 'new';
     if (number === 0 || number + this.#size <= this.#highest) return 'stale';
     return this.#bitsAt(number) & bitOf(number) ? 'replayed' : 'new';
   }
 
-  take(number: number): void {
+  record(number: number): void {
     if (number > this.#highest) {
       const [from, to] = [wordOf(this.#highest), wordOf(number)];
       const fresh = Math.min(to - from, this.#words.length);

@@ -19,8 +19,8 @@ import {
   type Timers,
 } from '../contracts/index.ts';
 import { type Hello, keyOf, type Peer, writeHello } from './hello.ts';
-import { type Call, HelloGate } from './hello-gate.ts';
-import { type Identity, Listed } from './known-keys.ts';
+import { type BroadcastContext, HelloAdmission } from './hello-gate.ts';
+import { type Identity, KeyRecheck } from './known-keys.ts';
 import {
   newPacket,
   PACKET,
@@ -32,15 +32,15 @@ import {
 } from './packet.ts';
 import type { RefusedPackets } from './refused-packets.ts';
 import { SEAL_BYTES } from './sealing.ts';
-import { SessionGuard } from './session-guard.ts';
-import { NO_HALF, newExchangeKey } from './session-keys.ts';
+import { SessionCipher } from './session-guard.ts';
+import { NO_EPHEMERAL_KEY, newExchangeKey } from './session-keys.ts';
 import { WIRE_VERSIONS, type WireRange } from './wire-versions.ts';
 
 /**
  * What to do with a broadcast: ignore it, accept its payload (`hear`) or start a handshake
  * (`meet`).
  */
-export type CallUse = 'none' | 'hear' | 'meet';
+export type BroadcastUse = 'none' | 'hear' | 'meet';
 
 export interface DatagramEvents {
   /**
@@ -48,14 +48,14 @@ export interface DatagramEvents {
    * the sender's current incarnation is confirmed (`isMet`). `meet` starts a handshake, which
    * proves that the sender is live. The default is `hear` where possible, and otherwise `meet`.
    */
-  readonly useOf?: (node: NodeId, said: unknown, isMet: boolean) => CallUse;
+  readonly useOf?: (node: NodeId, payload: unknown, isMet: boolean) => BroadcastUse;
   /** Whether to start a handshake with the sender of an authentic broadcast. Defaults to always. */
   readonly isWelcome?: (node: NodeId) => boolean;
   /** Called when a handshake completes. The node's packets are accepted from then on. */
-  readonly onMet: (node: NodeId) => void;
+  readonly onConfirmed: (node: NodeId) => void;
   readonly onPacket: (node: NodeId, body: Uint8Array) => void;
   /** Called with the payload of a broadcast from a confirmed node. */
-  readonly onCall: (node: NodeId, said: unknown) => void;
+  readonly onBroadcast: (node: NodeId, payload: unknown) => void;
 }
 
 export interface SealedDatagramsOptions extends DatagramEvents {
@@ -80,8 +80,8 @@ export interface SealedDatagramsOptions extends DatagramEvents {
 interface Entry {
   readonly id: number;
   readonly node: NodeId;
-  readonly guard: SessionGuard;
-  readonly listed: Listed;
+  readonly guard: SessionCipher;
+  readonly listed: KeyRecheck;
   /** Packets that wait for the handshake, oldest first. */
   readonly waiting: Uint8Array[];
   remoteId: number;
@@ -90,7 +90,7 @@ interface Entry {
   isMet: boolean;
   helloAtMs: number;
   /** The number of packets sent since the last one was received. */
-  unheard: number;
+  unanswered: number;
 }
 
 const WAITING_MAX = 4;
@@ -98,25 +98,25 @@ const WAITING_MAX = 4;
  * Allows for one reply and one request. A peer that stays silent may have restarted, so it gets a
  * new hello.
  */
-const UNHEARD_MAX = 2;
-const CALL_MS = 250;
-const CALLS = 3;
+const UNANSWERED_MAX = 2;
+const HELLO_RETRY_MS = 250;
+const HELLO_ATTEMPTS = 3;
 const SESSION_IDS = 2 ** 48;
 const SEALED_BYTES_MAX = PACKET_BYTES_MAX + SEAL_BYTES;
-const NOTHING = new Uint8Array(0);
+const EMPTY_BODY = new Uint8Array(0);
 
 /** Sends signed and encrypted datagrams over an untrusted bus. */
 export class SealedDatagrams {
   readonly #options: SealedDatagramsOptions;
   readonly #random: Random;
   readonly #exchanges: Random;
-  readonly #gate: HelloGate;
+  readonly #admission: HelloAdmission;
   readonly #wire: WireRange;
   readonly #byId = new Map<number, Entry>();
   readonly #byNode = new Map<NodeId, Entry>();
   /** Requested but unconfirmed handshakes. Only the newest is kept for each node. */
   readonly #candidates = new Map<NodeId, Entry>();
-  readonly #ends: readonly (() => void)[];
+  readonly #unsubscribes: readonly (() => void)[];
   readonly counts = { sentPackets: 0, sentBytes: 0 };
   #signed = 0;
 
@@ -127,10 +127,15 @@ export class SealedDatagrams {
     const { bus, subjectOf, self, identity, clock } = options;
     const [own, all] = [subjectOf(self.node), subjectOf('all')];
     this.#wire = options.wire ?? WIRE_VERSIONS;
-    this.#gate = new HelloGate({ subject: own, book: identity.book, clock, wire: this.#wire });
-    this.#ends = [
+    this.#admission = new HelloAdmission({
+      subject: own,
+      book: identity.book,
+      clock,
+      wire: this.#wire,
+    });
+    this.#unsubscribes = [
       bus.subscribe(own, (packet) => this.#receive(packet)),
-      bus.subscribe(all, (packet) => this.#receiveCall(packet, all)),
+      bus.subscribe(all, (packet) => this.#receiveBroadcast(packet, all)),
     ];
   }
 
@@ -145,27 +150,27 @@ export class SealedDatagrams {
     }
     this.#seal(entry, body);
     const sinceMs = this.#options.clock.monotonicMs() - entry.helloAtMs;
-    if (++entry.unheard > UNHEARD_MAX && sinceMs >= CALL_MS) this.#hello(entry);
+    if (++entry.unanswered > UNANSWERED_MAX && sinceMs >= HELLO_RETRY_MS) this.#hello(entry);
   }
 
   /**
    * Sends a signed broadcast. Only nodes that have completed a handshake with this one accept the
    * payload.
    */
-  call(said: unknown): void {
+  broadcast(payload: unknown): void {
     const { subjectOf } = this.#options;
     const head = shortHead(PACKET.hello, { from: 0, to: 0 });
-    this.#sign(subjectOf('all'), head, { direct: said, half: NO_HALF });
+    this.#sign(subjectOf('all'), head, { direct: payload, half: NO_EPHEMERAL_KEY });
   }
 
   /** Discards the keys agreed with an incarnation of the node older than `epoch`. */
   forgetEarlier(node: NodeId, epoch: number): void {
     const entry = this.#byNode.get(node);
-    if (entry?.isMet && entry.epoch < epoch) this.#forget(entry);
+    if (entry?.isMet && entry.epoch < epoch) this.#remove(entry);
   }
 
   close(): void {
-    for (const end of this.#ends) end();
+    for (const end of this.#unsubscribes) end();
     this.#byId.clear();
     this.#byNode.clear();
     this.#candidates.clear();
@@ -173,8 +178,8 @@ export class SealedDatagrams {
 
   /** Returns whether the node is still on the member list, and discards its entry if not. */
   #isListed(entry: Entry): boolean {
-    if (entry.listed.isStill(entry.node, entry.guard.otherKey)) return true;
-    this.#forget(entry);
+    if (entry.listed.isStillTrusted(entry.node, entry.guard.otherKey)) return true;
+    this.#remove(entry);
     return false;
   }
 
@@ -197,22 +202,22 @@ export class SealedDatagrams {
     const opened = entry.guard.open(bytes);
     const name = keyOf({ node: entry.node, thread: this.#options.self.thread });
     if (typeof opened === 'string') return refused.count(opened, name);
-    entry.unheard = 0;
-    this.#meet(entry);
+    entry.unanswered = 0;
+    this.#confirm(entry);
     const body = opened.subarray(PACKET_HEAD_BYTES);
     if (head.kind === PACKET.data) this.#options.onPacket(entry.node, body);
     else if (body.byteLength > 0) refused.count('malformed', name);
   }
 
-  #receiveCall(bytes: Uint8Array, subject: string): void {
-    const { refused, onCall } = this.#options;
+  #receiveBroadcast(bytes: Uint8Array, subject: string): void {
+    const { refused, onBroadcast: onCall } = this.#options;
     if (bytes.byteLength > SEALED_BYTES_MAX) return refused.count('too large');
     const head = readPacket(bytes);
     if (!head || head.kind !== PACKET.hello || head.from !== 0 || head.to !== 0) {
       return refused.count('malformed');
     }
     const { useOf, isWelcome } = this.#options;
-    let use: CallUse = 'none';
+    let use: BroadcastUse = 'none';
     const isWanted = ({ node, epoch, direct }: Hello): boolean => {
       const isMet = this.#isMet(node, epoch);
       use = useOf?.(node, direct, isMet) ?? (isMet ? 'hear' : 'meet');
@@ -220,7 +225,7 @@ export class SealedDatagrams {
     };
     const hello = this.#admit(head, bytes, { subject, isWanted });
     if (!hello) return;
-    if ((use as CallUse) === 'hear') return onCall(hello.node, hello.direct);
+    if ((use as BroadcastUse) === 'hear') return onCall(hello.node, hello.direct);
     if (isWelcome?.(hello.node) === false) return;
     const entry = this.#byNode.get(hello.node);
     if (!entry) this.#open(hello.node);
@@ -232,9 +237,9 @@ export class SealedDatagrams {
     return entry?.isMet === true && entry.epoch === epoch;
   }
 
-  #admit(head: PacketHead, bytes: Uint8Array, call?: Call): Hello | undefined {
+  #admit(head: PacketHead, bytes: Uint8Array, call?: BroadcastContext): Hello | undefined {
     const { refused, self } = this.#options;
-    const admission = this.#gate.admit(head, bytes, call);
+    const admission = this.#admission.admit(head, bytes, call);
     if ('isUnwanted' in admission) return undefined;
     if (!('hello' in admission)) {
       if ('from' in admission) this.#mismatched(head, admission.from, admission.error);
@@ -252,42 +257,42 @@ export class SealedDatagrams {
    * with this node's versions, so that it can report the mismatch too.
    */
   #mismatched({ from, to }: PacketHead, hello: Hello, error: SkeinError): void {
-    const isNews = this.#options.refused.mismatch(keyOf(hello), error);
-    if (to !== 0 || hello.node === this.#options.self.node || (from === 0 && !isNews)) return;
+    const isNew = this.#options.refused.mismatch(keyOf(hello), error);
+    if (to !== 0 || hello.node === this.#options.self.node || (from === 0 && !isNew)) return;
     const head = shortHead(PACKET.hello, { from: 0, to: from });
-    this.#sign(this.#options.subjectOf(hello.node), head, { direct: null, half: NO_HALF });
+    this.#sign(this.#options.subjectOf(hello.node), head, { direct: null, half: NO_EPHEMERAL_KEY });
   }
 
   #receiveHello({ from, to }: PacketHead, hello: Hello): void {
     if (from === 0) return this.#options.refused.count('malformed', keyOf(hello));
     const entry = this.#byId.get(to);
-    if (!entry || entry.node !== hello.node) return this.#invited(from, hello);
+    if (!entry || entry.node !== hello.node) return this.#onHandshakeRequest(from, hello);
     if (entry.isMet) {
       // The hello is either a liveness check or from a restarted peer.
-      if (entry.remoteId === from) this.#sayHere(entry);
-      else this.#invited(from, hello);
+      if (entry.remoteId === from) this.#sendAck(entry);
+      else this.#onHandshakeRequest(from, hello);
       return;
     }
     if (!this.#exchangeWith(entry, from, hello)) return;
     const isAwaited = entry.waiting.length > 0;
-    this.#meet(entry);
+    this.#confirm(entry);
     // Only an encrypted packet confirms this side to the peer.
-    if (!isAwaited) this.#sayHere(entry);
+    if (!isAwaited) this.#sendAck(entry);
   }
 
   /** Handles a handshake request. A replayed request is harmless, because it is never confirmed. */
-  #invited(from: number, hello: Hello): void {
+  #onHandshakeRequest(from: number, hello: Hello): void {
     const { node } = hello;
     const current = this.#byNode.get(node);
     const isCurrent = current && (!current.isMet || current.remoteId === from);
-    const entry = isCurrent ? current : current ? this.#candidate(node) : this.#enter(node);
+    const entry = isCurrent ? current : current ? this.#candidate(node) : this.#addEntry(node);
     if (entry && this.#exchangeWith(entry, from, hello)) this.#hello(entry);
   }
 
   // --- peer entries
 
   /** Returns undefined if the node limit has been reached. */
-  #enter(node: NodeId): Entry | undefined {
+  #addEntry(node: NodeId): Entry | undefined {
     if (this.#byNode.size >= LIMITS.clusterNodes) {
       this.#options.refused.count('too many', node);
       return undefined;
@@ -298,15 +303,15 @@ export class SealedDatagrams {
   }
 
   #open(node: NodeId): Entry | undefined {
-    const entry = this.#enter(node);
-    if (entry) this.#callOut(entry, CALLS);
+    const entry = this.#addEntry(node);
+    if (entry) this.#retryHello(entry, HELLO_ATTEMPTS);
     return entry;
   }
 
-  #callOut(entry: Entry, calls: number): void {
-    if (entry.isMet || calls === 0 || this.#byId.get(entry.id) !== entry) return;
+  #retryHello(entry: Entry, attempts: number): void {
+    if (entry.isMet || attempts === 0 || this.#byId.get(entry.id) !== entry) return;
     this.#hello(entry);
-    this.#options.timers.after(CALL_MS, () => this.#callOut(entry, calls - 1));
+    this.#options.timers.after(HELLO_RETRY_MS, () => this.#retryHello(entry, attempts - 1));
   }
 
   #candidate(node: NodeId): Entry {
@@ -325,17 +330,17 @@ export class SealedDatagrams {
     const entry: Entry = {
       id,
       node,
-      guard: new SessionGuard(newExchangeKey(this.#exchanges), own),
-      listed: new Listed(identity.book, clock),
+      guard: new SessionCipher(newExchangeKey(this.#exchanges), own),
+      listed: new KeyRecheck(identity.book, clock),
       waiting: [],
       remoteId: 0,
       epoch: 0,
       isMet: false,
       helloAtMs: Number.NEGATIVE_INFINITY,
-      unheard: 0,
+      unanswered: 0,
     };
     this.#byId.set(id, entry);
-    timers.after(LIMITS.peerConnectMs, () => entry.isMet || this.#forget(entry));
+    timers.after(LIMITS.peerConnectMs, () => entry.isMet || this.#remove(entry));
     return entry;
   }
 
@@ -347,7 +352,7 @@ export class SealedDatagrams {
   #exchangeWith(entry: Entry, from: number, { key, half, epoch, wire }: Hello): boolean {
     const subject = this.#options.subjectOf(entry.node);
     const other = { id: from, subject, publicKey: key, half, wire };
-    if (!entry.guard.meet(other)) {
+    if (!entry.guard.deriveKeys(other)) {
       this.#options.refused.count('wrong key', entry.node);
       return false;
     }
@@ -356,7 +361,7 @@ export class SealedDatagrams {
     return true;
   }
 
-  #meet(entry: Entry): void {
+  #confirm(entry: Entry): void {
     if (entry.isMet) return;
     entry.isMet = true;
     const before = this.#byNode.get(entry.node);
@@ -365,10 +370,10 @@ export class SealedDatagrams {
     this.#byNode.set(entry.node, entry);
     const late = before && before !== entry ? before.waiting : [];
     for (const body of [...late.splice(0), ...entry.waiting.splice(0)]) this.#seal(entry, body);
-    this.#options.onMet(entry.node);
+    this.#options.onConfirmed(entry.node);
   }
 
-  #forget(entry: Entry): void {
+  #remove(entry: Entry): void {
     this.#byId.delete(entry.id);
     if (this.#byNode.get(entry.node) === entry) this.#byNode.delete(entry.node);
     if (this.#candidates.get(entry.node) === entry) this.#candidates.delete(entry.node);
@@ -376,8 +381,8 @@ export class SealedDatagrams {
 
   // --- sending
 
-  #sayHere(entry: Entry): void {
-    this.#seal(entry, NOTHING, PACKET.ack);
+  #sendAck(entry: Entry): void {
+    this.#seal(entry, EMPTY_BODY, PACKET.ack);
   }
 
   #seal({ id, remoteId, node, guard }: Entry, body: Uint8Array, kind: number = PACKET.data): void {
@@ -393,10 +398,10 @@ export class SealedDatagrams {
     this.#sign(this.#options.subjectOf(entry.node), head, { direct: null, half: entry.guard.half });
   }
 
-  #sign(subject: string, head: PacketHead, said: Pick<Hello, 'direct' | 'half'>): void {
+  #sign(subject: string, head: PacketHead, payload: Pick<Hello, 'direct' | 'half'>): void {
     const { self, identity, epoch } = this.#options;
     const { key } = identity;
-    const hello = { ...self, ...said, epoch, key: key.publicKey, wire: this.#wire };
+    const hello = { ...self, ...payload, epoch, key: key.publicKey, wire: this.#wire };
     const packet = writeHello({ ...head, seq: ++this.#signed }, hello, { key, subject });
     this.#publish(subject, packet);
   }

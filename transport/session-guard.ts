@@ -17,7 +17,7 @@ import {
 /** Covers 4,096 packets. A packet delayed by more than that is retransmitted anyway. */
 const WINDOW_WORDS = 129;
 
-export class SessionGuard {
+export class SessionCipher {
   readonly #exchange: ExchangeKey;
   readonly #self: SessionEnd;
   #other: SessionEnd | undefined;
@@ -34,7 +34,7 @@ export class SessionGuard {
    * Derives the keys from the remote side's authenticated hello. Returns false if key agreement
    * fails.
    */
-  meet(other: SessionEnd): boolean {
+  deriveKeys(other: SessionEnd): boolean {
     if (this.#keys && this.#other && isSame(this.#other, other)) return true;
     try {
       this.#keys = sessionKeys(this.#exchange, this.#self, other);
@@ -60,25 +60,25 @@ export class SessionGuard {
 
   /** The key that authenticates direct links. */
   get directKey(): Uint8Array {
-    return this.#met().direct;
+    return this.#requireKeys().direct;
   }
 
   seal(packet: Uint8Array): Uint8Array {
-    return seal(packet, this.#met().send, ++this.#sent);
+    return seal(packet, this.#requireKeys().send, ++this.#sent);
   }
 
   /** Returns the decrypted packet, or the reason for rejecting it. */
   open(sealed: Uint8Array): Uint8Array | Refusal {
     if (sealed.byteLength < PACKET_HEAD_BYTES + SEAL_BYTES) return 'unsigned';
-    const opened = unseal(sealed, this.#met().receive);
+    const opened = unseal(sealed, this.#requireKeys().receive);
     if (!opened) return 'forged';
-    const verdict = this.#window.judge(opened.number);
+    const verdict = this.#window.check(opened.number);
     if (verdict !== 'new') return verdict;
-    this.#window.take(opened.number);
+    this.#window.record(opened.number);
     return opened.packet;
   }
 
-  #met(): SessionKeys {
+  #requireKeys(): SessionKeys {
     invariant(this.#keys !== undefined, 'session keys are derived before packets are exchanged');
     return this.#keys;
   }

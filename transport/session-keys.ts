@@ -19,13 +19,13 @@ import type { PacketKey } from './sealing.ts';
 import { commonVersion, type WireRange } from './wire-versions.ts';
 
 const KEY_BYTES = 32;
-export const HALF_BYTES = 32;
+export const EPHEMERAL_KEY_BYTES = 32;
 /** The placeholder for the ephemeral key in signed packets outside any session. */
-export const NO_HALF = new Uint8Array(HALF_BYTES);
+export const NO_EPHEMERAL_KEY = new Uint8Array(EPHEMERAL_KEY_BYTES);
 
 /** The DER prefixes of X25519 keys (RFC 8410). The 32 key bytes follow. */
-const PRIVATE_HEAD = Buffer.from('302e020100300506032b656e04220420', 'hex');
-const PUBLIC_HEAD = Buffer.from('302a300506032b656e032100', 'hex');
+const PRIVATE_DER_PREFIX = Buffer.from('302e020100300506032b656e04220420', 'hex');
+const PUBLIC_DER_PREFIX = Buffer.from('302a300506032b656e032100', 'hex');
 
 /** An X25519 key pair. Each session uses a new one. */
 export interface ExchangeKey {
@@ -39,10 +39,10 @@ export const newExchangeKey = (random: Random): ExchangeKey =>
 
 /** Derives an X25519 key pair from a 32-byte secret. */
 export function exchangeKeyOf(secret: Uint8Array): ExchangeKey {
-  const der = Buffer.concat([PRIVATE_HEAD, secret]);
+  const der = Buffer.concat([PRIVATE_DER_PREFIX, secret]);
   const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
-  const shown = createPublicKey(key).export({ format: 'der', type: 'spki' });
-  return { private: key, public: new Uint8Array(shown.subarray(PUBLIC_HEAD.byteLength)) };
+  const spki = createPublicKey(key).export({ format: 'der', type: 'spki' });
+  return { private: key, public: new Uint8Array(spki.subarray(PUBLIC_DER_PREFIX.byteLength)) };
 }
 
 /** The fields that one side repeats in every hello of a session. */
@@ -75,8 +75,8 @@ export function sessionKeys(
  * Computes the X25519 shared secret.
  * @throws if the remote public key is invalid.
  */
-export function sharedSecret(exchange: ExchangeKey, half: Uint8Array): Buffer {
-  const der = Buffer.concat([PUBLIC_HEAD, half]);
+export function sharedSecret(exchange: ExchangeKey, remotePublicKey: Uint8Array): Buffer {
+  const der = Buffer.concat([PUBLIC_DER_PREFIX, remotePublicKey]);
   const publicKey = createPublicKey({ key: der, format: 'der', type: 'spki' });
   return diffieHellman({ privateKey: exchange.private, publicKey });
 }

@@ -15,14 +15,14 @@ import {
   type TimerHandle,
   type Timers,
 } from '../contracts/index.ts';
-import { Arrivals, type Taken } from './arrivals.ts';
+import { type OrderedPacket, ReorderBuffer } from './arrivals.ts';
 import {
   newPacket,
   PACKET,
   PACKET_FLAG,
   PACKET_HEAD_BYTES,
   type PacketHead,
-  renewPacket,
+  refreshHeader,
 } from './packet.ts';
 
 export interface SessionPorts {
@@ -35,7 +35,7 @@ export interface SessionPorts {
    * Asks the remote side whether it still knows the session. The argument counts retransmission
    * timeouts since the last acknowledgement.
    */
-  readonly probe: (doubts: number) => void;
+  readonly probe: (timeouts: number) => void;
   readonly ended: () => void;
 }
 
@@ -45,22 +45,22 @@ interface Sent {
   readonly queuedMs: number;
   sentMs: number;
   /** When the packet was last retransmitted. */
-  repeatedMs: number;
+  retransmittedMs: number;
 }
 
 const ACK_DELAY_MS = 20;
 /** An ack is sent immediately after this many packets, or after this fraction of the window. */
 const ACK_PACKETS = 32;
 const ACK_WINDOW_SHARE = 4;
-const REPEAT_MS_MIN = 200;
-const REPEAT_MS_MAX = 2_000;
-const HOLE_MS_MIN = 50;
+const RETRANSMIT_MS_MIN = 200;
+const RETRANSMIT_MS_MAX = 2_000;
+const GAP_MS_MIN = 50;
 const KEEP_ALIVE_MS = 5_000;
 /**
  * After this much silence the remote side may have lost the session keys, so the probe must be
  * signed.
  */
-const DOUBT_SILENCE_MS = 9_000;
+const PROBE_SILENCE_MS = 9_000;
 /**
  * The packets delivered before yielding to actors, so that a burst cannot overflow mailboxes that
  * would otherwise keep up.
@@ -85,36 +85,36 @@ export class Session implements FramePort {
   #lastSeq = 0;
   #windowBytes: number = LIMITS.peerWindowBytes;
 
-  readonly #arrivals = new Arrivals();
+  readonly #reorder = new ReorderBuffer();
   /** While there is a gap: the timer for reporting it again, and the next delay. */
-  #holeTimer: TimerHandle | undefined;
-  #holeMs = HOLE_MS_MIN;
+  #gapTimer: TimerHandle | undefined;
+  #gapMs = GAP_MS_MIN;
   /** The first packet after the reported gap, and the last delivered packet at that time. */
-  #toldHole: number | undefined;
-  #toldTakenSeq = 0;
+  #reportedGap: number | undefined;
+  #reportedTakenSeq = 0;
   /**
    * After a timeout, all packets up to this one may be lost. They are retransmitted in batches that
    * double with each ack.
    */
-  #doubtedSeq = 0;
-  #doubtedMs = 0;
-  #repeatPackets = 1;
-  #doubts = 0;
+  #recoverySeq = 0;
+  #recoveryStartMs = 0;
+  #retransmitPackets = 1;
+  #timeouts = 0;
   #owedPackets = 0;
   #owedBytes = 0;
   #isTurnPlanned = false;
   #takenThisTurn = 0;
 
-  #heardMs: number;
-  #repeatMs = REPEAT_MS_MIN;
+  #lastReceivedMs: number;
+  #retransmitMs = RETRANSMIT_MS_MIN;
   #ackTimer: TimerHandle | undefined;
-  #lifeTimer: TimerHandle | undefined;
-  #isLifeTimerShort = false;
+  #livenessTimer: TimerHandle | undefined;
+  #isLivenessTimerShort = false;
 
   constructor(id: number, ports: SessionPorts) {
     this.id = id;
     this.#ports = ports;
-    this.#heardMs = ports.clock.monotonicMs();
+    this.#lastReceivedMs = ports.clock.monotonicMs();
   }
 
   get isOpen(): boolean {
@@ -171,20 +171,20 @@ export class Session implements FramePort {
     if (this.#isOpen || this.#isOver) return;
     this.remoteId = remoteId;
     this.#isOpen = true;
-    this.#heard();
+    this.#markReceived();
     this.#sendQueued();
-    this.#watchLife();
+    this.#armLivenessTimer();
   }
 
   end(reason: string): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#ackTimer?.cancel();
-    this.#holeTimer?.cancel();
-    this.#lifeTimer?.cancel();
+    this.#gapTimer?.cancel();
+    this.#livenessTimer?.cancel();
     this.#queue = [];
     this.#unacked = [];
-    this.#arrivals.clear();
+    this.#reorder.clear();
     this.#ports.ended();
     this.#closed?.(reason);
   }
@@ -192,7 +192,7 @@ export class Session implements FramePort {
   /** Retransmits all unacknowledged packets, which the previous path may have lost. */
   pathChanged(): void {
     if (!this.isOpen) return;
-    this.#repeatMs = REPEAT_MS_MIN;
+    this.#retransmitMs = RETRANSMIT_MS_MIN;
     for (const sent of this.#unacked) this.#transmit(sent);
     this.#sendAck(0, 0);
   }
@@ -200,7 +200,7 @@ export class Session implements FramePort {
   /** Handles a packet from the remote side of this session. */
   receive(head: PacketHead, packet: Uint8Array): void {
     if (!this.isOpen) return;
-    this.#heard();
+    this.#markReceived();
     this.#acknowledged(head);
     if ((head.flags & PACKET_FLAG.ask) !== 0) this.#sendAck(0, 0);
     if (head.kind === PACKET.data) this.#takeData(head, packet);
@@ -218,7 +218,7 @@ export class Session implements FramePort {
     const packet = newPacket(this.#head(PACKET.data, flags, seq), part.byteLength);
     packet.set(part, PACKET_HEAD_BYTES);
     const queuedMs = this.#ports.clock.monotonicMs();
-    this.#queue.push({ packet, seq, queuedMs, sentMs: 0, repeatedMs: 0 });
+    this.#queue.push({ packet, seq, queuedMs, sentMs: 0, retransmittedMs: 0 });
     this.#queuedBytes += packet.byteLength;
   }
 
@@ -237,14 +237,14 @@ export class Session implements FramePort {
     }
     if (count === this.#queue.length) this.#queue = [];
     else if (count > 0) this.#queue.splice(0, count);
-    if (count > 0) this.#watchLife();
+    if (count > 0) this.#armLivenessTimer();
   }
 
   #transmit(sent: Sent): void {
     const nowMs = this.#ports.clock.monotonicMs();
-    if (sent.sentMs > 0) sent.repeatedMs = nowMs;
+    if (sent.sentMs > 0) sent.retransmittedMs = nowMs;
     sent.sentMs = nowMs;
-    renewPacket(sent.packet, this.remoteId, this.#arrivals.takenSeq, sent.sentMs - sent.queuedMs);
+    refreshHeader(sent.packet, this.remoteId, this.#reorder.takenSeq, sent.sentMs - sent.queuedMs);
     this.#owedPackets = 0;
     this.#owedBytes = 0;
     this.#ports.send(sent.packet);
@@ -260,25 +260,26 @@ export class Session implements FramePort {
     }
     if (count > 0) {
       this.#unacked.splice(0, count);
-      this.#repeatMs = REPEAT_MS_MIN;
-      this.#doubts = 0;
-      if (ack < this.#doubtedSeq) this.#repeatDoubted();
+      this.#retransmitMs = RETRANSMIT_MS_MIN;
+      this.#timeouts = 0;
+      if (ack < this.#recoverySeq) this.#retransmitBatch();
     }
     if ((flags & PACKET_FLAG.hole) !== 0) {
       const nowMs = this.#ports.clock.monotonicMs();
       for (const sent of this.#unacked) {
         if (sent.seq >= seq) break;
         // Skip a packet that was just retransmitted: it is still in flight.
-        if (nowMs - sent.repeatedMs >= HOLE_MS_MIN) this.#transmit(sent);
+        if (nowMs - sent.retransmittedMs >= GAP_MS_MIN) this.#transmit(sent);
       }
     }
     this.#sendQueued();
   }
 
-  #repeatDoubted(): void {
-    this.#repeatPackets *= 2;
-    const doubted = ({ seq, sentMs }: Sent) => seq <= this.#doubtedSeq && sentMs < this.#doubtedMs;
-    for (const sent of this.#unacked.filter(doubted).slice(0, this.#repeatPackets)) {
+  #retransmitBatch(): void {
+    this.#retransmitPackets *= 2;
+    const mayBeLost = ({ seq, sentMs }: Sent) =>
+      seq <= this.#recoverySeq && sentMs < this.#recoveryStartMs;
+    for (const sent of this.#unacked.filter(mayBeLost).slice(0, this.#retransmitPackets)) {
       this.#transmit(sent);
     }
   }
@@ -286,30 +287,30 @@ export class Session implements FramePort {
   // --- receiving
 
   #takeData({ seq }: PacketHead, packet: Uint8Array): void {
-    const came = this.#arrivals.put(seq, packet, this.#ports.clock.monotonicMs());
-    if (came === 'repeated') return this.#owe(0);
-    if (came === 'early') return this.#holeTimer ? undefined : this.#tellHole();
+    const arrival = this.#reorder.put(seq, packet, this.#ports.clock.monotonicMs());
+    if (arrival === 'repeated') return this.#scheduleAck(0);
+    if (arrival === 'early') return this.#gapTimer ? undefined : this.#reportGap();
     this.#deliver();
     // A new gap is reported at once. A gap that is being filled is not, because each report
     // retransmits the whole gap.
-    if (this.#arrivals.behindHole === this.#toldHole) return;
-    this.#holeTimer?.cancel();
-    this.#holeTimer = undefined;
-    this.#holeMs = HOLE_MS_MIN;
-    this.#tellHole();
+    if (this.#reorder.firstAfterGap === this.#reportedGap) return;
+    this.#gapTimer?.cancel();
+    this.#gapTimer = undefined;
+    this.#gapMs = GAP_MS_MIN;
+    this.#reportGap();
   }
 
-  #tellHole(): void {
-    this.#holeTimer = undefined;
-    const { behindHole, takenSeq } = this.#arrivals;
-    const isFilling = behindHole === this.#toldHole && takenSeq > this.#toldTakenSeq;
-    this.#toldHole = behindHole;
-    this.#toldTakenSeq = takenSeq;
+  #reportGap(): void {
+    this.#gapTimer = undefined;
+    const { firstAfterGap: behindHole, takenSeq } = this.#reorder;
+    const isFilling = behindHole === this.#reportedGap && takenSeq > this.#reportedTakenSeq;
+    this.#reportedGap = behindHole;
+    this.#reportedTakenSeq = takenSeq;
     if (!this.isOpen || behindHole === undefined) return;
-    if (isFilling) this.#holeMs = HOLE_MS_MIN;
+    if (isFilling) this.#gapMs = GAP_MS_MIN;
     else this.#sendAck(PACKET_FLAG.hole, behindHole);
-    this.#holeTimer = this.#ports.timers.after(this.#holeMs, () => this.#tellHole());
-    this.#holeMs = Math.min(this.#holeMs * 2, REPEAT_MS_MAX);
+    this.#gapTimer = this.#ports.timers.after(this.#gapMs, () => this.#reportGap());
+    this.#gapMs = Math.min(this.#gapMs * 2, RETRANSMIT_MS_MAX);
   }
 
   /** Delivers packets in order, yielding to actors after `PACKETS_PER_TURN`. */
@@ -319,14 +320,14 @@ export class Session implements FramePort {
       const taken = this.#takeNext();
       if (!taken) return;
       if (this.#takenThisTurn++ === 0) this.#planTurn();
-      this.#owe(taken.packetBytes);
+      this.#scheduleAck(taken.packetBytes);
       if (taken.frame) this.#receive(taken.frame, taken.ageMs);
     }
   }
 
-  #takeNext(): Taken | undefined {
+  #takeNext(): OrderedPacket | undefined {
     try {
-      return this.#arrivals.take(this.#ports.clock.monotonicMs());
+      return this.#reorder.take(this.#ports.clock.monotonicMs());
     } catch (thrown) {
       this.end(reasonOf(thrown));
       return undefined;
@@ -343,7 +344,7 @@ export class Session implements FramePort {
     });
   }
 
-  #owe(bytes: number): void {
+  #scheduleAck(bytes: number): void {
     this.#owedPackets++;
     this.#owedBytes += bytes;
     const isDue =
@@ -369,48 +370,49 @@ export class Session implements FramePort {
   #head(kind: number, flags: number, seq: number): PacketHead {
     const { id: from, remoteId: to } = this;
     const windowBytes = LIMITS.peerWindowBytes;
-    return { kind, flags, windowBytes, from, to, seq, ack: this.#arrivals.takenSeq, ageMs: 0 };
+    return { kind, flags, windowBytes, from, to, seq, ack: this.#reorder.takenSeq, ageMs: 0 };
   }
 
   // --- liveness
 
-  #heard(): void {
-    this.#heardMs = this.#ports.clock.monotonicMs();
+  #markReceived(): void {
+    this.#lastReceivedMs = this.#ports.clock.monotonicMs();
   }
 
   /** Arms the single timer that drives retransmission, keep-alives and the silence timeout. */
-  #watchLife(): void {
+  #armLivenessTimer(): void {
     if (!this.isOpen) return;
     const isShort = this.#unacked.length > 0;
-    if (this.#lifeTimer && (this.#isLifeTimerShort || !isShort)) return;
-    this.#lifeTimer?.cancel();
-    this.#isLifeTimerShort = isShort;
-    const delayMs = isShort ? this.#repeatMs : KEEP_ALIVE_MS;
-    this.#lifeTimer = this.#ports.timers.after(delayMs, () => {
-      this.#lifeTimer = undefined;
-      this.#look();
+    if (this.#livenessTimer && (this.#isLivenessTimerShort || !isShort)) return;
+    this.#livenessTimer?.cancel();
+    this.#isLivenessTimerShort = isShort;
+    const delayMs = isShort ? this.#retransmitMs : KEEP_ALIVE_MS;
+    this.#livenessTimer = this.#ports.timers.after(delayMs, () => {
+      this.#livenessTimer = undefined;
+      this.#checkLiveness();
     });
   }
 
-  #look(): void {
+  #checkLiveness(): void {
     const nowMs = this.#ports.clock.monotonicMs();
-    const silentMs = nowMs - this.#heardMs;
+    const silentMs = nowMs - this.#lastReceivedMs;
     if (silentMs >= LIMITS.peerSilentMs) {
       return this.end(`no packet was received for ${Math.round(silentMs)} ms`);
     }
     const [oldest] = this.#unacked;
-    if (oldest && nowMs - oldest.sentMs >= this.#repeatMs) this.#doubt(oldest, nowMs);
-    else if (!oldest && silentMs >= DOUBT_SILENCE_MS) this.#ports.probe(0);
+    if (oldest && nowMs - oldest.sentMs >= this.#retransmitMs)
+      this.#onRetransmitTimeout(oldest, nowMs);
+    else if (!oldest && silentMs >= PROBE_SILENCE_MS) this.#ports.probe(0);
     else if (!oldest && silentMs >= KEEP_ALIVE_MS) this.#sendAck(PACKET_FLAG.ask, 0);
-    this.#watchLife();
+    this.#armLivenessTimer();
   }
 
-  #doubt(oldest: Sent, nowMs: number): void {
-    this.#doubtedSeq = this.#unacked.at(-1)?.seq ?? 0;
-    this.#doubtedMs = nowMs;
-    this.#repeatPackets = 1;
+  #onRetransmitTimeout(oldest: Sent, nowMs: number): void {
+    this.#recoverySeq = this.#unacked.at(-1)?.seq ?? 0;
+    this.#recoveryStartMs = nowMs;
+    this.#retransmitPackets = 1;
     this.#transmit(oldest);
-    this.#ports.probe(++this.#doubts);
-    this.#repeatMs = Math.min(this.#repeatMs * 2, REPEAT_MS_MAX);
+    this.#ports.probe(++this.#timeouts);
+    this.#retransmitMs = Math.min(this.#retransmitMs * 2, RETRANSMIT_MS_MAX);
   }
 }

@@ -2,12 +2,12 @@
  * A direct-mapped cache of short ASCII strings. Keys and words repeat, and finding a cached string
  * is cheaper than creating one. A collision replaces the previous entry.
  */
-const PLACES = 4_096;
+const SLOTS = 4_096;
 const TEXT_BYTES_MAX = 32;
 const PRIME = 16_777_619;
 
-export class ShortTexts {
-  readonly #texts = new Array<string>(PLACES).fill('');
+export class StringCache {
+  readonly #texts = new Array<string>(SLOTS).fill('');
 
   /** Returns undefined for a string that is too long or not ASCII. */
   find(bytes: Buffer, start: number, size: number): string | undefined {
@@ -19,11 +19,11 @@ export class ShortTexts {
       if (byte >= 0x80) return undefined;
       hash = Math.imul(hash ^ byte, PRIME);
     }
-    const place = (hash ^ (hash >>> 15)) & (PLACES - 1);
-    const known = this.#texts[place] as string;
+    const slot = (hash ^ (hash >>> 15)) & (SLOTS - 1);
+    const known = this.#texts[slot] as string;
     if (known.length === size && isSame(known, bytes, start)) return known;
     const made = bytes.toString('latin1', start, end);
-    this.#texts[place] = made;
+    this.#texts[slot] = made;
     return made;
   }
 }

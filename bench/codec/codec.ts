@@ -7,7 +7,7 @@
  */
 import { deserialize, serialize } from 'node:v8';
 import { pack, unpack } from 'msgpackr';
-import { betweenNodes, betweenThreads, type Dialect } from '../../transport/dialect.ts';
+import { type BodyCodec, betweenNodes, betweenThreads } from '../../transport/dialect.ts';
 import type { RefText } from '../../transport/foreign-value.ts';
 import { LinkDecoder } from '../../transport/link-decoder.ts';
 import { LinkEncoder } from '../../transport/link-encoder.ts';
@@ -48,7 +48,7 @@ const refs: RefText = {
 };
 
 /** Frames leave when they are full or a batch ends, as they do at the end of a turn. */
-function throughLink(dialect: Dialect, ends: UserEnds, make: Make): Promise<Measured> {
+function throughLink(dialect: BodyCodec, ends: UserEnds, make: Make): Promise<Measured> {
   let read = 0;
   const unexpected = (): never => {
     throw new Error('nothing but messages was sent');

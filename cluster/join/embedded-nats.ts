@@ -5,8 +5,8 @@ import { BUCKETS, type Log, PACKAGES_BUCKET, type Result, success } from '../../
 import { findProgram, readGreeting, realPorts, realProcesses } from '../../host/index.ts';
 import { openJetStreamObjects, openJetStreamState } from '../../store/index.ts';
 import {
+  adminSeedOf,
   dialNats,
-  keeperSeedOf,
   type NatsServer,
   type ServerAccess,
   startNatsServer,
@@ -75,7 +75,7 @@ const hasRoom = async (folder: string): Promise<boolean> => {
 
 async function makeBuckets(url: string, access: ServerAccess, log: Log): Promise<Result<unknown>> {
   const { cluster } = access;
-  const keySeed = keeperSeedOf(access);
+  const keySeed = adminSeedOf(access);
   const nats = await dialNats({ url, keySeed, name: 'keeper', log, isSecond: true });
   if (!nats.ok) return nats;
   const { timers } = realPorts;

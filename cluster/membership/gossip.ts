@@ -102,9 +102,9 @@ export class Gossip {
       useOf: (node, said, isMet) =>
         this.#membership.useOf({ node, said, isMet }, clock.monotonicMs()),
       isWelcome: () => this.#membership.isWelcome(clock.monotonicMs()),
-      onMet: (node) => this.#dispatch({ kind: 'met', node }),
+      onConfirmed: (node) => this.#dispatch({ kind: 'met', node }),
       onPacket: (from, body) => this.#dispatch({ kind: 'packet', from, body }),
-      onCall: (from, said) => this.#dispatch({ kind: 'call', from, said }),
+      onBroadcast: (from, said) => this.#dispatch({ kind: 'call', from, said }),
     });
     bus.onReturn(() => this.#dispatch({ kind: 'reconnected' }));
     this.#advance();
@@ -257,7 +257,7 @@ export class Gossip {
 
   /** All that is ever said to all is who is there. */
   #call([own]: readonly Statement[]): void {
-    this.#datagrams.call(own?.bytes ?? null);
+    this.#datagrams.broadcast(own?.bytes ?? null);
   }
 
   #refuse(reason: 'malformed' | 'forged', from: NodeId): void {

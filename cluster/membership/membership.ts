@@ -14,7 +14,7 @@
  * its suspicion, until a second member claims the same or the time is over here as well: so no liar can bury the living.
  */
 import { LIMITS, type NodeId, type Random } from '../../contracts/index.ts';
-import type { CallUse } from '../../transport/index.ts';
+import type { BroadcastUse } from '../../transport/index.ts';
 import type { Digest } from './digest.ts';
 import { Greeting } from './greeting.ts';
 import {
@@ -335,7 +335,7 @@ export class Membership {
    * What a hello to all is good for, before its signature is looked at. `said`: bytes of what its author says of itself. It may have been
    * recorded: only of one that is there anyway, and was met, is more taken from it than a reason to find out.
    */
-  useOf({ node, said, isMet }: Called, nowMs: number): CallUse {
+  useOf({ node, said, isMet }: Called, nowMs: number): BroadcastUse {
     const known = this.#members.get(node);
     const count = this.#members.sizeWithSelf();
     if (known && isGone(known.report)) return this.#greeting.isMourner(count) ? 'meet' : 'none';

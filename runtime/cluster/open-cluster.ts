@@ -27,7 +27,6 @@ import {
   type ThreadGroup,
 } from '../../supervisor/index.ts';
 import {
-  type KeyBook,
   KnownKeys,
   keyText,
   MemberKeys,
@@ -37,6 +36,7 @@ import {
   type RefusalCounts,
   RefusedPackets,
   type SlowConsumerCount,
+  type TrustStore,
   withoutPassword,
 } from '../../transport/index.ts';
 import type { NodeSecret } from '../data-directory/node-key-file.ts';
@@ -55,7 +55,7 @@ export interface PackagesState {
 export interface Cluster {
   readonly options: ClusterOptions;
   /** Whose key is whose, among the members. */
-  readonly book: KeyBook;
+  readonly book: TrustStore;
   /** Whose a member is, as the own list calls them; undefined: it is on no list now. */
   readonly operatorOf: (node: NodeId) => string | undefined;
   /** The links of the main thread. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, PORT_UNAVAILABLE. */

@@ -176,8 +176,8 @@ describe('a member that lies', () => {
       timers,
       random: random.fork('liar'),
       refused: new RefusedPackets({ timers, log }),
-      onMet: () => undefined,
-      onCall: () => undefined,
+      onConfirmed: () => undefined,
+      onBroadcast: () => undefined,
       onPacket: (from, body) => {
         const message = decodeGossip(body);
         if (!message.ok) return;
@@ -198,7 +198,7 @@ describe('a member that lies', () => {
     });
     const voice = voiceOf(id, identity, CLUSTER);
     const own = voice.self({ status: 'alive', incarnation: 1, facts });
-    datagrams.call(own.bytes);
+    datagrams.broadcast(own.bytes);
     await time.advance(1_000);
     const tell = (to: NodeId, said: readonly Statement[]) =>
       datagrams.send(to, encodeGossip({ kind: 'hello', digest: null, said: [own, ...said] }));

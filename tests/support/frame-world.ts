@@ -144,8 +144,8 @@ export async function frameWorld(seed: string, skewMs = 0): Promise<FrameWorld> 
     bus: bus.join(PEER, peerLife),
     random: random.fork('datagrams'),
     refused: new RefusedPackets({ timers, log: recordingLog().log }),
-    onMet: () => undefined,
-    onCall: () => undefined,
+    onConfirmed: () => undefined,
+    onBroadcast: () => undefined,
     onPacket: () => answersOfGossip++,
   });
   const peerSessions = new PeerSessions({

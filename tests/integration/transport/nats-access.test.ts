@@ -6,10 +6,10 @@ import { seededRandom } from '../../../chaos/environment/index.ts';
 import { BUCKETS } from '../../../contracts/index.ts';
 import { findProgram, realPorts, realProcesses } from '../../../host/index.ts';
 import {
+  adminSeedOf,
   connectNats,
   dialNats,
   invitedSubject,
-  keeperSeedOf,
   keyText,
   type MemberLine,
   type NatsAccess,
@@ -48,7 +48,7 @@ async function start(dataDir: string, guests: readonly MemberLine[] = []) {
   const { log, lines } = recordingLog();
   const server = valueIn(await startNatsServer({ ...ports, program, dataDir, access, log }));
   open.push(server.close);
-  const keeper = valueIn(await dial({ url: server.url, keySeed: keeperSeedOf(access) }));
+  const keeper = valueIn(await dial({ url: server.url, keySeed: adminSeedOf(access) }));
   for (const name of Object.values(BUCKETS))
     await (await openTestState(keeper, name, { cluster: 'own' })).close();
   await keeper.close();

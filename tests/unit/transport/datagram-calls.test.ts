@@ -8,7 +8,7 @@ import {
 } from '../../../chaos/environment/index.ts';
 import type { NodeId, ThreadName } from '../../../contracts/index.ts';
 import { RefusedPackets, SealedDatagrams } from '../../../transport/index.ts';
-import type { CallUse } from '../../../transport/sealed-datagrams.ts';
+import type { BroadcastUse } from '../../../transport/sealed-datagrams.ts';
 import { recordingLog } from '../../support/systems.ts';
 
 const idOf = (name: string): NodeId => `n-${name}` as NodeId;
@@ -21,7 +21,7 @@ function world() {
   const calls: Uint8Array[] = [];
   outside.subscribe('all', (packet) => calls.push(packet));
   const start = (name: string, epoch = 1) => {
-    const answers = { use: undefined as CallUse | undefined, isWelcome: true };
+    const answers = { use: undefined as BroadcastUse | undefined, isWelcome: true };
     const seen = {
       asked: [] as string[],
       welcomed: 0,
@@ -48,9 +48,9 @@ function world() {
         seen.welcomed++;
         return answers.isWelcome;
       },
-      onMet: (node) => seen.met.push(node),
+      onConfirmed: (node) => seen.met.push(node),
       onPacket: () => undefined,
-      onCall: (_node, said) => seen.heard.push(said),
+      onBroadcast: (_node, said) => seen.heard.push(said),
     });
     return { datagrams, answers, seen, refused };
   };
@@ -67,7 +67,7 @@ describe('a hello to all', () => {
     const { time, outside, calls, start, forged } = world();
     const [a, b] = [start('a'), start('b')];
     a.answers.use = 'none';
-    b.datagrams.call('here');
+    b.datagrams.broadcast('here');
     await time.advance(2_000);
     outside.publish('all', forged(calls[0] as Uint8Array));
     await time.advance(2_000);
@@ -84,12 +84,12 @@ describe('a hello to all', () => {
     const { time, calls, outside, start, forged } = world();
     const [a, b] = [start('a'), start('b')];
     a.answers.use = 'none';
-    b.datagrams.call('here');
+    b.datagrams.broadcast('here');
     await time.advance(10);
     for (let each = 0; each < 1_000; each++) outside.publish('all', forged(calls[0] as Uint8Array));
     await time.advance(1);
     a.answers.use = 'meet';
-    b.datagrams.call('again');
+    b.datagrams.broadcast('again');
     await time.advance(100);
     expect(a.seen.met).toEqual(['n-b']);
   });
@@ -98,14 +98,14 @@ describe('a hello to all', () => {
     const { time, outside, calls, start, forged } = world();
     const [a, b] = [start('a'), start('b')];
     a.answers.use = 'none';
-    b.datagrams.call('here');
+    b.datagrams.broadcast('here');
     await time.advance(10);
     a.answers.use = 'meet';
     outside.publish('all', forged(calls[0] as Uint8Array));
     await time.advance(10);
     expect([a.seen.welcomed, a.refused.totals()]).toEqual([0, { forged: 1 }]);
     a.answers.isWelcome = false;
-    b.datagrams.call('here');
+    b.datagrams.broadcast('here');
     await time.advance(2_000);
     expect([a.seen.welcomed, a.seen.met]).toEqual([1, []]);
   });
@@ -113,10 +113,10 @@ describe('a hello to all', () => {
   it('that was recorded and is said again makes nobody of an earlier life be there', async () => {
     const { time, outside, calls, start } = world();
     const [a, b] = [start('a'), start('b')];
-    b.datagrams.call('met');
+    b.datagrams.broadcast('met');
     await time.advance(100);
     a.answers.use = 'none';
-    b.datagrams.call('unheard');
+    b.datagrams.broadcast('unheard');
     await time.advance(100);
     b.datagrams.close();
     a.answers.use = 'meet';
@@ -128,7 +128,7 @@ describe('a hello to all', () => {
   it('of a later life is met anew, and what was agreed with the earlier one can be forgotten', async () => {
     const { time, start } = world();
     const [a, b] = [start('a'), start('b')];
-    b.datagrams.call('first');
+    b.datagrams.broadcast('first');
     await time.advance(100);
     b.datagrams.close();
     a.datagrams.forgetEarlier(idOf('b'), 1);

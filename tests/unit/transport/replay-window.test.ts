@@ -16,9 +16,9 @@ it('takes each number once, in any order, and none that is far behind', () => {
       for (const number of sent) {
         const isStale = number === 0 || number + size <= highest;
         const expected = isStale ? 'stale' : taken.has(number) ? 'replayed' : 'new';
-        expect(window.judge(number)).toBe(expected);
+        expect(window.check(number)).toBe(expected);
         if (expected !== 'new') continue;
-        window.take(number);
+        window.record(number);
         taken.add(number);
         highest = Math.max(highest, number);
       }

@@ -53,9 +53,9 @@ function world() {
     const datagrams = new SealedDatagrams({
       ...parts,
       subjectOf: (to) => `test.${to}`,
-      onMet: (from) => heard.push(`met ${from}`),
+      onConfirmed: (from) => heard.push(`met ${from}`),
       onPacket: (from, body) => heard.push(`${from} ${body[0]}`),
-      onCall: (from) => heard.push(`call ${from}`),
+      onBroadcast: (from) => heard.push(`call ${from}`),
     });
     return { lines, heard, datagrams, refused: parts.refused };
   };
@@ -180,7 +180,7 @@ describe('nodes without a common version', () => {
     const { time, member } = world();
     const [alpha, beta] = [member('n-a', [3, 4]), member('n-b', [5, 6])];
     for (let each = 0; each < 5; each++) {
-      alpha.datagrams.call(null);
+      alpha.datagrams.broadcast(null);
       alpha.datagrams.send('n-b' as NodeId, Buffer.from([1]));
       await time.advance(10_000);
     }
