@@ -3,14 +3,10 @@
  */
 
 export { type Backoff, backoffDelayMs } from './backoff.ts';
-export { betweenNodes } from './dialect.ts';
-export { DirectLinks } from './direct-links.ts';
-export { decodeForeign, encodeForeign } from './foreign-codec.ts';
-export type { RefText } from './foreign-value.ts';
-export { type Peer, subjectOf } from './hello.ts';
-export { type Identity, KnownKeys, knownKeysOf, type TrustStore } from './known-keys.ts';
-export { Link } from './link.ts';
-
+export { decodeForeign, encodeForeign } from './codec/foreign-codec.ts';
+export type { RefText } from './codec/foreign-value.ts';
+export { DirectLinks } from './direct/direct-links.ts';
+export { type Identity, KnownKeys, knownKeysOf, type TrustStore } from './identity/known-keys.ts';
 export {
   CONTESTED,
   isMember,
@@ -24,27 +20,7 @@ export {
   readMemberLine,
   writeMemberLine,
   writeMemberLines,
-} from './member-keys.ts';
-export { connectNats, type NatsBus } from './nats-bus.ts';
-export { CONFIG_FILE, CONFIG_FIRST_LINE } from './nats-config.ts';
-export {
-  dialNats,
-  isTlsWanted,
-  type Nats,
-  type NatsAccess,
-  type NatsOptions,
-  withoutPassword,
-} from './nats-connection.ts';
-
-export { type NatsServerInfo, natsInfoIn, PAYLOAD_BYTES_MIN } from './nats-info.ts';
-export { type NatsServer, startNatsServer } from './nats-server.ts';
-export {
-  adminSeedOf,
-  changesSubject,
-  invitedSubject,
-  type ServerAccess,
-  welcomeSubject,
-} from './nats-users.ts';
+} from './identity/member-keys.ts';
 export {
   isSignedBy,
   keyText,
@@ -56,8 +32,8 @@ export {
   parseKeyText,
   SEED_BYTES,
   SIGNATURE_BYTES,
-} from './node-key.ts';
-export { pairSecret } from './pair-secret.ts';
+} from './identity/node-key.ts';
+export { pairSecret } from './identity/pair-secret.ts';
 export {
   type Envelope,
   newEnvelope,
@@ -65,18 +41,40 @@ export {
   type PeerKey,
   peerKeyOf,
   senderOf,
-} from './peer-envelope.ts';
-export { PeerSessions } from './peer-sessions.ts';
-export { CLOSED_BY_REMOTE, type PeerStatus } from './peer-sessions-options.ts';
+} from './identity/peer-envelope.ts';
+export { betweenNodes } from './links/body-codec.ts';
+export { Link } from './links/link.ts';
+export type { Answer, OtherMessage, UserMessage } from './links/wire-message.ts';
+export { registerWireType } from './links/wire-types.ts';
+export { connectNats, type NatsBus } from './nats/bus.ts';
+export {
+  dialNats,
+  isTlsWanted,
+  type Nats,
+  type NatsAccess,
+  type NatsOptions,
+  withoutPassword,
+} from './nats/connection.ts';
+export { type NatsServer, startNatsServer } from './nats/server.ts';
+export { CONFIG_FILE, CONFIG_FIRST_LINE } from './nats/server-config.ts';
+export { type NatsServerInfo, natsInfoIn, PAYLOAD_BYTES_MIN } from './nats/server-info.ts';
+export type { SlowConsumerCount } from './nats/slow-consumers.ts';
+export {
+  adminSeedOf,
+  changesSubject,
+  invitedSubject,
+  type ServerAccess,
+  welcomeSubject,
+} from './nats/users.ts';
+export { type Peer, subjectOf } from './sessions/hello.ts';
+export { PeerSessions } from './sessions/peer-sessions.ts';
+export { CLOSED_BY_REMOTE, type PeerStatus } from './sessions/peer-sessions-options.ts';
 export {
   type Mismatches,
   type Refusal,
   type RefusalCounts,
   RefusedPackets,
-} from './refused-packets.ts';
-export { type BroadcastUse, SealedDatagrams } from './sealed-datagrams.ts';
-export { type ExchangeKey, exchangeKeyOf, sharedSecret } from './session-keys.ts';
-export type { SlowConsumerCount } from './slow-consumers.ts';
-export type { Answer, OtherMessage, UserMessage } from './wire-message.ts';
-export { registerWireType } from './wire-types.ts';
-export { WIRE_VERSIONS, type WireRange } from './wire-versions.ts';
+} from './sessions/refused-packets.ts';
+export { type BroadcastUse, SealedDatagrams } from './sessions/sealed-datagrams.ts';
+export { type ExchangeKey, exchangeKeyOf, sharedSecret } from './sessions/session-keys.ts';
+export { WIRE_VERSIONS, type WireRange } from './sessions/wire-versions.ts';

@@ -7,11 +7,11 @@
  */
 import { deserialize, serialize } from 'node:v8';
 import { pack, unpack } from 'msgpackr';
-import { type BodyCodec, betweenNodes, betweenThreads } from '../../transport/dialect.ts';
-import type { RefText } from '../../transport/foreign-value.ts';
-import { LinkDecoder } from '../../transport/link-decoder.ts';
-import { LinkEncoder } from '../../transport/link-encoder.ts';
-import type { UserMessage } from '../../transport/wire-message.ts';
+import type { RefText } from '../../transport/codec/foreign-value.ts';
+import { type BodyCodec, betweenNodes, betweenThreads } from '../../transport/links/body-codec.ts';
+import { LinkDecoder } from '../../transport/links/link-decoder.ts';
+import { LinkEncoder } from '../../transport/links/link-encoder.ts';
+import type { UserMessage } from '../../transport/links/wire-message.ts';
 import { contest, type Question } from '../harness/contest.ts';
 import { countTo, type Run, rate } from '../harness/measure.ts';
 import type { Measured } from '../harness/statistics.ts';

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import type { FramePort, NodeId, ThreadName } from '../../contracts/index.ts';
-import { type Hello, keyOf, writeHello } from '../../transport/hello.ts';
 import {
   type Identity,
   KnownKeys,
@@ -14,6 +13,7 @@ import {
   subjectOf,
   WIRE_VERSIONS,
 } from '../../transport/index.ts';
+import { type Hello, keyOf, writeHello } from '../../transport/sessions/hello.ts';
 import {
   newPacket,
   PACKET,
@@ -21,9 +21,9 @@ import {
   PACKET_HEAD_BYTES,
   readPacket,
   shortHead,
-} from '../../transport/packet.ts';
-import { SEAL_BYTES } from '../../transport/sealing.ts';
-import { newExchangeKey } from '../../transport/session-keys.ts';
+} from '../../transport/sessions/packet.ts';
+import { SEAL_BYTES } from '../../transport/sessions/packet-encryption.ts';
+import { newExchangeKey } from '../../transport/sessions/session-keys.ts';
 import { lossyBus } from '../support/lossy-bus.ts';
 import { recordingLog } from '../support/systems.ts';
 

@@ -16,7 +16,6 @@ import { Gossip, voiceOf } from '../../cluster/index.ts';
 import { encodeGossip } from '../../cluster/membership/gossip-codec.ts';
 import type { FramePort, NodeId, ThreadName } from '../../contracts/index.ts';
 import { ActorRef, ActorSystem, defineActor, joinBus } from '../../kernel/index.ts';
-import { signedBytes } from '../../transport/hello.ts';
 import {
   encodeForeign,
   PeerSessions,
@@ -25,7 +24,13 @@ import {
   subjectOf,
   WIRE_VERSIONS,
 } from '../../transport/index.ts';
-import { newPacket, PACKET, PACKET_HEAD_BYTES, shortHead } from '../../transport/packet.ts';
+import { signedBytes } from '../../transport/sessions/hello.ts';
+import {
+  newPacket,
+  PACKET,
+  PACKET_HEAD_BYTES,
+  shortHead,
+} from '../../transport/sessions/packet.ts';
 import { recordingLog } from './systems.ts';
 
 const CLUSTER = 'test';

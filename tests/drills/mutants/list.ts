@@ -7,25 +7,25 @@ import { VIRTUAL } from './virtual.ts';
 const ACTORS: readonly Mutant[] = [
   {
     name: 'a repeated packet is taken again',
-    file: 'transport/arrivals.ts',
+    file: 'transport/sessions/reorder-buffer.ts',
     from: "if (seq < expected) return 'repeated';",
     to: '',
   },
   {
     name: 'a packet that came too early is taken at once',
-    file: 'transport/arrivals.ts',
+    file: 'transport/sessions/reorder-buffer.ts',
     from: 'if (seq > expected) {',
     to: 'if (seq > expected + 3) {',
   },
   {
     name: 'what is not acknowledged is not sent again',
-    file: 'transport/session.ts',
+    file: 'transport/sessions/session.ts',
     from: 'if (sent.sentMs > 0) sent.repeatedMs = nowMs;',
     to: 'if (sent.sentMs > 0) return;',
   },
   {
     name: 'what a packet has waited is forgotten',
-    file: 'transport/arrivals.ts',
+    file: 'transport/sessions/reorder-buffer.ts',
     from: 'const ageMs = ageOf(packet) + nowMs - atMs;',
     to: 'const ageMs = 0;',
   },
@@ -208,7 +208,7 @@ const ACTORS: readonly Mutant[] = [
   },
   {
     name: 'both ends begin a session of their own',
-    file: 'transport/peer-sessions.ts',
+    file: 'transport/sessions/peer-sessions.ts',
     from: 'const entry = this.#takeCandidate(keyOf(peer)) ?? this.#newEntry(peer);',
     to: 'const entry = this.#newEntry(peer);',
   },

@@ -13,7 +13,7 @@ import {
   withFiles,
 } from '../../../scripts/pages.ts';
 import { WIRE_VERSIONS } from '../../../transport/index.ts';
-import { PACKET_VERSION } from '../../../transport/packet.ts';
+import { PACKET_VERSION } from '../../../transport/sessions/packet.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const read = (file: string) => readFileSync(`${root}${file}`, 'utf8');

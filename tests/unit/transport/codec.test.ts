@@ -9,8 +9,8 @@ import {
 } from '../../../contracts/index.ts';
 import { ActorRef } from '../../../kernel/index.ts';
 import { type Answer, backoffDelayMs, type UserMessage } from '../../../transport/index.ts';
-import { LinkDecoder } from '../../../transport/link-decoder.ts';
-import { LinkEncoder } from '../../../transport/link-encoder.ts';
+import { LinkDecoder } from '../../../transport/links/link-decoder.ts';
+import { LinkEncoder } from '../../../transport/links/link-encoder.ts';
 
 interface Pair {
   readonly encoder: LinkEncoder;

@@ -8,7 +8,7 @@ import {
 } from '../../../chaos/environment/index.ts';
 import type { NodeId, ThreadName } from '../../../contracts/index.ts';
 import { RefusedPackets, SealedDatagrams } from '../../../transport/index.ts';
-import type { BroadcastUse } from '../../../transport/sealed-datagrams.ts';
+import type { BroadcastUse } from '../../../transport/sessions/sealed-datagrams.ts';
 import { recordingLog } from '../../support/systems.ts';
 
 const idOf = (name: string): NodeId => `n-${name}` as NodeId;

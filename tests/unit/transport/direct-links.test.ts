@@ -10,8 +10,8 @@ import {
 } from '../../../chaos/environment/index.ts';
 import type { FramePort, NodeId, StreamAddress, ThreadName } from '../../../contracts/index.ts';
 import { DirectLinks, type Peer, PeerSessions, RefusedPackets } from '../../../transport/index.ts';
-import type { PacketKey } from '../../../transport/sealing.ts';
-import { newExchangeKey, proofOf, sessionKeys } from '../../../transport/session-keys.ts';
+import type { PacketKey } from '../../../transport/sessions/packet-encryption.ts';
+import { newExchangeKey, proofOf, sessionKeys } from '../../../transport/sessions/session-keys.ts';
 import { type BusFaults, lossyBus, NO_FAULTS } from '../../support/lossy-bus.ts';
 import { recordingLog } from '../../support/systems.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../contracts/index.ts';
-import { FairShare } from '../../../transport/fair-share.ts';
+import { FairShare } from '../../../transport/links/fair-share.ts';
 
 const BOUND = LIMITS.linkBacklogBytes;
 

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { Unpackr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../contracts/index.ts';
-import { decodeForeign, encodeForeign } from '../../../transport/foreign-codec.ts';
-import { fromPortable, type RefText, toPortable } from '../../../transport/foreign-value.ts';
+import { decodeForeign, encodeForeign } from '../../../transport/codec/foreign-codec.ts';
+import { fromPortable, type RefText, toPortable } from '../../../transport/codec/foreign-value.ts';
 
 class Ref {
   readonly name: string;

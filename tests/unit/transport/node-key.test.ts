@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { NodeId } from '../../../contracts/index.ts';
-import { KnownKeys } from '../../../transport/known-keys.ts';
+import { KnownKeys } from '../../../transport/identity/known-keys.ts';
 import {
   isSignedBy,
   keyText,
@@ -9,7 +9,7 @@ import {
   nodeIdOf,
   nodeKeyOf,
   parseKeyText,
-} from '../../../transport/node-key.ts';
+} from '../../../transport/identity/node-key.ts';
 
 const keyNamed = (name: string) => nodeKeyOf(newSeed(seededRandom(name)));
 

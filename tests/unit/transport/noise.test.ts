@@ -6,8 +6,13 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import { newPacket, PACKET, PACKET_HEAD_BYTES, shortHead } from '../../../transport/packet.ts';
-import { seal, unseal } from '../../../transport/sealing.ts';
+import {
+  newPacket,
+  PACKET,
+  PACKET_HEAD_BYTES,
+  shortHead,
+} from '../../../transport/sessions/packet.ts';
+import { seal, unseal } from '../../../transport/sessions/packet-encryption.ts';
 import {
   keysFrom,
   newExchangeKey,
@@ -15,7 +20,7 @@ import {
   prologueOf,
   type SessionEnd,
   sharedSecret,
-} from '../../../transport/session-keys.ts';
+} from '../../../transport/sessions/session-keys.ts';
 
 interface CipherState {
   readonly SetNonce: (nonce: number) => void;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { ReplayWindow } from '../../../transport/replay-window.ts';
+import { ReplayWindow } from '../../../transport/sessions/replay-window.ts';
 
 it('takes each number once, in any order, and none that is far behind', () => {
   const words = 3;

@@ -1,8 +1,18 @@
 import { createSecretKey } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { newPacket, PACKET, PACKET_HEAD_BYTES, shortHead } from '../../../transport/packet.ts';
-import { type PacketKey, SEAL_BYTES, seal, unseal } from '../../../transport/sealing.ts';
+import {
+  newPacket,
+  PACKET,
+  PACKET_HEAD_BYTES,
+  shortHead,
+} from '../../../transport/sessions/packet.ts';
+import {
+  type PacketKey,
+  SEAL_BYTES,
+  seal,
+  unseal,
+} from '../../../transport/sessions/packet-encryption.ts';
 
 const keyOf = (seed: number, hash: number): PacketKey => ({
   key: createSecretKey(Buffer.alloc(32, seed)),

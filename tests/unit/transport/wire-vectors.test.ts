@@ -2,29 +2,33 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { decodeGossip, encodeGossip } from '../../../cluster/membership/gossip-codec.ts';
 import { voiceOf } from '../../../cluster/membership/statement.ts';
-import { betweenNodes } from '../../../transport/dialect.ts';
-import { decodeForeign, encodeForeign } from '../../../transport/foreign-codec.ts';
-import type { RefText } from '../../../transport/foreign-value.ts';
+import { decodeForeign, encodeForeign } from '../../../transport/codec/foreign-codec.ts';
+import type { RefText } from '../../../transport/codec/foreign-value.ts';
+import { KnownKeys } from '../../../transport/identity/known-keys.ts';
+import { isSignedBy, nodeKeyOf } from '../../../transport/identity/node-key.ts';
+import { betweenNodes } from '../../../transport/links/body-codec.ts';
+import { LinkDecoder } from '../../../transport/links/link-decoder.ts';
+import { LinkEncoder } from '../../../transport/links/link-encoder.ts';
 import {
   type Hello,
   readHello,
   signatureOf,
   signedBytes,
   writeHello,
-} from '../../../transport/hello.ts';
-import { KnownKeys } from '../../../transport/known-keys.ts';
-import { LinkDecoder } from '../../../transport/link-decoder.ts';
-import { LinkEncoder } from '../../../transport/link-encoder.ts';
-import { isSignedBy, nodeKeyOf } from '../../../transport/node-key.ts';
+} from '../../../transport/sessions/hello.ts';
 import {
   newPacket,
   PACKET,
   PACKET_HEAD_BYTES,
   readPacket,
   shortHead,
-} from '../../../transport/packet.ts';
-import { seal, unseal } from '../../../transport/sealing.ts';
-import { keysFrom, newExchangeKey, type SessionEnd } from '../../../transport/session-keys.ts';
+} from '../../../transport/sessions/packet.ts';
+import { seal, unseal } from '../../../transport/sessions/packet-encryption.ts';
+import {
+  keysFrom,
+  newExchangeKey,
+  type SessionEnd,
+} from '../../../transport/sessions/session-keys.ts';
 
 /** Other languages are held to this file: what is in it does not change within a wire version. UPDATE_VECTORS=1 writes it anew. */
 const FILE = new URL('../../fixtures/wire-vectors.json', import.meta.url);

@@ -11,8 +11,8 @@ import {
   SealedDatagrams,
   type WireRange,
 } from '../../../transport/index.ts';
-import { newExchangeKey, sessionKeys } from '../../../transport/session-keys.ts';
-import { commonVersion, isWireRange } from '../../../transport/wire-versions.ts';
+import { newExchangeKey, sessionKeys } from '../../../transport/sessions/session-keys.ts';
+import { commonVersion, isWireRange } from '../../../transport/sessions/wire-versions.ts';
 import { lossyBus } from '../../support/lossy-bus.ts';
 import { recordingLog } from '../../support/systems.ts';
 

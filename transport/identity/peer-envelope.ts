@@ -1,0 +1,112 @@
+/**
+ * End-to-end encryption between peer clusters. An intermediary cannot read, alter or forge a
+ * message.
+ *
+ *     head   FROM.EPHEMERAL.TIME.PROOF   plaintext; verifiable before the body is read
+ *     body   AES-256-GCM, base64         for both the request and its response
+ *
+ * The keys derive from two X25519 exchanges with the recipient's key: one with an ephemeral key and
+ * one with the sender's static key, as in HPKE's `auth` mode (RFC 9180). A response can be
+ * decrypted only with its own request. An observer can replay a request, so the timestamp is bound
+ * into the keys. There is no forward secrecy: a cluster's leaked secret key exposes the requests
+ * that it received earlier.
+ */
+import { createHash, hkdfSync, timingSafeEqual } from 'node:crypto';
+import type { Random } from '../../contracts/index.ts';
+import {
+  type ExchangeKey,
+  exchangeKeyOf,
+  newExchangeKey,
+  sharedSecret,
+} from '../sessions/session-keys.ts';
+import { keyText, type NodeKey, nodeKeyOf, parseKeyText } from './node-key.ts';
+
+/**
+ * The key that identifies a cluster to its peer clusters. It is used for signing and key agreement.
+ */
+export interface PeerKey extends NodeKey {
+  /** The public key as text, as operators exchange it. */
+  readonly text: string;
+  readonly exchange: ExchangeKey;
+}
+
+/** The secret for one request and its response, with the time of the request. */
+export interface Envelope {
+  readonly head: string;
+  readonly secret: Uint8Array;
+  readonly atMs: number;
+}
+
+/** Derives a cluster's key from a secret 32-byte seed. */
+export function peerKeyOf(seed: Uint8Array): PeerKey {
+  const key = nodeKeyOf(seed);
+  // The Ed25519 scalar (RFC 8032, 5.1.5) is also a valid X25519 private key.
+  const scalar = createHash('sha512').update(seed).digest().subarray(0, 32);
+  return { ...key, text: keyText(key.publicKey), exchange: exchangeKeyOf(scalar) };
+}
+
+/**
+ * Creates an envelope for a request to the cluster with public key `to`. Returns undefined if that
+ * key is invalid.
+ */
+export function newEnvelope(
+  self: PeerKey,
+  to: string,
+  { random, atMs }: { readonly random: Random; readonly atMs: number },
+): Envelope | undefined {
+  const ephemeral = newExchangeKey(random);
+  const prefix = `${self.text}.${keyText(ephemeral.public)}.${Math.floor(atMs)}`;
+  const keys = keysOf(`${prefix}.${to}`, () =>
+    [ephemeral, self.exchange].map((own) => sharedSecret(own, toX25519(to))),
+  );
+  return keys && { head: `${prefix}.${keyText(keys.proof)}`, secret: keys.secret, atMs };
+}
+
+const HEAD = /^(([\w-]{43})\.([\w-]{43})\.(\d{1,15}))\.([\w-]{43})$/;
+
+/** Returns the sender's key as claimed in a header, without verifying it. */
+export const senderOf = (head: string): string | undefined => HEAD.exec(head)?.[2];
+
+/** Verifies a header. Returns undefined unless the named sender created it for this cluster. */
+export function openEnvelope(self: PeerKey, head: string): Envelope | undefined {
+  const [, prefix, from = '', ephemeral = '', time, proof = ''] = HEAD.exec(head) ?? [];
+  const keys = keysOf(`${prefix}.${self.text}`, () =>
+    [Buffer.from(ephemeral, 'base64url'), toX25519(from)].map((its) =>
+      sharedSecret(self.exchange, its),
+    ),
+  );
+  const given = parseKeyText(proof);
+  const isProven = keys && given && timingSafeEqual(keys.proof, given);
+  return isProven ? { head, secret: keys.secret, atMs: Number(time) } : undefined;
+}
+
+/**
+ * Returns undefined if a public key is invalid or of small order, which would make the secret
+ * predictable.
+ */
+function keysOf(context: string, shared: () => readonly Uint8Array[]) {
+  try {
+    const bytes = Buffer.from(
+      hkdfSync('sha256', Buffer.concat(shared()), context, 'skein peer 1', 64),
+    );
+    return { proof: bytes.subarray(0, 32), secret: bytes.subarray(32) };
+  } catch {
+    return undefined;
+  }
+}
+
+const PRIME = 2n ** 255n - 19n;
+
+/**
+ * Converts an Ed25519 public key to X25519: u = (1 + y) / (1 - y), RFC 7748, 4.1.
+ * @throws if the key is invalid.
+ */
+function toX25519(key: string): Uint8Array {
+  const bytes = Buffer.from(parseKeyText(key) ?? []).reverse();
+  const y = (BigInt(`0x${bytes.toString('hex')}`) % 2n ** 255n) % PRIME;
+  let [u, power] = [1n + y, PRIME + 1n - y];
+  // Division is multiplication by the divisor to the power p - 2.
+  for (let rest = PRIME - 2n; rest > 0n; rest >>= 1n, power = (power * power) % PRIME)
+    if (rest & 1n) u = (u * power) % PRIME;
+  return Buffer.from(u.toString(16).padStart(64, '0'), 'hex').reverse();
+}
