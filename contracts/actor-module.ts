@@ -1,6 +1,7 @@
 /**
- * Stateful actors in skill packages: what a manifest says of one, and what goes into the wall and comes out for one turn. Every
- * turn is one run in a sandbox: the state goes in as data and comes out as data, and the node alone keeps it.
+ * Stateful actors in skill packages: their manifest declaration, and the input and output of one
+ * turn. Each turn is one sandbox call. The state goes in and comes out as data, and only the node
+ * stores it.
  */
 
 import Type, { type Static } from 'typebox';
@@ -27,7 +28,7 @@ export const ActorModuleSchema = Type.Object(
         ...closed,
         minProperties: 1,
         maxProperties: MESSAGE_TYPES_MAX,
-        description: 'The messages it takes, by type.',
+        description: 'The messages that the actor accepts, by type.',
       },
     ),
     state: Type.Optional(AuthorSchema),
@@ -35,16 +36,17 @@ export const ActorModuleSchema = Type.Object(
       Type.Integer({
         minimum: 1_000,
         maximum: 86_400_000,
-        description: 'Without messages for so long it leaves memory; default 60,000.',
+        description:
+          'The actor is unloaded from memory after this long without a message; default 60,000.',
       }),
     ),
   },
   closed,
 );
-/** What the manifest of a package says of its actor. */
+/** The `actor` section of a skill manifest. */
 export type ActorDeclaration = Static<typeof ActorModuleSchema>;
 
-/** Why the actor is called. */
+/** What triggered a turn. */
 export type TurnCause =
   | { readonly kind: 'message'; readonly type: string; readonly payload: Json }
   | {
@@ -55,26 +57,29 @@ export type TurnCause =
       readonly payload: Json;
     };
 
-/** What a turn is given, inside the wall. */
+/** The input of one turn inside the sandbox. */
 export interface TurnInput {
   readonly key: string;
   readonly cause: TurnCause;
-  /** null: nobody has kept one yet, `initial` makes it. */
+  /** The stored state, or null if there is none yet and `initial` must create it. */
   readonly state: Json;
-  /** The version of the package that made the state; null with the state. */
+  /** The package version that wrote the state. It is null when the state is. */
   readonly stateVersion: string | null;
-  /** The version that runs now. */
+  /** The package version that is running. */
   readonly version: string;
 }
 
 const reminderName = Type.String({ pattern: '^[A-Za-z0-9._-]{1,64}$' });
 
-/** What a turn gives back. The skill is not believed: whatever has another shape is SKILL_OUTPUT_INVALID. */
+/**
+ * The output of one turn. The skill is untrusted, so any other shape fails with
+ * SKILL_OUTPUT_INVALID.
+ */
 export const TurnOutputSchema = Type.Object(
   {
     reply: Type.Unsafe<Json>({}),
     state: Type.Unsafe<Readonly<Record<string, Json>>>({ type: 'object' }),
-    /** Set or cancelled in this order. */
+    /** Reminders to set or cancel, in this order. */
     reminders: Type.Array(
       Type.Union([
         Type.Object(
@@ -102,5 +107,5 @@ export const TurnOutputSchema = Type.Object(
   },
   closed,
 );
-/** What one turn of a package's actor gives back. */
+/** The output of one turn of a packaged actor. */
 export type TurnOutput = Static<typeof TurnOutputSchema>;

@@ -1,10 +1,13 @@
-/** Actor addresses: `skein://<node>/<thread>/<path>`. The path is the line of names from the root, `root/orders/42`. */
+/**
+ * Actor addresses: `skein://<node>/<thread>/<path>`. The path lists the names from the root, such
+ * as `root/orders/42`.
+ */
 import { failure } from './errors.ts';
 import { isGeneratedName, isSafeName, type NodeId, type ThreadName } from './ids.ts';
 import { LIMITS } from './limits.ts';
 import { type Result, success } from './outcome.ts';
 
-/** Where an actor is: its node, its thread and its path there. */
+/** The location of an actor: its node, its thread and its path on that thread. */
 export interface Address {
   readonly node: NodeId;
   readonly thread: ThreadName;
@@ -13,13 +16,13 @@ export interface Address {
 
 const SCHEME = 'skein://';
 const EXPECTED =
-  'skein://<node>/<thread>/<name>[/<name>…], names of letters, digits, ".", "_", "-"';
+  'skein://<node>/<thread>/<name>[/<name>…], with names of letters, digits, ".", "_" and "-"';
 
-/** The text of an address, as logs and messages have it. */
+/** Formats an address as it appears in logs and messages. */
 export const formatAddress = ({ node, thread, path }: Address): string =>
   `${SCHEME}${node}/${thread}/${path}`;
 
-/** Reads what `formatAddress` wrote. */
+/** Parses the output of `formatAddress`. Fails with ADDRESS_INVALID. */
 export function parseAddress(text: string): Result<Address, 'ADDRESS_INVALID'> {
   const refuse = () =>
     failure('ADDRESS_INVALID', { address: String(text).slice(0, 200), expected: EXPECTED });

@@ -1,12 +1,13 @@
 /**
- * The one text of a JSON value: RFC 8785 (JSON Canonicalization Scheme), keys sorted by UTF-16 code unit, no white space. Hashes and
- * signatures are over it. The `canonicalize` package writes the same text and is the oracle of the property tests; this walk exists because it
- * also refuses what is not JSON (that package turns `[() => 1]` into `[]`), and because it takes half the time.
+ * Canonical JSON per RFC 8785: keys sorted by UTF-16 code unit, no white space. Hashes and
+ * signatures are computed over this text. The `canonicalize` package is the oracle of the property
+ * tests. It is not used here because it accepts values that are not JSON (it turns `[() => 1]` into
+ * `[]`) and takes twice as long.
  */
 import { failure, reasonOf } from './errors.ts';
 import { type Result, success } from './outcome.ts';
 
-/** Nesting beyond this is refused, so that no value can exhaust the stack of whoever reads it back. */
+/** Deeper nesting is rejected, so that no value can overflow the stack of a reader. */
 const DEPTH_MAX = 512;
 
 class NotJson extends Error {
@@ -17,11 +18,17 @@ class NotJson extends Error {
   }
 }
 
-/** Of data that is JSON: it was read as such, or made by this program. Mostly its keys are in order, and the quick way is the right one. */
+/**
+ * Returns the canonical text of a value that is known to be JSON. Keys are usually sorted already,
+ * which allows the fast path.
+ */
 export const canonicalJson = (value: unknown): string =>
   isInOrder(value) ? JSON.stringify(value) : sortedText(value);
 
-/** By a plain loop: calls within calls would take more of the stack a level, and data of others may have thousands. */
+/**
+ * Uses a plain loop over keys: callbacks would cost more stack per level, and untrusted data may
+ * have thousands of levels.
+ */
 function sortedText(value: unknown): string {
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(sortedText).join(',')}]`;
@@ -45,8 +52,9 @@ function isInOrder(value: unknown): boolean {
 }
 
 /**
- * Of whatever a program hands over. A property that is `undefined` is left out, as `JSON.stringify` does; `-0` is written as `0`. Everything
- * else that JSON cannot hold (functions, bigint, NaN, class instances, lone surrogates, cycles, holes in arrays) is refused.
+ * Returns the canonical text of an arbitrary value. As in `JSON.stringify`, an `undefined` property
+ * is omitted and `-0` is written as `0`. Anything else that JSON cannot represent (functions,
+ * bigint, NaN, class instances, lone surrogates, cycles, array holes) is rejected.
  * @returns the text, or ARGUMENT_INVALID naming `argument` and what was found
  */
 export function checkedCanonicalJson(value: unknown, argument: string): Result<string> {
@@ -76,10 +84,13 @@ function write(value: unknown, depth: number): string {
   }
 }
 
-/** Printable ASCII that needs no escape: most keys and short values, spared the call. */
+/**
+ * Printable ASCII that needs no escaping. Most keys and short values match, which saves a call to
+ * `JSON.stringify`.
+ */
 const PLAIN = /^[ !#-[\]-~]{0,64}$/;
 
-/** A lone surrogate has no UTF-8 bytes; written anyway it would come back as another character. */
+/** A lone surrogate has no UTF-8 encoding, so it would be read back as a different character. */
 function writeString(text: string): string {
   if (PLAIN.test(text)) return `"${text}"`;
   if (!text.isWellFormed()) throw new NotJson('a lone surrogate in a string');
@@ -108,7 +119,10 @@ function writeObject(value: object, depth: number): string {
   return `${text}}`;
 }
 
-/** Plain in any realm: its prototype is null, or is the root of its own realm. */
+/**
+ * Recognizes plain objects from any realm: the prototype is null or the root prototype of its
+ * realm.
+ */
 function isPlain(value: object): boolean {
   const prototype = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;

@@ -1,4 +1,4 @@
-/** Errors of what skills reach through their capabilities, beside those of egress. */
+/** Errors of the capabilities that skills call, other than HTTP egress. */
 import {
   cannotStart,
   denied,
@@ -13,25 +13,28 @@ import {
 
 export const CAPABILITY_ERRORS = {
   PATH_REFUSED: denied<{ path: string; reason: string }>(
-    (d) => `path ${d.path} is refused: ${d.reason}`,
-    'Name a regular file or folder inside the workspace, relative to it; links are not followed.',
+    (d) => `access to the path ${d.path} is denied: ${d.reason}`,
+    'Use a relative path to a regular file or folder inside the run’s workspace. Symbolic links are not followed.',
   ),
   FILE_NOT_FOUND: missing<{ path: string }>(
-    (d) => `the workspace has no ${d.path}`,
-    'Look with ctx.fs.list; a workspace lives as long as its run, on one node.',
+    (d) => `${d.path} does not exist in the run’s workspace`,
+    'List the files with ctx.fs.list. A workspace exists on one node, and only until its run finishes.',
   ),
-  FILE_TOO_LARGE: overLimit<Limit>(over('a file'), 'Keep it in parts of that size.'),
+  FILE_TOO_LARGE: overLimit<Limit>(
+    over('the file size'),
+    'Split the data into files that are within the limit.',
+  ),
   WORKSPACE_FULL: overLimit<Limit>(
-    over('the workspace'),
-    'Remove what is not needed, or ask the operator for a larger workspace.',
+    over('the size of the run’s workspace'),
+    'Delete files that the run no longer needs, or ask the operator for a larger workspace.',
   ),
   SECRET_UNAVAILABLE: denied<{ name: string; reason: string }>(
     (d) => `secret ${d.name} cannot be used: ${d.reason}`,
-    'Have the operator set it, with the hosts that it is for, in the file of --secrets.',
+    'Ask the operator to add the secret, with the hosts that may receive it, to the file given by --secrets.',
   ),
   SECRETS_UNUSABLE: cannotStart<{ source: string; reason: string }>(
-    (d) => `the secrets in ${d.source} cannot be used: ${d.reason}`,
-    'Let its owner alone read it (chmod 600) and write each secret as NAME: { value, hosts }.',
+    (d) => `the secrets in ${d.source} cannot be loaded: ${d.reason}`,
+    'Make the file readable by its owner only (chmod 600), and write each secret as NAME: { value, hosts }.',
   ),
   KEY_CHANGED: row(
     'capability',
@@ -39,8 +42,9 @@ export const CAPABILITY_ERRORS = {
     1,
     'retryable',
   )<{ key: string; revision: number }>(
-    (d) => `the key ${d.key} is no longer at revision ${d.revision}: somebody has written it since`,
-    'Read it again with ctx.kv.entry, and write what follows from that.',
+    (d) =>
+      `the key ${d.key} was not written: another writer has changed it since revision ${d.revision}`,
+    'Read the key again with ctx.kv.entry, and retry the write with the new revision.',
   ),
   SERVICE_UNKNOWN: row(
     'capability',
@@ -48,8 +52,8 @@ export const CAPABILITY_ERRORS = {
     1,
     'final',
   )<{ service: string; section: string }>(
-    (d) => `the operator of the node has set up no ${d.service}`,
-    'Have it named under `notify` or `llm` in the file of --effects.',
+    (d) => `${d.service} is not configured on this node`,
+    'Ask the operator to add it under `notify` or `llm` in the file given by --effects.',
   ),
   SERVICE_BUSY: row(
     'capability',
@@ -59,9 +63,9 @@ export const CAPABILITY_ERRORS = {
   )<{ service: string; limit?: number; retryAfterMs?: number }>(
     (d) =>
       d.limit === undefined
-        ? `${d.service} has too much to do, or enough of this node`
-        : `${d.service} takes ${d.limit} calls in a minute from this node`,
-    'Try again in a minute, or have the operator raise perMinute in the file of --effects.',
+        ? `${d.service} is overloaded or is rate-limiting this node`
+        : `this node has reached its rate limit of ${d.limit} calls per minute to ${d.service}`,
+    'Retry in a minute, or ask the operator to raise perMinute in the file given by --effects.',
   ),
   SERVICE_REFUSED: row(
     'capability',
@@ -69,10 +73,10 @@ export const CAPABILITY_ERRORS = {
     1,
     'final',
   )<{ service: string; reason: string; mayCost?: true }>(
-    (d) => `${d.service} did not take the call: ${d.reason}`,
-    'See that its URL, its secret and what is asked of it are right.',
+    (d) => `${d.service} rejected the call: ${d.reason}`,
+    'Check the request, and the service’s URL and secret in the file given by --effects.',
   ),
-  /** `mayCost`: it had the request, and may have done what was asked. */
+  /** `mayCost` means that the service received the request and may have processed it. */
   SERVICE_FAILED: effect<{
     service: string;
     reason: string;
@@ -80,15 +84,15 @@ export const CAPABILITY_ERRORS = {
     retryAfterMs?: number;
   }>(
     (d) => `${d.service} failed: ${d.reason}`,
-    'Try again later; see whether the service is well.',
+    'Check that the service is healthy, and retry later.',
   ),
   FILE_FAILED: effect<{ path: string; reason: string }>(
-    (d) => `the file system failed at ${d.path}: ${d.reason}`,
-    'See what is wrong with the disk of the node’s data directory.',
+    (d) => `a file operation on ${d.path} failed: ${d.reason}`,
+    'Check the free space and permissions of the disk that holds the node’s data directory.',
   ),
   EFFECT_UNKNOWN: runFault<{ skill: string; reason: string }>(
     (d) =>
-      `${d.skill} failed after it had reached outside, and may do its work once only: nobody knows whether it did (${d.reason})`,
-    'See in the outside world whether it was done. `skein runs retry ID` does it again, with `--output JSON` it counts as done.',
+      `it is unknown whether the side effect of ${d.skill} happened: the skill failed after it contacted an external system, and it may run at most once (${d.reason})`,
+    'Check in the external system whether the effect happened. If it did not, `skein runs retry ID` runs the step again. If it did, add `--output JSON` to record the step as succeeded.',
   ),
 } as const;

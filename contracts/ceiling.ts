@@ -1,11 +1,12 @@
 /**
- * Ceilings laid over what a skill's manifest asks for: an operator's for a whole node, a caller's (an agent profile) for its
- * own runs. A ceiling only lowers: of two figures the smaller counts, of two grants what both give.
+ * Resource limits that cap what a skill's manifest requests. An operator sets them for a node, and
+ * a caller for its own runs. They only ever restrict: the smaller of two limits applies, and two
+ * grants are intersected.
  */
 import Type, { type Static } from 'typebox';
 import { HostSchema, ResourceSchema } from './skill.ts';
 
-/** What may be granted to skills. */
+/** The schema of the capabilities that can be granted to skills. */
 export const GrantSchema = Type.Object(
   {
     http: Type.Optional(
@@ -18,13 +19,13 @@ export const GrantSchema = Type.Object(
           maxBytes: Type.Optional(
             Type.Integer({
               minimum: 1,
-              description: 'Of the body of one request, and of one answer.',
+              description: 'Maximum size of one request body, and of one response body.',
             }),
           ),
           privateAddresses: Type.Optional(
             Type.Boolean({
               description:
-                'Lets a host resolve to loopback or private addresses: services beside the node.',
+                'Allows the hosts to resolve to loopback or private addresses, for services that run next to the node.',
             }),
           ),
         },
@@ -36,9 +37,12 @@ export const GrantSchema = Type.Object(
     secret: Type.Optional(
       Type.Object(
         {
-          names: Type.Array(Type.String(), { description: 'Of the secrets of the node.' }),
+          names: Type.Array(Type.String(), { description: 'Names of the node’s secrets.' }),
           reveal: Type.Optional(
-            Type.Boolean({ description: 'Lets a skill read them, beside using them in headers.' }),
+            Type.Boolean({
+              description:
+                'Allows a skill to read the values, in addition to using them in headers.',
+            }),
           ),
         },
         { additionalProperties: false },
@@ -46,22 +50,26 @@ export const GrantSchema = Type.Object(
     ),
     actor: Type.Optional(
       Type.Object(
-        { kinds: Type.Array(Type.String(), { description: 'Kinds of virtual actors.' }) },
+        { kinds: Type.Array(Type.String(), { description: 'Virtual actor types.' }) },
         { additionalProperties: false },
       ),
     ),
     notify: Type.Optional(
       Type.Object(
-        { channels: Type.Array(Type.String(), { description: 'Channels of the node.' }) },
+        {
+          channels: Type.Array(Type.String(), {
+            description: 'Names of the node’s notification channels.',
+          }),
+        },
         { additionalProperties: false },
       ),
     ),
     llm: Type.Optional(
       Type.Object(
         {
-          models: Type.Array(Type.String(), { description: 'Models of the node.' }),
+          models: Type.Array(Type.String(), { description: 'Names of the node’s models.' }),
           maxTokens: Type.Optional(
-            Type.Integer({ minimum: 1, description: 'The most that one completion may have.' }),
+            Type.Integer({ minimum: 1, description: 'Maximum tokens in one completion.' }),
           ),
         },
         { additionalProperties: false },
@@ -69,7 +77,11 @@ export const GrantSchema = Type.Object(
     ),
     memory: Type.Optional(
       Type.Object(
-        { agents: Type.Array(Type.String(), { description: 'Whose memory.' }) },
+        {
+          agents: Type.Array(Type.String(), {
+            description: 'Agents whose memory may be accessed.',
+          }),
+        },
         { additionalProperties: false },
       ),
     ),
@@ -80,28 +92,31 @@ export const GrantSchema = Type.Object(
   { additionalProperties: false },
 );
 
-/** What may be had, per capability. Absent means denied. */
+/** The granted capabilities. A capability that is absent is denied. */
 export interface CapabilityGrants {
   readonly http?: {
     readonly hosts: readonly string[];
     readonly methods: readonly string[];
-    /** Of the body of one request, and of one answer. */
+    /** The maximum size of one request body, and of one response body. */
     readonly maxBytes?: number;
-    /** Lets an `http` host resolve to loopback or private addresses. For services that run beside the node. */
+    /**
+     * Allows the hosts to resolve to loopback or private addresses, for services that run next to
+     * the node.
+     */
     readonly privateAddresses?: boolean;
   };
   readonly fs?: 'read' | 'write';
   readonly kv?: boolean;
   readonly secret?: {
     readonly names: readonly string[];
-    /** Lets a skill read them, beside using them in headers. */
+    /** Allows a skill to read the values, in addition to using them in headers. */
     readonly reveal?: boolean;
   };
   readonly actor?: { readonly kinds: readonly string[] };
   readonly notify?: { readonly channels: readonly string[] };
   readonly llm?: {
     readonly models: readonly string[];
-    /** The most that one completion may have. */
+    /** The maximum number of tokens in one completion. */
     readonly maxTokens?: number;
   };
   readonly memory?: { readonly agents: readonly string[] };
@@ -110,14 +125,18 @@ export interface CapabilityGrants {
   readonly log?: boolean;
 }
 
-/** What a ceiling may say. */
+/** The schema of a set of resource limits. */
 export const CeilingSchema = Type.Object(
   {
-    name: Type.String({ minLength: 1, maxLength: 100, description: 'Shown in refusals.' }),
+    name: Type.String({
+      minLength: 1,
+      maxLength: 100,
+      description: 'Shown in the error when these limits deny something.',
+    }),
     skills: Type.Optional(
       Type.Array(Type.String({ minLength: 1, maxLength: 64 }), {
         maxItems: 1_000,
-        description: 'Names of the skills that may be called; absent: all.',
+        description: 'Names of the skills that may be called; default: all.',
       }),
     ),
     resources: Type.Optional(ResourceSchema),
@@ -125,12 +144,15 @@ export const CeilingSchema = Type.Object(
   },
   { additionalProperties: false, $id: 'https://skein.dev/schemas/ceiling.json', title: 'Ceiling' },
 );
-/** What nobody under it gets past: an operator's policy, or a caller's profile. */
+/**
+ * Limits on skills, resources and grants that no run under them can exceed. An operator or a caller
+ * sets them.
+ */
 export type Ceiling = Static<typeof CeilingSchema>;
 
 const READING: readonly string[] = ['GET', 'HEAD'];
 
-/** Grants as a user writes them, with the defaults filled in. */
+/** Fills in the defaults of grants as a user wrote them. */
 export function grantsFrom(written: Static<typeof GrantSchema> | undefined): CapabilityGrants {
   const { http, kv = false, log = true, ...rest } = written ?? {};
   const granted = http && {
@@ -140,7 +162,7 @@ export function grantsFrom(written: Static<typeof GrantSchema> | undefined): Cap
   return { ...rest, log, kv, ...(granted ? { http: granted } : {}) } as CapabilityGrants;
 }
 
-/** What both give. */
+/** Returns the intersection of two sets of grants. */
 export function commonGrants(left: CapabilityGrants, right: CapabilityGrants): CapabilityGrants {
   const both = Object.entries(MEETS).map(([name, meet]) => {
     const [one, other] = [left, right].map((grants) => grants[name as keyof CapabilityGrants]);
@@ -152,7 +174,7 @@ export function commonGrants(left: CapabilityGrants, right: CapabilityGrants): C
 
 const inBoth = <T>(left: readonly T[], right: readonly T[]): readonly T[] =>
   left.filter((each) => right.includes(each));
-/** The smaller of two bounds that may be left out, under its name. */
+/** Returns `{ [name]: minimum }` of the limits that are defined, or `{}` if none is. */
 export function smaller<Name extends string>(
   name: Name,
   ...bounds: readonly (number | undefined)[]
@@ -161,10 +183,10 @@ export function smaller<Name extends string>(
   return given.length === 0 ? {} : ({ [name]: Math.min(...given) } as { [N in Name]: number });
 }
 const YES = (): boolean => true;
-/** Whose absence is said. */
+/** The capabilities that are reported as `false`, instead of omitted, when they are denied. */
 const YES_OR_NO = { kv: YES, log: YES };
 
-/** What two grants of a capability both give, when both give something. */
+/** Intersects two grants of the same capability. */
 const MEETS: {
   readonly [C in keyof CapabilityGrants]-?: (
     left: NonNullable<CapabilityGrants[C]>,

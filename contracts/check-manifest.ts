@@ -1,4 +1,7 @@
-/** A manifest as it was read, from YAML as well as JSON: of the schema's shape, and JSON that has canonical bytes (RFC 8785). */
+/**
+ * Validates a manifest read from YAML or JSON. It must match the schema and have a canonical JSON
+ * form (RFC 8785).
+ */
 import { type Checked, checker, type Mismatch } from './check.ts';
 import { wrongKeyword } from './schema-keywords.ts';
 import { ManifestSchema, type SkillManifest } from './skill.ts';
@@ -7,11 +10,11 @@ const checkShape = checker(ManifestSchema);
 const DEPTH_MAX = 128;
 const SANDBOXED_ACTOR: Mismatch = {
   pointer: '/sandbox',
-  found: 'false, beside an actor',
-  expected: 'it left out, or no `actor`: the actor of a package runs in the sandbox',
+  found: 'false in a manifest that declares an actor',
+  expected: 'no `sandbox` field or no `actor`, because a packaged actor always runs in the sandbox',
 };
 
-/** Checks a manifest, with what a schema cannot say. */
+/** Validates a manifest, including the rules that its schema cannot express. */
 export function checkManifest(value: unknown): Checked<SkillManifest> {
   const shape = checkShape(value);
   if (!shape.ok) return shape;
@@ -33,8 +36,8 @@ function wrongMessage(
     if (input === false)
       return {
         pointer: `${pointer}/input`,
-        found: 'false, which no payload fits',
-        expected: '{ "type": "null" } for a message without one',
+        found: 'false, which no payload can match',
+        expected: '{ "type": "null" } for a message without a payload',
       };
     const fault =
       wrongKeyword(input, `${pointer}/input`) ?? wrongKeyword(output, `${pointer}/output`);
@@ -44,29 +47,28 @@ function wrongMessage(
 }
 
 /**
- * What keeps a value from being JSON data that every part of Skein takes: too deep (128 levels), a number or half of a character that
- * JSON does not have, a key `__proto__`. For what no schema of ours describes.
+ * Finds what makes a value unusable as JSON data in Skein: more than 128 levels, a non-finite
+ * number, a lone surrogate, or a `__proto__` key. Use it for values that no schema describes.
  */
 export const unsoundJson = (value: unknown): Mismatch | undefined => unsound(value, '', 0);
 
 function unsound(value: unknown, pointer: string, depth: number): Mismatch | undefined {
   const is = (found: string, expected: string) => ({ pointer: pointer || '/', found, expected });
   if (typeof value === 'number')
-    return Number.isFinite(value) ? undefined : is(String(value), 'a number that JSON has');
+    return Number.isFinite(value) ? undefined : is(String(value), 'a finite number');
   if (typeof value === 'string') return value.isWellFormed() ? undefined : is(HALF, 'text');
   if (typeof value === 'boolean' || value === null) return undefined;
   if (typeof value !== 'object') return is(`a ${typeof value}`, 'JSON data');
-  if (depth >= DEPTH_MAX) return is('more levels', `at most ${DEPTH_MAX} levels`);
+  if (depth >= DEPTH_MAX) return is('deeper nesting', `at most ${DEPTH_MAX} levels`);
   if (Array.isArray(value)) return firstOf(value.entries(), pointer, depth);
-  if (Object.getPrototypeOf(value) !== Object.prototype)
-    return is('an object of a class', 'JSON data');
+  if (Object.getPrototypeOf(value) !== Object.prototype) return is('a class instance', 'JSON data');
   const keys = Object.keys(value);
-  if (keys.includes('__proto__')) return is('a key __proto__', 'another key');
+  if (keys.includes('__proto__')) return is('the key __proto__', 'any other key');
   if (!keys.every((key) => key.isWellFormed())) return is(`a key with ${HALF}`, 'text');
   return firstOf(Object.entries(value), pointer, depth);
 }
 
-const HALF = 'half of a character';
+const HALF = 'a lone surrogate (half of a Unicode character)';
 
 function firstOf(
   entries: Iterable<readonly [string | number, unknown]>,

@@ -1,36 +1,42 @@
-/** Checks a value against a schema and says, for a person, what is wrong first and where. */
+/**
+ * Validates values against schemas, and describes the first problem and its location in readable
+ * words.
+ */
 import { createRequire } from 'node:module';
 import type { Static, TSchema } from 'typebox';
 import type * as Compiler from './compiler.ts';
 import { nearest } from './nearest.ts';
 
-/** What is wrong with a value, where, and what would be right. */
+/** A validation error: its location, what was found and what was expected. */
 export interface Mismatch {
-  /** JSON Pointer (RFC 6901) to the value; `/` for the whole. */
+  /** A JSON Pointer (RFC 6901) to the value, or `/` for the root. */
   readonly pointer: string;
   readonly found: string;
   readonly expected: string;
 }
 
-/** A value that fits its schema, or what is wrong with it first. */
+/** A value that matches its schema, or its first validation error. */
 export type Checked<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly mismatch: Mismatch };
 
 interface SchemaError {
   readonly keyword: string;
-  /** JSON Pointer within the schema, after a `#`. */
+  /** A JSON Pointer into the schema, prefixed with `#`. */
   readonly schemaPath: string;
   readonly instancePath: string;
   readonly params: Readonly<Record<string, unknown>>;
   readonly message: string;
 }
 
-/** Loaded with the first value that is checked: it takes longer than most commands have to do. */
+/** The compiler is loaded on first use, because loading it takes longer than most commands run. */
 const compile = <S extends TSchema>(schema: S) =>
   (createRequire(import.meta.url)('./compiler.ts') as typeof Compiler).Compile(schema);
 
-/** Makes a checker: compiled once, used often. Unknown fields are found when the schema forbids them. */
+/**
+ * Creates a validator that compiles its schema once, on first use. It reports unknown fields if the
+ * schema forbids them.
+ */
 export function checker<S extends TSchema>(schema: S): (value: unknown) => Checked<Static<S>> {
   let compiled: ReturnType<typeof compile<S>> | undefined;
   return (value) => {
@@ -42,7 +48,7 @@ export function checker<S extends TSchema>(schema: S): (value: unknown) => Check
   };
 }
 
-/** The same for whoever does not have to say what is wrong. */
+/** Creates a type guard for callers that do not need the validation error. */
 export function fits<S extends TSchema>(schema: S): (value: unknown) => value is Static<S> {
   let compiled: ReturnType<typeof compile<S>> | undefined;
   return (value): value is Static<S> => {
@@ -51,18 +57,22 @@ export function fits<S extends TSchema>(schema: S): (value: unknown) => value is
   };
 }
 
-/** Of several complaints the deepest is the plainest: an outer one often only says that an inner one exists. */
+/** Picks the deepest error, because an outer one often only says that an inner one exists. */
 function firstMismatch(errors: readonly SchemaError[], value: unknown, schema: TSchema): Mismatch {
   const depth = (error: SchemaError) => error.instancePath.split('/').length;
   const plain = errors.filter((error) => error.keyword !== 'boolean');
   const [first] = [...plain].sort((a, b) => rank(a) - rank(b) || depth(b) - depth(a));
-  if (!first) return { pointer: '/', found: preview(value), expected: 'a value of the schema' };
-  // The first alternative that fails says nothing of the others.
+  if (!first)
+    return { pointer: '/', found: preview(value), expected: 'a value that matches the schema' };
+  // Describe the whole union, because the first failing alternative says nothing about the others.
   const place = first.schemaPath.replace(/\/anyOf\/\d+$/, '');
   return describe(first, value, valueAt(schema, place));
 }
 
-/** An unknown field may be a misspelt one that is missing; either explains more than the failed alternatives around it. */
+/**
+ * An unknown field may be a misspelling of a missing one. Both explain more than a failed union
+ * around them.
+ */
 const RANKS: Readonly<Record<string, number>> = { additionalProperties: 0, required: 1, anyOf: 3 };
 const rank = ({ keyword }: SchemaError): number => RANKS[keyword] ?? 2;
 
@@ -84,21 +94,21 @@ function describe(error: SchemaError, root: unknown, schema: unknown): Mismatch 
   return { pointer, found: preview(at), expected: expectation(error, schema) };
 }
 
-/** The right name for a wrong one, or all there are. */
+/** Suggests the nearest known field, or lists all of them. */
 function fieldsOf(schema: unknown, unknown: string): string {
   const names = Object.keys((schema as { properties?: object } | undefined)?.properties ?? {});
   const near = nearest(unknown, names);
   if (near !== undefined) return near;
-  return names.length === 0 ? 'no more fields' : `one of ${names.join(', ')}`;
+  return names.length === 0 ? 'no further fields' : `one of ${names.join(', ')}`;
 }
 
-/** Longer ones say nothing to a person who has an example. */
+/** A longer pattern is omitted, because the example explains more. */
 const PATTERN_SHOWN_MAX = 40;
 
 function expectation({ keyword, params, message }: SchemaError, schema: unknown): string {
   const { examples, takes } = (schema ?? {}) as {
     readonly examples?: readonly unknown[];
-    /** Of a setting, in words. */
+    /** The accepted values in words. */
     readonly takes?: string;
   };
   if (takes !== undefined) return takes;
@@ -117,7 +127,7 @@ function expectation({ keyword, params, message }: SchemaError, schema: unknown)
   return message.replace(/^must be /, '').replace(/^must /, 'a value that must ');
 }
 
-/** Of a schema that takes some words alone, as a list or as alternatives. */
+/** Returns the choices of a schema that is a union of string constants. */
 function wordsOf(schema: unknown): readonly string[] {
   const { anyOf } = (schema ?? {}) as { readonly anyOf?: readonly { readonly const?: unknown }[] };
   const words = anyOf?.map((each) => each.const) ?? [];
@@ -136,7 +146,7 @@ function valueAt(root: unknown, pointer: string): unknown {
   return at;
 }
 
-/** A value in at most 80 characters, for an error message. */
+/** Formats a value in at most 80 characters for an error message. */
 export function preview(value: unknown): string {
   if (value === undefined) return 'nothing';
   let text: string;
@@ -148,9 +158,9 @@ export function preview(value: unknown): string {
   return text.length > 80 ? `${text.slice(0, 77)}...` : text;
 }
 
-/** What is refused is shown, and may be an address with a password. */
+/** Hides credentials, because a rejected value may be a URL with a password. */
 const withoutLogin = (text: string): string =>
   text.slice(0, 1_000).replace(/(?<=:\/\/?)[^\s"/][^\s"]*@/g, '…@');
 
-/** Of an object in a schema: it has no fields but those that are named. */
+/** The schema option that forbids unknown fields in an object. */
 export const closed = { additionalProperties: false } as const;

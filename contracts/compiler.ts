@@ -1,2 +1,5 @@
-/** A file of its own: `check.ts` loads it with the first value that is checked, at once. */
+/**
+ * The schema compiler is a separate module so that `check.ts` can load it synchronously on first
+ * use.
+ */
 export { Compile } from 'typebox/compile';

@@ -1,4 +1,4 @@
-/** Reads YAML or JSON text and finds the line of any value in it, so that an error can name it. */
+/** Parses YAML or JSON and maps validation errors to line numbers. */
 import { isCollection, isPair, isScalar, LineCounter, parseDocument, visit } from 'yaml';
 import type { Checked, Mismatch } from './check.ts';
 import { reasonOf } from './errors.ts';
@@ -9,7 +9,9 @@ export type ReadDocument<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: DocumentError };
 
-/** JSON is YAML too, so one reader serves both. Tags and merge keys mean nothing. Its time is linear. */
+/**
+ * Parses and validates a YAML or JSON document in linear time. Tags and merge keys have no effect.
+ */
 export function readDocument<T>(
   text: string,
   check: (value: unknown) => Checked<T>,
@@ -17,14 +19,14 @@ export function readDocument<T>(
   const lines = new LineCounter();
   if (nestingOf(text) > NESTING_MAX) {
     const found = `brackets nested deeper than ${NESTING_MAX}`;
-    return { ok: false, error: { pointer: '/', found, expected: 'a flatter document' } };
+    return { ok: false, error: { pointer: '/', found, expected: 'less nesting' } };
   }
   try {
     const document = parseDocument(text, {
       lineCounter: lines,
       prettyErrors: false,
       logLevel: 'silent',
-      // The parser compares each key with every other; `brokenRule` needs one look at each.
+      // The parser's check for duplicate keys is quadratic. `brokenRule` does it in linear time.
       uniqueKeys: false,
     });
     const [broken = brokenRule(document)] = document.errors.map(({ pos, message }) => ({
@@ -37,7 +39,7 @@ export function readDocument<T>(
       return { ok: false, error: { pointer: '/', line: lines.linePos(at).line, ...error } };
     }
     if (document.contents === null) {
-      const found = 'nothing: the file is empty';
+      const found = 'an empty file';
       return { ok: false, error: { pointer: '/', found, expected: 'YAML or JSON' } };
     }
     const checked = check(document.toJS());
@@ -52,10 +54,13 @@ export function readDocument<T>(
   }
 }
 
-/** The parser's time grows with the square of the nesting. Brackets in texts count too, which no honest document minds. */
+/**
+ * The parser's time is quadratic in the nesting depth. Brackets inside strings count too, which no
+ * real document notices.
+ */
 const NESTING_MAX = 500;
 
-/** To resolve an alias the library walks the whole document. */
+/** The parser walks the whole document to resolve each alias. */
 const ALIASES_MAX = 100;
 
 interface BrokenRule {
@@ -70,7 +75,11 @@ function brokenRule(document: ReturnType<typeof parseDocument>): BrokenRule | un
   visit(document, {
     Alias: (_, { range }) => {
       if (++aliases <= ALIASES_MAX) return undefined;
-      broken = { at: range?.[0] ?? 0, found: 'more aliases', expected: `at most ${ALIASES_MAX}` };
+      broken = {
+        at: range?.[0] ?? 0,
+        found: 'too many aliases',
+        expected: `at most ${ALIASES_MAX}`,
+      };
       return visit.BREAK;
     },
     Map: (_, { items }) => {
@@ -80,7 +89,7 @@ function brokenRule(document: ReturnType<typeof parseDocument>): BrokenRule | un
         const name = String(key.value);
         if (seen.has(name)) {
           const found = `the key ${JSON.stringify(name.slice(0, 80))} twice`;
-          broken = { at: key.range?.[0] ?? 0, found, expected: 'keys that are unique' };
+          broken = { at: key.range?.[0] ?? 0, found, expected: 'unique keys' };
           return visit.BREAK;
         }
         seen.add(name);
@@ -102,7 +111,7 @@ function nestingOf(text: string): number {
   return deepest;
 }
 
-/** The line of the deepest part of the pointer that exists in the text. */
+/** Returns the line of the deepest part of the pointer that exists in the text. */
 function lineOf(
   document: ReturnType<typeof parseDocument>,
   lines: LineCounter,
@@ -115,7 +124,7 @@ function lineOf(
     const items: readonly unknown[] = isCollection(node) ? node.items : [];
     const pair = items.find((item) => isPair(item) && String(item.key) === name);
     node = isPair(pair) ? pair.value : items[Number(name)];
-    // What a key stands for may begin lines below it.
+    // Use the key's line, because its value may start several lines below.
     at = rangeOf(isPair(pair) ? pair.key : node) ?? at;
   }
   return at === undefined ? undefined : lines.linePos(at).line;

@@ -1,6 +1,7 @@
 /**
- * What an operator sets up for skills: channels that they may send notes to, models that they may ask, and the file of secrets. A grant
- * names what of it a run may use; what is not here is refused, whatever is granted.
+ * The file given by `--effects`: the notification channels, models and secrets that an operator
+ * provides to skills. A grant selects from these. Anything not listed here is denied regardless of
+ * grants.
  */
 
 import Type, { type Static } from 'typebox';
@@ -10,21 +11,21 @@ import { LIMITS } from './limits.ts';
 const name = '^[A-Za-z0-9][A-Za-z0-9._/-]{0,63}$';
 
 const endpoint = {
-  url: Type.String({ minLength: 1, maxLength: 2_000, description: 'http or https.' }),
+  url: Type.String({ minLength: 1, maxLength: 2_000, description: 'An http or https URL.' }),
   secret: Type.Optional(
     Type.String({
       description:
-        'Name of the secret that is sent as `Authorization: Bearer …`, or as its `api` has it.',
+        'Name of the secret that is sent as `Authorization: Bearer …`, or in the way that its `api` requires.',
     }),
   ),
   privateAddresses: Type.Optional(
-    Type.Boolean({ description: 'Lets its host have a loopback or private address.' }),
+    Type.Boolean({ description: 'Allows the host to resolve to a loopback or private address.' }),
   ),
   perMinute: Type.Optional(
     Type.Integer({
       minimum: 1,
       maximum: 100_000,
-      description: `Calls of this node in a minute; default ${LIMITS.serviceCallsPerMinute}.`,
+      description: `Rate limit in calls per minute from this node; default ${LIMITS.serviceCallsPerMinute}.`,
     }),
   ),
 };
@@ -36,33 +37,36 @@ const ChannelSchema = Type.Union([
       sign: Type.Optional(
         Type.String({
           description:
-            'Name of the secret that signs each note as Standard Webhooks has it (`whsec_…`): the receiver knows who sent it, and which it has had.',
+            'Name of the secret (`whsec_…`) that signs each notification per Standard Webhooks, so that the receiver can authenticate and deduplicate it.',
         }),
       ),
     },
-    { ...closed, description: 'A webhook: notes are posted to it as JSON.' },
+    { ...closed, description: 'A webhook that receives notifications as JSON.' },
   ),
   Type.Object(
     {
       slack: Type.String({
-        description: 'Name of the secret that is the URL of an incoming webhook.',
+        description: 'Name of the secret that holds the URL of an incoming webhook.',
       }),
       privateAddresses: endpoint.privateAddresses,
       perMinute: endpoint.perMinute,
     },
-    { ...closed, description: 'A channel of Slack, or of what takes the same messages.' },
+    {
+      ...closed,
+      description: 'A Slack channel, or a service that accepts Slack’s message format.',
+    },
   ),
   Type.Object(
     {
       smtp: Type.String({
         maxLength: 2_000,
         description:
-          '`smtps://user@mail.example.com`, or smtp: with STARTTLS where the server has it.',
+          '`smtps://user@mail.example.com`, or an smtp: URL, which uses STARTTLS if the server offers it.',
       }),
       from: Type.String({ minLength: 3, maxLength: 300 }),
       to: Type.Array(Type.String({ minLength: 3, maxLength: 300 }), { minItems: 1, maxItems: 50 }),
       secret: Type.Optional(
-        Type.String({ description: 'Name of the secret that is the password.' }),
+        Type.String({ description: 'Name of the secret that holds the password.' }),
       ),
       privateAddresses: endpoint.privateAddresses,
       perMinute: endpoint.perMinute,
@@ -71,7 +75,7 @@ const ChannelSchema = Type.Union([
   ),
   Type.Object(
     { log: Type.Literal(true), perMinute: endpoint.perMinute },
-    { ...closed, description: 'The log of the node.' },
+    { ...closed, description: 'The node’s log.' },
   ),
 ]);
 
@@ -83,15 +87,17 @@ const ModelSchema = Type.Object(
         [Type.Literal('openai'), Type.Literal('anthropic'), Type.Literal('open-inference')],
         {
           description:
-            'What it speaks: chat completions and embeddings as OpenAI does, which is the default, messages as Anthropic does, or `generate` of the Open Inference Protocol.',
+            'The provider’s API: OpenAI chat completions and embeddings (the default), Anthropic messages, or `generate` of the Open Inference Protocol.',
         },
       ),
     ),
     model: Type.Optional(
-      Type.String({ description: 'As the provider calls it; default: the name here.' }),
+      Type.String({
+        description: 'The provider’s name for the model; default: the name of this entry.',
+      }),
     ),
     maxTokens: Type.Optional(
-      Type.Integer({ minimum: 1, description: 'The most that one completion may have.' }),
+      Type.Integer({ minimum: 1, description: 'Maximum tokens in one completion.' }),
     ),
     price: Type.Optional(
       Type.Object(
@@ -99,19 +105,22 @@ const ModelSchema = Type.Object(
         {
           ...closed,
           description:
-            'Of a million tokens, in the currency in which plans have `cost` in their budgets.',
+            'Price per million tokens, in the currency of `cost` in the budgets of plans.',
         },
       ),
     ),
   },
-  { ...closed, description: 'A language model, or one that makes vectors of texts.' },
+  { ...closed, description: 'A language model or an embedding model.' },
 );
 
-/** What the file of an operator's services may say. */
+/** The schema of the file given by `--effects`. */
 export const EffectsFileSchema = Type.Object(
   {
     secrets: Type.Optional(
-      Type.String({ minLength: 1, description: 'File of secrets, beside this one; mode 0600.' }),
+      Type.String({
+        minLength: 1,
+        description: 'Path of the secrets file, relative to this file. Its mode must be 0600.',
+      }),
     ),
     notify: Type.Optional(
       Type.Record(Type.String({ pattern: name }), ChannelSchema, { ...closed, maxProperties: 100 }),
@@ -124,19 +133,22 @@ export const EffectsFileSchema = Type.Object(
         {
           embeddings: Type.String({
             minLength: 1,
-            description:
-              'One under `llm` that makes vectors: agents find by it what they remember.',
+            description: 'The embedding model under `llm` that is used to search agents’ memories.',
           }),
         },
-        { ...closed, description: 'Default: by words, and by what common English words mean.' },
+        {
+          ...closed,
+          description:
+            'How memories are searched. Default: by keywords and built-in English embeddings.',
+        },
       ),
     ),
   },
   { ...closed, $id: 'https://skein.dev/schemas/effects.json', title: 'Effects' },
 );
-/** What an operator sets up for skills beside the node: secrets, channels, models. */
+/** The secrets, notification channels and models that an operator provides to skills. */
 export type EffectsFile = Static<typeof EffectsFileSchema>;
-/** A channel that skills may write to by name. */
+/** A notification channel that skills address by name. */
 export type NotifyChannel = Static<typeof ChannelSchema>;
-/** A language model that skills may ask by name. */
+/** A language model that skills address by name. */
 export type LlmModel = Static<typeof ModelSchema>;

@@ -1,4 +1,7 @@
-/** What a row of the table of errors is, and the sorts of rows. */
+/**
+ * The shape of an entry in the error table, and builders for the common combinations of status and
+ * exit code.
+ */
 export type ErrorCategory =
   | 'input'
   | 'delivery'
@@ -66,4 +69,4 @@ export const mismatch = (details: Mismatch): string =>
   `${at(details)}found ${details.found}, expected ${details.expected}`;
 export type Limit = { readonly limit: number; readonly unit: string; readonly used?: number };
 export const over = (what: string) => (details: Limit) =>
-  `${what} went over its limit of ${details.limit} ${details.unit}${details.used === undefined ? '' : ` (used ${details.used})`}`;
+  `${what} exceeded the limit of ${details.limit} ${details.unit}${details.used === undefined ? '' : ` (used ${details.used})`}`;

@@ -1,9 +1,10 @@
 /**
- * The closed table of errors. Every failure that leaves a room has one of these codes; `docs/errors.md` is generated from
- * this table. To add one: add the row, run `npm run docs`.
+ * The closed table of errors. Every failure that leaves a module has one of these codes. To add
+ * one, add an entry and run `npm run docs`, which generates the error reference from this table.
  *
- * A row says what happened (`describe`), whether trying again can help, how a face shows it (HTTP status, exit code) and
- * what the reader can do (`advice`). Exit codes: 1 the outcome was a failure, 2 bad usage or input, 3 cluster not reached.
+ * An entry says what happened (`describe`), whether a retry can help, which HTTP status and exit
+ * code report it, and what the user can do next (`advice`). Exit codes: 1 the outcome was a
+ * failure, 2 bad usage or input, 3 no node was reached.
  */
 
 import { CAPABILITY_ERRORS } from './capability-errors.ts';
@@ -38,11 +39,11 @@ import { STATE_ERRORS } from './state-errors.ts';
 
 export type { ErrorCategory, ErrorRow } from './error-row.ts';
 
-/** Every error: its words, its advice, its exit code and its HTTP status. */
+/** Every error code with its message, advice, exit code and HTTP status. */
 export const ERROR_TABLE = {
   ARGUMENT_INVALID: badInput<Mismatch & { argument: string }>(
-    (d) => `argument ${d.argument}: found ${d.found}, expected ${d.expected}`,
-    'Correct the argument named in the message; `skein help` lists what each command takes.',
+    (d) => `invalid argument ${d.argument}: found ${d.found}, expected ${d.expected}`,
+    'Correct the argument named in the message. `skein help COMMAND` lists the arguments of a command.',
   ),
   ADDRESS_INVALID: badInput<{ address: string; expected: string }>(
     (d) => `${JSON.stringify(d.address)} is not an actor address: expected ${d.expected}`,
@@ -50,11 +51,11 @@ export const ERROR_TABLE = {
   ),
   PLAN_INVALID: badInput<Mismatch>(
     mismatch,
-    'Correct the plan at the place named; docs/plans.md shows every field.',
+    'Correct the plan at the location in the message. docs/plans.md describes every field.',
   ),
   RECORDING_INVALID: badInput<Mismatch>(
     mismatch,
-    'Have it written again: `skein export ID`, with the same version of Skein.',
+    'The file is not a valid export of a run. Export the run again with `skein export ID`, using the same version of Skein.',
   ),
   RECEIPT_REFUSED: row(
     'input',
@@ -62,38 +63,41 @@ export const ERROR_TABLE = {
     1,
     'final',
   )<{ file: string; reason: string }>(
-    (d) => `${d.file} proves nothing: ${d.reason}`,
-    'Ask for it again where the run was: `skein receipt ID`.',
+    (d) => `the run receipt ${d.file} failed verification: ${d.reason}`,
+    'Do not rely on this receipt. Request a new one with `skein receipt ID` from the cluster that executed the run.',
   ),
   MANIFEST_INVALID: badInput<Mismatch>(
     mismatch,
-    'Correct skill.json at the place named; `skein skills init NAME` makes a whole one to compare with.',
+    'Correct skill.json at the location in the message. `skein skills init NAME` creates a complete example to compare with.',
   ),
   FAULT_PLAN_INVALID: badInput<Mismatch>(
     mismatch,
-    'Correct the fault plan at the place named; docs/simulation.md shows every field.',
+    'Correct the fault profile at the location in the message. docs/simulation.md describes every field.',
   ),
-  CONFIG_INVALID: badInput<Mismatch>(mismatch, 'Correct the setting at the place named.'),
+  CONFIG_INVALID: badInput<Mismatch>(
+    mismatch,
+    'Correct the configuration at the location in the message.',
+  ),
   INPUT_INVALID: badInput<Mismatch & { of: string }>(
-    (d) => `input of ${d.of}: ${mismatch(d)}`,
-    'Compare it with what the plan reads, or with the schema that `skein skills describe` prints.',
+    (d) => `invalid input for ${d.of}: ${mismatch(d)}`,
+    'Compare the input with the fields that the plan references, or with the skill’s input schema (`skein skills describe NAME`).',
   ),
   MESSAGE_INVALID: badInput<{ actor: string; type: string; reason: string }>(
-    (d) => `message ${d.type} to ${d.actor} is refused: ${d.reason}`,
-    'Send plain values (structured data without functions) of the declared shape and size.',
+    (d) => `message ${d.type} to actor ${d.actor} was rejected: ${d.reason}`,
+    'Send plain data, without functions, that matches the message’s declared schema and size limit.',
   ),
   FRAME_INVALID: badInput<{ reason: string }>(
-    (d) => `a frame was refused: ${d.reason}`,
-    'The peer sent bytes that are no Skein frame of this wire version; compare versions with `skein status`.',
+    (d) => `a frame from another node or thread was rejected: ${d.reason}`,
+    'The sender does not use this version of Skein’s wire protocol. Compare the versions of the nodes with `skein status`.',
   ),
   FILE_UNREADABLE: badInput<{ file: string; reason: string }>(
-    (d) => `${d.file} cannot be read: ${d.reason}`,
+    (d) => `cannot read ${d.file}: ${d.reason}`,
     'Check the path and its permissions.',
   ),
   SKILL_NOT_FOUND: missing<{ skill: string; nearest?: string; step?: string }>(
     (d) =>
       `${d.step ? `step ${d.step}: ` : ''}no skill matches ${d.skill}${d.nearest ? `; did you mean ${d.nearest}?` : ''}`,
-    'List what the node holds with `skein skills ls`, or name a folder that contains skill.json.',
+    'List the node’s skills with `skein skills ls`, or give the path of a folder that contains skill.json.',
   ),
   REGISTRY_DAMAGED: row(
     'input',
@@ -101,8 +105,9 @@ export const ERROR_TABLE = {
     1,
     'final',
   )<{ file: string; reason: string }>(
-    (d) => `${d.file} is not the package that was registered: ${d.reason}`,
-    'Delete the file and register the skill again from its folder: `skein skills add`.',
+    (d) =>
+      `the registry file ${d.file} does not match the package that was registered: ${d.reason}`,
+    'Delete the file, and register the skill again from its folder with `skein skills add`.',
   ),
   FILE_UNWRITABLE: row(
     'input',
@@ -111,15 +116,15 @@ export const ERROR_TABLE = {
     'final',
   )<{ file: string; reason: string }>(
     (d) => `cannot write ${d.file}: ${d.reason}`,
-    'Check that the folder exists, belongs to you and has room.',
+    'Check that the folder exists, that you may write to it, and that the disk has free space.',
   ),
   RUN_NOT_FOUND: missing<{ runId: string }>(
-    (d) => `no run ${d.runId}`,
-    '`skein runs` lists those that there are; an ID is written whole. Each data directory has its own: check --data.',
+    (d) => `run ${d.runId} was not found`,
+    'List the runs with `skein runs` and give the full ID. Each data directory has its own runs, so check --data.',
   ),
   SCHEDULE_NOT_FOUND: missing<{ schedule: string }>(
-    (d) => `no schedule ${d.schedule}`,
-    'List them with `skein schedules`; they stand in the file of --schedules.',
+    (d) => `schedule ${d.schedule} was not found`,
+    'List the schedules with `skein schedules`. They are defined in the file given by --schedules.',
   ),
   RUN_INTERRUPTED: row(
     'run',
@@ -127,16 +132,17 @@ export const ERROR_TABLE = {
     1,
     'final',
   )<{ runId: string; reason: string }>(
-    (d) => `${d.runId} is not over: ${d.reason}`,
-    'It goes on when its node starts again; `skein runs show ID` says how it stands.',
+    (d) => `${d.runId} has not finished: ${d.reason}`,
+    'The run is not lost: it resumes when its node restarts. `skein runs show ID` shows its current state.',
   ),
   SIGNAL_MISSED: runFault<{ step: string; signal: string }>(
-    (d) => `step ${d.step}: no signal ${d.signal} came in time`,
-    '`skein runs retry ID` waits for it anew; then `skein runs signal ID NAME` sends it.',
+    (d) => `step ${d.step}: timed out waiting for the signal ${d.signal}`,
+    'Start waiting again with `skein runs retry ID`, then send the signal with `skein runs signal ID NAME`.',
   ),
   TURNS_EXCEEDED: runFault<{ step: string; turns: number }>(
-    (d) => `step ${d.step}: after ${d.turns} turns its skill still wants to use tools`,
-    'Give the step more `turns`, or a smaller task; `skein runs show ID --step STEP` shows what it did.',
+    (d) =>
+      `step ${d.step}: the skill still requests tool calls after the limit of ${d.turns} turns`,
+    'Raise the step’s `turns` in the plan, or give it a smaller task. `skein runs show ID --step STEP` lists its tool calls.',
   ),
   RUN_CONFLICT: row(
     'run',
@@ -145,37 +151,38 @@ export const ERROR_TABLE = {
     'final',
   )<{ runId: string; state: string; wish: string }>(
     (d) =>
-      `${d.runId} ${/^(succeeded|failed)$/.test(d.state) ? 'has' : 'is'} ${d.state}: there is nothing to ${d.wish}${d.wish === 'fork' ? ' before it is over' : d.state === 'paused' ? ', and `skein runs resume` lets it go on' : ''}`,
-    '`skein runs show ID` says how it stands.',
+      `cannot ${d.wish} ${d.runId}: the run ${/^(succeeded|failed)$/.test(d.state) ? 'has' : 'is'} ${d.state}${d.wish === 'fork' ? ', and only a finished run can be forked' : d.state === 'paused' ? '; `skein runs resume` resumes it' : ''}`,
+    'The run’s current state does not allow this operation. `skein runs show ID` shows the state.',
   ),
   TRACE_NOT_FOUND: missing<{ correlationId: string }>(
-    (d) => `nothing is known of ${d.correlationId}`,
-    'Traces are kept as long as their runs; `skein traces` lists them.',
+    (d) => `no trace was found for ${d.correlationId}`,
+    'List the traces with `skein traces`. A trace is deleted when the retention period of its run ends.',
   ),
 
   MAILBOX_FULL: undelivered<{ actor: string; capacity: number; policy: string }>(
     (d) => `the mailbox of ${d.actor} is full (${d.capacity} messages, policy ${d.policy})`,
-    'Send less, wait for answers, or raise the mailbox capacity of the actor.',
+    'Send messages more slowly, wait for replies before sending more, or raise the actor’s mailbox capacity.',
   ),
   STASH_FULL: undelivered<{ actor: string; capacity: number }>(
     (d) => `the stash of ${d.actor} is full (${d.capacity} messages)`,
-    'Unstash earlier, or refuse work while the actor waits.',
+    'Unstash messages earlier, or reject new work while the actor is waiting.',
   ),
   ACTOR_NOT_FOUND: deadEnd<{ actor: string }>(
-    (d) => `there is no actor at ${d.actor}`,
-    'The actor stopped or was never spawned; watch it to learn of its end.',
+    (d) => `no actor exists at ${d.actor}`,
+    'The actor has stopped or was never spawned. Watch an actor to be notified when it stops.',
   ),
   ACTOR_STOPPED: deadEnd<{ actor: string }>(
-    (d) => `${d.actor} stopped before it received the message`,
-    'Watch the actor, or let its supervisor restart it.',
+    (d) => `actor ${d.actor} stopped before it received the message`,
+    'Watch the actor to be notified when it stops, or let a supervisor restart it.',
   ),
   STALE_INCARNATION: deadEnd<{ actor: string; sent: number; current: number }>(
-    (d) => `${d.actor} is incarnation ${d.current} now; the message was for ${d.sent}`,
-    'Take the new ref from whoever spawned the actor.',
+    (d) =>
+      `the ref to ${d.actor} is stale: the message was sent to incarnation ${d.sent}, and the current incarnation is ${d.current}`,
+    'A new actor has replaced the one at this address. Get its ref from the actor that spawned it.',
   ),
   MESSAGE_UNHANDLED: deadEnd<{ actor: string; type: string; behaviour: string }>(
-    (d) => `${d.actor} has no handler for ${d.type} in behaviour ${d.behaviour}`,
-    'See which messages the actor takes, in its definition or the skill.json of its package.',
+    (d) => `actor ${d.actor} has no handler for message ${d.type} in behaviour ${d.behaviour}`,
+    'Check the message types that the actor accepts, in its definition or in the skill.json of its package.',
   ),
   DEADLINE_EXPIRED: row(
     'delivery',
@@ -184,24 +191,26 @@ export const ERROR_TABLE = {
     'retryable',
   )<{ actor: string; lateMs: number }>(
     (d) =>
-      `the deadline passed ${Math.round(d.lateMs)} ms before ${d.actor} took the message; it was not run`,
-    'Give the ask a longer deadline, or find out why the mailbox waits.',
+      `the message was not processed: its deadline passed ${Math.round(d.lateMs)} ms before ${d.actor} took it from the mailbox`,
+    'Give the ask a longer timeout, or find out why the actor’s mailbox has a backlog.',
   ),
   ASK_TIMEOUT: lost<{ actor: string; timeoutMs: number }>(
-    (d) => `${d.actor} gave no answer in ${d.timeoutMs} ms; the work may or may not have happened`,
-    'Ask again only if the work is idempotent.',
+    (d) =>
+      `${d.actor} did not reply within ${d.timeoutMs} ms; the message may or may not have been processed`,
+    'Retry only if the operation is idempotent. If it is slow by nature, use a longer timeout.',
   ),
   DEADLOCK: lost<{ actors: string }>(
-    (d) => `actors wait for each other: ${d.actors}`,
-    'Let one of them tell instead of ask, or always ask in the same order. `skein logs --level warn` says when it began.',
+    (d) => `deadlock: these actors are waiting for each other’s replies: ${d.actors}`,
+    'Make one of them use tell instead of ask, or always ask in the same order. `skein logs --level warn` shows when the deadlock began.',
   ),
   THREAD_LOST: lost<{ thread: string; reason: string }>(
-    (d) => `thread ${d.thread} was lost (${d.reason}); the work may or may not have happened`,
-    'The supervisor starts it again; ask again only if the work is idempotent.',
+    (d) => `thread ${d.thread} ended (${d.reason}); the message may or may not have been processed`,
+    'The supervisor restarts the thread. Retry only if the operation is idempotent.',
   ),
   PEER_LOST: lost<{ peer: string; reason: string }>(
-    (d) => `the link to ${d.peer} is over (${d.reason}); the work may or may not have happened`,
-    'Ask again only if the work may be done twice; `skein runs` shows what a run did.',
+    (d) =>
+      `the connection to ${d.peer} was lost (${d.reason}); the message may or may not have been processed`,
+    'Retry only if the operation is idempotent. `skein runs` shows how far a run got.',
   ),
   ACTOR_PRIVATE: row(
     'delivery',
@@ -209,33 +218,33 @@ export const ERROR_TABLE = {
     1,
     'final',
   )<{ actor: string }>(
-    (d) => `${d.actor} takes no messages from other nodes`,
-    'Ask the node itself, or an actor of yours on it; the node’s own parts are reached from within.',
+    (d) => `actor ${d.actor} does not accept messages from other nodes`,
+    'A node’s system actors are private to it. Send the request to the node itself, or to one of your own actors on it.',
   ),
   PEER_AWAY: undelivered<{ peer: string }>(
-    (d) => `there is no way to ${d.peer} now: the bus is away, and so is every direct link`,
-    'Nothing was sent. Send again when NATS is back, or let messages wait: `whileAway: park`.',
+    (d) => `${d.peer} is unreachable: NATS is unavailable and there is no direct connection`,
+    'Nothing was sent. Retry when NATS is available, or set `whileAway: park` to buffer messages during an outage.',
   ),
   LINK_CLOSED: undelivered<{ thread: string }>(
-    (d) => `there is no link to thread ${d.thread}`,
-    'The thread is starting, restarting or gone; `skein status` shows which.',
+    (d) => `there is no connection to thread ${d.thread}`,
+    'The thread is starting, restarting or stopped. `skein status` shows which.',
   ),
   SYSTEM_STOPPING: undelivered<{ thread: string }>(
-    (d) => `the actor system on ${d.thread} is shutting down and takes no new work`,
-    'Send to another node, or wait for the restart.',
+    (d) => `the actor system on ${d.thread} is shutting down and accepts no new work`,
+    'Send the message to another node, or wait for this one to restart.',
   ),
 
   ACTOR_FAILED: actorFault<{ actor: string; type: string; reason: string }>(
-    (d) => `${d.actor} failed while it handled ${d.type}: ${d.reason}`,
-    'Read the log of the correlation ID; the supervisor has acted on the failure.',
+    (d) => `actor ${d.actor} failed while handling ${d.type}: ${d.reason}`,
+    'Search the logs for the correlation ID to find the cause. The actor’s supervisor has already handled the failure.',
   ),
   NAME_TAKEN: actorFault<{ actor: string }>(
-    (d) => `${d.actor} exists already`,
-    'Choose another name, or leave the name out to have one made.',
+    (d) => `an actor already exists at ${d.actor}`,
+    'Choose another name, or omit the name to have one generated.',
   ),
   SPAWN_FAILED: actorFault<{ actor: string; reason: string }>(
-    (d) => `${d.actor} could not be started: ${d.reason}`,
-    'Correct the actor or its arguments; an actor on another thread needs `module`.',
+    (d) => `actor ${d.actor} could not be started: ${d.reason}`,
+    'Correct the actor’s definition or its arguments. An actor that is spawned on another thread needs `module`.',
   ),
 
   RESTART_INTENSITY_EXCEEDED: supervision<{
@@ -245,8 +254,8 @@ export const ERROR_TABLE = {
     reason: string;
   }>(
     (d) =>
-      `${d.supervisor} gave up: more than ${d.maxRestarts} restarts in ${d.windowMs} ms; last reason: ${d.reason}`,
-    'Repair what fails first; the report lists every failure in the window.',
+      `supervisor ${d.supervisor} gave up after more than ${d.maxRestarts} restarts in ${d.windowMs} ms; last failure: ${d.reason}`,
+    'Fix the earliest failure first. The supervisor’s report lists every failure in that period.',
   ),
   THREAD_START_FAILED: row(
     'supervision',
@@ -254,8 +263,8 @@ export const ERROR_TABLE = {
     1,
     'retryable',
   )<{ thread: string; reason: string }>(
-    (d) => `thread ${d.thread} did not start: ${d.reason}`,
-    'Check memory and the module that the thread loads.',
+    (d) => `thread ${d.thread} failed to start: ${d.reason}`,
+    'Check the machine’s free memory, and that the module that the thread loads can be imported.',
   ),
 
   SKILL_THREW: skillFault<{
@@ -264,23 +273,23 @@ export const ERROR_TABLE = {
     message: string;
     at?: string;
     stack?: string;
-    /** Of a service, when the error has one. */
+    /** The `status` property of the thrown error, usually an HTTP status. */
     status?: number;
   }>(
     (d) => `${d.skill} threw ${d.name}: ${d.message}${d.at === undefined ? '' : ` (${d.at})`}`,
-    'This is the skill’s own error; `skein replay ID` repeats it here, in a debugger too. With `retryable: true`, or a `status` of 429 or 500 and more, `retry` in a plan repeats it.',
+    'The skill’s own code threw this error. `skein replay ID` reproduces it locally, in a debugger if you wish. A step’s `retry` policy applies if the error has `retryable: true`, or a `status` of 429 or at least 500.',
   ),
   SKILL_REFUSED: skillFault<{ skill: string; reason: string }>(
-    (d) => `${d.skill} was refused when it was loaded: ${d.reason}`,
-    'A skill is one ES module with a default export and no imports of host modules.',
+    (d) => `skill ${d.skill} could not be loaded: ${d.reason}`,
+    'A skill must be one ES module with a default export. It cannot import Node.js modules that reach outside the sandbox.',
   ),
   SKILL_NEVER_SETTLED: skillFault<{ skill: string }>(
-    (d) => `${d.skill} can never settle: it waits for a promise that nothing will resolve`,
-    'Await only promises of ctx, or promises that the skill resolves itself.',
+    (d) => `skill ${d.skill} can never finish: it awaits a promise that nothing will resolve`,
+    'Await only promises that ctx returns, or promises that the skill resolves itself.',
   ),
   SKILL_CPU_EXCEEDED: overLimit<Limit>(
-    over('cpu time'),
-    'Do less in one call, host calls included (each costs about 0.2 ms), or ask for more cpuMs in the manifest.',
+    over('the skill’s CPU time'),
+    'Do less work in one call (each host call costs about 0.2 ms), or raise resources.cpuMs in skill.json.',
   ),
   SKILL_WALL_EXCEEDED: row(
     'sandbox',
@@ -288,20 +297,20 @@ export const ERROR_TABLE = {
     1,
     'retryable',
   )<Limit>(
-    over('time to wait for answers'),
-    'What the skill waited for was slow; retry, or ask for more wallMs in the manifest.',
+    over('the skill’s time waiting for host calls'),
+    'A service that the skill called was slow. Retry, or raise resources.wallMs in skill.json.',
   ),
   SKILL_HEAP_EXCEEDED: overLimit<Limit>(
-    over('memory'),
-    'Hold less at once, or ask for more memoryMiB in the manifest.',
+    over('the skill’s memory'),
+    'Keep less data in memory at once, or raise resources.memoryMiB in skill.json.',
   ),
   SKILL_INPUT_TOO_LARGE: overLimit<Limit>(
-    over('the input'),
-    'Ask for more inputBytes in the manifest, send less, or split it: see forEach.chunkBytes.',
+    over('the skill’s input'),
+    'Send less, split the input with forEach.chunkBytes in the plan, or raise resources.inputBytes in skill.json.',
   ),
   SKILL_OUTPUT_TOO_LARGE: overLimit<Limit>(
-    over('the output'),
-    'Return less, or ask for more outputBytes in the manifest.',
+    over('the skill’s output'),
+    'Return less, or raise resources.outputBytes in skill.json.',
   ),
   SKILL_OUTPUT_INVALID: skillFault<{
     skill: string;
@@ -309,16 +318,17 @@ export const ERROR_TABLE = {
     found: string;
     expected: string;
   }>(
-    (d) => `output of ${d.skill}: ${d.pointer || '/'}: found ${d.found}, expected ${d.expected}`,
-    'Return plain JSON data that fits the output schema of the manifest.',
+    (d) =>
+      `invalid output from ${d.skill}: ${d.pointer || '/'}: found ${d.found}, expected ${d.expected}`,
+    'Return plain JSON data that matches the output schema in skill.json.',
   ),
   HOST_CALLS_EXCEEDED: overLimit<Limit>(
-    over('host calls'),
-    'Call the host less often, or ask for more hostCalls or hostCallsPerSecond.',
+    over('the skill’s host calls'),
+    'Make fewer calls through ctx, or raise resources.hostCalls or resources.hostCallsPerSecond in skill.json.',
   ),
   LOG_EXCEEDED: overLimit<Limit>(
-    over('the log'),
-    'Log less, or ask for more logBytes in the manifest.',
+    over('the skill’s log output'),
+    'Log less, or raise resources.logBytes in skill.json.',
   ),
   SANDBOX_DIED: row(
     'sandbox',
@@ -326,8 +336,8 @@ export const ERROR_TABLE = {
     1,
     'retryable',
   )<{ skill: string; exit: string }>(
-    (d) => `the host process of ${d.skill} died (${d.exit}); only this call was hurt`,
-    'Retry; a skill that does this repeatedly is quarantined.',
+    (d) => `the sandbox process running ${d.skill} died (${d.exit}); the node is unaffected`,
+    'Retry the call. A skill that crashes its sandbox process repeatedly is quarantined.',
   ),
   SKILL_QUARANTINED: row(
     'sandbox',
@@ -336,12 +346,12 @@ export const ERROR_TABLE = {
     'final',
   )<{ skill: string; tenant: string; deaths: number; untilMs: number }>(
     (d) =>
-      `${d.skill} does not run until ${new Date(d.untilMs).toISOString()}: its process died ${d.deaths} times within minutes`,
-    '`skein logs` says how it died. Once it is mended it runs at once: a changed skill is another one.',
+      `skill ${d.skill} is quarantined until ${new Date(d.untilMs).toISOString()}: its sandbox process died ${d.deaths} times within a few minutes`,
+    '`skein logs` shows why the process died. The quarantine applies to this exact code, so a fixed skill runs immediately.',
   ),
   SANDBOX_UNAVAILABLE: sandboxFault<{ reason: string }>(
-    (d) => `no sandbox host is available: ${d.reason}`,
-    'If a host failed to start, run `skein doctor`. Otherwise wait for running work to finish, or allow more hosts.',
+    (d) => `no sandbox process is available: ${d.reason}`,
+    'If a sandbox process failed to start, run `skein doctor`. Otherwise wait for running calls to finish, or allow more sandbox processes.',
   ),
   SANDBOX_UNSUPPORTED: row(
     'sandbox',
@@ -349,8 +359,8 @@ export const ERROR_TABLE = {
     1,
     'final',
   )<{ reason: string }>(
-    (d) => `the sandbox cannot be trusted on this machine: ${d.reason}`,
-    'Use a supported Node and an intact install of Skein (docs/install.md); `skein doctor` names what is missing.',
+    (d) => `the sandbox cannot isolate skills on this machine: ${d.reason}`,
+    'Use a supported version of Node.js and an intact installation of Skein (docs/install.md). `skein doctor` reports what is missing.',
   ),
   SANDBOX_LEVEL_UNREACHED: row(
     'sandbox',
@@ -359,84 +369,87 @@ export const ERROR_TABLE = {
     'final',
   )<{ missing: readonly string[]; layer: string; how: string }>(
     (d) =>
-      `the sandbox level is strict, and this machine lacks ${d.missing.join(', ')}; for ${d.layer}: ${d.how}`,
-    'Add what is missing with the command in the message, or start the node with --sandbox-level best.',
+      `--sandbox-level strict needs isolation features that this machine lacks: ${d.missing.join(', ')}; for ${d.layer}: ${d.how}`,
+    'Enable the missing features as the message describes, or start the node with --sandbox-level best.',
   ),
   CONDITION_FAILED: runFault<{ step: string; when: string; reason: string }>(
-    (d) => `step ${d.step}: its condition ${d.when} has no answer: ${d.reason}`,
-    'Correct `when` in the plan; has(steps.fetch.price) asks whether something is there.',
+    (d) => `step ${d.step}: the condition ${d.when} could not be evaluated: ${d.reason}`,
+    'Correct the step’s `when` in the plan. Use has(steps.fetch.price) to test for a field that may be missing.',
   ),
   UNDO_FAILED: runFault<{ step: string; reason: string; why: string }>(
-    (d) => `what ${d.step} did is not taken back: ${d.reason}; the run had failed before: ${d.why}`,
-    'What it did is still there, and so may be what the steps before it did. `skein runs retry ID` goes on taking it back.',
+    (d) =>
+      `the compensation for step ${d.step} failed: ${d.reason}; the run was being rolled back because of: ${d.why}`,
+    'The effects of this step, and possibly of earlier steps, are still in place. Fix the cause, then continue the rollback with `skein runs retry ID`.',
   ),
   EFFECT_REPEATED: runFault<{ steps: readonly string[]; from: string }>(
     (d) =>
-      `from ${d.from} on, ${d.steps.join(', ')} would be done once more, and may have changed something outside`,
-    '`--yes`, by HTTP `mayRepeat`, does it all the same; `from` with a later step does less again.',
+      `restarting from step ${d.from} would repeat steps that may have had side effects: ${d.steps.join(', ')}`,
+    'To repeat them anyway, pass `--yes` (`mayRepeat` in the HTTP API). To repeat fewer steps, set `from` to a later step.',
   ),
   TAPE_DIVERGED: skillFault<{ skill: string; at: number; found: string; expected: string }>(
     (d) =>
-      `re-execution of ${d.skill} left its tape at effect ${d.at}: found ${d.found}, expected ${d.expected}`,
-    'The skill is not deterministic: its effects differ for the same input.',
+      `the replay of ${d.skill} diverged from the recorded effects at effect ${d.at}: found ${d.found}, expected ${d.expected}`,
+    'The skill is not deterministic: it made different host calls for the same input. Check whether its code has changed since the run.',
   ),
   TAPE_MISSING: skillFault<{ skill: string; reason: string }>(
-    (d) => `a call of ${d.skill} cannot be repeated: ${d.reason}`,
-    'What a record keeps for replays: docs/replay.md.',
+    (d) => `a call of ${d.skill} cannot be replayed: ${d.reason}`,
+    'docs/replay.md describes what the event history stores for replay.',
   ),
 
   CAPABILITY_DENIED: denied<{ capability: string; reason: string }>(
     (d) => `capability ${d.capability} is denied: ${d.reason}`,
-    'It takes three: `capabilities` in skill.json, `grants` in the plan, and the operator’s policy where there is one.',
+    'A capability must be requested in `capabilities` in skill.json, granted in `grants` in the plan, and allowed by the operator’s policy if there is one.',
   ),
   HOST_CALL_INVALID: denied<{ capability: string; reason: string }>(
-    (d) => `call of ${d.capability} is refused: ${d.reason}`,
-    'Pass the arguments that skein/skill declares.',
+    (d) => `invalid call to ${d.capability}: ${d.reason}`,
+    'Pass the arguments that the types in skein/skill declare.',
   ),
   EGRESS_REFUSED: denied<{ url: string; reason: string }>(
-    (d) => `egress to ${d.url} is refused: ${d.reason}`,
-    'Name the exact host and port where it is missing; private addresses need `privateAddresses: true` in the grant.',
+    (d) => `the request to ${d.url} is not allowed: ${d.reason}`,
+    'List the exact host and port in both skill.json and the plan’s `grants`. A private address also needs `privateAddresses: true` in the grant.',
   ),
   EGRESS_FAILED: effect<{ url: string; reason: string }>(
-    (d) => `request to ${d.url} failed: ${d.reason}`,
-    'The other side did not answer well; a retry may help.',
+    (d) => `the request to ${d.url} failed: ${d.reason}`,
+    'Check that the server is reachable from the node. A retry may succeed.',
   ),
   EGRESS_TIMEOUT: effect<{ url: string; timeoutMs: number }>(
-    (d) => `request to ${d.url} gave no answer in ${d.timeoutMs} ms`,
-    'The other side is slow; retry, or allow a longer timeoutMs.',
+    (d) => `the request to ${d.url} timed out after ${d.timeoutMs} ms`,
+    'The server is slow. Retry, or pass a larger timeoutMs.',
   ),
   EGRESS_TOO_LARGE: skillFault<{ url: string; maxBytes: number }>(
-    (d) => `${d.url} was asked, and its answer is larger than ${d.maxBytes} bytes`,
-    'Ask for less (a page, a range), or for more with maxBytes as far as the grant allows.',
+    (d) =>
+      `the request to ${d.url} was sent, but the response exceeded the limit of ${d.maxBytes} bytes`,
+    'Request less data (one page, or a range), or raise maxBytes up to the limit in the grant.',
   ),
   HTTP_STATUS: effect<{ url: string; status: number; retryAfterMs?: number }>(
     ({ url, status, retryAfterMs: waitMs }) =>
-      `${url} answered with status ${status}${waitMs === undefined ? '' : ` and wants ${waitMs / 1_000} s of rest`}`,
-    'The service is not well; a retry may help.',
+      `${url} responded with HTTP status ${status}${waitMs === undefined ? '' : ` and asked for a retry after ${waitMs / 1_000} s`}`,
+    'The service is unhealthy or is rate-limiting requests. A retry may succeed.',
   ),
 
   STEP_SKIPPED: runFault<{ step: string; because: string }>(
     (d) => `step ${d.step} was not run because ${d.because}`,
-    'Look at the step it waited for.',
+    'Check the outcome of the step that this step depends on.',
   ),
   REFERENCE_UNRESOLVED: runFault<{ step: string; reference: string; reason: string }>(
-    (d) => `step ${d.step}: reference ${d.reference} gives nothing: ${d.reason}`,
-    'Compare the reference with the output of the step it names.',
+    (d) => `step ${d.step}: the reference ${d.reference} has no value: ${d.reason}`,
+    'Compare the reference with the actual output of the step that it refers to.',
   ),
   BUDGET_EXCEEDED: runFault<Limit & { budget: string; of?: string; left?: number; next?: number }>(
     ({ budget, limit, unit, used, left = 0, next = 0, of = 'the run' }) =>
       left > 0
-        ? `${of} has ${Math.floor(left)} of ${limit} ${unit}${unit === budget ? '' : ` ${budget}`} left, and its next call may take ${Math.ceil(next)}`
-        : `${of} has used up its budget of ${limit} ${unit}${unit === budget ? '' : ` ${budget}`}${used === undefined ? '' : `: ${used}`}`,
-    'Raise the budget in the plan, or let it do less; `skein runs retry ID` gives it once more.',
+        ? `${of} has ${Math.floor(left)} left of its budget of ${limit} ${unit}${unit === budget ? '' : ` ${budget}`}, and its next call may need ${Math.ceil(next)}`
+        : `${of} has exhausted its budget of ${limit} ${unit}${unit === budget ? '' : ` ${budget}`}${used === undefined ? '' : ` (used ${used})`}`,
+    'Raise `budget` in the plan, or do less work. `skein runs retry ID` resumes the run with a fresh budget of the same size.',
   ),
   RUN_CANCELLED: runFault<{ reason: string }>(
     (d) => `the run was cancelled: ${d.reason}`,
-    'Start it again.',
+    'Start a new run if the work is still needed.',
   ),
   VERIFICATION_DISAGREED: runFault<{ step: string; quorum: number; hashes: readonly string[] }>(
-    (d) => `step ${d.step}: no ${d.quorum} executions agree; hashes ${d.hashes.join(', ')}`,
-    'The skill is not deterministic, or an executor lies: compare the outputs by hash.',
+    (d) =>
+      `step ${d.step}: verification failed because fewer than ${d.quorum} executions gave the same output; output hashes: ${d.hashes.join(', ')}`,
+    'Either the skill is not deterministic, or a node returned a wrong result. Compare the outputs by their hashes.',
   ),
   DELEGATION_REFUSED: row(
     'run',
@@ -444,8 +457,8 @@ export const ERROR_TABLE = {
     1,
     'retryable',
   )<{ node: string; reason: string }>(
-    (d) => `node ${d.node} does not take the call: ${d.reason}`,
-    'Another node is asked by itself; `skein status` shows what each holds and how full it is.',
+    (d) => `node ${d.node} rejected the delegated call: ${d.reason}`,
+    'Skein tries another node automatically. `skein status` shows each node’s skills and load.',
   ),
   DELEGATION_FAILED: row(
     'run',
@@ -453,13 +466,13 @@ export const ERROR_TABLE = {
     1,
     'retryable',
   )<{ skill: string; reason: string }>(
-    (d) => `no node does ${d.skill}: ${d.reason}`,
-    '`skein status` shows who is ready: another node has to be, hold the skill and have the labels of the step. `skein audit --denied` shows whom stakes, limits or disputes keep out.',
+    (d) => `no other node can run ${d.skill}: ${d.reason}`,
+    'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. `skein audit --denied` shows nodes that are excluded by stakes, limits or disputes.',
   ),
   DELEGATION_UNKNOWN: runFault<{ skill: string; node: string; reason: string }>(
     (d) =>
-      `nobody knows whether node ${d.node} did ${d.skill}, which may be done once only (${d.reason})`,
-    'See in the outside world whether it was done. `skein runs retry ID` does it again, with `--output JSON` it counts as done.',
+      `it is unknown whether node ${d.node} ran ${d.skill}, which may run at most once (${d.reason})`,
+    'Check in the external system whether the effect happened. If it did not, `skein runs retry ID` runs the step again. If it did, add `--output JSON` to record the step as succeeded.',
   ),
   ANSWER_DOUBTED: row(
     'run',
@@ -469,9 +482,9 @@ export const ERROR_TABLE = {
   )<{ node: string; skill: string; found: 'wrong' | 'unproven' | 'unsigned' }>(
     (d) =>
       d.found === 'wrong'
-        ? `node ${d.node} answered ${d.skill} wrongly: done again here, it gives something else. That node is not asked for it again`
-        : `what node ${d.node} answered ${d.skill} is not taken: ${d.found === 'unsigned' ? 'it has not signed for it' : 'done again here, it came to nothing that could be compared'}`,
-    '`skein dispute` lists the answers that were shown to be wrong. One that is not there accuses nobody: often the skill gives something else each time.',
+        ? `node ${d.node} returned a wrong result for ${d.skill}: re-executing the call here gave a different one, so the skill is no longer delegated to that node`
+        : `the result of ${d.skill} from node ${d.node} was discarded: ${d.found === 'unsigned' ? 'the node did not sign it' : 're-executing the call here gave no result to compare it with'}`,
+    '`skein dispute` lists the results that were proven wrong. If this one is not listed, the node is not blamed: often the skill is not deterministic.',
   ),
   VERIFICATION_UNAVAILABLE: row(
     'run',
@@ -480,7 +493,7 @@ export const ERROR_TABLE = {
     'retryable',
   )<{ step: string; reason: string }>(
     (d) => `step ${d.step} could not be verified: ${d.reason}`,
-    'Replicas met a limit or were lost, and nobody is accused: retry; a skill that comes close to its cpuMs needs more in its manifest.',
+    'The verifying executions hit a limit or were lost; no node is blamed. Retry. If the skill runs close to its CPU limit, raise resources.cpuMs in skill.json.',
   ),
 
   ...FEDERATION_ERRORS,
@@ -493,9 +506,9 @@ export const ERROR_TABLE = {
   ...NODE_ERRORS,
 } as const;
 
-/** The code of an error, which programs can count on. */
+/** The stable code of an error. Programs should match on the code, never on the message. */
 export type ErrorCode = keyof typeof ERROR_TABLE;
-/** The facts that an error of each code carries. */
+/** The `details` that an error carries, by error code. */
 export type ErrorDetails = {
   [C in ErrorCode]: (typeof ERROR_TABLE)[C] extends ErrorRow<infer D> ? D : never;
 };

@@ -1,11 +1,12 @@
-/** Making failures of the closed table (`error-table.ts`), and getting an error out of whatever was thrown. */
+/** Creates errors from the table in `error-table.ts`, and converts thrown values to them. */
 import { ERROR_TABLE, type ErrorCode, type ErrorDetails, type ErrorRow } from './error-table.ts';
 import type { Failure, Result, SkeinError } from './outcome.ts';
 import { escapeLoneSurrogates } from './printable.ts';
 
 /**
- * Makes an error from its code and its facts. Lone surrogates are escaped: errors quote shortened input, the cut can split an emoji,
- * and the journal would then refuse the event that records the failure.
+ * Creates an error from its code and details. Lone surrogates are escaped: errors quote shortened
+ * input, the cut can split an emoji, and the journal would then reject the event that records the
+ * failure.
  */
 export function skeinError<C extends ErrorCode>(code: C, details: ErrorDetails[C]): SkeinError<C> {
   const { describe, retryable } = ERROR_TABLE[code] as unknown as ErrorRow<ErrorDetails[C]>;
@@ -30,12 +31,15 @@ function wellFormed(value: unknown, depth = 0): unknown {
   return copy ?? value;
 }
 
-/** A result that is an error. */
+/** Creates a failed `Result` from an error code and its details. */
 export function failure<C extends ErrorCode>(code: C, details: ErrorDetails[C]): Failure<C> {
   return { ok: false, error: skeinError(code, details) };
 }
 
-/** A typed error as an exception, for the few places (constructors, CLI start) where a value cannot be returned. */
+/**
+ * Wraps a `SkeinError` as an exception, for places that cannot return a `Result`, such as
+ * constructors.
+ */
 export class SkeinException extends Error {
   readonly error: SkeinError;
   constructor(error: SkeinError) {
@@ -45,18 +49,24 @@ export class SkeinException extends Error {
   }
 }
 
-/** For a long way on which any step may fail. @throws the error as a `SkeinException` */
+/**
+ * Unwraps a `Result`, for long sequences in which any step may fail.
+ * @throws SkeinException if the result is a failure
+ */
 export function valueIn<T>(result: Result<T>): T {
   if (result.ok) return result.value;
   throw new SkeinException(result.error);
 }
 
-/** The error inside whatever was thrown: a `SkeinException` keeps its code, the rest is a defect of Skein. */
+/**
+ * Converts a thrown value to a `SkeinError`. A `SkeinException` keeps its code, and anything else
+ * becomes INTERNAL.
+ */
 export function errorOf(thrown: unknown): SkeinError {
   return typedErrorIn(thrown) ?? skeinError('INTERNAL', { reason: reasonOf(thrown) });
 }
 
-/** Even asking for a prototype runs code of a hostile proxy. */
+/** Even `instanceof` can run the code of a hostile proxy, so it is guarded. */
 function typedErrorIn(thrown: unknown): SkeinError | undefined {
   try {
     return thrown instanceof SkeinException ? thrown.error : undefined;
@@ -65,7 +75,10 @@ function typedErrorIn(thrown: unknown): SkeinError | undefined {
   }
 }
 
-/** A sentence for anything that can be thrown: a proxy, `undefined`, an error with hostile getters. Never throws. */
+/**
+ * Describes any thrown value, including a proxy, `undefined` or an error with hostile getters.
+ * Never throws.
+ */
 export function reasonOf(thrown: unknown): string {
   try {
     if (thrown instanceof Error) return `${thrown.name}: ${thrown.message}`.slice(0, 500);

@@ -1,4 +1,6 @@
-/** What is wrong with a node on purpose, in one vocabulary for nodes that run and for simulated ones. */
+/**
+ * The faults that can be injected into a node. Live and simulated nodes share these definitions.
+ */
 
 import Type, { type Static } from 'typebox';
 import { closed } from './check.ts';
@@ -7,56 +9,58 @@ const share = Type.Optional(Type.Number({ minimum: 0, maximum: 1 }));
 const ms = Type.Optional(Type.Number({ minimum: 0, maximum: 600_000 }));
 const name = Type.Optional(Type.String({ maxLength: 100 }));
 
-/** What is wrong with packets between nodes, in the terms of Toxiproxy where it has them. Several add up. */
+/**
+ * A network fault between nodes, in Toxiproxy's terms where it has them. Several faults combine.
+ */
 export const ToxicSchema = Type.Object(
   {
-    /** Only packets of this node, or to it; default: all. */
+    /** Restricts the fault to packets from, or to, this node. Default: all nodes. */
     from: name,
     to: name,
-    /** Share of packets that are lost, repeated, or changed in one bit. */
+    /** The fraction of packets that are lost, duplicated, or have one bit flipped. */
     loss: share,
     repeat: share,
     corruption: share,
-    /** Beside each packet come so many more that look like it, and that nobody has signed who could. */
+    /** The number of forged packets, without a valid signature, that accompany each real packet. */
     forgeries: Type.Optional(Type.Integer({ minimum: 0, maximum: 1_000 })),
-    /** Each packet takes so much longer, and up to `jitterMs` more: those that take different times change places. */
+    /** Added latency per packet, plus up to `jitterMs`. Jitter reorders packets. */
     latencyMs: ms,
     jitterMs: ms,
-    /** Packets of one direction wait for each other. */
+    /** The bandwidth limit in each direction. Packets queue behind each other. */
     bytesPerSecond: Type.Optional(Type.Number({ minimum: 1 })),
-    /** Nothing gets through. */
+    /** Drops every packet. */
     isCut: Type.Optional(Type.Boolean()),
   },
   closed,
 );
-/** Something that is wrong with packets between nodes. */
+/** A network fault between nodes. */
 export type Toxic = Static<typeof ToxicSchema>;
 
-/** What is wrong with services that skills call, whichever they are. */
+/** A fault in the external services that skills call. */
 export const ServiceFaultSchema = Type.Object(
   {
-    /** Its name, as skills have it in their URLs; default: all services. */
+    /** The host name as it appears in the skills' URLs. Default: all services. */
     host: name,
-    /** Of the requests; default: all. */
+    /** The fraction of requests that are affected. Default: all. */
     share,
-    /** Answers come so much later. */
+    /** Added latency per response. */
     delayMs: ms,
-    /** The service answers with this instead of doing anything; 0: there is no connection. */
+    /** The service returns this status without processing the request. 0 fails the connection. */
     status: Type.Optional(Type.Integer({ minimum: 0, maximum: 599 })),
-    /** It does what it is asked for, and answers with nonsense. */
+    /** The service processes the request but returns a garbage response. */
     isLying: Type.Optional(Type.Boolean()),
   },
   closed,
 );
-/** Something that is wrong with the services that skills call. */
+/** A fault in the external services that skills call. */
 export type ServiceFault = Static<typeof ServiceFaultSchema>;
 
-/** All that is wrong with one node now. */
+/** All faults that are active on one node. */
 export const StandingFaultsSchema = Type.Object(
   {
     links: Type.Array(ToxicSchema, { maxItems: 1_000 }),
     services: Type.Array(ServiceFaultSchema, { maxItems: 100 }),
-    /** How far its wall clock is off, and how fast all of its clocks go: 1 is true. */
+    /** The offset of the wall clock, and the speed of all clocks, where 1 is real time. */
     clock: Type.Object(
       {
         skewMs: Type.Number({ minimum: -86_400_000, maximum: 86_400_000 }),
@@ -64,16 +68,19 @@ export const StandingFaultsSchema = Type.Object(
       },
       closed,
     ),
-    /** Under the journal. */
+    /** Faults of the disk that holds the journal. */
     disk: Type.Object(
       { isFull: Type.Boolean(), stallMs: Type.Number({ minimum: 0, maximum: 60_000 }) },
       closed,
     ),
-    /** Taken of the memory of its process. */
+    /** Memory that is allocated to put the node's process under pressure. */
     filledMiB: Type.Number({ minimum: 0, maximum: 16_384 }),
-    /** It does not reach what the nodes share, and hears nothing of it. */
+    /** The node can neither reach nor watch the cluster's shared state. */
     isStateCut: Type.Boolean(),
-    /** Threads that stand still, for so long from now: the main thread could not be told that it may go on. */
+    /**
+     * Threads to block. Each has a duration from now, because a blocked main thread could not be
+     * told to resume.
+     */
     hung: Type.Array(
       Type.Object(
         {
@@ -87,10 +94,10 @@ export const StandingFaultsSchema = Type.Object(
   },
   closed,
 );
-/** All that is wrong with one node. */
+/** All faults that are active on one node. */
 export type StandingFaults = Static<typeof StandingFaultsSchema>;
 
-/** What happens at once: a thread of the node ends, one of its sandbox hosts is killed, or a system actor fails. */
+/** A one-off fault: kills a thread, a sandbox host or a system actor. */
 export const BlowSchema = Type.Union([
   Type.Object(
     {
@@ -102,8 +109,8 @@ export const BlowSchema = Type.Union([
   /** Without a name the node picks one of its actors at random. */
   Type.Object({ kind: Type.Literal('kill-actor'), actor: name }, closed),
 ]);
-/** Something that happens to a node at once. */
+/** A one-off fault on a node. */
 export type Blow = Static<typeof BlowSchema>;
 
-/** How often faults have hit something, by what they did: `packets lost`, `flushes delayed`. */
+/** How often faults took effect, by effect, such as `packets lost` or `flushes delayed`. */
 export type FaultHits = Readonly<Record<string, number>>;

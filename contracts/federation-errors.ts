@@ -1,10 +1,13 @@
-/** Errors of work that goes to other clusters: rows of the one table in `error-table.ts`. */
+/**
+ * Errors of work that is forwarded to peer clusters. They are part of the table in
+ * `error-table.ts`.
+ */
 import { badInput, row, runFault } from './error-row.ts';
 
 export const FEDERATION_ERRORS = {
   FORWARD_BARRED: badInput<{ peer: string; reason: string }>(
-    (d) => `it cannot go to peer ${d.peer}: ${d.reason}`,
-    '`peers.yaml` in the data directory says what may go where. `skein peers` lists the peers, and `skein peers add NAME KEY --url URL` adds one.',
+    (d) => `the work cannot be forwarded to peer cluster ${d.peer}: ${d.reason}`,
+    '`peers.yaml` in the data directory defines what may be forwarded to each peer cluster. `skein peers` lists them, and `skein peers add NAME KEY --url URL` adds one.',
   ),
   PEER_KEY_REFUSED: row(
     'input',
@@ -12,19 +15,19 @@ export const FEDERATION_ERRORS = {
     2,
     'final',
   )<{ reason: string }>(
-    (d) => `this is no request of a peer: ${d.reason}`,
-    'Each side names the other by the key that `skein peers` shows there.',
+    (d) => `the request could not be authenticated as coming from a peer cluster: ${d.reason}`,
+    'Each cluster must list the other’s public key. Run `skein peers` on a cluster to see its key.',
   ),
   FORWARD_REFUSED: runFault<{ peer: string; reason: string }>(
-    (d) => `peer ${d.peer} does not take it: ${d.reason}`,
-    '`skein peers` shows what each offers. When that is mended, `skein runs retry ID` asks again.',
+    (d) => `peer cluster ${d.peer} rejected the work: ${d.reason}`,
+    '`skein peers` shows what each peer cluster offers. Fix the cause, then resend the work with `skein runs retry ID`.',
   ),
   FORWARD_FAILED: runFault<{ peer: string; run: string; reason: string }>(
-    (d) => `${d.run} has failed at peer ${d.peer}: ${d.reason}`,
-    'Its operator finds it by that ID. `skein runs retry ID` lets it go on there from where it failed.',
+    (d) => `${d.run} failed on peer cluster ${d.peer}: ${d.reason}`,
+    'Give that run ID to the operator of the peer cluster. `skein runs retry ID` resumes the run there from the failed step.',
   ),
   FORWARD_UNKNOWN: runFault<{ peer: string; reason: string }>(
-    (d) => `nobody knows what peer ${d.peer} has done: ${d.reason}`,
-    'It may have been done there. `skein peers` shows whether it answers; `skein runs retry ID` asks for the same run again, and begins no second one.',
+    (d) => `the outcome on peer cluster ${d.peer} is unknown: ${d.reason}`,
+    'The work may have been done. `skein peers` shows whether the peer cluster is reachable. `skein runs retry ID` is safe: it asks for the same run and never starts a second one.',
   ),
 } as const;

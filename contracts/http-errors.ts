@@ -1,4 +1,4 @@
-/** Errors of the front door, which programs of others come in by. */
+/** Errors of the HTTP API. They are part of the table in `error-table.ts`. */
 import { badInput, denied, missing, row } from './error-row.ts';
 
 export const HTTP_ERRORS = {
@@ -8,12 +8,13 @@ export const HTTP_ERRORS = {
     2,
     'final',
   )<{ reason: string }>(
-    (d) => `no valid key: ${d.reason}`,
-    'Send `Authorization: Bearer KEY`; `skein keys create NAME` makes one.',
+    (d) => `the request has no valid API key: ${d.reason}`,
+    'Send the header `Authorization: Bearer KEY`. Create a key with `skein keys create NAME`.',
   ),
   ROLE_MISSING: denied<{ role: string; has: string }>(
-    (d) => `this takes a key with the role ${d.role}, and this one is for a ${d.has}`,
-    '`skein keys create NAME --role ROLE` makes one that may.',
+    (d) =>
+      `this operation needs an API key with the role ${d.role}, but the key has the role ${d.has}`,
+    'Create a key with the required role: `skein keys create NAME --role ROLE`.',
   ),
   QUOTA_EXCEEDED: row(
     'input',
@@ -21,16 +22,16 @@ export const HTTP_ERRORS = {
     1,
     'retryable',
   )<{ tenant: string; quota: string; limit: number }>(
-    (d) => `tenant ${d.tenant} has its ${d.limit} ${d.quota}`,
-    'Ask again a little later; the operator raises it in tenants.yaml.',
+    (d) => `tenant ${d.tenant} has reached its quota of ${d.limit} ${d.quota}`,
+    'Retry later, or ask the operator to raise the quota in tenants.yaml.',
   ),
   STRANGER_REFUSED: denied<{ header: string; found: string }>(
-    (d) => `${d.header} says ${d.found}, which is not a name of this server`,
-    'Ask by the address that `skein serve` prints; `skein serve --name NAME` adds another.',
+    (d) => `the ${d.header} header is ${d.found}, which is not an allowed name for this server`,
+    'Use the address that `skein serve` prints, or allow another name with `skein serve --name NAME`.',
   ),
   PATH_UNKNOWN: missing<{ found: string; expected: string }>(
-    (d) => `${d.found} is not served: expected ${d.expected}`,
-    '/v1/openapi.json lists all that is.',
+    (d) => `the API has no route ${d.found}: expected ${d.expected}`,
+    '/v1/openapi.json lists every route.',
   ),
   METHOD_REFUSED: row(
     'input',
@@ -38,11 +39,11 @@ export const HTTP_ERRORS = {
     2,
     'final',
   )<{ found: string; expected: string }>(
-    (d) => `${d.found} is not served: expected ${d.expected}`,
-    '/v1/openapi.json lists all that is.',
+    (d) => `the API does not allow ${d.found}: expected ${d.expected}`,
+    '/v1/openapi.json lists the methods of every route.',
   ),
   IDEMPOTENCY_KEY_REUSED: badInput<{ key: string }>(
-    (d) => `Idempotency-Key ${d.key} was used before, for another request`,
-    'Choose a new key for each thing that is to be done once.',
+    (d) => `Idempotency-Key ${d.key} was already used for a different request`,
+    'Use a new key for each distinct request. Reuse a key only to retry the same request.',
   ),
 };

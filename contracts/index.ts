@@ -1,4 +1,7 @@
-/** The ground floor: schemas, errors, ids, limits and ports. No effects; imports nothing of Skein. */
+/**
+ * The lowest layer: schemas, errors, IDs, limits and interfaces. It has no side effects and imports
+ * no other folder.
+ */
 export type { ActorDeclaration, TurnCause, TurnInput, TurnOutput } from './actor-module.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';
 export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';

@@ -1,69 +1,81 @@
-/** The journal port: an append-only log in streams with gap-free sequences, and the key-value store beside it. */
+/**
+ * The interfaces of the journal, an append-only log of streams with gap-free sequences, and of its
+ * key-value store.
+ */
 import type { Json, Result } from './outcome.ts';
 
 /** The format of the data directories and event bodies that this release writes. docs/upgrading.md lists all formats. */
 export const DATA_FORMAT = 2;
 
-/** How sure a write is: lost with the process, copied to peers, or on the disk. */
+/**
+ * The durability of a write: lost with the process, replicated to other nodes, or synced to disk.
+ */
 export type Durability = 'memory' | 'replicated' | 'fsynced';
 
-/** What is written into a journal. */
+/** An event to append to a journal. */
 export interface JournalEvent {
   readonly type: string;
   readonly body: Json;
 }
 
-/** An event as it stands in the journal. */
+/** An event as it is stored in the journal. */
 export interface RecordedEvent extends JournalEvent {
-  /** Over the whole journal, from 1; only what was forgotten is missing. */
+  /** The position in the whole journal, from 1. Only deleted events leave gaps. */
   readonly sequence: number;
   readonly stream: string;
-  /** Within the stream, from 1, without gaps. */
+  /** The position in the stream, from 1, without gaps. */
   readonly streamSequence: number;
   readonly atMs: number;
   /** The data format in which the body was written. Events from before formats were recorded have none. */
   readonly format?: number;
-  /** SHA-256, hex, over the hash before it and this event's canonical bytes. */
+  /** The SHA-256, in hex, of the previous hash and this event's canonical bytes. */
   readonly hash: string;
 }
 
-/** Where events stand in the journal, and how durable they are. */
+/** The position and durability of appended events. */
 export interface AppendReceipt {
   readonly firstSequence: number;
   readonly lastStreamSequence: number;
   readonly durability: Durability;
 }
 
-/** A part of the whole journal. */
+/** A page of events from the whole journal. */
 export interface JournalPage {
   readonly events: readonly RecordedEvent[];
-  /** How far it goes. */
+  /** The last sequence that the page covers. */
   readonly sequence: number;
-  /** Of what stands there; the one that was asked from when nothing follows. */
+  /**
+   * The hash at `sequence`. If there are no newer events, it is the hash at the requested sequence.
+   */
   readonly hash: string;
 }
 
-/** A log of events in streams. */
+/** An append-only log of events, grouped into streams. */
 export interface Journal {
   /**
-   * Appends all events or none, in order. Settles when they are as durable as the receipt says; concurrent appends share
-   * one commit. `expectedStreamSequence` makes it a compare-and-set: the stream must end there (0 for a new stream).
-   * Failures: JOURNAL_CONFLICT, JOURNAL_UNAVAILABLE, ARGUMENT_INVALID (an event over its size limit, a bad stream name).
+   * Appends the events atomically and in order. Resolves when they are as durable as the receipt
+   * says. Concurrent appends share one commit. With `expectedStreamSequence` the stream must end at
+   * that sequence (0 for a new stream). Fails with JOURNAL_CONFLICT, JOURNAL_UNAVAILABLE, or
+   * ARGUMENT_INVALID for an oversized event or a bad stream name.
    */
   readonly append: (
     stream: string,
     events: readonly JournalEvent[],
     options?: { readonly expectedStreamSequence?: number },
   ) => Promise<Result<AppendReceipt>>;
-  /** Events of a stream after `afterStreamSequence` (default 0), at most `limit` (default 1,000). Verified as they are read. */
+  /**
+   * Reads and verifies up to `limit` (default 1,000) events of a stream after `afterStreamSequence`
+   * (default 0).
+   */
   readonly read: (
     stream: string,
     options?: { readonly afterStreamSequence?: number; readonly limit?: number },
   ) => Promise<Result<readonly RecordedEvent[]>>;
   /**
-   * What was written after `afterSequence` of the whole journal, in order, of streams whose name starts with `prefix`: for views that keep
-   * up with it. At most `limit` events (default 10,000) are looked at. Where one is damaged it ends before it; asked from there, it fails with
-   * JOURNAL_CORRUPT and its sequence, from which a follower may go on.
+   * Reads, in order, the events after `afterSequence` in streams whose names start with `prefix`.
+   * Views use it to follow the journal. It scans at most `limit` events (default 10,000). A page
+   * ends before a damaged event. The next call fails with JOURNAL_CORRUPT and that event's
+   * sequence, from which a follower may continue.
    */
   readonly follow: (
     prefix: string,
@@ -71,35 +83,40 @@ export interface Journal {
     limit?: number,
   ) => Promise<Result<JournalPage>>;
   /**
-   * Forgets whole streams: what they held is gone, and a new one may have the name. The chain goes on over the gap. One that is written to
-   * in the same turn may stay. Success gives the bytes that the journal still holds.
+   * Deletes whole streams, whose names can then be reused. The hash chain continues across the gap.
+   * A stream that is written in the same tick may be kept. Returns the remaining size of the
+   * journal in bytes.
    */
   readonly forget: (streams: readonly string[]) => Promise<Result<{ readonly bytes: number }>>;
-  /** Walks the whole chain, with a pause after each few milliseconds of work. Success gives the sequence of the last event; failure is JOURNAL_CORRUPT with the first bad one. */
+  /**
+   * Verifies the whole hash chain, pausing every few milliseconds. Returns the last sequence, or
+   * fails with JOURNAL_CORRUPT at the first bad event.
+   */
   readonly verify: (pauseMs?: number) => Promise<Result<number>>;
-  /** Waits for what was accepted, then closes. Appends after it fail with JOURNAL_UNAVAILABLE. */
+  /** Waits for accepted appends, then closes. Later appends fail with JOURNAL_UNAVAILABLE. */
   readonly close: () => Promise<void>;
 }
 
 /** A stored value with its revision. */
 export interface KeyValueEntry {
   readonly value: Json;
-  /** From 1; grows with each write of the key, and goes on across a delete. */
+  /** Starts at 1 and grows with each write of the key. A delete does not reset it. */
   readonly revision: number;
 }
 
-/** On which terms a value is written. */
+/** The precondition and expiry of a write. */
 export interface PutOptions {
   readonly expectedRevision?: number;
   readonly expiresInMs?: number;
 }
 
-/** Values by key, in spaces that know nothing of each other. */
+/** A key-value store with independent namespaces. */
 export interface KeyValue {
   readonly get: (space: string, key: string) => Promise<Result<KeyValueEntry | undefined>>;
   /**
-   * Writes; `expectedRevision` makes it a compare-and-set (0: the key must not exist). After `expiresInMs` the key does not exist any more;
-   * without it, it stays. Bounds: see LIMITS.kv*. Failures: JOURNAL_CONFLICT, JOURNAL_UNAVAILABLE, ARGUMENT_INVALID.
+   * Writes a value. `expectedRevision` makes it a compare-and-set (0: the key must not exist). The
+   * key expires after `expiresInMs`, if given. Sizes are bounded by LIMITS.kv*. Fails with
+   * JOURNAL_CONFLICT, JOURNAL_UNAVAILABLE or ARGUMENT_INVALID.
    */
   readonly put: (
     space: string,
@@ -108,7 +125,10 @@ export interface KeyValue {
     options?: PutOptions,
   ) => Promise<Result<{ readonly revision: number }>>;
   readonly delete: (space: string, key: string) => Promise<Result<boolean>>;
-  /** Keys that start with `prefix` (default: all) in the order of their UTF-8 bytes; `limit` 1 to 1,000, default 100. */
+  /**
+   * Lists the keys that start with `prefix` (default: all) in UTF-8 byte order. `limit` is 1 to
+   * 1,000, default 100.
+   */
   readonly list: (
     space: string,
     options?: { readonly prefix?: string; readonly limit?: number },
@@ -116,5 +136,5 @@ export interface KeyValue {
   readonly close: () => Promise<void>;
 }
 
-/** The stream of a node's journal that is its audit log. */
+/** The journal stream that holds a node's audit log. */
 export const AUDIT_STREAM = 'audit';

@@ -1,4 +1,7 @@
-/** Sets a key of a map that is bounded: with more than `max`, the one that was set longest ago is forgotten. */
+/**
+ * Sets a key in a bounded map, and evicts the least recently set key when there are more than
+ * `max`.
+ */
 export function keepNewest<K, V>(all: Map<K, V>, key: K, value: V, max: number): void {
   all.delete(key);
   all.set(key, value);

@@ -1,6 +1,7 @@
 /**
- * Finds the options that a function does not have. A misspelt or retired option must not be ignored: the caller would believe that a
- * limit or a security setting holds. These checks look at names only; each function judges the values.
+ * Detects unknown options. A misspelt or retired option must not be ignored, or the caller would
+ * believe that a limit or security setting applies. These checks cover names only; each function
+ * validates the values.
  */
 import { failure, SkeinException } from './errors.ts';
 import { nearest } from './nearest.ts';
@@ -8,9 +9,9 @@ import type { Failure } from './outcome.ts';
 import { settingNames } from './settings.ts';
 
 interface UnknownOption {
-  /** The names that lead to the option, which is the last. */
+  /** The path to the option, ending with its name. */
   readonly path: readonly string[];
-  /** The options that exist in its place. */
+  /** The valid options at that level. */
   readonly known: readonly string[];
 }
 
@@ -85,7 +86,7 @@ export function optionsOfSchema(schema: object): OptionCheck {
   return knownOptions(Object.fromEntries(checks));
 }
 
-/** The failure ARGUMENT_INVALID for the first option that the function `of` does not have. */
+/** Returns ARGUMENT_INVALID for the first option that the function named `of` does not accept. */
 export function unknownOption(
   of: string,
   check: OptionCheck,

@@ -1,7 +1,7 @@
-/** Errors of accounts, of disputes and of promotions: rows of the one table in `error-table.ts`. */
+/** Errors of accounts, disputes and promotions. They are part of the table in `error-table.ts`. */
 import { badInput, missing, row, runFault } from './error-row.ts';
 
-/** The rule of the books that an order breaks. */
+/** The ledger rule that a rejected order violates. */
 export type LedgerRule =
   | 'shape'
   | 'amount'
@@ -28,40 +28,41 @@ const unpaid = row('run', 402, 1, 'final');
 
 export const LEDGER_ERRORS = {
   ORDER_REFUSED: runFault<{ rule: LedgerRule; reason: string }>(
-    (d) => `the books refuse it: ${d.reason}`,
-    'Nothing was booked. An entry never changes: a new transfer with an ID of its own corrects a mistake.',
+    (d) => `the ledger rejected the transaction: ${d.reason}`,
+    'Nothing was posted. Ledger entries are immutable: to correct a mistake, post a new transfer with a new ID.',
   ),
   FUNDS_SHORT: unpaid<{ keeper: string; account: string; has: string; needs: string }>(
-    (d) => `${d.account} has ${d.has} in the books of ${d.keeper}, and this takes ${d.needs}`,
-    '`skein accounts` shows who has what, and `skein accounts deposit ACCOUNT AMOUNT` adds to it.',
+    (d) =>
+      `insufficient funds: account ${d.account} has ${d.has} in the ledger of ${d.keeper}, and ${d.needs} is needed`,
+    '`skein accounts` shows the balances. Add funds with `skein accounts deposit ACCOUNT AMOUNT`.',
   ),
   ACCOUNT_NOT_FOUND: missing<{ account: string }>(
-    (d) => `nothing was ever booked for ${d.account}`,
-    '`skein accounts` lists the accounts; the first deposit opens one.',
+    (d) => `account ${d.account} has no ledger entries`,
+    'List the accounts with `skein accounts`. An account is opened by its first deposit.',
   ),
   BOOKS_REFUSED: runFault<{ file: string; reason: string }>(
-    (d) => `${d.file} does not add up: ${d.reason}`,
-    'If these are the `.books` files that you meant, settle nothing by them, and keep them as evidence. A journal of your own has to come from a backup.',
+    (d) => `the ledger in ${d.file} failed verification: ${d.reason}`,
+    'Check that these are the right `.books` files. If so, do not settle payments from them, and keep them as evidence. If your own journal is damaged, restore it from a backup.',
   ),
   DISPUTE_NOT_FOUND: missing<{ id: string }>(
-    (d) => `there is no dispute about ${d.id}`,
-    '`skein dispute` lists them. An audit that finds a wrong answer opens one.',
+    (d) => `no dispute was found for ${d.id}`,
+    'List the disputes with `skein dispute`. A dispute is opened when a spot check finds a wrong result.',
   ),
   DISPUTE_INVALID: badInput<{ file: string; reason: string }>(
-    (d) => `${d.file} proves nothing: ${d.reason}`,
-    'It accuses nobody. `skein dispute ID` writes such a file where the dispute was opened.',
+    (d) => `the dispute evidence in ${d.file} failed verification: ${d.reason}`,
+    'The file is no evidence against any node. Export it again with `skein dispute ID` on the node that opened the dispute.',
   ),
   PROMOTION_REFUSED: runFault<{ skill: string; reason: string }>(
-    (d) => `${d.skill} is not promoted: ${d.reason}`,
-    'No contradiction may be open. Mend the skill in a new version; `skein dispute` lists and dismisses disputes.',
+    (d) => `${d.skill} cannot be promoted: ${d.reason}`,
+    'A version with an open dispute cannot be promoted. Fix the skill in a new version, or review and dismiss the dispute with `skein dispute`.',
   ),
   LINEAGE_BROKEN: runFault<{ skill: string; reason: string }>(
-    (d) => `nobody knows which version ${d.skill} stands for: ${d.reason}`,
-    'NAME@VERSION still runs. Roll back or promote another version. Take a damaged file from a backup: without it the name stands for the highest version, even one that was refused.',
+    (d) => `the promoted version of ${d.skill} cannot be determined: ${d.reason}`,
+    'You can still run NAME@VERSION. Roll back, or promote another version. Restore a damaged file from a backup instead of deleting it: without the file, the name resolves to the highest version, even a rejected one.',
   ),
   ANSWER_REVOKED: runFault<{ node: string; run: string; step: string; dispute: string }>(
     (d) =>
-      `what node ${d.node} answered in step ${d.step} was taken, and a later audit found it wrong (${d.dispute})`,
-    'Use nothing that this run gave. `skein fork RUN` does it again from that step.',
+      `the result of step ${d.step} from node ${d.node} was accepted, but a later spot check proved it wrong (${d.dispute})`,
+    'Do not use any output of this run. `skein fork RUN` re-executes it from that step.',
   ),
 } as const;

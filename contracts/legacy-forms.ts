@@ -1,6 +1,7 @@
 /**
- * The compatibility layer: forms of the first release, translated to today's `settings`. Entry points call it once, and the code behind
- * them knows only today's forms. docs/compatibility.md lists them.
+ * The compatibility layer, which translates the option forms of the first release to `settings`.
+ * Entry points call it once, so other code sees only the current form. docs/compatibility.md lists
+ * the forms.
  */
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -98,7 +99,7 @@ export const LEGACY_GROUP_NAMES: OptionNames<LegacyGroupOptions> = {
   log: knownOptions<LegacyGroupOptions['log'] & object>({ level: true, format: true }),
 };
 
-/** A value in an earlier form: its name there, the setting that it stands for, and the value. */
+/** A value in an earlier form: its old name, the setting that replaced it, and the value. */
 type Translation = readonly [legacyName: string, setting: SettingName, value: unknown];
 
 const translationsOf = (
@@ -138,7 +139,10 @@ function merge(
   return success(merged);
 }
 
-/** The settings and log format of a group. Failure: ARGUMENT_INVALID when the two forms disagree. */
+/**
+ * Returns the settings and log format of a group. Fails with ARGUMENT_INVALID if the two forms
+ * disagree.
+ */
 export function groupSettingsOf(
   options: LegacyGroupOptions & {
     readonly settings?: Settings;
@@ -155,10 +159,13 @@ export function groupSettingsOf(
   return settings.ok ? success({ settings: settings.value, logFormat }) : settings;
 }
 
-/** The settings that `withLegacyFields` has handed to programs. */
+/** The settings objects that `withLegacyFields` has returned to callers. */
 const handedOut = new WeakSet<Settings>();
 
-/** The settings of a node; relative files are in `folder`. Failure: ARGUMENT_INVALID when the two forms disagree. */
+/**
+ * Returns the settings of a node, resolving relative paths against `folder`. Fails with
+ * ARGUMENT_INVALID if the two forms disagree.
+ */
 export function nodeSettingsOf(
   node: Partial<LegacyNodeFields> & { readonly settings?: Settings },
   folder?: string,

@@ -1,73 +1,90 @@
 /**
- * Every bound of Skein, with its unit in the name, its default, and why it is what it is. Reaching one is a named outcome.
+ * Every limit in Skein, with its unit in the name and the reason for its value. Reaching a limit
+ * gives a named error.
  */
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** The bound of everything that could grow. */
+/** The default limits on everything that could grow. */
 export const LIMITS = {
-  /** Messages an actor may have waiting. Deep enough for a burst, shallow enough that a stuck actor is seen soon. */
+  /** Messages in one mailbox. This absorbs a burst, yet a stuck actor is noticed soon. */
   mailboxCapacity: 1_000,
-  /** Sends parked by the policy `block-sender`, over all senders of one mailbox; beyond that a send is refused. */
+  /** Sends that the `block-sender` policy holds for one mailbox. Further sends are rejected. */
   blockedSends: 1_000,
   stashCapacity: 100,
-  /** Dead letters kept for listing; the oldest fall out, the counter goes on. */
+  /** Dead letters kept for listing. The oldest are evicted, but still counted. */
   deadLetters: 1_000,
-  /** Messages one actor may run before the next has its turn. */
+  /** Messages that one actor may process before the next actor runs. */
   turnMessages: 64,
-  /** Time a drain may hold the event loop before it yields. */
+  /** How long the dispatcher may hold the event loop before it yields. */
   drainMs: 5,
-  /** Restarts a supervisor remembers for its report. */
+  /** Failures that a supervisor keeps for its report. */
   failureReports: 50,
   pathDepth: 32,
   askTimeoutMs: 5_000,
   pendingAsks: 100_000,
 
-  /** One frame between threads: envelopes of a turn, coalesced. */
+  /** Envelopes that are batched into one frame between threads. */
   frameEnvelopes: 64,
   frameBytes: 64 * KIB,
-  /** What may wait for a thread that does not keep up, beyond the ring itself; then messages to it are refused. */
+  /**
+   * Bytes queued for a slow thread, in addition to its ring buffer. Further messages are rejected.
+   */
   linkBacklogBytes: 4 * MIB,
-  /** One message that crosses a thread. Larger data belongs in chunks. */
+  /** The size of one message between threads. Larger data must be chunked. */
   messageBytes: 64 * MIB,
 
-  /** One message to another node, and the frame that holds it. */
+  /** The size of one message to another node, and of the frame that carries it. */
   peerMessageBytes: 1 * MIB + 4 * KIB,
   peerFrameBytes: 2 * MIB,
-  /** Frames to other nodes are cut into packets: well below the payload that NATS takes by default, 1 MiB. */
+  /**
+   * Frames to other nodes are split into packets well below the default NATS payload limit of 1
+   * MiB.
+   */
   packetBytes: 256 * KIB,
   clusterNodes: 10_000,
-  /** What may be on its way to a thread of another node without an acknowledgement. */
+  /** Unacknowledged bytes in flight to one thread of another node. */
   peerWindowBytes: 4 * MIB,
   peerConnectMs: 5_000,
-  /** A peer that was not heard for this long is gone. */
+  /** A node that is silent for this long is considered lost. */
   peerSilentMs: 30_000,
-  /** Sessions that others may open with one thread. */
+  /** Sessions that other nodes may open with one thread. */
   peerSessions: 10_000,
-  /** Nodes and threads of which a thread remembers the key and the latest hellos; who was heard longest ago is forgotten. */
+  /**
+   * Remote nodes and threads whose key and latest hellos a thread caches. The least recently seen
+   * is evicted.
+   */
   peerKeys: 10_000,
-  /** A hello holds two keys, two names and an offer of direct links: below 1 KiB. */
+  /** A hello holds two keys, two names and an offer of direct links, which take less than 1 KiB. */
   helloBytes: 2 * KIB,
-  /** Signatures that a thread checks, about 100 us each; at once; of one sender that has proved itself. */
+  /**
+   * Hello signatures that a thread verifies, at about 100 µs each: the rate, the burst, and the
+   * rate per authenticated sender.
+   */
   hellosPerSecond: 1_000,
-  /** Together below 15 ms. Who is refused tries again, a little later each time. */
+  /** A burst takes less than 15 ms. A rejected sender retries with backoff. */
   hellosAtOnce: 100,
   hellosPerSecondOfOne: 50,
-  /** Of what comes from other nodes: nesting, keys of one map, items of one list, bytes of one key. */
+  /**
+   * Limits on data from other nodes: nesting depth, keys per map, items per list and bytes per key.
+   */
   foreignDepth: 32,
   foreignKeys: 1_000,
   foreignItems: 100_000,
   foreignKeyBytes: 256,
 
-  /** A thread whose event loop stands still for this long is hung. */
+  /** A thread whose event loop is blocked for this long is considered hung. */
   threadHangMs: 10_000,
   threadHeapMiB: 512,
   threadStartMs: 60_000,
 
   skillCpuMs: 250,
-  /** Calls of a skill that share one host process: one computes, the others wait for something outside. */
+  /**
+   * Concurrent calls of a skill in one sandbox host. One computes while the others wait for host
+   * calls.
+   */
   callsOfOneHost: 100,
-  /** Longer than one HTTP call may take, whose own error says more. */
+  /** This exceeds the timeout of one HTTP call, whose own error is more informative. */
   skillWallMs: 30_000,
   skillMemoryMiB: 64,
   skillInputBytes: 1 * MIB,
@@ -77,70 +94,80 @@ export const LIMITS = {
   skillLogBytes: 256 * KIB,
   skillHostCalls: 1_000,
   skillHostCallsInFlight: 64,
-  /** Also the most at once: a bucket holds what one second gives. */
+  /** This is also the burst size, because the token bucket holds one second's worth. */
   skillHostCallsPerSecond: 1_000,
   hostCallArgumentBytes: 1 * MIB,
   hostCallResultBytes: 1 * MIB,
-  /** Files of a run's workspace: one read, all together, how many with folders. */
+  /**
+   * Limits on a run's workspace: bytes per read, total bytes, and the number of files and folders.
+   */
   fileBytes: 10 * MIB,
   workspaceBytes: 64 * MIB,
   workspaceFiles: 1_000,
-  /** Workspaces of a node at once, and how long one that nobody uses stays when the end of its run was not heard. */
+  /**
+   * Workspaces per node, and how long an idle one is kept if the end of its run was never reported.
+   */
   workspaces: 1_000,
   workspaceIdleMs: 3_600_000,
   filePathLength: 4_096,
   folderDepth: 64,
-  /** Named secrets of a node. */
+  /** Named secrets per node. */
   secrets: 100,
-  /** Calls of one channel or model in a minute, where its operator says nothing. */
+  /** The default rate limit of one channel or model. */
   serviceCallsPerMinute: 60,
   noteSubjectLength: 200,
   noteTextLength: 10_000,
-  /** Messages that skills of a node sent to actors without waiting. */
+  /** Messages in flight that a node's skills sent to actors with tell. */
   actorTells: 1_000,
-  /** Of one call for entropy. */
+  /** Bytes per call for randomness. */
   randomBytes: 64 * KIB,
-  /** The most that a manifest may ask for; an operator who needs more splits the work. */
+  /** The maximums that a manifest may request. Larger work must be split. */
   skillCpuMsMax: 60_000,
   skillWallMsMax: 300_000,
   skillMemoryMiBMax: 1_024,
   skillIoBytesMax: 32 * MIB,
   skillSourceBytes: 10 * MIB,
   manifestBytes: 256 * KIB,
-  /** A package file: source and bill of materials as JSON in base64, so about 1.5 times both. */
+  /**
+   * A package file holds the source and the bill of materials as base64 JSON, so it is about 1.5
+   * times their size.
+   */
   packageBytes: 16 * MIB,
   packageSignatures: 16,
-  /** Keys of one operator's trusted-signers.yaml. */
+  /** Keys in trusted-signers.yaml. */
   trustedSigners: 1_000,
 
   planBytes: 1 * MIB,
   planSteps: 1_000,
-  /** All `${…}` and all entries of `needs` of a plan together. */
+  /** The total of all `${…}` references and `needs` entries in a plan. */
   planReferences: 10_000,
   /** Calls that one `forEach` step may fan out to. */
   fanOut: 10_000,
-  /** Calls of one step in flight at once. */
+  /** Concurrent calls of one step. */
   fanOutInFlight: 8,
-  /** Tools of a step, how often its skill may be asked, and how many calls it may want at once. */
+  /** Tools per step, tool-call rounds per step, and tool calls per round. */
   tools: 64,
   turns: 100,
   callsOfTurn: 32,
   runWallMs: 600_000,
   retryAttempts: 10,
   verifyReplicas: 9,
-  /** A run costs some 200 KiB while it waits; what it computes waits for a slot. */
+  /** A waiting run costs about 200 KiB. Its computation is limited separately, by slots. */
   concurrentRuns: 500,
-  /** What they were given, together, as it stands in memory. */
+  /** The total in-memory size of the inputs of active runs. */
   givenBytes: 512 * MIB,
-  /** Signals to one run that no step has taken yet. */
+  /** Signals to one run that no step has consumed yet. */
   untakenSignals: 100,
-  /** So many keep the processors of a node busy, whatever they do: its load is 1. */
+  /** This many active runs saturate a node's CPUs, so they count as a load of 1. */
   busyRuns: 64,
-  /** Calls that wait for a slot: as many as all runs of a node can have in flight, twice, since one tenant has half. */
+  /**
+   * Calls that wait for a slot. This is twice what all runs of a node can have in flight, because
+   * one tenant may use only half.
+   */
   waitingCalls: 8_000,
-  /** What a node does at once for other nodes; beyond it offers are refused. */
+  /** Concurrent calls that a node executes for other nodes. Further offers are rejected. */
   delegatedTasks: 64,
-  /** Skills that a node tells others of. */
+  /** Skills that a node advertises to other nodes. */
   delegatedSkills: 1_000,
 
   spansPerTrace: 5_000,
@@ -148,50 +175,56 @@ export const LIMITS = {
   kvValueBytes: 64 * KIB,
   kvKeyBytes: 512,
   kvKeysPerTenant: 10_000,
-  /** Of one agent. To search them takes some milliseconds of the node. */
+  /** Facts in one agent's memory. Searching this many blocks the node for a few milliseconds. */
   memoryFacts: 20_000,
-  /** A fact, not a document. */
+  /** A memory holds a fact, not a document. */
   memoryTextLength: 8_000,
-  /** Of the state that nodes share: a key becomes a subject of NATS, a value one message. */
+  /** In the shared state, a key becomes a NATS subject and a value becomes one message. */
   stateKeyLength: 256,
   stateValueBytes: 68 * KIB,
-  /** One bucket on the server's disk; beyond it writes are refused. */
+  /** The size of one bucket on the server's disk. Further writes are rejected. */
   stateBytes: 256 * MIB,
-  /** Of the records of runs that nodes share, some 3 KiB for one that sleeps; and of what all skills and all agents remember. */
+  /**
+   * The size of the large buckets: shared run histories (about 3 KiB per sleeping run), skills'
+   * key-value data and agents' memories.
+   */
   largeStateBytes: 1_024 * MIB,
   stateTimeoutMs: 2_000,
-  /** The published packages of one cluster, on the server's disk. */
+  /** The total size of a cluster's published packages on the server's disk. */
   objectBytes: 1024 * MIB,
-  /** From here on a value of a run moves to the operator's store, where there is one. */
+  /** A run's value of at least this size moves to the blob store, if one is configured. */
   movedValueBytes: 64 * KIB,
-  /** Keys that a node owns at once: each renews its lease, 1,000 at the default terms are about 400 writes a second. */
+  /**
+   * Keys that a node owns at once. With default lease terms, renewing 1,000 leases takes about 400
+   * writes per second.
+   */
   ownedKeys: 1_000,
-  /** Keys that a node would own if others did not. */
+  /** Keys that a node is waiting to own while other nodes hold them. */
   claimedKeys: 10_000,
-  /** Kinds of virtual actors that a node knows; each is watched. */
+  /** Virtual actor types per node. Each needs a watch. */
   virtualKinds: 100,
-  /** Messages that wait on a node for actors of one kind that are being activated. */
+  /** Messages per actor type that wait on a node while their actors are activated. */
   virtualWaiting: 10_000,
-  /** Reminders that one virtual actor has set: they live in its record. */
+  /** Reminders per virtual actor. They are stored in its record. */
   virtualReminders: 64,
-  /** A turn of a virtual actor that takes longer ends the activation: nothing else could run in it. */
+  /** A longer turn ends the virtual actor's activation, because it blocks every other message. */
   virtualTurnMs: 30_000,
-  /** A virtual actor works off its mailbox for so long before it is handed over. */
+  /** How long a virtual actor may drain its mailbox before it is handed over to another node. */
   virtualDrainMs: 5_000,
   journalEventBytes: 1 * MIB,
   httpBodyBytes: 48 * MIB,
 
-  /** Nodes under one group supervisor: each is a process of some 100 MiB. */
+  /** Nodes under one group supervisor. Each is a process of about 100 MiB. */
   groupNodes: 100,
-  /** A node process of a group that says nothing for so long is unresponsive: it is given no work. */
+  /** A group's node that is silent for this long is considered unresponsive and gets no work. */
   nodeSilentMs: 3_000,
-  /** One that says nothing for so long is killed and started again. */
+  /** A group's node that is silent for this long is killed and restarted. */
   nodeHangMs: 30_000,
-  /** Labels of a node travel with every report that it is alive. */
+  /** A node's labels are sent with every heartbeat. */
   nodeLabels: 32,
   nodeLabelLength: 64,
-  /** Runs that a group holds while none of its nodes is ready. */
+  /** Runs that a group queues while none of its nodes is ready. */
   groupWaitingRuns: 1_000,
-  /** Reports of operator commands that stay in a data directory. */
+  /** Reports of operator commands that a data directory keeps. */
   operatorReports: 200,
 } as const;

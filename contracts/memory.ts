@@ -1,10 +1,10 @@
-/** What can be said to the memory of an agent, by skills and by programs. */
+/** Validates requests to an agent's memory, from skills and from programs. */
 
 import Type from 'typebox';
 import { closed, fits } from './check.ts';
 import { LIMITS } from './limits.ts';
 
-/** It may be the whole letter that is to be answered. */
+/** The goal may be the whole message that the agent has to answer. */
 const GOAL_LENGTH = 100_000;
 const agent = Type.String({ minLength: 1, maxLength: 64 });
 const ids = Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: 100 });
@@ -36,17 +36,17 @@ const isForget = fits(Type.Object({ agent, ids }, closed));
 const CALLS = {
   remember: {
     isOne: isRemember,
-    shape: `{ agent, text, about?, replaces? }, the text with a word and at most ${LIMITS.memoryTextLength} characters`,
+    shape: `{ agent, text, about?, replaces? }, with a non-blank text of at most ${LIMITS.memoryTextLength} characters`,
   },
   recall: {
     isOne: isRecall,
-    shape: '{ agent, goal?, maxTokens?, limit? }, the limit at most 1,000',
+    shape: '{ agent, goal?, maxTokens?, limit? }, with a limit of at most 1,000',
   },
-  forget: { isOne: isForget, shape: '{ agent, ids }, at most 100' },
+  forget: { isOne: isForget, shape: '{ agent, ids }, with at most 100 IDs' },
 } as const;
-/** What a memory does. */
+/** The operations on an agent's memory. */
 export type MemoryVerb = keyof typeof CALLS;
 
-/** What should have been said instead; undefined: it can be done. */
+/** Returns the expected shape if the request is invalid, or undefined if it is valid. */
 export const memoryFault = (verb: MemoryVerb, asked: unknown): string | undefined =>
   CALLS[verb].isOne(asked) ? undefined : CALLS[verb].shape;

@@ -1,4 +1,7 @@
-/** The nearest right word for a wrong one, by Levenshtein distance; undefined when nothing is near. */
+/**
+ * Returns the candidate nearest to a misspelt word by Levenshtein distance, or undefined if none is
+ * close.
+ */
 export function nearest(word: string, candidates: Iterable<string>): string | undefined {
   const limit = Math.max(2, Math.floor(word.length / 3));
   let best: { readonly candidate: string; readonly distance: number } | undefined;

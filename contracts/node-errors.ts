@@ -1,26 +1,29 @@
-/** Errors of nodes and of the programs that they need. */
+/**
+ * Errors of nodes and of the external programs that they need. They are part of the table in
+ * `error-table.ts`.
+ */
 import { cannotStart, lost, nodeAway, row, runFault } from './error-row.ts';
 
 export const NODE_ERRORS = {
   RELEASE_REFUSED: runFault<{ reason: string }>(
-    (d) => `the release is refused: ${d.reason}`,
-    'Run nothing that was changed, or that another key has signed. To an older release that is installed `skein upgrade --back` returns; docs/releases.md says how to install and repair one.',
+    (d) => `the release was rejected: ${d.reason}`,
+    'Do not run a release that was modified or signed with another key. `skein upgrade --back` returns to an older installed release. docs/releases.md explains how to install and repair one.',
   ),
   UPGRADE_FAILED: runFault<{ reason: string }>(
-    (d) => `the upgrade has failed: ${d.reason}`,
-    '`skein status` shows how the nodes stand, and `skein logs` why. The same command tries again.',
+    (d) => `the upgrade failed: ${d.reason}`,
+    'Check the nodes with `skein status` and find the cause with `skein logs`. Run the same command again to retry.',
   ),
   NODE_UNREACHABLE: nodeAway<{ endpoint: string; reason: string }>(
-    (d) => `no node answers at ${d.endpoint}: ${d.reason}`,
-    'Start one with `skein up`, or point --data at the data directory of a running node.',
+    (d) => `no node is reachable at ${d.endpoint}: ${d.reason}`,
+    'Start a node with `skein up`, or point --data at the data directory of a running node.',
   ),
   NODE_UNRESPONSIVE: nodeAway<{ endpoint: string; waitedMs: number }>(
-    (d) => `what runs on ${d.endpoint} does not answer: nothing came within ${d.waitedMs} ms`,
-    'See whether its process hangs, is stopped or waits for a processor (ps, top). A group replaces a node that hangs; `skein up --take-over` replaces its supervisor. `skein halt --all --local` works meanwhile.',
+    (d) => `the process listening on ${d.endpoint} did not respond within ${d.waitedMs} ms`,
+    'Check with ps or top whether the process is hung, stopped or starved of CPU. A group restarts a hung node automatically; `skein up --take-over` replaces a hung supervisor. `skein halt --all --local` still works in the meantime.',
   ),
   NODE_AWAY: nodeAway<{ reason: string }>(
-    (d) => `not now: ${d.reason}`,
-    'Ask again in a moment; `skein status` shows how each node is.',
+    (d) => `temporarily unavailable: ${d.reason}`,
+    'Retry in a moment. `skein status` shows the health of each node.',
   ),
   NODE_RUNNING: row(
     'node',
@@ -30,34 +33,34 @@ export const NODE_ERRORS = {
   )<{ dataDir: string; pid: number }>(
     (d) =>
       d.pid === 0
-        ? `a node or its nats-server still uses ${d.dataDir}`
-        : `a node with process ID ${d.pid} already uses ${d.dataDir}`,
-    'Use that node, stop it, or choose another --data directory.',
+        ? `the data directory ${d.dataDir} is still in use by a node or its nats-server`
+        : `the data directory ${d.dataDir} is already in use by the node with process ID ${d.pid}`,
+    'Use that node, stop it, or choose another directory with --data.',
   ),
   NODE_KEY_UNUSABLE: cannotStart<{ file: string; reason: string }>(
     (d) => `the key in ${d.file} cannot be used: ${d.reason}`,
-    'Let its owner alone read it (chmod 600). A damaged one comes back from a backup; without one move it away, and the node gets a new key and with it a new ID. For a peer.key `skein peers init` makes another, which all peers have to be told.',
+    'Make the file readable by its owner only (chmod 600). Restore a damaged key from a backup. Without a backup, move the file away: the node then generates a new key and gets a new ID. For peer.key, run `skein peers init` and give the new key to every peer cluster.',
   ),
   PORT_UNAVAILABLE: cannotStart<{ host: string; port: number; reason: string }>(
     (d) => `cannot listen on ${d.host}:${d.port}: ${d.reason}`,
-    'Choose another port, 0 for any free one, or stop what listens there.',
+    'Choose another port (0 picks a free one), or stop the process that is using this one.',
   ),
   PROGRAM_MISSING: cannotStart<{ program: string; package: string; reason: string }>(
     (d) =>
-      `${d.program} is not on PATH and could not be fetched (${d.reason}); install it: apt-get install ${d.package}`,
-    'Install the program with the command in the message, or name one that runs elsewhere.',
+      `${d.program} is not on PATH and could not be downloaded (${d.reason}); install it with: apt-get install ${d.package}`,
+    'Install the program with the command in the message, or configure the address of a server that is already running.',
   ),
   NATS_FAILED: nodeAway<{ reason: string; layer?: 'server' | 'tls' | 'credentials' }>(
-    (d) => `NATS cannot be used: ${d.reason}`,
-    'See that nats-server runs and that URL, credentials and max_payload are right; `skein doctor` says which is not.',
+    (d) => `NATS is unavailable: ${d.reason}`,
+    'Check that nats-server is running, and that the URL, the credentials and max_payload are correct. `skein doctor` checks each of them.',
   ),
   NATS_CREDENTIALS_UNUSABLE: cannotStart<{ file: string; reason: string }>(
-    (d) => `the credentials for NATS in ${d.file} cannot be used: ${d.reason}`,
-    'Name a .creds file or one with the seed of a user’s nkey with --nats-creds. A server that Skein started takes the key of each member and needs none.',
+    (d) => `the NATS credentials in ${d.file} cannot be used: ${d.reason}`,
+    'Pass --nats-creds a .creds file, or a file with a user’s nkey seed. A server that Skein started authenticates members by their node keys and needs no credentials.',
   ),
   INVITATION_REFUSED: cannotStart<{ reason: string }>(
-    (d) => `the invitation to the cluster cannot be used: ${d.reason}`,
-    'An invitation works once and for a day, and one that was turned away is not used up. `skein invite NAME` on a node or group of the cluster makes a new one.',
+    (d) => `the cluster invitation cannot be used: ${d.reason}`,
+    'An invitation is valid for one join, within one day. A rejected attempt does not use it up. Create a new one with `skein invite NAME` on any node or group of the cluster.',
   ),
   NODE_START_FAILED: row(
     'node',
@@ -65,13 +68,13 @@ export const NODE_ERRORS = {
     1,
     'final',
   )<{ node: string; reason: string }>(
-    (d) => `node ${d.node} did not get ready: ${d.reason}`,
-    'Read what the node wrote to stderr, correct its settings and start it again.',
+    (d) => `node ${d.node} did not become ready: ${d.reason}`,
+    'Read the node’s stderr for the cause, correct its settings, and start it again.',
   ),
   ACTOR_RESTARTED: lost<{ actor: string; reason: string }>(
     (d) =>
-      `${d.actor} failed and was restarted (${d.reason}); the work may or may not have happened`,
-    'Runs retry such a call by themselves. Otherwise retry only if the work is idempotent. `skein status` shows the restarts.',
+      `actor ${d.actor} failed and was restarted (${d.reason}); the message may or may not have been processed`,
+    'Runs retry such a call automatically. Otherwise retry only if the operation is idempotent. `skein status` shows the restarts.',
   ),
   NODE_DRAINING: row(
     'node',
@@ -79,8 +82,8 @@ export const NODE_ERRORS = {
     1,
     'retryable',
   )<{ node: string }>(
-    (d) => `node ${d.node} takes no new work: it is being drained`,
-    'Ask another node of the cluster, or this one again after its redeploy.',
+    (d) => `node ${d.node} is draining and accepts no new work`,
+    'Send the request to another node of the cluster, or retry after this node has been redeployed.',
   ),
   FAULTS_BARRED: row(
     'node',
@@ -88,8 +91,8 @@ export const NODE_ERRORS = {
     1,
     'final',
   )<{ by: string }>(
-    (d) => `no fault is injected here: ${d.by} has stopped them all`,
-    'When it is safe to go on, `skein chaos stop --lift` allows them again.',
+    (d) => `fault injection is disabled here: ${d.by} stopped all experiments`,
+    'When it is safe, allow fault injection again with `skein chaos stop --lift`.',
   ),
   FAULTS_UNDER_WAY: row(
     'node',
@@ -97,8 +100,8 @@ export const NODE_ERRORS = {
     1,
     'retryable',
   )<{ by: string }>(
-    (d) => `${d.by} experiments on these nodes just now`,
-    'Wait until that experiment is over; `skein chaos stop` ends it.',
+    (d) => `another chaos experiment is running on these nodes (${d.by})`,
+    'Wait for that experiment to finish, or end it with `skein chaos stop`.',
   ),
   DRAIN_TIMEOUT: row(
     'node',
@@ -106,8 +109,9 @@ export const NODE_ERRORS = {
     1,
     'retryable',
   )<{ node: string; timeoutMs: number; activeRuns: number }>(
-    (d) => `node ${d.node} is not drained after ${d.timeoutMs} ms: ${d.activeRuns} runs are active`,
-    'Give it more time with --timeout. Until then it takes no new runs; `skein drain --undo` lets it.',
+    (d) =>
+      `node ${d.node} did not finish draining within ${d.timeoutMs} ms: ${d.activeRuns} runs are still active`,
+    'Drain again with a longer --timeout. The node accepts no new runs until you cancel the drain with `skein drain --undo`.',
   ),
   REDEPLOY_FAILED: row(
     'node',
@@ -116,8 +120,8 @@ export const NODE_ERRORS = {
     'final',
   )<{ node: string; reason: string; isBack: boolean }>(
     (d) =>
-      `node ${d.node} could not be replaced: ${d.reason}; ${d.isBack ? 'it runs with its previous settings' : 'it is down'}`,
-    'The nodes after it were left alone. Correct the cause and redeploy again.',
+      `node ${d.node} could not be redeployed: ${d.reason}; ${d.isBack ? 'it is running with its previous settings' : 'it is down'}`,
+    'The remaining nodes were not changed. Fix the cause and redeploy again.',
   ),
   WIRE_VERSION_MISMATCH: row(
     'node',
@@ -125,8 +129,9 @@ export const NODE_ERRORS = {
     1,
     'final',
   )<{ peer: string; ours: string; theirs: string }>(
-    (d) => `${d.peer} speaks version ${d.theirs} of the wire, this node ${d.ours}: none in common`,
-    'Bring the older of the two up to date; nodes of adjacent versions work together, so update one at a time.',
+    (d) =>
+      `no common wire protocol version: ${d.peer} supports ${d.theirs}, and this node supports ${d.ours}`,
+    'Upgrade the older node. Only adjacent versions are compatible, so upgrade one version at a time.',
   ),
   HALTED: row(
     'node',
@@ -135,8 +140,8 @@ export const NODE_ERRORS = {
     'final',
   )<{ order: string; scope: string; reason: string; by: string; atMs: number }>(
     (d) =>
-      `${d.scope} is halted by order ${d.order} of ${d.by} at ${new Date(d.atMs).toISOString()}: ${d.reason}`,
-    'It works again after `skein halt --release ID`; an order named `lease` ends by itself once the node hears from its cluster.',
+      `${d.scope} is halted by order ${d.order}, issued by ${d.by} at ${new Date(d.atMs).toISOString()}: ${d.reason}`,
+    'Release the halt order with `skein halt --release ID`. An order named `lease` is released automatically when the node reaches its cluster again.',
   ),
   OVERLOADED: row(
     'node',
@@ -144,8 +149,8 @@ export const NODE_ERRORS = {
     1,
     'retryable',
   )<{ reason: string }>(
-    (d) => `the node takes no more work now: ${d.reason}`,
-    'Wait and try again.',
+    (d) => `the node is overloaded: ${d.reason}`,
+    'Retry after a delay, or add capacity.',
   ),
   INTERNAL: row(
     'node',
@@ -153,7 +158,7 @@ export const NODE_ERRORS = {
     1,
     'final',
   )<{ reason: string }>(
-    (d) => `a defect of Skein: ${d.reason}`,
-    'Please report it with the correlation ID.',
+    (d) => `internal error in Skein: ${d.reason}`,
+    'This is a bug. Please report it, with the correlation ID.',
   ),
 } as const;

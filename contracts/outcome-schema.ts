@@ -1,9 +1,12 @@
-/** The structured outcome as a JSON Schema (2020-12), for whoever reads one from `skein run --json`, a journal or the API. */
+/**
+ * The JSON Schema (2020-12) of a run's outcome, as it appears in `skein run --json`, the journal
+ * and the API.
+ */
 import Type from 'typebox';
 import { ERROR_TABLE } from './error-table.ts';
 
 const figure = Type.Number({ minimum: 0 });
-/** What work has cost. */
+/** The schema of resource usage. */
 export const UsageSchema = Type.Object(
   {
     wallMs: figure,
@@ -23,14 +26,14 @@ const facts = {
   runId: Type.String({ pattern: '^run-' }),
   correlationId: Type.String({
     pattern: '^[0-9a-f]{32}$',
-    description: 'The trace ID (W3C) of everything that was done for it.',
+    description: 'The W3C trace ID of all work done for the run.',
   }),
   attempts: Type.Integer({ minimum: 0 }),
   usage: UsageSchema,
   elapsedMs: figure,
 };
 
-/** What every error has in JSON. */
+/** The schema of an error. */
 export const ErrorSchema = Type.Object(
   {
     code: Type.Union(Object.keys(ERROR_TABLE).map((code) => Type.Literal(code))),
@@ -41,7 +44,7 @@ export const ErrorSchema = Type.Object(
   { additionalProperties: false },
 );
 
-/** What `skein run --json` prints of a run. */
+/** The schema of the outcome that `skein run --json` prints. */
 export const OutcomeSchema = Type.Union(
   [
     Type.Object(

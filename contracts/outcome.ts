@@ -1,11 +1,11 @@
 /**
- * Results as values. `Result` is what a call inside Skein returns when it may fail; `StructuredOutcome` is what a user of
- * `execute` receives: it is never thrown, and always carries the correlation ID.
+ * Failures as values. A call that can fail returns a `Result`. `execute` returns a
+ * `StructuredOutcome`, which is never thrown and always carries the correlation ID.
  */
 import type { ErrorCode, ErrorDetails } from './error-table.ts';
 import type { CorrelationId, RunId } from './ids.ts';
 
-/** A failure in the closed taxonomy: plain data, safe to log, to store and to send. */
+/** An error with a stable code. It is plain data, so it can be logged, stored and sent. */
 export interface SkeinError<C extends ErrorCode = ErrorCode> {
   readonly code: C;
   readonly message: string;
@@ -13,40 +13,43 @@ export interface SkeinError<C extends ErrorCode = ErrorCode> {
   readonly details: ErrorDetails[C];
 }
 
-/** A result that is a value. */
+/** A successful `Result`. */
 export interface Success<T> {
   readonly ok: true;
   readonly value: T;
 }
 
-/** A result that is an error. */
+/** A failed `Result`. */
 export interface Failure<C extends ErrorCode = ErrorCode> {
   readonly ok: false;
   readonly error: SkeinError<C>;
 }
 
-/** A value or an error: expected failures are returned, not thrown. */
+/**
+ * A value or an error. Expected failures are returned, not thrown, so check `ok` before reading
+ * `value`.
+ */
 export type Result<T, C extends ErrorCode = ErrorCode> = Success<T> | Failure<C>;
 
-/** A result that is a value. */
+/** Creates a successful `Result`. */
 export const success = <T>(value: T): Success<T> => ({ ok: true, value });
 
-/** What work has used. `cpuMs` is time on a processor inside the sandbox, `wallMs` what a clock on the wall saw. */
+/** Resource usage. `cpuMs` is CPU time inside the sandbox, and `wallMs` is elapsed time. */
 export interface Usage {
   readonly wallMs: number;
   readonly cpuMs: number;
   readonly heapPeakBytes: number;
   readonly hostCalls: number;
   readonly egressBytes: number;
-  /** Of language models, read and written. */
+  /** Input and output tokens of language models. */
   readonly tokens: number;
-  /** Of language models that have a price, in its currency; undefined: nothing. */
+  /** The cost of language models that have a price, in its currency. Undefined means no cost. */
   readonly cost?: number;
   readonly outputBytes: number;
   readonly logBytes: number;
 }
 
-/** What work costs that was never begun. */
+/** The usage of work that never started. */
 export const NO_USAGE: Usage = {
   wallMs: 0,
   cpuMs: 0,
@@ -58,7 +61,10 @@ export const NO_USAGE: Usage = {
   logBytes: 0,
 };
 
-/** Sums what is spent and keeps the highest of what is held (`heapPeakBytes`). `wallMs` adds up: work, not elapsed time. */
+/**
+ * Adds two usages. `heapPeakBytes` is the maximum of the two. `wallMs` is summed, so it can exceed
+ * the elapsed time of parallel work.
+ */
 export function addUsage(left: Usage, right: Usage): Usage {
   const cost = (left.cost ?? 0) + (right.cost ?? 0);
   return {
@@ -74,30 +80,30 @@ export function addUsage(left: Usage, right: Usage): Usage {
   };
 }
 
-/** What every outcome says, good or bad. */
+/** The fields that every outcome has, whether the run succeeded or failed. */
 export interface OutcomeFacts {
   readonly runId: RunId;
   readonly correlationId: CorrelationId;
-  /** Attempts over all steps, retries included. */
+  /** Attempts across all steps, including retries. */
   readonly attempts: number;
   readonly usage: Usage;
-  /** Time in which somebody worked on it: without what it has waited for people, signals or a node. */
+  /** The time that the run was active, excluding waits for approvals, signals or a node. */
   readonly elapsedMs: number;
 }
 
-/** How a run ended and what it cost. */
+/** The result of a run, with its resource usage. */
 export type StructuredOutcome =
   | ({ readonly ok: true; readonly value: unknown } & OutcomeFacts)
   | ({
       readonly ok: false;
       readonly error: SkeinError;
-      /** The step that failed, when one did. */
+      /** The step that failed, if any. */
       readonly step?: string;
-      /** Of a step with `forEach`: the item that failed, from 0. */
+      /** The zero-based index of the item that failed, in a step with `forEach`. */
       readonly item?: number;
     } & OutcomeFacts);
 
-/** JSON values: what crosses the wall of a sandbox, in or out. */
+/** A JSON value. Only JSON enters or leaves the sandbox. */
 export type Json =
   | null
   | boolean
@@ -106,7 +112,7 @@ export type Json =
   | readonly Json[]
   | { readonly [key: string]: Json };
 
-/** Where a run failed, and with what: `step price[3]: the skill threw …`. */
+/** Describes where and why a run failed, such as `step price[3]: the skill threw …`. */
 export function whyFailed(outcome: Extract<StructuredOutcome, { readonly ok: false }>): string {
   const { step, item, error } = outcome;
   if (step === undefined || error.message.startsWith(`step ${step}:`)) return error.message;

@@ -1,10 +1,13 @@
-/** Errors of skill packages: what they are built from, what is in them, who signed them, and which versions there may be. */
+/**
+ * Errors of building, verifying, signing and versioning skill packages. They are part of the table
+ * in `error-table.ts`.
+ */
 import { badInput, type Mismatch, mismatch, row } from './error-row.ts';
 
 export const PACKAGE_ERRORS = {
   PACKAGE_INVALID: badInput<Mismatch>(
     mismatch,
-    'Make the package again: `skein skills pack`. What is inside one: `skein skills inspect`.',
+    'Rebuild the package with `skein skills pack`. `skein skills inspect` shows what a package contains.',
   ),
   PACKAGE_TAMPERED: row(
     'input',
@@ -12,8 +15,8 @@ export const PACKAGE_ERRORS = {
     1,
     'final',
   )<{ package: string; reason: string }>(
-    (d) => `${d.package} is not what its author packed: ${d.reason}`,
-    'Do not use it. Get the package again from its author, or make it again from its folder.',
+    (d) => `package ${d.package} was modified after it was packed: ${d.reason}`,
+    'Do not use this file. Get the package again from its author, or rebuild it from its source folder.',
   ),
   SIGNATURE_REFUSED: row(
     'input',
@@ -33,8 +36,8 @@ export const PACKAGE_ERRORS = {
       | 'no-sandbox';
     reason: string;
   }>(
-    (d) => `${d.package} is refused: ${d.reason}`,
-    '`skein skills sign` signs it; what the operator trusts, and lets run without the sandbox, stands in trusted-signers.yaml.',
+    (d) => `package ${d.package} is not trusted: ${d.reason}`,
+    'Sign the package with `skein skills sign`. The operator lists the trusted keys, and the skills that may run without the sandbox, in trusted-signers.yaml.',
   ),
   SIGNER_KEY_UNUSABLE: row(
     'input',
@@ -43,7 +46,7 @@ export const PACKAGE_ERRORS = {
     'final',
   )<{ file: string; reason: string }>(
     (d) => `the signing key in ${d.file} cannot be used: ${d.reason}`,
-    'Let its owner alone read it (chmod 600), or make a new one with `skein skills keygen` and have it trusted.',
+    'Make the file readable by its owner only (chmod 600), or create a new key with `skein skills keygen` and ask the operator to trust it.',
   ),
   VERSION_REFUSED: row(
     'input',
@@ -51,8 +54,8 @@ export const PACKAGE_ERRORS = {
     2,
     'final',
   )<{ skill: string; version: string; reason: string }>(
-    (d) => `${d.skill}@${d.version} is refused: ${d.reason}`,
-    'Give other content a new version, above those that there are; --allow-older publishes a lower one, and `skein skills remove` forgets one that was added from a folder.',
+    (d) => `version ${d.skill}@${d.version} was rejected: ${d.reason}`,
+    'Changed content needs a new version that is higher than the existing ones. --allow-older publishes a lower version, and `skein skills remove` deletes a version that was added from a folder.',
   ),
   SKILL_BUILD_FAILED: row(
     'input',
@@ -64,7 +67,7 @@ export const PACKAGE_ERRORS = {
     line?: number;
     column?: number;
     reason: string;
-    /** Further faults, each as `file:line:column: reason`. */
+    /** Further problems, each as `file:line:column: reason`. */
     more?: readonly string[];
   }>(
     (d) =>
@@ -72,6 +75,6 @@ export const PACKAGE_ERRORS = {
         `${d.file}${d.line === undefined ? '' : `:${d.line}:${d.column ?? 1}`}: ${d.reason}`,
         ...(d.more ?? []),
       ].join('\n  '),
-    'Correct the source at the place named.',
+    'Correct the source at the location in the message.',
   ),
 } as const;

@@ -1,14 +1,17 @@
-/** Plain data out of whatever a caller passes: read once, copied, so that nothing can change or run between check and use. */
+/**
+ * Copies a caller's value to plain data in one pass, so that it cannot change or run code between
+ * validation and use.
+ */
 import type { Mismatch } from './check.ts';
 import type { Json } from './outcome.ts';
 
-/** A copy that is nothing but JSON, or why there is none. */
+/** A pure JSON copy of a value, or the reason that it cannot be copied. */
 export type PlainCopy =
   | { readonly ok: true; readonly value: Json | undefined }
   | { readonly ok: false; readonly mismatch: Mismatch };
 
 const DEPTH_MAX = 128;
-/** Of one list: an array says any length it likes without holding anything. */
+/** Arrays are bounded because a sparse array can claim any length. */
 const LENGTH_MAX = 1_000_000;
 
 class NotPlain extends Error {
@@ -19,7 +22,10 @@ class NotPlain extends Error {
   }
 }
 
-/** Fields that are undefined are left out, as JSON does. Refused: functions, symbols, cycles, other prototypes, traps that throw. */
+/**
+ * Copies a value as JSON data, omitting undefined fields. Rejects functions, symbols, cycles, class
+ * instances and proxies that throw.
+ */
 export function plainCopy(value: unknown): PlainCopy {
   try {
     return { ok: true, value: copy(value, '', 0) };
@@ -30,7 +36,10 @@ export function plainCopy(value: unknown): PlainCopy {
 
 const BYTES_A_VALUE = 100;
 
-/** About what a value takes in memory: each part of it, and its texts. */
+/**
+ * Estimates the memory that a value occupies, from the number of its parts and the length of its
+ * strings.
+ */
 export function heldBytes(value: unknown): number {
   const left = [value];
   let bytes = 0;
@@ -48,7 +57,7 @@ function mismatchIn(thrown: unknown): Mismatch {
   try {
     if (thrown instanceof NotPlain) return thrown.mismatch;
   } catch {
-    // A proxy was thrown that cannot even be asked what it is.
+    // The thrown value is a proxy on which even `instanceof` throws.
   }
   return { pointer: '/', found: 'a value that cannot be read', expected: 'JSON data' };
 }
@@ -61,13 +70,14 @@ function copy(value: unknown, pointer: string, depth: number): Json | undefined 
   if (typeof value === 'string' || typeof value === 'boolean') return value;
   if (typeof value === 'number') return Number.isFinite(value) ? value : refuse(String(value));
   if (typeof value !== 'object') return refuse(`a ${typeof value}`);
-  if (depth >= DEPTH_MAX) return refuse('more levels', `at most ${DEPTH_MAX} levels, no cycle`);
+  if (depth >= DEPTH_MAX)
+    return refuse('deeper nesting', `at most ${DEPTH_MAX} levels and no cycle`);
   if (Array.isArray(value)) {
     if (value.length > LENGTH_MAX) refuse(`${value.length} items`, `at most ${LENGTH_MAX} items`);
     return Array.from(value, (part, at) => copy(part, `${pointer}/${at}`, depth + 1) ?? null);
   }
   const prototype = Object.getPrototypeOf(value);
-  if (prototype !== null && prototype !== Object.prototype) return refuse('an object of a class');
+  if (prototype !== null && prototype !== Object.prototype) return refuse('a class instance');
   const entries = Object.entries(value).map(
     ([key, part]) => [key, copy(part, `${pointer}/${key}`, depth + 1)] as const,
   );

@@ -1,4 +1,7 @@
-/** Plans: the file a user writes. Steps form a graph by `needs` and by references to earlier outputs. */
+/**
+ * The schema of a plan, which is a declarative workflow. Steps form a graph through `needs` and
+ * references to earlier outputs.
+ */
 
 import Type, { type Static } from 'typebox';
 import { GrantSchema } from './ceiling.ts';
@@ -11,13 +14,21 @@ export const RetrySchema = Type.Object(
     attempts: Type.Integer({
       minimum: 1,
       maximum: LIMITS.retryAttempts,
-      description: 'Tries in all.',
+      description: 'Maximum number of attempts, including the first.',
     }),
     minMs: Type.Optional(
-      Type.Integer({ minimum: 0, maximum: 60_000, description: 'First delay; default 100.' }),
+      Type.Integer({
+        minimum: 0,
+        maximum: 60_000,
+        description: 'Delay before the first retry; default 100.',
+      }),
     ),
     maxMs: Type.Optional(
-      Type.Integer({ minimum: 0, maximum: 600_000, description: 'Longest delay; default 5,000.' }),
+      Type.Integer({
+        minimum: 0,
+        maximum: 600_000,
+        description: 'Maximum delay between retries; default 5,000.',
+      }),
     ),
     jitterRatio: Type.Optional(
       Type.Number({ minimum: 0, maximum: 1, description: 'Default 0.2.' }),
@@ -26,25 +37,29 @@ export const RetrySchema = Type.Object(
   closed,
 );
 
-/** What takes a step back. */
+/** The compensation of a step. */
 export const UndoSchema = Type.Object(
   {
-    skill: Type.String({ minLength: 1, maxLength: 200, description: 'As of a step.' }),
+    skill: Type.String({
+      minLength: 1,
+      maxLength: 200,
+      description: 'The skill to run, written as in a step.',
+    }),
     input: Type.Optional(
       Type.Unsafe<unknown>({
         description:
-          'With forEach there is one call for each that was done, and ${steps.ID} is what that one gave.',
+          'With forEach, the compensation runs once for each completed item, and ${steps.ID} is the output for that item.',
       }),
     ),
     retry: Type.Optional(RetrySchema),
     always: Type.Optional(
       Type.Boolean({
         description:
-          'Also after a call that failed when it had reached outside, of which nobody knows what it did: then ${steps.ID} is null.',
+          'Also compensate a call that failed after it contacted an external system, so that its effect is unknown. ${steps.ID} is then null.',
       }),
     ),
   },
-  { ...closed, description: 'Done when the run fails later, or is cancelled.' },
+  { ...closed, description: 'Compensation that runs if the run later fails or is cancelled.' },
 );
 
 const executions = (description: string) =>
@@ -52,14 +67,14 @@ const executions = (description: string) =>
 
 export const VerifySchema = Type.Object(
   {
-    replicas: executions('Executions in all.'),
-    quorum: executions('How many must agree.'),
+    replicas: executions('Total number of executions.'),
+    quorum: executions('Number of executions that must agree.'),
     confidence: Type.Optional(
       Type.Number({
         exclusiveMinimum: 0,
         maximum: 1,
         description:
-          'Instead of both: the chance that a wrong answer of another node is caught before it is used.',
+          'Alternative to replicas and quorum: the probability that a wrong result from another node is caught before it is used.',
       }),
     ),
   },
@@ -69,26 +84,28 @@ export const VerifySchema = Type.Object(
 export const ForEachSchema = Type.Object(
   {
     items: Type.Unsafe<unknown>({
-      description: 'An array, or a reference to one; the step runs once for each as ${item}.',
+      description:
+        'An array, or a reference to one. The step runs once for each element, which is available as ${item}.',
     }),
     chunkBytes: Type.Optional(
       Type.Integer({
         minimum: 1_024,
         maximum: LIMITS.skillIoBytesMax,
         description:
-          'Items are files: read in pieces of at most this many bytes, cut at line ends.',
+          'Treat the items as files, and read them in chunks of at most this many bytes, split at line ends.',
       }),
     ),
     encoding: Type.Optional(
       Type.Literal('base64', {
-        description: 'Items are files, each whole: its bytes are in `data`. For what is no text.',
+        description:
+          'Treat the items as binary files, and pass each one whole, base64-encoded in `data`.',
       }),
     ),
     inFlight: Type.Optional(
       Type.Integer({
         minimum: 1,
         maximum: 256,
-        description: `At once; default ${LIMITS.fanOutInFlight}.`,
+        description: `Maximum number of concurrent calls; default ${LIMITS.fanOutInFlight}.`,
       }),
     ),
   },
@@ -97,7 +114,7 @@ export const ForEachSchema = Type.Object(
 
 const LABELS_MAX = 32;
 
-/** No reference: where a step goes is the plan's word, not that of its input. */
+/** Labels cannot contain references, so that a run's input cannot control where a step executes. */
 const label = { pattern: `^${LABEL}$`, takes: 'letters, digits and ". _ / -"' };
 const labels = (description: string) =>
   Type.Optional(
@@ -106,68 +123,77 @@ const labels = (description: string) =>
       description,
     }),
   );
-/** What an operator calls another cluster. */
+/** The pattern of the name that an operator gives to a peer cluster. */
 export const PEER_NAME = '[a-z][a-z0-9-]{0,31}';
 const peer = Type.String({
   pattern: `^${PEER_NAME}$`,
-  takes: 'the name of a peer in peers.yaml',
-  description: 'Another cluster does it.',
+  takes: 'the name of a peer cluster in peers.yaml',
+  description: 'Run on this peer cluster.',
 });
 export const StepPlaceSchema = Type.Object(
   {
-    labels: labels('Only nodes that have all of these labels.'),
+    labels: labels('Run only on nodes that have all of these labels.'),
     elsewhere: Type.Optional(
-      Type.Boolean({ description: 'On another node than the one that carries out the run.' }),
+      Type.Boolean({ description: 'Run on a node other than the one that owns the run.' }),
     ),
     peer: Type.Optional(peer),
     plan: Type.Optional(
       Type.Unsafe<object>({
         type: 'object',
-        description: 'What the peer runs for the step. Skein writes it, of a plan that goes there.',
+        description:
+          'The plan that the peer cluster runs for this step. Skein fills this in when it forwards a plan.',
       }),
     ),
   },
   closed,
 );
 
-/** What calls use up. */
+/** The resources that a budget can limit. */
 const SPENDING = {
-  cpuMs: Type.Optional(Type.Integer({ minimum: 1, description: 'Verification included.' })),
-  attempts: Type.Optional(
-    Type.Integer({ minimum: 1, description: 'Executions of skills, retries included.' }),
+  cpuMs: Type.Optional(
+    Type.Integer({ minimum: 1, description: 'CPU time, including verification.' }),
   ),
-  egressBytes: Type.Optional(Type.Integer({ minimum: 0, description: 'To and from the network.' })),
+  attempts: Type.Optional(
+    Type.Integer({ minimum: 1, description: 'Skill executions, including retries.' }),
+  ),
+  egressBytes: Type.Optional(
+    Type.Integer({ minimum: 0, description: 'Bytes sent to and received from the network.' }),
+  ),
   tokens: Type.Optional(
-    Type.Integer({ minimum: 0, description: 'Of language models, read and written.' }),
+    Type.Integer({ minimum: 0, description: 'Input and output tokens of language models.' }),
   ),
   cost: Type.Optional(
     Type.Number({
       exclusiveMinimum: 0,
-      description: 'Money for language models, in the currency of their prices.',
+      description: 'Spending on language models, in the currency of their prices.',
     }),
   ),
 };
 
-/** A skill that the skill of a step may use. */
+/** A skill that a step's skill may call as a tool. */
 export const ToolSchema = Type.Union([
   Type.String({ minLength: 1, maxLength: 200 }),
   Type.Object(
     {
-      skill: Type.String({ minLength: 1, maxLength: 200, description: 'As of a step.' }),
+      skill: Type.String({
+        minLength: 1,
+        maxLength: 200,
+        description: 'The skill to run, written as in a step.',
+      }),
       name: Type.Optional(
         Type.String({
           pattern: '^[A-Za-z0-9_-]{1,64}$',
           examples: ['tell_customer'],
-          description: 'What it is called there; default: the name of the skill.',
+          description: 'The tool name that the calling skill sees; default: the name of the skill.',
         }),
       ),
       description: Type.Optional(
-        Type.String({ maxLength: 2_000, description: 'Default: that of the skill.' }),
+        Type.String({ maxLength: 2_000, description: 'Default: the description of the skill.' }),
       ),
       input: Type.Optional(
         Type.Record(Type.String(), Type.Unsafe<unknown>({}), {
           description:
-            'Parts of its input that the plan settles: whoever uses it neither sees nor changes them.',
+            'Input fields that the plan fixes. The calling skill can neither see nor change them.',
         }),
       ),
     },
@@ -175,7 +201,7 @@ export const ToolSchema = Type.Union([
   ),
 ]);
 
-/** What a step may say. */
+/** The schema of a step. */
 export const StepSchema = Type.Object(
   {
     id: Type.String({ pattern: '^[A-Za-z][A-Za-z0-9_-]{0,63}$', examples: ['fetch-page'] }),
@@ -189,7 +215,7 @@ export const StepSchema = Type.Object(
       Type.String({
         minLength: 1,
         description:
-          'Whether it is done at all: `steps.fetch.price > 10`. Else its output is null.',
+          'A condition such as `steps.fetch.price > 10`. If it is false, the step is skipped and its output is null.',
         examples: ['input.region == "eu"'],
       }),
     ),
@@ -202,20 +228,21 @@ export const StepSchema = Type.Object(
         minItems: 1,
         maxItems: LIMITS.tools,
         description:
-          'Skills that the skill of this step may use: it says which, and is asked again with what they gave.',
+          'Skills that this step’s skill may call as tools. It returns the calls that it wants, and is invoked again with their results.',
       }),
     ),
     turns: Type.Optional(
       Type.Integer({
         minimum: 1,
         maximum: LIMITS.turns,
-        description: 'With tools: how often its skill is asked at most; default 20.',
+        description:
+          'With tools: the maximum number of times that the step’s skill is invoked; default 20.',
       }),
     ),
     mayFail: Type.Optional(
       Type.Boolean({
         description:
-          'A call that fails for good gives `{ error: { code, message } }`, and the run goes on.',
+          'If a call still fails after its retries, its output is `{ error: { code, message } }` and the run continues.',
       }),
     ),
     retry: Type.Optional(RetrySchema),
@@ -226,13 +253,13 @@ export const StepSchema = Type.Object(
       Type.Integer({
         minimum: 1,
         maximum: LIMITS.runWallMs,
-        description: 'For one attempt, verification apart.',
+        description: 'Timeout of one attempt, excluding verification.',
       }),
     ),
     budget: Type.Optional(
       Type.Object(SPENDING, {
         ...closed,
-        description: 'Of what the run may spend, for this step.',
+        description: 'The part of the run’s budget that this step may spend.',
       }),
     ),
   },
@@ -245,34 +272,35 @@ export const BudgetSchema = Type.Object(
     ...SPENDING,
     whenSpent: Type.Optional(
       Type.Union([Type.Literal('fail'), Type.Literal('pause')], {
-        description: 'Pause: the run stands still, and `skein runs resume` gives it as much again.',
+        description:
+          'What happens when the budget is exhausted. With pause, `skein runs resume` continues the run with a fresh budget of the same size.',
       }),
     ),
   },
   closed,
 );
 
-/** What a plan may say. */
+/** The schema of a plan. */
 export const PlanSchema = Type.Object(
   {
-    plan: Type.String({ minLength: 1, maxLength: 200, description: 'What the plan is called.' }),
+    plan: Type.String({ minLength: 1, maxLength: 200, description: 'The name of the plan.' }),
     description: Type.Optional(Type.String({ maxLength: 2_000 })),
-    labels: labels('What its runs can be found by.'),
+    labels: labels('Labels for finding the runs of this plan.'),
     input: Type.Optional(
       Type.Unsafe<unknown>({
-        description: 'Default input; what the caller gives is laid over it.',
+        description: 'Default input. The caller’s input overrides it.',
       }),
     ),
     grants: Type.Optional(
       Type.Object(GrantSchema.properties, {
         ...closed,
-        description: 'What the person who runs the plan lets its skills have. Default: log only.',
+        description: 'The capabilities granted to the plan’s skills. Default: log only.',
       }),
     ),
     steps: Type.Array(StepSchema, { minItems: 1, maxItems: LIMITS.planSteps }),
     output: Type.Optional(
       Type.Unsafe<unknown>({
-        description: 'The value of the run; default: the last step’s output.',
+        description: 'The output of the run; default: the output of the last step.',
       }),
     ),
     budget: Type.Optional(BudgetSchema),
@@ -281,15 +309,15 @@ export const PlanSchema = Type.Object(
   { ...closed, $id: 'https://skein.dev/schemas/plan.json', title: 'Skein plan' },
 );
 
-/** Steps that wait for each other, as data. */
+/** A declarative workflow: a graph of steps, written as data. */
 export type Plan = Static<typeof PlanSchema>;
-/** One part of a plan: a skill and its input. */
+/** One step of a plan: a skill and its input. */
 export type Step = Static<typeof StepSchema>;
-/** On which nodes a step may be done. */
+/** Placement constraints: the nodes on which a step may run. */
 export type StepPlace = Static<typeof StepPlaceSchema>;
-/** How often a call is tried, and with which delays. */
+/** A retry policy: the number of attempts and the backoff between them. */
 export type Retry = Static<typeof RetrySchema>;
-/** How many do a step again, and how many have to agree. */
+/** A verification policy: how many times a step is executed, and how many results must agree. */
 export type Verify = Required<Omit<Static<typeof VerifySchema>, 'confidence'>>;
-/** What a run may spend. */
+/** Limits on the resources that a run may spend. */
 export type Budget = Static<typeof BudgetSchema>;

@@ -4,7 +4,7 @@ import { badInput, denied, missing, row } from './error-row.ts';
 export const POLICY_ERRORS = {
   POLICY_INVALID: badInput<{ file: string; line: number; column: number; reason: string }>(
     (d) => `${d.file}:${d.line}:${d.column}: ${d.reason}`,
-    'Correct the policy there; `skein policy check FILE` shows every problem. Until then the last good policy stays in force, and without one everything is denied.',
+    'Correct the policy at that location; `skein policy check FILE` lists every problem. Until then the last valid policy stays in force. If there is none, everything is denied.',
   ),
   POLICY_DENIED: denied<{
     action: string;
@@ -13,7 +13,7 @@ export const POLICY_ERRORS = {
     decision: string;
   }>(
     (d) => `policy denies ${d.action} on ${d.resource}: ${d.reason} (decision ${d.decision})`,
-    '`skein policy explain DECISION` shows which policies were asked and what is missing.',
+    '`skein policy explain DECISION` shows which policies were evaluated and what is missing.',
   ),
   REMOTE_CONTROL_REFUSED: row(
     'supervision',
@@ -25,8 +25,8 @@ export const POLICY_ERRORS = {
     'Send the message from the supervisor’s own node, or list the module in the supervisor’s `remoteModules` (docs/security.md).',
   ),
   DECISION_NOT_FOUND: missing<{ decision: string }>(
-    (d) => `the audit log of this node has no decision ${d.decision}`,
-    '`skein audit` shows those that it has; permits of calls that change nothing are not kept.',
+    (d) => `decision ${d.decision} was not found in this node’s audit log`,
+    'List the recorded decisions with `skein audit`. Decisions that permit a read-only call are not recorded.',
   ),
   APPROVAL_REQUIRED: row(
     'capability',
@@ -42,16 +42,16 @@ export const POLICY_ERRORS = {
     expiresAtMs: number;
   }>(
     (d) =>
-      `${d.action} is of ${d.risk} risk and waits for the approval of ${d.approvers === 1 ? 'one person' : `${d.approvers} people`}: ${d.approval}`,
-    '`skein approvals show APPROVAL` says what would be done; approve it with a key of approvers.yaml and run it again. It counts once.',
+      `${d.action} has ${d.risk} risk and needs approval from ${d.approvers === 1 ? 'one approver' : `${d.approvers} approvers`}: ${d.approval}`,
+    'Review the action with `skein approvals show APPROVAL`, approve it with a key listed in approvers.yaml, and run it again. An approval is valid for one execution.',
   ),
   APPROVAL_REFUSED: denied<{ approval: string; reason: string }>(
-    (d) => `approval ${d.approval} is refused: ${d.reason}`,
-    'Nothing was approved. `skein approvals show APPROVAL` says what it takes.',
+    (d) => `the decision on approval ${d.approval} was rejected: ${d.reason}`,
+    'Nothing was approved. `skein approvals show APPROVAL` shows what the approval requires.',
   ),
   APPROVAL_DENIED: denied<{ approval: string; by: string; reason: string }>(
     (d) => `${d.by} denied approval ${d.approval}: ${d.reason}`,
-    'Somebody looked at exactly this and said no; talk to them before running it again.',
+    'An approver reviewed this exact action and denied it. Talk to them before you run it again.',
   ),
   APPROVAL_EXPIRED: row(
     'capability',
@@ -59,11 +59,11 @@ export const POLICY_ERRORS = {
     1,
     'retryable',
   )<{ approval: string; expiresAtMs: number }>(
-    (d) => `approval ${d.approval} expired before it was given`,
-    'Run it again: a new approval is asked for.',
+    (d) => `approval ${d.approval} expired before it was granted`,
+    'Run the action again to request a new approval.',
   ),
   APPROVAL_NOT_FOUND: missing<{ approval: string }>(
-    (d) => `there is no approval ${d.approval}`,
-    'List those that wait with `skein approvals ls`.',
+    (d) => `approval ${d.approval} was not found`,
+    'List the pending approvals with `skein approvals ls`.',
   ),
 } as const;

@@ -1,108 +1,136 @@
 /**
- * The ports: all that is not deterministic reaches the code through one of these. The real bodies and their simulated
- * twins live in `host/` and `chaos/world/`; nothing else in the repository may call a clock, a timer, a random source, a thread or a process.
+ * The interfaces through which all nondeterminism reaches the code. `host/` has the real
+ * implementations and `chaos/` the simulated ones. No other code may use a clock, timer, random
+ * source, thread or process directly.
  */
 
 import type { Result } from './outcome.ts';
 
-/** `wallMs` stamps records (Unix epoch, fractional ms); `monotonicMs` measures elapsed time and never goes back. */
+/**
+ * `wallMs` is for timestamps, in fractional milliseconds since the Unix epoch. `monotonicMs`
+ * measures elapsed time and never decreases.
+ */
 export interface Clock {
   readonly wallMs: () => number;
   readonly monotonicMs: () => number;
 }
 
-/** A timer that can be given up. */
+/** A pending timer that can be cancelled. */
 export interface TimerHandle {
   readonly cancel: () => void;
 }
 
-/** Calls later; in tests time is virtual. */
+/** Schedules callbacks. Tests use an implementation with virtual time. */
 export interface Timers {
-  /** Calls `fire` once, not earlier than `delayMs` from now. A pending timer does not keep the process alive. */
+  /**
+   * Calls `fire` once, no earlier than `delayMs` from now. A pending timer does not keep the
+   * process alive.
+   */
   readonly after: (delayMs: number, fire: () => void) => TimerHandle;
-  /** Calls `fire` after pending I/O has had its turn: how a long drain yields to the event loop. */
+  /** Calls `fire` after pending I/O. Long-running work uses this to yield to the event loop. */
   readonly immediate: (fire: () => void) => void;
 }
 
-/** A source of chance that forks by name: a new draw in one fork leaves every other fork as it was. */
+/**
+ * A source of randomness that can be forked by name. Drawing from one fork does not affect the
+ * others.
+ */
 export interface Random {
-  /** Uniform in [0, 1). */
+  /** Returns a number that is uniformly distributed in [0, 1). */
   readonly next: () => number;
   readonly bytes: (count: number) => Uint8Array;
   readonly fork: (name: string) => Random;
 }
 
-/** Frames between two parties, in order, both ways. */
+/** An ordered, bidirectional channel of frames. */
 export interface FramePort {
-  /** Takes a copy of the frame: its bytes may be used again at once. */
+  /** Sends a copy of the frame, so the caller may reuse its bytes immediately. */
   readonly post: (frame: Uint8Array) => void;
-  /** What was posted and has not found room on its way yet; grows while the other side does not keep up. */
+  /** Returns the bytes that are queued but not yet sent. This grows while the receiver is slow. */
   readonly backlogBytes: () => number;
-  /** There is no way to the other side now, though there may be one again: what is posted waits. Default: there is one. */
+  /**
+   * Returns true while the other side is temporarily unreachable and posted frames are queued.
+   * Default: false.
+   */
   readonly isAway?: () => boolean;
-  /** `ageMs`: how long the frame waited at its sender, where the port knows; default 0. */
+  /** `ageMs` is how long the frame was queued at its sender, or 0 if the port does not know. */
   readonly onFrame: (receive: (frame: Uint8Array, ageMs?: number) => void) => void;
   readonly onClose: (closed: (reason: string) => void) => void;
-  /** Takes at once what has come, before its turn. Default: it has its turn soon. */
+  /**
+   * Delivers received frames immediately. Without this method they are delivered on a later tick.
+   */
   readonly pull?: () => void;
   readonly close: () => void;
 }
 
-/** Packets to subjects: some may be lost, repeated or reordered; none is cut or joined. */
+/**
+ * Publishes packets to subjects. A packet may be lost, duplicated or reordered, but is never split
+ * or merged.
+ */
 export interface PacketBus {
-  /** Never throws; a packet that cannot leave is lost. The bytes may be read until the turn ends. */
+  /**
+   * Never throws: a packet that cannot be sent is dropped. The bus may read the bytes until the end
+   * of the current tick.
+   */
   readonly publish: (subject: string, packet: Uint8Array) => void;
   /** @returns a function that ends the subscription. */
   readonly subscribe: (subject: string, receive: (packet: Uint8Array) => void) => () => void;
-  /** Fires each time the way to the bus is there again after it was gone. */
+  /** Fires each time the connection to the bus is restored. */
   readonly onReturn: (returned: () => void) => void;
-  /** Whether packets can leave now. */
+  /** Returns whether packets can be sent now. */
   readonly isConnected: () => boolean;
 }
 
 /**
- * What becomes of a message to another node while there is no way to it: it waits within the window of the link, until the peer has
- * been silent for LIMITS.peerSilentMs, or is refused at once with PEER_AWAY.
+ * What happens to a message while its node is unreachable. `park` buffers it within the link's
+ * window until the node has been silent for LIMITS.peerSilentMs. `refuse` fails immediately with
+ * PEER_AWAY.
  */
 export type WhileAway = 'park' | 'refuse';
 
-/** Bytes both ways, in order, until either end closes. */
+/** An ordered, bidirectional byte stream that either end can close. */
 export interface ByteStream {
   readonly write: (bytes: Uint8Array) => void;
   readonly onData: (receive: (bytes: Uint8Array) => void) => void;
-  /** Fires once, for whatever reason; nothing is thrown. */
+  /** Fires once when the stream closes for any reason. Errors are not thrown. */
   readonly onClose: (closed: () => void) => void;
   readonly close: () => void;
 }
 
-/** Where a stream leads: a socket of this machine, or a port. */
+/** The address of a stream: a Unix socket or a TLS port. */
 export type StreamAddress =
   | { readonly kind: 'unix'; readonly path: string }
   | { readonly kind: 'tls'; readonly host: string; readonly port: number };
 
-/** Takes streams until it is closed. */
+/** Accepts streams until it is closed. */
 export interface StreamListener {
-  /** Where it listens, the port that was chosen included. */
+  /** The bound address, including a port that the system chose. */
   readonly address: StreamAddress;
   readonly close: () => Promise<void>;
 }
 
-/** Streams to others: sockets of the machine, or TLS whose both ends prove that they hold one key (TLS-PSK, RFC 8446 2.2). */
+/**
+ * Opens streams over Unix sockets, or over TLS in which both ends prove that they hold the same key
+ * (TLS-PSK, RFC 8446 2.2).
+ */
 export interface Streams {
-  /** Tells machines apart: only on the same one can a unix socket be reached. */
+  /** Identifies this machine. A Unix socket is reachable only from the same machine. */
   readonly hostId: () => string;
-  /** A folder that this user alone can enter, for sockets. The caller removes it by `close`. */
+  /** Creates a folder for sockets that only this user can access. `close` removes it. */
   readonly socketFolder: () => Promise<{
     readonly path: string;
     readonly close: () => Promise<void>;
   }>;
-  /** `keyOf` gives the key for the name that a dialler says, or undefined to refuse it. Failure: PORT_UNAVAILABLE. */
+  /**
+   * `keyOf` returns the key for the name that a client presents, or undefined to reject it. Fails
+   * with PORT_UNAVAILABLE.
+   */
   readonly listen: (
     address: StreamAddress,
     keyOf: (name: string) => Uint8Array | undefined,
     onStream: (stream: ByteStream) => void,
   ) => Promise<Result<StreamListener>>;
-  /** Failure: NODE_UNREACHABLE. */
+  /** Fails with NODE_UNREACHABLE. */
   readonly dial: (
     address: StreamAddress,
     credentials: { readonly name: string; readonly key: Uint8Array },
@@ -119,41 +147,47 @@ export type ThreadExit =
 
 export interface ThreadSpec {
   readonly name: string;
-  /** What the thread's entry point receives; must survive structured clone. */
+  /** The data for the thread's entry point. It must be structured-cloneable. */
   readonly boot: unknown;
 }
 
-/** A thread that was started, for whoever watches it. */
+/** The handle through which a supervisor monitors and controls a thread. */
 export interface ThreadHandle {
   readonly control: FramePort;
-  /** Settles once, when the thread has ended for whatever reason. Never rejects. */
+  /** Resolves when the thread has ended for any reason. Never rejects. */
   readonly exited: Promise<ThreadExit>;
-  /** How often the thread's event loop has turned its heartbeat, read without its help. */
+  /**
+   * Returns the heartbeat count of the thread's event loop. It can be read while the thread is
+   * blocked.
+   */
   readonly heartbeats: () => number;
-  /** Ends the thread at once; `exited` then settles with `reason`. */
+  /** Ends the thread immediately. `exited` then resolves with `reason`. */
   readonly terminate: (reason: ThreadExit) => void;
-  /** Hands the thread one end of a channel to `peer`. */
+  /** Passes the thread one end of a channel to `peer`. */
   readonly connect: (peer: string, end: unknown) => void;
 }
 
-/** Starts threads and makes the channels between them. */
+/** Starts threads and creates channels between them. */
 export interface Threads {
   readonly start: (spec: ThreadSpec) => ThreadHandle;
-  /** A channel: `end` objects may be given to `connect`, or to `open` for use on this thread. */
+  /** Creates a channel. Pass each end to `connect`, or to `open` to use it on this thread. */
   readonly channel: () => readonly [unknown, unknown];
   readonly open: (end: unknown) => FramePort;
   readonly close: () => Promise<void>;
 }
 
-/** What to start, and with what. */
+/** The program, arguments and environment of a child process. */
 export interface ProcessSpec {
   readonly file: string;
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly cwd?: string;
-  /** It and what it starts are a process group of their own, which is killed as one. Default: it alone is killed. */
+  /** Starts the child in its own process group, so that `kill` also kills its descendants. */
   readonly isGroup?: boolean;
-  /** It writes to the stderr of this process, which may end before it; `onStderr` hears nothing. */
+  /**
+   * The child writes directly to this process's stderr and may outlive it. `onStderr` then never
+   * fires.
+   */
   readonly sharesStderr?: boolean;
 }
 
@@ -163,48 +197,59 @@ export interface ProcessExit {
   readonly signal: string | null;
 }
 
-/** Of a process and its children, since they began: what a scheduler gave them, and how long they wanted it in vain. */
+/**
+ * The CPU time that a process and its children have received, and the time that they have waited
+ * for a CPU.
+ */
 export interface ProcessorTimes {
   readonly ranMs: number;
-  /** Of waits that are over. */
+  /** The total of completed waits in the scheduler's run queue. */
   readonly delayedMs: number;
-  /** One of its threads runs, or waits for a processor now. */
+  /** One of its threads is running or is waiting for a CPU. */
   readonly isRunnable?: boolean;
-  /** By a signal or a debugger: it does nothing until it is continued. */
+  /** A signal or a debugger has stopped the process. */
   readonly isStopped: boolean;
 }
 
 /** A child process with a duplex byte pipe (its file descriptor 3) and a readable stderr. */
 export interface ProcessHandle {
-  /** Undefined when the process could not be started; `onExit` then fires with what is known. */
+  /** Undefined if the process could not be started. `onExit` still fires. */
   readonly pid: number | undefined;
-  /** @param sent once all of it has left this process @returns false once the child has ended or its pipe is closed; nothing is thrown. */
+  /**
+   * @param sent Called when all bytes have left this process.
+   * @returns false if the child has exited or its pipe is closed. Never throws.
+   */
   readonly write: (bytes: Uint8Array, sent?: () => void) => boolean;
-  /** Bytes accepted by `write` that the child has not read yet. */
+  /** Returns the bytes accepted by `write` that the child has not read yet. */
   readonly backlogBytes: () => number;
   readonly onData: (receive: (bytes: Uint8Array) => void) => void;
   readonly onStderr: (receive: (bytes: Uint8Array) => void) => void;
   /** Fires exactly once, after the last `onData`. */
   readonly onExit: (exited: (exit: ProcessExit) => void) => void;
-  /** Undefined where the operating system does not say, or the process is gone. Default: it is not known. */
+  /**
+   * Returns undefined if the operating system does not report CPU times, or the process has exited.
+   */
   readonly processorTimes?: () => ProcessorTimes | undefined;
   /**
-   * It yields the processor to others, as far as `nice` says: Linux shares it out by sessions first, and a process with a session of its own
-   * would have as much as any other whatever its own priority.
+   * Lowers the CPU priority of the process to `nice`. Linux divides CPU time among sessions first,
+   * so a process in its own session would get an equal share regardless of its own priority.
    */
   readonly yieldProcessor?: (nice: number) => void;
-  /** SIGHUP, by which a server reads its configuration anew. */
+  /** Sends SIGHUP, which makes a server reload its configuration. */
   readonly reload?: () => void;
-  /** SIGKILL: nothing the child runs can delay it. */
+  /** Sends SIGKILL, which the child cannot delay. */
   readonly kill: () => void;
 }
 
-/** Starts processes of the operating system. */
+/** Starts operating-system processes. */
 export interface Processes {
   readonly start: (spec: ProcessSpec) => ProcessHandle;
 }
 
-/** Structured log lines: a sentence for a person and fields for a machine. The body is pino, in `telemetry/`. */
+/**
+ * A structured logger: a message for people and fields for machines. `telemetry/` implements it
+ * with pino.
+ */
 export interface Log {
   readonly debug: (message: string, fields?: Readonly<Record<string, unknown>>) => void;
   readonly info: (message: string, fields?: Readonly<Record<string, unknown>>) => void;
@@ -212,7 +257,7 @@ export interface Log {
   readonly error: (message: string, fields?: Readonly<Record<string, unknown>>) => void;
 }
 
-/** The ports a thread of a node runs on. */
+/** The clock, timers and randomness that a thread depends on. */
 export interface Ports {
   readonly clock: Clock;
   readonly timers: Timers;

@@ -1,13 +1,16 @@
-/** The one way in which text of others reaches a terminal or a log. */
+/** Escapes untrusted text before it reaches a terminal or a log. */
 
 /**
- * Text made safe to show: a log line cannot forge another, and a terminal obeys nothing in it. Control characters, line and paragraph
- * separators, invisible format characters (direction marks among them) and lone surrogates become `\uXXXX`. The two joiners that emoji
- * and scripts need are left alone.
+ * Escapes text so that it can neither forge a log line nor control a terminal. Control characters,
+ * line and paragraph separators, invisible format characters (including direction marks) and lone
+ * surrogates become `\uXXXX`. The two joiners that emoji and some scripts need are kept.
  */
 export const printable = (text: string): string => text.replace(UNPRINTABLE, escapeUnits);
 
-/** Text that can be stored as UTF-8: a lone surrogate, such as half of an emoji that was cut, becomes `\uXXXX`. */
+/**
+ * Escapes lone surrogates, such as half of a truncated emoji, as `\uXXXX`, so that the text can be
+ * stored as UTF-8.
+ */
 export const escapeLoneSurrogates = (text: string): string =>
   text.isWellFormed() ? text : text.replace(/\p{Cs}/gu, escapeUnits);
 

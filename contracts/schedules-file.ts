@@ -1,11 +1,11 @@
-/** When plans are to run by themselves: a file of an operator's, by name. */
+/** The file given by `--schedules`: named cron schedules that start runs. */
 
 import Type, { type Static } from 'typebox';
 import { closed } from './check.ts';
 import { PlanSchema } from './plan.ts';
 import { timeSpan } from './settings.ts';
 
-/** One plan, or one skill, and its times. */
+/** A schedule for one plan or one skill. */
 export const ScheduleSchema = Type.Object(
   {
     cron: Type.String({
@@ -13,36 +13,43 @@ export const ScheduleSchema = Type.Object(
       maxLength: 200,
       examples: ['0 2 * * *'],
       description:
-        'Minute, hour, day of the month, month, day of the week; or seconds before them.',
+        'A cron expression: minute, hour, day of the month, month and day of the week, optionally preceded by seconds.',
     }),
     timeZone: Type.Optional(
-      Type.String({ maxLength: 64, description: 'Such as Europe/Vienna. Default UTC.' }),
+      Type.String({
+        maxLength: 64,
+        description: 'An IANA time zone such as Europe/Vienna. Default UTC.',
+      }),
     ),
     plan: Type.Optional(
-      Type.String({ minLength: 1, description: 'A file; relative names begin beside this one.' }),
+      Type.String({ minLength: 1, description: 'Path of the plan file, relative to this file.' }),
     ),
     skill: Type.Optional(
-      Type.String({ minLength: 1, maxLength: 200, description: 'Or one skill.' }),
+      Type.String({
+        minLength: 1,
+        maxLength: 200,
+        description: 'A single skill to run instead of a plan.',
+      }),
     ),
     input: Type.Optional(Type.Unknown()),
     labels: PlanSchema.properties.labels,
     overlap: Type.Optional(
       Type.Union([Type.Literal('skip'), Type.Literal('wait'), Type.Literal('allow')], {
-        description: 'While the run before is not over. Default skip.',
+        description: 'What to do if the previous run has not finished. Default skip.',
       }),
     ),
     catchUp: Type.Optional(
       Type.Unsafe<string>({
         ...timeSpan.schema,
         description:
-          'A run that was missed, since no node was there, begins up to so much later. Default: none does.',
+          'Start a run that was missed while no node was running, if it is at most this late. Default: missed runs are skipped.',
       }),
     ),
   },
   closed,
 );
 
-/** The schedules of a node, or of a cluster whose nodes all have the file. */
+/** The schedules of a node, or of a cluster in which every node has the same file. */
 export const SchedulesFileSchema = Type.Record(
   Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
   ScheduleSchema,

@@ -1,4 +1,7 @@
-/** What a JSON Schema says with keywords that are misspelt or hold what they cannot: no validator complains of it. */
+/**
+ * Finds misspelt keywords and invalid keyword values in a JSON Schema, which validators silently
+ * ignore.
+ */
 import { type Mismatch, preview } from './check.ts';
 import { nearest } from './nearest.ts';
 
@@ -26,25 +29,30 @@ const all = (names: string, rule: Keyword): Readonly<Record<string, Keyword>> =>
   Object.fromEntries(names.split(' ').map((name) => [name, rule]));
 const SCHEMA: Keyword = [isSchema, 'a schema'];
 const SCHEMAS: Keyword = [isList, 'a list of schemas'];
-const SCHEMAS_BY_NAME: Keyword = [isObject, 'schemas by name'];
-/** Of draft 2020-12, those that check something. */
+const SCHEMAS_BY_NAME: Keyword = [isObject, 'an object that maps names to schemas'];
+/** The keywords of draft 2020-12 that validate something. */
 const KEYWORDS: Readonly<Record<string, Keyword>> = {
   type: [isType, `one of ${TYPES.join(', ')}`],
   pattern: [isPattern, 'a regular expression'],
   enum: [isList, 'a list of values'],
-  required: [isNames, 'a list of names, beside `properties`'],
+  required: [isNames, 'a list of property names, next to `properties`'],
   uniqueItems: [(value) => typeof value === 'boolean', 'true or false'],
   ...all('minimum maximum exclusiveMinimum exclusiveMaximum multipleOf', [isNumber, 'a number']),
-  ...all('minLength maxLength minItems maxItems minProperties maxProperties', [isCount, 'a count']),
+  ...all('minLength maxLength minItems maxItems minProperties maxProperties', [
+    isCount,
+    'a non-negative integer',
+  ]),
   ...all('allOf anyOf oneOf prefixItems', SCHEMAS),
   ...all('properties patternProperties dependentSchemas $defs', SCHEMAS_BY_NAME),
   ...all('items contains additionalProperties propertyNames not if then else', SCHEMA),
   ...all('unevaluatedItems unevaluatedProperties', SCHEMA),
 };
-/** Words as short as this are near to too many others: one slip is all that counts. */
+/**
+ * Keywords this short resemble too many other words, so only a single typo counts as a misspelling.
+ */
 const SHORT_MAX = 5;
 
-/** The first keyword that has no sense, below `pointer`: it would check nothing at all, or fail at each call. */
+/** Finds the first keyword below `pointer` that would validate nothing or fail on every call. */
 export function wrongKeyword(
   schema: unknown,
   pointer: string,
@@ -60,7 +68,11 @@ export function wrongKeyword(
     if (near !== undefined)
       return { pointer: at, found: `unknown keyword ${name}`, expected: near };
     if (name === '$ref' && isDangling(value, root))
-      return { pointer: at, found: preview(value), expected: 'a place in this schema' };
+      return {
+        pointer: at,
+        found: preview(value),
+        expected: 'a reference to a location in this schema',
+      };
     const fault =
       rule === SCHEMAS_BY_NAME
         ? firstFault(Object.entries(value), at, root)
@@ -74,12 +86,12 @@ const NAMES = [...Object.keys(KEYWORDS), 'const'];
 const LONG = NAMES.filter((name) => name.length > SHORT_MAX);
 const SHORT = NAMES.filter((name) => name.length <= SHORT_MAX && name.length > 3);
 
-/** The keyword that was meant; authors may have words of their own, such as `example`. */
+/** Guesses the intended keyword. Authors may also use custom keywords, such as `example`. */
 const meantBy = (name: string): string | undefined =>
   SHORT.find((right) => isSlip(name, right)) ??
   (name.length > SHORT_MAX - 1 ? nearest(name, LONG) : undefined);
 
-/** One letter too many, too few or wrong, or two that changed places. */
+/** Checks for one extra, missing or wrong letter, or for transposed letters. */
 function isSlip(word: string, right: string): boolean {
   const letters = (text: string): string => [...text].sort().join('');
   if (letters(word) === letters(right)) return true;

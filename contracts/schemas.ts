@@ -1,4 +1,7 @@
-/** The schemas of what is written down, and readers for it. A door of its own: commands that only ask a node do without them. */
+/**
+ * The schemas and parsers of file formats. This is a separate entry point so that commands that
+ * only query a node need not load them.
+ */
 
 export { TurnOutputSchema } from './actor-module.ts';
 export { CeilingSchema, commonGrants, GrantSchema, grantsFrom, smaller } from './ceiling.ts';

@@ -1,33 +1,40 @@
 /**
- * Every setting of a node, once. The flags of `skein up`, `node` and `run`, the SKEIN_… variables, the groups of cluster.yaml, the command
- * lines of a group's nodes, what a data directory remembers and docs/settings.md are made from this list.
+ * The single list of node settings. It generates the flags of `skein up`, `node` and `run`, the
+ * SKEIN_… variables, the schema of cluster.yaml, the command lines of a group's nodes, the settings
+ * that a data directory persists, and the settings reference.
  */
 import { resolve } from 'node:path';
 import { LIMITS } from './limits.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
-/** How important a line has to be to be written. */
+/** The minimum severity of the log lines that are written. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
-/** What the operating system is asked for around skills: nothing, what it has, or all of it. */
+/**
+ * How much operating-system isolation surrounds skills: a plain process, whatever is available, or
+ * every layer.
+ */
 export const SANDBOX_LEVELS = ['process', 'best', 'strict'] as const;
-/** What the operating system is asked for around skills. */
+/** The requested level of operating-system isolation around skills. */
 export type WantedLevel = (typeof SANDBOX_LEVELS)[number];
 
-/** What a value may be. */
+/** The type of a setting's value: how it is parsed, formatted and validated. */
 export interface Kind<T> {
-  /** Ends the sentence "It takes …". */
+  /** The accepted values in words. It completes the phrase "expected …". */
   readonly takes: string;
-  /** Of the value in a file: JSON Schema. */
+  /** The JSON Schema of the value in a configuration file. */
   readonly schema: Readonly<Record<string, unknown>>;
-  /** The value that a text stands for, `folder` being where files are looked for; undefined when it stands for none. */
+  /**
+   * Parses a value, or returns undefined if the text is invalid. Relative paths are resolved
+   * against `folder`.
+   */
   read(text: string, folder?: string): T | undefined;
-  /** The texts that stand for a value, one for each time that the flag is given. */
+  /** Formats a value as one argument for each occurrence of the flag. */
   write(value: T): readonly string[];
-  /** What two values make together, where a flag can be given again. */
+  /** Merges two values of a flag that may be repeated. */
   both?(before: T, after: T): T;
 }
 
-/** A setting that is a whole number within bounds. */
+/** An integer within an inclusive range. */
 export const wholeNumber = (minimum: number, maximum: number): Kind<number> => ({
   takes: `a whole number from ${minimum} to ${maximum}`,
   schema: { type: 'integer', minimum, maximum },
@@ -41,9 +48,9 @@ export const wholeNumber = (minimum: number, maximum: number): Kind<number> => (
 
 const UNITS_MS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 } as const;
 
-/** Milliseconds. */
+/** A duration with a unit, parsed to milliseconds. */
 export const timeSpan: Kind<number> = {
-  takes: 'a span of time: 500ms, 30s, 5m, 1h, 7d',
+  takes: 'a duration such as 500ms, 30s, 5m, 1h, 7d',
   schema: { type: 'string', pattern: '^[1-9][0-9]{0,5}(ms|s|m|h|d)$' },
   read: (text) => {
     const [, count, unit] = /^(\d{1,6})(ms|s|m|h|d)$/.exec(text) ?? [];
@@ -55,7 +62,7 @@ export const timeSpan: Kind<number> = {
   },
 };
 
-/** Milliseconds; 0 for none. */
+/** A duration in milliseconds that may be 0. */
 const timeSpanOrNone: Kind<number> = {
   ...timeSpan,
   takes: `${timeSpan.takes}, 0s`,
@@ -76,11 +83,11 @@ const textLike = (pattern: string, takes: string): Kind<string> => ({
   read: (text) => (new RegExp(pattern).test(text) ? text : undefined),
   write: (value) => [value],
 });
-const anyText = textLike('^.{1,4096}$', 'a text');
+const anyText = textLike('^.{1,4096}$', 'a string');
 
 const file: Kind<string> = {
   ...anyText,
-  takes: 'a file',
+  takes: 'a file path',
   read: (text, folder = '.') => (text === '' ? undefined : resolve(folder, text)),
 };
 
@@ -97,7 +104,7 @@ const store: Kind<string> = {
   write: (value) => [value],
 };
 
-/** The address of a store without its user and password. */
+/** Returns the address of a blob store without its credentials. */
 export const shownStore = (address: string): string => address.replace(/(?<=:\/\/).*@/, '');
 
 /** A flag without a value. */
@@ -108,9 +115,9 @@ const yes: Kind<boolean> = {
   write: () => [],
 };
 
-/** Several texts: a list in a file, with commas in a variable. */
+/** A list of strings: an array in a file, comma-separated in a variable. */
 const listOf = (kind: Kind<string>): Kind<readonly string[]> => ({
-  takes: `${kind.takes}, or several`,
+  takes: `${kind.takes}, or a list of them`,
   schema: { type: 'array', items: kind.schema, maxItems: 1_000 },
   read: (text, folder) => {
     const values = text.split(',').map((each) => kind.read(each.trim(), folder));
@@ -120,10 +127,10 @@ const listOf = (kind: Kind<string>): Kind<readonly string[]> => ({
   both: (before, after) => [...before, ...after],
 });
 
-/** Of a key and of a value. */
+/** The pattern of a label's key and of its value. */
 export const LABEL = `[A-Za-z0-9._/-]{1,${LIMITS.nodeLabelLength}}`;
 const labels: Kind<Readonly<Record<string, string>>> = {
-  takes: `key=value, with 1 to ${LIMITS.nodeLabelLength} letters, digits and ". _ / -" on both sides`,
+  takes: `key=value, each of 1 to ${LIMITS.nodeLabelLength} letters, digits and ". _ / -"`,
   schema: {
     type: 'object',
     maxProperties: LIMITS.nodeLabels,
@@ -140,22 +147,29 @@ const labels: Kind<Readonly<Record<string, string>>> = {
 };
 
 /**
- * Who may say it. `rules` are about what skills may do, and where values are: they hold for single commands too, and a data directory keeps them. `node` is
- * what each node of a group may have of its own, `cluster` what they have together, `start` what is meant once.
+ * Where a setting applies.
+ * - `rules`: what skills may do and where values are stored. These also apply to one-off commands,
+ * and the data directory persists them.
+ * - `node`: may differ between the nodes of a group.
+ * - `cluster`: shared by all nodes of a group.
+ * - `start`: applies to one start only.
  */
 export type Scope = 'rules' | 'node' | 'cluster' | 'start';
 
 export interface Setting<T = unknown> {
   readonly scope: Scope;
-  /** With what it takes, as help shows it. */
+  /** The flag with its argument, as help shows it. */
   readonly flag: string;
   readonly kind: Kind<T>;
   readonly help: string;
-  /** Default: SKEIN_ and the name of the flag. */
+  /** The environment variable. Default: SKEIN_ followed by the flag's name. */
   readonly variable?: string;
-  /** It may hold a password: other users of the machine can read command lines. */
+  /**
+   * The value may contain a password, so it is never put on a command line, which other users can
+   * read.
+   */
   readonly isSecret?: boolean;
-  /** For processes that Skein starts itself. */
+  /** The setting is internal: only processes that Skein starts receive it. */
   readonly isHidden?: boolean;
 }
 
@@ -172,231 +186,242 @@ const SETTINGS = {
     'rules',
     '--policy <file>',
     file,
-    'policy.cedar: decides about every run and host call; or YAML: a ceiling that no run gets past',
+    'Cedar policy that authorizes every run and host call, or a YAML file of limits that no run may exceed',
   ),
   effects: setting(
     'rules',
     '--effects <file>',
     file,
-    'YAML: channels, models and the file of secrets that skills may use where it is granted',
+    'YAML file of the notification channels, models and secrets file that skills may be granted',
   ),
   secrets: setting(
     'rules',
     '--secrets <file>',
     file,
-    'YAML: secrets that skills use by name; only its owner may be able to read it',
+    'YAML file of secrets that skills use by name; must be readable by its owner only',
   ),
   signers: setting(
     'rules',
     '--signers <file>',
     file,
-    'YAML: whose packages run; default trusted-signers.yaml in the data directory',
+    'YAML file of the keys trusted to sign skill packages; default trusted-signers.yaml in the data directory',
   ),
   terms: setting(
     'rules',
     '--terms <file>',
     file,
-    'YAML: audits, prices, stakes and limits for the calls that nodes do for each other',
+    'YAML file of spot-check rates, prices, stakes and limits for calls delegated between nodes',
   ),
   requireSigned: setting(
     'rules',
     '--require-signed',
     yes,
-    'run no skill that nobody trusted has signed, folders included',
+    'run only skills signed by a trusted key; also applies to skills run from folders',
   ),
   sandboxLevel: setting(
     'rules',
     '--sandbox-level <level>',
     oneOf(...SANDBOX_LEVELS),
-    'what the operating system is asked for around skills: nothing, what it has, or all of it; default best',
+    'operating-system isolation of skills: process (none added), best (whatever is available) or strict (fail unless all is available); default best',
   ),
   jitless: setting(
     'rules',
     '--jitless <skill...>',
     listOf(anyText),
-    'run these skills without V8’s compilers, for the least trusted; * means all',
+    'run these skills with V8’s JIT compilers disabled, for the least trusted code; * means all',
   ),
   store: setting(
     'rules',
     '--store <place>',
     store,
-    'where published packages and large values of runs that are over live: a folder, nats://HOST:PORT/BUCKET or ipfs+http://HOST:PORT/FOLDER',
+    'blob store for published packages and large values of finished runs: a folder, nats://HOST:PORT/BUCKET or ipfs+http://HOST:PORT/FOLDER',
     { isSecret: true },
   ),
-  threads: setting('node', '--threads <n>', wholeNumber(1, 16), 'worker threads; default 2'),
+  threads: setting(
+    'node',
+    '--threads <n>',
+    wholeNumber(1, 16),
+    'number of worker threads; default 2',
+  ),
   slots: setting(
     'node',
     '--slots <n>',
     wholeNumber(1, 64),
-    'skill actors on each thread; default 4',
+    'number of skill actors per thread; default 4',
   ),
   warmHosts: setting(
     'node',
     '--warm-hosts <n>',
     wholeNumber(0, 64),
-    'host processes of skills kept ready on each thread; default 1',
+    'number of idle sandbox processes kept ready per thread; default 1',
   ),
   threadHeapMiB: setting(
     'node',
     '--thread-heap <MiB>',
     wholeNumber(64, 65_536),
-    `heap of a worker thread; default ${LIMITS.threadHeapMiB}`,
+    `heap limit of each worker thread; default ${LIMITS.threadHeapMiB}MiB`,
   ),
   log: setting(
     'node',
     '--log <level>',
     oneOf(...LOG_LEVELS),
-    'least important lines on stderr; default info, of a group warn',
+    'minimum level of the log lines on stderr; default info, or warn for a group',
   ),
   metricsPort: setting(
     'node',
     '--metrics-port <port>',
     wholeNumber(0, 65_535),
-    'serve Prometheus, and /livez, /readyz and /version; 0 takes a free port; of a group each node has the next one',
+    'serve Prometheus /metrics, /livez, /readyz and /version on this port; 0 picks a free port; the nodes of a group use consecutive ports',
   ),
   alertsTo: setting(
     'node',
     '--alerts-to <channel>',
     anyText,
-    'channel of --effects that is told when something is wrong, and when it is over',
+    'notification channel from --effects that receives alerts when they fire and resolve',
   ),
   metricsHost: setting(
     'node',
     '--metrics-host <address>',
     anyText,
-    'address of this machine on which they are served; default 127.0.0.1: they name skills',
+    'address that the metrics port binds to; default 127.0.0.1, because metrics reveal skill names',
   ),
   skills: setting('node', '--skills <dir...>', listOf(file), 'folders of skill packages to load'),
   schedules: setting(
     'node',
     '--schedules <file>',
     file,
-    'YAML: plans that run by themselves, at times as cron has them',
+    'YAML file of plans to run on cron schedules',
   ),
   keepRuns: setting(
     'node',
     '--keep-runs <time>',
     timeSpan,
-    'how long a run that succeeded can be looked up; default 30d',
+    'retention period of runs that succeeded; default 30d',
   ),
   keepFailedRuns: setting(
     'node',
     '--keep-failed-runs <time>',
     timeSpan,
-    'how long a run that failed can be looked up, and tried again; default 90d',
+    'retention period of runs that failed, during which they can be retried; default 90d',
   ),
   journalMiB: setting(
     'node',
     '--journal-size <MiB>',
     wholeNumber(16, 1_048_576),
-    'beyond it the oldest runs that are over are forgotten sooner; default 10240',
+    'journal size above which the oldest finished runs are deleted early; default 10GiB',
   ),
   labels: setting(
     'node',
     '--label <key=value...>',
     labels,
-    'what sets a node apart, for plans that choose one: zone=a',
+    'label of this node, which plans use to place steps, such as zone=a',
   ),
   directHost: setting(
     'node',
     '--direct-host <address>',
     anyText,
-    'address of this machine on which nodes of other machines may dial',
+    'address on which this node accepts direct connections from nodes on other machines',
   ),
   controlLease: setting(
     'node',
     '--control-lease <time>',
     timeSpanOrNone,
-    'without word of halt orders for so long a node of a cluster halts its skills; 0s: it goes on; default 60s',
+    'halt this node’s skills when it cannot check the cluster’s halt orders for this long; 0s disables this; default 60s',
   ),
   audit: setting(
     'node',
     '--audit <percent>',
     wholeNumber(0, 100),
-    'of the calls that other nodes do for this one, how many it does again to compare; default 0',
+    'percentage of the calls delegated to other nodes that this node re-executes as a spot check; default 0',
   ),
   unsupervised: setting(
     'node',
     '--unsupervised <time>',
     timeSpanOrNone,
-    'how long a node of a group works on when its supervisor is gone, for the next one to take it over; 0s: it ends too; default 10m',
+    'how long a group’s node keeps running after its supervisor exits, so that a new supervisor can adopt it; 0s exits with the supervisor; default 10m',
   ),
   cluster: setting(
     'cluster',
     '--cluster <name>',
     textLike('^[A-Za-z0-9_-]{1,64}$', '1 to 64 letters, digits, - and _'),
-    'the cluster to be in; default: that of the invitation, or "default"',
+    'name of the cluster to join; default: the name in the invitation, or "default"',
   ),
   nats: setting(
     'cluster',
     '--nats <url>',
     anyText,
-    'NATS of the cluster; default: that of the invitation, or a server of Skein’s own',
+    'URL of the cluster’s NATS server; default: the URL in the invitation, or a server that Skein starts',
     { variable: 'SKEIN_NATS_URL', isSecret: true },
   ),
   natsCreds: setting(
     'cluster',
     '--nats-creds <file>',
     file,
-    'a .creds file, or one with the seed of an nkey',
+    'NATS credentials: a .creds file, or a file with an nkey seed',
   ),
   natsCa: setting(
     'cluster',
     '--nats-ca <file>',
     file,
-    'PEM of the authorities that vouch for the server: TLS alone',
+    'PEM file of the certificate authorities that verify the NATS server; makes TLS mandatory',
   ),
   join: setting(
     'cluster',
     '--join <invitation>',
     anyText,
-    'join a cluster by what `skein invite` printed there; it names the cluster and its NATS',
+    'join a cluster with an invitation from `skein invite`, which includes the cluster’s name and NATS URL',
     { isSecret: true },
   ),
   shareDevice: setting(
     'cluster',
     '--share-device',
     yes,
-    'with --join: tell whoever invited salted hashes of this machine and its network, if they ask',
+    'with --join: send salted hashes that identify this machine and its network, if the inviting cluster asks for them',
   ),
   recoverJournal: setting(
     'start',
     '--recover-journal',
     yes,
-    'set a damaged journal aside and keep what came before the damage',
+    'quarantine a damaged journal and keep the events before the damage',
   ),
   trustedKeys: setting(
     'start',
     '--trusted-key <key...>',
     listOf(anyText),
-    'let in only these nodes, by the keys that their status shows; nodes that name each other need no invitation',
+    'accept only the nodes with these public keys, as shown by `skein status`; nodes that list each other need no invitation',
   ),
-  memberKeys: setting('start', '--member-keys <file>', file, 'the list that its group keeps', {
-    isHidden: true,
-  }),
+  memberKeys: setting(
+    'start',
+    '--member-keys <file>',
+    file,
+    'file of member keys that the node’s group maintains',
+    {
+      isHidden: true,
+    },
+  ),
 } as const;
 
-/** The name of a setting, as in `cluster.yaml`. */
+/** The name of a setting, as written in `cluster.yaml`. */
 export type SettingName = keyof typeof SETTINGS;
 type ValueOf<S> = S extends Setting<infer T> ? T : never;
-/** What was said; files are absolute paths, times are milliseconds. */
+/** Parsed settings. Files are absolute paths, durations are milliseconds and sizes are MiB. */
 export type Settings = {
   readonly [Name in SettingName]?: ValueOf<(typeof SETTINGS)[Name]> | undefined;
 };
 
-/** The settings of some scopes, in the order of the list. */
+/** Returns the names of the settings in the given scopes, in list order. */
 export const settingNames = (...scopes: readonly Scope[]): readonly SettingName[] =>
   (Object.keys(SETTINGS) as SettingName[]).filter((name) => scopes.includes(SETTINGS[name].scope));
 
-/** What the list has of one setting. */
+/** Returns the definition of a setting. */
 export const settingOf = (name: SettingName): Setting => SETTINGS[name];
-/** The flag of a setting: `--threads`. */
+/** Returns the flag of a setting, such as `--threads`. */
 export const flagOf = (name: SettingName): string => SETTINGS[name].flag.split(' ')[0] as string;
-/** The environment variable of a setting: `SKEIN_THREADS`. */
+/** Returns the environment variable of a setting, such as `SKEIN_THREADS`. */
 export const variableOf = (name: SettingName): string =>
   settingOf(name).variable ?? `SKEIN_${flagOf(name).slice(2).replaceAll('-', '_').toUpperCase()}`;
 
-/** Those of some scopes alone. */
+/** Returns only the settings in the given scopes. */
 export const settingsOf = (settings: Settings, ...scopes: readonly Scope[]): Settings =>
   Object.fromEntries(
     settingNames(...scopes).flatMap((name) =>
@@ -404,7 +429,10 @@ export const settingsOf = (settings: Settings, ...scopes: readonly Scope[]): Set
     ),
   );
 
-/** How a process is told them: by flags, or by its environment what nobody else may read. */
+/**
+ * Converts settings to the arguments and environment of a child process. Secret values go in the
+ * environment.
+ */
 export function commandLineOf(settings: Settings): {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
@@ -423,7 +451,7 @@ export function commandLineOf(settings: Settings): {
   return { args, env };
 }
 
-/** JSON Schema of the settings in a file. */
+/** Returns the JSON Schema of each setting that a configuration file may contain. */
 export const schemasOf = (...scopes: readonly Scope[]) =>
   Object.fromEntries(
     settingNames(...scopes)
@@ -434,7 +462,10 @@ export const schemasOf = (...scopes: readonly Scope[]) =>
       }),
   );
 
-/** The settings among the values of a file that its schema has let through; files are looked for in its folder. */
+/**
+ * Parses the settings in a file that has passed its schema. Relative paths are resolved against
+ * `folder`.
+ */
 export const settingsIn = (values: object, folder: string, ...scopes: readonly Scope[]): Settings =>
   Object.fromEntries(
     settingNames(...scopes).flatMap((name) => {
@@ -442,7 +473,8 @@ export const settingsIn = (values: object, folder: string, ...scopes: readonly S
       const { read } = settingOf(name).kind;
       if (value === undefined) return [];
       if (Array.isArray(value)) return [[name, value.flatMap((text) => read(text, folder))]];
-      // What a schema lets through and is none all the same is refused by the node, and not left out.
+      // A value that passes the schema but does not parse is kept, so that the node rejects it
+      // instead of ignoring it.
       return [[name, typeof value === 'string' ? (read(value, folder) ?? value) : value]];
     }),
   );

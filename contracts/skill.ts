@@ -1,4 +1,7 @@
-/** The skill package's manifest, `skill.json`: what a skill is, takes, gives, asks for and may use. */
+/**
+ * The manifest of a skill package, `skill.json`: the skill's identity, input, output, capabilities
+ * and resource limits.
+ */
 
 import Type, { type Static } from 'typebox';
 import { ActorModuleSchema } from './actor-module.ts';
@@ -7,7 +10,7 @@ import { closed } from './check.ts';
 import { LIMITS } from './limits.ts';
 
 const MIB = 1024 * 1024;
-/** Not a URL: neither scheme nor path. */
+/** A host with an optional port, without a scheme or path. */
 export const HostSchema = Type.String({
   minLength: 1,
   maxLength: 300,
@@ -25,8 +28,7 @@ export const CapabilitySchema = Type.Object(
         {
           hosts: Type.Array(HostSchema, {
             maxItems: 50,
-            description:
-              'Exact `host` or `host:port` names. A grant of the operator must name each too.',
+            description: 'Exact `host` or `host:port` names. Each must also be granted.',
           }),
           methods: Type.Optional(
             Type.Array(
@@ -46,7 +48,7 @@ export const CapabilitySchema = Type.Object(
           maxBytes: Type.Optional(
             Type.Integer({
               minimum: 1,
-              description: 'Of the body of one request, and of one answer.',
+              description: 'Maximum size of one request body, and of one response body.',
             }),
           ),
         },
@@ -55,33 +57,39 @@ export const CapabilitySchema = Type.Object(
     ),
     fs: Type.Optional(
       Type.Union([Type.Literal('read'), Type.Literal('write')], {
-        description: 'Files in the workspace of the run; `write` reads too.',
+        description: 'Access to files in the run’s workspace; `write` includes `read`.',
       }),
     ),
-    kv: Type.Optional(Type.Boolean({ description: 'A key-value space of the skill and tenant.' })),
+    kv: Type.Optional(
+      Type.Boolean({ description: 'A key-value store that is private to the skill and tenant.' }),
+    ),
     secret: Type.Optional(
       Type.Object(
         {
           names: Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: 20 }),
           reveal: Type.Optional(
             Type.Boolean({
-              description: 'To read them by ctx.secret.get; to use them in headers needs no more.',
+              description:
+                'Allows reading the values with ctx.secret.get. Using them in headers does not need this.',
             }),
           ),
         },
-        { ...closed, description: 'Secrets of the operator, by name.' },
+        { ...closed, description: 'The operator’s secrets that the skill uses, by name.' },
       ),
     ),
     actor: Type.Optional(
       Type.Object(
         { kinds: Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: 50 }) },
-        { ...closed, description: 'Messages to virtual actors of these kinds.' },
+        { ...closed, description: 'Sending messages to virtual actors of these types.' },
       ),
     ),
     notify: Type.Optional(
       Type.Object(
         { channels: Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: 50 }) },
-        { ...closed, description: 'Notes to these channels of the operator.' },
+        {
+          ...closed,
+          description: 'Sending notifications to these channels, which the operator configures.',
+        },
       ),
     ),
     llm: Type.Optional(
@@ -89,66 +97,72 @@ export const CapabilitySchema = Type.Object(
         {
           models: Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: 50 }),
           maxTokens: Type.Optional(
-            Type.Integer({ minimum: 1, description: 'The most that one completion may have.' }),
+            Type.Integer({ minimum: 1, description: 'Maximum tokens in one completion.' }),
           ),
         },
-        { ...closed, description: 'Completions by these models of the operator.' },
+        { ...closed, description: 'Calling these language models, which the operator configures.' },
       ),
     ),
     memory: Type.Optional(
       Type.Object(
         { agents: Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: 50 }) },
-        { ...closed, description: 'What these agents remember.' },
+        { ...closed, description: 'Access to the memory of these agents.' },
       ),
     ),
     random: Type.Optional(
-      Type.Boolean({ description: 'Entropy of the machine, beside the seeded Math.random.' }),
+      Type.Boolean({
+        description:
+          'Randomness from the operating system. Math.random is seeded and needs no capability.',
+      }),
     ),
     clock: Type.Optional(
-      Type.Boolean({ description: 'The node’s wall clock, beside the Date that stands still.' }),
+      Type.Boolean({
+        description: 'The node’s real clock. Date is frozen during a call and needs no capability.',
+      }),
     ),
-    log: Type.Optional(
-      Type.Boolean({ description: 'Log lines in the node’s log. Default: true.' }),
-    ),
+    log: Type.Optional(Type.Boolean({ description: 'Writing to the node’s log. Default: true.' })),
   },
   closed,
 );
-/** What a manifest asks to be allowed. */
+/** The capabilities that a manifest requests. */
 export type Capabilities = Static<typeof CapabilitySchema>;
 
 export const ResourceSchema = Type.Object(
   {
-    cpuMs: limited(
-      LIMITS.skillCpuMsMax,
-      `Processor time of one call; default ${LIMITS.skillCpuMs}.`,
-    ),
+    cpuMs: limited(LIMITS.skillCpuMsMax, `CPU time per call; default ${LIMITS.skillCpuMs}.`),
     wallMs: limited(
       LIMITS.skillWallMsMax,
-      `Time that one call may wait for answers to its host calls; default ${LIMITS.skillWallMs}.`,
+      `Time that one call may spend waiting for its host calls; default ${LIMITS.skillWallMs}.`,
     ),
     memoryMiB: limited(
       LIMITS.skillMemoryMiBMax,
-      `Heap and buffers; default ${LIMITS.skillMemoryMiB}.`,
+      `Memory for heap and buffers; default ${LIMITS.skillMemoryMiB}.`,
     ),
     inputBytes: limited(
       LIMITS.skillIoBytesMax,
-      `JSON of the input; default ${LIMITS.skillInputBytes}.`,
+      `Size of the input as JSON; default ${LIMITS.skillInputBytes}.`,
     ),
     outputBytes: limited(
       LIMITS.skillIoBytesMax,
-      `JSON of the output; default ${LIMITS.skillOutputBytes}.`,
+      `Size of the output as JSON; default ${LIMITS.skillOutputBytes}.`,
     ),
-    logBytes: limited(4 * MIB, `Log lines together; default ${LIMITS.skillLogBytes}.`),
-    hostCalls: limited(100_000, `Calls of ctx in all; default ${LIMITS.skillHostCalls}.`),
+    logBytes: limited(
+      4 * MIB,
+      `Total size of the log lines of one call; default ${LIMITS.skillLogBytes}.`,
+    ),
+    hostCalls: limited(
+      100_000,
+      `Total host calls (calls through ctx); default ${LIMITS.skillHostCalls}.`,
+    ),
     hostCallsPerSecond: limited(
       100_000,
-      `Calls of ctx a second, and as many at once; default ${LIMITS.skillHostCallsPerSecond}.`,
+      `Rate limit and burst size of host calls; default ${LIMITS.skillHostCallsPerSecond}.`,
     ),
   },
   closed,
 );
 
-/** Every limit of one call, filled in: what the sandbox enforces. */
+/** The limits that the sandbox enforces on one call, with all defaults filled in. */
 export interface ResourceContract {
   readonly cpuMs: number;
   readonly wallMs: number;
@@ -160,11 +174,11 @@ export interface ResourceContract {
   readonly logBytes: number;
   readonly hostCalls: number;
   readonly hostCallsInFlight: number;
-  /** A token bucket that holds one second's worth. */
+  /** The rate of a token bucket that holds one second's worth. */
   readonly hostCallsPerSecond: number;
 }
 
-/** What a call may have when its manifest says nothing. */
+/** The limits of a call whose manifest sets none. */
 export const DEFAULT_RESOURCES: ResourceContract = {
   cpuMs: LIMITS.skillCpuMs,
   wallMs: LIMITS.skillWallMs,
@@ -181,7 +195,10 @@ export const DEFAULT_RESOURCES: ResourceContract = {
 
 const NUMBER = '(0|[1-9]\\d{0,14})';
 const IDENTIFIER = `(${NUMBER}|\\d*[A-Za-z-][0-9A-Za-z-]*)`;
-/** As the package `semver` reads it, so that every version that is taken can be compared. Without build metadata. */
+/**
+ * A version that the `semver` package can parse, so that any two can be compared. Build metadata is
+ * not allowed.
+ */
 export const VersionSchema = Type.String({
   pattern: `^${NUMBER}\\.${NUMBER}\\.${NUMBER}(-${IDENTIFIER}(\\.${IDENTIFIER})*)?$`,
   maxLength: 100,
@@ -189,16 +206,20 @@ export const VersionSchema = Type.String({
   examples: ['1.0.0'],
 });
 
-/** What a call gives, for readers and for `skein skills test`. */
+/** An example call, which serves as documentation and is run by `skein skills test`. */
 const ExampleSchema = Type.Object(
   {
     input: Type.Unknown(),
-    output: Type.Optional(Type.Unknown({ description: 'Left out: any that fits the schema.' })),
+    output: Type.Optional(
+      Type.Unknown({
+        description: 'The expected output. If omitted, any output that matches the schema passes.',
+      }),
+    ),
   },
   closed,
 );
 
-/** What `skill.json` may say. */
+/** The schema of `skill.json`. */
 export const ManifestSchema = Type.Object(
   {
     $schema: Type.Optional(Type.String()),
@@ -210,7 +231,7 @@ export const ManifestSchema = Type.Object(
     version: VersionSchema,
     description: Type.String({ minLength: 1, maxLength: 500 }),
     entry: Type.Optional(
-      Type.String({ description: 'The ES module; default index.ts, else index.js.' }),
+      Type.String({ description: 'The entry module; default index.ts, or else index.js.' }),
     ),
     input: AuthorSchema,
     output: AuthorSchema,
@@ -227,20 +248,20 @@ export const ManifestSchema = Type.Object(
         ],
         {
           description:
-            'What a repeated call does to the world; default none, without the sandbox `once`. Only `once` is never retried.',
+            'The side effects of a call, which decide whether it is safe to repeat; default none, or `once` without the sandbox. Only `once` is never retried.',
         },
       ),
     ),
     sandbox: Type.Optional(
       Type.Literal(false, {
         description:
-          'It is a plain module of Node, with files, sockets and drivers of its own. It runs where an operator has allowed that by name.',
+          'Run as a plain Node.js module, with access to files, sockets and drivers. An operator must allow this for the skill by name.',
       }),
     ),
     webAssembly: Type.Optional(
       Type.Literal(true, {
         description:
-          'It brings WebAssembly. Its memory counts like any; V8 compiles it, so hosts without compilers do not run it.',
+          'The skill uses WebAssembly. Its memory counts towards memoryMiB. It needs V8’s compilers, so it cannot run with --jitless.',
       }),
     ),
     examples: Type.Optional(Type.Array(ExampleSchema, { maxItems: 50 })),
@@ -253,25 +274,28 @@ export const ManifestSchema = Type.Object(
     title: 'Skein skill manifest',
   },
 );
-/** `skill.json`: what a package says of itself. */
+/** The contents of `skill.json`. */
 export type SkillManifest = Static<typeof ManifestSchema>;
 
-/** A loaded skill: the manifest, its one module as JavaScript, and the hash that names both. Plain data. */
+/** A loaded skill as plain data: its manifest, its bundled JavaScript and their hash. */
 export interface SkillPackage {
   readonly manifest: SkillManifest;
-  /** Empty when only other nodes hold it. */
+  /** Empty if only other nodes have the skill. */
   readonly source: string;
-  /** SHA-256, hex, over the canonical manifest and the source. */
+  /** The SHA-256, in hex, of the canonical manifest and the source. */
   readonly contentHash: string;
-  /** Of one that is run from a folder and that no registry has: stands for the folder. */
+  /** Identifies the folder of a skill that runs from a folder without being registered. */
   readonly folder?: string;
-  /** Another cluster has it, and nothing is known of it here but its name. */
+  /** The peer cluster that has the skill. Only the skill's name is known locally. */
   readonly peer?: string;
 }
 
-/** Whose stored data a skill reaches: that of its name, which a registry gives to one; a folder has its own, whatever it calls itself. */
+/**
+ * Returns the namespace of a skill's stored data. A registered skill uses its name. A skill run
+ * from a folder gets its own namespace, whatever name it claims.
+ */
 export const identityOf = ({ manifest: { name }, folder }: SkillPackage): string =>
   folder === undefined ? name : `${name}.${folder}`;
 
-/** Whether this node can run it: one that only others hold comes without its source. */
+/** Returns whether this node has the skill's source and can run it. */
 export const isHeldHere = ({ source }: SkillPackage): boolean => source !== '';

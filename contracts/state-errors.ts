@@ -1,10 +1,13 @@
-/** Errors of journals, and of the state and the leases that nodes share. */
+/**
+ * Errors of the journal, the shared state and leases. They are part of the table in
+ * `error-table.ts`.
+ */
 import { badInput, journal, missing, outrun, row, runFault, undelivered } from './error-row.ts';
 
 export const STATE_ERRORS = {
   JOURNAL_CORRUPT: journal<{ file: string; sequence: number; reason: string }>(
     (d) => `${d.file}: the journal is damaged at sequence ${d.sequence}: ${d.reason}`,
-    'Nothing from that sequence on is trusted. Start the node with `--recover-journal`: it sets the damaged file aside and keeps what came before. For a node of a group that runs: `skein redeploy --recover-journal`.',
+    'Events from that sequence onwards cannot be trusted. Start the node with `--recover-journal` to quarantine the damaged file and keep the earlier events. For a node of a running group, use `skein redeploy --recover-journal`.',
   ),
   JOURNAL_UNAVAILABLE: row(
     'journal',
@@ -12,8 +15,8 @@ export const STATE_ERRORS = {
     1,
     'retryable',
   )<{ reason: string }>(
-    (d) => `the journal cannot write: ${d.reason}`,
-    'Check the disk of the data directory.',
+    (d) => `the journal is not writable: ${d.reason}`,
+    'Check the free space and health of the disk that holds the data directory.',
   ),
   DATA_TOO_NEW: badInput<{ file: string; format: number; known: number }>(
     (d) =>
@@ -26,8 +29,9 @@ export const STATE_ERRORS = {
     'Such a run can be inspected, but not resumed, retried, forked, replayed, exported or given a receipt. Check what it has done with `skein runs ID`, then start a new run.',
   ),
   JOURNAL_CONFLICT: outrun<{ stream: string; expected: number; current: number }>(
-    (d) => `${d.stream} is at sequence ${d.current}, the writer expected ${d.expected}`,
-    'Another writer was first: read again and decide anew.',
+    (d) =>
+      `write conflict on ${d.stream}: it is at sequence ${d.current}, but the writer expected ${d.expected}`,
+    'Another writer changed it first. Read the current value and retry.',
   ),
   STATE_UNAVAILABLE: row(
     'journal',
@@ -36,8 +40,8 @@ export const STATE_ERRORS = {
     'retryable',
   )<{ operation: string; key: string; reason: string; mayHaveHappened: boolean }>(
     (d) =>
-      `${d.operation} of ${d.key}: the shared state did not answer (${d.reason}); ${d.mayHaveHappened ? 'the write may or may not have happened' : 'nothing was written'}`,
-    'See that nats-server runs with JetStream; when the write may have happened, read the key before writing again.',
+      `${d.operation} of ${d.key} failed: the cluster’s shared state is unavailable (${d.reason}); ${d.mayHaveHappened ? 'the write may or may not have happened' : 'nothing was written'}`,
+    'Check that nats-server is running with JetStream enabled. If the write may have happened, read the key before you write it again.',
   ),
   STORE_UNAVAILABLE: row(
     'journal',
@@ -45,32 +49,33 @@ export const STATE_ERRORS = {
     1,
     'retryable',
   )<{ store: string; reason: string }>(
-    (d) => `the store ${d.store} is away: ${d.reason}`,
-    'Mend what --store names. Runs go on without it; publishing, and reading older runs with large values, may fail until then.',
+    (d) => `the blob store ${d.store} is unavailable: ${d.reason}`,
+    'Restore the store given by --store. Runs continue without it, but publishing skills and reading older runs with large values may fail.',
   ),
   CONTENT_DAMAGED: journal<{ store: string; name: string; reason: string }>(
-    (d) => `${d.name} in the store ${d.store} is not used: ${d.reason}`,
-    'Is --store the one that it was written to? Else put the object that `skein runs show` names back from a backup of the store; a package can be published again.',
+    (d) => `${d.name} in the blob store ${d.store} cannot be used: ${d.reason}`,
+    'Check that --store is the store that the object was written to. If it is, restore the object named by `skein runs show` from a backup. A package can also be published again.',
   ),
   LEASE_HELD: outrun<{ key: string; reason: string }>(
-    (d) => `the lease on ${d.key} is not to be had: ${d.reason}`,
-    'Ask the owner, or wait until its lease runs out.',
+    (d) => `the lease on ${d.key} cannot be acquired: ${d.reason}`,
+    'Send the request to the current owner, or wait for its lease to expire.',
   ),
   LEASE_LOST: outrun<{ key: string; reason: string }>(
-    (d) => `the lease on ${d.key} is lost: ${d.reason}`,
-    'Stop acting for that key; whoever owns it now goes on.',
+    (d) => `the lease on ${d.key} was lost: ${d.reason}`,
+    'Stop acting on that key. Its new owner takes over.',
   ),
   TOKEN_STALE: outrun<{ resource: string; token: number; highest: number }>(
-    (d) => `${d.resource} has seen token ${d.highest} and refuses ${d.token}`,
-    'The writer is no longer the owner: stop it; the new owner writes again.',
+    (d) =>
+      `${d.resource} rejected the stale fencing token ${d.token}: it has already seen token ${d.highest}`,
+    'The writer is no longer the owner and must stop. The new owner repeats the write.',
   ),
   VIRTUAL_KIND_UNKNOWN: missing<{ kind: string }>(
-    (d) => `no virtual actor of the kind ${d.kind} is registered here`,
-    'Register the definition on this node first; `host: false` on one that only sends.',
+    (d) => `the virtual actor type ${d.kind} is not registered on this node`,
+    'Register the actor’s definition on this node first. Use `host: false` on a node that only sends messages to it.',
   ),
   VIRTUAL_UNREACHABLE: undelivered<{ actor: string; tries: number; reason: string }>(
-    (d) => `${d.actor} was not reached in ${d.tries} tries: ${d.reason}`,
-    'Nothing was run. Ask again, with a longer timeout when its node was just lost: a lease has to run out first.',
+    (d) => `virtual actor ${d.actor} could not be reached in ${d.tries} attempts: ${d.reason}`,
+    'The message was not processed, so a retry is safe. If the actor’s node has just failed, use a longer timeout: its lease must expire first.',
   ),
   VIRTUAL_STATE_INVALID: row(
     'actor',
@@ -78,7 +83,7 @@ export const STATE_ERRORS = {
     1,
     'final',
   )<{ actor: string; reason: string }>(
-    (d) => `the state of ${d.actor} cannot be kept: ${d.reason}`,
-    'See the reason. States of virtual actors are plain JSON data up to the limit; split what is larger over several keys.',
+    (d) => `the state of virtual actor ${d.actor} cannot be saved: ${d.reason}`,
+    'The state of a virtual actor must be plain JSON data within the size limit. Split larger state across several actor keys.',
   ),
 } as const;

@@ -1,4 +1,7 @@
-/** A shared state out of a body that carries requests out: what comes is checked here, alike for every body. */
+/**
+ * Wraps a storage backend as a `SharedState`, so that every backend validates requests in the same
+ * way.
+ */
 import { type Json, type Result, success } from './outcome.ts';
 import type { SharedState, StateWrite } from './shared-state.ts';
 import {
@@ -8,7 +11,10 @@ import {
   acceptStateValue,
 } from './state-rules.ts';
 
-/** `text` is the value's JSON, undefined for a delete; `expected` is the revision to write over, or a rule. */
+/**
+ * A validated write. `text` is the value's JSON, or undefined for a delete. `expected` is the
+ * required revision or a precondition.
+ */
 export interface WantedWrite {
   readonly operation: 'create' | 'update' | 'put' | 'delete';
   readonly key: string;
@@ -16,7 +22,7 @@ export interface WantedWrite {
   readonly expected: number | 'absent-or-deleted' | 'any';
 }
 
-/** Gets only what was checked; nothing throws or rejects. */
+/** A storage backend. It receives only validated requests, and must not throw or reject. */
 export interface StateBody extends Pick<SharedState, 'get' | 'keys' | 'room' | 'close'> {
   readonly write: (wanted: WantedWrite) => Promise<Result<StateWrite>>;
   readonly watch: (
@@ -25,7 +31,7 @@ export interface StateBody extends Pick<SharedState, 'get' | 'keys' | 'room' | '
   ) => ReturnType<SharedState['watch']>;
 }
 
-/** Makes a shared state of whatever stores it, with the same checks for all. */
+/** Creates a `SharedState` that validates each request and passes it to the backend. */
 export function sharedStateOver(body: StateBody): SharedState {
   const write = async (wanted: Result<WantedWrite>): Promise<Result<StateWrite>> =>
     wanted.ok ? body.write(wanted.value) : wanted;

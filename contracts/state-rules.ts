@@ -1,4 +1,7 @@
-/** What a shared state accepts. Pure; every body of the port asks here, so they refuse the same things with the same words. */
+/**
+ * Validates the keys, values and revisions of the shared state, so that every backend rejects the
+ * same input with the same error.
+ */
 import { failure } from './errors.ts';
 import { LIMITS } from './limits.ts';
 import { type Json, type Result, success } from './outcome.ts';
@@ -23,10 +26,10 @@ export function acceptStateValue(value: Json): Result<string> {
   return refuse('value', `${bytes} bytes`, `at most ${LIMITS.stateValueBytes} bytes`);
 }
 
-/** A revision that was given: a whole number from 1. */
+/** Accepts a positive integer. */
 export function acceptRevision(revision: number): Result<number> {
   if (Number.isSafeInteger(revision) && revision > 0) return success(revision);
-  return refuse('revision', String(revision).slice(0, 60), 'a whole number from 1');
+  return refuse('revision', String(revision).slice(0, 60), 'a positive integer');
 }
 
 function acceptName(argument: string, name: string, pattern: RegExp): Result<string> {

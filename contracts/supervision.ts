@@ -1,8 +1,11 @@
-/** How kernel and supervisor meet: typed reasons for an end, and what a parent may order for a child. */
+/** The types that the kernel and supervisors share: exit reasons and supervision directives. */
 import type { SkeinError } from './outcome.ts';
 import type { ThreadExit } from './ports.ts';
 
-/** Why a sandbox host process or the run in it ended. A strategy can tell a hungry skill from a broken machine. */
+/**
+ * Why a sandbox host, or a call in it, ended. A strategy can use it to tell a skill over its limits
+ * from a broken machine.
+ */
 export type SandboxExit =
   | { readonly kind: 'cpu' | 'wall' | 'heap' | 'output' | 'host-calls' }
   | {
@@ -20,14 +23,20 @@ export type ExitReason =
   | { readonly kind: 'normal' }
   | { readonly kind: 'failed'; readonly error: SkeinError; readonly stack?: string }
   | { readonly kind: 'thread'; readonly thread: string; readonly exit: ThreadExit }
-  /** For a program's own actors. Skein restarts a lost sandbox host without ending an actor. */
+  /**
+   * Only user actors end for this reason. Skein restarts its own sandbox hosts without ending an
+   * actor.
+   */
   | { readonly kind: 'sandbox'; readonly exit: SandboxExit }
   | { readonly kind: 'shutdown' };
 
-/** What a parent orders for a failed child. `resume` keeps its state, `restart` makes it anew, both keep the mailbox. */
+/**
+ * A parent's decision about a failed child. `resume` keeps its state and `restart` resets it. Both
+ * keep the mailbox.
+ */
 export type Directive = 'resume' | 'restart' | 'stop' | 'escalate';
 
-/** Why an actor ended, in words. */
+/** Describes why an actor ended. */
 export const describeExit = (reason: ExitReason): string => {
   switch (reason.kind) {
     case 'normal':
@@ -42,7 +51,7 @@ export const describeExit = (reason: ExitReason): string => {
   }
 };
 
-/** Why a thread ended, in words. */
+/** Describes why a thread ended. */
 export const describeThreadExit = (exit: ThreadExit): string => {
   switch (exit.kind) {
     case 'stopped':
@@ -58,7 +67,7 @@ export const describeThreadExit = (exit: ThreadExit): string => {
   }
 };
 
-/** Why a host process of skills ended, in words. */
+/** Describes why a sandbox host ended. */
 export const describeSandboxExit = (exit: SandboxExit): string => {
   switch (exit.kind) {
     case 'native-abort':

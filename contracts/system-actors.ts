@@ -25,7 +25,10 @@ export const PEER_ACTORS = [
 ] as const;
 
 const NAMES: readonly string[] = [...SERVICE_ACTORS, ...PEER_ACTORS, 'gossip', 'gossip-thread'];
-/** Each worker thread has a keeper, which has the thread's name, a sandbox keeper and a verifier. */
+/**
+ * Each worker thread has a manager that is named after the thread, a sandbox manager and a
+ * verifier.
+ */
 const PER_THREAD = /^(sandbox-|verifier-)?t[1-9][0-9]*$/;
 
 /** The valid names, for error messages. */

@@ -1,4 +1,7 @@
-/** The file of `--terms`: on which terms a node gives calls to other nodes, and takes theirs. */
+/**
+ * The file given by `--terms`: the terms on which a node delegates calls to other nodes and accepts
+ * theirs.
+ */
 
 import Type, { type Static, type TSchema } from 'typebox';
 import { checker, closed } from './check.ts';
@@ -13,11 +16,11 @@ const bySkill = <S extends TSchema>(each: S) =>
   );
 const calls = Type.Optional(Type.Integer({ minimum: 1, maximum: 1e9 }));
 
-/** What a call earns the node that does it, in whole units. */
+/** The price of a call, in whole units, paid to the node that executes it. */
 export const PriceSchema = Type.Object(
   {
-    call: units('For each call that gives a value.'),
-    cpuSecond: units('For each second of processor time that the node says it took.'),
+    call: units('Price per successful call.'),
+    cpuSecond: units('Price per second of CPU time, as reported by the executing node.'),
   },
   closed,
 );
@@ -27,31 +30,44 @@ export const TermsSchema = Type.Object(
     audit: Type.Optional(
       Type.Object(
         {
-          low: ratio(1, 'For skills that change nothing outside.'),
-          medium: ratio(1, 'For skills that may change something; default: as low.'),
-          high: ratio(1, 'For skills that are done once only; default: as medium.'),
+          low: ratio(1, 'For skills without side effects.'),
+          medium: ratio(1, 'For skills that may have side effects; default: the value of low.'),
+          high: ratio(1, 'For skills that run at most once; default: the value of medium.'),
         },
-        { ...closed, description: 'The chance that a wrong answer is caught before it is used.' },
+        {
+          ...closed,
+          description:
+            'Spot checks: the probability that a wrong result is caught before it is used.',
+        },
       ),
     ),
     verifiers: Type.Optional(
       Type.Union([Type.Literal('self'), Type.Literal('others')], {
-        description: 'Who does a call again; default self.',
+        description: 'Which nodes re-execute a call to check it; default self.',
       }),
     ),
-    liarRatio: ratio(0.5, 'Of the other operators, how many may lie together; default 0.1.'),
-    knownAnswerRatio: ratio(1, 'Of what verifiers check, how much is done here too; default 0.2.'),
+    liarRatio: ratio(
+      0.5,
+      'The assumed maximum fraction of other operators that collude; default 0.1.',
+    ),
+    knownAnswerRatio: ratio(
+      1,
+      'The fraction of the verifiers’ checks that this node repeats itself; default 0.2.',
+    ),
     probationCalls: Type.Optional(Type.Integer({ minimum: 1, maximum: 100_000 })),
     prices: bySkill(PriceSchema),
     feeBasisPoints: Type.Optional(Type.Integer({ minimum: 0, maximum: 10_000 })),
-    stake: units('What a node of another operator has to have at stake to get calls.'),
+    stake: units('The stake that another operator’s node needs in order to receive calls.'),
     fines: bySkill(Type.Integer({ minimum: 0, maximum: 1e12 })),
     givePerMinute: Type.Optional(
       Type.Object({ key: calls, operator: calls, device: calls, network: calls }, closed),
     ),
     takePerMinute: Type.Optional(Type.Object({ key: calls, operator: calls }, closed)),
     shareDevice: Type.Optional(
-      Type.Boolean({ description: 'Tells who asks salted hashes of machine and network.' }),
+      Type.Boolean({
+        description:
+          'Send salted hashes that identify this machine and its network to nodes that ask for them.',
+      }),
     ),
   },
   closed,
@@ -59,7 +75,7 @@ export const TermsSchema = Type.Object(
 
 export const checkTerms = checker(TermsSchema);
 
-/** What a call earns. */
+/** The price of a delegated call. */
 export type Price = Static<typeof PriceSchema>;
-/** On which terms a node gives calls to others, and takes theirs. */
+/** The terms on which a node delegates calls to other nodes and accepts theirs. */
 export type Terms = Static<typeof TermsSchema>;

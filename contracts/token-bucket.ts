@@ -1,4 +1,4 @@
-/** A rate that is kept over time and may be exceeded for a moment: `burst` at once, `perSecond` after that. */
+/** A rate limiter that allows a burst of `burst` operations and a sustained rate of `perSecond`. */
 export class TokenBucket {
   readonly #perSecond: number;
   readonly #burst: number;

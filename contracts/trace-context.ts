@@ -1,11 +1,14 @@
-/** What every envelope carries of W3C Trace Context (https://www.w3.org/TR/trace-context/): its trace ID is Skein's correlation ID. */
+/**
+ * The part of W3C Trace Context (https://www.w3.org/TR/trace-context/) that every envelope carries.
+ * The trace ID is Skein's correlation ID.
+ */
 import type { CorrelationId } from './ids.ts';
 
-/** The span that a message comes from, by which a request is followed. */
+/** Links a message to the span that caused it. */
 export interface TraceContext {
   readonly correlationId: CorrelationId;
-  /** 16 hex characters: the span that caused the message. */
+  /** The ID of the span that caused the message: 16 hex characters. */
   readonly spanId: string;
-  /** Whether the messages that come of it are followed, and not only what is done for it. */
+  /** Whether individual actor messages get spans too. Calls and waits always do. */
   readonly sampled: boolean;
 }

@@ -1,6 +1,9 @@
 import type { Timers } from './ports.ts';
 
-/** Lets so many pieces of work go on at once; the others wait, and have their turn in the order in which they came. */
+/**
+ * Returns a function that runs at most `atOnce` tasks concurrently. Further tasks wait in FIFO
+ * order.
+ */
 export function turns(atOnce: number): <T>(work: () => Promise<T>) => Promise<T> {
   const waiting: (() => void)[] = [];
   let underWay = 0;
@@ -10,7 +13,7 @@ export function turns(atOnce: number): <T>(work: () => Promise<T>) => Promise<T>
     try {
       return await work();
     } finally {
-      // Whoever is next takes this place.
+      // The next waiting task inherits this slot.
       const begin = waiting.shift();
       if (begin) begin();
       else underWay--;
@@ -18,7 +21,7 @@ export function turns(atOnce: number): <T>(work: () => Promise<T>) => Promise<T>
   };
 }
 
-/** Lets what is done under one name happen one after the other. */
+/** Runs tasks with the same name one after another. */
 export class TurnsByName {
   readonly #last = new Map<string, Promise<unknown>>();
 
@@ -35,10 +38,13 @@ export class TurnsByName {
   }
 }
 
-/** Lets many who ask the same at once share an answer, which is never older than their question. */
+/**
+ * Coalesces concurrent requests with the same name into one call. The call always starts after the
+ * request, so the result is never stale.
+ */
 export class SharedAnswers {
   readonly #timers: Pick<Timers, 'immediate'>;
-  /** Those that are not asked for yet. */
+  /** Calls that have not started yet, which new requests can still join. */
   readonly #waiting = new Map<string, Promise<unknown>>();
   readonly #underWay = new Map<string, Promise<unknown>>();
 
@@ -52,7 +58,9 @@ export class SharedAnswers {
     return waiting as Promise<T>;
   }
 
-  /** After the one before, and after all who have asked already. */
+  /**
+   * Starts after the previous call has finished and the requests of the current tick have joined.
+   */
   async #begin<T>(name: string, act: () => Promise<T>): Promise<T> {
     await this.#underWay.get(name);
     await new Promise<void>((go) => this.#timers.immediate(go));

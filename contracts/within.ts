@@ -1,6 +1,9 @@
 import type { Timers } from './ports.ts';
 
-/** Waits no longer than `limitMs` for work, which itself goes on. @returns what it came to, or `late`; rejects as it does */
+/**
+ * Waits at most `limitMs` for a promise, without cancelling the work. Rejects if the work rejects.
+ * @returns the result, or `late` on timeout
+ */
 export async function within<T>(
   timers: Timers,
   limitMs: number,
@@ -15,6 +18,6 @@ export async function within<T>(
   }
 }
 
-/** Settles when so much time has passed. */
+/** Resolves after `forMs`. */
 export const sleep = (timers: Pick<Timers, 'after'>, forMs: number): Promise<void> =>
   new Promise((due) => void timers.after(forMs, due));

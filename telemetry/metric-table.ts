@@ -1,7 +1,13 @@
-/** Every metric of a node, once: what is counted, the text that Prometheus shows, and docs/metrics.md are made from this table. */
+/**
+ * The single list of a node's metrics. It generates the instruments, the Prometheus help texts and
+ * the metrics reference.
+ */
 
 export interface Metric {
-  /** `total` and `gauge` are read when somebody asks, the others are counted where it happens. */
+  /**
+   * `total` and `gauge` are observed at collection time. The others are recorded when the event
+   * happens.
+   */
   readonly kind: 'counter' | 'histogram' | 'total' | 'gauge';
   readonly help: string;
   readonly labels: readonly string[];
@@ -14,81 +20,83 @@ const [counter, histogram] = [metric('counter'), metric('histogram')];
 const [total, gauge] = [metric('total'), metric('gauge')];
 
 export const METRICS = {
-  skein_ready: gauge('Whether work should be sent to the node: 1, or 0.'),
-  skein_degraded: gauge('Whether the node works without the store that it was given: 1, or 0.'),
-  skein_runs_total: counter('Runs that ended, by their outcome code or OK.', 'code'),
+  skein_ready: gauge('Whether the node is ready to accept work (1) or not (0).'),
+  skein_degraded: gauge(
+    'Whether the node is running without its configured blob store (1) or not (0).',
+  ),
+  skein_runs_total: counter('Finished runs, by error code or OK.', 'code'),
   skein_run_duration_seconds: histogram(
-    'How long runs took that ended, without the time in which nobody did anything for them.',
+    'Duration of finished runs, excluding the time they were suspended.',
     'outcome',
   ),
-  skein_active_runs: gauge('Runs that have not ended, without those that only wait.'),
-  skein_runs: gauge('Runs that have not ended, by how they stand.', 'state'),
-  skein_approvals_waiting: gauge('Actions that wait for people.'),
+  skein_active_runs: gauge('Unfinished runs, excluding suspended ones.'),
+  skein_runs: gauge('Unfinished runs, by state.', 'state'),
+  skein_approvals_waiting: gauge('Actions that are waiting for approval.'),
 
-  skein_calls_total: counter('Calls of skills, each attempt one.', 'skill'),
-  skein_errors_total: counter('Calls of skills that failed, by error code.', 'skill', 'code'),
-  skein_call_duration_seconds: histogram(
-    'Elapsed time of one call of a skill in its sandbox.',
-    'skill',
-  ),
+  skein_calls_total: counter('Skill calls. Each attempt counts as one call.', 'skill'),
+  skein_errors_total: counter('Failed skill calls, by error code.', 'skill', 'code'),
+  skein_call_duration_seconds: histogram('Duration of a skill call in its sandbox.', 'skill'),
   skein_cost_cpu_seconds_total: counter(
-    'Processor time that skills used, verification included.',
+    'CPU time used by skills, including verification.',
     'skill',
   ),
-  skein_cost_egress_bytes_total: counter('Bytes that skills got from outside.', 'skill'),
+  skein_cost_egress_bytes_total: counter(
+    'Bytes that skills received from external services.',
+    'skill',
+  ),
   skein_verifications_total: counter(
-    'Calls that were done again and compared: agreed, or disputed.',
+    'Calls that were re-executed for verification, by result: agreed or disputed.',
     'skill',
     'result',
   ),
   skein_llm_tokens_total: counter(
-    'Tokens of completions for skills, as their providers counted them.',
+    'Language model tokens used by skills, as reported by the providers.',
     'model',
     'direction',
   ),
-  skein_policy_denials_total: counter(
-    'Runs and host calls that were denied, by error code.',
-    'code',
+  skein_policy_denials_total: counter('Denied runs and host calls, by error code.', 'code'),
+
+  skein_slots: gauge('Skill actor slots, by whether they are busy.', 'state'),
+  skein_waiting_calls: gauge('Skill calls that are waiting for a slot.'),
+  skein_slot_wait_seconds: histogram('Time that skill calls waited for a slot.'),
+  skein_quarantined_skills: gauge(
+    'Skills that are quarantined because their sandbox processes died repeatedly.',
   ),
 
-  skein_slots: gauge('Skill actors, by whether they are busy.', 'state'),
-  skein_waiting_calls: gauge('Calls of skills that wait for a slot.'),
-  skein_slot_wait_seconds: histogram('How long calls of skills waited for a slot.'),
-  skein_quarantined_skills: gauge('Skills that do not run: their hosts died repeatedly.'),
-
-  skein_thread_restarts_total: total('Worker threads that were started again.'),
-  skein_actor_restarts_total: total('Restarts of the node’s own actors, by name.', 'actor'),
-  skein_failures_total: total('Actors that failed, by what they died of.', 'thread', 'kind'),
-  skein_actors: gauge('Living actors.', 'thread'),
-  skein_pending_asks: gauge('Asks that wait for an answer.', 'thread'),
-  skein_dead_letters_total: total('Messages that nobody received.', 'thread'),
-  skein_mailbox_overflows_total: total('Messages that full mailboxes gave up.', 'thread'),
+  skein_thread_restarts_total: total('Restarts of worker threads.'),
+  skein_actor_restarts_total: total('Restarts of the node’s system actors, by name.', 'actor'),
+  skein_failures_total: total('Actor failures, by cause.', 'thread', 'kind'),
+  skein_actors: gauge('Live actors.', 'thread'),
+  skein_pending_asks: gauge('Asks that are waiting for a reply.', 'thread'),
+  skein_dead_letters_total: total('Messages that could not be delivered.', 'thread'),
+  skein_mailbox_overflows_total: total('Messages dropped because a mailbox was full.', 'thread'),
   skein_dispatch_seconds: histogram(
-    'From the mailbox to the start of the turn, of messages of runs.',
+    'Time that the messages of runs waited in a mailbox before processing began.',
     'thread',
   ),
   skein_epoch_propagation_seconds: histogram(
-    'From the send on one thread to the receipt on another, of messages of runs.',
+    'Time that the messages of runs took from one thread to another.',
     'thread',
   ),
 
-  skein_halt_orders: gauge('Halt orders that stand on the node.'),
-  skein_members: gauge('Members of the cluster that are not gone, by status.', 'status'),
-  skein_nats_connected: gauge('Whether NATS is there: 1, or 0. Of a node in a cluster.'),
+  skein_halt_orders: gauge('Halt orders that are active on the node.'),
+  skein_members: gauge('Current cluster members, by status.', 'status'),
+  skein_nats_connected: gauge(
+    'Whether the node is connected to NATS (1) or not (0). Reported only in a cluster.',
+  ),
   skein_delegations_total: total(
-    'Calls of skills given to other nodes, by what became of them: an offer refused, completed, lost with its node, failed, or answered so that it was not taken.',
+    'Skill calls delegated to other nodes, by outcome: offer refused, completed, lost with the node, failed, or result not accepted.',
     'outcome',
   ),
-  skein_refused_packets_total: total(
-    'Packets from the bus that were refused, by the reason.',
-    'reason',
-  ),
+  skein_refused_packets_total: total('Packets from NATS that were rejected, by reason.', 'reason'),
 
-  skein_journal_writable: gauge('Whether the journal takes what is written: 1, or 0.'),
-  skein_disk_free_bytes: gauge('Room on the disk of the data directory.'),
-  skein_resident_bytes: gauge('Memory of the node’s own process.'),
+  skein_journal_writable: gauge('Whether the journal is writable (1) or not (0).'),
+  skein_disk_free_bytes: gauge('Free space on the disk that holds the data directory.'),
+  skein_resident_bytes: gauge(
+    'Resident memory of the node’s process, excluding sandbox processes.',
+  ),
   skein_event_loop_lag_seconds: gauge(
-    'The longest that the main thread stood still since the last reading.',
+    'Longest event loop delay on the main thread since the last collection.',
   ),
 } as const satisfies Readonly<Record<string, Metric>>;
 
