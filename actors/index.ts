@@ -29,6 +29,7 @@ export { readActorMessage } from './module/actor-message.ts';
 export { ActorWaits } from './module/deadlock-detection.ts';
 export { type ModuleKind, moduleKey, moduleKind } from './module/module-kind.ts';
 export type { TurnWorld } from './module/module-turn.ts';
+export { type Quarantine, type SkillPoolArgs } from './pool-state.ts';
 export {
   type CallContract,
   type ContractTerms,
@@ -51,13 +52,8 @@ export {
 } from './sandbox-keeper-module.ts';
 export { isOnce, reachesOut } from './side-effects.ts';
 export { httpClientOf, processesOf, skillActor } from './skill-actor.ts';
-export {
-  type Quarantine,
-  SKILL_ACTOR,
-  type SkillPoolArgs,
-  SLOT_WAIT,
-  skillPoolActor,
-} from './skill-pool-actor.ts';
+export { SLOT_WAIT, skillPoolActor } from './skill-pool-actor.ts';
+export { SKILL_ACTOR } from './slot-assignment.ts';
 export type { Verdict } from './verification.ts';
 export { judge, replicasOf, type Verification, verificationMs } from './verification.ts';
 export { verifierActor } from './verifier-actor.ts';

@@ -11,19 +11,20 @@ export {
   readFailureRules,
   rulesInForce,
 } from './engine/failure-rules-file.ts';
-export type { Forward, Heard, RemoteSteps } from './engine/forwarding.ts';
 export { type NodeApprovals, runOf, tellApprovals } from './engine/judged.ts';
 export type { RunCounter } from './engine/node-runs.ts';
 export { NodeRuns } from './engine/node-runs.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';
+export type { Forward, Heard, RemoteSteps } from './engine/remote-protocol.ts';
 export type { RunDefinition } from './engine/run-args.ts';
 export type { RetryRun, RunControl } from './engine/run-control.ts';
-export { RunController } from './engine/run-control.ts';
+export { RunController } from './engine/run-controller.ts';
 export { readRequest } from './engine/run-request.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
 export { toolsOf } from './engine/tool-calls.ts';
-export type { RunQuery } from './failover/cluster-runs.ts';
+export { RunsOfAll } from './failover/cluster-runs.ts';
+export type { RunQuery } from './failover/merge-results.ts';
 export {
   addedCounts,
   asTheyAre,
@@ -31,8 +32,7 @@ export {
   newestLines,
   newestReport,
   newestRuns,
-  RunsOfAll,
-} from './failover/cluster-runs.ts';
+} from './failover/merge-results.ts';
 export { RunHomes } from './failover/run-failover.ts';
 export type { RunEvent, RunStarted } from './history/events.ts';
 export { isPassing } from './history/events.ts';
@@ -49,15 +49,16 @@ export {
   tapeFileOf,
   whyNot,
 } from './history/replay.ts';
-export type { KeepSettings, ValueOffloader } from './history/retention.ts';
+export type { KeepSettings } from './history/retention.ts';
 export { Retention } from './history/retention.ts';
-export type { RunFilter, RunState, RunSummary } from './history/run-index.ts';
 export { RunIndex } from './history/run-index.ts';
 export type { CallRecord } from './history/run-record.ts';
 export { recordOf } from './history/run-record.ts';
 export type { BudgetReport, ReportWish, RunReport } from './history/run-report.ts';
 export { reportRun } from './history/run-report.ts';
+export type { RunFilter, RunState, RunSummary } from './history/run-summary.ts';
 export { KeptTraces, TRACE_ENDED, traceIn } from './history/stored-traces.ts';
+export { ValueMover } from './history/value-mover.ts';
 export { referencesOf } from './plan/conditions.ts';
 export { checkPlan, mergeInput, readPlan, unreadInputWarning } from './plan/plan-file.ts';
 export { dependenciesOf } from './plan/plan-graph.ts';

@@ -28,8 +28,8 @@ import { SchedulesFileSchema } from '../contracts/schemas.ts';
 import { readBounded, readConfig } from '../host/index.ts';
 import type { ExecuteRequest } from './engine/prepare-run.ts';
 import type { RunEvent } from './history/events.ts';
-import type { RunState } from './history/run-index.ts';
 import type { RunReport } from './history/run-report.ts';
+import type { RunState } from './history/run-summary.ts';
 import { moduleFault, readPlan } from './plan/plan-file.ts';
 
 /** A plan and its times. */

@@ -5,7 +5,6 @@ import { VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
 import type { MemberReport } from '../cluster/index.ts';
 import type { NodeId, Result, RunId } from '../contracts/index.ts';
 import { NodeAccounts } from '../features/accounts/node-accounts.ts';
-import { ValueMover } from '../features/blob-store/value-mover.ts';
 import { Forwarder } from '../features/federation/forwarder.ts';
 import { Witnesses } from '../features/receipts/witnesses.ts';
 import type { ActorRef } from '../kernel/index.ts';
@@ -22,6 +21,7 @@ import {
   RunIndex,
   RunsOfAll,
   traceIn,
+  ValueMover,
 } from '../runs/index.ts';
 import { Contents } from '../store/index.ts';
 import { OWN_OPERATOR } from '../transport/index.ts';

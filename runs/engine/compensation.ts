@@ -3,7 +3,8 @@
  * of its own, worked out from the record, so that another life of the run goes on with it.
  */
 import { type Json, type Plan, type Retry, type Step, skeinError } from '../../contracts/index.ts';
-import type { CallRecord, RunFailure, RunRecord } from '../history/run-record.ts';
+import type { RunFailure } from '../history/events.ts';
+import type { CallRecord, RunRecord } from '../history/run-record.ts';
 import { resolveReferences } from '../plan/references.ts';
 import type { PastValues, RunDefinition } from './run-args.ts';
 import { itemsOf, readsFiles } from './step-items.ts';

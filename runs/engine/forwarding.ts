@@ -4,76 +4,15 @@
  * cut off: its next life goes on listening. While the peer is away, or its run only waits, the run here needs no process either.
  */
 
-import type { PeerAnswered } from '../../actors/index.ts';
 import { failedWith, hashOf } from '../../actors/index.ts';
-import type { RunId } from '../../contracts/index.ts';
-import {
-  type Budget,
-  type Ceiling,
-  type Json,
-  NO_USAGE,
-  type Result,
-  type SkeinError,
-  skeinError,
-  type TenantId,
-  type TraceContext,
-  type Usage,
-} from '../../contracts/index.ts';
-import type { PeerEvent } from '../history/events.ts';
+import { NO_USAGE, type Result, type SkeinError, skeinError } from '../../contracts/index.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
-import { type PeerRules, unknownPeer } from '../plan/remote-steps.ts';
+import { unknownPeer } from '../plan/remote-steps.ts';
 import { invocationOf } from './attempt.ts';
 import type { LiveCall } from './live-step.ts';
-import type { Run } from './run.ts';
+import type { Forward, Heard } from './remote-protocol.ts';
 import { termsNow } from './run-args.ts';
-
-/** A call, as it goes to a peer. */
-export interface Forward {
-  readonly peer: string;
-  /** `run/step/call`: the peer makes one run of it. */
-  readonly task: string;
-  readonly tenant: TenantId;
-  readonly ceilings: readonly Ceiling[];
-  /** Keys of the clusters that the run has come through. */
-  readonly via: readonly string[];
-  readonly trace: Pick<TraceContext, 'correlationId' | 'spanId'>;
-  readonly call: Pick<LiveCall, 'step' | 'wanted' | 'input'>;
-  readonly budget: Budget;
-  /** Events that were heard. `again`: the last was a failure, and it is to go on. */
-  readonly after: number;
-  readonly again: boolean;
-  /** It is answered at once, also when there is nothing new. */
-  readonly isLook: boolean;
-}
-
-/** What came of one question. */
-export type Heard =
-  | { readonly kind: 'away'; readonly reason: string; readonly patienceMs: number }
-  | {
-      readonly kind: 'news';
-      readonly run: string;
-      readonly events: readonly PeerEvent[];
-      /** Nobody works on it there, for so long at the most. */
-      readonly restsMs?: number;
-      /** Undefined: it is not over, or is to go on. */
-      readonly end?: {
-        readonly result: Result<Json>;
-        readonly usage: Partial<Usage>;
-        readonly signed?: PeerAnswered;
-      };
-    };
-
-/** Executes steps in peer clusters. The federation feature implements it. */
-export interface RemoteSteps {
-  /** Returns the forwarding rules of all peer clusters. Fails if peers.yaml is invalid. */
-  readonly all: () => Result<readonly PeerRules[]>;
-  /** Checks that steps can be sent to the named peer cluster. Fails with FORWARD_BARRED. */
-  readonly find: (name: string) => Result<unknown>;
-  /** Starts or polls a remote call. Never rejects; a failure is the failure of the call. */
-  readonly forward: (forward: Forward, left: AbortSignal) => Promise<Result<Heard>>;
-  /** Cancels the remote calls of a run that has finished. */
-  readonly withdraw: (runId: RunId) => Promise<void>;
-}
+import type { RunContext } from './run-context.ts';
 
 /** Between two looks: a quarter of what was waited so far, within these. */
 const LOOK_MS_MIN = 500;
@@ -83,10 +22,10 @@ const HEARD_MAX = 50_000;
 
 /** The calls of one life of a run that peers make. */
 export class Forwarding {
-  readonly #run: Run;
+  readonly #run: RunContext;
   readonly #left = new AbortController();
 
-  constructor(run: Run) {
+  constructor(run: RunContext) {
     this.#run = run;
   }
 

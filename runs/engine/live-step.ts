@@ -10,7 +10,7 @@ import {
   type Step,
   skeinError,
 } from '../../contracts/index.ts';
-import type { RunFailure } from '../history/run-record.ts';
+import type { RunFailure } from '../history/events.ts';
 import type { Scope } from '../plan/references.ts';
 import type { Attempt } from './attempt.ts';
 import { type Item, readsFiles } from './step-items.ts';

@@ -23,7 +23,6 @@ import {
   skeinError,
   success,
   type TenantId,
-  type TimerHandle,
   type TraceContext,
   valueIn,
   within,
@@ -36,19 +35,21 @@ import { treeOf } from '../../supervisor/index.ts';
 import type { SharedRuns } from '../failover/run-replication.ts';
 import type { RunEvent } from '../history/events.ts';
 import { type Past, readRun, recallRun, storeDefinition } from '../history/load-run.ts';
-import type { RunIndex, RunSummary } from '../history/run-index.ts';
+import type { RunIndex } from '../history/run-index.ts';
 import { RunLog, runStream } from '../history/run-log.ts';
 import { recordOf } from '../history/run-record.ts';
+import type { RunSummary } from '../history/run-summary.ts';
 import type { KeptTraces } from '../history/stored-traces.ts';
 import type { RunGate } from './admission.ts';
 import { isOwnHalt } from './attempt.ts';
 import { undoOf } from './compensation.ts';
-import type { RemoteSteps } from './forwarding.ts';
 import { runOf, tellApprovals } from './judged.ts';
 import { type ExecuteRequest, type Prepared, type PrepareParts, prepare } from './prepare-run.ts';
+import type { RemoteSteps } from './remote-protocol.ts';
 import { runActor } from './run-actor.ts';
 import type { RunDefinition, RunEnd, RunParts } from './run-args.ts';
 import { beginTrace, begunBefore, logFailure, readRequest, runIdIn } from './run-request.ts';
+import { WakeTimer } from './wake-timer.ts';
 
 export interface NodeRunsParts extends PrepareParts, RunParts {
   readonly system: ActorSystem;
@@ -103,8 +104,6 @@ const GOES_ON: ReadonlySet<string> = new Set(['RUN_INTERRUPTED', 'NODE_DRAINING'
 const SHARED_MS = 2_000;
 /** Between two lots of runs that wake at the same time. */
 const WAKE_MS = 50;
-/** No timer of Node takes more. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 const NOTHING_USED = { attempts: 0, usage: NO_USAGE };
 
 /** Takes runs on, and goes on with those that wait or were left behind. */
@@ -119,8 +118,7 @@ export class NodeRuns {
   readonly #queue = new Set<RunId>();
   /** Runs that are being read from the journal. */
   readonly #starting = new Set<RunId>();
-  #wakeTimer: TimerHandle | undefined;
-  #wakesAtMs = Number.POSITIVE_INFINITY;
+  readonly #wakeTimer: WakeTimer;
   #isClosing = false;
   #isResting = false;
   /** Runs that `rest` has stopped. */
@@ -130,6 +128,7 @@ export class NodeRuns {
 
   constructor(parts: NodeRunsParts) {
     this.#parts = parts;
+    this.#wakeTimer = new WakeTimer(parts.system, () => void this.wakeDue());
   }
 
   /**
@@ -255,7 +254,7 @@ export class NodeRuns {
     this.rest();
     await within(this.#parts.system.timers, patienceMs, this.#idle());
     this.#isClosing = true;
-    this.#wakeTimer?.cancel();
+    this.#wakeTimer.close();
     for (const run of this.#runs.values()) if (!run.ref) this.#interrupted(run, 'its node ended');
   }
 
@@ -325,8 +324,15 @@ export class NodeRuns {
     if (known) return known;
     const outcome = Promise.withResolvers<StructuredOutcome>();
     const listeners: Run['listeners'] = new Set();
-    const taken = { runId, tenant, outcome, listeners, lives: 0, done: Promise.resolve() };
-    const run: Run = { ...taken, ref: undefined };
+    const run: Run = {
+      runId,
+      tenant,
+      outcome,
+      listeners,
+      lives: 0,
+      done: Promise.resolve(),
+      ref: undefined,
+    };
     this.#runs.set(runId, run);
     // Nobody may wait for it.
     outcome.promise.catch(() => undefined);
@@ -350,10 +356,21 @@ export class NodeRuns {
       share: async () => this.#parts.shared?.()?.keep(runId) ?? 'kept',
       onEvent: (event, place) => this.heard(runId, event, place),
     });
-    const stored = past ? {} : { stored: storeDefinition(definition, log) };
+    const stored = past ? undefined : storeDefinition(definition, log);
     const { failureRules, ceilingOf, peers } = this.#parts;
-    const given = { ...stored, log, pool, verifier, approvals, past, context };
-    const args = { ...definition, ...given, failureRules, ceilingOf, peers };
+    const args = {
+      ...definition,
+      stored,
+      log,
+      pool,
+      verifier,
+      approvals,
+      past,
+      context,
+      failureRules,
+      ceilingOf,
+      peers,
+    };
     run.lives++;
     const name = run.lives === 1 ? runId : `${runId}.${run.lives}`;
     let ref: RefOf<typeof runActor>;
@@ -500,32 +517,22 @@ export class NodeRuns {
     else if (!isHeld && (isNudged || isRested)) this.resume([runId]);
     else {
       if (run.listeners.size === 0) this.#interrupted(run, 'it waits, and nobody for it');
-      if (!isHeld) this.#wakeAt(wakeAtMs);
+      if (!isHeld) this.#wakeTimer.fireBy(wakeAtMs);
     }
-  }
-
-  /** Wakes runs that have waited long enough, at that time at the latest. */
-  #wakeAt(atMs: number | null): void {
-    const { clock, timers } = this.#parts.system;
-    if (this.#isClosing || atMs === null || atMs >= this.#wakesAtMs) return;
-    this.#wakesAtMs = atMs;
-    this.#wakeTimer?.cancel();
-    const delayMs = Math.min(Math.max(0, atMs - clock.wallMs()) + 1, TIMER_MS_MAX);
-    this.#wakeTimer = timers.after(delayMs, () => void this.wakeDue());
   }
 
   /** Goes on with runs whose time has come, some at once, and sees to the next. */
   async wakeDue(): Promise<void> {
     const { index, system, knowsOthers } = this.#parts;
-    this.#wakesAtMs = Number.POSITIVE_INFINITY;
+    this.#wakeTimer.reset();
     if (knowsOthers?.() === false) return;
     const due = await index.due(system.clock.wallMs());
-    if (!due.ok) return this.#wakeAt(system.clock.wallMs() + AGAIN_MS);
+    if (!due.ok) return this.#wakeTimer.fireBy(system.clock.wallMs() + AGAIN_MS);
     this.resume(due.value.runs);
     // Where the gate is closed they wait in the queue.
     const waitMs = this.#queue.size > 0 ? AGAIN_MS : WAKE_MS;
     const { runs, nextMs } = due.value;
-    this.#wakeAt(runs.length > 0 ? system.clock.wallMs() + waitMs : nextMs);
+    this.#wakeTimer.fireBy(runs.length > 0 ? system.clock.wallMs() + waitMs : nextMs);
   }
 
   #next(): void {
@@ -540,7 +547,7 @@ export class NodeRuns {
 
   /** From what the journal has of it. */
   async #goOn(runId: RunId): Promise<void> {
-    const { gate, journal, halted, system } = this.#parts;
+    const { gate, journal, halted, system, approvals } = this.#parts;
     const recalled = await recallRun(runId, journal);
     this.#starting.delete(runId);
     const found = recalled.ok ? recalled.value : undefined;
@@ -551,7 +558,7 @@ export class NodeRuns {
       const { past, context } = found;
       const { undoing } = past.record;
       const definition = undoing ? undoOf(found.definition, past) : found.definition;
-      await tellApprovals(past.record.approvals, this.#parts);
+      await tellApprovals(past.record.approvals, { approvals, journal, system });
       return this.#carry(this.take(runId, definition.tenant), definition, { past, context });
     }
     gate.leave(runId);

@@ -29,7 +29,7 @@ import { standInFor, unknownPeer, withPeers } from '../plan/remote-steps.ts';
 import { certainFault } from '../plan/static-analysis.ts';
 import { withSubPlans } from '../plan/sub-plans.ts';
 import { undoName } from './compensation.ts';
-import type { RemoteSteps } from './forwarding.ts';
+import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-args.ts';
 import { ambiguousTool, skillsOf } from './tool-calls.ts';
 

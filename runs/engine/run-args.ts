@@ -19,7 +19,7 @@ import type { RunStarted } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { FailureRule } from './failure-rules.ts';
-import type { RemoteSteps } from './forwarding.ts';
+import type { RemoteSteps } from './remote-protocol.ts';
 
 /** What a run carries out, as it was at its start: whatever becomes of the files and the registry since. */
 export interface RunDefinition {
@@ -58,7 +58,7 @@ export function termsNow({ terms, tenant, ceilingOf }: RunArgs): ContractTerms {
 export interface RunArgs extends RunDefinition, RunParts {
   readonly log: RunLog;
   /** For the first event. */
-  readonly stored?: Pick<RunStarted, 'definition' | 'packages'>;
+  readonly stored?: Pick<RunStarted, 'definition' | 'packages'> | undefined;
   /** Of the span of the run. */
   readonly context?: TraceContext | undefined;
   /** Of a run that goes on. `length`: events that there are. */

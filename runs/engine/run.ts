@@ -23,12 +23,11 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorContext, RefOf } from '../../kernel/index.ts';
 import type { StoredValue } from '../../store/index.ts';
-import type { RecordedOutcome, RunEvent } from '../history/events.ts';
+import type { RecordedOutcome, RunEvent, RunFailure } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import {
   type CallRecord,
   newRecord,
-  type RunFailure,
   type RunRecord,
   take,
   waitsIn,
@@ -39,6 +38,7 @@ import {
   cutOff,
   execute,
   given,
+  howItWasMade,
   invocationOf,
   isOwnHalt,
   nameOf,
@@ -48,16 +48,17 @@ import {
   sharedAtEnd,
   sharedFirst,
   startOf as startOfAttempt,
-  whatNext,
-  whyFailedAt,
+  toRepeat,
 } from './attempt.ts';
 import { endOf, findsOut, isVain, outputOfStep, toUndo } from './compensation.ts';
 import { Forwarding } from './forwarding.ts';
-import { decisionOn, howItWasMade, toRepeat } from './judged.ts';
+import { decisionOn } from './judged.ts';
 import { type LiveCall, LiveStep } from './live-step.ts';
 import { heldOutputsOf, OutputsOfRun } from './output-memory.ts';
+import { whatNext, whyFailedAt } from './retry-policy.ts';
 import { type RunArgs, type RunEnd, startOf, termsNow } from './run-args.ts';
 import { RunBudget } from './run-budget.ts';
+import type { RunContext } from './run-context.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items.ts';
 import { verifyCall } from './verifying.ts';
 import { earliest, type Wait, waitOf } from './waits.ts';
@@ -69,7 +70,7 @@ const SHORT_MS = 2_000;
 const NO_TERMS = { grants: {}, ceilings: [] };
 
 /** One life of a run. It decides in turns; what a turn decides is written down before anything follows from it. */
-export class Run {
+export class Run implements RunContext {
   readonly args: RunArgs;
   readonly #ctx: ActorContext;
   readonly #record: RunRecord;
@@ -606,7 +607,7 @@ export class Run {
     const failed = endOf(this.#record);
     const facts = this.#facts();
     if (failed) return { ok: false, ...failed, ...facts };
-    const output = outputOf(this.args.plan, { ...this.args, steps: this.#outputs });
-    return output.ok ? { ...output, ...facts } : { ...output, ...facts };
+    const output = outputOf(this.args.plan, { input: this.args.input, steps: this.#outputs });
+    return { ...output, ...facts };
   }
 }

@@ -1,15 +1,20 @@
 /** A call that has a value is made again by others, under the budget of its run, and counts when enough of them agree. */
 
-import type { Execution, Granted } from '../../actors/index.ts';
-import { replicasOf, type Verdict, verificationMs } from '../../actors/index.ts';
+import type { Execution, Granted, verifierActor } from '../../actors/index.ts';
+import { ATTEMPT_MS, replicasOf, type Verdict, verificationMs } from '../../actors/index.ts';
 import type { Result } from '../../contracts/index.ts';
-import { nameOf } from './attempt.ts';
-import { pastExecution, verdictOn } from './judged.ts';
+import { failure, NO_USAGE, success, type Verify } from '../../contracts/index.ts';
+import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
+import type { RunLog } from '../history/run-log.ts';
+import type { CallRecord } from '../history/run-record.ts';
+import { traceOfCheck } from '../history/run-trace.ts';
+import { type Attempt, invocationOf, nameOf } from './attempt.ts';
+
 import type { LiveCall } from './live-step.ts';
-import type { Run } from './run.ts';
+import type { RunContext } from './run-context.ts';
 
 /** Without an execution: that of an earlier life of the run. */
-export function verifyCall(run: Run, call: LiveCall, execution?: Execution): void {
+export function verifyCall(run: RunContext, call: LiveCall, execution?: Execution): void {
   const { log, verifier } = run.args;
   const name = `${nameOf(call, call.attempt)}/verify`;
   const made = execution ?? pastExecution(run.recordOf(call.step.id, call.call), log);
@@ -26,7 +31,7 @@ export function verifyCall(run: Run, call: LiveCall, execution?: Execution): voi
   run.budget.take({ call: name, wanted, go });
 }
 
-function verified(run: Run, call: LiveCall, verdict: Result<Verdict>): void {
+function verified(run: RunContext, call: LiveCall, verdict: Result<Verdict>): void {
   const { step, skill, live, call: index } = call;
   if (!verdict.ok) return run.ended(live, index, verdict);
   const { result, agreeing, executions, usage } = verdict.value;
@@ -44,4 +49,39 @@ function verified(run: Run, call: LiveCall, verdict: Result<Verdict>): void {
     ...output,
   });
   run.ended(live, index, result);
+}
+
+/** `cpuMs`: for all of it. Failures: VERIFICATION_UNAVAILABLE, and those of what was made. */
+export async function verdictOn(
+  attempt: Attempt,
+  made: Execution | Promise<Result<Execution>>,
+  {
+    verifier,
+    system,
+    cpuMs,
+  }: { readonly verifier: ActorRef; readonly system: ActorSystem; readonly cpuMs: number },
+): Promise<Result<Verdict>> {
+  const { step, call } = attempt;
+  const trace = traceOfCheck(attempt.trace, { step: step.id, call });
+  const execution = made instanceof Promise ? await made : success(made);
+  if (!execution.ok) return execution;
+  const verify = replicasOf(step) as Verify;
+  const invocation = invocationOf(attempt);
+  const request = { step: step.id, verify, invocation, execution: execution.value, cpuMs };
+  const options = { timeoutMs: ATTEMPT_MS, ...(trace ? { trace } : {}) };
+  const ref = verifier as RefOf<typeof verifierActor>;
+  const answer = await system.ask(ref, 'verify', request, options);
+  if (answer.kind === 'answered') return success(answer.value);
+  return failure('VERIFICATION_UNAVAILABLE', { step: step.id, reason: answer.error.message });
+}
+
+/** A call that was made in an earlier life of its run. Failures: those of the journal. */
+export async function pastExecution(
+  { output = { value: null }, outputHash = '', facts = { value: null } }: Partial<CallRecord> = {},
+  log: RunLog,
+): Promise<Result<Execution>> {
+  const [result, rest] = [await log.load(output), await log.load(facts)];
+  if (!result.ok || !rest.ok) return result.ok ? (rest as Result<never>) : result;
+  const known = rest.value as unknown as Pick<Execution, 'tape' | 'limitTouched' | 'thread'>;
+  return success({ ...known, result, usage: NO_USAGE, outputHash });
 }

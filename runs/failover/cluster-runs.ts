@@ -3,205 +3,50 @@
  * person wants where it is. Each node has an actor that answers the others.
  */
 
-import Type from 'typebox';
 import type { MemberReport } from '../../cluster/index.ts';
 import {
-  type Checked,
-  checker,
   failure,
-  type Json,
   type NodeId,
   type Result,
   type RunId,
   type StructuredOutcome,
   success,
 } from '../../contracts/index.ts';
-import { type ActorSystem, defineActor, type RefOf } from '../../kernel/index.ts';
-import type { ApprovalView, Vote } from '../../sandbox/index.ts';
+import type { ActorSystem, RefOf } from '../../kernel/index.ts';
+import type { ApprovalView } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import { type LogFilter, type LogLine, LogLineSchema } from '../../telemetry/index.ts';
+import type { LogLine } from '../../telemetry/index.ts';
 import type { NodeApprovals } from '../engine/judged.ts';
-import type { RunControl, RunController } from '../engine/run-control.ts';
+import type { Heard, RunControl } from '../engine/run-control.ts';
 import { isPassing, type RunEvent } from '../history/events.ts';
-import type { RunFilter, RunSummary } from '../history/run-index.ts';
-import type { ReportWish, RunReport } from '../history/run-report.ts';
+import type { RunReport } from '../history/run-report.ts';
+import type { RunSummary } from '../history/run-summary.ts';
+import type { RunQuery } from './merge-results.ts';
+import {
+  addedCounts,
+  asTheyAre,
+  newestApprovals,
+  newestLines,
+  newestReport,
+  newestRuns,
+} from './merge-results.ts';
+import {
+  APPROVALS_MAX,
+  isApproval,
+  isEnds,
+  isLogs,
+  isReport,
+  isRuns,
+  LISTEN_MS,
+  type Own,
+  RUNS,
+  runsActor,
+  type Steering,
+} from './runs-actor.ts';
 
-/** What is done with one run; the first argument is its ID. */
-type Steering = Exclude<keyof RunControl, 'follow'>;
-
-/** A query that every node of the cluster answers from its own journal or logs. */
-export type RunQuery =
-  | ({ readonly kind: 'runs' } & Partial<RunFilter>)
-  | ({ readonly kind: 'run'; readonly run: string } & ReportWish)
-  | { readonly kind: 'budget'; readonly runId: RunId }
-  | { readonly kind: 'ends'; readonly sinceMs: number }
-  | ({ readonly kind: 'logs' } & LogFilter);
-
-interface Own {
-  readonly query: (query: RunQuery) => Promise<Result<unknown>>;
-  readonly control: RunController;
-  readonly approvals: NodeApprovals;
-  /** False once it drains: what it had is for others. */
-  readonly keepsRuns: () => boolean;
-  /** Whether a node is one of this operator's own. */
-  readonly isOwn: (node: NodeId) => boolean;
-}
-
-const RUNS = 'runs';
 const ASK_MS = 3_000;
 /** For a node to say that it is there: runs of one that is gone stand still for as long. */
 const HERE_MS = 1_500;
-/** Whoever follows a run hears of it at least so often. */
-const LISTEN_MS = 20_000;
-const APPROVALS_MAX = 100;
-
-const text = Type.String({ maxLength: 1_000 });
-const some = Type.Optional(text);
-const range = { sinceMs: Type.Optional(Type.Number()), untilMs: Type.Optional(Type.Number()) };
-/** What comes from another node is looked at before it is believed. */
-const checks = {
-  query: checker(
-    Type.Union([
-      Type.Object({
-        kind: Type.Literal('runs'),
-        state: some,
-        plan: some,
-        skill: some,
-        label: some,
-        tenant: some,
-        ...range,
-        isOpen: Type.Optional(Type.Boolean()),
-        longer: Type.Optional(Type.Object({ thanMs: Type.Number(), atMs: Type.Number() })),
-        limit: Type.Optional(Type.Number()),
-        of: Type.Optional(Type.Array(text)),
-      }),
-      Type.Object({
-        kind: Type.Literal('logs'),
-        of: Type.Optional(Type.Array(text)),
-        skill: some,
-        level: some,
-        ...range,
-        limit: Type.Number(),
-      }),
-      Type.Object({ kind: Type.Literal('ends'), sinceMs: Type.Number() }),
-      Type.Object({
-        kind: Type.Literal('run'),
-        run: text,
-        withOutput: Type.Optional(Type.Boolean()),
-        tenant: some,
-      }),
-      Type.Object({ kind: Type.Literal('budget'), runId: text }),
-    ]),
-  ),
-  steer: checker(
-    Type.Object({
-      wish: Type.Union(
-        (['cancel', 'pause', 'goOn', 'signal', 'retry', 'fork', 'durability'] as const).map(
-          (wish) => Type.Literal(wish),
-        ),
-      ),
-      args: Type.Array(Type.Union([text, Type.Object({ by: text })]), { minItems: 1, maxItems: 3 }),
-    }),
-  ),
-  hear: checker(Type.Object({ run: text, told: Type.Integer({ minimum: 0 }) })),
-  vote: checker(
-    Type.Object({
-      approval: text,
-      by: text,
-      reason: some,
-      signature: text,
-      verdict: Type.Union([Type.Literal('approve'), Type.Literal('deny')]),
-    }),
-  ),
-};
-
-/** Of what other nodes answer: what is read of it here, and shown to people. */
-const Time = Type.Number();
-const RunShape = Type.Object({
-  runId: text,
-  plan: text,
-  correlationId: text,
-  tenant: text,
-  node: text,
-  state: text,
-  startedAtMs: Time,
-  changedAtMs: Time,
-  code: Type.Union([text, Type.Null()]),
-  elapsedMs: Type.Union([Time, Type.Null()]),
-});
-const isRuns = checker(Type.Array(RunShape));
-const isLogs = checker(Type.Array(LogLineSchema));
-const isEnds = checker(Type.Record(text, Type.Integer({ minimum: 0 })));
-const isReport = checker(Type.Object({ run: RunShape }));
-const isApproval = checker(
-  Type.Object({
-    approval: text,
-    actionHash: text,
-    call: text,
-    correlationId: text,
-    state: text,
-    risk: text,
-    requestedAtMs: Time,
-    expiresAtMs: Time,
-    approversNeeded: Time,
-    args: Type.Array(Type.Unknown()),
-    request: Type.Object({
-      principal: Type.Object({ name: text, version: text, tenant: text, contentHash: text }),
-      resource: Type.Object({ type: text, id: text }),
-    }),
-    approvedBy: Type.Array(text),
-    askedBy: Type.Optional(text),
-  }),
-);
-
-/** Answers other nodes for the runs of this one. */
-const runsActor = defineActor({
-  kind: RUNS,
-  initial: (own: Own) => own,
-  receive: {
-    query: (own, query: RunQuery, ctx) =>
-      ctx.replyLater(ifSound(checks.query(query), () => own.query(query))),
-    steer: (own, order: { readonly wish: Steering; readonly args: readonly Json[] }, ctx) => {
-      const steer = own.control[order.wish] as (
-        ...args: readonly Json[]
-      ) => Promise<Result<unknown>>;
-      const { askedFrom } = ctx;
-      const isStranger = askedFrom !== undefined && order.wish === 'fork' && !own.isOwn(askedFrom);
-      const follow = () => (isStranger ? refuseFork(own, order.args) : steer(...order.args));
-      return ctx.replyLater(ifSound(checks.steer(order), follow));
-    },
-    /** What has happened in a run after so many events, as soon as there is more; with its outcome when it is over. */
-    hear: (own, request: { readonly run: string; readonly told: number }, ctx) =>
-      ctx.replyLater(
-        ifSound(checks.hear(request), () => own.control.hear(request.run, request.told, LISTEN_MS)),
-      ),
-    here: (own) => success(own.keepsRuns()),
-    approvals: (own, _all: null, ctx) => ctx.replyLater(own.approvals.list(APPROVALS_MAX)),
-    vote: (own, vote: Vote, ctx) =>
-      ctx.replyLater(ifSound(checks.vote(vote), () => own.approvals.vote(vote))),
-  },
-});
-
-/** A fork is a new run here, by any plan: it may read files, and is paid by the tenant. Failures: RUN_NOT_FOUND, ARGUMENT_INVALID. */
-async function refuseFork({ query }: Own, [id]: readonly Json[]): Promise<Result<unknown>> {
-  const found = await query({ kind: 'run', run: String(id) });
-  const said = { found: 'one of another group', expected: 'the command to be given there' };
-  return found.ok ? failure('ARGUMENT_INVALID', { argument: 'run to fork', ...said }) : found;
-}
-
-async function ifSound<T>(
-  checked: Checked<unknown>,
-  answer: () => Promise<Result<T>>,
-): Promise<Result<T>> {
-  if (checked.ok) return answer();
-  return failure('ARGUMENT_INVALID', { argument: 'request', ...checked.mismatch });
-}
-
-/** Of a run that another node carries out. */
-export interface Heard {
-  readonly events: readonly RunEvent[];
-  readonly outcome: StructuredOutcome | null;
-}
 
 export interface RunsOfAllParts extends Own {
   readonly system: ActorSystem;
@@ -213,7 +58,8 @@ export class RunsOfAll implements RunControl {
 
   constructor(parts: RunsOfAllParts) {
     this.#parts = parts;
-    treeOf(parts.system).start('peers', RUNS, runsActor, parts);
+    const { system, query, control, approvals, keepsRuns, isOwn } = parts;
+    treeOf(system).start('peers', RUNS, runsActor, { query, control, approvals, keepsRuns, isOwn });
   }
 
   /** Of nodes that answer; of those that do not others know what goes on. */
@@ -406,74 +252,3 @@ const silent = (run: string, node: NodeId): Result<never> => {
 
 const OF_STORE: ReadonlySet<string> = new Set(['STORE_UNAVAILABLE', 'CONTENT_DAMAGED']);
 const NOT_HERE: ReadonlySet<string> = new Set(['RUN_NOT_FOUND', 'RUN_INTERRUPTED', 'PEER_AWAY']);
-
-/** Of a run that has moved its earlier nodes have older copies. */
-const isNewer = (run: RunSummary, other: RunSummary): boolean =>
-  run.changedAtMs > other.changedAtMs;
-
-/** Each once, newest first. As long as one node waits for people it waits, whatever others say. */
-export function newestApprovals(views: readonly ApprovalView[]): readonly ApprovalView[] {
-  const found = new Map<string, ApprovalView>();
-  for (const view of views)
-    if (!found.has(view.approval) || view.state === 'waiting') found.set(view.approval, view);
-  return [...found.values()].sort((a, b) => b.requestedAtMs - a.requestedAtMs);
-}
-
-/** Counts by their names, of several nodes or threads together. */
-export function addedCounts(
-  all: readonly Readonly<Record<string, number>>[],
-): Record<string, number> {
-  const sum: Record<string, number> = {};
-  for (const [code, count] of all.flatMap(Object.entries<number>))
-    sum[code] = (sum[code] ?? 0) + count;
-  return sum;
-}
-
-/** Of several nodes, oldest first. */
-export const newestLines = (
-  lists: readonly (readonly LogLine[])[],
-  limit: number,
-): readonly LogLine[] =>
-  lists
-    .flat()
-    .toSorted((a, b) => a.time.localeCompare(b.time))
-    .slice(-limit);
-
-/** One list of several nodes, each run once. */
-export function newestRuns(
-  lists: readonly (readonly RunSummary[])[],
-  limit = 20,
-): readonly RunSummary[] {
-  const latest = new Map<string, RunSummary>();
-  for (const run of lists.flat()) {
-    const other = latest.get(run.runId);
-    if (!other || isNewer(run, other)) latest.set(run.runId, run);
-  }
-  return [...latest.values()].sort((a, b) => b.startedAtMs - a.startedAtMs).slice(0, limit);
-}
-
-/**
- * Without runs that stand so on one node alone, while another has gone on with them: somebody has let them go on there. `ask`: for the newest of
- * all nodes.
- */
-export async function asTheyAre(
-  found: readonly RunSummary[],
-  { state, code }: Pick<RunFilter, 'state' | 'code'>,
-  ask: (query: RunQuery & { readonly kind: 'runs' }) => Promise<readonly RunSummary[]>,
-): Promise<readonly RunSummary[]> {
-  if ((state === undefined && code === undefined) || found.length === 0) return found;
-  const isLike = (run: RunSummary): boolean =>
-    (state === undefined || run.state === state) && (code === undefined || run.code === code);
-  const of = found.map(({ runId }) => runId);
-  const now = new Map(
-    (await ask({ kind: 'runs', of, limit: of.length })).map((run) => [run.runId, run]),
-  );
-  return found.filter((run) => {
-    const newest = now.get(run.runId);
-    return !newest || !isNewer(newest, run) || isLike(newest);
-  });
-}
-
-/** What the node says of a run that has it now. */
-export const newestReport = (reports: readonly RunReport[]): RunReport =>
-  reports.reduce((best, each) => (isNewer(each.run, best.run) ? each : best));

@@ -9,7 +9,6 @@
  */
 
 import {
-  canonicalJson,
   type Journal,
   type JournalEvent,
   type Json,
@@ -20,7 +19,6 @@ import {
   type RunId,
   type SharedState,
   type SkeinError,
-  sleep,
   type Timers,
 } from '../../contracts/index.ts';
 import {
@@ -31,10 +29,11 @@ import {
   type StoredValue,
 } from '../../store/index.ts';
 import { readRun } from '../history/load-run.ts';
-import { packagesIn } from '../history/run-index.ts';
+import { packagesIn } from '../history/run-index-tables.ts';
 import { runStream } from '../history/run-log.ts';
 import { recordOf } from '../history/run-record.ts';
 import { type Entry, HomeLogs, type LogFacts, logPrefix } from './owner-logs.ts';
+import { PART_LENGTH, ReplicaStore } from './replica-store.ts';
 import { digestWith, type Frame, isOverBy, startIn, untaped, wordOf } from './run-frames.ts';
 
 /** Where a frame begins: in its log, and in the journal of this node. */
@@ -73,12 +72,9 @@ export interface SharedRunsParts {
   readonly endedRunsMax?: number | undefined;
 }
 
-/** Of text in one entry, in characters: each has up to 3 bytes, and a value of the shared state 64 KiB. */
-const PART_LENGTH = 16_000;
 const FRAME_EVENTS = 100;
 /** Logs that are read at the same time. */
 const READ_AT_ONCE = 16;
-const AGAIN_MS = 500;
 /** Of runs of a node that are over: so many logs, with so many entries each, stay as they are. */
 const ENDED_RUNS_MAX = 100;
 const ENTRIES_EACH = 10;
@@ -89,17 +85,14 @@ const HOMES = 'home.';
 /** The records of runs in the shared state of a cluster. */
 export class SharedRuns {
   readonly #parts: SharedRunsParts;
+  readonly #store: ReplicaStore;
   readonly #runs = new Map<RunId, Shared>();
   /** Of this node, that there are. */
   #slots = 0;
   /** Those of them whose runs are over, the oldest first, with their entries: as long as these stand others know how the runs ended. */
   readonly #over = new Map<number, number>();
-  /** By key: the revision that this node wrote last, and of which log. */
-  readonly #revisions = new Map<string, { readonly revision: number; readonly number: number }>();
   /** By home and slot: the log that this life has written to there, over or not. */
   readonly #written = new Map<string, Shared>();
-  /** Packages that are there. */
-  readonly #packages = new Set<string>();
   /** The number of the last log of this node. */
   #number = 0;
   /** Runs of this node that another was the last to go on with. */
@@ -107,13 +100,15 @@ export class SharedRuns {
   #isClosed = false;
 
   constructor(parts: SharedRunsParts) {
+    const { state, journal, contents, timers } = parts;
     this.#parts = parts;
+    this.#store = new ReplicaStore({ state, journal, contents, timers });
   }
 
   /** Says that there are logs of this node, and tells of every node that has some. @returns what ends it */
   homes(onHome: (home: NodeId) => void): () => void {
     const { state, node } = this.#parts;
-    void this.#write(`${HOMES}${node}`, null);
+    void this.#store.write(`${HOMES}${node}`, null);
     let wasAway = false;
     const watched = state.watch(HOMES, (change) => {
       wasAway ||= change.kind === 'lost';
@@ -235,7 +230,7 @@ export class SharedRuns {
     for (const facts of (logs.all() ?? []).filter(({ by }) => by !== node)) {
       const { run } = facts;
       const own = await readRun(journal, run);
-      const frames = own.ok ? await this.#read(node, facts) : undefined;
+      const frames = own.ok ? await this.#store.readFrames(node, facts) : undefined;
       if (!own.ok || !frames) continue;
       const told = new Set(frames.flatMap(({ events }) => events.map((event) => wordOf(event))));
       const words = own.value.slice(startIn(own.value)).filter((event) => !told.has(wordOf(event)));
@@ -259,6 +254,7 @@ export class SharedRuns {
 
   close(): void {
     this.#isClosed = true;
+    this.#store.close();
   }
 
   #begin(runId: RunId): Shared {
@@ -310,9 +306,9 @@ export class SharedRuns {
    * was: whoever goes on with a log that ends too early would do once more what is done.
    */
   async #restore(): Promise<void> {
-    const { state, node } = this.#parts;
-    this.#revisions.clear();
-    await this.#write(`${HOMES}${node}`, null);
+    const { node } = this.#parts;
+    this.#store.clearRevisions();
+    await this.#store.write(`${HOMES}${node}`, null);
     for (const [home, written] of Map.groupBy([...this.#written.values()], (each) => each.home)) {
       const logs = this.logsOf(home);
       await logs.whole();
@@ -326,12 +322,7 @@ export class SharedRuns {
         await Promise.all(some.map((each) => this.#writeAgain(each, digests.get(each.log))));
       }
     }
-    for (const hash of [...this.#packages]) {
-      const found = await state.get(`package.${hash}.0`);
-      if (!found.ok || found.value) continue;
-      this.#packages.delete(hash);
-      await this.#keepPackage(hash);
-    }
+    await this.#store.restorePackages();
   }
 
   /** The frames behind what the state has of a log. All, where that is not what this node wrote: one may be another's by now. */
@@ -364,7 +355,7 @@ export class SharedRuns {
     const values: Json[] = [];
     for (const { body } of events) {
       const packages = packagesIn(body);
-      for (const hash of packages) await this.#keepPackage(hash);
+      for (const hash of packages) await this.#store.keepPackage(hash);
       for (const hash of hashesIn(body)) {
         if (packages.includes(hash)) continue;
         const value = await loadValue({ hash, bytes: 0 }, this.#parts.journal);
@@ -372,17 +363,6 @@ export class SharedRuns {
       }
     }
     return values;
-  }
-
-  async #keepPackage(hash: string): Promise<void> {
-    if (this.#packages.has(hash)) return;
-    const value = await loadValue({ hash, bytes: 0 }, this.#parts.journal);
-    if (!value.ok) return;
-    const parts = partsOf(JSON.stringify(value.value), PART_LENGTH);
-    // The first is written last: who finds it finds them all.
-    for (const [at, text] of [...parts.entries()].reverse())
-      await this.#write(`package.${hash}.${at}`, { text, parts: parts.length });
-    this.#packages.add(hash);
   }
 
   /** Writes a frame at a place, and moves that past it. */
@@ -397,7 +377,7 @@ export class SharedRuns {
       const end = isCut ? {} : { digest, ...(isOver === undefined ? {} : { isOver }) };
       const entry: Entry = { run, log, number, part: at, by, text, isCut, ...end };
       const key = `${logPrefix(shared.home)}${shared.slot}.${place.length}`;
-      if (!(await this.#write(key, entry as unknown as Json, entry))) {
+      if (!(await this.#store.write(key, entry as unknown as Json, entry))) {
         shared.state = 'lost';
         return;
       }
@@ -405,43 +385,6 @@ export class SharedRuns {
     }
     place.digest = digest;
     place.sequence += frame.events.length;
-  }
-
-  /**
-   * Tries until it is written or refused: after an answer that was lost it reads what is there. `own`: an entry of a log is written over what
-   * an earlier one has left, never over one of its own, or of one that has taken its place since. @returns false when another was first
-   */
-  async #write(key: string, value: Json, own?: Entry): Promise<boolean> {
-    const { state, timers } = this.#parts;
-    while (!this.#isClosed) {
-      const last = this.#revisions.get(key);
-      let revision = own && last && last.number < own.number ? last.revision : undefined;
-      if (own && revision === undefined) {
-        const found = await state.get(key);
-        const entry = found.ok ? (found.value?.value as Entry | null | undefined) : undefined;
-        if (entry?.log === own.log) return canonicalJson(entry) === canonicalJson(value);
-        if (entry && entry.number > own.number) return false;
-        if (found.ok) revision = found.value?.revision ?? 0;
-      }
-      const written =
-        own === undefined
-          ? await state.put(key, value)
-          : revision === undefined
-            ? undefined
-            : await (revision === 0
-                ? state.create(key, value)
-                : state.update(key, value, revision));
-      if (written?.ok) {
-        if (own) this.#revisions.set(key, { revision: written.value.revision, number: own.number });
-        return true;
-      }
-      // The answer may be lost, or the state what this node knew of it: whose entry is there now decides.
-      this.#revisions.delete(key);
-      if (written?.error.code === 'JOURNAL_CONFLICT') continue;
-      await sleep(timers, AGAIN_MS);
-    }
-    // Nobody knows whose the run is: whoever waits to learn it ends with this node.
-    return new Promise(() => undefined);
   }
 
   async #takeAll(
@@ -488,24 +431,6 @@ export class SharedRuns {
     return 'over';
   }
 
-  /** Undefined: it cannot be read now, or another stands in its place. */
-  async #read(
-    home: NodeId,
-    { slot, log, length }: LogFacts,
-  ): Promise<readonly Frame[] | undefined> {
-    const frames: Frame[] = [];
-    let text = '';
-    for (let at = 0; at < length; at++) {
-      const found = await this.#parts.state.get(`${logPrefix(home)}${slot}.${at}`);
-      const entry = found.ok ? (found.value?.value as Entry | null | undefined) : undefined;
-      if (entry?.log !== log) return undefined;
-      // Whoever wrote a frame may have ended between its parts: the next begins anew.
-      text = entry.part === 0 ? entry.text : text + entry.text;
-      if (!entry.isCut) frames.push(JSON.parse(text) as Frame);
-    }
-    return frames;
-  }
-
   /**
    * Into the journal of this node, unless it has all of it: then it may have more. What stands there of the run from before is void: its record
    * begins anew. @returns how many events there are of the log, and whether this node knows more: that the run has ended
@@ -528,12 +453,13 @@ export class SharedRuns {
       const later = own.value.slice(from + at + 1);
       return { sequence: from + at + 1, isEnded: isOverBy({ events: later }) === true };
     }
-    const frames = await this.#read(home, facts);
+    const frames = await this.#store.readFrames(home, facts);
     if (!frames) return undefined;
     const events = frames.flatMap((frame) => frame.events);
     for (const value of frames.flatMap(({ values }) => values)) await contents.store(value).written;
     for (const { body } of events)
-      for (const hash of packagesIn(body)) if (!(await this.#fetchPackage(hash))) return undefined;
+      for (const hash of packagesIn(body))
+        if (!(await this.#store.fetchPackage(hash))) return undefined;
     const expectedStreamSequence = own.value.length;
     const appended = await journal.append(runStream(run), events, { expectedStreamSequence });
     if (!appended.ok) return undefined;
@@ -547,27 +473,6 @@ export class SharedRuns {
     const body = { node, ...(isPaused ? { isPaused } : {}) };
     await journal.append(runStream(run), [{ type: 'run.resumed', body }]);
   }
-
-  /** @returns false when it cannot be had now */
-  async #fetchPackage(hash: string): Promise<boolean> {
-    const texts: string[] = [];
-    for (let parts = 1; texts.length < parts; ) {
-      const found = await this.#parts.state.get(`package.${hash}.${texts.length}`);
-      if (!found.ok) return false;
-      const part = found.value?.value as PackagePart | null | undefined;
-      // Nobody has it: the run says so when it is read.
-      if (!part) return true;
-      texts.push(part.text);
-      parts = part.parts;
-    }
-    await this.#parts.contents.store(JSON.parse(texts.join('')) as Json).written;
-    return true;
-  }
-}
-
-interface PackagePart {
-  readonly text: string;
-  readonly parts: number;
 }
 
 /** Something that a person has said to a run; without a signal: that it is to end. */

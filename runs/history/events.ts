@@ -14,7 +14,6 @@ import type {
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
-import type { RunFailure } from './run-record.ts';
 
 /** The first event of a run. */
 export interface RunStarted {
@@ -198,3 +197,10 @@ const PASSING: ReadonlySet<string> = new Set([
 ] satisfies Passing['type'][]);
 /** Whether it is on no record, and so has no place among the events of its run. */
 export const isPassing = ({ type }: Pick<RunEvent, 'type'>): boolean => PASSING.has(type);
+
+/** Why a run is to end. */
+export interface RunFailure {
+  readonly error: SkeinError;
+  readonly step?: string;
+  readonly item?: number;
+}

@@ -3,11 +3,21 @@
  * them sooner. Once in the life of a node it also looks for damage among the events that its opening did not judge.
  */
 
-import { reasonOf, type TimerHandle, type Timers, within, type Clock, type Journal, type Log, type Result } from '../../contracts/index.ts';
-import type { Keeping, RunIndex, RunSummary } from './run-index.ts';
-import { runStream } from './run-log.ts';
-import { traceStream } from './stored-traces.ts';
+import {
+  type Clock,
+  type Journal,
+  type Log,
+  reasonOf,
+  type TimerHandle,
+  type Timers,
+  within,
+} from '../../contracts/index.ts';
 import type { Contents } from '../../store/index.ts';
+import type { Keeping, RunIndex } from './run-index.ts';
+import { runStream } from './run-log.ts';
+import type { RunSummary } from './run-summary.ts';
+import { traceStream } from './stored-traces.ts';
+import type { ValueMover } from './value-mover.ts';
 
 const DAY_MS = 86_400_000;
 const MIB = 1_048_576;
@@ -29,23 +39,11 @@ const AT_ONCE = 25;
 const PAUSE_MS = 20;
 const NOT_AT_ALL: Keeping = { succeededMs: 0, failedMs: 0 };
 
-/** Moves large values from the journal to external storage. The blob-store feature implements it. */
-export interface ValueOffloader {
-  /** Whether a store is configured for writing. If so, the first round starts at once. */
-  readonly hasStore: boolean;
-  /** Why the last round failed, if it did. */
-  readonly problem: string | undefined;
-  /** Moves the values that are due. `mayForget`: they may then be deleted from the journal. */
-  round(isClosed: () => boolean, mayForget?: boolean): Promise<void>;
-  /** Schedules the deletion of values that no run references. */
-  forget(hashes: readonly string[]): Promise<Result<unknown>>;
-}
-
 export interface RetentionParts {
   readonly journal: Journal;
   readonly contents: Pick<Contents, 'forget'>;
   /** Without it, all values stay in the journal. */
-  readonly mover?: ValueOffloader | undefined;
+  readonly mover?: ValueMover | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly index: RunIndex;
@@ -56,7 +54,7 @@ export interface RetentionParts {
 /** Forgets what a node need not keep any more. */
 export class Retention {
   readonly #parts: RetentionParts;
-  readonly #mover: ValueOffloader | undefined;
+  readonly #mover: ValueMover | undefined;
   #timer: TimerHandle | undefined;
   #isChecked = false;
   #isClosed = false;

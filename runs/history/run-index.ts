@@ -5,12 +5,8 @@
 
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import {
-  type CorrelationId,
   type JournalPage,
-  type Json,
-  LIMITS,
   type NodeId,
-  type RecordedEvent,
   type Result,
   type RunId,
   reasonOf,
@@ -18,41 +14,10 @@ import {
   type TenantId,
   type Timers,
 } from '../../contracts/index.ts';
-import {
-  hashesIn,
-  type JournalReading,
-  openView,
-  unavailable,
-  valuesIn,
-} from '../../store/index.ts';
-import type { RunEvent } from './events.ts';
+import { type JournalReading, openView, unavailable } from '../../store/index.ts';
+import { indexEvent, MOVED, VIEW } from './run-index-tables.ts';
+import type { RunFilter, RunState, RunSummary } from './run-summary.ts';
 
-/** One line about a run. */
-export interface RunSummary {
-  readonly runId: RunId;
-  readonly plan: string;
-  readonly correlationId: CorrelationId;
-  readonly tenant: TenantId;
-  readonly node: NodeId;
-  readonly startedAtMs: number;
-  /** `waiting`: for people, a moment or a signal; `paused`: an operator holds it. */
-  readonly state: RunState;
-  readonly code: string | null;
-  readonly elapsedMs: number | null;
-  /** Of what stands here. */
-  readonly changedAtMs: number;
-}
-/** How a run stands. */
-export type RunState =
-  | 'running'
-  /** Its node does not run. */
-  | 'interrupted'
-  | 'waiting'
-  | 'paused'
-  | 'succeeded'
-  | 'failed';
-/** Another node goes on with it: nobody is told of it here. */
-const MOVED = 'moved';
 /** In the place of a run that spoke of a value and is forgotten. */
 const NOBODY = '';
 
@@ -62,54 +27,7 @@ export interface Keeping {
   readonly failedMs: number;
 }
 
-/** Which runs are meant; all that is said has to hold. */
-export interface RunFilter {
-  readonly state?: RunState;
-  /** Without those that `skein chaos` begins. */
-  readonly withoutExperiments?: boolean;
-  /** Of what it failed. */
-  readonly code?: string;
-  /** Its name; `*part*`: whatever has that in its name. */
-  readonly plan?: string;
-  readonly skill?: string;
-  /** `team=a`. */
-  readonly label?: string;
-  readonly sinceMs?: number;
-  /** Began before. */
-  readonly untilMs?: number;
-  /** Took longer; `atMs`: when that is asked, for those that are not over. */
-  readonly longer?: { readonly thanMs: number; readonly atMs: number };
-  readonly isOver?: boolean;
-  readonly isOpen?: boolean;
-  /** Rather nothing than what some nodes know: somebody counts them. */
-  readonly isWhole?: boolean;
-  readonly tenant?: string;
-  /** These alone. */
-  readonly of?: readonly string[];
-  /** Of the newest. */
-  readonly limit: number;
-}
-
-const SCHEMA = `
-  CREATE TABLE runs (
-    run TEXT PRIMARY KEY, correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
-    started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL,
-    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0
-  ) STRICT;
-  CREATE INDEX newest ON runs (started);
-  CREATE INDEX unfinished ON runs (state) WHERE state IN ('running', 'waiting', 'paused');
-  CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
-  CREATE INDEX correlations ON runs (correlation);
-  CREATE INDEX ends ON runs (state, changed) WHERE state IN ('succeeded', 'failed', '${MOVED}');
-  CREATE TABLE spoken (hash TEXT, run TEXT, large INTEGER NOT NULL, PRIMARY KEY (hash, run)) STRICT, WITHOUT ROWID;
-  CREATE TABLE unmoved (hash TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
-  CREATE INDEX large ON spoken (run) WHERE large;
-  CREATE INDEX speakers ON spoken (run);
-  CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
-const VIEW = { schema: SCHEMA, version: 9 };
-
 const SUMMARY = `run AS runId, plan, correlation AS correlationId, tenant, node, started AS startedAtMs, state, code, elapsed AS elapsedMs, changed AS changedAtMs`;
-const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
 /** Runs that are woken at once. */
 const DUE_MAX = 50;
 /** Events that are taken in at once. */
@@ -385,88 +303,9 @@ export class RunIndex {
   }
 
   #take({ events, sequence, hash }: JournalPage): void {
-    for (const event of events) this.#apply(event);
+    for (const event of events) indexEvent((sql) => this.#sql(sql), event);
     const place = this.#sql('INSERT OR REPLACE INTO place VALUES (1, ?, ?)');
     place.run(sequence, hash);
     this.#lookedAt = sequence;
   }
-
-  /** A package stands once for all its runs: it would not be worth its way to the store. */
-  #speak(run: string, body: Json): void {
-    const speak = this.#sql('INSERT OR IGNORE INTO spoken VALUES (?, ?, ?)');
-    for (const hash of packagesIn(body)) speak.run(hash, run, 0);
-    for (const { hash, bytes } of valuesIn(body))
-      speak.run(hash, run, bytes >= LIMITS.movedValueBytes ? 1 : 0);
-  }
-
-  #apply({ stream, type, body, atMs: writtenAtMs }: RecordedEvent): void {
-    const run = stream.slice('run/'.length);
-    // Another node has told of it, and counts it.
-    const { atMs = writtenAtMs, atMs: heardAtMs } = body as { readonly atMs?: number };
-    this.#speak(run, body);
-    const event = { type, ...(body as object) } as RunEvent;
-    const change = (sql: string, ...values: (string | number | null)[]) =>
-      this.#sql(`UPDATE runs SET ${sql}, changed = ? WHERE run = ?`).run(...values, atMs, run);
-    switch (event.type) {
-      case 'run.started': {
-        const { correlationId, tenant, node, plan, skills, labels = {} } = event;
-        const row = [
-          run,
-          correlationId,
-          tenant,
-          node,
-          plan,
-          JSON.stringify(skills),
-          JSON.stringify(Object.entries(labels).map((pair) => pair.join('='))),
-          atMs,
-          atMs,
-          event.imported?.atMs ?? 0,
-        ] as const;
-        this.#sql(
-          `INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?, ?, ?, ?, ?, 'running', NULL, NULL, NULL, ?, 0, ?)`,
-        ).run(...row);
-        return;
-      }
-      case 'run.parked':
-        change(`state = 'waiting', wake = ?`, event.wakeAtMs);
-        return;
-      // Said while no node ran, or to one that ended then: whoever comes next goes on.
-      case 'run.signalled':
-      case 'run.approval':
-        change(`wake = iif(state = 'waiting', ?, wake)`, atMs);
-        return;
-      case 'run.moved':
-        change(`state = '${MOVED}', wake = NULL`);
-        return;
-      case 'run.paused':
-        change(`state = 'paused', wake = NULL`);
-        return;
-      case 'run.resumed':
-        change(`state = ?, wake = NULL`, event.isPaused ? 'paused' : 'running');
-        return;
-      case 'run.undoing':
-        change(`state = 'running', code = NULL, elapsed = NULL, wake = NULL`);
-        return;
-      case 'run.retried':
-        change(`state = 'running', code = NULL, elapsed = NULL`);
-        return;
-      case 'run.completed': {
-        const { outcome } = event;
-        const code = outcome.ok ? null : outcome.error.code;
-        const state = outcome.ok ? 'succeeded' : 'failed';
-        const heard = heardAtMs === undefined ? 0 : 1;
-        const ended = [state, code, outcome.elapsedMs, heard];
-        change('state = ?, code = ?, elapsed = ?, heard = ?, wake = NULL', ...ended);
-        this.#sql(UNMOVED).run(run);
-        return;
-      }
-      default:
-    }
-  }
 }
-
-/** Hashes of the packages that an event speaks of: of a run that begins, or that goes on with others. */
-export const packagesIn = (body: Json): readonly string[] => {
-  const { packages = [], skills = [] } = Object(body) as Readonly<Record<string, Json>>;
-  return hashesIn([packages, Object.values(Object(skills) as Record<string, Json>)]);
-};

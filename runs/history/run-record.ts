@@ -14,7 +14,7 @@ import {
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
-import type { RecordedOutcome, RunEvent, RunStarted } from './events.ts';
+import type { RecordedOutcome, RunEvent, RunFailure, RunStarted } from './events.ts';
 
 /** One call of a step. */
 export interface CallRecord {
@@ -73,13 +73,6 @@ export interface StepRecord {
   spent: Spent;
   state: 'running' | 'succeeded' | 'failed';
   endedAtMs?: number;
-}
-
-/** Why a run is to end. */
-export interface RunFailure {
-  readonly error: SkeinError;
-  readonly step?: string;
-  readonly item?: number;
 }
 
 /** A run as its events tell it. */

@@ -18,8 +18,9 @@ import type { Wait } from '../engine/waits.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
 import { type Recalled, recallForReport } from './load-run.ts';
 import { CallInputs } from './recording.ts';
-import type { RunIndex, RunSummary } from './run-index.ts';
+import type { RunIndex } from './run-index.ts';
 import { type RunRecord, waitsIn } from './run-record.ts';
+import type { RunSummary } from './run-summary.ts';
 
 /** What a run may spend, has spent and has left. */
 export interface BudgetReport {

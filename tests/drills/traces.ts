@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
 import type { GroupStatus } from '../../ops/groups/group-operator.ts';
-import type { RunSummary } from '../../runs/history/run-index.ts';
+import type { RunSummary } from '../../runs/history/run-summary.ts';
 import { runIn, type SpanRecord } from '../../telemetry/index.ts';
 import { startSkeinGroup } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';

@@ -23,7 +23,7 @@ import {
 import { defineActor } from '../../kernel/index.ts';
 import type { FailureRule } from '../../runs/engine/failure-rules.ts';
 import { NodeRuns } from '../../runs/engine/node-runs.ts';
-import { RunController } from '../../runs/engine/run-control.ts';
+import { RunController } from '../../runs/engine/run-controller.ts';
 import { outcomeOf } from '../../runs/history/load-run.ts';
 import { RunIndex } from '../../runs/history/run-index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';

@@ -11,12 +11,12 @@ import {
 } from '../../../contracts/index.ts';
 import { readDocument } from '../../../contracts/schemas.ts';
 import type { ActorSystem } from '../../../kernel/index.ts';
-import { ofBudget, retryDelayMs, unknownIfOnce } from '../../../runs/engine/attempt.ts';
 import {
   type FailureRule,
   FailureRulesSchema,
   ruleFor,
 } from '../../../runs/engine/failure-rules.ts';
+import { ofBudget, retryDelayMs, unknownIfOnce } from '../../../runs/engine/retry-policy.ts';
 import { NOBODY_WAITS } from '../../../sandbox/index.ts';
 import { root } from '../../support/skein-command.ts';
 

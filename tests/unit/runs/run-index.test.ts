@@ -6,8 +6,9 @@ import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { JournalEvent } from '../../../contracts/index.ts';
-import { addedCounts, asTheyAre, newestRuns } from '../../../runs/failover/cluster-runs.ts';
-import { type RunFilter, RunIndex } from '../../../runs/history/run-index.ts';
+import { addedCounts, asTheyAre, newestRuns } from '../../../runs/failover/merge-results.ts';
+import { RunIndex } from '../../../runs/history/run-index.ts';
+import type { RunFilter } from '../../../runs/history/run-summary.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 

@@ -1,0 +1,47 @@
+/** Quarantines a skill that keeps crashing its sandbox host. */
+
+import { type SandboxExit, skeinError } from '../contracts/index.ts';
+import type { ActorContext } from '../kernel/index.ts';
+import { judgeRestart, type RestartIntensity } from '../supervisor/index.ts';
+import { failedWith } from './execution.ts';
+import type { PoolState, Slot } from './pool-state.ts';
+
+/** With the third death within ten minutes a skill waits for as long. */
+const QUARANTINE: RestartIntensity = { maxRestarts: 2, windowMs: 600_000 };
+
+/** A host that was killed from outside, or did not start, says nothing about the skill. */
+export const isSkillsDoing = ({ kind }: SandboxExit): boolean =>
+  kind === 'native-abort' || kind === 'protocol';
+
+export function countDeath(
+  state: PoolState,
+  { key, skill, version, tenant }: Slot,
+  ctx: ActorContext,
+): void {
+  const limit = QUARANTINE;
+  const nowMs = ctx.clock.monotonicMs();
+  forgetOld(state, nowMs, limit.windowMs);
+  const verdict = judgeRestart(state.deaths.get(key) ?? [], nowMs, limit);
+  if (verdict.kind === 'restart') state.deaths.set(key, verdict.recent);
+  else {
+    state.deaths.delete(key);
+    const untilMs = ctx.clock.wallMs() + limit.windowMs;
+    const told = { skill: `${skill}@${version}`, tenant, deaths: limit.maxRestarts + 1, untilMs };
+    state.quarantined.set(key, { ...told, endsAtMs: nowMs + limit.windowMs });
+    const error = skeinError('SKILL_QUARANTINED', told);
+    ctx.log.error('a skill is quarantined', { skill: key, reason: error.message });
+    const [refused, kept] = [
+      state.waiting.filter((w) => w.key === key),
+      state.waiting.filter((w) => w.key !== key),
+    ];
+    state.waiting = kept;
+    for (const { refuse, invocation } of refused) refuse(failedWith(error, invocation));
+  }
+}
+
+/** What is no longer judged by would stay for ever, a line for each tenant and version. */
+function forgetOld({ deaths, quarantined }: PoolState, nowMs: number, windowMs: number): void {
+  for (const [key, diedAtMs] of deaths)
+    if (nowMs - (diedAtMs.at(-1) ?? 0) >= windowMs) deaths.delete(key);
+  for (const [key, { endsAtMs }] of quarantined) if (endsAtMs <= nowMs) quarantined.delete(key);
+}

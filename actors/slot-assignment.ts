@@ -1,0 +1,203 @@
+/** Assigns queued calls to slots, and opens and evicts slots as demand changes. */
+
+import { describeExit, type ExitReason, LIMITS, type ThreadName } from '../contracts/index.ts';
+import { moduleBeside } from '../host/index.ts';
+import type { ActorContext } from '../kernel/index.ts';
+import { NOBODY_WAITS } from '../sandbox/index.ts';
+import { failedWith, type Invocation } from './execution.ts';
+import {
+  GRACE_MS,
+  keyOf,
+  MOVES_MAX,
+  type PoolState,
+  type Slot,
+  subjectOf,
+  unavailable,
+  underWayIn,
+  type Waiting,
+} from './pool-state.ts';
+
+/** Where a thread finds the actor of a skill. */
+export const SKILL_ACTOR = { url: moduleBeside(import.meta.url, 'skill-actor') };
+/** What a host process takes to start, about. */
+const START_MS = 100;
+/** So long a skill without a slot waits for one of others. */
+const SHUT_OUT_MS = 1_000;
+
+/**
+ * Starts what can be started: of the tenant first that has the least under way, else in the order it came, so that whoever floods the
+ * queue waits behind everybody else. A call that finds no place lets later ones pass.
+ */
+export function assign(state: PoolState, ctx: ActorContext): void {
+  refuseLate(state, ctx.clock.monotonicMs());
+  const busy = new Map<string, number>();
+  for (const { tenant, isBusy } of state.slots)
+    if (isBusy) busy.set(tenant, (busy.get(tenant) ?? 0) + 1);
+  const underWay = ({ invocation }: Waiting): number => busy.get(invocation.tenant) ?? 0;
+  const started = new Set<Waiting>();
+  /** Skills for which nothing more can be done now: thousands may wait for one. */
+  const hopeless = new Set<string>();
+  for (const each of state.waiting.toSorted((a, b) => underWay(a) - underWay(b))) {
+    const { invocation, key, start } = each;
+    if (hopeless.has(key) && !invocation.avoidThreads) continue;
+    const threads = threadsFor(invocation, ctx);
+    const isFit = (one: Slot): boolean => one.key === key && threads.includes(one.ref.thread);
+    const free = [...state.slots].filter((one) => !one.isBusy && !isFull(one) && isFit(one));
+    const [slot] = free.sort((a, b) => underWayIn(a) - underWayIn(b));
+    const isOpened = (!slot || underWayIn(slot) > 0) && openAnother(state, each, { threads, ctx });
+    if (!slot) {
+      askForRoom(state, isFit, ctx);
+      if (!isOpened && !invocation.avoidThreads) hopeless.add(key);
+      continue;
+    }
+    slot.isBusy = true;
+    slot.given++;
+    started.add(each);
+    start(slot);
+  }
+  if (started.size > 0) state.waiting = state.waiting.filter((each) => !started.has(each));
+}
+
+/** The call that has waited longest gives up when it happens again and again; the next one tries anew. */
+export function countFailedStart(state: PoolState, { key }: Slot, why: ExitReason): void {
+  const first = state.waiting.find((each) => each.key === key);
+  if (!first || ++first.failedStarts <= MOVES_MAX) return;
+  state.waiting = state.waiting.filter((each) => each !== first);
+  first.refuse(unavailable(first.invocation, `its actor does not start: ${describeExit(why)}`));
+}
+const isFull = (slot: Slot): boolean => underWayIn(slot) >= LIMITS.callsOfOneHost;
+
+/** Whoever asked for them no longer waits. */
+function refuseLate(state: PoolState, nowMs: number): void {
+  const late = state.waiting.filter(({ untilMs }) => untilMs <= nowMs);
+  if (late.length === 0) return;
+  state.waiting = state.waiting.filter((each) => !late.includes(each));
+  for (const { refuse, invocation } of late) refuse(failedWith(NOBODY_WAITS, invocation));
+}
+
+/** Those that the call does not avoid; all of them when it avoids them all, as a verification does on a node with one thread. */
+function threadsFor({ avoidThreads = [] }: Invocation, { system }: ActorContext) {
+  const workers = system.remote.threads.filter((name) => name !== system.thread);
+  const all = workers.length > 0 ? workers : [system.thread];
+  const others = all.filter((thread) => !avoidThreads.includes(thread));
+  return others.length > 0 ? others : all;
+}
+
+/** A process more, where there is room: at once on a thread that has none for this skill; else one after the other, for a call that has waited as long as one takes to start. @returns whether one starts */
+function openAnother(
+  state: PoolState,
+  { invocation, key, sinceMs }: Waiting,
+  { threads, ctx }: { readonly threads: readonly ThreadName[]; readonly ctx: ActorContext },
+): boolean {
+  const own = [...state.slots].filter((slot) => slot.key === key);
+  const without = threads.filter((thread) => !own.some(({ ref }) => ref.thread === thread));
+  const waitsOnMs = sinceMs + START_MS - ctx.clock.monotonicMs();
+  const isDue = waitsOnMs <= 0 && !own.some(({ isOpening }) => isOpening);
+  const hasNone = own.length === 0;
+  const shutOutMs = ctx.clock.monotonicMs() - sinceMs;
+  const thread =
+    threadWithRoom(state, isDue ? threads : without) ??
+    (hasNone && shutOutMs >= SHUT_OUT_MS ? sideDoor(state, threads) : undefined);
+  if (thread !== undefined) openSlot(state, invocation, { thread, ctx });
+  else {
+    if (isDue || hasNone) makeRoom(state, { key, hasOne: !hasNone }, { threads, ctx });
+    const lookInMs = hasNone ? SHUT_OUT_MS - shutOutMs : waitsOnMs;
+    if (lookInMs > 0 && !state.isLooking) {
+      state.isLooking = true;
+      ctx.after('look', lookInMs, 'look');
+    }
+  }
+  return thread !== undefined;
+}
+
+/** Has those that are at work say when one more call would begin at once: that is long before they are idle when theirs wait for something outside. */
+function askForRoom({ slots }: PoolState, isFit: (slot: Slot) => boolean, ctx: ActorContext): void {
+  for (const slot of slots) {
+    const { isAsked, isOpening, given, ref } = slot;
+    if (isAsked || isOpening || isFull(slot) || !isFit(slot)) continue;
+    slot.isAsked = true;
+    const answer = ctx.detached().ask(ref, 'room', undefined, { timeoutMs: GRACE_MS });
+    ctx.pipeToSelf(answer, 'slotFree', (room) => ({
+      slot,
+      given: room.kind === 'answered' ? given : Number.NaN,
+    }));
+  }
+}
+
+function openSlot(
+  state: PoolState,
+  invocation: Invocation,
+  { thread, ctx }: { readonly thread: ThreadName; readonly ctx: ActorContext },
+): void {
+  const { skill, tenant } = invocation;
+  const { kv, warmHosts, effects, lines, secretsFile, sandbox, policy } = state;
+  const args = {
+    skill,
+    tenant,
+    kv,
+    warmHosts,
+    ...(effects ? { effects } : {}),
+    ...(lines ? { lines } : {}),
+    ...(secretsFile === undefined ? {} : { secretsFile }),
+    ...(sandbox ? { sandbox } : {}),
+    ...(policy ? { policy } : {}),
+  };
+  const ref = ctx.spawnOn(SKILL_ACTOR, args, { thread }) as Slot['ref'];
+  const slot: Slot = {
+    ref,
+    key: keyOf(invocation),
+    ...subjectOf(invocation),
+    isBusy: true,
+    isOpening: true,
+    isAsked: false,
+    isEnding: false,
+    given: 0,
+    over: 0,
+    usedAtMs: ctx.clock.monotonicMs(),
+  };
+  state.slots.add(slot);
+  const opened = ctx.detached().ask(ref, 'open', undefined, { timeoutMs: GRACE_MS });
+  ctx.pipeToSelf(opened, 'slotFree', () => ({ slot, given: 0 }));
+}
+
+/** One slot more than there are: whoever computes without end in all of them keeps out no other skill. */
+const sideDoor = (state: PoolState, threads: readonly ThreadName[]): ThreadName | undefined =>
+  [...state.slots].every(({ isOpening }) => !isOpening)
+    ? threadWithRoom(state, threads, state.slotsPerThread + 1)
+    : undefined;
+
+/** The one with the fewest slots. */
+function threadWithRoom(
+  state: PoolState,
+  threads: readonly ThreadName[],
+  slotsMax = state.slotsPerThread,
+): ThreadName | undefined {
+  const load = (thread: string) =>
+    [...state.slots].filter((slot) => slot.ref.thread === thread).length;
+  return threads.toSorted((a, b) => load(a) - load(b)).find((thread) => load(thread) < slotsMax);
+}
+
+/**
+ * Makes room for a skill: the idle slot of another that was used longest ago goes. Where none is idle and the skill has no slot at all, one takes no more
+ * calls and goes when those that it has are over: as long as another skill is called again and again, none would ever be idle.
+ */
+function makeRoom(
+  state: PoolState,
+  { key, hasOne }: { readonly key: string; readonly hasOne: boolean },
+  { threads, ctx }: { readonly threads: readonly ThreadName[]; readonly ctx: ActorContext },
+): void {
+  const others = [...state.slots].filter(
+    (slot) => slot.key !== key && !slot.isOpening && threads.includes(slot.ref.thread),
+  );
+  // One that has just begun is there for a call that waits.
+  const isWanted = (slot: Slot) => state.waiting.some((each) => each.key === slot.key);
+  const idle = others.filter((slot) => !slot.isBusy && underWayIn(slot) === 0 && !isWanted(slot));
+  const [oldest] = idle.sort((a, b) => a.usedAtMs - b.usedAtMs);
+  if (oldest) {
+    oldest.isBusy = oldest.isEnding = true;
+    ctx.stop(oldest.ref);
+  } else if (!hasOne && !others.some(({ isEnding }) => isEnding)) {
+    const [emptiest] = others.sort((a, b) => underWayIn(a) - underWayIn(b));
+    if (emptiest) emptiest.isBusy = emptiest.isEnding = true;
+  }
+}

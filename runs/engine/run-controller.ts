@@ -1,0 +1,396 @@
+/** Implements `RunControl` for the runs of one node. */
+
+import { hashOf } from '../../actors/index.ts';
+import {
+  checker,
+  errorOf,
+  type Failure,
+  failure,
+  type Journal,
+  type Json,
+  LIMITS,
+  type Plan,
+  type Result,
+  type RunId,
+  type SkeinError,
+  type StructuredOutcome,
+  skeinError,
+  success,
+  within,
+} from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import type { HaltJudge } from '../../sandbox/index.ts';
+import type { Contents, StoredValue } from '../../store/index.ts';
+import { isPassing, type RunEvent } from '../history/events.ts';
+import { type ForkRun, forkRun } from '../history/fork-run.ts';
+import { outcomeOf, type Recalled, readRun, recallRun } from '../history/load-run.ts';
+import { CallInputs } from '../history/recording.ts';
+import type { RunIndex } from '../history/run-index.ts';
+import type { RunState, RunSummary } from '../history/run-summary.ts';
+import { mergeInput, takenBy } from '../plan/plan-file.ts';
+import { toUndo } from './compensation.ts';
+import type { NodeRuns } from './node-runs.ts';
+import { findSkills, type PrepareParts, planOf, prepare } from './prepare-run.ts';
+import type { Heard, RunControl } from './run-control.ts';
+import { toolsOf } from './tool-calls.ts';
+
+export interface RunControlParts extends PrepareParts {
+  /** What the kill switch lets run; default: all. */
+  readonly halted?: HaltJudge;
+  readonly runs: NodeRuns;
+  readonly accounts: { readonly wrongStepsOf: (run: RunId) => Promise<Result<readonly string[]>> };
+  readonly system: ActorSystem;
+  readonly journal: Journal;
+  readonly contents: Contents;
+  readonly index: Pick<RunIndex, 'find'>;
+  /** False: the node is there for one command. */
+  readonly resumesRuns?: boolean | undefined;
+  /** Of the node's own journal. */
+  readonly durability: 'memory' | 'fsynced';
+}
+
+const GATHER_MS_MAX = 500;
+const GATHERED_PER_MS = 10;
+
+/** The runs of one node. */
+export class RunController implements RunControl {
+  readonly #parts: RunControlParts;
+
+  constructor(parts: RunControlParts) {
+    this.#parts = parts;
+  }
+
+  /** By its ID or its correlation ID. Failures: RUN_NOT_FOUND, RUN_CONFLICT when it is in none of the states. */
+  async #find(id: string, states?: readonly RunState[], wish = ''): Promise<Result<RunSummary>> {
+    const found = await this.#parts.index.find(id);
+    if (!found.ok) return found;
+    if (!found.value) return failure('RUN_NOT_FOUND', { runId: id });
+    const { runId, state } = found.value;
+    if (states?.includes(state) === false) return failure('RUN_CONFLICT', { runId, state, wish });
+    return success(found.value);
+  }
+
+  readonly follow: RunControl['follow'] = async (
+    id,
+    onEvent = () => undefined,
+    left = undefined,
+  ) => {
+    const { journal } = this.#parts;
+    const found = await this.#find(id);
+    if (!found.ok) return found;
+    const { runId } = found.value;
+    const known = this.#parts.runs.known(runId);
+    // What comes while the past is read is told after it.
+    const late: (readonly [RunEvent, number])[] = [];
+    let told = 0;
+    let hear = (event: RunEvent, place: number): void => void late.push([event, place]);
+    const listener = (event: RunEvent, place: number): void => hear(event, place);
+    known?.listeners.add(listener);
+    const past = await readRun(journal, runId);
+    if (!past.ok) return past;
+    hear = (event, place) => {
+      if (place > 0 && place <= told) return;
+      told = Math.max(told, place);
+      onEvent(event);
+    };
+    // What stands before its last beginning is an older copy, from before it went to another node and came back.
+    const from = past.value.findLastIndex(({ type }) => type === 'run.started');
+    for (const { type, body, streamSequence } of past.value.slice(Math.max(0, from)))
+      hear({ type, ...(body as object) } as RunEvent, streamSequence);
+    for (const [event, place] of late) hear(event, place);
+    const over = await outcomeOf(runId, journal);
+    if (!over.ok || over.value) return over as Result<StructuredOutcome>;
+    // Another node may go on with it: whoever waits for it here would wait in vain.
+    if (!this.#parts.runs.isHere(found.value)) {
+      const reason = 'this node does not carry it out now';
+      return failure('RUN_INTERRUPTED', { runId, reason });
+    }
+    const run = known ?? this.#parts.runs.take(runId, found.value.tenant);
+    run.listeners.add(listener);
+    left?.addEventListener('abort', () => this.#parts.runs.unheard(runId, listener));
+    const outcome = run.outcome.promise.then(success, (thrown) => failureOf(thrown));
+    return outcome.finally(() => run.listeners.delete(listener));
+  };
+
+  /** What has happened in a run after so many events, as soon as there is more, and how it ended. Failures: those of `follow`. */
+  async hear(id: string, told: number, waitMs: number): Promise<Result<Heard>> {
+    const left = new AbortController();
+    const events: RunEvent[] = [];
+    const more = Promise.withResolvers<undefined>();
+    // Each question reads the whole record: of a long one many events are told at once.
+    const gatherMs = Math.min(GATHER_MS_MAX, told / GATHERED_PER_MS);
+    let at = 0;
+    const hear = (event: RunEvent): void => {
+      if (isPassing(event) || ++at <= told) return;
+      if (events.length === 0)
+        this.#parts.system.timers.after(gatherMs, () => more.resolve(undefined));
+      events.push(event);
+    };
+    const followed = this.follow(id, hear, left.signal);
+    const first = Promise.race([followed, more.promise]);
+    const ended = await within(this.#parts.system.timers, waitMs, first);
+    left.abort();
+    if (typeof ended !== 'object') return success({ events, outcome: null });
+    return ended.ok ? success({ events, outcome: ended.value }) : ended;
+  }
+
+  readonly cancel: RunControl['cancel'] = async (id, by) => {
+    const found = await this.#find(id, ['running', 'waiting', 'paused'], 'cancel');
+    if (!found.ok) return found;
+    const { runId } = found.value;
+    const error = skeinError('RUN_CANCELLED', { reason: `${by} cancelled it` });
+    const ref = this.#parts.runs.known(runId)?.ref;
+    if (!ref) return this.#endWaiting(runId, error);
+    this.#parts.system.tell(ref, 'halt', error);
+    return success(undefined);
+  };
+
+  /** A run that has used a wrong answer fails, though it had succeeded, and takes back what it did. To say it twice changes nothing. */
+  async revoke({ id: dispute, task, claim }: RevokedAnswer): Promise<Result<void>> {
+    const { runs, journal, system } = this.#parts;
+    const [id = '', step = '', call] = task.split('/');
+    const found = await this.#find(id);
+    if (!found.ok) return found.error.code === 'RUN_NOT_FOUND' ? success(undefined) : found;
+    const { runId, code, state } = found.value;
+    const recalled =
+      code === 'ANSWER_REVOKED' ? success(undefined) : await recallRun(runId, journal, true);
+    if (!recalled.ok) return recalled;
+    const { record, values } = recalled.value?.past ?? {};
+    const used = values?.get(step)?.get(Number(call));
+    // Replicas may have outvoted it; and a run under way may not have written it down yet.
+    const isUsed = used === undefined ? state === 'running' : hashOf(used) === claim.result;
+    if (!record || record.undoing || !isUsed) return success(undefined);
+    const error = skeinError('ANSWER_REVOKED', { node: claim.node, run: runId, step, dispute });
+    const { ref, done } = runs.known(runId) ?? {};
+    if (!ref) return this.#endWaiting(runId, error, { step });
+    system.tell(ref, 'halt', error);
+    await done;
+    // It may have ended by itself before it heard this.
+    return this.revoke({ id: dispute, task, claim });
+  }
+
+  /** Of a run that no actor carries out now. */
+  async #endWaiting(runId: RunId, error: SkeinError, at?: { step: string }): Promise<Result<void>> {
+    const { runs, journal } = this.#parts;
+    const recalled = await recallRun(runId, journal, error.code === 'ANSWER_REVOKED');
+    // What it has to take back is known when the store is there again.
+    if (!recalled.ok && recalled.error.code === 'STORE_UNAVAILABLE') return recalled;
+    const { definition, past } = (recalled.ok && recalled.value) || {};
+    const isToUndo =
+      definition && past && toUndo(definition.plan, { ...past.record, failed: { error } });
+    if (!isToUndo) return runs.giveUp(runId, error, at);
+    const noted = await runs.note(runId, { type: 'run.undoing', error, ...at });
+    if (noted.ok) runs.resume([runId], true);
+    return noted;
+  }
+
+  readonly pause: RunControl['pause'] = async (id, by) => {
+    const found = await this.#find(id, ['running', 'waiting'], 'pause');
+    if (!found.ok) return found;
+    const { runId } = found.value;
+    const ref = this.#parts.runs.known(runId)?.ref;
+    const paused = ref && (await this.#parts.system.ask(ref, 'pause', by));
+    if (paused?.kind === 'answered') return resultOf(paused.value);
+    return this.#parts.runs.note(runId, { type: 'run.paused', by });
+  };
+
+  readonly goOn: RunControl['goOn'] = async (id) => {
+    const found = await this.#find(id, ['paused'], 'resume');
+    if (!found.ok) return found;
+    const { runs, system, resumesRuns } = this.#parts;
+    const { runId } = found.value;
+    // The next node learns it from the record.
+    if (resumesRuns === false && !runs.known(runId))
+      return runs.note(runId, { type: 'run.resumed', node: system.node });
+    runs.resume([runId], true);
+    return success(undefined);
+  };
+
+  readonly retry: RunControl['retry'] = async (id, { output, skills: wantsNew, ...said }) => {
+    const found = await this.#find(id, ['failed'], 'retry');
+    if (!found.ok) return found;
+    const { runId, tenant } = found.value;
+    const halted = this.#parts.halted?.({ tenant });
+    if (halted) return { ok: false, error: halted };
+    const recalled = await recallRun(runId, this.#parts.journal, true);
+    if (!recalled.ok) return recalled;
+    const past = recalled.value?.past.record;
+    if (found.value.code === 'ANSWER_REVOKED' || (past?.undoing && !past.failed))
+      return failure('RUN_CONFLICT', { runId, state: 'taken back', wish: 'retry' });
+    const called = past?.steps.get(past.failed?.step ?? '')?.called.values() ?? [];
+    if (wantsNew && [...called].some(({ forwarded }) => forwarded?.heard)) {
+      const said = {
+        found: 'a step that has failed at a peer',
+        expected: '`skein fork`, for that',
+      };
+      return failure('ARGUMENT_INVALID', { argument: 'new skills', ...said });
+    }
+    const wrong = output === undefined ? undefined : await this.#outputFault(runId, output);
+    if (wrong) return wrong;
+    const skills = wantsNew ? await this.#skillsNow(runId) : success(undefined);
+    if (!skills.ok) return skills;
+    const kept = output === undefined ? success(undefined) : await this.#keep(output);
+    if (!kept.ok) return kept;
+    const event = {
+      type: 'run.retried',
+      ...said,
+      output: kept.value,
+      skills: skills.value,
+    } as const;
+    const noted = await this.#parts.runs.note(runId, event);
+    if (noted.ok) this.#parts.runs.resume([runId]);
+    return noted;
+  };
+
+  readonly fork: RunControl['fork'] = async (id, how) => {
+    const { journal, halted, runs } = this.#parts;
+    // What goes on would be done by both.
+    const found = await this.#find(id, ['succeeded', 'failed'], 'fork');
+    if (!found.ok) return found;
+    const { runId, tenant } = found.value;
+    const isHalted = halted?.({ tenant });
+    if (isHalted) return { ok: false, error: isHalted };
+    const recalled = await recallRun(runId, journal, true);
+    if (!recalled.ok) return recalled;
+    if (!recalled.value) return failure('RUN_NOT_FOUND', { runId: id });
+    const next = how.target ? await this.#prepared(recalled.value, how) : success(undefined);
+    if (!next.ok) return next;
+    const { plan, folder } = next.value ?? recalled.value.definition;
+    const skills = how.skills || next.value ? await this.#skillsOf(plan, folder) : success({});
+    if (!skills.ok) return skills;
+    const wrong = await this.#parts.accounts.wrongStepsOf(runId);
+    if (!wrong.ok) return wrong;
+    const parts = {
+      journal,
+      contents: this.#parts.contents,
+      system: this.#parts.system,
+      skills: skills.value,
+      next: next.value,
+      wrongSteps: wrong.value,
+    };
+    const forked = await forkRun(recalled.value, how, parts);
+    if (forked.ok) runs.resume([forked.value.runId]);
+    return forked;
+  };
+
+  readonly signal: RunControl['signal'] = async (id, name, { by, value = null }) => {
+    const found = await this.#find(id, ['running', 'waiting', 'paused'], 'signal');
+    if (!found.ok) return found;
+    const { runId } = found.value;
+    const wrong = await this.#signalFault(runId, name);
+    if (wrong) return wrong;
+    const ref = this.#parts.runs.known(runId)?.ref;
+    const sent = ref && (await this.#parts.system.ask(ref, 'signal', { name, by, value }));
+    if (sent?.kind === 'answered') return resultOf(sent.value);
+    const kept = await this.#keep(value);
+    if (!kept.ok) return kept;
+    const event = { type: 'run.signalled', name, by, value: kept.value } as const;
+    const noted = await this.#parts.runs.note(runId, event);
+    if (noted.ok) this.#parts.runs.resume([runId]);
+    return noted;
+  };
+
+  /** No step of the plan will ever wait for a signal of that name. Failure: ARGUMENT_INVALID. */
+  async #signalFault(runId: RunId, name: string): Promise<Failure | undefined> {
+    const recalled = await recallRun(runId, this.#parts.journal, true);
+    if (!recalled.ok) return recalled;
+    const { plan, input: all } = recalled.value?.definition ?? {};
+    const untaken = [...(recalled.value?.past.record.signals.values() ?? [])].flat().length;
+    if (untaken >= LIMITS.untakenSignals) {
+      const found = `${untaken} signals that no step has taken yet`;
+      return failure('ARGUMENT_INVALID', { argument: 'signal', found, expected: 'fewer' });
+    }
+    const names = (plan?.steps ?? [])
+      .flatMap((step) => [step, ...toolsOf(step)])
+      .flatMap(({ skill, input }) => {
+        const given = Object(input === '${input}' ? all : input) as { readonly name?: unknown };
+        return skill === 'signal' ? [given.name] : [];
+      });
+    // A name that is worked out is known when its step begins.
+    const isOpen = names.some((each) => typeof each !== 'string' || each.includes('${'));
+    if (isOpen || names.includes(name)) return undefined;
+    const expected =
+      names.length > 0 ? [...new Set(names)].join(' or ') : 'no signal: no step waits for one';
+    return failure('ARGUMENT_INVALID', { argument: 'signal', found: name, expected });
+  }
+
+  /** Why the step that failed cannot have given this. Failure: SKILL_OUTPUT_INVALID. */
+  async #outputFault(runId: RunId, output: Json): Promise<Failure | undefined> {
+    const recalled = await recallRun(runId, this.#parts.journal, true);
+    if (!recalled.ok) return recalled;
+    if (!recalled.value) return undefined;
+    const { definition, past } = recalled.value;
+    const { step: id, item = 0 } = past.record.failed ?? {};
+    const step = definition.plan.steps.find((each) => each.id === id);
+    // Of a step with tools it may be one of those.
+    const made = step?.tools && (await new CallInputs(recalled.value).of(step, item));
+    const { name = '', output: schema = true } =
+      definition.skills.get((made?.ok ? made.value.skill : step?.skill) ?? '')?.manifest ?? {};
+    const checked = checker(schema as object)(output);
+    return checked.ok
+      ? undefined
+      : failure('SKILL_OUTPUT_INVALID', { skill: name, ...checked.mismatch });
+  }
+
+  /** The skills of a run as they are now: a folder may have been mended, a newer version published. */
+  async #skillsNow(runId: RunId): Promise<Result<Readonly<Record<string, StoredValue>>>> {
+    const { journal } = this.#parts;
+    const recalled = await recallRun(runId, journal, true);
+    if (!recalled.ok || !recalled.value) return recalled.ok ? success({}) : recalled;
+    const { plan, folder } = recalled.value.definition;
+    return this.#skillsOf(plan, folder);
+  }
+
+  /** Another plan with the input that a run had, as far as it takes that. */
+  async #prepared({ definition }: Recalled, { target, input }: ForkRun) {
+    if (!target) return success(undefined);
+    const plan = planOf({ target });
+    if (!plan.ok) return plan;
+    const given = mergeInput(takenBy(plan.value, definition.input), input);
+    return prepare({ target, input: given, tenant: definition.tenant }, this.#parts);
+  }
+
+  async #skillsOf(
+    plan: Plan,
+    folder: string,
+  ): Promise<Result<Readonly<Record<string, StoredValue>>>> {
+    const skills = await findSkills(plan, folder, this.#parts);
+    if (!skills.ok) return skills;
+    const stored = new Map<string, StoredValue>();
+    for (const [wanted, skill] of skills.value) {
+      const kept = await this.#keep(skill as unknown as Json);
+      if (!kept.ok) return kept;
+      stored.set(wanted, kept.value);
+    }
+    return success(Object.fromEntries(stored));
+  }
+
+  readonly durability: RunControl['durability'] = async (id) => {
+    const found = await this.#find(id);
+    if (!found.ok) return found;
+    const isShared = await this.#parts.runs.isShared(found.value.runId);
+    return success(isShared ? 'replicated' : this.#parts.durability);
+  };
+
+  /** What an event is to speak of: it is in the journal before the event is. */
+  async #keep(value: Json): Promise<Result<StoredValue>> {
+    const { stored, written } = this.#parts.contents.store(value);
+    const kept = await written;
+    return kept?.ok === false ? kept : success(stored);
+  }
+}
+
+const failureOf = (thrown: unknown): Result<never> => ({ ok: false, error: errorOf(thrown) });
+
+const resultOf = (error: SkeinError | undefined): Result<void> =>
+  error ? { ok: false, error } : success(undefined);
+
+/** A delegated result that a dispute has shown to be wrong. */
+interface RevokedAnswer {
+  /** The ID of the dispute. */
+  readonly id: string;
+  /** The call, as `run/step/call`. */
+  readonly task: string;
+  /** The node that signed the result, and the hash of the result. */
+  readonly claim: { readonly node: string; readonly result: string };
+}

@@ -1,0 +1,86 @@
+/** Merges the answers that several nodes give to one query about runs. */
+
+import type { RunId } from '../../contracts/index.ts';
+import type { ApprovalView } from '../../sandbox/index.ts';
+import type { LogFilter, LogLine } from '../../telemetry/index.ts';
+import type { ReportWish, RunReport } from '../history/run-report.ts';
+import type { RunFilter, RunSummary } from '../history/run-summary.ts';
+
+/** Of a run that has moved its earlier nodes have older copies. */
+const isNewer = (run: RunSummary, other: RunSummary): boolean =>
+  run.changedAtMs > other.changedAtMs;
+
+/** Each once, newest first. As long as one node waits for people it waits, whatever others say. */
+export function newestApprovals(views: readonly ApprovalView[]): readonly ApprovalView[] {
+  const found = new Map<string, ApprovalView>();
+  for (const view of views)
+    if (!found.has(view.approval) || view.state === 'waiting') found.set(view.approval, view);
+  return [...found.values()].sort((a, b) => b.requestedAtMs - a.requestedAtMs);
+}
+
+/** Counts by their names, of several nodes or threads together. */
+export function addedCounts(
+  all: readonly Readonly<Record<string, number>>[],
+): Record<string, number> {
+  const sum: Record<string, number> = {};
+  for (const [code, count] of all.flatMap(Object.entries<number>))
+    sum[code] = (sum[code] ?? 0) + count;
+  return sum;
+}
+
+/** Of several nodes, oldest first. */
+export const newestLines = (
+  lists: readonly (readonly LogLine[])[],
+  limit: number,
+): readonly LogLine[] =>
+  lists
+    .flat()
+    .toSorted((a, b) => a.time.localeCompare(b.time))
+    .slice(-limit);
+
+/** One list of several nodes, each run once. */
+export function newestRuns(
+  lists: readonly (readonly RunSummary[])[],
+  limit = 20,
+): readonly RunSummary[] {
+  const latest = new Map<string, RunSummary>();
+  for (const run of lists.flat()) {
+    const other = latest.get(run.runId);
+    if (!other || isNewer(run, other)) latest.set(run.runId, run);
+  }
+  return [...latest.values()].sort((a, b) => b.startedAtMs - a.startedAtMs).slice(0, limit);
+}
+
+/**
+ * Without runs that stand so on one node alone, while another has gone on with them: somebody has let them go on there. `ask`: for the newest of
+ * all nodes.
+ */
+export async function asTheyAre(
+  found: readonly RunSummary[],
+  { state, code }: Pick<RunFilter, 'state' | 'code'>,
+  ask: (query: RunQuery & { readonly kind: 'runs' }) => Promise<readonly RunSummary[]>,
+): Promise<readonly RunSummary[]> {
+  if ((state === undefined && code === undefined) || found.length === 0) return found;
+  const isLike = (run: RunSummary): boolean =>
+    (state === undefined || run.state === state) && (code === undefined || run.code === code);
+  const of = found.map(({ runId }) => runId);
+  const now = new Map(
+    (await ask({ kind: 'runs', of, limit: of.length })).map((run) => [run.runId, run]),
+  );
+  return found.filter((run) => {
+    const newest = now.get(run.runId);
+    return !newest || !isNewer(newest, run) || isLike(newest);
+  });
+}
+
+/** What the node says of a run that has it now. */
+export const newestReport = (reports: readonly RunReport[]): RunReport =>
+  reports.reduce((best, each) => (isNewer(each.run, best.run) ? each : best));
+
+/** A query that every node of the cluster answers from its own journal or logs. */
+export type RunQuery =
+  | ({ readonly kind: 'runs' } & Partial<RunFilter>)
+  | ({ readonly kind: 'run'; readonly run: string } & ReportWish)
+  | { readonly kind: 'budget'; readonly runId: RunId }
+  | { readonly kind: 'ends'; readonly sinceMs: number }
+  | ({ readonly kind: 'logs' } & LogFilter);

@@ -1,0 +1,145 @@
+/** Reads and writes the keys of replicated event histories in the shared state. run-replication.ts describes the keys. */
+
+import {
+  canonicalJson,
+  type Journal,
+  type Json,
+  type NodeId,
+  type SharedState,
+  sleep,
+  type Timers,
+} from '../../contracts/index.ts';
+import { type Contents, loadValue, partsOf } from '../../store/index.ts';
+import { type Entry, type LogFacts, logPrefix } from './owner-logs.ts';
+import type { Frame } from './run-frames.ts';
+
+/** Of text in one entry, in characters: each has up to 3 bytes, and a value of the shared state 64 KiB. */
+export const PART_LENGTH = 16_000;
+const AGAIN_MS = 500;
+
+interface PackagePart {
+  readonly text: string;
+  readonly parts: number;
+}
+
+interface ReplicaStoreParts {
+  readonly state: SharedState;
+  readonly journal: Journal;
+  readonly contents: Contents;
+  readonly timers: Timers;
+}
+
+export class ReplicaStore {
+  readonly #parts: ReplicaStoreParts;
+  /** By key: the revision that this node wrote last, and of which log. */
+  readonly #revisions = new Map<string, { readonly revision: number; readonly number: number }>();
+  /** Packages that are there. */
+  readonly #packages = new Set<string>();
+  #isClosed = false;
+
+  constructor(parts: ReplicaStoreParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Tries until it is written or refused: after an answer that was lost it reads what is there. `own`: an entry of a log is written over what
+   * an earlier one has left, never over one of its own, or of one that has taken its place since. @returns false when another was first
+   */
+  async write(key: string, value: Json, own?: Entry): Promise<boolean> {
+    const { state, timers } = this.#parts;
+    while (!this.#isClosed) {
+      const last = this.#revisions.get(key);
+      let revision = own && last && last.number < own.number ? last.revision : undefined;
+      if (own && revision === undefined) {
+        const found = await state.get(key);
+        const entry = found.ok ? (found.value?.value as Entry | null | undefined) : undefined;
+        if (entry?.log === own.log) return canonicalJson(entry) === canonicalJson(value);
+        if (entry && entry.number > own.number) return false;
+        if (found.ok) revision = found.value?.revision ?? 0;
+      }
+      const written =
+        own === undefined
+          ? await state.put(key, value)
+          : revision === undefined
+            ? undefined
+            : await (revision === 0
+                ? state.create(key, value)
+                : state.update(key, value, revision));
+      if (written?.ok) {
+        if (own) this.#revisions.set(key, { revision: written.value.revision, number: own.number });
+        return true;
+      }
+      // The answer may be lost, or the state what this node knew of it: whose entry is there now decides.
+      this.#revisions.delete(key);
+      if (written?.error.code === 'JOURNAL_CONFLICT') continue;
+      await sleep(timers, AGAIN_MS);
+    }
+    // Nobody knows whose the run is: whoever waits to learn it ends with this node.
+    return new Promise(() => undefined);
+  }
+
+  /** Undefined: it cannot be read now, or another stands in its place. */
+  async readFrames(
+    home: NodeId,
+    { slot, log, length }: LogFacts,
+  ): Promise<readonly Frame[] | undefined> {
+    const frames: Frame[] = [];
+    let text = '';
+    for (let at = 0; at < length; at++) {
+      const found = await this.#parts.state.get(`${logPrefix(home)}${slot}.${at}`);
+      const entry = found.ok ? (found.value?.value as Entry | null | undefined) : undefined;
+      if (entry?.log !== log) return undefined;
+      // Whoever wrote a frame may have ended between its parts: the next begins anew.
+      text = entry.part === 0 ? entry.text : text + entry.text;
+      if (!entry.isCut) frames.push(JSON.parse(text) as Frame);
+    }
+    return frames;
+  }
+
+  async keepPackage(hash: string): Promise<void> {
+    if (this.#packages.has(hash)) return;
+    const value = await loadValue({ hash, bytes: 0 }, this.#parts.journal);
+    if (!value.ok) return;
+    const parts = partsOf(JSON.stringify(value.value), PART_LENGTH);
+    // The first is written last: who finds it finds them all.
+    for (const [at, text] of [...parts.entries()].reverse())
+      await this.write(`package.${hash}.${at}`, { text, parts: parts.length });
+    this.#packages.add(hash);
+  }
+
+  /** @returns false when it cannot be had now */
+  async fetchPackage(hash: string): Promise<boolean> {
+    const texts: string[] = [];
+    for (let parts = 1; texts.length < parts; ) {
+      const found = await this.#parts.state.get(`package.${hash}.${texts.length}`);
+      if (!found.ok) return false;
+      const part = found.value?.value as PackagePart | null | undefined;
+      // Nobody has it: the run says so when it is read.
+      if (!part) return true;
+      texts.push(part.text);
+      parts = part.parts;
+    }
+    await this.#parts.contents.store(JSON.parse(texts.join('')) as Json).written;
+    return true;
+  }
+
+  /** Drops the cached revisions, which are wrong if the shared state has lost writes. */
+  clearRevisions(): void {
+    this.#revisions.clear();
+  }
+
+  /** Rewrites the packages that the shared state has lost. */
+  async restorePackages(): Promise<void> {
+    const { state } = this.#parts;
+    for (const hash of [...this.#packages]) {
+      const found = await state.get(`package.${hash}.0`);
+      if (!found.ok || found.value) continue;
+      this.#packages.delete(hash);
+      await this.keepPackage(hash);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+}

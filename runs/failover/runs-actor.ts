@@ -1,0 +1,179 @@
+/** The actor through which other nodes query and control this node's runs, and the schemas of its requests and replies. */
+
+import Type from 'typebox';
+import {
+  type Checked,
+  checker,
+  failure,
+  type Json,
+  type NodeId,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
+import { defineActor } from '../../kernel/index.ts';
+import type { Vote } from '../../sandbox/index.ts';
+import { LogLineSchema } from '../../telemetry/index.ts';
+import type { NodeApprovals } from '../engine/judged.ts';
+import type { RunControl } from '../engine/run-control.ts';
+import type { RunController } from '../engine/run-controller.ts';
+import type { RunQuery } from './merge-results.ts';
+
+/** What is done with one run; the first argument is its ID. */
+export type Steering = Exclude<keyof RunControl, 'follow'>;
+
+export interface Own {
+  readonly query: (query: RunQuery) => Promise<Result<unknown>>;
+  readonly control: RunController;
+  readonly approvals: NodeApprovals;
+  /** False once it drains: what it had is for others. */
+  readonly keepsRuns: () => boolean;
+  /** Whether a node is one of this operator's own. */
+  readonly isOwn: (node: NodeId) => boolean;
+}
+
+export const RUNS = 'runs';
+/** Whoever follows a run hears of it at least so often. */
+export const LISTEN_MS = 20_000;
+export const APPROVALS_MAX = 100;
+
+const text = Type.String({ maxLength: 1_000 });
+const some = Type.Optional(text);
+const range = { sinceMs: Type.Optional(Type.Number()), untilMs: Type.Optional(Type.Number()) };
+/** What comes from another node is looked at before it is believed. */
+const checks = {
+  query: checker(
+    Type.Union([
+      Type.Object({
+        kind: Type.Literal('runs'),
+        state: some,
+        plan: some,
+        skill: some,
+        label: some,
+        tenant: some,
+        ...range,
+        isOpen: Type.Optional(Type.Boolean()),
+        longer: Type.Optional(Type.Object({ thanMs: Type.Number(), atMs: Type.Number() })),
+        limit: Type.Optional(Type.Number()),
+        of: Type.Optional(Type.Array(text)),
+      }),
+      Type.Object({
+        kind: Type.Literal('logs'),
+        of: Type.Optional(Type.Array(text)),
+        skill: some,
+        level: some,
+        ...range,
+        limit: Type.Number(),
+      }),
+      Type.Object({ kind: Type.Literal('ends'), sinceMs: Type.Number() }),
+      Type.Object({
+        kind: Type.Literal('run'),
+        run: text,
+        withOutput: Type.Optional(Type.Boolean()),
+        tenant: some,
+      }),
+      Type.Object({ kind: Type.Literal('budget'), runId: text }),
+    ]),
+  ),
+  steer: checker(
+    Type.Object({
+      wish: Type.Union(
+        (['cancel', 'pause', 'goOn', 'signal', 'retry', 'fork', 'durability'] as const).map(
+          (wish) => Type.Literal(wish),
+        ),
+      ),
+      args: Type.Array(Type.Union([text, Type.Object({ by: text })]), { minItems: 1, maxItems: 3 }),
+    }),
+  ),
+  hear: checker(Type.Object({ run: text, told: Type.Integer({ minimum: 0 }) })),
+  vote: checker(
+    Type.Object({
+      approval: text,
+      by: text,
+      reason: some,
+      signature: text,
+      verdict: Type.Union([Type.Literal('approve'), Type.Literal('deny')]),
+    }),
+  ),
+};
+
+/** Of what other nodes answer: what is read of it here, and shown to people. */
+const Time = Type.Number();
+const RunShape = Type.Object({
+  runId: text,
+  plan: text,
+  correlationId: text,
+  tenant: text,
+  node: text,
+  state: text,
+  startedAtMs: Time,
+  changedAtMs: Time,
+  code: Type.Union([text, Type.Null()]),
+  elapsedMs: Type.Union([Time, Type.Null()]),
+});
+export const isRuns = checker(Type.Array(RunShape));
+export const isLogs = checker(Type.Array(LogLineSchema));
+export const isEnds = checker(Type.Record(text, Type.Integer({ minimum: 0 })));
+export const isReport = checker(Type.Object({ run: RunShape }));
+export const isApproval = checker(
+  Type.Object({
+    approval: text,
+    actionHash: text,
+    call: text,
+    correlationId: text,
+    state: text,
+    risk: text,
+    requestedAtMs: Time,
+    expiresAtMs: Time,
+    approversNeeded: Time,
+    args: Type.Array(Type.Unknown()),
+    request: Type.Object({
+      principal: Type.Object({ name: text, version: text, tenant: text, contentHash: text }),
+      resource: Type.Object({ type: text, id: text }),
+    }),
+    approvedBy: Type.Array(text),
+    askedBy: Type.Optional(text),
+  }),
+);
+
+/** Answers other nodes for the runs of this one. */
+export const runsActor = defineActor({
+  kind: RUNS,
+  initial: (own: Own) => own,
+  receive: {
+    query: (own, query: RunQuery, ctx) =>
+      ctx.replyLater(ifSound(checks.query(query), () => own.query(query))),
+    steer: (own, order: { readonly wish: Steering; readonly args: readonly Json[] }, ctx) => {
+      const steer = own.control[order.wish] as (
+        ...args: readonly Json[]
+      ) => Promise<Result<unknown>>;
+      const { askedFrom } = ctx;
+      const isStranger = askedFrom !== undefined && order.wish === 'fork' && !own.isOwn(askedFrom);
+      const follow = () => (isStranger ? refuseFork(own, order.args) : steer(...order.args));
+      return ctx.replyLater(ifSound(checks.steer(order), follow));
+    },
+    /** What has happened in a run after so many events, as soon as there is more; with its outcome when it is over. */
+    hear: (own, request: { readonly run: string; readonly told: number }, ctx) =>
+      ctx.replyLater(
+        ifSound(checks.hear(request), () => own.control.hear(request.run, request.told, LISTEN_MS)),
+      ),
+    here: (own) => success(own.keepsRuns()),
+    approvals: (own, _all: null, ctx) => ctx.replyLater(own.approvals.list(APPROVALS_MAX)),
+    vote: (own, vote: Vote, ctx) =>
+      ctx.replyLater(ifSound(checks.vote(vote), () => own.approvals.vote(vote))),
+  },
+});
+
+/** A fork is a new run here, by any plan: it may read files, and is paid by the tenant. Failures: RUN_NOT_FOUND, ARGUMENT_INVALID. */
+async function refuseFork({ query }: Own, [id]: readonly Json[]): Promise<Result<unknown>> {
+  const found = await query({ kind: 'run', run: String(id) });
+  const said = { found: 'one of another group', expected: 'the command to be given there' };
+  return found.ok ? failure('ARGUMENT_INVALID', { argument: 'run to fork', ...said }) : found;
+}
+
+async function ifSound<T>(
+  checked: Checked<unknown>,
+  answer: () => Promise<Result<T>>,
+): Promise<Result<T>> {
+  if (checked.ok) return answer();
+  return failure('ARGUMENT_INVALID', { argument: 'request', ...checked.mismatch });
+}
