@@ -8,7 +8,7 @@ import {
   over,
   overLimit,
   row,
-  runFault,
+  runError,
 } from './error-row.ts';
 
 export const CAPABILITY_ERRORS = {
@@ -90,7 +90,7 @@ export const CAPABILITY_ERRORS = {
     (d) => `a file operation on ${d.path} failed: ${d.reason}`,
     'Check the free space and permissions of the disk that holds the node’s data directory.',
   ),
-  EFFECT_UNKNOWN: runFault<{ skill: string; reason: string }>(
+  EFFECT_UNKNOWN: runError<{ skill: string; reason: string }>(
     (d) =>
       `it is unknown whether the side effect of ${d.skill} happened: the skill failed after it contacted an external system, and it may run at most once (${d.reason})`,
     'Check in the external system whether the effect happened. If it did not, `skein runs retry ID` runs the step again. If it did, add `--output JSON` to record the step as succeeded.',

@@ -150,26 +150,26 @@ export const CeilingSchema = Type.Object(
  */
 export type Ceiling = Static<typeof CeilingSchema>;
 
-const READING: readonly string[] = ['GET', 'HEAD'];
+const READ_METHODS: readonly string[] = ['GET', 'HEAD'];
 
 /** Fills in the defaults of grants as a user wrote them. */
 export function grantsFrom(written: Static<typeof GrantSchema> | undefined): CapabilityGrants {
   const { http, kv = false, log = true, ...rest } = written ?? {};
   const granted = http && {
     ...http,
-    methods: http.methods ?? READING,
+    methods: http.methods ?? READ_METHODS,
   };
   return { ...rest, log, kv, ...(granted ? { http: granted } : {}) } as CapabilityGrants;
 }
 
 /** Returns the intersection of two sets of grants. */
 export function commonGrants(left: CapabilityGrants, right: CapabilityGrants): CapabilityGrants {
-  const both = Object.entries(MEETS).map(([name, meet]) => {
+  const both = Object.entries(INTERSECTIONS).map(([name, intersect]) => {
     const [one, other] = [left, right].map((grants) => grants[name as keyof CapabilityGrants]);
-    const common = one && other ? meet(one as never, other as never) : false;
+    const common = one && other ? intersect(one as never, other as never) : false;
     return [name, common] as const;
   });
-  return Object.fromEntries(both.filter(([name, common]) => common || name in YES_OR_NO));
+  return Object.fromEntries(both.filter(([name, common]) => common || name in BOOLEAN_GRANTS));
 }
 
 const inBoth = <T>(left: readonly T[], right: readonly T[]): readonly T[] =>
@@ -184,10 +184,10 @@ export function smaller<Name extends string>(
 }
 const YES = (): boolean => true;
 /** The capabilities that are reported as `false`, instead of omitted, when they are denied. */
-const YES_OR_NO = { kv: YES, log: YES };
+const BOOLEAN_GRANTS = { kv: YES, log: YES };
 
 /** Intersects two grants of the same capability. */
-const MEETS: {
+const INTERSECTIONS: {
   readonly [C in keyof CapabilityGrants]-?: (
     left: NonNullable<CapabilityGrants[C]>,
     right: NonNullable<CapabilityGrants[C]>,
@@ -213,5 +213,5 @@ const MEETS: {
   memory: (left, right) => ({ agents: inBoth(left.agents, right.agents) }),
   random: YES,
   clock: YES,
-  ...YES_OR_NO,
+  ...BOOLEAN_GRANTS,
 };

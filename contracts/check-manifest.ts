@@ -21,7 +21,7 @@ export function checkManifest(value: unknown): Checked<SkillManifest> {
   const { input, output, actor, sandbox } = shape.value;
   const mismatch =
     (sandbox === false && actor ? SANDBOXED_ACTOR : undefined) ??
-    unsoundJson(shape.value) ??
+    invalidJson(shape.value) ??
     wrongKeyword(input, '/input') ??
     wrongKeyword(output, '/output') ??
     wrongMessage(actor?.messages ?? {});
@@ -39,9 +39,9 @@ function wrongMessage(
         found: 'false, which no payload can match',
         expected: '{ "type": "null" } for a message without a payload',
       };
-    const fault =
+    const problem =
       wrongKeyword(input, `${pointer}/input`) ?? wrongKeyword(output, `${pointer}/output`);
-    if (fault) return fault;
+    if (problem) return problem;
   }
   return undefined;
 }
@@ -50,13 +50,14 @@ function wrongMessage(
  * Finds what makes a value unusable as JSON data in Skein: more than 128 levels, a non-finite
  * number, a lone surrogate, or a `__proto__` key. Use it for values that no schema describes.
  */
-export const unsoundJson = (value: unknown): Mismatch | undefined => unsound(value, '', 0);
+export const invalidJson = (value: unknown): Mismatch | undefined => invalidAt(value, '', 0);
 
-function unsound(value: unknown, pointer: string, depth: number): Mismatch | undefined {
+function invalidAt(value: unknown, pointer: string, depth: number): Mismatch | undefined {
   const is = (found: string, expected: string) => ({ pointer: pointer || '/', found, expected });
   if (typeof value === 'number')
     return Number.isFinite(value) ? undefined : is(String(value), 'a finite number');
-  if (typeof value === 'string') return value.isWellFormed() ? undefined : is(HALF, 'text');
+  if (typeof value === 'string')
+    return value.isWellFormed() ? undefined : is(LONE_SURROGATE, 'text');
   if (typeof value === 'boolean' || value === null) return undefined;
   if (typeof value !== 'object') return is(`a ${typeof value}`, 'JSON data');
   if (depth >= DEPTH_MAX) return is('deeper nesting', `at most ${DEPTH_MAX} levels`);
@@ -64,11 +65,11 @@ function unsound(value: unknown, pointer: string, depth: number): Mismatch | und
   if (Object.getPrototypeOf(value) !== Object.prototype) return is('a class instance', 'JSON data');
   const keys = Object.keys(value);
   if (keys.includes('__proto__')) return is('the key __proto__', 'any other key');
-  if (!keys.every((key) => key.isWellFormed())) return is(`a key with ${HALF}`, 'text');
+  if (!keys.every((key) => key.isWellFormed())) return is(`a key with ${LONE_SURROGATE}`, 'text');
   return firstOf(Object.entries(value), pointer, depth);
 }
 
-const HALF = 'a lone surrogate (half of a Unicode character)';
+const LONE_SURROGATE = 'a lone surrogate (half of a Unicode character)';
 
 function firstOf(
   entries: Iterable<readonly [string | number, unknown]>,
@@ -77,7 +78,7 @@ function firstOf(
 ): Mismatch | undefined {
   for (const [key, part] of entries) {
     const name = String(key).replaceAll('~', '~0').replaceAll('/', '~1');
-    const mismatch = unsound(part, `${pointer}/${name}`, depth + 1);
+    const mismatch = invalidAt(part, `${pointer}/${name}`, depth + 1);
     if (mismatch) return mismatch;
   }
   return undefined;

@@ -43,19 +43,19 @@ export const row =
 export const badInput = row('input', 400, 2, 'final');
 export const missing = row('input', 404, 2, 'final');
 export const undelivered = row('delivery', 503, 1, 'retryable');
-export const lost = row('delivery', 504, 1, 'retryable');
-export const deadEnd = row('delivery', 404, 1, 'final');
-export const actorFault = row('actor', 500, 1, 'final');
+export const outcomeUnknown = row('delivery', 504, 1, 'retryable');
+export const noRecipient = row('delivery', 404, 1, 'final');
+export const actorError = row('actor', 500, 1, 'final');
 export const supervision = row('supervision', 500, 1, 'final');
-export const skillFault = row('sandbox', 422, 1, 'final');
+export const skillError = row('sandbox', 422, 1, 'final');
 export const overLimit = row('sandbox', 422, 1, 'final');
-export const sandboxFault = row('sandbox', 503, 1, 'retryable');
+export const sandboxError = row('sandbox', 503, 1, 'retryable');
 export const denied = row('capability', 403, 1, 'final');
 export const effect = row('capability', 502, 1, 'retryable');
-export const runFault = row('run', 422, 1, 'final');
+export const runError = row('run', 422, 1, 'final');
 export const journal = row('journal', 500, 1, 'final');
-export const outrun = row('journal', 409, 1, 'final');
-export const nodeAway = row('node', 503, 3, 'retryable');
+export const writeConflict = row('journal', 409, 1, 'final');
+export const nodeUnavailable = row('node', 503, 3, 'retryable');
 export const cannotStart = row('node', 500, 2, 'final');
 
 export const at = ({ file, line, pointer }: Place): string => {

@@ -9,23 +9,23 @@
 
 import { CAPABILITY_ERRORS } from './capability-errors.ts';
 import {
-  actorFault,
+  actorError,
   badInput,
-  deadEnd,
   denied,
   type ErrorRow,
   effect,
   type Limit,
-  lost,
   type Mismatch,
   mismatch,
   missing,
+  noRecipient,
+  outcomeUnknown,
   over,
   overLimit,
   row,
-  runFault,
-  sandboxFault,
-  skillFault,
+  runError,
+  sandboxError,
+  skillError,
   supervision,
   undelivered,
 } from './error-row.ts';
@@ -135,11 +135,11 @@ export const ERROR_TABLE = {
     (d) => `${d.runId} has not finished: ${d.reason}`,
     'The run is not lost: it resumes when its node restarts. `skein runs show ID` shows its current state.',
   ),
-  SIGNAL_MISSED: runFault<{ step: string; signal: string }>(
+  SIGNAL_MISSED: runError<{ step: string; signal: string }>(
     (d) => `step ${d.step}: timed out waiting for the signal ${d.signal}`,
     'Start waiting again with `skein runs retry ID`, then send the signal with `skein runs signal ID NAME`.',
   ),
-  TURNS_EXCEEDED: runFault<{ step: string; turns: number }>(
+  TURNS_EXCEEDED: runError<{ step: string; turns: number }>(
     (d) =>
       `step ${d.step}: the skill still requests tool calls after the limit of ${d.turns} turns`,
     'Raise the step’s `turns` in the plan, or give it a smaller task. `skein runs show ID --step STEP` lists its tool calls.',
@@ -167,20 +167,20 @@ export const ERROR_TABLE = {
     (d) => `the stash of ${d.actor} is full (${d.capacity} messages)`,
     'Unstash messages earlier, or reject new work while the actor is waiting.',
   ),
-  ACTOR_NOT_FOUND: deadEnd<{ actor: string }>(
+  ACTOR_NOT_FOUND: noRecipient<{ actor: string }>(
     (d) => `no actor exists at ${d.actor}`,
     'The actor has stopped or was never spawned. Watch an actor to be notified when it stops.',
   ),
-  ACTOR_STOPPED: deadEnd<{ actor: string }>(
+  ACTOR_STOPPED: noRecipient<{ actor: string }>(
     (d) => `actor ${d.actor} stopped before it received the message`,
     'Watch the actor to be notified when it stops, or let a supervisor restart it.',
   ),
-  STALE_INCARNATION: deadEnd<{ actor: string; sent: number; current: number }>(
+  STALE_INCARNATION: noRecipient<{ actor: string; sent: number; current: number }>(
     (d) =>
       `the ref to ${d.actor} is stale: the message was sent to incarnation ${d.sent}, and the current incarnation is ${d.current}`,
     'A new actor has replaced the one at this address. Get its ref from the actor that spawned it.',
   ),
-  MESSAGE_UNHANDLED: deadEnd<{ actor: string; type: string; behaviour: string }>(
+  MESSAGE_UNHANDLED: noRecipient<{ actor: string; type: string; behaviour: string }>(
     (d) => `actor ${d.actor} has no handler for message ${d.type} in behaviour ${d.behaviour}`,
     'Check the message types that the actor accepts, in its definition or in the skill.json of its package.',
   ),
@@ -194,20 +194,20 @@ export const ERROR_TABLE = {
       `the message was not processed: its deadline passed ${Math.round(d.lateMs)} ms before ${d.actor} took it from the mailbox`,
     'Give the ask a longer timeout, or find out why the actor’s mailbox has a backlog.',
   ),
-  ASK_TIMEOUT: lost<{ actor: string; timeoutMs: number }>(
+  ASK_TIMEOUT: outcomeUnknown<{ actor: string; timeoutMs: number }>(
     (d) =>
       `${d.actor} did not reply within ${d.timeoutMs} ms; the message may or may not have been processed`,
     'Retry only if the operation is idempotent. If it is slow by nature, use a longer timeout.',
   ),
-  DEADLOCK: lost<{ actors: string }>(
+  DEADLOCK: outcomeUnknown<{ actors: string }>(
     (d) => `deadlock: these actors are waiting for each other’s replies: ${d.actors}`,
     'Make one of them use tell instead of ask, or always ask in the same order. `skein logs --level warn` shows when the deadlock began.',
   ),
-  THREAD_LOST: lost<{ thread: string; reason: string }>(
+  THREAD_LOST: outcomeUnknown<{ thread: string; reason: string }>(
     (d) => `thread ${d.thread} ended (${d.reason}); the message may or may not have been processed`,
     'The supervisor restarts the thread. Retry only if the operation is idempotent.',
   ),
-  PEER_LOST: lost<{ peer: string; reason: string }>(
+  PEER_LOST: outcomeUnknown<{ peer: string; reason: string }>(
     (d) =>
       `the connection to ${d.peer} was lost (${d.reason}); the message may or may not have been processed`,
     'Retry only if the operation is idempotent. `skein runs` shows how far a run got.',
@@ -234,15 +234,15 @@ export const ERROR_TABLE = {
     'Send the message to another node, or wait for this one to restart.',
   ),
 
-  ACTOR_FAILED: actorFault<{ actor: string; type: string; reason: string }>(
+  ACTOR_FAILED: actorError<{ actor: string; type: string; reason: string }>(
     (d) => `actor ${d.actor} failed while handling ${d.type}: ${d.reason}`,
     'Search the logs for the correlation ID to find the cause. The actor’s supervisor has already handled the failure.',
   ),
-  NAME_TAKEN: actorFault<{ actor: string }>(
+  NAME_TAKEN: actorError<{ actor: string }>(
     (d) => `an actor already exists at ${d.actor}`,
     'Choose another name, or omit the name to have one generated.',
   ),
-  SPAWN_FAILED: actorFault<{ actor: string; reason: string }>(
+  SPAWN_FAILED: actorError<{ actor: string; reason: string }>(
     (d) => `actor ${d.actor} could not be started: ${d.reason}`,
     'Correct the actor’s definition or its arguments. An actor that is spawned on another thread needs `module`.',
   ),
@@ -267,7 +267,7 @@ export const ERROR_TABLE = {
     'Check the machine’s free memory, and that the module that the thread loads can be imported.',
   ),
 
-  SKILL_THREW: skillFault<{
+  SKILL_THREW: skillError<{
     skill: string;
     name: string;
     message: string;
@@ -279,11 +279,11 @@ export const ERROR_TABLE = {
     (d) => `${d.skill} threw ${d.name}: ${d.message}${d.at === undefined ? '' : ` (${d.at})`}`,
     'The skill’s own code threw this error. `skein replay ID` reproduces it locally, in a debugger if you wish. A step’s `retry` policy applies if the error has `retryable: true`, or a `status` of 429 or at least 500.',
   ),
-  SKILL_REFUSED: skillFault<{ skill: string; reason: string }>(
+  SKILL_REFUSED: skillError<{ skill: string; reason: string }>(
     (d) => `skill ${d.skill} could not be loaded: ${d.reason}`,
     'A skill must be one ES module with a default export. It cannot import Node.js modules that reach outside the sandbox.',
   ),
-  SKILL_NEVER_SETTLED: skillFault<{ skill: string }>(
+  SKILL_NEVER_SETTLED: skillError<{ skill: string }>(
     (d) => `skill ${d.skill} can never finish: it awaits a promise that nothing will resolve`,
     'Await only promises that ctx returns, or promises that the skill resolves itself.',
   ),
@@ -312,7 +312,7 @@ export const ERROR_TABLE = {
     over('the skill’s output'),
     'Return less, or raise resources.outputBytes in skill.json.',
   ),
-  SKILL_OUTPUT_INVALID: skillFault<{
+  SKILL_OUTPUT_INVALID: skillError<{
     skill: string;
     pointer: string;
     found: string;
@@ -349,7 +349,7 @@ export const ERROR_TABLE = {
       `skill ${d.skill} is quarantined until ${new Date(d.untilMs).toISOString()}: its sandbox process died ${d.deaths} times within a few minutes`,
     '`skein logs` shows why the process died. The quarantine applies to this exact code, so a fixed skill runs immediately.',
   ),
-  SANDBOX_UNAVAILABLE: sandboxFault<{ reason: string }>(
+  SANDBOX_UNAVAILABLE: sandboxError<{ reason: string }>(
     (d) => `no sandbox process is available: ${d.reason}`,
     'If a sandbox process failed to start, run `skein doctor`. Otherwise wait for running calls to finish, or allow more sandbox processes.',
   ),
@@ -372,26 +372,26 @@ export const ERROR_TABLE = {
       `--sandbox-level strict needs isolation features that this machine lacks: ${d.missing.join(', ')}; for ${d.layer}: ${d.how}`,
     'Enable the missing features as the message describes, or start the node with --sandbox-level best.',
   ),
-  CONDITION_FAILED: runFault<{ step: string; when: string; reason: string }>(
+  CONDITION_FAILED: runError<{ step: string; when: string; reason: string }>(
     (d) => `step ${d.step}: the condition ${d.when} could not be evaluated: ${d.reason}`,
     'Correct the step’s `when` in the plan. Use has(steps.fetch.price) to test for a field that may be missing.',
   ),
-  UNDO_FAILED: runFault<{ step: string; reason: string; why: string }>(
+  UNDO_FAILED: runError<{ step: string; reason: string; why: string }>(
     (d) =>
       `the compensation for step ${d.step} failed: ${d.reason}; the run was being rolled back because of: ${d.why}`,
     'The effects of this step, and possibly of earlier steps, are still in place. Fix the cause, then continue the rollback with `skein runs retry ID`.',
   ),
-  EFFECT_REPEATED: runFault<{ steps: readonly string[]; from: string }>(
+  EFFECT_REPEATED: runError<{ steps: readonly string[]; from: string }>(
     (d) =>
       `restarting from step ${d.from} would repeat steps that may have had side effects: ${d.steps.join(', ')}`,
     'To repeat them anyway, pass `--yes` (`mayRepeat` in the HTTP API). To repeat fewer steps, set `from` to a later step.',
   ),
-  TAPE_DIVERGED: skillFault<{ skill: string; at: number; found: string; expected: string }>(
+  TAPE_DIVERGED: skillError<{ skill: string; at: number; found: string; expected: string }>(
     (d) =>
       `the replay of ${d.skill} diverged from the recorded effects at effect ${d.at}: found ${d.found}, expected ${d.expected}`,
     'The skill is not deterministic: it made different host calls for the same input. Check whether its code has changed since the run.',
   ),
-  TAPE_MISSING: skillFault<{ skill: string; reason: string }>(
+  TAPE_MISSING: skillError<{ skill: string; reason: string }>(
     (d) => `a call of ${d.skill} cannot be replayed: ${d.reason}`,
     'docs/replay.md describes what the event history stores for replay.',
   ),
@@ -416,7 +416,7 @@ export const ERROR_TABLE = {
     (d) => `the request to ${d.url} timed out after ${d.timeoutMs} ms`,
     'The server is slow. Retry, or pass a larger timeoutMs.',
   ),
-  EGRESS_TOO_LARGE: skillFault<{ url: string; maxBytes: number }>(
+  EGRESS_TOO_LARGE: skillError<{ url: string; maxBytes: number }>(
     (d) =>
       `the request to ${d.url} was sent, but the response exceeded the limit of ${d.maxBytes} bytes`,
     'Request less data (one page, or a range), or raise maxBytes up to the limit in the grant.',
@@ -427,26 +427,26 @@ export const ERROR_TABLE = {
     'The service is unhealthy or is rate-limiting requests. A retry may succeed.',
   ),
 
-  STEP_SKIPPED: runFault<{ step: string; because: string }>(
+  STEP_SKIPPED: runError<{ step: string; because: string }>(
     (d) => `step ${d.step} was not run because ${d.because}`,
     'Check the outcome of the step that this step depends on.',
   ),
-  REFERENCE_UNRESOLVED: runFault<{ step: string; reference: string; reason: string }>(
+  REFERENCE_UNRESOLVED: runError<{ step: string; reference: string; reason: string }>(
     (d) => `step ${d.step}: the reference ${d.reference} has no value: ${d.reason}`,
     'Compare the reference with the actual output of the step that it refers to.',
   ),
-  BUDGET_EXCEEDED: runFault<Limit & { budget: string; of?: string; left?: number; next?: number }>(
+  BUDGET_EXCEEDED: runError<Limit & { budget: string; of?: string; left?: number; next?: number }>(
     ({ budget, limit, unit, used, left = 0, next = 0, of = 'the run' }) =>
       left > 0
         ? `${of} has ${Math.floor(left)} left of its budget of ${limit} ${unit}${unit === budget ? '' : ` ${budget}`}, and its next call may need ${Math.ceil(next)}`
         : `${of} has exhausted its budget of ${limit} ${unit}${unit === budget ? '' : ` ${budget}`}${used === undefined ? '' : ` (used ${used})`}`,
     'Raise `budget` in the plan, or do less work. `skein runs retry ID` resumes the run with a fresh budget of the same size.',
   ),
-  RUN_CANCELLED: runFault<{ reason: string }>(
+  RUN_CANCELLED: runError<{ reason: string }>(
     (d) => `the run was cancelled: ${d.reason}`,
     'Start a new run if the work is still needed.',
   ),
-  VERIFICATION_DISAGREED: runFault<{ step: string; quorum: number; hashes: readonly string[] }>(
+  VERIFICATION_DISAGREED: runError<{ step: string; quorum: number; hashes: readonly string[] }>(
     (d) =>
       `step ${d.step}: verification failed because fewer than ${d.quorum} executions gave the same output; output hashes: ${d.hashes.join(', ')}`,
     'Either the skill is not deterministic, or a node returned a wrong result. Compare the outputs by their hashes.',
@@ -469,7 +469,7 @@ export const ERROR_TABLE = {
     (d) => `no other node can run ${d.skill}: ${d.reason}`,
     'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. `skein audit --denied` shows nodes that are excluded by stakes, limits or disputes.',
   ),
-  DELEGATION_UNKNOWN: runFault<{ skill: string; node: string; reason: string }>(
+  DELEGATION_UNKNOWN: runError<{ skill: string; node: string; reason: string }>(
     (d) =>
       `it is unknown whether node ${d.node} ran ${d.skill}, which may run at most once (${d.reason})`,
     'Check in the external system whether the effect happened. If it did not, `skein runs retry ID` runs the step again. If it did, add `--output JSON` to record the step as succeeded.',

@@ -98,7 +98,7 @@ export const StandingFaultsSchema = Type.Object(
 export type StandingFaults = Static<typeof StandingFaultsSchema>;
 
 /** A one-off fault: kills a thread, a sandbox host or a system actor. */
-export const BlowSchema = Type.Union([
+export const KillFaultSchema = Type.Union([
   Type.Object(
     {
       kind: Type.Union([Type.Literal('kill-thread'), Type.Literal('kill-sandbox')]),
@@ -110,7 +110,7 @@ export const BlowSchema = Type.Union([
   Type.Object({ kind: Type.Literal('kill-actor'), actor: name }, closed),
 ]);
 /** A one-off fault on a node. */
-export type Blow = Static<typeof BlowSchema>;
+export type Blow = Static<typeof KillFaultSchema>;
 
 /** How often faults took effect, by effect, such as `packets lost` or `flushes delayed`. */
 export type FaultHits = Readonly<Record<string, number>>;

@@ -48,12 +48,13 @@ export function newNodeId(random: Random): NodeId {
  * An actor's incarnation is `epoch * 2 ** 32 + n` and must stay below 2 ** 53. That leaves this
  * many node incarnations of 1,024 epochs each.
  */
-const LIVES = 2_048;
+const NODE_INCARNATIONS = 2_048;
 /** How often a thread may start within one incarnation of its node. */
-export const EPOCHS_PER_LIFE = 1_024;
+export const EPOCHS_PER_INCARNATION = 1_024;
 
 /** Returns the first thread epoch of a node incarnation. */
-export const firstEpochOf = (life: number): number => (life % LIVES) * EPOCHS_PER_LIFE;
+export const firstEpochOf = (incarnation: number): number =>
+  (incarnation % NODE_INCARNATIONS) * EPOCHS_PER_INCARNATION;
 
 /** Checks whether a string has the format of a correlation ID. */
 export const isCorrelationId = (text: string): text is CorrelationId => CORRELATION_ID.test(text);

@@ -14,7 +14,7 @@ export type { Blow, FaultHits, ServiceFault, StandingFaults, Toxic } from './fau
 export {
   type CorrelationId,
   DEFAULT_TENANT,
-  EPOCHS_PER_LIFE,
+  EPOCHS_PER_INCARNATION,
   firstEpochOf,
   isCorrelationId,
   isGeneratedName,
@@ -136,7 +136,7 @@ export {
   type StateWrite,
 } from './shared-state.ts';
 export type { Capabilities, ResourceContract, SkillManifest, SkillPackage } from './skill.ts';
-export { sharedStateOver, type WantedWrite } from './state-requests.ts';
+export { sharedStateOver, type WriteRequest } from './state-requests.ts';
 export {
   type Directive,
   describeExit,
@@ -149,5 +149,5 @@ export { isSystemActor, PEER_ACTORS, SERVICE_ACTORS, SYSTEM_ACTOR_NAMES } from '
 export type { Price, Terms } from './terms-file.ts';
 export { TokenBucket } from './token-bucket.ts';
 export type { TraceContext } from './trace-context.ts';
-export { SharedAnswers, TurnsByName, turns } from './turns.ts';
+export { KeyedMutex, limitConcurrency, RequestCoalescer } from './turns.ts';
 export { sleep, within } from './within.ts';

@@ -1,5 +1,5 @@
 /** Errors of accounts, disputes and promotions. They are part of the table in `error-table.ts`. */
-import { badInput, missing, row, runFault } from './error-row.ts';
+import { badInput, missing, row, runError } from './error-row.ts';
 
 /** The ledger rule that a rejected order violates. */
 export type LedgerRule =
@@ -27,7 +27,7 @@ export type LedgerRule =
 const unpaid = row('run', 402, 1, 'final');
 
 export const LEDGER_ERRORS = {
-  ORDER_REFUSED: runFault<{ rule: LedgerRule; reason: string }>(
+  ORDER_REFUSED: runError<{ rule: LedgerRule; reason: string }>(
     (d) => `the ledger rejected the transaction: ${d.reason}`,
     'Nothing was posted. Ledger entries are immutable: to correct a mistake, post a new transfer with a new ID.',
   ),
@@ -40,7 +40,7 @@ export const LEDGER_ERRORS = {
     (d) => `account ${d.account} has no ledger entries`,
     'List the accounts with `skein accounts`. An account is opened by its first deposit.',
   ),
-  BOOKS_REFUSED: runFault<{ file: string; reason: string }>(
+  BOOKS_REFUSED: runError<{ file: string; reason: string }>(
     (d) => `the ledger in ${d.file} failed verification: ${d.reason}`,
     'Check that these are the right `.books` files. If so, do not settle payments from them, and keep them as evidence. If your own journal is damaged, restore it from a backup.',
   ),
@@ -52,15 +52,15 @@ export const LEDGER_ERRORS = {
     (d) => `the dispute evidence in ${d.file} failed verification: ${d.reason}`,
     'The file is no evidence against any node. Export it again with `skein dispute ID` on the node that opened the dispute.',
   ),
-  PROMOTION_REFUSED: runFault<{ skill: string; reason: string }>(
+  PROMOTION_REFUSED: runError<{ skill: string; reason: string }>(
     (d) => `${d.skill} cannot be promoted: ${d.reason}`,
     'A version with an open dispute cannot be promoted. Fix the skill in a new version, or review and dismiss the dispute with `skein dispute`.',
   ),
-  LINEAGE_BROKEN: runFault<{ skill: string; reason: string }>(
+  LINEAGE_BROKEN: runError<{ skill: string; reason: string }>(
     (d) => `the promoted version of ${d.skill} cannot be determined: ${d.reason}`,
     'You can still run NAME@VERSION. Roll back, or promote another version. Restore a damaged file from a backup instead of deleting it: without the file, the name resolves to the highest version, even a rejected one.',
   ),
-  ANSWER_REVOKED: runFault<{ node: string; run: string; step: string; dispute: string }>(
+  ANSWER_REVOKED: runError<{ node: string; run: string; step: string; dispute: string }>(
     (d) =>
       `the result of step ${d.step} from node ${d.node} was accepted, but a later spot check proved it wrong (${d.dispute})`,
     'Do not use any output of this run. `skein fork RUN` re-executes it from that step.',

@@ -48,5 +48,5 @@ const CALLS = {
 export type MemoryVerb = keyof typeof CALLS;
 
 /** Returns the expected shape if the request is invalid, or undefined if it is valid. */
-export const memoryFault = (verb: MemoryVerb, asked: unknown): string | undefined =>
-  CALLS[verb].isOne(asked) ? undefined : CALLS[verb].shape;
+export const memoryRequestProblem = (verb: MemoryVerb, request: unknown): string | undefined =>
+  CALLS[verb].isOne(request) ? undefined : CALLS[verb].shape;

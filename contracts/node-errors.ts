@@ -2,26 +2,26 @@
  * Errors of nodes and of the external programs that they need. They are part of the table in
  * `error-table.ts`.
  */
-import { cannotStart, lost, nodeAway, row, runFault } from './error-row.ts';
+import { cannotStart, nodeUnavailable, outcomeUnknown, row, runError } from './error-row.ts';
 
 export const NODE_ERRORS = {
-  RELEASE_REFUSED: runFault<{ reason: string }>(
+  RELEASE_REFUSED: runError<{ reason: string }>(
     (d) => `the release was rejected: ${d.reason}`,
     'Do not run a release that was modified or signed with another key. `skein upgrade --back` returns to an older installed release. docs/releases.md explains how to install and repair one.',
   ),
-  UPGRADE_FAILED: runFault<{ reason: string }>(
+  UPGRADE_FAILED: runError<{ reason: string }>(
     (d) => `the upgrade failed: ${d.reason}`,
     'Check the nodes with `skein status` and find the cause with `skein logs`. Run the same command again to retry.',
   ),
-  NODE_UNREACHABLE: nodeAway<{ endpoint: string; reason: string }>(
+  NODE_UNREACHABLE: nodeUnavailable<{ endpoint: string; reason: string }>(
     (d) => `no node is reachable at ${d.endpoint}: ${d.reason}`,
     'Start a node with `skein up`, or point --data at the data directory of a running node.',
   ),
-  NODE_UNRESPONSIVE: nodeAway<{ endpoint: string; waitedMs: number }>(
+  NODE_UNRESPONSIVE: nodeUnavailable<{ endpoint: string; waitedMs: number }>(
     (d) => `the process listening on ${d.endpoint} did not respond within ${d.waitedMs} ms`,
     'Check with ps or top whether the process is hung, stopped or starved of CPU. A group restarts a hung node automatically; `skein up --take-over` replaces a hung supervisor. `skein halt --all --local` still works in the meantime.',
   ),
-  NODE_AWAY: nodeAway<{ reason: string }>(
+  NODE_AWAY: nodeUnavailable<{ reason: string }>(
     (d) => `temporarily unavailable: ${d.reason}`,
     'Retry in a moment. `skein status` shows the health of each node.',
   ),
@@ -50,7 +50,7 @@ export const NODE_ERRORS = {
       `${d.program} is not on PATH and could not be downloaded (${d.reason}); install it with: apt-get install ${d.package}`,
     'Install the program with the command in the message, or configure the address of a server that is already running.',
   ),
-  NATS_FAILED: nodeAway<{ reason: string; layer?: 'server' | 'tls' | 'credentials' }>(
+  NATS_FAILED: nodeUnavailable<{ reason: string; layer?: 'server' | 'tls' | 'credentials' }>(
     (d) => `NATS is unavailable: ${d.reason}`,
     'Check that nats-server is running, and that the URL, the credentials and max_payload are correct. `skein doctor` checks each of them.',
   ),
@@ -71,7 +71,7 @@ export const NODE_ERRORS = {
     (d) => `node ${d.node} did not become ready: ${d.reason}`,
     'Read the node’s stderr for the cause, correct its settings, and start it again.',
   ),
-  ACTOR_RESTARTED: lost<{ actor: string; reason: string }>(
+  ACTOR_RESTARTED: outcomeUnknown<{ actor: string; reason: string }>(
     (d) =>
       `actor ${d.actor} failed and was restarted (${d.reason}); the message may or may not have been processed`,
     'Runs retry such a call automatically. Otherwise retry only if the operation is idempotent. `skein status` shows the restarts.',

@@ -5,19 +5,19 @@
 import Type from 'typebox';
 import { ERROR_TABLE } from './error-table.ts';
 
-const figure = Type.Number({ minimum: 0 });
+const nonNegative = Type.Number({ minimum: 0 });
 /** The schema of resource usage. */
 export const UsageSchema = Type.Object(
   {
-    wallMs: figure,
-    cpuMs: figure,
-    heapPeakBytes: figure,
-    hostCalls: figure,
-    egressBytes: figure,
-    tokens: figure,
-    cost: Type.Optional(figure),
-    outputBytes: figure,
-    logBytes: figure,
+    wallMs: nonNegative,
+    cpuMs: nonNegative,
+    heapPeakBytes: nonNegative,
+    hostCalls: nonNegative,
+    egressBytes: nonNegative,
+    tokens: nonNegative,
+    cost: Type.Optional(nonNegative),
+    outputBytes: nonNegative,
+    logBytes: nonNegative,
   },
   { additionalProperties: false },
 );
@@ -30,7 +30,7 @@ const facts = {
   }),
   attempts: Type.Integer({ minimum: 0 }),
   usage: UsageSchema,
-  elapsedMs: figure,
+  elapsedMs: nonNegative,
 };
 
 /** The schema of an error. */

@@ -34,7 +34,7 @@ export function plainCopy(value: unknown): PlainCopy {
   }
 }
 
-const BYTES_A_VALUE = 100;
+const BYTES_PER_VALUE = 100;
 
 /**
  * Estimates the memory that a value occupies, from the number of its parts and the length of its
@@ -45,7 +45,7 @@ export function heldBytes(value: unknown): number {
   let bytes = 0;
   while (left.length > 0) {
     const next = left.pop();
-    bytes += BYTES_A_VALUE;
+    bytes += BYTES_PER_VALUE;
     if (typeof next === 'string') bytes += next.length;
     else if (typeof next === 'object' && next !== null)
       for (const part of Object.values(next)) left.push(part);

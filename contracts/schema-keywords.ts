@@ -58,7 +58,7 @@ export function wrongKeyword(
   pointer: string,
   root = schema,
 ): Mismatch | undefined {
-  if (Array.isArray(schema)) return firstFault(schema.entries(), pointer, root);
+  if (Array.isArray(schema)) return firstProblem(schema.entries(), pointer, root);
   if (typeof schema !== 'object' || schema === null) return undefined;
   for (const [name, value] of Object.entries(schema)) {
     const at = `${pointer}/${name}`;
@@ -73,11 +73,11 @@ export function wrongKeyword(
         found: preview(value),
         expected: 'a reference to a location in this schema',
       };
-    const fault =
+    const problem =
       rule === SCHEMAS_BY_NAME
-        ? firstFault(Object.entries(value), at, root)
+        ? firstProblem(Object.entries(value), at, root)
         : (rule === SCHEMA || rule === SCHEMAS) && wrongKeyword(value, at, root);
-    if (fault) return fault;
+    if (problem) return problem;
   }
   return undefined;
 }
@@ -88,11 +88,11 @@ const SHORT = NAMES.filter((name) => name.length <= SHORT_MAX && name.length > 3
 
 /** Guesses the intended keyword. Authors may also use custom keywords, such as `example`. */
 const meantBy = (name: string): string | undefined =>
-  SHORT.find((right) => isSlip(name, right)) ??
+  SHORT.find((right) => isTypo(name, right)) ??
   (name.length > SHORT_MAX - 1 ? nearest(name, LONG) : undefined);
 
 /** Checks for one extra, missing or wrong letter, or for transposed letters. */
-function isSlip(word: string, right: string): boolean {
+function isTypo(word: string, right: string): boolean {
   const letters = (text: string): string => [...text].sort().join('');
   if (letters(word) === letters(right)) return true;
   const [short, long] = word.length < right.length ? [word, right] : [right, word];
@@ -118,14 +118,14 @@ function isDangling(ref: unknown, root: unknown): boolean {
   return false;
 }
 
-function firstFault(
+function firstProblem(
   schemas: Iterable<readonly [string | number, unknown]>,
   pointer: string,
   root: unknown,
 ): Mismatch | undefined {
   for (const [name, schema] of schemas) {
-    const fault = wrongKeyword(schema, `${pointer}/${name}`, root);
-    if (fault) return fault;
+    const problem = wrongKeyword(schema, `${pointer}/${name}`, root);
+    if (problem) return problem;
   }
   return undefined;
 }

@@ -5,11 +5,11 @@
 
 export { TurnOutputSchema } from './actor-module.ts';
 export { CeilingSchema, commonGrants, GrantSchema, grantsFrom, smaller } from './ceiling.ts';
-export { checkManifest, unsoundJson } from './check-manifest.ts';
+export { checkManifest, invalidJson } from './check-manifest.ts';
 export { readDocument } from './document.ts';
 export { EffectsFileSchema } from './effects-file.ts';
-export { BlowSchema, StandingFaultsSchema } from './faults.ts';
-export { type MemoryVerb, memoryFault } from './memory.ts';
+export { KillFaultSchema, StandingFaultsSchema } from './faults.ts';
+export { type MemoryVerb, memoryRequestProblem } from './memory.ts';
 export { ErrorSchema, OutcomeSchema, UsageSchema } from './outcome-schema.ts';
 export { BudgetSchema, PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './plan.ts';
 export { type SchedulesFile, SchedulesFileSchema } from './schedules-file.ts';

@@ -40,8 +40,8 @@ export const wholeNumber = (minimum: number, maximum: number): Kind<number> => (
   schema: { type: 'integer', minimum, maximum },
   read: (text) => {
     const number = Number(text);
-    const isOne = /^\d+$/.test(text) && number >= minimum && number <= maximum;
-    return isOne ? number : undefined;
+    const isValid = /^\d+$/.test(text) && number >= minimum && number <= maximum;
+    return isValid ? number : undefined;
   },
   write: (value) => [String(value)],
 });
@@ -98,8 +98,8 @@ const store: Kind<string> = {
   schema: { type: 'string', pattern: `^(${STORE_URL}|[^:]+)$`, maxLength: 4_096 },
   read: (text, folder) => {
     if (!text.includes(':')) return file.read(text, folder);
-    const isSound = URL.canParse(text) && !/%(?![0-9a-f]{2})/i.test(text);
-    return isSound && new RegExp(`^(${STORE_URL})$`).test(text) ? text : undefined;
+    const isValid = URL.canParse(text) && !/%(?![0-9a-f]{2})/i.test(text);
+    return isValid && new RegExp(`^(${STORE_URL})$`).test(text) ? text : undefined;
   },
   write: (value) => [value],
 };
@@ -108,7 +108,7 @@ const store: Kind<string> = {
 export const shownStore = (address: string): string => address.replace(/(?<=:\/\/).*@/, '');
 
 /** A flag without a value. */
-const yes: Kind<boolean> = {
+const booleanFlag: Kind<boolean> = {
   takes: 'nothing',
   schema: { type: 'boolean' },
   read: () => true,
@@ -139,8 +139,8 @@ const labels: Kind<Readonly<Record<string, string>>> = {
   },
   read: (text) => {
     const pairs = text.split(',');
-    const isSound = pairs.every((pair) => new RegExp(`^${LABEL}=${LABEL}$`).test(pair));
-    return isSound ? Object.fromEntries(pairs.map((pair) => pair.split('='))) : undefined;
+    const isValid = pairs.every((pair) => new RegExp(`^${LABEL}=${LABEL}$`).test(pair));
+    return isValid ? Object.fromEntries(pairs.map((pair) => pair.split('='))) : undefined;
   },
   write: (value) => Object.entries(value).map((pair) => pair.join('=')),
   both: (before, after) => ({ ...before, ...after }),
@@ -215,7 +215,7 @@ const SETTINGS = {
   requireSigned: setting(
     'rules',
     '--require-signed',
-    yes,
+    booleanFlag,
     'run only skills signed by a trusted key; also applies to skills run from folders',
   ),
   sandboxLevel: setting(
@@ -375,13 +375,13 @@ const SETTINGS = {
   shareDevice: setting(
     'cluster',
     '--share-device',
-    yes,
+    booleanFlag,
     'with --join: send salted hashes that identify this machine and its network, if the inviting cluster asks for them',
   ),
   recoverJournal: setting(
     'start',
     '--recover-journal',
-    yes,
+    booleanFlag,
     'quarantine a damaged journal and keep the events before the damage',
   ),
   trustedKeys: setting(

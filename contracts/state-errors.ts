@@ -2,7 +2,15 @@
  * Errors of the journal, the shared state and leases. They are part of the table in
  * `error-table.ts`.
  */
-import { badInput, journal, missing, outrun, row, runFault, undelivered } from './error-row.ts';
+import {
+  badInput,
+  journal,
+  missing,
+  row,
+  runError,
+  undelivered,
+  writeConflict,
+} from './error-row.ts';
 
 export const STATE_ERRORS = {
   JOURNAL_CORRUPT: journal<{ file: string; sequence: number; reason: string }>(
@@ -23,12 +31,12 @@ export const STATE_ERRORS = {
       `${d.file} was written by a newer release of Skein: its format is ${d.format}, and this release reads formats up to ${d.known}`,
     'The data was not changed. Use the newer release, or restore a `skein backup` from before the upgrade.',
   ),
-  RUN_HISTORY_INCOMPLETE: runFault<{ runId: string; format: number; lacks: string }>(
+  RUN_HISTORY_INCOMPLETE: runError<{ runId: string; format: number; lacks: string }>(
     (d) =>
       `run ${d.runId} was recorded in data format ${d.format}, which did not store its ${d.lacks}`,
     'Such a run can be inspected, but not resumed, retried, forked, replayed, exported or given a receipt. Check what it has done with `skein runs ID`, then start a new run.',
   ),
-  JOURNAL_CONFLICT: outrun<{ stream: string; expected: number; current: number }>(
+  JOURNAL_CONFLICT: writeConflict<{ stream: string; expected: number; current: number }>(
     (d) =>
       `write conflict on ${d.stream}: it is at sequence ${d.current}, but the writer expected ${d.expected}`,
     'Another writer changed it first. Read the current value and retry.',
@@ -56,15 +64,15 @@ export const STATE_ERRORS = {
     (d) => `${d.name} in the blob store ${d.store} cannot be used: ${d.reason}`,
     'Check that --store is the store that the object was written to. If it is, restore the object named by `skein runs show` from a backup. A package can also be published again.',
   ),
-  LEASE_HELD: outrun<{ key: string; reason: string }>(
+  LEASE_HELD: writeConflict<{ key: string; reason: string }>(
     (d) => `the lease on ${d.key} cannot be acquired: ${d.reason}`,
     'Send the request to the current owner, or wait for its lease to expire.',
   ),
-  LEASE_LOST: outrun<{ key: string; reason: string }>(
+  LEASE_LOST: writeConflict<{ key: string; reason: string }>(
     (d) => `the lease on ${d.key} was lost: ${d.reason}`,
     'Stop acting on that key. Its new owner takes over.',
   ),
-  TOKEN_STALE: outrun<{ resource: string; token: number; highest: number }>(
+  TOKEN_STALE: writeConflict<{ resource: string; token: number; highest: number }>(
     (d) =>
       `${d.resource} rejected the stale fencing token ${d.token}: it has already seen token ${d.highest}`,
     'The writer is no longer the owner and must stop. The new owner repeats the write.',

@@ -15,7 +15,7 @@ import {
  * A validated write. `text` is the value's JSON, or undefined for a delete. `expected` is the
  * required revision or a precondition.
  */
-export interface WantedWrite {
+export interface WriteRequest {
   readonly operation: 'create' | 'update' | 'put' | 'delete';
   readonly key: string;
   readonly text: string | undefined;
@@ -23,8 +23,8 @@ export interface WantedWrite {
 }
 
 /** A storage backend. It receives only validated requests, and must not throw or reject. */
-export interface StateBody extends Pick<SharedState, 'get' | 'keys' | 'room' | 'close'> {
-  readonly write: (wanted: WantedWrite) => Promise<Result<StateWrite>>;
+export interface StateBackend extends Pick<SharedState, 'get' | 'keys' | 'room' | 'close'> {
+  readonly write: (request: WriteRequest) => Promise<Result<StateWrite>>;
   readonly watch: (
     prefix: string,
     onChange: Parameters<SharedState['watch']>[1],
@@ -32,9 +32,9 @@ export interface StateBody extends Pick<SharedState, 'get' | 'keys' | 'room' | '
 }
 
 /** Creates a `SharedState` that validates each request and passes it to the backend. */
-export function sharedStateOver(body: StateBody): SharedState {
-  const write = async (wanted: Result<WantedWrite>): Promise<Result<StateWrite>> =>
-    wanted.ok ? body.write(wanted.value) : wanted;
+export function sharedStateOver(backend: StateBackend): SharedState {
+  const write = async (request: Result<WriteRequest>): Promise<Result<StateWrite>> =>
+    request.ok ? backend.write(request.value) : request;
   const onRevision = (key: string, revision: number) => {
     const accepted = acceptRevision(revision);
     return accepted.ok ? acceptStateKey(key) : accepted;
@@ -42,7 +42,7 @@ export function sharedStateOver(body: StateBody): SharedState {
   return {
     get: async (key) => {
       const accepted = acceptStateKey(key);
-      return accepted.ok ? body.get(key) : accepted;
+      return accepted.ok ? backend.get(key) : accepted;
     },
     create: (key, value) =>
       write(withValue(acceptStateKey(key), value, 'create', 'absent-or-deleted')),
@@ -57,23 +57,23 @@ export function sharedStateOver(body: StateBody): SharedState {
     },
     keys: async (prefix) => {
       const accepted = acceptStatePrefix(prefix);
-      return accepted.ok ? body.keys(prefix) : accepted;
+      return accepted.ok ? backend.keys(prefix) : accepted;
     },
     watch: (prefix, onChange) => {
       const accepted = acceptStatePrefix(prefix);
-      return accepted.ok ? body.watch(prefix, onChange) : accepted;
+      return accepted.ok ? backend.watch(prefix, onChange) : accepted;
     },
-    room: body.room,
-    close: body.close,
+    room: backend.room,
+    close: backend.close,
   };
 }
 
 function withValue(
   key: Result<string>,
   value: Json,
-  operation: WantedWrite['operation'],
-  expected: WantedWrite['expected'],
-): Result<WantedWrite> {
+  operation: WriteRequest['operation'],
+  expected: WriteRequest['expected'],
+): Result<WriteRequest> {
   if (!key.ok) return key;
   const text = acceptStateValue(value);
   return text.ok ? success({ operation, key: key.value, text: text.value, expected }) : text;

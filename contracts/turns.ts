@@ -4,11 +4,11 @@ import type { Timers } from './ports.ts';
  * Returns a function that runs at most `atOnce` tasks concurrently. Further tasks wait in FIFO
  * order.
  */
-export function turns(atOnce: number): <T>(work: () => Promise<T>) => Promise<T> {
+export function limitConcurrency(atOnce: number): <T>(work: () => Promise<T>) => Promise<T> {
   const waiting: (() => void)[] = [];
-  let underWay = 0;
+  let running = 0;
   return async (work) => {
-    if (underWay < atOnce) underWay++;
+    if (running < atOnce) running++;
     else await new Promise<void>((begin) => waiting.push(begin));
     try {
       return await work();
@@ -16,13 +16,13 @@ export function turns(atOnce: number): <T>(work: () => Promise<T>) => Promise<T>
       // The next waiting task inherits this slot.
       const begin = waiting.shift();
       if (begin) begin();
-      else underWay--;
+      else running--;
     }
   };
 }
 
 /** Runs tasks with the same name one after another. */
-export class TurnsByName {
+export class KeyedMutex {
   readonly #last = new Map<string, Promise<unknown>>();
 
   take<T>(name: string, act: () => Promise<T>): Promise<T> {
@@ -42,11 +42,11 @@ export class TurnsByName {
  * Coalesces concurrent requests with the same name into one call. The call always starts after the
  * request, so the result is never stale.
  */
-export class SharedAnswers {
+export class RequestCoalescer {
   readonly #timers: Pick<Timers, 'immediate'>;
   /** Calls that have not started yet, which new requests can still join. */
   readonly #waiting = new Map<string, Promise<unknown>>();
-  readonly #underWay = new Map<string, Promise<unknown>>();
+  readonly #running = new Map<string, Promise<unknown>>();
 
   constructor(timers: Pick<Timers, 'immediate'>) {
     this.#timers = timers;
@@ -62,7 +62,7 @@ export class SharedAnswers {
    * Starts after the previous call has finished and the requests of the current tick have joined.
    */
   async #begin<T>(name: string, act: () => Promise<T>): Promise<T> {
-    await this.#underWay.get(name);
+    await this.#running.get(name);
     await new Promise<void>((go) => this.#timers.immediate(go));
     this.#waiting.delete(name);
     const now = act();
@@ -70,8 +70,8 @@ export class SharedAnswers {
       () => undefined,
       () => undefined,
     );
-    this.#underWay.set(name, over);
-    void over.then(() => this.#underWay.get(name) === over && this.#underWay.delete(name));
+    this.#running.set(name, over);
+    void over.then(() => this.#running.get(name) === over && this.#running.delete(name));
     return now;
   }
 }

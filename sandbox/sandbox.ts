@@ -5,13 +5,13 @@
  */
 import {
   failure,
+  limitConcurrency,
   type Ports,
   type Processes,
   type ResourceContract,
   type Result,
   success,
   type TenantId,
-  turns,
   type WantedLevel,
   within,
 } from '../contracts/index.ts';
@@ -123,7 +123,7 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
   }
   stockOf('jit').add(host);
 
-  const inTurn = turns(STARTS_AT_ONCE);
+  const inTurn = limitConcurrency(STARTS_AT_ONCE);
   const freshHost = async (memoryClassMiB: number, tier: Tier): Promise<Result<HostProcess>> => {
     if (closed) return CLOSED;
     if (living.size >= hosts) {

@@ -1,6 +1,6 @@
 /** One thread's way into a cluster: its own connection to NATS, its sessions, and direct links where peers can be reached. */
 import {
-  EPOCHS_PER_LIFE,
+  EPOCHS_PER_INCARNATION,
   MAIN_THREAD,
   type Result,
   type Streams,
@@ -81,7 +81,7 @@ export async function joinCluster(
     isSecond: thread !== MAIN_THREAD,
   });
   if (!bus.ok) return bus;
-  const epoch = options.life * EPOCHS_PER_LIFE + (system.epoch % EPOCHS_PER_LIFE);
+  const epoch = options.life * EPOCHS_PER_INCARNATION + (system.epoch % EPOCHS_PER_INCARNATION);
   const identity = { key: nodeKeyOf(options.keySeed), book: knownKeysOf(options.memberKeysFile) };
   const policy = {
     whileAway,

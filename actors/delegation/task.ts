@@ -18,10 +18,10 @@ import {
   DEFAULT_RESOURCES,
   ErrorSchema,
   GrantSchema,
+  invalidJson,
   ManifestSchema,
   PriceSchema,
   UsageSchema,
-  unsoundJson,
 } from '../../contracts/schemas.ts';
 import { ActorRef } from '../../kernel/index.ts';
 import type { Execution, ExecutionRequest } from '../execution.ts';
@@ -203,7 +203,7 @@ export const readExecution = (came: unknown): Execution | string =>
 function read<T>(text: string, check: (value: unknown) => Checked<T>): T | string {
   try {
     const value: unknown = JSON.parse(text);
-    const unsound = unsoundJson(value);
+    const unsound = invalidJson(value);
     if (unsound) return wrong(unsound);
     const checked = check(value);
     return checked.ok ? checked.value : wrong(checked.mismatch);

@@ -17,8 +17,8 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import {
-  BlowSchema,
   CeilingSchema,
+  KillFaultSchema,
   PlanSchema,
   StandingFaultsSchema,
 } from '../../contracts/schemas.ts';
@@ -159,7 +159,7 @@ const Faults = closed({
     }),
   ),
   announces: Type.Optional(text(100)),
-  blows: Type.Optional(Type.Array(BlowSchema, { maxItems: 100 })),
+  blows: Type.Optional(Type.Array(KillFaultSchema, { maxItems: 100 })),
 });
 const Reach = closed({
   nodes: Type.Array(Type.Unsafe<NodeId>(text(64)), { maxItems: 1_000 }),

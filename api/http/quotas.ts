@@ -3,11 +3,11 @@ import {
   type Ceiling,
   type Failure,
   failure,
+  KeyedMutex,
   type Ports,
   type Result,
   type SkeinError,
   type TenantId,
-  TurnsByName,
 } from '../../contracts/index.ts';
 import type { RunSummary } from '../../runs/index.ts';
 import { type Tenant, TenantTerms } from '../../runtime/index.ts';
@@ -20,7 +20,7 @@ export class Quotas {
   /** By tenant: when its last runs began. */
   readonly #begunMs = new Map<string, readonly number[]>();
   /** Runs of one tenant begin one after the other, where they are counted. */
-  readonly #turns = new TurnsByName();
+  readonly #turns = new KeyedMutex();
 
   /** `onBroken`: the file cannot be read, and what was sound holds. */
   constructor(

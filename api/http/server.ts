@@ -16,12 +16,12 @@ import {
   type Failure,
   failure,
   invariant,
+  KeyedMutex,
   type Ports,
   type Result,
   reasonOf,
   type SkeinError,
   success,
-  TurnsByName,
 } from '../../contracts/index.ts';
 import { answerAgent } from '../../features/ai/http/mcp.ts';
 import { EventData, openAiError } from '../../features/ai/http/openai-routes.ts';
@@ -126,7 +126,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   quotas.termsOf('');
   const { onTrouble = () => undefined } = options;
   const peers = new PeerDoor({ ...options, node, quotas, onTrouble });
-  const door: Door = { ...options, node, quotas, events, crowd, peers, costly: new TurnsByName() };
+  const door: Door = { ...options, node, quotas, events, crowd, peers, costly: new KeyedMutex() };
   const serve = (request: IncomingMessage, response: ServerResponse): void => {
     answer(request, response, door).catch((thrown: unknown) =>
       sendProblem(response, errorOf(thrown)),
@@ -188,7 +188,7 @@ interface Door extends HttpServerOptions {
   readonly crowd: Crowd;
   readonly peers: PeerDoor;
   /** Each tenant has one of them at a time. */
-  readonly costly: TurnsByName;
+  readonly costly: KeyedMutex;
 }
 
 async function answer(

@@ -6,14 +6,14 @@ import {
   type Failure,
   failure,
   type Json,
+  KeyedMutex,
   type Plan,
+  RequestCoalescer,
   type Result,
   type RunId,
-  SharedAnswers,
   type SkillManifest,
   sleep,
   success,
-  TurnsByName,
   within,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
@@ -39,9 +39,9 @@ export const ownRun = (
   );
 
 /** Many people look at one run. */
-const looks = new WeakMap<ControlClient, SharedAnswers>();
-function looksAt(node: ControlClient): SharedAnswers {
-  const known = looks.get(node) ?? new SharedAnswers(realPorts.timers);
+const looks = new WeakMap<ControlClient, RequestCoalescer>();
+function looksAt(node: ControlClient): RequestCoalescer {
+  const known = looks.get(node) ?? new RequestCoalescer(realPorts.timers);
   looks.set(node, known);
   return known;
 }
@@ -71,7 +71,7 @@ interface Begin extends Door {
 }
 
 /** Whoever asks for the same run comes after who asked first. */
-const turns = new TurnsByName();
+const turns = new KeyedMutex();
 /** Somebody else has begun it meanwhile, by another door. */
 const BEGUN: ReadonlySet<string> = new Set(['RUN_CONFLICT', 'JOURNAL_CONFLICT']);
 const LOOKS_MAX = 100;

@@ -21,7 +21,7 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
-import { checkManifest, unsoundJson } from '../../contracts/schemas.ts';
+import { checkManifest, invalidJson } from '../../contracts/schemas.ts';
 import { grantsPolicy, type Sandbox } from '../../sandbox/index.ts';
 import { packageOf } from '../../skills/index.ts';
 import { Contents, loadValue, type StoredValue } from '../../store/index.ts';
@@ -105,7 +105,7 @@ export async function disputeFileOf(
 
 /** @returns what is wrong with it, unless the accused has signed for all that is in it */
 export function readDispute(given: unknown): DisputeFile | string {
-  if (unsoundJson(given) || !check(given).ok) return 'it is no file that `skein dispute` writes';
+  if (invalidJson(given) || !check(given).ok) return 'it is no file that `skein dispute` writes';
   const file = given as DisputeFile;
   const { claim, question, answer, manifest, source } = file;
   const isSigned = isGenuine(claim) && nodeIdOf(Buffer.from(claim.key, 'base64url')) === claim.node;

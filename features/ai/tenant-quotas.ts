@@ -5,13 +5,13 @@ import {
   type Clock,
   failure,
   type Json,
+  KeyedMutex,
   type KeyValue,
   type Result,
   sleep,
   success,
   type TenantId,
   type Timers,
-  TurnsByName,
 } from '../../contracts/index.ts';
 import type { Tenant, TenantTerms } from '../../runtime/index.ts';
 import type { Completion, Models, TokenPrice } from '../../sandbox/index.ts';
@@ -105,7 +105,7 @@ const less = (one: ModelCost, other: ModelCost): ModelCost => ({
 
 class Purses {
   readonly #parts: PurseParts;
-  readonly #turns = new TurnsByName();
+  readonly #turns = new KeyedMutex();
 
   constructor(parts: PurseParts) {
     this.#parts = parts;

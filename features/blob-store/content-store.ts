@@ -7,12 +7,12 @@ import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
 import {
   failure,
   type Log,
+  limitConcurrency,
   type Result,
   reasonOf,
   shownStore,
   success,
   type Timers,
-  turns,
   within,
 } from '../../contracts/index.ts';
 import type { BlobStore, Content } from '../../store/index.ts';
@@ -35,7 +35,7 @@ export class ContentStore implements BlobStore {
   readonly #backend: Backend;
   readonly #timers: Timers;
   /** One call at a time: a disk that hangs would otherwise take all the threads that the journal needs too. */
-  readonly #inTurn = turns(1);
+  readonly #inTurn = limitConcurrency(1);
   readonly #waiting = new Set<() => void>();
   #underWay: AbortController | undefined;
   #isClosed = false;

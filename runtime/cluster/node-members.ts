@@ -10,7 +10,7 @@ import {
   type MemberReport,
   Members,
 } from '../../cluster/index.ts';
-import { EPOCHS_PER_LIFE, type NodeId } from '../../contracts/index.ts';
+import { EPOCHS_PER_INCARNATION, type NodeId } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type ClusterOptions, natsAccessOf } from '../../supervisor/index.ts';
 import type { Logging } from '../../telemetry/index.ts';
@@ -70,7 +70,7 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
       nats: natsAccessOf(cluster),
       keySeed: cluster.keySeed,
       memberKeysFile: cluster.memberKeysFile,
-      epoch: cluster.life * EPOCHS_PER_LIFE,
+      epoch: cluster.life * EPOCHS_PER_INCARNATION,
       facts: told,
       log: logging,
     },
@@ -91,7 +91,7 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
   const lives = new Map<NodeId, number>();
   const isAnotherLife = ({ node, incarnation }: MemberReport): boolean => {
     // A new gossip thread raises the epoch too, but its node has lost none of its calls.
-    const life = Math.floor(epochOf(incarnation) / EPOCHS_PER_LIFE);
+    const life = Math.floor(epochOf(incarnation) / EPOCHS_PER_INCARNATION);
     const before = lives.get(node);
     lives.set(node, life);
     return before !== undefined && life > before;

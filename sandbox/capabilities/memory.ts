@@ -1,6 +1,6 @@
 /** Capability `memory`: `ctx.memory.remember({ agent, text, … })`, `recall({ agent, goal, … })` and `forget({ agent, ids })`: facts of one agent and tenant. */
 import type { Json, Result, TenantId } from '../../contracts/index.ts';
-import { type MemoryVerb, memoryFault } from '../../contracts/schemas.ts';
+import { type MemoryVerb, memoryRequestProblem } from '../../contracts/schemas.ts';
 import { type Capability, denied, grantedOf, malformed, resourceId } from './capability.ts';
 
 /** Whose memory it is: no other tenant or agent sees it. */
@@ -33,7 +33,7 @@ export const memory: Capability<'memory'> = {
       : undefined,
   lacks: 'memory',
   refuse: ({ name, args: [given] }, { agents }) => {
-    const fault = memoryFault(verbOf(name), given);
+    const fault = memoryRequestProblem(verbOf(name), given);
     if (fault) return malformed('memory', `the argument is ${fault}`);
     const { agent } = given as { readonly agent: string };
     return agents.includes(agent)

@@ -9,9 +9,9 @@ import {
   failure,
   type Journal,
   type Json,
+  limitConcurrency,
   type Result,
   success,
-  turns,
 } from '../../contracts/index.ts';
 import {
   type Approval,
@@ -66,7 +66,7 @@ export class ApprovalBook {
   readonly #approvals = new Map<string, Approval>();
   #sequence = 0;
   #loaded: Promise<Result<null>> | undefined;
-  readonly #inTurn = turns(1);
+  readonly #inTurn = limitConcurrency(1);
 
   constructor(parts: ApprovalBookParts) {
     this.#parts = parts;

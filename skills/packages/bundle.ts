@@ -11,11 +11,11 @@ import type { BuildFailure, BuildOptions, BuildResult, Message, Metafile, Plugin
 import {
   failure,
   LIMITS,
+  limitConcurrency,
   type Result,
   reasonOf,
   type SkillManifest,
   success,
-  turns,
 } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
 import { isPlatform, PLATFORM, platform } from '../platform.ts';
@@ -110,7 +110,7 @@ type Built = BuildResult<{ readonly write: false; readonly metafile: true }>;
 const running = new Set<(reason: Error) => void>();
 const AGAIN_MAX = 3;
 /** More would take no less time together, and each of them so much longer that it might be taken for one without end. */
-const inTurn = turns(4);
+const inTurn = limitConcurrency(4);
 
 async function buildOnce(options: BuildOptions, again = AGAIN_MAX): Promise<Built> {
   const { build, stop } = await import('esbuild');

@@ -15,7 +15,7 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
-import { ManifestSchema, unsoundJson } from '../../contracts/schemas.ts';
+import { invalidJson, ManifestSchema } from '../../contracts/schemas.ts';
 import { readBounded } from '../../host/index.ts';
 import {
   EnvelopeSchema,
@@ -122,7 +122,7 @@ export function parsePackage(text: string, file: string): Result<SignedPackage> 
     return invalid({ pointer: '/payload', found: 'other characters', expected: 'base64' });
   const content = readCanonical(bytes);
   if ('pointer' in content) return invalid(content);
-  const unsound = unsoundJson(content.value);
+  const unsound = invalidJson(content.value);
   if (unsound) return invalid({ ...unsound, pointer: `/payload${unsound.pointer}` });
   const checked = checkPayload(content.value);
   if (!checked.ok) {

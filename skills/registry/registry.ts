@@ -8,10 +8,10 @@ import { compare, satisfies, valid } from 'semver';
 import {
   type Failure,
   failure,
+  limitConcurrency,
   type Result,
   type SkillPackage,
   success,
-  turns,
 } from '../../contracts/index.ts';
 import type { SignedPackage } from '../packages/package-file.ts';
 import { loadSkillPackage, packageOf, placeOf } from '../packages/skill-package.ts';
@@ -69,7 +69,7 @@ export class SkillRegistry {
   /** Content that this node has read from a folder itself, with the place of the folder. */
   readonly #read = new Set<string>();
   /** One write after the other: two of one version would meet in its file. */
-  readonly #inTurn = turns(1);
+  readonly #inTurn = limitConcurrency(1);
 
   private constructor(store: PackageStore, trust: RegistryTrust) {
     this.#store = store;

@@ -25,7 +25,7 @@ import {
   sharedStateOver,
   success,
   type Timers,
-  type WantedWrite,
+  type WriteRequest,
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { type BucketOptions, openBucket } from '../jetstream/bucket.ts';
@@ -136,7 +136,7 @@ async function read(watched: WatchedBucket, key: string): Promise<LastWrite> {
 
 async function write(
   { js, jsm, bucket, values }: WatchedBucket,
-  { key, text = '', operation, expected }: WantedWrite,
+  { key, text = '', operation, expected }: WriteRequest,
 ): Promise<Result<StateWrite>> {
   const head = headers();
   if (operation === 'delete') head.set('KV-Operation', 'DEL');
@@ -158,7 +158,7 @@ async function write(
 }
 
 /** The server knows no "or deleted": over a delete it has to be asked again, with the revision of the delete. */
-async function create(watched: WatchedBucket, wanted: WantedWrite): Promise<Result<StateWrite>> {
+async function create(watched: WatchedBucket, wanted: WriteRequest): Promise<Result<StateWrite>> {
   const first = await write(watched, { ...wanted, expected: 0 });
   if (first.ok || first.error.code !== 'JOURNAL_CONFLICT') return first;
   const { revision, entry } = await readBetween(watched, wanted.key);

@@ -12,7 +12,7 @@ import {
   sharedStateOver,
   success,
   type Timers,
-  type WantedWrite,
+  type WriteRequest,
 } from '../../contracts/index.ts';
 import { openForWriting } from '../sqlite/database-file.ts';
 import { notOpened } from '../sqlite/errors.ts';
@@ -101,7 +101,7 @@ function stateOver(
     failure('STATE_UNAVAILABLE', { operation, key, reason, mayHaveHappened });
   const closed = (operation: string, key: string) => away(operation, key, 'it is closed', false);
 
-  const write = async (wanted: WantedWrite): Promise<Result<StateWrite>> => {
+  const write = async (wanted: WriteRequest): Promise<Result<StateWrite>> => {
     const { operation, key, text = '' } = wanted;
     if (!database.isOpen) return closed(operation, key);
     const written = await commits.submit(key.length + text.length, () => bucket.write(wanted));

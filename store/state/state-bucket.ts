@@ -10,7 +10,7 @@ import {
   type StateEntry,
   type StateWrite,
   success,
-  type WantedWrite,
+  type WriteRequest,
 } from '../../contracts/index.ts';
 
 /** One write to a bucket; without text it is a deletion. */
@@ -52,7 +52,7 @@ export class StateBucket {
   }
 
   /** Failures: JOURNAL_CONFLICT, and STATE_UNAVAILABLE when it is full. */
-  write({ operation, key, text, expected }: WantedWrite, atMs = 0): Result<StateWrite> {
+  write({ operation, key, text, expected }: WriteRequest, atMs = 0): Result<StateWrite> {
     const before = this.#last.get(key);
     if (!isExpected(before, expected)) {
       return failure('JOURNAL_CONFLICT', {
@@ -145,7 +145,7 @@ const entryOf = (write: BucketWrite | undefined): StateEntry | undefined =>
     ? undefined
     : { key: write.key, value: JSON.parse(write.text), revision: write.revision };
 
-function isExpected(before: BucketWrite | undefined, expected: WantedWrite['expected']): boolean {
+function isExpected(before: BucketWrite | undefined, expected: WriteRequest['expected']): boolean {
   if (expected === 'any') return true;
   if (expected === 'absent-or-deleted') return before?.text === undefined;
   return (before?.revision ?? 0) === expected;

@@ -17,7 +17,7 @@ import {
   type Timers,
   within,
 } from '../../../contracts/index.ts';
-import { type MemoryVerb, memoryFault } from '../../../contracts/schemas.ts';
+import { type MemoryVerb, memoryRequestProblem } from '../../../contracts/schemas.ts';
 import type { MemoryOwner } from '../../../sandbox/index.ts';
 import { type FactRecord, MemoryCopy } from './memory-copy.ts';
 import { type Fact, packedVector, wholeText } from './memory-index.ts';
@@ -289,7 +289,7 @@ function faultOf(verb: MemoryVerb, owner: MemoryOwner, asked: unknown): Result<n
   const { tenant, agent } = Object(owner) as Partial<MemoryOwner>;
   const expected =
     typeof tenant === 'string'
-      ? memoryFault(verb, { agent, ...Object(asked) })
+      ? memoryRequestProblem(verb, { agent, ...Object(asked) })
       : 'an owner, { tenant, agent }';
   if (expected === undefined) return undefined;
   return failure('ARGUMENT_INVALID', { argument: verb, found: preview([owner, asked]), expected });

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { SharedAnswers, turns } from '../../../contracts/index.ts';
+import { limitConcurrency, RequestCoalescer } from '../../../contracts/index.ts';
 
 it('lets so many go on at once, the others in the order in which they came, whatever becomes of those before', async () => {
-  const inTurn = turns(2);
+  const inTurn = limitConcurrency(2);
   const begun: number[] = [];
   const ends: PromiseWithResolvers<void>[] = [];
   const all = [0, 1, 2, 3].map((each) =>
@@ -28,7 +28,7 @@ it('lets so many go on at once, the others in the order in which they came, what
 it('gives those who ask the same together one answer, never older than their question', async () => {
   const ready: (() => void)[] = [];
   const immediate = (go: () => void): void => void ready.push(go);
-  const answers = new SharedAnswers({ immediate } as never);
+  const answers = new RequestCoalescer({ immediate } as never);
   let version = 0;
   const open: (() => void)[] = [];
   const ask = () =>
