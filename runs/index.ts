@@ -1,7 +1,7 @@
 /** Workflow runs: plans, the engine that executes them, their event histories, and failover. */
 
 export { loadOf, RunGate } from './engine/admission.ts';
-
+export { type NodeApprovals, runOf, tellApprovals } from './engine/approvals.ts';
 export { undoName } from './engine/compensation.ts';
 export type { FailureRule } from './engine/failure-rules.ts';
 export { isOfCalls } from './engine/failure-rules.ts';
@@ -11,7 +11,6 @@ export {
   readFailureRules,
   rulesInForce,
 } from './engine/failure-rules-file.ts';
-export { type NodeApprovals, runOf, tellApprovals } from './engine/judged.ts';
 export type { RunCounter } from './engine/node-runs.ts';
 export { NodeRuns } from './engine/node-runs.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';

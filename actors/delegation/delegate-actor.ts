@@ -25,7 +25,7 @@ import {
 } from '../../kernel/index.ts';
 import { type Execution, failedExecution } from '../execution.ts';
 import { contractOf } from '../resources.ts';
-import type { skillPoolActor } from '../skill-pool-actor.ts';
+import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import {
   checkOffer,
   type Offer,

@@ -5,19 +5,37 @@
  */
 
 import { type Span, SpanStatusCode, trace } from '@opentelemetry/api';
-import { ERROR_TABLE, failure, type NodeId, type Result, type SkeinError, type StepPlace, skeinError, type TraceContext, within } from '../../contracts/index.ts';
+import {
+  ERROR_TABLE,
+  failure,
+  type NodeId,
+  type Result,
+  type SkeinError,
+  type StepPlace,
+  skeinError,
+  type TraceContext,
+  within,
+} from '../../contracts/index.ts';
 import { type Job, termsOf } from '../../features/accounts/jobs.ts';
 import type { Audits, Verifiers } from '../../features/accounts/spot-checks.ts';
-import { type ActorRef, type ActorSystem, type AskResult, answered, parentContext, traceOf, unknown } from '../../kernel/index.ts';
+import {
+  type ActorRef,
+  type ActorSystem,
+  type AskResult,
+  answered,
+  parentContext,
+  traceOf,
+  unknown,
+} from '../../kernel/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import { type Execution, failedExecution, type Invocation, hashOf } from '../execution.ts';
-import { announce } from '../reach.ts';
+import { announce } from '../effects/announce.ts';
+import { type Execution, failedExecution, hashOf, type Invocation } from '../execution.ts';
+import { isOnce } from '../side-effects.ts';
 import { delegateOf } from './delegate-ref.ts';
 import type { Losses } from './losses.ts';
 import type { PeerSkills } from './peer-skills.ts';
 import { purseGate } from './purse-gate.ts';
 import { readExecution, skillNameOf, TASK_BYTES_MAX, type Task, taskMessage } from './task.ts';
-import { isOnce } from '../side-effects.ts';
 
 /** What became of calls that were given to other nodes. */
 export interface DelegationCounts {

@@ -19,7 +19,7 @@ import {
 import { keyValueSpace } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { type Execution, executionOf, type Invocation } from '../execution.ts';
-import type { skillPoolActor } from '../skill-pool-actor.ts';
+import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { type DelegationCounts, delegate } from './delegation.ts';
 import { kvGate } from './kv-gate.ts';
 import { Losses } from './losses.ts';

@@ -17,7 +17,7 @@ import {
 import { TurnOutputSchema } from '../../contracts/schemas.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import { type ContractTerms, contractOf } from '../resources.ts';
-import type { skillPoolActor } from '../skill-pool-actor.ts';
+import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 
 /** What is kept of an actor: the state of its skill, and the version that made it. */
 export interface ModuleState {

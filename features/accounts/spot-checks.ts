@@ -5,11 +5,24 @@
 
 import { delegateOf } from '../../actors/delegation/delegate-ref.ts';
 import { hasLabels } from '../../actors/delegation/place.ts';
-import { type Execution, failedExecution, ATTEMPT_MS, revealsSecret } from '../../actors/execution.ts';
-import type { skillPoolActor } from '../../actors/skill-pool-actor.ts';
-import { outcomeOf, PATIENCE } from '../../actors/verification.ts';
+import {
+  ATTEMPT_MS,
+  type Execution,
+  failedExecution,
+  revealsSecret,
+} from '../../actors/execution.ts';
+import type { skillPoolActor } from '../../actors/skill/skill-pool-actor.ts';
+import { outcomeOf, PATIENCE } from '../../actors/verification/verification.ts';
 import type { MemberReport } from '../../cluster/index.ts';
-import { failure, keepNewest, type NodeId, type Result, success, TokenBucket, type TraceContext } from '../../contracts/index.ts';
+import {
+  failure,
+  keepNewest,
+  type NodeId,
+  type Result,
+  success,
+  TokenBucket,
+  type TraceContext,
+} from '../../contracts/index.ts';
 import type { ActorRef, RefOf } from '../../kernel/index.ts';
 import { CONTESTED } from '../../transport/index.ts';
 import type { Job, Jobs, Question, SignedAnswer } from './jobs.ts';

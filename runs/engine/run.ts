@@ -34,6 +34,7 @@ import {
 } from '../history/run-record.ts';
 import { WaitingSteps } from '../plan/plan-graph.ts';
 import { outputOf } from '../plan/references.ts';
+import { decisionOn } from './approvals.ts';
 import {
   cutOff,
   execute,
@@ -52,7 +53,6 @@ import {
 } from './attempt.ts';
 import { endOf, findsOut, isVain, outputOfStep, toUndo } from './compensation.ts';
 import { Forwarding } from './forwarding.ts';
-import { decisionOn } from './judged.ts';
 import { type LiveCall, LiveStep } from './live-step.ts';
 import { heldOutputsOf, OutputsOfRun } from './output-memory.ts';
 import { whatNext, whyFailedAt } from './retry-policy.ts';
@@ -60,7 +60,7 @@ import { type RunArgs, type RunEnd, startOf, termsNow } from './run-args.ts';
 import { RunBudget } from './run-budget.ts';
 import type { RunContext } from './run-context.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items.ts';
-import { verifyCall } from './verifying.ts';
+import { verifyCall } from './verify-call.ts';
 import { earliest, type Wait, waitOf } from './waits.ts';
 
 /** How often a call that waits for people is looked at while the run does other things. */

@@ -16,7 +16,7 @@ import type { ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { ApprovalView } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
-import type { NodeApprovals } from '../engine/judged.ts';
+import type { NodeApprovals } from '../engine/approvals.ts';
 import type { Heard, RunControl } from '../engine/run-control.ts';
 import { isPassing, type RunEvent } from '../history/events.ts';
 import type { RunReport } from '../history/run-report.ts';

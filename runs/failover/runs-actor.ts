@@ -13,7 +13,7 @@ import {
 import { defineActor } from '../../kernel/index.ts';
 import type { Vote } from '../../sandbox/index.ts';
 import { LogLineSchema } from '../../telemetry/index.ts';
-import type { NodeApprovals } from '../engine/judged.ts';
+import type { NodeApprovals } from '../engine/approvals.ts';
 import type { RunControl } from '../engine/run-control.ts';
 import type { RunController } from '../engine/run-controller.ts';
 import type { RunQuery } from './merge-results.ts';

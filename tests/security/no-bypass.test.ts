@@ -139,18 +139,18 @@ const GATES: readonly Rule[] = [
       'actors/delegation/delegator-actor.ts': 'hands the call to the pool of this node',
       'actors/delegation/delegate-actor.ts':
         'hands the call of another node to the pool, under this node’s policy',
-      'actors/skill-pool-actor.ts': 'hands the call to a skill actor',
+      'actors/skill/skill-pool-actor.ts': 'hands the call to a skill actor',
       'actors/module/module-turn.ts': 'a turn of a packaged actor, as a call of the pool',
       'features/accounts/spot-checks.ts':
         'what another node did, from its tape, through the same pool',
-      'actors/verifier-actor.ts': 're-execution from the tape, through the same pool',
+      'actors/verification/verifier-actor.ts': 're-execution from the tape, through the same pool',
     },
   },
   {
     what: 'the module of an actor on a thread is named',
     pattern: /\.spawnOn\(|\bmodule: [A-Z]{2}/,
     allowed: {
-      'actors/skill-pool-actor.ts': 'SKILL_ACTOR, a constant',
+      'actors/skill/skill-pool-actor.ts': 'SKILL_ACTOR, a constant',
       'runtime/node-parts.ts': 'VERIFIER_WORKER, a constant',
       'runtime/services/sandbox-keepers.ts': 'SANDBOX_KEEPER, a constant',
       'supervisor/supervisor.ts': 'the module of a child spec, which is one of these',
@@ -160,7 +160,7 @@ const GATES: readonly Rule[] = [
     what: 'a sandbox is started',
     pattern: /\bstartSandbox\(/,
     allowed: {
-      'actors/skill-actor.ts': 'one sandbox a thread',
+      'actors/skill/skill-actor.ts': 'one sandbox a thread',
       'ops/doctor/node-checks.ts': 'starts one host to see that it can, and leases it to nobody',
       'cli/authoring/testing/sandbox-runner.ts': 'an author’s examples on the author’s machine',
       'features/accounts/commands/disputes.ts':
@@ -172,7 +172,7 @@ const GATES: readonly Rule[] = [
     what: 'a host is leased',
     pattern: /(?<!killSwitch)\.lease\(|sandbox(\.value)?\.queue\(/,
     allowed: {
-      'actors/skill-actor.ts': 'for one skill of one tenant',
+      'actors/skill/skill-actor.ts': 'for one skill of one tenant',
       'cli/authoring/testing/sandbox-runner.ts': 'for the examples of one skill',
       'features/accounts/dispute-file.ts': 'for one disputed call',
       'runs/history/replay.ts': 'for recorded calls of one skill',
@@ -182,7 +182,7 @@ const GATES: readonly Rule[] = [
     what: 'a skill is run in a host',
     pattern: /\b(host|calls)(\.value)?\.run\(/,
     allowed: {
-      'actors/skill-actor.ts': 'with the contract of the call',
+      'actors/skill/skill-actor.ts': 'with the contract of the call',
       'cli/authoring/testing/sandbox-runner.ts': 'with the contract of its manifest',
     },
   },
@@ -239,7 +239,7 @@ describe('what serves a call of a capability', () => {
 });
 
 it('is served without that gate to no node', () => {
-  for (const entry of ['runtime/index.ts', 'actors/skill-actor.ts', 'api/http/index.ts'])
+  for (const entry of ['runtime/index.ts', 'actors/skill/skill-actor.ts', 'api/http/index.ts'])
     expect(loadedBy(entry)).not.toContain('cli/authoring/import-tools.ts');
 });
 
@@ -280,8 +280,8 @@ describe('the module that compiles a skill', () => {
       'cli/main.ts',
       'host/thread-entry.ts',
       'supervisor/thread-main.ts',
-      'actors/skill-actor.ts',
-      'actors/sandbox-keeper.ts',
+      'actors/skill/skill-actor.ts',
+      'actors/skill/sandbox-keeper.ts',
     );
     expect(node.size).toBeGreaterThan(100);
     expect(node).toContain('sandbox/host-process.ts');

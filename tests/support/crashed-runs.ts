@@ -3,8 +3,8 @@
  * receiver that honours idempotency keys, as a good service does; one that takes whatever comes shows what is done twice.
  */
 import assert from 'node:assert/strict';
+import { announce } from '../../actors/effects/announce.ts';
 import type { Execution, Invocation } from '../../actors/index.ts';
-import { announce } from '../../actors/reach.ts';
 import { type SimulatedTime, seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import {
   failure,

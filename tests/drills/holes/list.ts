@@ -204,7 +204,7 @@ export const HOLES: readonly Hole[] = [
   },
   {
     name: 'a halted skill is given to a host',
-    file: 'actors/skill-pool-actor.ts',
+    file: 'actors/skill/skill-pool-actor.ts',
     from: 'if (halted) return failedWith(halted, invocation);',
     to: '',
     tests: ['integration/runtime', 'unit/actors'],

@@ -1,10 +1,16 @@
 /** What skills send, and what they ask of models, under the budget of their run: each takes what it may cost before it begins. */
-import type { Json, Result } from '../contracts/index.ts';
-import type { HttpClient, HttpReply } from '../host/index.ts';
-import type { ActorRef, Detached } from '../kernel/index.ts';
-import type { Completion, Embedding, HostEffects, Models, TokenPrice } from '../sandbox/index.ts';
-import type { ExecutionRequest } from './execution.ts';
-import type { Cost, Granted, RunRef } from './run-protocol.ts';
+import type { Json, Result } from '../../contracts/index.ts';
+import type { HttpClient, HttpReply } from '../../host/index.ts';
+import type { ActorRef, Detached } from '../../kernel/index.ts';
+import type {
+  Completion,
+  Embedding,
+  HostEffects,
+  Models,
+  TokenPrice,
+} from '../../sandbox/index.ts';
+import type { ExecutionRequest } from '../execution.ts';
+import type { Cost, Granted, RunRef } from '../run-protocol.ts';
 
 /** Others of the same run may have to give something back first. */
 const ASK_MS = 60_000;

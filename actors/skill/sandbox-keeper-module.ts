@@ -1,5 +1,5 @@
 /** Where a thread finds the sandbox keeper. */
-import { moduleBeside } from '../host/index.ts';
+import { moduleBeside } from '../../host/index.ts';
 
 export type { SandboxKeeperArgs, SandboxStatus, ThreadOrders } from './sandbox-keeper.ts';
 

@@ -10,21 +10,21 @@ import {
   LIMITS,
   type SandboxExit,
   skeinError,
-} from '../contracts/index.ts';
+} from '../../contracts/index.ts';
 import {
   type ActorContext,
   defineActor,
   keptAcrossRestarts,
   recordPause,
-} from '../kernel/index.ts';
-import { NOBODY_WAITS } from '../sandbox/index.ts';
+} from '../../kernel/index.ts';
+import { NOBODY_WAITS } from '../../sandbox/index.ts';
 import {
   type Execution,
   executionOf,
   failedExecution,
   failedWith,
   type Invocation,
-} from './execution.ts';
+} from '../execution.ts';
 import {
   GRACE_MS,
   keyOf,

@@ -1,12 +1,12 @@
 /** The node's key-value store as an actor, so that skills on any thread reach the one store; and the port in front of it. */
-import { failure, type Json, type KeyValue } from '../contracts/index.ts';
+import { failure, type Json, type KeyValue } from '../../contracts/index.ts';
 import {
   type ActorRef,
   type AskResult,
   type Detached,
   defineActor,
   type RefOf,
-} from '../kernel/index.ts';
+} from '../../kernel/index.ts';
 
 interface PutRequest {
   readonly space: string;

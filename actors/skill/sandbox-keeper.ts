@@ -3,15 +3,15 @@
  * switch of the thread: it hears of orders from the node, and looks into the folder of orders itself, because the thread goes on
  * serving host calls while the node's main thread hangs.
  */
-import { type Result, reasonOf } from '../contracts/index.ts';
-import { type ProfileKind, threadCpuMs, writeProfile } from '../host/index.ts';
+import { type Result, reasonOf } from '../../contracts/index.ts';
+import { type ProfileKind, threadCpuMs, writeProfile } from '../../host/index.ts';
 import {
   type ActorContext,
   type BusyActor,
   busyActors,
   defineActor,
   keptAcrossRestarts,
-} from '../kernel/index.ts';
+} from '../../kernel/index.ts';
 import {
   HaltFolder,
   type HaltJudge,
@@ -30,7 +30,7 @@ import {
   standingIn,
   warmPolicy,
   withRecord,
-} from '../sandbox/index.ts';
+} from '../../sandbox/index.ts';
 import { sandboxOf } from './skill-actor.ts';
 
 export interface SandboxStatus {

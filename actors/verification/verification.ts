@@ -12,8 +12,8 @@ import {
   success,
   type Usage,
   type Verify,
-} from '../contracts/index.ts';
-import type { Execution, Invocation } from './execution.ts';
+} from '../../contracts/index.ts';
+import type { Execution, Invocation } from '../execution.ts';
 
 /** Of a step that names its replicas. One that names a confidence is checked as it comes from another node. */
 export function replicasOf({ verify }: Pick<Step, 'verify'>): Verify | undefined {

@@ -1,10 +1,10 @@
 /** Assigns queued calls to slots, and opens and evicts slots as demand changes. */
 
-import { describeExit, type ExitReason, LIMITS, type ThreadName } from '../contracts/index.ts';
-import { moduleBeside } from '../host/index.ts';
-import type { ActorContext } from '../kernel/index.ts';
-import { NOBODY_WAITS } from '../sandbox/index.ts';
-import { failedWith, type Invocation } from './execution.ts';
+import { describeExit, type ExitReason, LIMITS, type ThreadName } from '../../contracts/index.ts';
+import { moduleBeside } from '../../host/index.ts';
+import type { ActorContext } from '../../kernel/index.ts';
+import { NOBODY_WAITS } from '../../sandbox/index.ts';
+import { failedWith, type Invocation } from '../execution.ts';
 import {
   GRACE_MS,
   keyOf,

@@ -3,7 +3,7 @@
  * because they can be megabytes; only hashes cross threads. Replays are remembered, so a verifier that takes over from a lost
  * thread repeats none of them.
  */
-import { failure, type Json, LIMITS, NO_USAGE, sleep, success } from '../contracts/index.ts';
+import { failure, type Json, LIMITS, NO_USAGE, sleep, success } from '../../contracts/index.ts';
 import {
   type ActorContext,
   type ActorRef,
@@ -12,9 +12,9 @@ import {
   defineActor,
   keptAcrossRestarts,
   type RefOf,
-} from '../kernel/index.ts';
-import type { Execution } from './execution.ts';
-import type { skillPoolActor } from './skill-pool-actor.ts';
+} from '../../kernel/index.ts';
+import type { Execution } from '../execution.ts';
+import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import {
   type Ballot,
   REPLAY_MS,

@@ -1,10 +1,10 @@
 /** The state of the skill pool: its slots, its queue and its quarantine list. */
 
-import { type Failure, failure, type SkillPackage } from '../contracts/index.ts';
-import { identityOf } from '../contracts/schemas.ts';
-import type { ActorRef, RefOf } from '../kernel/index.ts';
-import type { HaltJudge, SandboxSettings, SkillPolicy } from '../sandbox/index.ts';
-import { type Execution, failedExecution, type Invocation } from './execution.ts';
+import { type Failure, failure, type SkillPackage } from '../../contracts/index.ts';
+import { identityOf } from '../../contracts/schemas.ts';
+import type { ActorRef, RefOf } from '../../kernel/index.ts';
+import type { HaltJudge, SandboxSettings, SkillPolicy } from '../../sandbox/index.ts';
+import { type Execution, failedExecution, type Invocation } from '../execution.ts';
 import type { skillActor } from './skill-actor.ts';
 
 /** What the pool needs of its node. */

@@ -9,7 +9,7 @@ import {
   success,
   type TenantId,
   type TraceContext,
-} from '../contracts/index.ts';
+} from '../../contracts/index.ts';
 import {
   breakableProcesses,
   breakableServices,
@@ -20,7 +20,7 @@ import {
   realProcesses,
   standingFaults,
   whatIsWrong,
-} from '../host/index.ts';
+} from '../../host/index.ts';
 import {
   type ActorContext,
   type ActorRef,
@@ -31,7 +31,7 @@ import {
   type RefOf,
   recordPause,
   traceOf,
-} from '../kernel/index.ts';
+} from '../../kernel/index.ts';
 import {
   type HostCallBegun,
   type HostCallEvent,
@@ -49,14 +49,19 @@ import {
   startSandbox,
   tierOf,
   type WorkspaceOwner,
-} from '../sandbox/index.ts';
-import { HOST_CALL } from '../telemetry/index.ts';
-import { type CallOfRun, type linesActor, remoteFiles, remoteServices } from './effects-actor.ts';
-import { type Execution, type ExecutionRequest, failedExecution } from './execution.ts';
-import { remoteKeyValue } from './kv-actor.ts';
-import { metered } from './metered-effects.ts';
-import { announce } from './reach.ts';
-import { resourcesOf } from './resources.ts';
+} from '../../sandbox/index.ts';
+import { HOST_CALL } from '../../telemetry/index.ts';
+import { announce } from '../effects/announce.ts';
+import {
+  type CallOfRun,
+  type linesActor,
+  remoteFiles,
+  remoteServices,
+} from '../effects/effects-actor.ts';
+import { remoteKeyValue } from '../effects/kv-actor.ts';
+import { metered } from '../effects/metered-effects.ts';
+import { type Execution, type ExecutionRequest, failedExecution } from '../execution.ts';
+import { resourcesOf } from '../resources.ts';
 
 export interface SkillActorArgs {
   readonly skill: SkillPackage;

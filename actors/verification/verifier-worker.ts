@@ -1,6 +1,6 @@
 /** A verifier on a worker thread. It decides which replays a verification needs, and judges their votes. */
-import { moduleBeside } from '../host/index.ts';
-import { type ActorRef, defineActor } from '../kernel/index.ts';
+import { moduleBeside } from '../../host/index.ts';
+import { type ActorRef, defineActor } from '../../kernel/index.ts';
 import { type Ballot, REPLAY_MS, type Replay, runBallot, type Vote } from './verification.ts';
 
 /** A ballot, and the actor that holds its call and carries out the replays. */

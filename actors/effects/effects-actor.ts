@@ -2,7 +2,7 @@
  * What skills reach on their node beside the network: the workspaces of its runs, its channels, models and virtual actors. One actor on
  * the main thread owns them, so that skills on every thread find the same and bounds hold for the node; and the effects in front of it.
  */
-import { failure, type Json, LIMITS, type Result, type RunId } from '../contracts/index.ts';
+import { failure, type Json, LIMITS, type Result, type RunId } from '../../contracts/index.ts';
 import {
   type ActorContext,
   type ActorRef,
@@ -10,7 +10,7 @@ import {
   type Detached,
   defineActor,
   type RefOf,
-} from '../kernel/index.ts';
+} from '../../kernel/index.ts';
 import type {
   ActorCall,
   Actors,
@@ -27,8 +27,8 @@ import type {
   Notify,
   WorkspaceOwner,
   Workspaces,
-} from '../sandbox/index.ts';
-import type { Passing } from './run-protocol.ts';
+} from '../../sandbox/index.ts';
+import type { Passing } from '../run-protocol.ts';
 
 export interface NodeEffects {
   readonly workspaces: Workspaces;

@@ -2,10 +2,10 @@
  * What may be done once only is announced to its run before anything of it leaves the node. So a run that was cut off knows whether nothing was done yet,
  * and makes the call again, or whether nobody knows.
  */
-import { type Result, success } from '../contracts/index.ts';
-import type { Detached } from '../kernel/index.ts';
-import type { ExecutionRequest } from './execution.ts';
-import type { RunRef } from './run-protocol.ts';
+import { type Result, success } from '../../contracts/index.ts';
+import type { Detached } from '../../kernel/index.ts';
+import type { ExecutionRequest } from '../execution.ts';
+import type { RunRef } from '../run-protocol.ts';
 
 /** As long as a cluster that is away may take to have it on record. */
 const ASK_MS = 600_000;

@@ -1,9 +1,9 @@
 /** Quarantines a skill that keeps crashing its sandbox host. */
 
-import { type SandboxExit, skeinError } from '../contracts/index.ts';
-import type { ActorContext } from '../kernel/index.ts';
-import { judgeRestart, type RestartIntensity } from '../supervisor/index.ts';
-import { failedWith } from './execution.ts';
+import { type SandboxExit, skeinError } from '../../contracts/index.ts';
+import type { ActorContext } from '../../kernel/index.ts';
+import { judgeRestart, type RestartIntensity } from '../../supervisor/index.ts';
+import { failedWith } from '../execution.ts';
 import type { PoolState, Slot } from './pool-state.ts';
 
 /** With the third death within ten minutes a skill waits for as long. */
