@@ -7,6 +7,7 @@ export { type Address, formatAddress, parseAddress } from './address.ts';
 export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';
 export type { CapabilityGrants, Ceiling } from './ceiling.ts';
 export { type Checked, checker, closed, fits, type Mismatch, preview } from './check.ts';
+export { KeyedMutex, limitConcurrency, RequestCoalescer } from './concurrency.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';
 export { errorOf, failure, reasonOf, SkeinException, skeinError, valueIn } from './errors.ts';
@@ -147,7 +148,6 @@ export {
 } from './supervision.ts';
 export { isSystemActor, PEER_ACTORS, SERVICE_ACTORS, SYSTEM_ACTOR_NAMES } from './system-actors.ts';
 export type { Price, Terms } from './terms-file.ts';
+export { sleep, within } from './timeout.ts';
 export { TokenBucket } from './token-bucket.ts';
 export type { TraceContext } from './trace-context.ts';
-export { KeyedMutex, limitConcurrency, RequestCoalescer } from './turns.ts';
-export { sleep, within } from './within.ts';
