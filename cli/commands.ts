@@ -66,22 +66,22 @@ function describeOption(option: Option): string {
 
 export async function buildProgram(): Promise<Command> {
   const program = new Command('skein')
-    .description('Runs actors you do not have to trust.')
+    .description('Durable execution for actors and workflows, with a sandbox for untrusted code.')
     .version(VERSION)
     .exitOverride()
-    .showHelpAfterError('  With --help the command shows what it takes.')
+    .showHelpAfterError('Run the command with --help for usage.')
     .configureHelp({
       showGlobalOptions: true,
       optionDescription: describeOption,
       minWidthToWrap: 20,
     })
     .addOption(
-      new Option('--json', 'one JSON document on stdout, or one a line where it streams')
+      new Option('--json', 'print JSON (one document per line for streams)')
         .env('SKEIN_JSON')
         .default(false),
     )
     .addOption(
-      new Option('--data <dir>', 'data directory of the node')
+      new Option('--data <dir>', 'data directory of the node or group')
         .env('SKEIN_DATA_DIR')
         .default('.skein'),
     );
@@ -99,7 +99,7 @@ export async function buildProgram(): Promise<Command> {
   addSchedules(program);
   addMemory(program);
   addHalt(program);
-  const skills = add(program, 'skills', 'make, test, pack, sign, publish and list skills');
+  const skills = add(program, 'skills', 'Create, test, publish and manage skills');
   addSkills(program, skills);
   addPackages(skills);
   addPromotions(skills);
@@ -110,7 +110,7 @@ export async function buildProgram(): Promise<Command> {
   addChecks(program);
   addPolicy(program);
   addApprovals(program);
-  add(program, 'completion', 'print a completion script for the shell')
+  add(program, 'completion', 'Print a shell completion script')
     .addArgument(new Argument('<shell>').choices(['bash', 'zsh', 'fish']))
     .action(
       does(async (_options, shell: string) => {
@@ -123,37 +123,41 @@ export async function buildProgram(): Promise<Command> {
 }
 
 function addNodes(program: Command): void {
-  const up = add(program, 'up', 'start a node, or a group of node processes, until Ctrl-C')
-    .option('--nodes <n>', 'node processes under a supervisor', wholeNumber(1, LIMITS.groupNodes))
-    .option('-f, --file <cluster.yaml>', 'the node groups to start')
-    .option('--take-over', 'take the nodes from the supervisor that has them: they work on')
-    .option('--forget-rules', 'drop the rules of the last start that are not said now')
+  const up = add(program, 'up', 'Start a node or a node group in the foreground')
+    .option(
+      '--nodes <n>',
+      'start a supervised group of this many nodes',
+      wholeNumber(1, LIMITS.groupNodes),
+    )
+    .option('-f, --file <cluster.yaml>', 'start the node groups defined in this file')
+    .option('--take-over', 'adopt the running nodes from their current supervisor')
+    .option('--forget-rules', 'discard rule flags remembered from the last start')
     .addOption(
-      new Option('--http-port <port>', 'let programs ask it by HTTP, as skein serve does')
+      new Option('--http-port <port>', 'also serve the HTTP API on this port, like skein serve')
         .env('SKEIN_HTTP_PORT')
         .argParser(wholeNumber(0, 65_535)),
     );
   addSettings(up, ...ALL_SETTINGS).action(
     does(async (options: UpOptions) => (await import('./cluster/up.ts')).upCommand(options)),
   );
-  const node = add(program, 'node', 'start a node that joins a cluster, until Ctrl-C').addOption(
-    new Option('--supervised', 'answer to a group supervisor').hideHelp(),
+  const node = add(program, 'node', 'Start one node and join a cluster').addOption(
+    new Option('--supervised', 'run under a group supervisor').hideHelp(),
   );
   addSettings(node, ...ALL_SETTINGS).action(
     does(async (options: NodeCommandOptions) =>
       (await import('./cluster/node.ts')).nodeCommand(options),
     ),
   );
-  add(program, 'status', 'what the running node, or group of nodes, is doing')
-    .option('--watch', 'again each second, until Ctrl-C')
-    .option('--wait <time>', 'first wait until it takes work; exit code 1 if it does not', timeSpan)
+  add(program, 'status', 'Show the status of the node or group')
+    .option('--watch', 'refresh every second')
+    .option('--wait <time>', 'wait up to this long for readiness; exit with 1 on timeout', timeSpan)
     .action(
       does(async (options: StatusOptions) =>
         (await import('./cluster/status.ts')).statusCommand(options),
       ),
     );
-  add(program, 'invite', 'let a node or group of another data directory into the cluster')
-    .argument('<name>', 'what it is called on the list of members')
+  add(program, 'invite', 'Create an invitation for a node or group to join')
+    .argument('<name>', 'name of the new member')
     .action(
       does(async (options, name: string) =>
         (await import('./cluster/invite.ts')).inviteCommand(name, options),
@@ -161,21 +165,21 @@ function addNodes(program: Command): void {
     );
   const timeout = (forWhat: string): Option =>
     new Option('--timeout <time>', forWhat).default(60_000, '60s').argParser(timeSpan);
-  add(program, 'drain', 'let a node finish its runs and take no more')
-    .argument('[node]', 'name in the group, or node ID; default: the one node')
-    .addOption(timeout('for the runs that are active: 500ms, 30s, 5m'))
-    .option('--undo', 'let it take work again')
+  add(program, 'drain', 'Let a node finish its runs and stop accepting new ones')
+    .argument('[node]', 'node name or ID (default: the only node)')
+    .addOption(timeout('how long to wait for active runs, e.g. 30s or 5m'))
+    .option('--undo', 'accept new runs again')
     .action(
       does(async (options: DrainOptions, node?: string) =>
         (await import('./cluster/drain-redeploy.ts')).drainCommand(node, options),
       ),
     );
-  add(program, 'redeploy', 'replace the nodes of a group one by one, without failing a run')
-    .argument('[node]', 'this one alone, as n2')
-    .option('--group <name>', 'the nodes of this group alone')
-    .option('-f, --file <cluster.yaml>', 'new settings for the nodes that run')
-    .option('--recover-journal', 'start nodes that are down with damaged data, with what is sound')
-    .addOption(timeout('for each drain, and for each start: 30s, 5m'))
+  add(program, 'redeploy', "Restart a group's nodes one by one, without failing runs")
+    .argument('[node]', 'restart only this node, e.g. n2')
+    .option('--group <name>', 'restart only the nodes of this group')
+    .option('-f, --file <cluster.yaml>', 'apply the settings in this file')
+    .option('--recover-journal', 'start nodes with a damaged journal from its valid part')
+    .addOption(timeout('how long to wait for each drain and each start'))
     .action(
       does(async (options: RedeployOptions, node?: string) =>
         (await import('./cluster/drain-redeploy.ts')).redeployCommand(options, node),
@@ -183,39 +187,34 @@ function addNodes(program: Command): void {
     );
 }
 
-/** What operators do to nodes that run. */
 function addCare(program: Command): void {
-  add(
-    program,
-    'top',
-    'what keeps the nodes busy, until Ctrl-C; once, where no terminal reads',
-  ).action(
+  add(program, 'top', 'Show live CPU and memory use by node, skill and actor').action(
     does(async (options: GlobalOptions) => (await import('./observe/top.ts')).topCommand(options)),
   );
-  add(program, 'profile', 'where the processor time, or the memory, of a running node goes')
-    .argument('[node]', 'name in the group, or node ID; default: the first')
-    .option('--heap', 'write what is in memory; the node stands still meanwhile')
-    .option('--thread <name>', 'main, t1, t2 and so on', 'main')
+  add(program, 'profile', 'Capture a CPU profile or heap snapshot of a node')
+    .argument('[node]', 'node name or ID (default: the first node)')
+    .option('--heap', 'capture a heap snapshot, which pauses the node')
+    .option('--thread <name>', 'thread to profile: main, t1, t2, …', 'main')
     .addOption(
-      new Option('--for <time>', 'how long to watch').default(10_000, '10s').argParser(timeSpan),
+      new Option('--for <time>', 'how long to profile').default(10_000, '10s').argParser(timeSpan),
     )
-    .option('--out <file>', 'a new file; default: one in this folder')
+    .option('--out <file>', 'output file (default: a new file in the current directory)')
     .action(
       does(async (options: ProfileOptions, node?: string) =>
         (await import('./observe/profile.ts')).profileCommand(node, options),
       ),
     );
   add(
-    add(program, 'cohort', 'a cluster that grows step by step'),
+    add(program, 'cohort', 'Manage staged admission of nodes to a cluster'),
     'status',
-    'who is let in, and what has really run',
+    'Show the open cohort and its progress',
   ).action(
     does(async (options: GlobalOptions) =>
       (await import('../features/cohorts/commands/cohort.ts')).cohortStatusCommand(options),
     ),
   );
-  add(program, 'backup', 'copy the data directory into a new folder, while it is in use')
-    .argument('<folder>', 'it is made, and is a data directory to start from')
+  add(program, 'backup', 'Back up the data directory, even while it is in use')
+    .argument('<folder>', 'new directory for the backup; usable as a data directory')
     .action(
       does(async (options: GlobalOptions, folder: string) =>
         (await import('./cluster/backup.ts')).backupCommand(folder, options),
@@ -226,22 +225,22 @@ function addCare(program: Command): void {
 function addReleases(program: Command): void {
   const commands = () => import('../features/releases/commands/releases.ts');
   add(
-    add(program, 'self', 'this installation of Skein'),
+    add(program, 'self', 'Manage this installation of Skein'),
     'verify',
-    'whether it is as it was signed',
+    'Verify the installation against its signature',
   )
-    .argument('[release]', 'the folder of one that is not installed yet; default: this one')
-    .option('--key <key>', 'that has to have signed it; default: that of this installation')
+    .argument('[release]', 'directory of a downloaded release (default: this installation)')
+    .option('--key <key>', "required signing key (default: this installation's key)")
     .action(
       does(async (options: SelfVerifyOptions, release?: string) =>
         (await commands()).selfVerifyCommand(release, options),
       ),
     );
-  add(program, 'upgrade', 'check and install a release, and move the group to it while it works')
-    .argument('[release]', 'its folder')
-    .option('--back [version]', 'to one that is installed; default: the next older')
+  add(program, 'upgrade', 'Install a signed release and do a rolling upgrade')
+    .argument('[release]', 'directory of the release')
+    .option('--back [version]', 'roll back to an installed version (default: the previous one)')
     .addOption(
-      new Option('--timeout <time>', 'for each drain, and for each start')
+      new Option('--timeout <time>', 'how long to wait for each drain and each start')
         .default(60_000, '60s')
         .argParser(timeSpan),
     )
@@ -253,32 +252,28 @@ function addReleases(program: Command): void {
 }
 
 function addRuns(program: Command): void {
-  const run = add(
-    program,
-    'run',
-    'run a plan file, a skill folder or name@range, on the running node or on one of its own',
-  )
-    .argument('<target>', 'plan.yaml, folder with skill.json, or name@range')
-    .argument('[files...]', 'become input.files')
-    .option('--input <json>', 'JSON, @file, or - for standard input')
-    .option('--out <file>', 'write the value of the run to a file')
-    .option('--label <key=value...>', 'what the run can be found by', labels)
-    .option('--tenant <name>', 'whose run it is; default: default')
-    .option('--detach', 'begin the run, print its ID, and leave')
-    .option('--each <file>', 'begin a run for each line of JSON, print their IDs, and leave')
-    .option('--profile <file>', 'YAML: skills, resources and grants that this run stays under')
-    .option('--quiet', 'the value alone, or why there is none')
-    .option('--yes', 'run a plan from outside this folder without asking')
-    .option('--local', 'on a node of its own, though a group that is away has the data directory');
+  const run = add(program, 'run', 'Run a plan or a skill')
+    .argument('<target>', 'plan file, skill folder, or name@range')
+    .argument('[files...]', 'files to pass as input.files')
+    .option('--input <json>', 'input as JSON, @file, or - for standard input')
+    .option('--out <file>', 'write the result to a file')
+    .option('--label <key=value...>', 'labels to attach to the run', labels)
+    .option('--tenant <name>', 'tenant that owns the run (default: default)')
+    .option('--detach', 'start the run, print its ID and exit')
+    .option('--each <file>', 'start one run per line of JSON, print the IDs and exit')
+    .option('--profile <file>', "YAML file that limits the run's skills, resources and grants")
+    .option('--quiet', 'print only the result or the error')
+    .option('--yes', 'skip confirmation prompts for grants and external plans')
+    .option('--local', 'use a temporary node even if the directory belongs to a stopped group');
   addSettings(run, ...RULES).action(
     does(async (options: RunOptions, target: string, files: string[]) =>
       (await import('./runs/run.ts')).runCommand(target, files, options),
     ),
   );
-  const dev = add(program, 'dev', 'run a skill’s folder and test it, again at each save')
-    .argument('[folder]', 'folder with skill.json', '.')
-    .option('--input <json>', 'JSON, or @file with JSON; default: the first example of skill.json')
-    .option('--yes', 'grant what the skill asks for, without asking', false);
+  const dev = add(program, 'dev', 'Run and test a skill on every save')
+    .argument('[folder]', 'skill folder', '.')
+    .option('--input <json>', 'input as JSON or @file (default: the first example in skill.json)')
+    .option('--yes', "grant the skill's declared capabilities without asking", false);
   addSettings(dev, ...RULES).action(
     does(async (options: DevOptions, folder: string) =>
       (await import('./skills/dev.ts')).devCommand(folder, options),
@@ -286,25 +281,21 @@ function addRuns(program: Command): void {
   );
   addSteering(program);
   addObserving(program);
-  const plan = add(
-    program,
-    'plan',
-    'print a plan as YAML: made from a goal in words, by rules or by a model, or by a module',
-  )
+  const plan = add(program, 'plan', 'Generate a YAML plan from a goal or a module')
     .argument(
       '<goal>',
-      'clauses parted by "then": "http call then json transform"; in any words with --model; or a file: order.ts',
+      'clauses separated by "then", free text with --model, or a file such as order.ts',
     )
-    .option('--model <name>', 'a language model of the node writes it, and nothing of it is run');
+    .option('--model <name>', 'generate the plan with this language model; the plan is not run');
   addSettings(plan, 'effects', 'secrets').action(
     does(async (options: PlanOptions, goal: string) =>
       (await import('./runs/plan.ts')).planCommand(goal, options),
     ),
   );
-  add(program, 'demo', 'start a node and watch it get prices from a failing feed')
-    .option('--once', 'end after the demonstration', false)
+  add(program, 'demo', 'Start a node and run a demo against a flaky service')
+    .option('--once', 'exit after the demo', false)
     .addOption(
-      new Option('--nodes <n>', 'processes that meet through NATS, 1 to 16; one of them is killed')
+      new Option('--nodes <n>', 'number of nodes, 1 to 16; with several, one is killed mid-run')
         .default(1)
         .argParser(wholeNumber(1, 16)),
     )
@@ -313,67 +304,75 @@ function addRuns(program: Command): void {
     );
 }
 
-/** For whoever wants to know what happened. */
 function addObserving(program: Command): void {
-  add(program, 'trace', 'show what happened in one request, and where its time went')
-    .argument('<id>', 'correlation ID, run ID, or - for the output of skein run --json')
-    .option('--explain', 'in a few sentences')
-    .option('--all', 'every span, with the messages between actors')
+  add(program, 'trace', 'Show the trace of a run and where its time went')
+    .argument('<id>', 'run ID, correlation ID, or - to read skein run --json from stdin')
+    .option('--explain', 'print only a summary')
+    .option('--all', 'show every span, including messages between actors')
     .action(
       does(async (options, id: string) =>
         (await import('./observe/trace.ts')).traceCommand(id, options),
       ),
     );
-  const alerts = add(program, 'alerts', 'what is wrong now').action(
+  const alerts = add(program, 'alerts', 'List active alerts').action(
     does(async (options) => (await import('./observe/alerts.ts')).alertsCommand(options)),
   );
-  add(alerts, 'test', 'send a note to whom alerts are sent').action(
+  add(alerts, 'test', 'Send a test notification').action(
     does(async (options) => (await import('./observe/alerts.ts')).testAlertsCommand(options)),
   );
   const objective = () =>
-    new Option('--objective <percent>', 'of 100 runs so many are to end well')
+    new Option('--objective <percent>', 'percentage of runs that should succeed')
       .default(99)
       .argParser(percentage);
-  const slo = add(program, 'slo', 'how well runs end, against what was promised')
+  const slo = add(program, 'slo', 'Show the run success rate and error budget')
     .addOption(objective())
     .action(
       does(async (options: SloOptions) => (await import('./observe/slo.ts')).sloCommand(options)),
     );
-  add(slo, 'rules', 'alerts for Prometheus, as a file of rules').action(
+  add(slo, 'rules', 'Print Prometheus alerting rules').action(
     does(async (options: SloOptions) => (await import('./observe/slo.ts')).rulesCommand(options)),
   );
-  add(slo, 'dashboard', 'a dashboard for Grafana, as JSON').action(
+  add(slo, 'dashboard', 'Print a Grafana dashboard').action(
     does(async () => (await import('./observe/slo.ts')).dashboardCommand()),
   );
-  add(program, 'logs', 'what all nodes have said, oldest first')
-    .option('--run <id>', 'about one run, by its ID or its correlation ID')
-    .option('--skill <name>', 'by one skill')
+  add(program, 'logs', 'Show the logs of all nodes')
+    .option('--run <id>', 'filter by run ID or correlation ID')
+    .option('--skill <name>', 'filter by skill')
     .addOption(
-      new Option('--level <level>', 'at least as important').choices([
-        'debug',
-        'info',
-        'warn',
-        'error',
-      ]),
+      new Option('--level <level>', 'minimum level').choices(['debug', 'info', 'warn', 'error']),
     )
-    .option('--since <time>', 'since a span (30m) or a time (2027-01-31T12:00)', timeSince)
-    .option('--until <time>', 'before then: a span back (5m) or a time', timeSince)
+    .option(
+      '--since <time>',
+      'start time: a duration ago (30m) or a timestamp (2027-01-31T12:00)',
+      timeSince,
+    )
+    .option('--until <time>', 'end time: a duration ago (5m) or a timestamp', timeSince)
     .addOption(
-      new Option('--limit <n>', 'the latest so many').default(100).argParser(wholeNumber(1, 1_000)),
+      new Option('--limit <n>', 'maximum number of lines, counted from the newest')
+        .default(100)
+        .argParser(wholeNumber(1, 1_000)),
     )
-    .addOption(new Option('-f, --follow', 'and what comes, until Ctrl-C').conflicts('until'))
+    .addOption(new Option('-f, --follow', 'stream new lines').conflicts('until'))
     .action(
       does(async (options: LogsOptions) =>
         (await import('./observe/logs.ts')).logsCommand(options),
       ),
     );
-  add(program, 'traces', 'find traces that are worth a look, newest first')
-    .option('--errors', 'of runs that failed')
-    .option('--slow', 'the longest first')
-    .option('--skill <name>', 'of runs with this skill')
-    .option('--since <time>', 'began since: a span (30m) or a time (2027-01-31T12:00)', timeSince)
-    .option('--until <time>', 'before then: a span back (5m) or a time', timeSince)
-    .addOption(new Option('--limit <n>', 'so many').default(20).argParser(wholeNumber(1, 1_000)))
+  add(program, 'traces', 'List recent, slow or failed traces')
+    .option('--errors', 'only failed runs')
+    .option('--slow', 'sort by duration, longest first')
+    .option('--skill <name>', 'filter by skill')
+    .option(
+      '--since <time>',
+      'start time: a duration ago (30m) or a timestamp (2027-01-31T12:00)',
+      timeSince,
+    )
+    .option('--until <time>', 'end time: a duration ago (5m) or a timestamp', timeSince)
+    .addOption(
+      new Option('--limit <n>', 'maximum number of traces')
+        .default(20)
+        .argParser(wholeNumber(1, 1_000)),
+    )
     .action(
       does(async (options: TracesOptions) =>
         (await import('./observe/trace.ts')).tracesCommand(options),
@@ -381,25 +380,24 @@ function addObserving(program: Command): void {
     );
 }
 
-/** The kill switch. */
 function addHalt(program: Command): void {
-  add(program, 'halt', 'stop what skills do, now, until it is released; each node confirms')
-    .option('--all', 'everything that skills do, on every node')
-    .option('--node <node>', 'everything on one node: its ID, or its name in the group')
-    .option('--skill <name>', 'one skill, on every node')
-    .option('--tenant <name>', 'one tenant, on every node')
-    .option('--reason <text>', 'for the receipts and the audit', 'none given')
-    .option('--by <name>', 'who says so; default: the user and the machine')
-    .option('--local', 'on the node of the data directory alone, though it hangs or does not run')
+  add(program, 'halt', 'Stop skill execution immediately (kill switch)')
+    .option('--all', 'halt all skills on all nodes')
+    .option('--node <node>', 'halt all skills on one node, by name or ID')
+    .option('--skill <name>', 'halt one skill on all nodes')
+    .option('--tenant <name>', 'halt one tenant on all nodes')
+    .option('--reason <text>', 'reason to record in the audit log', 'none given')
+    .option('--by <name>', 'who issues the order (default: user@host)')
+    .option('--local', 'apply only to this data directory, even if its node is hung or stopped')
     .addOption(
       new Option(
         '--timeout <time>',
-        'a node without a receipt by then has FAILED; default: 2s, for a release 10s',
+        'how long each node has to acknowledge (default: 2s, or 10s with --release)',
       ).argParser(timeSpan),
     )
-    .option('--release <order>', 'let what the order stopped run again; all: every order')
-    .option('--list', 'orders that stand')
-    .option('--force', 'though no node holds a skill of that name')
+    .option('--release <order>', 'release a halt order by ID, or all')
+    .option('--list', 'list active halt orders')
+    .option('--force', 'halt the skill even if no node has it registered')
     .action(
       does(async (options: HaltWishes) => (await import('./policy/halt.ts')).haltCommand(options)),
     );
@@ -407,53 +405,56 @@ function addHalt(program: Command): void {
 
 function addChaos(program: Command): void {
   const module = () => import('./chaos/experiments.ts');
-  const chaos = add(program, 'chaos', 'faults on the nodes that run, undone by themselves');
+  const chaos = add(program, 'chaos', 'Inject faults into running nodes');
   const profile = () =>
     new Argument(
       '<profile>',
-      'a fault plan, the name of one that comes with Skein, or that of a fault: disk-full',
+      'fault plan file, built-in profile, or single fault such as disk-full',
     );
   const experiment = (command: Command): Command =>
     command
       .addArgument(profile())
-      .option('--target <name>', 'of a single fault: n2, n2/t1, n1>n2; default: by chance')
-      .option('--with <figure=number...>', 'of a single fault, as status=429; default: by chance')
-      .option('--seed <n>', 'decides all that is left to chance', wholeNumber(0, 2 ** 32))
+      .option('--target <name>', 'target of a single fault: n2, n2/t1 or n1>n2 (default: random)')
+      .option(
+        '--with <figure=number...>',
+        'parameters of a single fault, e.g. status=429 (default: random)',
+      )
+      .option('--seed <n>', 'seed for all random choices', wholeNumber(0, 2 ** 32))
       .addOption(
-        new Option('--for <time>', 'time with faults: 30s, 5m')
+        new Option('--for <time>', 'how long to inject faults, e.g. 30s or 5m')
           .default(30_000, '30s')
           .argParser(timeSpan),
       );
-  add(chaos, 'ls', 'the fault plans that come with Skein').action(
+  add(chaos, 'ls', 'List the built-in fault profiles').action(
     does(async (options: GlobalOptions) => (await module()).chaosListCommand(options)),
   );
-  experiment(add(chaos, 'check', 'what a plan would do to whom; nothing is done')).action(
+  experiment(add(chaos, 'check', 'Show the fault schedule without injecting anything')).action(
     does(async (options: ChaosOptions, plan: string) =>
       (await module()).chaosCheckCommand(plan, options),
     ),
   );
-  experiment(add(chaos, 'run', 'break the nodes as a plan says, under a load, and report'))
-    .option('--run <target>', 'what runs meanwhile, as `skein run` takes it', 'hello')
-    .option('--input <json>', 'of these runs: JSON, or @file with JSON')
-    .option('--expect <json>', 'their value: a run that gives another has failed')
+  experiment(add(chaos, 'run', 'Inject faults under load and write a report'))
+    .option('--run <target>', 'workload: a plan or skill, as for skein run', 'hello')
+    .option('--input <json>', 'input of the workload, as JSON or @file')
+    .option('--expect <json>', 'expected result; any other result counts as a failure')
     .option(
       '--rate <n>',
-      'runs begun each second; 0: you have a load, and the faults begin at once',
+      'runs started per second; 0 if you generate the load yourself',
       wholeNumber(0, 1_000),
       5,
     )
-    .option('--yes', 'without asking')
+    .option('--yes', 'skip the confirmation prompt')
     .action(
       does(async (options: ChaosOptions, plan: string) =>
         (await module()).chaosRunCommand(plan, options),
       ),
     );
-  add(chaos, 'stop', 'end all faults on these nodes at once, and take no new ones')
-    .option('--lift', 'take faults again')
+  add(chaos, 'stop', 'Remove all faults now and block new ones')
+    .option('--lift', 'allow fault injection again')
     .action(does(async (options: ChaosStopOptions) => (await module()).chaosStopCommand(options)));
-  add(chaos, 'report', 'what an experiment has shown')
-    .argument('[names...]', 'parts of names; several are compared; default: the newest')
-    .option('--all', 'a line for each that there is')
+  add(chaos, 'report', 'Show or compare experiment reports')
+    .argument('[names...]', 'full or partial report names (default: the newest)')
+    .option('--all', 'compare all reports')
     .action(
       does(async (options: ChaosReportOptions, names: string[]) =>
         (await import('./chaos/reports.ts')).chaosReportCommand(names, options),
@@ -462,17 +463,17 @@ function addChaos(program: Command): void {
 }
 
 function addRunbooks(program: Command): void {
-  add(program, 'runbook', 'what an alert means and what to do')
-    .argument('[name]', 'one of them, or a file; default: a list of all')
+  add(program, 'runbook', 'List runbooks, or show one')
+    .argument('[name]', 'runbook name or file')
     .action(
       does(async (options: GlobalOptions, name?: string) =>
         (await import('./troubleshoot/runbook.ts')).runbookCommand(options, name),
       ),
     );
-  add(program, 'drill', 'make three nodes of its own ill, and mend them as a runbook says')
-    .argument('[runbooks...]', 'their names, or files')
-    .option('--all', 'one after the other')
-    .option('--by-hand', 'you are told of the alert, and mend it')
+  add(program, 'drill', 'Rehearse a runbook on a temporary three-node cluster')
+    .argument('[runbooks...]', 'runbook names or files')
+    .option('--all', 'rehearse every built-in runbook')
+    .option('--by-hand', 'inject the problem and let you fix it yourself')
     .action(
       does(async (options: DrillOptions, names: string[]) =>
         (await import('./troubleshoot/drill.ts')).drillCommand(options, names),
@@ -482,57 +483,57 @@ function addRunbooks(program: Command): void {
 
 function addSimulator(program: Command): void {
   const simulator = () => import('./chaos/sim.ts');
-  const sim = add(program, 'sim', 'run whole clusters on virtual time, one seed after the other');
+  const sim = add(program, 'sim', 'Run deterministic cluster simulations in virtual time');
   const world = (command: Command): Command =>
     command
       .option(
         '--nodes <n>',
-        'nodes, 1 to 1000 (default: what the profile says, or 3)',
+        'number of nodes, 1 to 1000 (default: from the profile, or 3)',
         wholeNumber(1, 1_000),
       )
       .option(
         '--threads <n>',
-        'worker threads of each node (default: what the profile says, or 1)',
+        'worker threads per node (default: from the profile, or 1)',
         wholeNumber(0, 16),
       )
       .addOption(
-        new Option('--for <time>', 'virtual time with faults: 30s, 5m, 1h')
+        new Option('--for <time>', 'virtual time with faults, e.g. 30s, 5m or 1h')
           .default(30_000, '30s')
           .argParser(timeSpan),
       )
-      .option('--faults <names>', 'these faults alone, with commas; none for none', (text) =>
+      .option('--faults <names>', 'comma-separated faults to use, or none', (text) =>
         text === 'none' ? [] : text.split(','),
       )
       .option(
         '--profile <file>',
-        'a fault plan, or the name of one that comes with Skein or of a fault; default: by chance',
+        'fault plan file, built-in profile, or single fault (default: random)',
       );
   const seed = () => new Argument('<seed>').argParser(wholeNumber(0, Number.MAX_SAFE_INTEGER));
   world(sim)
     .addOption(
       new Option('--seeds <range>', 'A..B').default([1, 100], '1..100').argParser(seedRange),
     )
-    .option('--twice', 'run each seed twice and compare what happened', false)
-    .option('--to-first', 'end after the first seed that fails', false)
+    .option('--twice', 'run each seed twice to check determinism', false)
+    .option('--to-first', 'stop after the first failing seed', false)
     .addOption(
-      new Option('--jobs <n>', 'seeds at once, each on a thread')
+      new Option('--jobs <n>', 'number of seeds to run in parallel')
         .default(1)
         .argParser(wholeNumber(1, 256)),
     )
-    .option('--list', 'show the faults that there are', false)
+    .option('--list', 'list the available faults', false)
     .action(does(async (options: SimOptions) => (await simulator()).simCommand(options)));
-  world(add(sim, 'replay', 'run one seed again'))
+  world(add(sim, 'replay', 'Replay one seed'))
     .addArgument(seed())
-    .option('--trace', 'show every event', false)
-    .option('--until-violation', 'no further than the first violation', false)
+    .option('--trace', 'print every event', false)
+    .option('--until-violation', 'stop printing events at the first violation', false)
     .action(
       does(async (options: ReplayOptions, seed: number) =>
         (await simulator()).replayCommand(seed, options),
       ),
     );
-  world(add(sim, 'shrink', 'find the fewest faults with which a seed still fails'))
+  world(add(sim, 'shrink', 'Minimise the faults that make a seed fail'))
     .addArgument(seed())
-    .option('--out <file>', 'write them as a fault plan')
+    .option('--out <file>', 'write the result as a fault plan')
     .action(
       does(async (options: ShrinkOptions, seed: number) =>
         (await simulator()).shrinkCommand(seed, options),
@@ -541,17 +542,17 @@ function addSimulator(program: Command): void {
 }
 
 function addChecks(program: Command): void {
-  const doctor = add(program, 'doctor', 'look for what is wrong, from the ground up, and name it');
+  const doctor = add(program, 'doctor', 'Diagnose problems with the node, NATS and the cluster');
   addSettings(doctor, 'cluster', 'nats', 'natsCreds', 'natsCa').action(
     does(async (options: DoctorCommandOptions) =>
       (await import('./troubleshoot/doctor.ts')).doctorCommand(options),
     ),
   );
-  add(program, 'validate', 'gates with pass or fail, for the data directory and its node')
-    .option('--policy <file>', 'a policy in Cedar, or a ceiling in YAML, that has to be sound too')
-    .option('-f, --file <cluster.yaml>', 'node groups that have to be sound too')
+  add(program, 'validate', 'Validate the data directory and its configuration')
+    .option('--policy <file>', 'also validate this Cedar policy or YAML limits file')
+    .option('-f, --file <cluster.yaml>', 'also validate this cluster file')
     .addOption(
-      new Option('--dead-letters <n>', 'how many are put up with')
+      new Option('--dead-letters <n>', 'maximum number of dead letters to tolerate')
         .default(100)
         .argParser(wholeNumber(0, 1_000_000_000)),
     )
@@ -560,16 +561,20 @@ function addChecks(program: Command): void {
         (await import('./troubleshoot/validate.ts')).validateCommand(options),
       ),
     );
-  add(program, 'diagnose', 'print what somebody needs who is to help: no input, name or secret')
-    .option('--send <url>', 'and post it there, signed, if you agree')
-    .option('--yes', 'without asking')
+  add(program, 'diagnose', 'Print a support bundle without inputs, names or secrets')
+    .option('--send <url>', 'sign the bundle and post it to this URL, after confirmation')
+    .option('--yes', 'skip the confirmation prompt')
     .action(
       does(async (options: DiagnoseOptions) =>
         (await import('./troubleshoot/diagnose.ts')).diagnoseCommand(options),
       ),
     );
-  add(program, 'report', 'a transparency report, from runs, audit log and accounts, as Markdown')
-    .option('--since <time>', 'a span (90d) or a time (2027-01-31T12:00); default: 30d', timeSince)
+  add(program, 'report', 'Print a transparency report in Markdown')
+    .option(
+      '--since <time>',
+      'start time: a duration ago (90d) or a timestamp (default: 30d)',
+      timeSince,
+    )
     .action(
       does(async (options: ReportOptions) =>
         (await import('../features/accounts/commands/transparency-report.ts')).reportCommand(
@@ -577,10 +582,10 @@ function addChecks(program: Command): void {
         ),
       ),
     );
-  add(program, 'nuke', 'remove what Skein made in the data directory, and nothing else')
-    .option('--dry-run', 'say what would go, remove nothing', false)
-    .option('--yes', 'do not ask', false)
-    .option('--report <dir>', 'keep a report in this folder')
+  add(program, 'nuke', "Delete all of Skein's files in the data directory")
+    .option('--dry-run', 'list the files without deleting them', false)
+    .option('--yes', 'skip the confirmation prompt', false)
+    .option('--report <dir>', 'write a report to this directory')
     .action(
       does(async (options: NukeOptions) =>
         (await import('./cluster/nuke.ts')).nukeCommand(options),

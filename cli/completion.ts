@@ -1,10 +1,16 @@
-/** Shell completion: the shell asks `skein complete` at each Tab, for commands at every depth, their flags, choices and nodes. */
+/**
+ * Shell completion. On each Tab the shell calls `skein complete`, which offers commands, flags,
+ * choices and node names.
+ */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import ofProgram from '@bomb.sh/tab/commander';
 import type { Command } from 'commander';
 
-/** What is typed is handed on as it is: a script that puts it into a text of its own would run it. Else files are offered. */
+/**
+ * The script passes the typed words as arguments and never evaluates them. It falls back to file
+ * names.
+ */
 export function completionScript(shell: string): string {
   const skein = `'${(process.argv[1] ?? 'skein').replaceAll("'", "'\\''")}'`;
   if (shell === 'fish')
@@ -26,7 +32,7 @@ complete -o default -F _skein skein`;
 
 const SCRIPT = 'completion-script';
 
-/** Adds the hidden command `complete`, which gets the words so far. */
+/** Adds the hidden `complete` command, which receives the words typed so far. */
 export function addComplete(program: Command): void {
   const known = ofProgram(program, { completionCommandName: SCRIPT });
   known.commands.delete(SCRIPT);

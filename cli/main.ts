@@ -1,10 +1,12 @@
-/** The command `skein`: reads flags, environment and defaults, and hands over to one command. */
+/** The entry point of `skein`: parses the command line and runs one command. */
 import { writeSync } from 'node:fs';
 import { CommanderError } from 'commander';
 import { buildProgram } from './commands.ts';
 import { dropNo } from './shared/flags.ts';
 
-/** Never rejects. The exit code is set on the process: 0 done, 1 failed outcome, 2 bad usage or input, 3 no node reached. */
+/**
+ * Never rejects. Exit codes: 0 success, 1 failed outcome, 2 bad usage or input, 3 no node reached.
+ */
 export async function main(args: readonly string[]): Promise<void> {
   let command = '';
   outliveReaders(() => STAYING.includes(command));
@@ -16,7 +18,10 @@ export async function main(args: readonly string[]): Promise<void> {
   process.exit(process.exitCode);
 }
 
-/** Runs one command without ending the process. `onCommand` is told its name. @returns the exit code, if the command gave one */
+/**
+ * Runs one command without exiting the process, and passes its name to `onCommand`.
+ * @returns the exit code, if the command set one
+ */
 export async function runCommandLine(
   args: readonly string[],
   onCommand?: (name: string) => void,
@@ -44,7 +49,7 @@ export async function runCommandLine(
   }
 }
 
-/** Says what was thrown, but for what commander has said of a wrong command line. */
+/** Reports a thrown error. Commander has already printed usage errors, except as JSON. */
 async function exitCodeOf(thrown: unknown, isJson: boolean): Promise<number> {
   if (thrown instanceof CommanderError && (thrown.exitCode === 0 || !isJson))
     return thrown.exitCode === 0 ? 0 : 2;
@@ -56,28 +61,39 @@ async function exitCodeOf(thrown: unknown, isJson: boolean): Promise<number> {
     return reportError(skeinError('ARGUMENT_INVALID', facts), isJson);
   }
   const isFolderGone = (thrown as { readonly syscall?: unknown }).syscall === 'uv_cwd';
-  const gone = { file: 'the working folder', reason: 'it was removed or moved: enter another' };
+  const gone = {
+    file: 'the working directory',
+    reason: 'the directory was removed or moved; change to another one',
+  };
   return reportError(isFolderGone ? skeinError('FILE_UNREADABLE', gone) : errorOf(thrown), isJson);
 }
 
 /** These commands change files of the data directory without opening its stores, which would refuse a newer format. */
 const EDIT_DATA_FILES = ['keys', 'invite', 'peers', 'cohort', 'chaos', 'serve'];
-/** What they print is no answer: they work on when the file that it goes to is full. */
+/**
+ * Long-running commands keep working when their output cannot be written, for example on a full
+ * disk.
+ */
 const STAYING = ['up', 'node', 'serve'];
 const NOBODY_READS: ReadonlySet<string | undefined> = new Set(['EPIPE', 'ERR_STREAM_DESTROYED']);
 
-/** Settles when whoever reads has taken all: a process that ends takes along what a pipe had no room for. */
+/**
+ * Waits for stdout and stderr to flush, because exiting discards what a pipe has not accepted yet.
+ */
 const written = async (): Promise<void> => {
   const streams = [process.stdout, process.stderr];
   await Promise.all(streams.map((each) => new Promise((taken) => each.write('', taken))));
 };
 
-/** Who reads may leave first, as in `skein doctor | head -3`: the command goes on to its end, and what it started is put away. */
+/**
+ * Ignores a closed pipe, as in `skein doctor | head -3`, so that the command finishes and cleans
+ * up.
+ */
 function outliveReaders(isStaying: () => boolean): void {
   for (const stream of [process.stdout, process.stderr])
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (NOBODY_READS.has(error.code) || isStaying()) return;
-      writeSync(process.stderr.fd, `error: the output cannot be written: ${error.message}\n`);
+      writeSync(process.stderr.fd, `error: cannot write output: ${error.message}\n`);
       process.exit(1);
     });
 }

@@ -1,6 +1,7 @@
 /**
- * `skein skills import`: a skill of each tool of an MCP server. What the server says of a tool stands in the manifest from then on: people have read it, and it does
- * not change behind their back. The skill reaches that server alone, by the grants of whoever runs it.
+ * `skein skills import`: generates one skill per tool of an MCP server. The tool's description and
+ * schemas are copied into the manifest, so they cannot change after they have been reviewed. Each
+ * skill can reach only that server, and only with the caller's grants.
  */
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -24,29 +25,29 @@ import type { HttpRequest, HttpResponse } from '../../skill.ts';
 import { loadBuiltIns } from '../../skills/built-ins.ts';
 import { ask } from '../../skills/mcp_call/index.ts';
 
-/** Which server, and where its skills go. */
+/** The server to import from, and the destination of its skills. */
 export interface ImportWish {
   readonly url: string;
-  /** Its name begins those of the skills. */
+  /** The destination folder. Its name is the prefix of the skill names. */
   readonly folder: string;
-  /** Name of a secret, sent as a bearer token. */
+  /** The name of a secret to send as a bearer token. */
   readonly secret?: string | undefined;
-  /** Where it is, unless it is in the environment. */
+  /** The file that holds the secret, if it is not in the environment. */
   readonly secretsFile?: string | undefined;
 }
 
-/** A skill that was made of a tool. */
+/** A skill generated from a tool. */
 export interface ImportedTool {
   readonly tool: string;
   readonly skill: string;
   readonly folder: string;
-  /** Why its input is any object: what the server says of it is no schema that a skill can have. */
+  /** Why the tool's schema was invalid for a skill and was replaced by "any object". */
   readonly note: string | null;
 }
 
 const object = Type.Optional(Type.Object({}));
 const flag = Type.Optional(Type.Boolean());
-/** What is read of a list of tools; it may be anybody's. */
+/** The fields read from `tools/list`. The response is untrusted. */
 const PageSchema = Type.Object({
   tools: Type.Array(
     Type.Object({
@@ -68,11 +69,13 @@ const PAGES_MAX = 100;
 const DESCRIPTION_MAX = 500;
 const SKILL_NAME_MAX = 64;
 
-/** Failures: ARGUMENT_INVALID, SERVICE_FAILED, FILE_UNWRITABLE also for a skill that is there already. */
+/**
+ * Fails with ARGUMENT_INVALID, SERVICE_FAILED or FILE_UNWRITABLE (also if a skill already exists).
+ */
 export async function importTools(wish: ImportWish): Promise<Result<readonly ImportedTool[]>> {
   const url = URL.parse(wish.url);
   if (!url || !/^https?:$/.test(url.protocol)) {
-    const expected = 'the address of an MCP server, as https://mcp.example.com/mcp';
+    const expected = 'the URL of an MCP server, such as https://mcp.example.com/mcp';
     return failure('ARGUMENT_INVALID', { argument: 'url', found: wish.url, expected });
   }
   const tools = await toolsOf(wish, url);
@@ -86,8 +89,8 @@ export async function importTools(wish: ImportWish): Promise<Result<readonly Imp
     const place = join(folder, skill);
     if (known.has(skill) || existsSync(place)) {
       const reason = known.has(skill)
-        ? `two tools of the server would be called ${skill}`
-        : 'it is there already: remove it to import it anew';
+        ? `two of the server's tools map to the skill name ${skill}`
+        : 'the folder already exists; remove it to import the tool again';
       return failure('FILE_UNWRITABLE', { file: place, reason });
     }
     known.set(skill, async () => {
@@ -96,7 +99,7 @@ export async function importTools(wish: ImportWish): Promise<Result<readonly Imp
       return written.ok ? success(made) : written;
     });
   }
-  // Nothing is written before all can be.
+  // Nothing is written until every tool has been validated.
   const made: ImportedTool[] = [];
   for (const make of known.values()) {
     const one = await make();
@@ -106,7 +109,10 @@ export async function importTools(wish: ImportWish): Promise<Result<readonly Imp
   return success(made);
 }
 
-/** By the same way as a skill would: past the egress guard, with the secret for its own hosts alone. */
+/**
+ * Lists the tools the way a skill would: through the egress guard, with the secret limited to its
+ * hosts.
+ */
 async function toolsOf(
   { secret, secretsFile, url }: ImportWish,
   { host }: URL,
@@ -140,11 +146,11 @@ async function toolsOf(
       const told = checkPage(await ask(server, 'tools/list', params, { http: { request } }));
       if (!told.ok) {
         const { pointer, found: wrong, expected } = told.mismatch;
-        const reason = `its list of tools has ${wrong} at ${pointer}, expected ${expected}`;
+        const reason = `its tool list has ${wrong} at ${pointer}, expected ${expected}`;
         return failure('SERVICE_FAILED', { service: `MCP server ${host}`, reason });
       }
       const page = told.value;
-      // Those that are tasks of their own cannot be called.
+      // Tools that require MCP tasks cannot be called directly.
       found.push(...page.tools.filter(({ execution }) => execution?.taskSupport !== 'required'));
       cursor = page.nextCursor;
       if (cursor === undefined) break;
@@ -163,7 +169,7 @@ const skillName = (server: string, tool: string): string =>
     .replace(/[^a-z0-9_]+/g, '_')
     .slice(0, SKILL_NAME_MAX);
 
-/** Failure: ARGUMENT_INVALID for a folder that no skill can be named after. */
+/** Fails with ARGUMENT_INVALID if the folder's name does not make a valid skill name. */
 function manifestOf(
   name: string,
   { description, inputSchema, outputSchema, annotations = {}, ...tool }: Tool,
@@ -224,7 +230,7 @@ export default (input, ctx) => callTool({ ...SERVER, arguments: input }, ctx);
   }
 }
 
-/** Of the built-in skill that does the same for any server. What was left where its types stood is taken away. */
+/** Returns the source of the built-in `mcp_call` skill, without the gaps left by type stripping. */
 async function callerText(): Promise<string> {
   const all = await loadBuiltIns();
   const source = all.find((each) => each.ok && each.value.manifest.name === 'mcp_call');

@@ -1,4 +1,4 @@
-/** What an author of skills works with: types, bundling, tests and packages. No node loads it. */
+/** Tools for skill authors: types, bundling, tests and packaging. Nodes never load this module. */
 
 export { type Packed, packSkill } from './pack.ts';
 export { typesOfSchema } from './schema-types.ts';

@@ -1,4 +1,7 @@
-/** A folder into a package: types written and checked, sources bundled, what is in it listed. Nothing of the skill is run. */
+/**
+ * Builds a package from a folder: generates and checks types, bundles the sources and writes the
+ * SBOM. The skill's code is never executed.
+ */
 import { resolve } from 'node:path';
 import { type Result, type SkillManifest, success } from '../../contracts/index.ts';
 import { insteadOf, MISSING_GLOBALS } from '../../sandbox/index.ts';
@@ -14,13 +17,13 @@ import { writeSkillTypes } from './skill-types.ts';
 import { checkTypes, type TypeCheck } from './type-check.ts';
 
 export interface Packed {
-  /** Without a signature. */
+  /** The package, not yet signed. */
   readonly signed: SignedPackage;
   readonly types: TypeCheck;
   readonly notes: readonly string[];
 }
 
-/** Failures: FILE_UNREADABLE, FILE_UNWRITABLE, MANIFEST_INVALID, SKILL_BUILD_FAILED. */
+/** Fails with FILE_UNREADABLE, FILE_UNWRITABLE, MANIFEST_INVALID or SKILL_BUILD_FAILED. */
 export async function packSkill(path: string, signal?: AbortSignal): Promise<Result<Packed>> {
   const folder = resolve(path);
   const read = await readManifest(folder);
@@ -40,7 +43,10 @@ export async function packSkill(path: string, signal?: AbortSignal): Promise<Res
   return success({ signed, types: types.value, notes: [...notes, ...missing] });
 }
 
-/** What bundled packages use and a skill has not. Only a note: many ask first whether it is there. Types find it in the skill's own code. */
+/**
+ * Lists globals that bundled packages use but the sandbox lacks. These are only warnings, because
+ * many packages test for a global first. The type check covers the skill's own code.
+ */
 async function missingGlobals(
   source: string,
   { webAssembly }: SkillManifest,
@@ -48,6 +54,6 @@ async function missingGlobals(
   const names = MISSING_GLOBALS.filter((name) => name !== 'WebAssembly' || !webAssembly);
   const used = await globalsIn(source, names);
   return [...used].map(
-    ([name, file]) => `${file} uses ${name}, which a skill has not: ${insteadOf(name)}`,
+    ([name, file]) => `${file} uses ${name}, which is not available in a skill: ${insteadOf(name)}`,
   );
 }

@@ -1,4 +1,7 @@
-/** A plan in TypeScript or JavaScript (`skein/plan`): its file runs in a process of its own, and what it exports is read as any plan is. */
+/**
+ * Loads a plan written in TypeScript or JavaScript (`skein/plan`). The module runs in a child
+ * process, and its default export is validated like any other plan.
+ */
 
 import { dirname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -6,7 +9,7 @@ import { failure, type Result, success } from '../../contracts/index.ts';
 import { moduleBeside, runProgram } from '../../host/index.ts';
 
 const MODULE_MS = 30_000;
-/** On a line of its own: the file may print something, too. */
+/** The child prints its result on the last line, because the module may print too. */
 const TELL = `import(process.argv[1]).then(
   (module) => ({ plan: module.default ?? null }),
   (thrown) => ({ thrown: String(thrown?.message ?? thrown) }),
@@ -14,7 +17,7 @@ const TELL = `import(process.argv[1]).then(
 
 export const isModule = (file: string): boolean => /\.[cm]?[jt]s$/.test(file);
 
-/** Failure: PLAN_INVALID, with what the file threw. */
+/** Fails with PLAN_INVALID, which includes any error that the module threw. */
 export async function planTextOf(file: string): Promise<Result<string>> {
   const path = resolve(file);
   const doors = moduleBeside(import.meta.url, 'testing/resolve-hooks');
@@ -37,13 +40,13 @@ export async function planTextOf(file: string): Promise<Result<string>> {
       file,
       pointer: '/',
       found,
-      expected: 'a default export that is a plan',
+      expected: 'a plan as the default export',
     });
   if (fault) return wrong(fault);
   try {
     const said = JSON.parse(output.slice(output.lastIndexOf('\n') + 1));
     return 'thrown' in said ? wrong(said.thrown) : success(JSON.stringify(said.plan));
   } catch {
-    return wrong('a file that ended before it was read');
+    return wrong('a module that exited before it finished loading');
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The bill of materials of a package, CycloneDX 1.6: the author's files with their hashes and the npm packages that were bundled. No
- * time and no serial number: the same sources give the same bytes. https://cyclonedx.org/docs/1.6/json/
+ * Builds a package's CycloneDX 1.6 SBOM: the author's files with their hashes, and the bundled npm
+ * packages. It has no timestamp or serial number, so the same sources give the same bytes.
+ * https://cyclonedx.org/docs/1.6/json/
  */
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -18,7 +19,7 @@ import type { Sbom } from '../../skills/index.ts';
 
 const PACKAGE_FOLDER = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//;
 
-/** `inputs`: files relative to the folder, as the bundle names them. Failure: FILE_UNREADABLE. */
+/** `inputs` are the bundler's input files, relative to the folder. Fails with FILE_UNREADABLE. */
 export async function sbomOf(
   folder: string,
   manifest: SkillManifest,
@@ -38,7 +39,7 @@ export async function sbomOf(
   for (const place of [...packages].sort()) {
     const library = await libraryComponent(join(folder, place));
     if (!library.ok) return library;
-    // One package in two places is one component: a reference names one.
+    // A package installed in two places is listed once, because a `bom-ref` must be unique.
     if (!components.some((each) => refOf(each) === refOf(library.value)))
       components.push(library.value);
   }
@@ -83,7 +84,7 @@ async function libraryComponent(place: string): Promise<Result<object>> {
   try {
     const { name, version, license } = JSON.parse(text.value) as Record<string, unknown>;
     if (typeof name !== 'string' || typeof version !== 'string')
-      return failure('FILE_UNREADABLE', { file, reason: 'it names no package' });
+      return failure('FILE_UNREADABLE', { file, reason: 'the package name or version is missing' });
     // https://github.com/package-url/purl-spec: the `@` of a scope is encoded.
     const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
     const licenses = licensesOf(license);
@@ -93,6 +94,6 @@ async function libraryComponent(place: string): Promise<Result<object>> {
   }
 }
 
-/** As an expression, which one identifier is too. */
+/** Uses an SPDX expression, which also covers a single identifier. */
 const licensesOf = (license: unknown): object =>
   typeof license === 'string' && license !== '' ? { licenses: [{ expression: license }] } : {};

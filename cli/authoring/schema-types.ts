@@ -1,19 +1,20 @@
 /**
- * TypeScript types from the JSON Schemas of a manifest: the keywords that authors use. What it does not know becomes `unknown`, so a
- * type is never narrower than its schema, but for fields that a schema merely puts up with: those an author has to declare.
+ * Generates TypeScript types from a manifest's JSON Schemas. Unsupported keywords become `unknown`,
+ * so a type is never narrower than its schema. The exception is additional properties, which an
+ * author has to declare explicitly.
  */
 type Schema = Readonly<Record<string, unknown>>;
 
 export interface SchemaTypes {
-  /** The type of the whole. */
+  /** The type of the root schema. */
   readonly type: string;
-  /** Declarations for `$defs` that are used. */
+  /** Declarations for the `$defs` that are referenced. */
   readonly declarations: readonly string[];
 }
 
 const DEPTH_MAX = 32;
 
-/** `prefix` sets the names of declarations apart: `Input`, `Output`. */
+/** `prefix` keeps the names of declarations distinct, for example `Input` or `Output`. */
 export function typesOfSchema(schema: unknown, prefix: string): SchemaTypes {
   const writer = new SchemaWriter(schema, prefix);
   const type = writer.write(schema, 0);
@@ -138,7 +139,10 @@ class SchemaWriter {
       : `{\n${lines.join('\n')}\n${'  '.repeat(depth)}}`;
   }
 
-  /** Fields beside those with a name: beside some they may be of any type, or those would not fit. */
+  /**
+   * Returns the type of the index signature. Next to named fields it must be `unknown`, or they
+   * would not satisfy it.
+   */
   #openFields(
     { additionalProperties: additional, patternProperties }: Schema,
     named: number,
@@ -148,7 +152,7 @@ class SchemaWriter {
     if (additional === false && byPattern.length === 0) return undefined;
     if (named > 0)
       return additional === undefined && byPattern.length === 0 ? undefined : 'unknown';
-    // A type knows no patterns: a field may be of any of their types.
+    // Types cannot express name patterns, so a field may have any of the patterns' types.
     const rest = additional === false ? [] : [additional];
     return union(
       [...byPattern, ...rest].map((each) =>
@@ -164,7 +168,7 @@ const values = (schema: Schema): string[] => {
   return all.length > 0 ? [union(all.map(literal))] : [];
 };
 
-/** Null is a value too. Objects and lists as constants are rare, and their schema says more. */
+/** Object and array constants are rare, and become `unknown`. */
 const literal = (value: unknown): string =>
   typeof value === 'object' && value !== null ? 'unknown' : JSON.stringify(value);
 
@@ -175,13 +179,13 @@ const union = (types: readonly string[]): string => {
   return all.length < 2 ? only : all.map(inBrackets).join(' | ');
 };
 
-/** A type that stands beside others. */
+/** Parenthesises a type where needed for use in a union, intersection or array. */
 function inBrackets(type: string): string {
   const isOne = /^[\w.]+(\[\])*$/.test(type) || /^"[^"]*"$/.test(type) || isOneGroup(type);
   return isOne ? type : `(${type})`;
 }
 
-/** One pair of brackets or braces around the whole, with array signs behind. */
+/** Whether one pair of brackets encloses the whole type, ignoring trailing `[]`. */
 function isOneGroup(type: string): boolean {
   let depth = 0;
   const end = type.replace(/(\[\])+$/, '');
@@ -197,7 +201,7 @@ function isOneGroup(type: string): boolean {
 const keyOf = (name: string): string =>
   /^[A-Za-z_$][\w$]*$/.test(name) ? name : JSON.stringify(name);
 
-/** The description, so that an editor shows it. */
+/** Renders the description as a doc comment, so that editors show it. */
 function noteOf(schema: unknown, pad: string): string {
   const description = isObject(schema) ? schema.description : undefined;
   if (typeof description !== 'string' || description === '') return '';

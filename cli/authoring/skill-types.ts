@@ -1,4 +1,6 @@
-/** `skill-types.d.ts`: what the manifest says of a skill, as types; so an editor completes `ctx` with what was asked for, and no more. */
+/**
+ * Generates `skill-types.d.ts` from a manifest, so that `ctx` has only the declared capabilities.
+ */
 import { constants, readdir, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import {
@@ -16,7 +18,10 @@ import { typesOfSchema } from './schema-types.ts';
 
 export const TYPES_FILE = 'skill-types.d.ts';
 
-/** The text of the file. Log lines are asked for unless the manifest says no. `others`: packages of the project, whose actors it may ask. */
+/**
+ * Returns the file's text. `log` is included unless the manifest disables it. `others` are the
+ * project's other packages, whose actors the skill may call.
+ */
 export function skillTypes(manifest: SkillManifest, others: readonly SkillManifest[] = []): string {
   const { input, output, actor, capabilities = {}, sandbox } = manifest;
   const isPlain = sandbox === false;
@@ -37,7 +42,7 @@ export function skillTypes(manifest: SkillManifest, others: readonly SkillManife
   ];
   const [given, made] = [typesOfSchema(input, 'Input'), typesOfSchema(output, 'Output')];
   return [
-    '// Made from skill.json by `skein skills types`, which overwrites it.',
+    '// Generated from skill.json by `skein skills types`. Do not edit.',
     `import type { ${imports.join(', ')} } from 'skein/skill';`,
     '',
     ...given.declarations,
@@ -45,7 +50,7 @@ export function skillTypes(manifest: SkillManifest, others: readonly SkillManife
     ...made.declarations,
     `export type Output = ${made.type};`,
     ...actors,
-    '/** What the manifest asks for. */',
+    '/** The capabilities that the manifest declares. */',
     `export type Context = ${context};`,
     '/** The default export. */',
     'export type Handler = HandlerOf<Input, Output, Context>;',
@@ -54,7 +59,10 @@ export function skillTypes(manifest: SkillManifest, others: readonly SkillManife
   ].join('\n');
 }
 
-/** The calls of a part of `ctx` that a capability, as it was asked for, allows; undefined: all. Others are denied when they are made. */
+/**
+ * The methods of `ctx` that each declared capability allows; undefined means all. Other methods are
+ * denied at run time.
+ */
 const CALLS_ASKED: {
   readonly [Name in keyof Capabilities]?: (
     asked: NonNullable<Capabilities[Name]>,
@@ -64,7 +72,7 @@ const CALLS_ASKED: {
   secret: ({ reveal }) => (reveal ? undefined : []),
 };
 
-/** A part none of whose calls is allowed is left out. */
+/** A capability with no allowed methods is omitted. */
 function contextOf(capabilities: Capabilities): string {
   const whole: string[] = [];
   const narrowed: string[] = [];
@@ -84,7 +92,10 @@ function contextOf(capabilities: Capabilities): string {
   return [...all.map((names) => `ContextOf<${names}>`), ...narrowed].join(' & ');
 }
 
-/** What the actors that it may ask take and reply, where the project has their packages. */
+/**
+ * Declares the message types of the actors that the skill may call, if their packages are in the
+ * project.
+ */
 function actorsOf(kinds: readonly string[], others: readonly SkillManifest[]): readonly string[] {
   const declared: string[] = [];
   const fields = kinds.map((kind, at) => {
@@ -97,7 +108,7 @@ function actorsOf(kinds: readonly string[], others: readonly SkillManifest[]): r
   if (fields.every(({ type }) => type === 'ActorMessages')) return [];
   return [
     ...declared,
-    '/** The actors that it may ask. */',
+    '/** The actors that the skill may call. */',
     'export type Actors = {',
     ...fields.map(
       ({ kind, type }) => `  ${JSON.stringify(kind)}: ${type.replaceAll('\n', '\n  ')};`,
@@ -123,18 +134,21 @@ function actorTypes({ messages, state = true }: ActorDeclaration): readonly stri
   const { fields, declarations: declared } = messageTypes({ messages }, '');
   return [
     ...kept.declarations,
-    // Without a schema the author knows better what the state is.
+    // Without a schema, the author is free to type the state.
     `export type State = ${kept.type === 'unknown' ? 'any' : kept.type};`,
     ...declared,
     'export type Messages = {',
     ...fields,
     '};',
-    '/** The export `actor`. */',
+    '/** The `actor` export. */',
     'export type Actor = SkillActor<State, Messages, Context>;',
   ];
 }
 
-/** Leaves a file alone that says the same. @returns whether it was written. Failure: FILE_UNWRITABLE. */
+/**
+ * Writes the file unless it is up to date. Fails with FILE_UNWRITABLE.
+ * @returns whether it was written
+ */
 export async function writeSkillTypes(
   folder: string,
   manifest: SkillManifest,
@@ -160,7 +174,7 @@ const WRITE_WITHOUT_FOLLOWING =
   constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC | constants.O_NOFOLLOW;
 const NEIGHBOURS_MAX = 200;
 
-/** Packages in the folders beside this one. */
+/** Reads the manifests of sibling folders. */
 async function neighboursOf(folder: string): Promise<readonly SkillManifest[]> {
   const above = dirname(resolve(folder));
   const names = await readdir(above).catch(() => []);

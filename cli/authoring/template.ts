@@ -1,4 +1,6 @@
-/** `skein skills init`: a folder with a skill that runs, tests that pass, and its types. Nothing that is there is overwritten. */
+/**
+ * `skein skills init`: scaffolds a working skill with tests and types. It never overwrites a file.
+ */
 
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -19,23 +21,27 @@ import { doorOf } from './type-check.ts';
 export interface Made {
   readonly folder: string;
   readonly name: string;
-  /** Relative to the folder. */
+  /** Paths relative to the folder. */
   readonly files: readonly string[];
 }
 
-/** Failures: ARGUMENT_INVALID for a name that no skill can have, FILE_UNWRITABLE also for a file that is there already. */
+/**
+ * Fails with ARGUMENT_INVALID for an invalid skill name, or FILE_UNWRITABLE (also if a file already
+ * exists).
+ */
 export async function makeSkillFolder(path: string, name: string): Promise<Result<Made>> {
   const folder = resolve(path);
   const manifest = checkManifest(manifestOf(name));
   if (!manifest.ok) {
-    const expected = 'a small letter, then up to 63 small letters, digits, "-" and "_"';
-    const found = `${JSON.stringify(name)}, after which the skill would be named`;
+    const expected =
+      'a lower-case letter followed by up to 63 lower-case letters, digits, "-" or "_"';
+    const found = `${JSON.stringify(name)}, which would become the skill name`;
     return failure('ARGUMENT_INVALID', { argument: 'folder', found, expected });
   }
   const files = filesOf(manifest.value, folder);
   const taken = Object.keys(files).find((file) => existsSync(join(folder, file)));
   if (taken !== undefined) {
-    const reason = 'it is there already, and nothing is overwritten';
+    const reason = 'the file already exists and will not be overwritten';
     return failure('FILE_UNWRITABLE', { file: join(folder, taken), reason });
   }
   try {
@@ -51,7 +57,7 @@ export async function makeSkillFolder(path: string, name: string): Promise<Resul
 const manifestOf = (name: string): object => ({
   name,
   version: '0.1.0',
-  description: 'Greets somebody by name.',
+  description: 'Greets a person by name.',
   input: {
     type: 'object',
     properties: { name: { type: 'string', minLength: 1, maxLength: 200 } },
@@ -99,7 +105,7 @@ test('takes no empty name', async () => {
   assert.equal(result.ok, false);
 });
 `,
-    // Whatever the project around it is: a skill is an ES module.
+    // A skill is an ES module, whatever the surrounding project is.
     'package.json': `${JSON.stringify({ name, private: true, type: 'module' }, null, 2)}\n`,
     [TYPES_FILE]: skillTypes(manifest),
     'tsconfig.json': tsconfigOf(folder),
@@ -118,7 +124,10 @@ ${manifest.description}
   };
 }
 
-/** For the editor alone. Where Skein is not installed, the types of the one that made the folder are named by their path. */
+/**
+ * Only editors use this file. If Skein is not installed in the project, it points at the types of
+ * the running installation.
+ */
 function tsconfigOf(folder: string): string {
   const own = {
     types: [dirname(fileURLToPath(import.meta.resolve('@types/node/package.json')))],
@@ -139,7 +148,7 @@ function tsconfigOf(folder: string): string {
   return `${JSON.stringify({ compilerOptions }, null, 2)}\n`;
 }
 
-/** As Node would find it. */
+/** Follows Node's module resolution. */
 function isInstalled(folder: string): boolean {
   for (let at = folder; ; at = dirname(at)) {
     if (existsSync(join(at, 'node_modules/skein/package.json'))) return true;

@@ -1,6 +1,7 @@
 /**
- * Whether a skill's module fits its manifest, by the TypeScript of the author, or else by that of Skein: the default export has to
- * be a `Handler` of `skill-types.d.ts`, the export `actor` an `Actor`. What is there beside the language is typed as Node has it.
+ * Type-checks a skill against its manifest, with the author's TypeScript or else Skein's. The
+ * default export must be a `Handler` from `skill-types.d.ts`, and the `actor` export an `Actor`.
+ * Globals are typed as in Node.
  */
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -22,7 +23,7 @@ import { importerOf, refusedTypeFile } from './type-imports.ts';
 
 export type TypeCheck =
   | { readonly kind: 'checked' }
-  /** Nobody looked, for this reason. */
+  /** The check could not run. */
   | { readonly kind: 'unchecked'; readonly reason: string };
 
 const TIMEOUT_MS = 60_000;
@@ -32,7 +33,7 @@ const GLOBALS_FILE = 'globals.d.ts';
 const COMPILER = 'node_modules/typescript/lib/tsc.js';
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 
-/** Failure: SKILL_BUILD_FAILED at the first fault, with the others. */
+/** Fails with SKILL_BUILD_FAILED, which reports the first type error and lists the others. */
 export async function checkTypes(
   folder: string,
   entry: string,
@@ -44,7 +45,7 @@ export async function checkTypes(
   const trusted = boundary.isInWorkingProject ? folder : currentWorkingDir();
   const compiler = nearest(trusted, COMPILER) ?? nearest(HERE, COMPILER);
   if (compiler === undefined) {
-    const reason = 'there is no TypeScript here: npm install --save-dev typescript';
+    const reason = 'TypeScript is not installed; run npm install --save-dev typescript';
     return success({ kind: 'unchecked', reason });
   }
   const work = await mkdtemp(join(tmpdir(), 'skein-types-'));
@@ -88,7 +89,7 @@ export async function checkTypes(
   }
 }
 
-/** The first folder upwards that has it, as Node would find it. */
+/** Searches for `path` in `folder` and its ancestors, like Node's module resolution. */
 function nearest(folder: string, path: string): string | undefined {
   for (let at = resolve(folder); ; at = dirname(at)) {
     const found = join(at, path);
@@ -97,7 +98,10 @@ function nearest(folder: string, path: string): string | undefined {
   }
 }
 
-/** The types of `skein/skill` or another door, of this installation. */
+/**
+ * Returns the file with the types of a package entry point, such as `skein/skill`, in this
+ * installation.
+ */
 export const doorOf = (name: 'skill' | 'testing'): string => {
   const source = packageFile(`${name}.ts`);
   return existsSync(source) ? source : packageFile(`dist/${name}.d.ts`);
@@ -122,7 +126,7 @@ const configOf = (work: string, files: readonly string[]): object => ({
   files: files.map((file) => join(work, file)),
 });
 
-/** As browsers have it, of what a skill has. */
+/** The part of the browser's WebAssembly API that skills have. */
 const WEB_ASSEMBLY = `
 declare namespace WebAssembly {
   type Bytes = ArrayBuffer | ArrayBufferView;
@@ -155,7 +159,8 @@ const checkText = (folder: string, entry: string, manifest: SkillManifest): stri
     `import type * as types from ${JSON.stringify(join(folder, TYPES_FILE))};`,
     ...declaredExports(manifest).map((name) => {
       if (name === 'actor') return `skill.actor satisfies types.Actor;`;
-      // Whoever writes no types has no way to say what an answer from outside is; its value is checked when it is there.
+      // Plain JavaScript cannot annotate external data, so its output is only validated at run
+      // time.
       const isTyped = /\.[cm]?tsx?$/.test(entry);
       const wanted = isTyped ? 'types.Handler' : '(...given: never[]) => unknown';
       return `skill.${name} satisfies ${wanted};`;
@@ -182,16 +187,16 @@ function refusal(
 ): Result<never> {
   const faults = faultsIn(output).map((found): Fault => {
     const file = resolve(folder, found.file);
-    // The file of the check is not the author's: what is wrong is the default export.
+    // An error in the generated check file is really an error in the skill's export.
     if (file === join(work, CHECK_FILE)) {
-      const reason = `it does not fit skill.json: ${found.reason}`;
+      const reason = `the export does not match skill.json: ${found.reason}`;
       return { file: relative(folder, entry), reason };
     }
     return { ...found, file: relative(folder, file) };
   });
   const [first, ...others] = faults;
   if (!first) {
-    const reason = fault ?? (output.trim().slice(0, 500) || 'TypeScript ended without a word');
+    const reason = fault ?? (output.trim().slice(0, 500) || 'TypeScript exited without output');
     return failure('SKILL_BUILD_FAILED', { file: relative(folder, entry), reason });
   }
   const more = others
@@ -202,7 +207,7 @@ function refusal(
   return failure('SKILL_BUILD_FAILED', { ...first, ...(more.length === 0 ? {} : { more }) });
 }
 
-/** What the compiler says, each with the last of the lines that explain it. */
+/** Parses the compiler's errors, each with the last line of its explanation. */
 function faultsIn(output: string): readonly Fault[] {
   const faults: Fault[] = [];
   for (const line of output.split('\n')) {
@@ -218,7 +223,10 @@ function faultsIn(output: string): readonly Fault[] {
   return faults;
 }
 
-/** The compiler's own advice for a global of Node or a browser is no help behind the wall. */
+/**
+ * Replaces the compiler's advice about a missing Node or browser global, which does not apply in
+ * the sandbox.
+ */
 function withHint(reason: string): string {
   const [, said = '', global = ''] = /^(TS\d+: Cannot find name '(\w+)'\.)/.exec(reason) ?? [];
   const hint = insteadOf(global);

@@ -1,6 +1,6 @@
 /**
- * Does something with a folder at once, and again whenever a file in it changes, until it is told to stop. A change ends the round that is under way,
- * so that no process outlives the one that was told to stop.
+ * Runs a task on a folder, and again whenever a file in it changes. A change aborts the round in
+ * progress, so that no child process outlives the watcher.
  */
 import { existsSync, type FSWatcher, unwatchFile, watch, watchFile } from 'node:fs';
 import { basename, sep } from 'node:path';
@@ -17,19 +17,24 @@ import { TYPES_FILE } from './skill-types.ts';
 export interface SaveOptions {
   readonly folder: string;
   readonly timers: Timers;
-  /** Ends it. */
+  /** Stops watching. */
   readonly signal: AbortSignal;
-  /** A file elsewhere that counts too. */
+  /** An additional file to watch, outside the folder. */
   readonly besides?: string;
-  /** `changed`: what made it look again; undefined for the first round. `signal`: the next round is due. */
+  /**
+   * Runs one round. `changed` names the trigger and is undefined in the first round. `signal`
+   * aborts when the next round is due.
+   */
   readonly round: (signal: AbortSignal, changed: string | undefined) => Promise<void>;
 }
 
-/** Editors write a file in several steps. */
+/** Changes are debounced because editors save a file in several steps. */
 const QUIET_MS = 80;
 const BACK_MS = 500;
 
-/** Settles when it was told to stop and nothing runs any more. Failure: FILE_UNREADABLE. */
+/**
+ * Resolves once the signal has aborted and the last round has ended. Fails with FILE_UNREADABLE.
+ */
 export async function atEachSave(options: SaveOptions): Promise<Result<void>> {
   const { folder, timers, signal, besides } = options;
   let wake: () => void = () => undefined;
@@ -62,7 +67,7 @@ export async function atEachSave(options: SaveOptions): Promise<Result<void>> {
       });
       watcher.on('error', (thrown) => hear(reasonOf(thrown)));
     };
-    /** A folder that was moved away takes its watcher along. */
+    /** Waits for a moved folder to reappear, because its watcher has moved with it. */
     const awaitReturn = (): void => {
       watcher?.close();
       back?.cancel();
@@ -98,7 +103,9 @@ export async function atEachSave(options: SaveOptions): Promise<Result<void>> {
   }
 }
 
-/** What a round itself writes does not begin another, nor do the files that editors put aside for a moment: those have no ending. */
+/**
+ * Ignores files that a round writes itself, and editors' temporary files, which have no extension.
+ */
 function isWatched(file: string): boolean {
   const parts = file.split(sep);
   return (

@@ -1,4 +1,7 @@
-/** `skein chaos`: faults on the nodes that run, undone by themselves, with a report of what they did to answers and runs. */
+/**
+ * `skein chaos`: injects self-expiring faults into running nodes, and reports their effect on
+ * requests and runs.
+ */
 
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -38,25 +41,23 @@ import { figures, showReport } from './reports.ts';
 
 export interface ChaosOptions extends GlobalOptions {
   readonly seed?: number;
-  /** Milliseconds with faults. */
+  /** How long faults are injected, in milliseconds. */
   readonly for: number;
-  /** Of a plan that is a single fault, as the cluster names its nodes: `n2`, `n2/t1`, `n1>n2`. */
+  /** The target of a single fault: `n2`, `n2/t1` or `n1>n2`. */
   readonly target?: string;
-  /** Its figures: `status=429`. */
+  /** The parameters of a single fault, such as `status=429`. */
   readonly with?: readonly string[];
-  /** What runs meanwhile: as `skein run` takes it. */
+  /** The workload, in any form that `skein run` accepts. */
   readonly run: string;
   readonly input?: string;
   readonly rate: number;
-  /** JSON: any other value of a run is a failure. */
+  /** The expected result as JSON. A run with any other result counts as failed. */
   readonly expect?: string;
   readonly yes?: boolean;
 }
 
-/** What runs when nothing else is said. */
+/** The input of the default workload. */
 const GREETING = '{"name":"you"}';
-
-// --- which there are ------------------------------------------------------------------------------------------------
 
 export async function chaosListCommand({ json }: GlobalOptions): Promise<number> {
   const profiles = await faultProfiles();
@@ -66,11 +67,12 @@ export async function chaosListCommand({ json }: GlobalOptions): Promise<number>
       printLine(
         `${bold(name.padEnd(22))} ${folded(isLive ? title : `${title} (in \`skein sim\` alone)`, 23)}`,
       );
-  if (!json) printNote('or a single fault for all of the time, as disk-full: skein sim --list');
+  if (!json)
+    printNote(
+      'A single fault, such as disk-full, also works as a profile. List them: skein sim --list',
+    );
   return 0;
 }
-
-// --- an experiment --------------------------------------------------------------------------------------------------
 
 export async function chaosRunCommand(profile: string, options: ChaosOptions): Promise<number> {
   const { json, for: forMs, rate } = options;
@@ -92,7 +94,7 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
   onStopSignal((_, isAgain) => {
     if (isAgain) process.exit(130);
     printNote(
-      'stopping: all faults are undone first; Ctrl-C again leaves them to end by themselves',
+      'Stopping and removing all faults. Press Ctrl-C again to exit now and let them expire.',
     );
     stop.abort(userName());
   });
@@ -120,12 +122,14 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
       asks: figures(report, 'ask'),
     });
   else showReport(report);
-  if (folder.ok) printNote(`report: ${join(folder.value, 'report.md')}, picture beside it`);
-  else printNote(`no report: ${folder.error.message}`);
+  if (folder.ok) printNote(`Report: ${join(folder.value, 'report.md')} (with a chart next to it)`);
+  else printNote(`warning: the report was not written: ${folder.error.message}`);
   return report.verdict === 'passed' ? 0 : 1;
 }
 
-/** What would be done to whom, and whether the cluster bears it now; nothing is done. */
+/**
+ * Prints the fault schedule and checks that the cluster can take it, without injecting anything.
+ */
 export async function chaosCheckCommand(profile: string, options: ChaosOptions): Promise<number> {
   const wanted = { ...options, profile, forMs: options.for, figures: options.with };
   const ready = await readyExperiment(options.data, wanted);
@@ -136,12 +140,15 @@ export async function chaosCheckCommand(profile: string, options: ChaosOptions):
     printJson({ seed, nodes: nodes.map(({ name, id }) => ({ name, id })), schedule });
   else {
     showReady(ready.value);
-    if (isBarred) printNote('these nodes take no faults until `skein chaos stop --lift`');
+    if (isBarred)
+      printNote(
+        'Fault injection is blocked on these nodes. To allow it: skein chaos stop --unblock',
+      );
   }
   return 0;
 }
 
-/** The flags that make the load what it was. */
+/** Reconstructs the workload flags as they were typed, for the report. */
 function asTyped({ run, input, expect, rate, typed = [] }: ChaosOptions): string {
   const given = { run, input, expect, rate };
   return Object.entries(given)
@@ -161,15 +168,13 @@ async function agree(
   if (process.stdin.isTTY !== true)
     return failure('ARGUMENT_INVALID', {
       argument: '--yes',
-      found: 'no terminal to ask you on',
-      expected: `--yes, which says that you want ${what}`,
+      found: 'no terminal for a confirmation prompt',
+      expected: `--yes to confirm ${what}`,
     });
   const { askUser } = await import('../runs/plan-consent.ts');
-  if (await askUser([], 'Break them? [y/N] ')) return success(undefined);
-  return failure('RUN_CANCELLED', { reason: `you said no: ${what}` });
+  if (await askUser([], 'Inject these faults? [y/N] ')) return success(undefined);
+  return failure('RUN_CANCELLED', { reason: `you declined ${what}` });
 }
-
-// --- what people see ------------------------------------------------------------------------------------------------
 
 const SHOWN_MAX = 20;
 
@@ -185,16 +190,17 @@ function showReady(ready: ReadyExperiment): void {
   if (schedule.length > SHOWN_MAX) printLine(`  and ${schedule.length - SHOWN_MAX} more`);
 }
 
-// --- the switch -----------------------------------------------------------------------------------------------------
-
 export interface ChaosStopOptions extends GlobalOptions {
   readonly lift?: boolean;
 }
 
-/** Ends all faults on these nodes and bars new ones, without NATS and without the supervisor. */
+/**
+ * Removes all faults from these nodes and blocks new ones. It needs neither NATS nor the
+ * supervisor.
+ */
 export async function chaosStopCommand({ data, json, lift }: ChaosStopOptions): Promise<number> {
   if (!existsSync(nodeDirsIn(data)[0] ?? data)) {
-    const reason = 'there is no such folder; --data DIR names that of your nodes';
+    const reason = "the directory does not exist; pass the nodes' data directory with --data DIR";
     return reportError(failure('NODE_UNREACHABLE', { endpoint: data, reason }).error, json);
   }
   const told = await stopFaults(data, { by: userName(), isLifted: lift === true });
@@ -203,7 +209,7 @@ export async function chaosStopCommand({ data, json, lift }: ChaosStopOptions): 
   else {
     for (const { folder, state, isSilent } of told)
       printLine(`${folder}: ${isSilent ? red(state) : green(state)}`);
-    if (!lift) printNote('new faults are refused until `skein chaos stop --lift`');
+    if (!lift) printNote('New faults are blocked. To allow them: skein chaos stop --unblock');
   }
   return isDone ? 0 : 1;
 }

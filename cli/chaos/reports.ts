@@ -1,4 +1,4 @@
-/** What experiments have shown: printed, kept beside the data, and compared. */
+/** Prints and compares the reports of chaos experiments. */
 import { join } from 'node:path';
 import { readReport, reportsIn } from '../../api/experiments/index.ts';
 import {
@@ -28,7 +28,7 @@ export interface ChaosReportOptions extends GlobalOptions {
   readonly all?: boolean;
 }
 
-/** For programs. */
+/** Returns the statistics of each phase, for `--json`. */
 export const figures = (report: ExperimentReport, what: 'run' | 'ask') =>
   Object.fromEntries(PHASES.map((phase) => [phase, figuresOf(report, what, phase)]));
 
@@ -38,14 +38,12 @@ export function showReport(report: ExperimentReport): void {
   for (const reason of reasons) printLine(`  ${folded(reason, 2)}`);
   const during = figuresOf(report, 'run', 'during');
   if (verdict === 'passed' && during.answered < during.count) {
-    const share = `${during.count - during.answered} of ${during.count} runs did not succeed meanwhile`;
-    printLine(`  ${folded(`${share}; \`expect\` in the plan says how many may`, 2)}`);
+    const share = `${during.count - during.answered} of ${during.count} runs did not succeed during the faults`;
+    printLine(`  ${folded(`${share}; set \`expect\` in the fault plan to limit this`, 2)}`);
   }
   if (verdict === 'not started') return;
-  if (recoveredAfterMs !== null)
-    printLine(`  all worked again ${soon(recoveredAfterMs)} the last fault`);
-  if (confirmed.length > 0)
-    printLine(`  undone, as they say themselves, on ${confirmed.join(', ')}`);
+  if (recoveredAfterMs !== null) printLine(`  recovered ${soon(recoveredAfterMs)} the last fault`);
+  if (confirmed.length > 0) printLine(`  fault removal confirmed by ${confirmed.join(', ')}`);
   for (const line of alertsIn(report)) printLine(`  ${folded(line, 2)}`);
   const struck = Object.values(hits).flatMap((found) => Object.entries(found));
   const sums = new Map<string, number>();
@@ -74,7 +72,7 @@ export function showReport(report: ExperimentReport): void {
     }
 }
 
-/** One whole, or several in a line each, to compare. */
+/** Prints one report in full, or compares several in a table. */
 export async function chaosReportCommand(
   wanted: readonly string[],
   { data, json, all: isAll = false }: ChaosReportOptions,
@@ -84,7 +82,8 @@ export async function chaosReportCommand(
   const found = names.map((name) => all.find((each) => each.includes(name)));
   const missing = found.indexOf(undefined);
   if (missing >= 0 || found.length === 0) {
-    const expected = all.length === 0 ? 'a report: `skein chaos run` writes one' : all.join(', ');
+    const expected =
+      all.length === 0 ? 'an existing report; create one with `skein chaos run`' : all.join(', ');
     const argument = { argument: 'report', found: names[missing] ?? 'none', expected };
     return reportError(failure('ARGUMENT_INVALID', argument).error, json);
   }
@@ -99,13 +98,13 @@ export async function chaosReportCommand(
     const { title, seed, startedAtMs } = first.report;
     printLine(`${bold(title)}, seed ${seed}, ${new Date(startedAtMs).toISOString()}`);
     showReport(first.report);
-    printNote(`all of it: ${join(data, 'chaos', first.name, 'report.md')}`);
-    if (all.length > 1) printNote('the others: skein chaos report --all');
+    printNote(`Full report: ${join(data, 'chaos', first.name, 'report.md')}`);
+    if (all.length > 1) printNote('To list all reports: skein chaos report --all');
   }
   return 0;
 }
 
-/** What runs met while the faults were at work. */
+/** Compares how runs fared while the faults were active. */
 function compare(
   reports: readonly { readonly name: string; readonly report: ExperimentReport }[],
 ): void {

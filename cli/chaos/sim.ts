@@ -1,4 +1,7 @@
-/** `skein sim`: whole clusters on virtual time, seed after seed; `replay` shows one, `shrink` makes a failing one small. */
+/**
+ * `skein sim`: simulates clusters in virtual time, one per seed. `replay` shows one seed, and
+ * `shrink` minimises a failing one.
+ */
 import { writeFile } from 'node:fs/promises';
 import { stringify } from 'yaml';
 import {
@@ -29,13 +32,13 @@ import {
 } from '../shared/output.ts';
 
 export interface WorldOptions extends GlobalOptions {
-  /** Default: what the profile says, or 3 and 1. */
+  /** Nodes and threads default to the profile's values, or else to 3 and 1. */
   readonly nodes?: number;
   readonly threads?: number;
-  /** Virtual milliseconds with faults. */
+  /** How long faults are injected, in virtual milliseconds. */
   readonly for: number;
   readonly faults?: readonly string[];
-  /** A file with a fault plan, or the name of one that comes with Skein. */
+  /** A fault plan file, or the name of a built-in profile. */
   readonly profile?: string;
 }
 
@@ -104,7 +107,7 @@ export interface ShrinkOptions extends WorldOptions {
   readonly out?: string;
 }
 
-/** Exit 0 when the seed breaks something and a small plan of it was found. */
+/** Exits with 0 if the seed violates an invariant and a smaller plan was found. */
 export async function shrinkCommand(seed: number, options: ShrinkOptions): Promise<number> {
   const { json, out } = options;
   const how = await howOf(options);
@@ -113,8 +116,8 @@ export async function shrinkCommand(seed: number, options: ShrinkOptions): Promi
     printNote(`run ${runs}: ${schedule.length} faults in ${forMs} ms still fail`);
   });
   if (!shrunk) {
-    const expected = 'a seed that breaks an invariant';
-    const found = `${seed}, which breaks none`;
+    const expected = 'a seed that violates an invariant';
+    const found = `${seed}, which violates none`;
     return reportError(
       failure('ARGUMENT_INVALID', { argument: 'seed', found, expected }).error,
       json,
@@ -149,7 +152,9 @@ export async function shrinkCommand(seed: number, options: ShrinkOptions): Promi
     printJson(shrunk);
     return 0;
   }
-  printLine(`${bold(`seed ${seed}`)}: ${from} faults became ${schedule.length}, in ${runs} runs`);
+  printLine(
+    `${bold(`seed ${seed}`)}: reduced ${from} faults to ${schedule.length} in ${runs} runs`,
+  );
   printLine(`  ${red(invariant)}: ${what}`);
   if (out === undefined) printLine(text);
   const file = out ?? 'FILE';
@@ -210,10 +215,10 @@ function show(report: SweepReport, options: SimOptions, ratio: number): void {
   printLine(
     `${bold(`${seeds} seeds`)}: ${words}, ${virtualHours.toFixed(1)} virtual hours (${ratio} : 1), ${events} events`,
   );
-  if (options.twice) printLine(`  ${equalHashes} of ${seeds} did the same twice`);
+  if (options.twice) printLine(`  ${equalHashes} of ${seeds} seeds were deterministic`);
   const { taken, all, never } = transitions;
   const missing = never.length > 0 ? `; never: ${never.join(', ')}` : '';
-  printLine(`  ${taken} of ${all} transitions of an actor's life were taken${missing}`);
+  printLine(`  ${taken} of ${all} actor lifecycle transitions covered${missing}`);
   for (const what of neverSeen) printLine(`  ${red('never seen')}: ${what}`);
 }
 

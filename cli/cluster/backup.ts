@@ -1,4 +1,4 @@
-/** `skein backup`: a copy of a data directory, whether it is in use or not. */
+/** `skein backup`: copies a data directory, whether or not a node is running on it. */
 import { resolve } from 'node:path';
 import type { BackedUp } from '../../ops/index.ts';
 import { type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
@@ -14,9 +14,11 @@ export async function backupCommand(given: string, { data, json }: GlobalOptions
   const { files, bytes } = copied.value;
   if (json) printJson({ folder, files, bytes });
   else {
-    printLine(`${files} files, ${(bytes / 1e6).toFixed(1)} MB, in ${folder}`);
-    printLine('it holds keys and secrets: whoever reads it can be this node');
-    printLine(`skein --data ${given} up goes on from there, when this one has ended for good`);
+    printLine(`Backed up ${files} files (${(bytes / 1e6).toFixed(1)} MB) to ${folder}`);
+    printLine(
+      'The backup contains keys and secrets. Anyone who can read it can impersonate this node.',
+    );
+    printLine(`To restore, stop the original permanently and run: skein --data ${given} up`);
   }
   return 0;
 }

@@ -1,4 +1,4 @@
-/** `skein drain` and `skein redeploy`: what an operator does to running nodes, with a timeline and a report. */
+/** `skein drain` and `skein redeploy`. Both print a timeline and write a report. */
 
 import { resolve } from 'node:path';
 import { ControlClient } from '../../api/control/client.ts';
@@ -17,12 +17,12 @@ import { whatRuns } from '../shared/running.ts';
 import { Timeline } from '../shared/timeline.ts';
 
 export interface DrainOptions extends GlobalOptions {
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly timeout: number;
   readonly undo?: boolean;
 }
 
-/** `node`: name in its group or node ID; default: the one node of the data directory. */
+/** `node` is a node name or ID, and defaults to the data directory's only node. */
 export async function drainCommand(
   node: string | undefined,
   options: DrainOptions,
@@ -39,7 +39,7 @@ export async function drainCommand(
     const resumed = await client.post<null>(`${path}/resume`, {});
     if (!resumed.ok) return reportError(resumed.error, options.json);
     if (options.json) printJson({ node: name, work: 'ready' });
-    else printLine(`${name} takes work again`);
+    else printLine(`${name} is accepting runs again.`);
     return 0;
   }
   timeline.note(`${name} drain`);
@@ -51,18 +51,18 @@ export async function drainCommand(
   }
   const { elapsedMs, finishedRuns } = drained.value;
   timeline.note(`${name} drained`, {
-    detail: `${finishedRuns} runs ended in ${Math.round(elapsedMs)} ms`,
+    detail: `${finishedRuns} runs finished in ${Math.round(elapsedMs)} ms`,
   });
   const report = await timeline.report('done', asJson({ node: name, ...drained.value }));
   if (options.json) printJson({ node: name, ...drained.value, report: report ?? null });
-  else if (report !== undefined) printLine(`report in ${report}`);
+  else if (report !== undefined) printLine(`Report: ${report}`);
   return 0;
 }
 
 const whichOf = (names: readonly string[]): SkeinError =>
   skeinError('ARGUMENT_INVALID', {
     argument: 'node',
-    found: 'none, and a group',
+    found: 'none, but the directory has a group',
     expected: `one of ${names.join(', ')}`,
   });
 
@@ -70,7 +70,7 @@ export interface RedeployOptions extends GlobalOptions {
   readonly group?: string;
   readonly file?: string;
   readonly recoverJournal?: boolean;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly timeout: number;
 }
 
@@ -106,7 +106,7 @@ export async function redeployCommand(options: RedeployOptions, node?: string): 
         `${replaced.length === 1 ? '1 node' : `${replaced.length} nodes`} replaced in ${milliseconds(elapsedMs)}`,
       ),
     );
-    if (report !== undefined) printLine(`report in ${report}`);
+    if (report !== undefined) printLine(`Report: ${report}`);
   }
   return 0;
 }

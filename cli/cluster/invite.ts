@@ -1,4 +1,4 @@
-/** `skein invite NAME`: text by which one node, or one group of nodes, joins the cluster of what runs here. */
+/** `skein invite NAME`: creates a token with which one node or group can join this cluster. */
 
 import { invite, readPlace, urlToDial } from '../../cluster/index.ts';
 import { failure, type Result } from '../../contracts/index.ts';
@@ -37,7 +37,7 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
     ...(natsCreds === undefined ? {} : { credsFile: natsCreds }),
     ...(natsCa === undefined ? {} : { caFile: natsCa }),
   });
-  // A guest would come in vain.
+  // An invitation is useless if NATS is unreachable.
   if (!asked.ok) return reportError(asked.error, json);
   await asked.value.close();
   const invited = invite({ dataDir, cluster, by, nats, name, ports: realPorts });
@@ -45,22 +45,24 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
   if (json) printJson({ invitation: invited.value, cluster, nats, name });
   else {
     printLine(invited.value);
-    printNote(`lets ${name} into cluster ${cluster}, once and within a day: keep it as a password`);
-    printNote('there: skein up --join INVITATION');
+    printNote(
+      `This invitation lets ${name} join cluster ${cluster} once, within 24 hours. Treat it as a password.`,
+    );
+    printNote('On the joining machine, run: skein up --join INVITATION');
   }
   if (LOOPBACK.test(nats))
     printNote(
-      `its NATS at ${nats} is for this machine alone; for others start the cluster with --nats URL`,
+      `warning: NATS at ${nats} is only reachable from this machine. For other machines, start the cluster with --nats URL.`,
     );
   return 0;
 }
 
 function noCluster(dataDir: string, isRunning: boolean): Extract<Result<never>, { ok: false }> {
   if (!isRunning)
-    return failure('NODE_UNREACHABLE', { endpoint: dataDir, reason: 'nothing runs there' });
+    return failure('NODE_UNREACHABLE', { endpoint: dataDir, reason: 'no node is running' });
   return failure('ARGUMENT_INVALID', {
     argument: '--data',
-    found: `${dataDir}, whose node is in no cluster`,
-    expected: 'a group (skein up --nodes N) or a node that was started with --cluster NAME',
+    found: `${dataDir}, whose node is not in a cluster`,
+    expected: 'a group (skein up --nodes N) or a node started with --cluster NAME',
   });
 }

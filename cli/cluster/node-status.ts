@@ -1,4 +1,4 @@
-/** Nodes and the halt orders that stand, as lines for a person. */
+/** Formats a node's status and its active halt orders. */
 
 import type { ControlClient } from '../../api/control/client.ts';
 import { skeinError } from '../../contracts/index.ts';
@@ -8,9 +8,14 @@ import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
 import { bold, folded, milliseconds, red, shortTime } from '../shared/output.ts';
 import { treeLines } from './supervision-tree.ts';
 
-/** `--json` has each layer; what is missing is said below it. */
+/**
+ * Summarises the isolation level. Missing layers are listed separately, and `--json` has all of
+ * them.
+ */
 const wallOf = ({ enclosure, namespaces }: SandboxLevel): string =>
-  enclosure === 'none' ? 'in processes' : `in ${enclosure} (${namespaces.join(' ')})`;
+  enclosure === 'none'
+    ? 'isolated by process only'
+    : `isolated by ${enclosure} (${namespaces.join(' ')})`;
 
 export function nodeLines(status: NodeStatus): string[] {
   const lines: string[] = [];
@@ -20,8 +25,8 @@ export function nodeLines(status: NodeStatus): string[] {
     `${bold(`node ${status.node}`)}  pid ${status.pid}, up ${milliseconds(status.uptimeMs)}, journal ${status.durability}`,
   );
   for (const order of status.halts.standing) say(`  ${orderLine(order)}`);
-  if (status.halts.channel === 'away') say('  the control channel of the cluster is away');
-  for (const { name, life } of status.threads) say(`  thread ${name}  life ${life}`);
+  if (status.halts.channel === 'away') say('  the cluster control channel is unavailable');
+  for (const { name, life } of status.threads) say(`  thread ${name}  incarnation ${life}`);
   for (const { thread, level, living, warm } of status.sandboxes) {
     say(`  sandbox on ${thread}  ${living} hosts, ${warm} warm, ${wallOf(level)}`);
     for (const { layer, how } of level.missing) say(`    without ${layer}: ${how}`);
@@ -39,7 +44,7 @@ export function nodeLines(status: NodeStatus): string[] {
   say(
     `  policy ${policy.file ?? policy.decidedBy}${policy.hash ? ` ${policy.hash.slice(0, 12)}` : ''}, ${policy.denials} denials`,
   );
-  if (policy.ceiling !== null) say(`    under the ceiling ${policy.ceiling}`);
+  if (policy.ceiling !== null) say(`    resource limits ${policy.ceiling}`);
   if (policy.problem !== null) say(`    ${policy.problem}`);
   if (cluster) {
     const state = cluster.isConnected ? 'connected' : 'away';
@@ -48,9 +53,9 @@ export function nodeLines(status: NodeStatus): string[] {
     const slow = cluster.slowConsumers;
     if (slow?.lastAtMs) {
       const last = new Date(slow.lastAtMs).toISOString();
-      say(`    ${slow.count} slow consumers cut off, the last at ${last}`);
+      say(`    ${slow.count} slow consumers disconnected, last at ${last}`);
     }
-    const doubt = cluster.doubt ? `, in doubt of itself (${cluster.doubt} of 8)` : '';
+    const doubt = cluster.doubt ? `, local health penalty ${cluster.doubt} of 8` : '';
     say(`    ${cluster.members.length} members${doubt}`);
     for (const { node, status: seen, facts } of cluster.members) {
       const isSelf = node === status.node ? ' (this node)' : '';
@@ -66,9 +71,9 @@ export function nodeLines(status: NodeStatus): string[] {
     say(`    key ${cluster.key}`);
     for (const reason of Object.values(cluster.mismatches)) say(`    ${reason}`);
     for (const [reason, count] of Object.entries(cluster.refused))
-      say(`    ${count} packets refused: ${reason}`);
+      say(`    ${count} packets rejected: ${reason}`);
     for (const { from, node, thread, path, backlogBytes } of cluster.peers)
-      say(`    ${from} > ${node}/${thread}  by ${path}, ${backlogBytes} B waiting`);
+      say(`    ${from} > ${node}/${thread}  via ${path}, ${backlogBytes} B queued`);
   }
   // A node of an earlier release reports no tree.
   for (const line of status.tree ? treeLines(status.tree) : []) say(`  ${line}`);
@@ -83,21 +88,21 @@ function healthOf(node: string, health: NonNullable<NodeStatus['cluster']>['heal
   if (!found) return '';
   const { score, roundTripMs, heardMsAgo } = found;
   const trip = roundTripMs === null ? '' : ` in ${milliseconds(roundTripMs)}`;
-  return `, answers ${Math.round(score * 100)} %${trip}, heard ${milliseconds(heardMsAgo)} ago`;
+  return `, probe success ${Math.round(score * 100)} %${trip}, last seen ${milliseconds(heardMsAgo)} ago`;
 }
 
 type DelegationStatus = NonNullable<NonNullable<NodeStatus['cluster']>['delegation']>;
 
 const delegationLine = (counts: DelegationStatus) =>
-  `calls given away: ${counts.completed} done, ${counts.lost} lost, ${counts.failed} failed; ` +
-  `taken: ${counts.acceptedForOthers}, ${counts.activeForOthers} now`;
+  `calls delegated: ${counts.completed} done, ${counts.lost} lost, ${counts.failed} failed; ` +
+  `accepted: ${counts.acceptedForOthers}, ${counts.activeForOthers} active`;
 
 const auditLines = (counts: DelegationStatus): readonly string[] => [
   ...(counts.checked > 0
-    ? [`of what others did ${counts.checked} checked, ${counts.doubted} not taken`]
+    ? [`spot checks: ${counts.checked} results checked, ${counts.doubted} rejected`]
     : []),
   ...counts.wrong.map(({ node, skill }) =>
-    red(`${node} answered ${skill} wrongly, and is not asked for it again`),
+    red(`${node} returned a wrong result for ${skill} and no longer gets calls for it`),
   ),
 ];
 
@@ -105,11 +110,11 @@ export interface GroupHalts {
   readonly nodes: readonly { readonly name: string; readonly halts: HaltStatus | null }[];
 }
 
-/** What stands at any node of a group, each order once. */
+/** Lists the halt orders active on any node of a group, without duplicates. */
 export async function groupOrderLines(client: ControlClient): Promise<readonly string[]> {
   const answer = await client.get<GroupHalts | HaltStatus>('/v1/halts');
   const said = answer.ok ? answer.value : { nodes: [] };
-  // Without a supervisor one node answers for itself.
+  // Without a supervisor, a single node responds with its own status.
   const standing =
     'nodes' in said ? said.nodes.flatMap(({ halts }) => halts?.standing ?? []) : said.standing;
   return [...new Map(standing.map((order) => [order.id, orderLine(order)])).values()];
@@ -118,6 +123,6 @@ export async function groupOrderLines(client: ControlClient): Promise<readonly s
 export function orderLine({ id, scope, reach, by, atMs, reason }: HaltOrder): string {
   const where = reach === 'local' ? ' on this node' : '';
   const at = atMs > 0 ? `, ${shortTime(atMs)}` : '';
-  const said = `${describeScope(scope)}${where} by order ${id} of ${by}${at}: ${reason}`;
+  const said = `${describeScope(scope)}${where} by order ${id} from ${by}${at}: ${reason}`;
   return `${red('HALTED')} ${folded(said, 9)}`;
 }

@@ -1,4 +1,4 @@
-/** `skein node`: one node that joins a cluster; by itself, or as a process of a group whose supervisor it answers to. */
+/** `skein node`: runs one cluster node, standalone or under a group supervisor. */
 import { startControlServer } from '../../api/index.ts';
 import {
   type ByteStream,
@@ -26,10 +26,12 @@ export interface NodeCommandOptions extends GlobalOptions, Settings {
   readonly supervised?: boolean;
 }
 
-/** Changes are told so soon; without any it says once in a while that it lives. */
+/**
+ * How often status changes are reported. An unchanged status is sent less often, as a heartbeat.
+ */
 const FACTS_MS = 250;
 const UNCHANGED_MS = 1_000;
-/** A node that ends because its supervisor is gone has so long to do it in order. */
+/** How long a node without a supervisor gets to shut down gracefully. */
 const ORPHAN_MS = 10_000;
 const UNSUPERVISED_MS = 600_000;
 
@@ -42,7 +44,7 @@ export async function nodeCommand(options: NodeCommandOptions): Promise<number> 
     supervision?.say({ kind: 'failed', error });
     return reportError(error, options.json);
   };
-  // Whoever reads its log sees more; the supervisor is told why at least.
+  // The supervisor gets the cause. The node's log has the details.
   process.once('uncaughtExceptionMonitor', (thrown) =>
     supervision?.say({ kind: 'failed', error: errorOf(thrown) }),
   );
@@ -92,14 +94,19 @@ async function sayReady(node: SkeinNode, options: NodeCommandOptions): Promise<v
   const { key = '', name: cluster = '' } = (await node.status()).cluster ?? {};
   if (json)
     return printJson({ ready: { node: node.id, pid: process.pid, dataDir: data, cluster, key } });
-  printLine(`node ${node.id} is up for cluster ${cluster}; data in ${data}. Ctrl-C ends it.`);
+  printLine(
+    `Node ${node.id} is ready in cluster ${cluster}, with data in ${data}. Press Ctrl-C to stop.`,
+  );
 }
 
-/** Tells the supervisor how the node is, and does what it orders. When it is gone the node works on for a while, and waits for the next. */
+/**
+ * The node's side of the supervisor protocol. If the supervisor disappears, the node keeps working
+ * for a while and waits for a new one.
+ */
 class Supervision {
   readonly #unsupervisedMs: number;
   readonly #bornMs = realPorts.clock.monotonicMs();
-  /** Undefined: its supervisor is gone. */
+  /** Undefined while there is no supervisor. */
   #supervisor: ByteStream | undefined;
   #patience: TimerHandle | undefined;
   #node: SkeinNode | undefined;
@@ -122,13 +129,15 @@ class Supervision {
     this.#tellFacts(node);
   }
 
-  /** What takes the next supervisor, unless there is one. */
+  /**
+   * Returns a handler that attaches a new supervisor, or undefined if the node cannot accept one.
+   */
   next(): ((supervisor: ByteStream) => void) | undefined {
     const node = this.#node;
     if (!node || this.#supervisor || this.#isOver) return undefined;
     return (supervisor) => {
       this.#patience?.cancel();
-      node.system.log.info('the node has a supervisor again');
+      node.system.log.info('supervisor reconnected');
       this.#listenTo(supervisor);
       this.#sayReady(node);
       this.#told = '';
@@ -151,12 +160,9 @@ class Supervision {
   #workOn(): void {
     const forMs = this.#unsupervisedMs;
     if (!this.#node || forMs === 0) return this.#endAlone();
-    this.#node.system.log.warn(
-      'the supervisor is gone: the node works on, and waits for the next',
-      {
-        forMs,
-      },
-    );
+    this.#node.system.log.warn('supervisor lost, waiting for a new one', {
+      forMs,
+    });
     this.#patience = realPorts.timers.after(forMs, () => this.#endAlone());
   }
 
@@ -165,7 +171,7 @@ class Supervision {
     this.#end();
   }
 
-  /** Nobody is there to end it when something holds it up. */
+  /** Forces an exit if the shutdown hangs, because no supervisor is left to do that. */
   #endSoon(): void {
     realPorts.timers.after(ORPHAN_MS, () => process.exit(1));
   }
@@ -188,7 +194,7 @@ class Supervision {
     else if (drained) this.say({ kind: 'not-drained', error: drained.error });
   }
 
-  /** Sandbox hosts die with the pipe to this process, so a node that is still starting leaves at once. */
+  /** A node that is still starting exits immediately. Sandbox hosts exit when their pipe closes. */
   #end(): void {
     this.#isOver = true;
     if (!this.#node) process.exit(0);

@@ -1,4 +1,4 @@
-/** `skein nuke`: removes what Skein made in a data directory, after asking for the directory's name. */
+/** `skein nuke`: deletes Skein's files in a data directory, after the user has typed its name. */
 import { unlink } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { createInterface } from 'node:readline/promises';
@@ -43,7 +43,7 @@ export async function nukeCommand(options: NukeOptions): Promise<number> {
   if (!json) showPlan(dataDir, plan.value);
   if (dryRun) {
     if (json) printJson({ dataDir, dryRun, files, folders, foreign, sizeBytes });
-    else printLine('\nnothing was removed: --dry-run');
+    else printLine('\nDry run: nothing was removed.');
     return 0;
   }
   const agreed = options.yes ? success(true) : await agree(dataDir);
@@ -70,22 +70,22 @@ async function refuseRunning(dataDir: string, plan: NukePlan): Promise<Result<vo
   return refuseInUse(plan);
 }
 
-/** Failure: ARGUMENT_INVALID, when nobody can be asked or another name is typed. */
+/** Fails with ARGUMENT_INVALID if there is no terminal or the typed name does not match. */
 async function agree(dataDir: string): Promise<Result<boolean>> {
   const name = basename(dataDir);
   if (process.stdin.isTTY !== true) {
-    const found = 'no terminal to ask at';
-    return failure('ARGUMENT_INVALID', { argument: '--yes', found, expected: 'it, or a terminal' });
+    const found = 'no terminal for a confirmation prompt';
+    return failure('ARGUMENT_INVALID', { argument: '--yes', found, expected: '--yes to confirm' });
   }
   const lines = createInterface({ input: process.stdin, output: process.stderr });
-  const typed = await lines.question(`\nType ${name} to remove this for good: `);
+  const typed = await lines.question(`\nType ${name} to delete these files permanently: `);
   lines.close();
   if (typed.trim() === name) return success(true);
   const found = JSON.stringify(typed.trim().slice(0, 80));
   return failure('ARGUMENT_INVALID', { argument: 'name', found, expected: name });
 }
 
-/** Sockets that dead nodes left in the folder of this user's control endpoints. */
+/** Removes control sockets left behind by dead nodes. */
 async function removeSockets(dataDirs: readonly string[]): Promise<number> {
   let removed = 0;
   for (const dataDir of dataDirs) {
@@ -100,18 +100,18 @@ async function removeSockets(dataDirs: readonly string[]): Promise<number> {
 
 function showPlan(dataDir: string, { files, folders, foreign, sizeBytes }: NukePlan): void {
   printLine(
-    `Skein made in ${dataDir}: ${files.length} files in ${folders.length} folders, ${sizeBytes} bytes`,
+    `Skein's data in ${dataDir}: ${files.length} files in ${folders.length} folders, ${sizeBytes} bytes`,
   );
   for (const { path, sizeBytes: size, by } of files.slice(0, SHOWN))
     printLine(`  ${printable(path)}  ${size} B  ${by}`);
-  if (files.length > SHOWN) printLine(`  … ${files.length - SHOWN} more; --json has them all`);
-  for (const path of foreign) printLine(`  left alone, not made by Skein: ${printable(path)}`);
+  if (files.length > SHOWN) printLine(`  … ${files.length - SHOWN} more; use --json to see all`);
+  for (const path of foreign) printLine(`  kept (not created by Skein): ${printable(path)}`);
 }
 
 function showDone({ files, folders, sizeBytes, left, failed }: Nuked): void {
-  const title = failed.length === 0 ? green('removed') : red('removed in part');
+  const title = failed.length === 0 ? green('removed') : red('partly removed');
   printLine(`\n${title} ${files} files and ${folders} folders, ${sizeBytes} bytes`);
-  for (const path of left) printLine(`  stays, it is not empty: ${printable(path)}`);
+  for (const path of left) printLine(`  kept (not empty): ${printable(path)}`);
   for (const { path, reason } of failed)
     printLine(`  not removed: ${printable(`${path}: ${reason}`)}`);
 }

@@ -1,4 +1,4 @@
-/** `skein status`: one screen about a node or a group, once or again each second. */
+/** `skein status`: shows a node or a group, once or refreshed every second. */
 
 import type { ControlClient } from '../../api/control/client.ts';
 import { sleep } from '../../contracts/index.ts';
@@ -22,7 +22,7 @@ import { groupOrderLines, nodeLines } from './node-status.ts';
 
 export interface StatusOptions extends GlobalOptions {
   readonly watch?: boolean;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly wait?: number;
 }
 
@@ -44,12 +44,12 @@ export async function statusCommand(options: StatusOptions): Promise<number> {
   const isReady = options.wait === undefined || (await readyWithin(client, options.wait));
   const exitCode = (await show()) || (isReady ? 0 : 1);
   if (!options.watch || exitCode !== 0) return exitCode;
-  // A node that does not answer is said so, and asked again.
+  // While watching, an unreachable node is reported and polled again.
   await lookAgain(WATCH_MS, show);
   return 0;
 }
 
-/** Whether it took work before the time was up; a group with all of its nodes. */
+/** Waits until the node, or every node of the group, is ready. Returns false on timeout. */
 async function readyWithin(client: ControlClient, waitMs: number): Promise<boolean> {
   const endMs = realPorts.clock.monotonicMs() + waitMs;
   for (;;) {
@@ -72,7 +72,7 @@ const linesOf = async (client: ControlClient, status: Status): Promise<readonly 
 
 const HEAD = ['name', 'node', 'pid', 'state', 'heard', 'up', 'load', 'runs', 'restarts'];
 
-/** Asked for now: each row says how long ago its node spoke. */
+/** Formats a group's status. Each row shows how long ago its node last reported. */
 export function groupLines(status: GroupStatus & { readonly waitingRuns?: number }): string[] {
   const {
     cluster,
@@ -104,37 +104,37 @@ export function groupLines(status: GroupStatus & { readonly waitingRuns?: number
   );
   const line = (cells: readonly string[]): string =>
     cells.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join(' ');
-  const doing = isRedeploying ? ', redeploy under way' : '';
-  const waiting = waitingRuns > 0 ? `, ${waitingRuns} runs wait for a node` : '';
+  const doing = isRedeploying ? ', redeploy in progress' : '';
+  const waiting = waitingRuns > 0 ? `, ${waitingRuns} runs waiting for a node` : '';
   return [
     `${bold(`cluster ${cluster}`)}  ${ready} of ${nodes.length} nodes ready${doing}${waiting}`,
-    `  ${pid === 0 ? red('its supervisor is gone: skein up brings one') : `supervisor ${pid}, up ${span(uptimeMs)}`}, NATS at ${nats}${status.isNatsAnswering === false ? red(' does not answer') : ''}`,
+    `  ${pid === 0 ? red('no supervisor (skein up starts one)') : `supervisor ${pid}, up ${span(uptimeMs)}`}, NATS at ${nats}${status.isNatsAnswering === false ? red(' is not responding') : ''}`,
     ...otherRelease(status),
     `  ${line(HEAD).trimEnd()}`,
     ...rows.map((row) => `  ${tint(row[3] ?? '')(line(row).trimEnd())}`),
     ...whyNot(nodes),
     ...(parts.length > 1 && status.isNatsAnswering !== false
-      ? [red(`  they do not hear each other: ${parts.join(' | ')}`)]
+      ? [red(`  network partition: ${parts.join(' | ')}`)]
       : []),
     ...otherMembers(nodes),
   ];
 }
 
-/** What an upgrade leaves that was interrupted, or that moved another data directory. */
+/** The versions differ after an interrupted upgrade, or an upgrade of another data directory. */
 const otherRelease = ({ release }: GroupStatus): readonly string[] =>
   release && release.version !== VERSION
-    ? [`  the supervisor is of release ${release.version}, this command of ${VERSION}`]
+    ? [`  the supervisor runs version ${release.version}, but this command is ${VERSION}`]
     : [];
 
 type Node = GroupStatus['nodes'][number];
 
-/** In one word: what answers and is in trouble takes no work either. */
+/** Returns the state to display. A node that responds but accepts no work is not shown as ready. */
 export function stateOf({ state, facts }: Node): string {
   if (state !== 'ready' || !facts || facts.troubles.length === 0) return state;
-  return facts.troubles.some((each) => each.startsWith('it is halted')) ? 'halted' : 'in trouble';
+  return facts.troubles.some((each) => each.startsWith('it is halted')) ? 'halted' : 'unhealthy';
 }
 
-/** One line for what several nodes have in common. */
+/** Lists problems, with one line for all nodes that share one. */
 function whyNot(nodes: readonly Node[]): readonly string[] {
   const names = new Map<string, string[]>();
   for (const { name, state, error, facts } of nodes) {
@@ -146,7 +146,7 @@ function whyNot(nodes: readonly Node[]): readonly string[] {
   return [...names].map(([why, who]) => `  ${folded(`${who.join(', ')}: ${why}`, 4)}`);
 }
 
-/** Who is in the cluster beside the nodes of this group. */
+/** Lists the cluster members outside this group. */
 function otherMembers(nodes: readonly Node[]): readonly string[] {
   const own = new Set<string | null>(nodes.map(({ node }) => node));
   const seen = new Set(
@@ -173,5 +173,5 @@ const BAD: ReadonlySet<string> = new Set([
   'waiting',
   'unresponsive',
   'halted',
-  'in trouble',
+  'unhealthy',
 ]);

@@ -1,4 +1,4 @@
-/** `skein up --nodes N` and `skein up -f cluster.yaml`: node processes under a supervisor, until Ctrl-C. */
+/** `skein up --nodes N` and `skein up -f cluster.yaml`: runs node processes under a supervisor. */
 
 import { join, resolve } from 'node:path';
 import { ControlClient, startGroupServer } from '../../api/index.ts';
@@ -49,7 +49,9 @@ import type { UpOptions } from './up.ts';
 
 type GroupPlan = Pick<StartGroupOptions, 'settings' | 'nodes' | 'file'>;
 
-/** `kept`: the rules of the last start, where none are said anew; `before`: the nodes that the directory had then. */
+/**
+ * `kept` are the rules carried over from the last start, and `before` are the nodes of that start.
+ */
 export async function upGroupCommand(
   options: UpOptions,
   kept: Settings,
@@ -66,17 +68,17 @@ export async function upGroupCommand(
       : failure('NODE_RUNNING', { dataDir: options.data, pid });
     if (!left.ok) return reportError(left.error, options.json);
   } else if (taken.error.code === 'NODE_UNRESPONSIVE') {
-    // Its nodes work, and wait for orders that never come.
+    // The supervisor hangs, while its nodes keep working.
     if (!options.takeOver || !endNoted(pidFile)) return reportError(taken.error, options.json);
     const ended = await overWhen(() => notedIn(pidFile) === undefined, options.data);
     if (!ended.ok) return reportError(ended.error, options.json);
-    printNote('the supervisor did not answer and was ended');
+    printNote('Killed the unresponsive supervisor.');
   }
   const names = plan.value.nodes.map(({ name }) => name);
   const away = before.filter((name) => !names.includes(name));
   if (away.length > 0)
     printNote(
-      `${away.join(', ')} of the last start stay away, and with them the runs and skills that they alone have`,
+      `warning: ${away.join(', ')} ran last time but will not start, so runs and skills stored only there are unavailable`,
     );
   const timeline = new Timeline('up', options);
   const group = await start(plan.value, options, timeline);
@@ -92,7 +94,7 @@ export async function upGroupCommand(
   const interrupted = Promise.race([interruption(group.value), left]);
   const code = await serve(group.value, operator, { options, timeline, interrupted });
   if (isLeft) {
-    printNote('another supervisor takes over; the nodes work on');
+    printNote('Another supervisor is taking over. The nodes keep running.');
     await group.value.leave();
     const release = await operator.left;
     if (release !== undefined) become(release);
@@ -102,7 +104,10 @@ export async function upGroupCommand(
   return code;
 }
 
-/** The same command of another release, in this process: whoever has started it, a terminal or systemd, sees none end. */
+/**
+ * Replaces this process with the same command from another release, so that the terminal or systemd
+ * sees no exit.
+ */
 function become(release: string): void {
   const { execPath, execArgv, argv, env } = process;
   const args = [execPath, ...execArgv, join(release, 'bin/skein.js'), ...argv.slice(2)];
@@ -112,25 +117,31 @@ function become(release: string): void {
 const LEAVE_MS = 20_000;
 const LOOK_AGAIN_MS = 50;
 
-/** Settles when the supervisor of a group is gone and has left its nodes. Failures: NODE_UNREACHABLE, OVERLOADED while it replaces them. */
+/**
+ * Asks the supervisor to hand over its nodes, and waits for it to exit. Fails with
+ * NODE_UNREACHABLE, or OVERLOADED during a redeploy.
+ */
 async function leftBy(pid: number, dataDir: string): Promise<Result<void>> {
   const left = await new ControlClient(dataDir).post<void>('/v1/leave', {});
   return left.ok ? overWhen(() => !isProcessAlive(pid), dataDir) : left;
 }
 
-/** Failure: NODE_UNREACHABLE, when that takes too long. */
+/** Polls until the supervisor has exited. Fails with NODE_UNREACHABLE on timeout. */
 async function overWhen(isOver: () => boolean, endpoint: string): Promise<Result<void>> {
   const { clock, timers } = realPorts;
   const untilMs = clock.monotonicMs() + LEAVE_MS;
   while (!isOver()) {
     if (clock.monotonicMs() > untilMs)
-      return failure('NODE_UNREACHABLE', { endpoint, reason: 'its supervisor does not end' });
+      return failure('NODE_UNREACHABLE', { endpoint, reason: 'the supervisor did not exit' });
     await sleep(timers, LOOK_AGAIN_MS);
   }
   return success(undefined);
 }
 
-/** The nodes of a file, or equal ones. What flags and variables say goes before what the file does. */
+/**
+ * Plans the nodes from a cluster file, or as identical nodes. Flags and variables override the
+ * file.
+ */
 async function planOf(
   options: UpOptions,
   kept: Settings,
@@ -142,8 +153,8 @@ async function planOf(
     return success({ settings: { ...kept, ...told }, nodes: equalNodes(nodes ?? 1) });
   if (nodes !== undefined) {
     const argument = '--nodes';
-    const found = 'it beside --file';
-    return failure('ARGUMENT_INVALID', { argument, found, expected: 'one without the other' });
+    const found = 'both --nodes and --file';
+    return failure('ARGUMENT_INVALID', { argument, found, expected: 'only one of them' });
   }
   const plan = await readClusterFile(file, version);
   if (!plan.ok) return plan;
@@ -182,18 +193,21 @@ function noteEvent(timeline: Timeline, event: GroupEvent): void {
   });
 }
 
-/** The first Ctrl-C ends the group in order, SIGTERM lets its runs end before; the second ends all at once. */
+/**
+ * Ctrl-C stops the group gracefully, and SIGTERM drains it first. A second signal kills all nodes.
+ */
 function interruption(group: RunningGroup): Promise<void> {
   const { promise, resolve: interrupted } = Promise.withResolvers<void>();
   onStopSignal(async (signal, isAgain) => {
     const { supervisor } = group;
     if (isAgain) {
-      // Left to themselves they would wait for a NATS that is gone too. Their runs go on with the next start.
+      // The nodes would otherwise wait for NATS, which exits too. Their runs resume at the next
+      // start.
       for (const { pid } of supervisor.nodes()) if (pid !== null) signalProcess(pid, 'SIGKILL');
       process.exit(signal === 'SIGINT' ? 130 : 143);
     }
     const isDrained = signal === 'SIGTERM';
-    printNote(`${isDrained ? 'draining' : 'stopping'}; once more to stop at once`);
+    printNote(`${isDrained ? 'Draining' : 'Stopping'}. Press Ctrl-C again to stop immediately.`);
     const working = supervisor.nodes().filter(({ state }) => isDrained && state === 'ready');
     const drained = working.map(({ name }) => supervisor.drain(name, TERM_DRAIN_MS));
     for (const result of await Promise.all(drained))
@@ -232,15 +246,15 @@ async function serve(
     asJson({ ...status, readyMs, error: down[0]?.error ?? null }),
   );
   let code = 0;
-  // What works goes on: one node that cannot start is no reason to have none.
+  // The group keeps running as long as at least one node has started.
   if (isOver) code = 130;
   else if (down.length < status.nodes.length) {
     sayReady(status, { options, elapsedMs: timeline.elapsedMs(), report, url: door?.url });
     if (group.nodeBefore !== undefined)
-      printNote(`the node that had ${options.data} to itself is ${group.nodeBefore} now`);
+      printNote(`The single node that used ${options.data} is now ${group.nodeBefore}.`);
     if (group.takenOver.length > 0)
       printNote(
-        `${group.takenOver.join(', ')} worked on meanwhile, with the settings of their start: skein redeploy gives them those of now`,
+        `Adopted ${group.takenOver.join(', ')}, still running with their old settings. To apply the new ones: skein redeploy`,
       );
     const endWatch = watchCohorts(options.data);
     await interrupted;
@@ -287,12 +301,12 @@ function sayReady(
     printLine(`  ${red(`${name.padEnd(12)} is down`)}: ${error?.message ?? state}`);
     if (error) printLine(`    ${ERROR_TABLE[error.code].advice}`);
   }
-  if (url !== undefined) printLine(`  programs ask at ${url}`);
-  if (report !== undefined) printLine(`  report in ${report}`);
+  if (url !== undefined) printLine(`  HTTP API: ${url}`);
+  if (report !== undefined) printLine(`  Report: ${report}`);
   const data = options.data === '.skein' ? '' : ` --data ${options.data}`;
-  printLine('next, in another terminal:');
+  printLine('Next, in another terminal:');
   printLine(`  skein${data} status --watch`);
   printLine(`  skein${data} run hello --input '{"name":"you"}'`);
   printLine(`  skein${data} redeploy`);
-  printLine('Ctrl-C ends them all.');
+  printLine('Press Ctrl-C to stop all nodes.');
 }

@@ -1,4 +1,6 @@
-/** `skein up`: a node that stays, with its control endpoint; a line for each phase of its start. */
+/**
+ * `skein up`: runs a node and its control socket in the foreground, printing each startup phase.
+ */
 
 import { startControlServer } from '../../api/index.ts';
 import { isInCluster } from '../../cluster/index.ts';
@@ -28,7 +30,10 @@ import { sameGroup } from '../shared/temporary-node.ts';
 import { Timeline } from '../shared/timeline.ts';
 import { upGroupCommand } from './up-group.ts';
 
-/** Other nodes than those that the directory has would know none of their runs, orders and skills. */
+/**
+ * Rejects `--nodes` for a group defined by a file, because new nodes would have none of its runs,
+ * orders or skills.
+ */
 function notOfDirectory(
   { data, nodes, file }: UpOptions,
   last: LastStart | undefined,
@@ -38,21 +43,23 @@ function notOfDirectory(
   if (nodes === undefined) return undefined;
   return skeinError('ARGUMENT_INVALID', {
     argument: '--nodes',
-    found: `it, and ${data} is the directory of a group with a file`,
-    expected: `${sameGroup({ nodes: before, file: fileBefore })}; --data DIR for another directory`,
+    found: `--nodes, but the group in ${data} is defined by a file`,
+    expected: `${sameGroup({ nodes: before, file: fileBefore })}, or another directory with --data DIR`,
   });
 }
 
-/** Where a group was started before it is started again, when nothing else is said. */
+/** Restarts the directory's previous group unless flags say otherwise. */
 function sameAsBefore(options: UpOptions, last: LastStart | undefined): UpOptions {
   const { nodes = [], file } = last ?? {};
   if (options.nodes !== undefined || options.file !== undefined || nodes.length === 0)
     return options;
-  printNote(`${options.data} has a group of nodes: ${nodes.join(', ')}`);
+  printNote(`Restarting the group in ${options.data}: ${nodes.join(', ')}`);
   return file === undefined ? { ...options, nodes: nodes.length } : { ...options, file };
 }
 
-/** The rules that hold because the last start had them; each is said, so that nobody is surprised by it. */
+/**
+ * Returns the rules carried over from the last start, and prints each so that none is a surprise.
+ */
 function keptRules(options: UpOptions, last: LastStart | undefined): Settings {
   if (options.forgetRules || options.file !== undefined) return {};
   const told = settingsAmong(options);
@@ -61,18 +68,18 @@ function keptRules(options: UpOptions, last: LastStart | undefined): Settings {
   );
   for (const [name, value] of kept)
     printNote(
-      `${flagOf(name as SettingName)}${value === true ? '' : ` ${shownStore(`${value}`)}`} holds as at the last start; --forget-rules drops it`,
+      `Keeping ${flagOf(name as SettingName)}${value === true ? '' : ` ${shownStore(`${value}`)}`} from the last start. Use --reset-rules to drop it.`,
     );
   return Object.fromEntries(kept);
 }
 
 export interface UpOptions extends GlobalOptions, Settings {
-  /** Of a group. */
+  /** The size of the group. */
   readonly nodes?: number;
   readonly file?: string;
-  /** From the supervisor of a group that runs. */
+  /** Adopts the nodes of a running supervisor. */
   readonly takeOver?: boolean;
-  /** Of the last start. */
+  /** Drops the rules of the last start. */
   readonly forgetRules?: boolean;
   readonly httpPort?: number;
 }
@@ -92,7 +99,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
   const started = await startLocalNode({
     dataDir: options.data,
     settings,
-    // Any of these is enough to be in a cluster, and a directory that is in one stays there.
+    // Any of these settings implies a cluster, and a directory that has joined one stays a member.
     isMember:
       [cluster, nats, directHost, join, trustedKeys].some(Boolean) || isInCluster(options.data),
     endsByInterrupt: true,
@@ -108,7 +115,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
     },
   });
   if (!started.ok) {
-    // The data directory of another node is none of ours.
+    // No report is written into a directory that another node is using.
     if (started.error.code !== 'NODE_RUNNING')
       await timeline.report('failed', asJson({ error: started.error }));
     return reportError(started.error, options.json);
@@ -133,9 +140,9 @@ export async function upCommand(given: UpOptions): Promise<number> {
       },
     });
   else {
-    if (node.metricsUrl) printLine(`metrics at ${node.metricsUrl}`);
-    if (door?.url) printLine(`programs ask it at ${door.url}, and people look at it there`);
-    printLine(`node ${node.id} is ready; data in ${options.data}. Ctrl-C ends it.`);
+    if (node.metricsUrl) printLine(`Metrics: ${node.metricsUrl}`);
+    if (door?.url) printLine(`HTTP API and console: ${door.url}`);
+    printLine(`Node ${node.id} is ready, with data in ${options.data}. Press Ctrl-C to stop.`);
   }
   const endWatch = watchCohorts(options.data);
   await node.ended;

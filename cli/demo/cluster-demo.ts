@@ -1,6 +1,6 @@
 /**
- * `skein demo --nodes N`: processes that meet through NATS, a run whose steps other nodes do, and a node that is killed in the middle
- * of one: the run completes, what it does outside is done once.
+ * `skein demo --nodes N`: starts a cluster, delegates a run's steps to other nodes and kills one of
+ * them mid-step. The run still completes, and its side effect happens exactly once.
  */
 
 import { join } from 'node:path';
@@ -67,16 +67,18 @@ export async function clusterDemo(options: DemoOptions & { nodes: number }): Pro
     return reportError(ready.error, options.json);
   }
   const readyMs = realPorts.clock.monotonicMs() - startedMs;
-  say(`${bold(`${options.nodes} nodes`)} through ${group.nats}, ready in ${milliseconds(readyMs)}`);
+  say(
+    `${bold(`${options.nodes} nodes`)} connected through ${group.nats}, ready in ${milliseconds(readyMs)}`,
+  );
   const world = { group, say, feed: await startPriceFeed(), desk: await startReportDesk() };
   const code = await show(world, options);
   await world.feed.close();
   await world.desk.close();
   if (!options.once && code === 0) {
     say(
-      `\nthe nodes stay up; in another terminal: npx skein --data ${dataOf(group, FRONT)} status`,
+      `\nThe nodes keep running. In another terminal: npx skein --data ${dataOf(group, FRONT)} status`,
     );
-    say('Ctrl-C ends them.');
+    say('Press Ctrl-C to stop them.');
     await interrupted;
   }
   await group.stop();
@@ -85,10 +87,8 @@ export async function clusterDemo(options: DemoOptions & { nodes: number }): Pro
 
 async function show(world: World, options: DemoOptions): Promise<number> {
   const { feed, desk, group, say } = world;
-  say(`a price feed at ${feed.url} hangs once, then answers 503 once, then gives sample data`);
-  say(
-    `a desk at ${desk.url} books reports, and leaves the first who brings one without an answer\n`,
-  );
+  say(`The price feed at ${feed.url} hangs once, returns 503 once, then returns sample data.`);
+  say(`The report service at ${desk.url} stores reports, but never answers the first request.\n`);
   const onEvent = options.json
     ? () => undefined
     : progressPrinter(realPorts.clock.monotonicMs, printLine);
@@ -111,16 +111,14 @@ async function show(world: World, options: DemoOptions): Promise<number> {
     say();
     showTrace(spans);
     say();
-    say(
-      `in the trace: ${FRONT}, which carried the run out, and ${nodes.join(', ') || 'nobody else'}`,
-    );
-    const asked = `the desk was asked ${desk.requests()} times with one key and booked ${desk.booked().length} report`;
-    say(`${isOnce ? green('once') : red('not once')} ${asked}`);
+    say(`Nodes in the trace: ${FRONT} (owner of the run) and ${nodes.join(', ') || 'no others'}`);
+    const asked = `the report service got ${desk.requests()} requests with one idempotency key and stored ${desk.booked().length} report`;
+    say(`${isOnce ? green('exactly once:') : red('not exactly once:')} ${asked}`);
   }
   return outcome.ok && isOnce && killed ? 0 : 1;
 }
 
-/** Kills the process of the node that brought the first report: it waits for an answer that does not come. */
+/** Kills the node that sent the first report, while it waits for a response. */
 async function killWhoReports({ desk, group, say }: World): Promise<Killed | undefined> {
   await desk.firstCame;
   for (let look = 0; look < LOOKS_MAX; look++) {
@@ -151,7 +149,7 @@ function eventLine(event: GroupEvent): string {
   return `${isBad ? red(event.name) : green(event.name)} ${what}`.trimEnd();
 }
 
-/** The first Ctrl-C ends the nodes in order, the second at once. */
+/** The first Ctrl-C stops the nodes gracefully, and the second exits immediately. */
 function interruption(group: RunningGroup): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   onStopSignal((_, isAgain) => {

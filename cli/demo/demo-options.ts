@@ -1,4 +1,4 @@
-/** What `skein demo` is told. */
+/** The options of `skein demo`. */
 import type { GlobalOptions } from '../shared/output.ts';
 
 export interface DemoOptions extends GlobalOptions {

@@ -1,4 +1,7 @@
-/** `skein demo`, which is `npm start`: a node, a failing price feed, a run that gets through, its trace; then it stays up. */
+/**
+ * `skein demo` (`npm start`): starts a node, runs a plan against a flaky price feed, prints the
+ * trace and keeps the node running.
+ */
 import { ApiKeys } from '../../api/http/index.ts';
 import { startControlServer } from '../../api/index.ts';
 import { realPorts } from '../../host/index.ts';
@@ -41,7 +44,7 @@ export async function demoCommand(options: DemoOptions): Promise<number> {
   }
   const door = await openFrontDoor({ data: options.data, httpPort: await freePort(HTTP_PORT) });
   say(
-    `\nthe node stays up; in another terminal: npx skein status, npx skein run hello --input '{"name":"you"}'. Ctrl-C ends it.`,
+    `\nThe node keeps running. Press Ctrl-C to stop it. In another terminal, try:\n\n  npx skein status\n  npx skein run hello --input '{"name":"you"}'`,
   );
   if (door?.url) sayHowToAsk(options.data, door.url, say);
   await node.ended;
@@ -51,16 +54,19 @@ export async function demoCommand(options: DemoOptions): Promise<number> {
   return code;
 }
 
-/** With a key of its own, which opens nothing after a day, or once the demonstration is begun again. */
+/**
+ * Prints how to use the console and the API, with a key that expires after a day or when the demo
+ * restarts.
+ */
 function sayHowToAsk(dataDir: string, url: string, say: (text?: string) => void): void {
   const keys = new ApiKeys(dataDir, realPorts);
   keys.revoke(DEMO);
   const expiresAtMs = realPorts.clock.wallMs() + DAY_MS;
-  // Whoever has started it may see all of it.
+  // The user who started the demo gets full access.
   const key = keys.create({ name: DEMO, tenant: 'default', role: 'operator', expiresAtMs });
   if (!key.ok) return;
-  say(`\nto see it, and act where you see it, open in a browser:\n\n  ${url}/#key=${key.value}`);
-  say('\nor from a program, in any language:\n');
+  say(`\nOpen the console in a browser:\n\n  ${url}/#key=${key.value}`);
+  say('\nOr call the HTTP API:\n');
   say(`  KEY=${key.value}`);
   say(`  curl -H "authorization: Bearer $KEY" '${url}/v1/runs?waitMs=9000' \\`);
   say(`    -d '{"skill":"hello","input":{"name":"you"}}'`);
@@ -78,7 +84,7 @@ async function showPrices(
       .map(({ manifest }) => manifest.name)
       .join(', ')}`,
   );
-  say(`a price feed at ${feed.url} hangs once, then answers 503 once, then gives sample data\n`);
+  say(`The price feed at ${feed.url} hangs once, returns 503 once, then returns sample data.\n`);
   const onEvent = options.json
     ? () => undefined
     : progressPrinter(realPorts.clock.monotonicMs, printLine);

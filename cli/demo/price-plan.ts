@@ -1,4 +1,4 @@
-/** The plan of the demonstration: fetch with retries, reshape, and have two of three executions agree. */
+/** The demo's plan: fetch with retries, transform, and require two of three executions to agree. */
 export const pricePlan = (feed: { readonly host: string; readonly url: string }) => ({
   plan: 'price report',
   grants: { http: { hosts: [feed.host], methods: ['GET'], privateAddresses: true } },
@@ -34,7 +34,9 @@ export const pricePlan = (feed: { readonly host: string; readonly url: string })
   },
 });
 
-/** The same on several nodes: the workers fetch, reckon and bring the report to a desk that books it. */
+/**
+ * The cluster variant: worker nodes fetch and compute, then post the result to the report service.
+ */
 export const clusterPlan = (
   feed: { readonly host: string; readonly url: string },
   desk: { readonly host: string; readonly url: string },

@@ -1,6 +1,6 @@
 /**
- * A service that books each report once, by the key that comes with it, and leaves whoever brings the first without an answer: the one
- * moment in which nobody but the service knows that it was done.
+ * A service that stores each report once per idempotency key, and never answers the first request.
+ * This creates the moment in which only the service knows that the effect happened.
  */
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 export interface ReportDesk {
   readonly host: string;
   readonly url: string;
-  /** Settles when the first report has come, whose sender waits in vain. */
+  /** Resolves when the first report has arrived. */
   readonly firstCame: Promise<void>;
   readonly requests: () => number;
   readonly booked: () => readonly string[];

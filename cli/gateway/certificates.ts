@@ -1,6 +1,6 @@
 /**
- * `skein keys authority`: certificates to try TLS with, of an authority that exists for that alone. Whoever serves others takes those of a real one. Node reads
- * certificates and makes none, so they are written here: X.509 v3 in DER, as RFC 5280 has it.
+ * `skein keys certs`: generates a throwaway certificate authority with a server and a client
+ * certificate, for testing TLS.
  */
 import { createHash, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -58,7 +58,7 @@ const ECDSA = sequence(oid('1.2.840.10045.4.3.2'));
 /** What a certificate is for. */
 const USES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
 
-/** By the names of their files. */
+/** PEM texts by file name. */
 export type Certificates = Readonly<
   Record<'ca.pem' | `${'server' | 'client'}.${'pem' | 'key'}`, string>
 >;
@@ -120,7 +120,9 @@ function certificateOf(
   return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
 }
 
-/** What is in each file; the key of the authority is in none, so nobody else gets a certificate of it. */
+/**
+ * Generates the files. The CA's private key is discarded, so it can never sign another certificate.
+ */
 export function makeAuthority(names: readonly string[], nowMs: number): Certificates {
   const [authority, server, client] = ['Skein trial authority', 'server', 'client'].map(
     partyOf,
@@ -151,12 +153,16 @@ export function authorityCommand(folder: string, { json, name }: AuthorityOption
   if (json) printJson({ folder, files: written.value });
   else {
     const place = relative('.', folder) || '.';
-    printLine(`made ${written.value.join(', ')} in ${place}, for ${LASTS_DAYS} days. To try them:`);
+    printLine(
+      `Created ${written.value.join(', ')} in ${place}, valid for ${LASTS_DAYS} days. To try them:`,
+    );
     printLine(`  npx skein serve --tls-cert ${place}/server.pem --tls-key ${place}/server.key \\`);
     printLine(`    --tls-client-ca ${place}/ca.pem`);
     printLine(`  curl --cacert ${place}/ca.pem --cert ${place}/client.pem \\`);
     printLine(`    --key ${place}/client.key https://localhost:7420/v1/health`);
-    printNote('they are for trials: whoever serves others takes those of a real authority');
+    printNote(
+      'These certificates are for testing. In production, use a real certificate authority.',
+    );
   }
   return 0;
 }
@@ -164,7 +170,7 @@ export function authorityCommand(folder: string, { json, name }: AuthorityOption
 function write(folder: string, files: Readonly<Record<string, string>>): Result<string[]> {
   const taken = Object.keys(files).find((file) => existsSync(join(folder, file)));
   if (taken !== undefined) {
-    const reason = 'it is there already, and nothing is overwritten';
+    const reason = 'the file already exists and will not be overwritten';
     return failure('FILE_UNWRITABLE', { file: join(folder, taken), reason });
   }
   try {

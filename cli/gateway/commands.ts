@@ -1,4 +1,4 @@
-/** The commands of the front door: who comes in by HTTP. */
+/** Declares the commands for the HTTP gateway, its API keys and its tenants. */
 import { type Command, Option } from 'commander';
 import type { AddPeerOptions, InitPeersOptions } from '../../features/federation/commands/peers.ts';
 import { add, does } from '../shared/command.ts';
@@ -9,38 +9,39 @@ import type { CreateKeyOptions, ServeOptions } from './serve.ts';
 
 export function addServing(program: Command): void {
   const commands = () => import('./serve.ts');
-  add(program, 'serve', 'let programs ask the node or group by HTTP, until Ctrl-C')
+  add(program, 'serve', 'Serve the HTTP API and the console')
     .addOption(
-      new Option('--port <port>', '0: any that is free')
+      new Option('--port <port>', 'port to listen on; 0 picks a free one')
         .env('SKEIN_HTTP_PORT')
         .default(7420)
         .argParser(wholeNumber(0, 65_535)),
     )
     .addOption(
-      new Option('--host <address>', 'elsewhere than on loopback it takes --tls-cert')
+      new Option(
+        '--host <address>',
+        'address to listen on; a non-loopback address requires --tls-cert',
+      )
         .env('SKEIN_HTTP_HOST')
         .default('127.0.0.1'),
     )
     .addOption(
-      new Option('--name <names...>', 'other names that it is asked by')
+      new Option('--name <names...>', 'additional host names to accept')
         .env('SKEIN_HTTP_NAME')
         .default([]),
     )
     .addOption(
-      new Option('--tls-cert <file>', 'PEM: the certificate, and those that it rests on').env(
-        'SKEIN_HTTP_TLS_CERT',
-      ),
+      new Option('--tls-cert <file>', 'server certificate chain (PEM)').env('SKEIN_HTTP_TLS_CERT'),
     )
-    .addOption(new Option('--tls-key <file>', 'PEM: its private key').env('SKEIN_HTTP_TLS_KEY'))
+    .addOption(new Option('--tls-key <file>', 'server private key (PEM)').env('SKEIN_HTTP_TLS_KEY'))
     .addOption(
       new Option(
         '--tls-client-ca <file>',
-        'PEM: who comes in has a certificate of this authority, beside their key',
+        'require client certificates from this CA (PEM), in addition to API keys',
       ).env('SKEIN_HTTP_TLS_CLIENT_CA'),
     )
-    .addOption(new Option('--supervised', 'end with who has started it').hideHelp())
+    .addOption(new Option('--supervised', 'exit when the parent process exits').hideHelp())
     .action(does(async (options: ServeOptions) => (await commands()).serveCommand(options)));
-  add(program, 'tenants', 'whose runs are on the node, and what each may have').action(
+  add(program, 'tenants', 'List tenants with their usage and quotas').action(
     does(async (options: GlobalOptions) => (await commands()).tenantsCommand(options)),
   );
   addKeys(program);
@@ -49,22 +50,22 @@ export function addServing(program: Command): void {
 
 function addPeers(program: Command): void {
   const commands = () => import('../../features/federation/commands/peers.ts');
-  const peers = add(program, 'peers', 'other clusters that this one works with').action(
+  const peers = add(program, 'peers', 'List and configure peer clusters (federation)').action(
     does(async (options: GlobalOptions) => (await commands()).peersCommand(options)),
   );
-  add(peers, 'init', 'make the key by which peers know this cluster, and print it')
-    .argument('<name>', 'what its card calls it')
-    .option('--offer <skills...>', 'that peers may have run here; default: none')
-    .option('--gateway <url>', 'a NATS through which peers reach it, beside its door')
+  add(peers, 'init', "Create this cluster's federation key and print it")
+    .argument('<name>', 'name to advertise to peers')
+    .option('--offer <skills...>', 'skills that peers may run here (default: none)')
+    .option('--gateway <url>', 'NATS URL through which peers can also reach this cluster')
     .action(
       does(async (options: InitPeersOptions, name: string) =>
         (await commands()).initPeersCommand(name, options),
       ),
     );
-  add(peers, 'add', 'name another cluster as a peer, by its key')
-    .argument('<name>', 'what plans call it: small letters, digits and -')
-    .argument('<key>', 'as `skein peers` shows it there')
-    .option('--url <url>', 'its door or its gateway; default: no work goes to it')
+  add(peers, 'add', 'Add a peer cluster')
+    .argument('<name>', 'name to use in plans: lower-case letters, digits and -')
+    .argument('<key>', "the peer's public key, as shown by its skein peers")
+    .option('--url <url>', "the peer's HTTP or NATS URL (default: only accept work from it)")
     .action(
       does(async (options: AddPeerOptions, name: string, key: string) =>
         (await commands()).addPeerCommand([name, key], options),
@@ -74,40 +75,36 @@ function addPeers(program: Command): void {
 
 function addKeys(program: Command): void {
   const commands = () => import('./serve.ts');
-  const keys = add(program, 'keys', 'who may come in by HTTP').action(
+  const keys = add(program, 'keys', 'List and manage API keys').action(
     does(async (options: GlobalOptions) => (await commands()).listKeysCommand(options)),
   );
-  add(keys, 'create', 'make a key, and show it this once')
-    .argument('<name>', 'whose it is, for people')
-    .option('--tenant <name>', 'whose runs it sees and begins', 'default')
+  add(keys, 'create', 'Create an API key and print it once')
+    .argument('<name>', 'descriptive name of the key')
+    .option('--tenant <name>', 'tenant whose runs the key can access', 'default')
     .addOption(
       new Option(
         '--role <role>',
-        'a reader looks; a runner begins and steers runs, too; an operator also nodes',
+        'reader is read-only, runner also controls runs, operator also manages nodes',
       )
         .choices(['reader', 'runner', 'operator'])
         .default('runner'),
     )
-    .option(
-      '--for <time>',
-      'how long it opens anything: 90d; default: until it is revoked',
-      timeSpan,
-    )
+    .option('--for <time>', 'lifetime, e.g. 90d (default: valid until revoked)', timeSpan)
     .action(
       does(async (options: CreateKeyOptions, name: string) =>
         (await commands()).createKeyCommand(name, options),
       ),
     );
-  add(keys, 'authority', 'make certificates to try TLS with')
-    .argument('<folder>', 'for them')
-    .option('--name <names...>', 'by which the door is reached, beside localhost', [])
+  add(keys, 'authority', 'Generate a CA and certificates for testing TLS')
+    .argument('<folder>', 'output directory')
+    .option('--name <names...>', 'server host names in addition to localhost', [])
     .action(
       does(async (options: AuthorityOptions, folder: string) =>
         (await import('./certificates.ts')).authorityCommand(folder, options),
       ),
     );
-  add(keys, 'revoke', 'let a key open nothing from now on')
-    .argument('<key>', 'its ID, or its name')
+  add(keys, 'revoke', 'Revoke an API key')
+    .argument('<key>', 'key ID or name')
     .action(
       does(async (options: GlobalOptions, key: string) =>
         (await commands()).revokeKeyCommand(key, options),

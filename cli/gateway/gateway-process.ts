@@ -1,23 +1,28 @@
-/** The front door of what `up` and `demo` start: `skein serve` in a process of its own, which is begun again when it ends. */
+/**
+ * Runs the HTTP gateway for `up` and `demo`: `skein serve` in a child process that is restarted
+ * when it exits.
+ */
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { type ProcessHandle, sleep, type TimerHandle } from '../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../host/index.ts';
 
 const AGAIN_MS = 1_000;
 const AGAIN_MS_MAX = 30_000;
-/** One that lasts so long had no trouble with its start. */
+/** A process that ran this long started successfully, which resets the backoff. */
 const WORKED_MS = 5_000;
 const OPEN_MS = 10_000;
 const LOOK_AGAIN_MS = 20;
 
-/** Where it is, and what ends it. */
 export interface FrontDoor {
-  /** Undefined: it did not open, and has said why. It is tried again. */
+  /** Undefined if the gateway failed to start. It has printed the reason and will be retried. */
   readonly url: string | undefined;
   readonly close: () => void;
 }
 
-/** Settles when it is open. Undefined: nobody wants one. Its other settings come from the environment, as those of `skein serve` do. */
+/**
+ * Resolves when the gateway is listening, or with undefined if no port is configured. Other
+ * settings come from the environment, as for `skein serve`.
+ */
 export async function openFrontDoor({
   data,
   httpPort,
@@ -55,7 +60,7 @@ export async function openFrontDoor({
       again = realPorts.timers.after(waitMs, () => open(nextMs));
     });
   };
-  // Somebody else would answer in its place.
+  // If the port is taken, another program would answer the readiness check.
   const isTaken = (await freePort(port)) !== port;
   open(AGAIN_MS);
   const ended = new Promise<false>((hear) => door?.onExit(() => hear(false)));
@@ -68,7 +73,7 @@ export async function openFrontDoor({
   return { url: isOpen ? frontDoorUrl(port) : undefined, close };
 }
 
-/** Whether somebody takes connections there, in time. */
+/** Waits for the port to accept connections. Returns false on timeout. */
 async function answers(port: number): Promise<boolean> {
   const { SKEIN_HTTP_HOST: host = '127.0.0.1' } = process.env;
   const { clock, timers } = realPorts;
@@ -84,7 +89,7 @@ async function answers(port: number): Promise<boolean> {
   return false;
 }
 
-/** That port, or any other while somebody has it. */
+/** Returns the port if it is free, and otherwise any free port. */
 export async function freePort(wanted: number): Promise<number> {
   for (const port of [wanted, 0]) {
     const server = createServer();
@@ -99,7 +104,7 @@ export async function freePort(wanted: number): Promise<number> {
   return wanted;
 }
 
-/** As it is reached from this machine. */
+/** Returns the gateway's URL as seen from this machine. */
 function frontDoorUrl(port: number): string {
   const { SKEIN_HTTP_TLS_CERT: cert, SKEIN_HTTP_HOST: host = '127.0.0.1' } = process.env;
   return `${cert === undefined ? 'http' : 'https'}://${host}:${port}`;

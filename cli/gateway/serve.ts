@@ -1,4 +1,4 @@
-/** `skein serve`: lets programs ask a node or a group by HTTP, until Ctrl-C; `skein keys`: who may. */
+/** `skein serve` runs the HTTP gateway. `skein keys` and `skein tenants` manage access to it. */
 import { existsSync, readFileSync, watchFile } from 'node:fs';
 import { ControlClient } from '../../api/control/client.ts';
 import {
@@ -44,16 +44,16 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
   const { data, json, host, port } = options;
   const parent = options.supervised ? openParentPipe() : undefined;
   if (parent && !parent.ok) return reportError(parent.error, json);
-  // Whoever has started it is gone, and the next one begins a door of its own.
+  // The gateway exits with its parent, because the next parent starts its own.
   parent?.value.onClose(() => process.exit(0));
-  // A variable has them all in one text.
+  // The environment variable holds all names in one string.
   const names = options.name.flatMap((each) => each.split(/[\s,]+/));
   if (!existsSync(data)) {
-    const reason = 'there is no such folder: skein up makes it';
+    const reason = 'the directory does not exist; `skein up` creates it';
     return reportError(failure('FILE_UNREADABLE', { file: data, reason }).error, json);
   }
   const keys = new ApiKeys(data, realPorts, ({ message }) =>
-    printNote(`${message}; the keys from before open what they did`),
+    printNote(`warning: ${message}; the previous keys remain valid`),
   );
   const known = keys.list();
   if (!known.ok) return reportError(known.error, json);
@@ -69,39 +69,44 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
     ...(tls.value ? { tls: tls.value } : {}),
     version: VERSION,
     onTrouble: ({ message }) =>
-      printNote(`${message}; what was sound before holds, and without that nothing is begun`),
+      printNote(
+        `warning: ${message}; the last valid configuration applies, and without one no runs are started`,
+      ),
   });
   if (!started.ok) return reportError(started.error, json);
   const { url, close, renew } = started.value;
   watchTls(options, renew);
   if (json) printJson({ ready: { url, pid: process.pid } });
-  else printLine(`${data} is served at ${bold(url)}. Ctrl-C ends it.`);
+  else printLine(`Serving ${data} at ${bold(url)}. Press Ctrl-C to stop.`);
   if (known.value.length === 0 && !parent)
-    printNote(`nobody has a key yet: skein keys create NAME --data ${data} makes one`);
+    printNote(`There are no API keys yet. To create one: skein keys create NAME --data ${data}`);
   await new Promise<void>((stopped) => onStopSignal(async () => stopped()));
   await close();
   return 0;
 }
 
-/** Certificates are renewed while the door is open. Of two files that belong together one may come first. */
+/**
+ * Reloads the TLS files when they change. A reload can fail until both certificate and key have
+ * been replaced.
+ */
 function watchTls(options: ServeOptions, renew: HttpServer['renew']): void {
   const again = (): void => {
     const read = tlsFrom(options);
     if (read.ok && !read.value) return;
     const renewed = read.ok && read.value ? renew(read.value) : read;
-    if (renewed.ok) printNote('the certificate is renewed: whoever comes in now sees it');
-    else printNote(`${renewed.error?.message}; the certificate before it holds`);
+    if (renewed.ok) printNote('Reloaded the TLS certificate.');
+    else printNote(`warning: ${renewed.error?.message}; keeping the previous certificate`);
   };
   for (const file of [options.tlsCert, options.tlsKey, options.tlsClientCa])
     if (file !== undefined) watchFile(file, { interval: RENEWAL_MS, persistent: false }, again);
 }
 
-/** Undefined: none is wanted. Failures: ARGUMENT_INVALID, FILE_UNREADABLE. */
+/** Returns undefined if TLS is not configured. Fails with ARGUMENT_INVALID or FILE_UNREADABLE. */
 function tlsFrom({ tlsCert, tlsKey, tlsClientCa }: ServeOptions): Result<HttpTls | undefined> {
   if (tlsCert === undefined && tlsKey === undefined && tlsClientCa === undefined)
     return success(undefined);
   if (tlsCert === undefined || tlsKey === undefined) {
-    const found = 'one without the other';
+    const found = 'only one of them';
     return failure('ARGUMENT_INVALID', {
       argument: '--tls-cert and --tls-key',
       found,
@@ -121,7 +126,7 @@ function tlsFrom({ tlsCert, tlsKey, tlsClientCa }: ServeOptions): Result<HttpTls
   }
 }
 
-/** Those that have a key, runs that are not over, or a line in `tenants.yaml`. */
+/** Lists the tenants that have a key, an open run or an entry in `tenants.yaml`. */
 export async function tenantsCommand({ data, json }: GlobalOptions): Promise<number> {
   const keys = new ApiKeys(data, realPorts).list();
   const terms = readTenants(data);
@@ -129,7 +134,7 @@ export async function tenantsCommand({ data, json }: GlobalOptions): Promise<num
   for (const read of [keys, terms, open]) if (!read.ok) return reportError(read.error, json);
   if (!keys.ok || !terms.ok || !open.ok) return 1;
   const day = new Date(realPorts.clock.wallMs()).toISOString().slice(0, 10);
-  // A node that does not run spends nothing, and is not asked.
+  // Spending is only available from a running node.
   const found = await new ControlClient(data).post<QueryAnswers['spent']>('/v1/queries', {
     kind: 'spent',
     day,
@@ -145,7 +150,8 @@ export async function tenantsCommand({ data, json }: GlobalOptions): Promise<num
     terms: terms.value[name] ?? terms.value['*'] ?? {},
   }));
   if (json) printJson(tenants);
-  else if (tenants.length === 0) printLine('there are none yet: skein keys create NAME --tenant T');
+  else if (tenants.length === 0)
+    printLine('No tenants. To create one: skein keys create NAME --tenant TENANT');
   else for (const tenant of tenants) showTenant(tenant);
   return 0;
 }
@@ -161,18 +167,18 @@ interface SeenTenant {
 function showTenant({ name, keys, openRuns, spentToday, terms }: SeenTenant): void {
   const { runsAtOnce, runsPerSecond, tokensPerDay, costPerDay, skills, grants } = terms;
   const may = [
-    ...(runsAtOnce === undefined ? [] : [`${runsAtOnce} runs at once`]),
-    ...(runsPerSecond === undefined ? [] : [`${runsPerSecond} begun a second`]),
-    ...(tokensPerDay === undefined ? [] : [`${tokensPerDay} tokens a day`]),
-    ...(costPerDay === undefined ? [] : [`models for ${costPerDay} a day`]),
+    ...(runsAtOnce === undefined ? [] : [`${runsAtOnce} concurrent runs`]),
+    ...(runsPerSecond === undefined ? [] : [`${runsPerSecond} runs/s`]),
+    ...(tokensPerDay === undefined ? [] : [`${tokensPerDay} tokens/day`]),
+    ...(costPerDay === undefined ? [] : [`model cost ${costPerDay}/day`]),
     ...(skills ? [`skills ${skills.join(', ')}`] : []),
-    ...(grants ? [`grants of ${Object.keys(grants).join(', ')}`] : []),
+    ...(grants ? [`grants ${Object.keys(grants).join(', ')}`] : []),
   ];
-  const has = name === '*' ? 'all others' : `${keys} keys, ${openRuns} runs that are not over`;
+  const has = name === '*' ? 'all other tenants' : `${keys} keys, ${openRuns} open runs`;
   const used = spentToday
-    ? `; today ${spentToday.tokens} tokens for ${Number(spentToday.cost.toPrecision(4))}`
+    ? `; today ${spentToday.tokens} tokens, cost ${Number(spentToday.cost.toPrecision(4))}`
     : '';
-  const said = `${has}${used}${may.length === 0 ? '' : `; may have ${may.join(', ')}`}`;
+  const said = `${has}${used}${may.length === 0 ? '' : `; limits: ${may.join(', ')}`}`;
   printLine(`${bold(printable(name).padEnd(12))} ${folded(printable(said), 13)}`);
 }
 
@@ -188,7 +194,7 @@ export async function createKeyCommand(name: string, options: CreateKeyOptions):
   if (json) printJson({ key: key.value });
   else {
     printLine(key.value);
-    printNote('it is shown this once: nobody can read it again');
+    printNote('Store this key now. It cannot be shown again.');
   }
   return 0;
 }
@@ -198,7 +204,7 @@ export async function listKeysCommand({ data, json }: GlobalOptions): Promise<nu
   if (!keys.ok) return reportError(keys.error, json);
   const seen = keys.value.map(({ hash: _, ...key }) => key);
   if (json) printJson(seen);
-  else if (seen.length === 0) printLine('there are no keys: skein keys create NAME makes one');
+  else if (seen.length === 0) printLine('No API keys. To create one: skein keys create NAME');
   else for (const key of seen) showKey(key);
   return 0;
 }
@@ -219,7 +225,6 @@ export async function revokeKeyCommand(
   if (!revoked.ok) return reportError(revoked.error, json);
   const { id, name } = revoked.value;
   if (json) printJson({ revoked: id });
-  else
-    printLine(`${printable(name)} (${id}) opens nothing any more; ${API_KEYS_FILE} is without it`);
+  else printLine(`Revoked ${printable(name)} (${id}) and removed it from ${API_KEYS_FILE}.`);
   return 0;
 }

@@ -1,4 +1,4 @@
-/** `skein alerts`: what is wrong now, for people; and whether they would hear of it. */
+/** `skein alerts`: lists active alerts and sends a test notification. */
 import type { StandingAlert } from '../../ops/index.ts';
 import {
   bold,
@@ -16,11 +16,11 @@ export async function alertsCommand({ data, json }: GlobalOptions): Promise<numb
   const found = await clientOf(data).get<readonly StandingAlert[]>('/v1/alerts');
   if (!found.ok) return reportError(found.error, json);
   if (json) printJson(found.value);
-  else if (found.value.length === 0) printLine('nothing is wrong');
+  else if (found.value.length === 0) printLine('No active alerts.');
   else
     for (const { summary, advice, sinceMs } of await withNodeNames(found.value, data)) {
       printLine(`${bold(folded(summary, 0))}`);
-      printLine(dim(folded(`since ${shortTime(sinceMs)}; look at: ${advice}`, 2)));
+      printLine(dim(folded(`since ${shortTime(sinceMs)}; next step: ${advice}`, 2)));
     }
   return 0;
 }
@@ -29,6 +29,6 @@ export async function testAlertsCommand({ data, json }: GlobalOptions): Promise<
   const sent = await clientOf(data).post('/v1/alerts/test', {});
   if (!sent.ok) return reportError(sent.error, json);
   if (json) printJson({ sent: true });
-  else printLine('a test is on its way to the channel of --alerts-to');
+  else printLine('Sent a test notification to the --alerts-to channel.');
   return 0;
 }

@@ -1,4 +1,4 @@
-/** `skein logs`: what all nodes have said, about one request, by one skill, or anything; also nodes that do not run now. */
+/** `skein logs`: prints the logs of all nodes, including stopped ones. */
 import { printable, type RunId, sleep } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { LogFilter, LogLine } from '../../telemetry/index.ts';
@@ -19,7 +19,7 @@ import { withNodeNames } from '../shared/running.ts';
 
 export interface LogsOptions extends GlobalOptions, Omit<LogFilter, 'of' | 'sinceMs' | 'untilMs'> {
   readonly run?: string;
-  /** Of the wall clock. */
+  /** Unix time in milliseconds. */
   readonly since?: number;
   readonly until?: number;
   readonly follow?: boolean;
@@ -31,7 +31,7 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
   const { run, skill, level, since, until, limit, follow = false, data, json } = options;
   const about = run === undefined ? undefined : await asked(run, data);
   const of: string[] = about?.ok ? [about.value.run.runId, about.value.run.correlationId] : [];
-  // A run that is forgotten may have left lines.
+  // Log lines can outlive their run's retention.
   if (about?.ok === false && run !== undefined) of.push(run);
   const filter = {
     of,
@@ -53,18 +53,21 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
       for (const line of counted(await withNodeNames(fresh, data))) printLine(line);
     if (!follow) {
       if (fresh.length === limit)
-        printNote(`the newest ${limit}, since ${fresh[0]?.time}; --limit shows more`);
-      if (fresh.length === 0 && !json) printLine('nothing like that was said');
+        printNote(
+          `Showing the newest ${limit} lines, since ${fresh[0]?.time}. Use --limit to see more.`,
+        );
+      if (fresh.length === 0 && !json) printLine('No matching log lines.');
       return 0;
     }
-    // Lines of the same moment may come from several nodes.
+    // Several nodes can log in the same millisecond, so the next poll overlaps and skips
+    // duplicates.
     const last = found.value.at(-1);
     if (last) [sinceMs, told] = [Date.parse(last.time), new Set(texts)];
     await sleep(realPorts.timers, AGAIN_MS);
   }
 }
 
-/** Lines about a run say its ID, or that of its request. */
+/** Looks up a run, because its log lines carry either its run ID or its correlation ID. */
 const asked = (id: string, data: string) =>
   askJournals(data, { kind: 'budget', runId: id as RunId });
 
@@ -72,7 +75,7 @@ const FIRST: ReadonlySet<string> = new Set(['level', 'time', 'message', 'node', 
 const INDENT = 21;
 const NODE_LENGTH = 10;
 
-/** Those that say the same one after the other as one line, with how often. */
+/** Collapses consecutive identical lines into one, with a count. */
 function counted(lines: readonly LogLine[]): readonly string[] {
   const shown: string[] = [];
   for (let at = 0; at < lines.length; ) {
@@ -94,11 +97,11 @@ function lineOf(line: LogLine, times: number): string {
   const fields = Object.entries(line)
     .filter(([key]) => !FIRST.has(key))
     .map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
-  const again = times === 1 ? '' : ` (${times} times, the first:)`;
+  const again = times === 1 ? '' : ` (repeated ${times} times; first shown)`;
   const said = printable(`${message}${again}`);
   const facts = printable([...fields, `on ${node.slice(0, NODE_LENGTH)}`].join(' '));
   const head = `${shortTime(Date.parse(time))} ${level.padEnd(INDENT - 16)} `;
-  // Whoever searches in them wants each whole on a line.
+  // Piped output keeps each entry on one line, for grep.
   if (!process.stdout.isTTY) return `${head}${said}  ${facts}`;
   return `${head}${paint(folded(said, INDENT))}\n${' '.repeat(INDENT)}${dim(folded(facts, INDENT))}`;
 }

@@ -1,4 +1,4 @@
-/** `skein profile`: where the processor time, or the memory, of a running node goes. */
+/** `skein profile`: captures a CPU profile or heap snapshot of a running node. */
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { printable } from '../../contracts/index.ts';
@@ -16,12 +16,15 @@ import { clientOf, whatRuns } from '../shared/running.ts';
 export interface ProfileOptions extends GlobalOptions {
   readonly heap?: boolean;
   readonly thread: string;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly for: number;
   readonly out?: string;
 }
 
-/** What of the format of V8 is read here: https://chromedevtools.github.io/devtools-protocol/v8/Profiler/#type-Profile */
+/**
+ * The part of V8's profile format that is read here:
+ * https://chromedevtools.github.io/devtools-protocol/v8/Profiler/#type-Profile
+ */
 interface CpuProfile {
   readonly nodes: readonly {
     readonly id: number;
@@ -48,7 +51,9 @@ export async function profileCommand(
   const file = resolve(out ?? `${node}-${thread}-${compactTime()}.${ENDINGS[kind]}`);
   if (!json)
     printNote(
-      heap ? `${node} stands still while it writes` : `watching ${node} for ${forMs / 1_000} s`,
+      heap
+        ? `Writing a heap snapshot. ${node} is paused until it finishes.`
+        : `Profiling ${node} for ${forMs / 1_000} s.`,
     );
   const path = `/v1/nodes/${encodeURIComponent(node)}/profile`;
   const written = await clientOf(data).post<null>(path, { kind, thread, forMs, file });
@@ -62,29 +67,28 @@ export async function profileCommand(
     printLine(
       `${`${share.toFixed(1)} %`.padStart(7)}  ${printable(what)}  ${dim(printable(where))}`,
     );
-  if (!heap) printLine(dim('skills run in processes of their own: skein top shows what they use'));
+  if (!heap) printLine(dim('Skills run in separate processes. Use skein top to see their usage.'));
   printLine(
-    `written to ${file}; Chrome opens it under DevTools, ${heap ? 'Memory' : 'Performance'}`,
+    `Wrote ${file}. Open it in the ${heap ? 'Memory' : 'Performance'} panel of Chrome DevTools.`,
   );
   return 0;
 }
 
-/** `20270131T115930`: names of files that stand in the order of time. */
+/** Returns a timestamp for file names that sorts chronologically: `20270131T115930`. */
 const compactTime = (): string =>
   new Date(realPorts.clock.wallMs()).toISOString().slice(0, 19).replaceAll(/[:-]/g, '');
 
-/** By which programs know them. */
 const ENDINGS = { cpu: 'cpuprofile', heap: 'heapsnapshot' } as const;
 
-/** Functions by the time that they took themselves, in hundredths of what was watched. */
+/** Ranks functions by self time, as a percentage of the profile. */
 export function costsIn({ nodes, samples, timeDeltas }: CpuProfile) {
   const names = new Map(nodes.map(({ id, callFrame }) => [id, callFrame]));
   const spent = new Map<string, { what: string; where: string; us: number }>();
   samples.forEach((id, at) => {
     const { functionName, url, lineNumber } = names.get(id) ?? NOWHERE;
-    // To watch costs something, too.
+    // The profiler's own overhead is left out.
     if (/^node:inspector/.test(url)) return;
-    const what = functionName || 'a function without a name';
+    const what = functionName || '(anonymous)';
     const where = url === '' ? '' : `${url.slice(-URL_COLUMNS)}:${lineNumber + 1}`;
     const known = spent.get(`${what} ${where}`) ?? { what, where, us: 0 };
     known.us += timeDeltas[at] ?? 0;

@@ -1,4 +1,7 @@
-/** `skein slo`: how well runs end, against what was promised; and rules and a dashboard for those who have Prometheus and Grafana. */
+/**
+ * `skein slo`: compares the run success rate with its objective, and prints Prometheus rules and a
+ * Grafana dashboard.
+ */
 import { realPorts } from '../../host/index.ts';
 import type { Ends } from '../../ops/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
@@ -12,7 +15,7 @@ import {
 } from '../shared/output.ts';
 
 export interface SloOptions extends GlobalOptions {
-  /** Of a hundred runs so many are to end well. */
+  /** The percentage of runs that should succeed. */
   readonly objective: number;
 }
 
@@ -36,9 +39,9 @@ export async function sloCommand({ objective: percent, data, json }: SloOptions)
     printJson({ objective: percent, levels, causes: Object.fromEntries(causes) });
     return 0;
   }
-  printLine(`of 100 runs ${percent} are to end well`);
+  printLine(`Objective: ${percent} % of runs succeed`);
   printLine();
-  printLine(dim(lineOf(['', 'runs', 'not well', 'well', 'failures allowed'])));
+  printLine(dim(lineOf(['', 'runs', 'failed', 'well', 'error budget'])));
   for (const [span, { runs, notWell, well, burnRate }] of Object.entries(levels)) {
     const share = `${(Math.floor(well * 10_000) / 100).toFixed(2)} %`;
     const spent = `${Math.round(burnRate * 100)} % used`;
@@ -47,8 +50,8 @@ export async function sloCommand({ objective: percent, data, json }: SloOptions)
   if (causes.length === 0) return 0;
   const named = causes.slice(0, SHOWN).map(([code, count]) => `${code} ${count}`);
   printLine();
-  printLine(folded(`not well: ${named.join(', ')}`, 10));
-  printLine(dim('skein traces --errors shows the runs'));
+  printLine(folded(`Failures: ${named.join(', ')}`, 10));
+  printLine(dim('To list the failed runs: skein traces --errors'));
   return 0;
 }
 

@@ -1,4 +1,4 @@
-/** What `skein trace -` takes for spans. */
+/** Validates the spans that `skein trace -` reads from standard input. */
 import Type from 'typebox';
 import { checker } from '../../contracts/index.ts';
 

@@ -1,4 +1,4 @@
-/** `skein top`: what keeps the nodes busy now, down to single calls of skills and single actors. */
+/** `skein top`: shows live resource use by node, skill call and actor. */
 
 import type { NodeLook } from '../../api/control/group-queries.ts';
 import { printable, sleep } from '../../contracts/index.ts';
@@ -18,11 +18,11 @@ import {
 import { clientOf } from '../shared/running.ts';
 import { drawLines, lookAgain } from '../shared/screen.ts';
 
-/** What was used in between becomes a share of it. */
+/** The sampling interval over which CPU percentages are computed. */
 const BETWEEN_MS = 1_000;
 const CALLS_SHOWN = 10;
 const ACTORS_SHOWN = 8;
-/** An actor that is at one message for a moment is worth no line. */
+/** An actor with an empty mailbox is listed once its turn has lasted this long. */
 const LONG_MS = 1_000;
 const COLUMNS = 80;
 
@@ -50,7 +50,7 @@ export async function topCommand({ data, json }: GlobalOptions): Promise<number>
   return show((lines) => printLine(lines.join('\n')));
 }
 
-/** The look before gives what the one now is compared with. */
+/** Formats a sample. CPU percentages are computed against the previous one. */
 export function topLines(looks: Looks, before: Looks): readonly string[] {
   const now = withNames(looks);
   const shares = new Map(before.map(({ name, activity }) => [name, activity]));
@@ -58,7 +58,7 @@ export function topLines(looks: Looks, before: Looks): readonly string[] {
   return [...nodeLines(now, used), ...callLines(now, used), ...actorLines(now), ...ringLines(now)];
 }
 
-/** Addresses name a node as people do. */
+/** Replaces node IDs with node names. */
 const withNames = (looks: Looks): Looks =>
   JSON.parse(
     looks.reduce(
@@ -67,7 +67,7 @@ const withNames = (looks: Looks): Looks =>
     ),
   );
 
-/** In hundredths of one processor, by thread and by process; empty: there is nothing to compare with. */
+/** CPU use in percent of one core, by thread and process. It is empty without a previous sample. */
 type Shares = ReadonlyMap<string, number>;
 
 function shareOf(now: NodeActivity | null, before: NodeActivity | null): Shares {
@@ -91,7 +91,7 @@ const percent = (share: number | undefined): string => (share === undefined ? ''
 
 function nodeLines(now: Looks, used: readonly Shares[]): readonly string[] {
   const rows = now.map(({ name, state, activity }, at) => {
-    if (!activity) return [name, state === 'ready' ? 'does not answer' : state];
+    if (!activity) return [name, state === 'ready' ? 'not responding' : state];
     const shares = used[at] ?? new Map();
     const threads = activity.threads.map(
       ({ thread }) => `${thread} ${percent(shares.get(thread))}`,
@@ -105,7 +105,7 @@ function nodeLines(now: Looks, used: readonly Shares[]): readonly string[] {
       threads.join(', '),
     ];
   });
-  return table(['node', 'processor', 'memory', 'runs', 'calls waiting', 'threads'], rows);
+  return table(['node', 'processor', 'memory', 'runs', 'queued calls', 'threads'], rows);
 }
 
 function callLines(now: Looks, used: readonly Shares[]): readonly string[] {
@@ -142,7 +142,7 @@ function actorLines(now: Looks): readonly string[] {
       String(waiting),
       turn ? `${turn.type}, for ${milliseconds(turn.forMs)}` : '',
     ]);
-  return table(['actor', 'messages waiting', 'doing'], rows, { all: actors.length });
+  return table(['actor', 'mailbox', 'doing'], rows, { all: actors.length });
 }
 
 const actorsIn = (now: Looks): readonly BusyActor[] =>
@@ -175,7 +175,7 @@ function table(
   ];
 }
 
-/** Actors each of which has asked the next, and does nothing else until it has its answer. */
+/** Reports deadlocks: cycles of actors that each wait for a reply from the next. */
 function ringLines(now: Looks): readonly string[] {
   const waits = actorsIn(now).flatMap(({ address, turn, asked }) =>
     turn ? [[address, asked] as const] : [],

@@ -1,4 +1,4 @@
-/** `skein trace`: what happened in one request, and where its time went; `skein traces`: those that are worth a look. */
+/** `skein trace` shows one trace and where its time went. `skein traces` lists recent ones. */
 import {
   failure,
   isCorrelationId,
@@ -29,9 +29,9 @@ import { clientOf, withNodeNames } from '../shared/running.ts';
 import { summarise, waterfall, workLines } from './waterfall.ts';
 
 export interface TraceOptions extends GlobalOptions {
-  /** Every span, with the machinery. */
+  /** Shows every span, including internal ones. */
   readonly all?: boolean;
-  /** Sentences instead of a picture. */
+  /** Shows only the summary. */
   readonly explain?: boolean;
 }
 
@@ -39,7 +39,7 @@ export async function traceCommand(wanted: string, options: TraceOptions): Promi
   const spans = wanted === '-' ? await spansOfInput() : await spansOfNode(wanted, options.data);
   if (!spans.ok) return reportError(spans.error, options.json);
   const [first] = spans.value;
-  // A node that is away may have it.
+  // The trace may be on a node that is down.
   if (!first && wanted !== '-') await sayWhoIsMissing(options.data);
   if (!first)
     return reportError(failure('TRACE_NOT_FOUND', { correlationId: wanted }).error, options.json);
@@ -55,7 +55,7 @@ export async function traceCommand(wanted: string, options: TraceOptions): Promi
   return 0;
 }
 
-/** `all`: also the machinery. A trace of no run is nothing else. */
+/** `all` includes internal spans. A trace without a run has only those. */
 export function showTrace(spans: readonly SpanRecord[], all = false): void {
   const run = runIn(spans);
   if (all || !run) {
@@ -65,7 +65,7 @@ export function showTrace(spans: readonly SpanRecord[], all = false): void {
     return;
   }
   const { 'skein.run': id = '', 'skein.node': node = '' } = run.attributes;
-  printLine(`${bold(`trace ${run.traceId}`)}  ${dim(`began ${shortTime(run.startMs)}`)}`);
+  printLine(`${bold(`trace ${run.traceId}`)}  ${dim(`started ${shortTime(run.startMs)}`)}`);
   printLine(dim(`${id}${node === '' ? '' : ` on ${node}`}`));
   printLine();
   const lines = workLines(spans);
@@ -74,27 +74,27 @@ export function showTrace(spans: readonly SpanRecord[], all = false): void {
   for (const sentence of explanation(spans)) printLine(folded(sentence, 0));
 }
 
-/** What can be done about a run that failed, or waits. */
+/** Suggests a command for a run that has failed or is waiting. */
 function nextStep(spans: readonly SpanRecord[]): string | undefined {
   const { error, attributes = {} } = runIn(spans) ?? {};
   const id = String(attributes['skein.run'] ?? '');
   if (id === '') return undefined;
-  if (error) return `skein runs show ${id} says what it was given, and how it goes on`;
+  if (error) return `For the failed step's input and next steps: skein runs show ${id}`;
   const waits = spans.flatMap((span) =>
     span.attributes['skein.open'] ? String(span.attributes['skein.wait'] ?? '') : [],
   );
   const why = waits.find((each) => each !== '') ?? '';
   const [, signal] = /^for the signal (.*)$/.exec(why) ?? [];
   const [, approval] = /^for people, who decide on (.*)$/.exec(why) ?? [];
-  if (approval) return `skein approvals show ${approval} says for what, and how to decide`;
-  return signal && `skein runs signal ${id} ${signal} JSON lets it go on`;
+  if (approval) return `To review the approval request: skein approvals show ${approval}`;
+  return signal && `To send the signal: skein runs signal ${id} ${signal} JSON`;
 }
 
-/** Of a run's time, in percent: less is not worth a word. */
+/** Smaller shares of a run's time are left out of the summary. */
 const WORTH_PERCENT = 5;
 const CAUSES_MAX = 3;
 
-/** How the run ended, where its time went and what failed first. */
+/** Summarises how the run ended, where its time went and what failed first. */
 function explanation(spans: readonly SpanRecord[]): readonly string[] {
   const run = runIn(spans) as SpanRecord;
   const { 'skein.plan': plan, 'skein.error': code } = run.attributes;
@@ -103,8 +103,8 @@ function explanation(spans: readonly SpanRecord[]): readonly string[] {
   const isOpen = run.attributes['skein.open'] === true;
   const end = run.error === null ? 'succeeded after' : `failed with ${code ?? 'an error'} after`;
   const stands = run.attributes['skein.stopped']
-    ? 'is not over: its node does not run, and goes on with it when it does'
-    : `${isOpen ? 'has been under way for' : end} ${milliseconds(took)}`;
+    ? 'is interrupted, and will resume when its node restarts'
+    : `${isOpen ? 'has been running for' : end} ${milliseconds(took)}`;
   const causes = timeIn(spans)
     .map(({ what, ms }) => ({ what, ms, percent: Math.round((100 * ms) / Math.max(took, 0.001)) }))
     .filter(({ percent }) => percent >= WORTH_PERCENT)
@@ -116,15 +116,15 @@ function explanation(spans: readonly SpanRecord[]): readonly string[] {
   const when = failed && milliseconds(failed.endMs - run.startMs);
   return [
     `${name} ${stands}.`,
-    ...(causes.length > 0 ? [`Its time went to: ${causes.join('; ')}.`] : []),
+    ...(causes.length > 0 ? [`Time spent: ${causes.join('; ')}.`] : []),
     failed
-      ? `First to fail, ${when} after the start, was ${failed.name}${of}: ${red(printable(failed.error ?? ''))}`
+      ? `First failure, after ${when}: ${failed.name}${of}: ${red(printable(failed.error ?? ''))}`
       : 'Nothing failed.',
     ...faultsMeanwhile(spans),
   ];
 }
 
-/** Whoever looks for a cause should know that somebody made one. */
+/** Mentions injected faults, which may be the cause that the reader is looking for. */
 function faultsMeanwhile(spans: readonly SpanRecord[]): readonly string[] {
   const all = spans.flatMap(({ attributes, thread }) => {
     const faults = attributes['skein.faults'];
@@ -132,10 +132,10 @@ function faultsMeanwhile(spans: readonly SpanRecord[]): readonly string[] {
   });
   return all.length === 0
     ? []
-    : [`Meanwhile faults were injected on purpose into ${[...new Set(all)].join('; ')}.`];
+    : [`Faults were being injected at the time: ${[...new Set(all)].join('; ')}.`];
 }
 
-/** As people paste it: with blanks, a comma, in capitals. */
+/** Normalises a pasted ID: whitespace, trailing punctuation and letter case. */
 const pasted = (id: string): string =>
   id
     .trim()
@@ -151,7 +151,7 @@ async function spansOfNode(text: string, dataDir: string): Promise<Result<readon
   const wanted = run?.value.run.correlationId ?? given;
   if (!isCorrelationId(wanted)) {
     const expected =
-      'the ID of a run, a correlation ID of 32 hex characters, or - for the output of skein run --json';
+      'a run ID, a correlation ID of 32 hex characters, or - to read the output of skein run --json';
     return failure('ARGUMENT_INVALID', {
       argument: 'id',
       found: JSON.stringify(wanted.slice(0, 80)),
@@ -187,19 +187,19 @@ async function spansOfInput(): Promise<Result<readonly SpanRecord[]>> {
 
 export interface TracesOptions extends GlobalOptions {
   readonly errors?: boolean;
-  /** The longest first. */
+  /** Sorts by duration, longest first. */
   readonly slow?: boolean;
   readonly skill?: string;
-  /** Of the wall clock. */
+  /** Unix time in milliseconds. */
   readonly since?: number;
   readonly until?: number;
   readonly limit: number;
 }
 
-/** Runs that are looked at for the slowest. */
+/** How many recent runs `--slow` considers. */
 const NEWEST = 1_000;
 
-/** By the runs that there were: each has one. */
+/** Lists traces by listing runs, each of which has one. */
 export async function tracesCommand(options: TracesOptions): Promise<number> {
   const { data, json, errors, slow, skill, since, until, limit } = options;
   const atMs = realPorts.clock.wallMs();
@@ -211,14 +211,14 @@ export async function tracesCommand(options: TracesOptions): Promise<number> {
   };
   const found = await askJournals(data, { kind: 'runs', ...filter, limit: slow ? NEWEST : limit });
   if (!found.ok) return reportError(found.error, json);
-  // While it waits, or lies failed until somebody retries it, nothing is slow.
+  // Time spent waiting, or failed before a retry, does not count.
   const tookOf = ({ elapsedMs, startedAtMs, changedAtMs, state }: (typeof found.value)[number]) =>
     elapsedMs ?? (state === 'running' ? atMs : changedAtMs) - startedAtMs;
   const runs = slow
     ? found.value.toSorted((a, b) => tookOf(b) - tookOf(a)).slice(0, limit)
     : found.value;
   if (json) printJson(runs);
-  else if (runs.length === 0) printLine('no run is like that');
+  else if (runs.length === 0) printLine('No matching traces.');
   else printLine(dim(`${'began'.padEnd(14)} ${'trace'.padEnd(32)} ${'took'.padStart(8)} of`));
   for (const run of json ? [] : runs) {
     const { startedAtMs, correlationId, code, plan, state } = run;
@@ -228,6 +228,6 @@ export async function tracesCommand(options: TracesOptions): Promise<number> {
     const line = `${shortTime(startedAtMs)} ${correlationId} ${took} `;
     printLine(`${line}${state === 'failed' ? red(of) : of}`);
   }
-  if (!json && runs.length > 0) printNote('skein trace ID shows what happened in one of them');
+  if (!json && runs.length > 0) printNote('To inspect one: skein trace ID');
   return 0;
 }

@@ -1,10 +1,10 @@
-/** A trace as a picture in text: what was done, and a bar for its time within the whole; as a person reads it, or span by span. */
+/** Draws a trace as a text waterfall, either by step or span by span. */
 import { printable } from '../../contracts/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { childrenIn, type Work, workIn } from '../../telemetry/work.ts';
 import { dim, folded, milliseconds, red } from '../shared/output.ts';
 
-/** Together with what stands between them 80. */
+/** With their separators, the three columns fill 80 characters. */
 const LABEL_COLUMNS = 43;
 const TIME_COLUMNS = 8;
 const BAR_COLUMNS = 27;
@@ -13,7 +13,7 @@ const MANY = 400;
 
 export interface TraceSummary {
   readonly spans: number;
-  /** Spans whose parent is not in the trace. A whole trace has none. */
+  /** Spans whose parent is missing. A complete trace has none. */
   readonly orphans: number;
 }
 
@@ -35,7 +35,7 @@ const wholeOf = (spans: readonly SpanRecord[]): Times => ({
   endMs: Math.max(...spans.map((span) => span.endMs)),
 });
 
-/** Its time, and where that is in the whole. */
+/** Draws a span's position within the whole trace. */
 function barOf({ startMs, endMs }: Times, whole: Times): string {
   const scale = BAR_COLUMNS / Math.max(whole.endMs - whole.startMs, 0.001);
   const left = Math.min(BAR_COLUMNS - 1, Math.floor((startMs - whole.startMs) * scale));
@@ -44,7 +44,7 @@ function barOf({ startMs, endMs }: Times, whole: Times): string {
   return `${milliseconds(endMs - startMs).padStart(TIME_COLUMNS)} ${' '.repeat(left)}${bar}`;
 }
 
-/** What the steps of a run did, waited for and failed of, in 80 columns. */
+/** Draws a run's steps with their calls, waits and failures, in 80 columns. */
 export function workLines(spans: readonly SpanRecord[]): readonly string[] {
   const whole = wholeOf(spans);
   const draw = (work: Work, depth: number, before?: Work): readonly string[] => {
@@ -58,7 +58,7 @@ export function workLines(spans: readonly SpanRecord[]): readonly string[] {
     const line = `${name}${dim(where)}${gap} ${barOf(work, whole)}${isOpen ? '…' : ''}`;
     const indent = ' '.repeat(depth + 2);
     const isSame = error !== null && error === before?.error;
-    const text = isSame ? 'the same again' : printable(error ?? '').slice(0, ERROR_LENGTH);
+    const text = isSame ? 'same error' : printable(error ?? '').slice(0, ERROR_LENGTH);
     const why = error && !isSaid && folded(text, indent.length);
     return [
       line,
@@ -77,7 +77,7 @@ export function workLines(spans: readonly SpanRecord[]): readonly string[] {
   return drawAll(workIn(spans), 0);
 }
 
-/** Every span, in the tree that they make, and where each ran. */
+/** Draws every span as a tree, with the thread that it ran on. */
 export function waterfall(spans: readonly SpanRecord[]): readonly string[] {
   const whole = wholeOf(spans);
   const children = childrenIn(spans);
@@ -95,7 +95,7 @@ export function waterfall(spans: readonly SpanRecord[]): readonly string[] {
   };
   for (const root of children.get(null) ?? []) draw(root, 0);
   if (lines.length <= MANY) return lines;
-  const more = dim(`… ${lines.length - MANY} more spans; --json has them all`);
+  const more = dim(`… ${lines.length - MANY} more spans; use --json to see all`);
   return [...lines.slice(0, MANY), more];
 }
 

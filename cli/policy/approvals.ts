@@ -1,6 +1,7 @@
 /**
- * `skein approvals`: what waits for people, and what a person says to it. The approver's command signs what it shows: it makes the hash
- * of the action itself, from the tenant, the skill's content, the call and its arguments.
+ * `skein approvals`: lists approval requests and votes on them. The command recomputes the action
+ * hash from the tenant, skill content, call and arguments, so the approver signs exactly what is
+ * shown.
  */
 import { resolve } from 'node:path';
 import { failure, printable, type Result } from '../../contracts/index.ts';
@@ -24,7 +25,7 @@ export async function listApprovalsCommand(options: GlobalOptions): Promise<numb
   });
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) printJson(found.value);
-  else if (found.value.length === 0) printLine('nothing waits for approval, and nothing has');
+  else if (found.value.length === 0) printLine('No approval requests.');
   else for (const approval of found.value) printLine(lineOf(approval));
   return 0;
 }
@@ -57,7 +58,7 @@ export async function voteCommand(
   if (!found.ok) return reportError(found.error, json);
   const { call: name, args, request } = found.value;
   if (actionHash({ name, args }, request.principal) !== found.value.actionHash) {
-    const why = 'what the node shows is not what its hash stands for';
+    const why = 'the action that the node returned does not match its hash';
     return reportError(failure('APPROVAL_REFUSED', { approval: id, reason: why }).error, json);
   }
   if (!json) showApproval(found.value);
@@ -84,7 +85,7 @@ const showOf = (id: string, { data }: GlobalOptions): Promise<Result<ApprovalVie
 
 const at = (ms: number): string => new Date(ms).toISOString().slice(0, 19);
 
-/** What tells one payment from the next may stand at the end. */
+/** This is generous, because what distinguishes two payments may be at the end. */
 const ARGUMENTS_SHOWN = 400;
 
 function lineOf({
@@ -99,7 +100,7 @@ function lineOf({
   askedBy,
 }: ApprovalView) {
   const { principal, resource } = request;
-  const who = `${principal.name}@${principal.version} of ${principal.tenant}`;
+  const who = `${principal.name}@${principal.version} of tenant ${principal.tenant}`;
   const votes = `${approvedBy.length} of ${approversNeeded}`;
   const given = JSON.stringify(args).slice(0, ARGUMENTS_SHOWN);
   const what = printable(`${call} on ${resource.type} ${resource.id}, by ${who}`);
@@ -110,7 +111,7 @@ function lineOf({
 
 const runOf = (askedBy: string): string => printable(askedBy.split('/')[0] ?? '');
 
-/** JSON has few blanks to break it at. */
+/** Breaks at a fixed width, because JSON has few spaces. */
 const inPieces = (text: string): string => text.match(/.{1,78}/gu)?.join('\n  ') ?? text;
 
 function showApproval(view: ApprovalView): void {
@@ -124,10 +125,10 @@ function showApproval(view: ApprovalView): void {
     ['hash', view.actionHash],
     [
       'asked',
-      `${at(view.requestedAtMs)}, by the run that skein runs ${view.askedBy === undefined ? view.correlationId : runOf(view.askedBy)} shows`,
+      `${at(view.requestedAtMs)}; see skein runs ${view.askedBy === undefined ? view.correlationId : runOf(view.askedBy)}`,
     ],
     ['expires', at(view.expiresAtMs)],
-    ['approved by', `${approvedBy.join(', ') || 'nobody'}; it takes ${approversNeeded}`],
+    ['approved by', `${approvedBy.join(', ') || 'no one'} (${approversNeeded} required)`],
     ...(deniedBy === null ? [] : [['denied by', `${deniedBy}: ${reason ?? ''}`] as const]),
     ...(view.usedBy === null ? [] : [['used by', view.usedBy] as const]),
   ];

@@ -1,4 +1,4 @@
-/** `skein audit`: what was denied, what was done and who approved it, from the log that the node keeps. */
+/** `skein audit`: prints the audit log of denials, permitted actions and approvals. */
 import { type Json, printable } from '../../contracts/index.ts';
 import { type AuditEntry, decisionIn } from '../../sandbox/policy/read-audit-log.ts';
 import { askJournals } from '../shared/ask-node.ts';
@@ -40,13 +40,14 @@ export async function auditCommand(options: AuditOptions): Promise<number> {
   const found = await askJournals(options.data, query);
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) for (const entry of found.value) printJson(entry);
-  else if (found.value.length === 0) printLine('the audit log has nothing of the kind');
+  else if (found.value.length === 0) printLine('No matching audit log entries.');
   else for (const entry of found.value) printLine(lineOf(entry));
-  if (found.value.length === limit) printNote(`the newest ${limit}; --limit shows more`);
+  if (found.value.length === limit)
+    printNote(`Showing the newest ${limit} entries. Use --limit to see more.`);
   return 0;
 }
 
-/** What the log adds up to, as md and json in the data directory: for whoever has to show what skills were let do. */
+/** Writes a summary of the audit log to the data directory, as Markdown and JSON. */
 async function reportCommand({
   data,
   json,
@@ -72,7 +73,7 @@ async function reportCommand({
   if (json) printJson({ ...found.value, report: report ?? null });
   else {
     printLine(
-      `${records} records, ${policies.length} policies, ${policiesRefused} refused; approvals: ${sums(approvals)}`,
+      `${records} records, ${policies.length} policies, ${policiesRefused} rejected; approvals: ${sums(approvals)}`,
     );
     for (const { name, detail } of steps) printLine(`  ${printable(`${name}: ${detail}`)}`);
   }
@@ -99,7 +100,7 @@ function lineOf(entry: AuditEntry): string {
   ].join('\n');
 }
 
-/** For machines alone: `--json` has it all. */
+/** Fields that only `--json` shows. */
 const LONG: readonly string[] = [
   'signature',
   'publicKey',
@@ -118,7 +119,7 @@ const factsOf = (body: Json): string =>
     .map(([name, value]) => `${name} ${typeof value === 'string' ? value : wordsOf(value)}`)
     .join(', ');
 
-/** JSON without its marks, for a person. */
+/** Renders JSON without its punctuation. */
 const wordsOf = (value: unknown): string =>
   (JSON.stringify(value, shortly) ?? '')
     .replace(/["{}]/g, '')

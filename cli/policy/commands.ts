@@ -1,4 +1,7 @@
-/** The commands for whoever answers for what skills may do. */
+/**
+ * Declares the commands that control what skills may do: policy, audit log, approvals and kill
+ * switch.
+ */
 import { type Command, Option } from 'commander';
 import { add, does } from '../shared/command.ts';
 import { timeSince, wholeNumber } from '../shared/flags.ts';
@@ -8,35 +11,41 @@ import type { ExplainOptions } from './policy.ts';
 
 export function addPolicy(program: Command): void {
   const policies = () => import('./policy.ts');
-  const policy = add(program, 'policy', 'the operator’s policy: check it, show it, explain it');
-  add(policy, 'check', 'read a policy file and name every problem with line and column')
+  const policy = add(program, 'policy', 'Check, show and explain the access policy');
+  add(policy, 'check', 'Validate a policy file')
     .argument('<file>', 'policy.cedar')
     .action(
       does(async (options, file: string) => (await policies()).checkPolicyCommand(file, options)),
     );
-  add(policy, 'show', 'the policy that is in force').action(
+  add(policy, 'show', 'Show the active policy').action(
     does(async (options) => (await policies()).showPolicyCommand(options)),
   );
-  add(policy, 'explain', 'which policies permit and forbid something, and what it would take')
-    .argument('[decision]', 'its ID, from an error or from skein audit')
-    .option('--skill <name>', 'instead of an ID: the skill, name or name@range')
-    .option('--call <call>', 'what it would call: http.request, kv.set')
-    .option('--args <json>', 'its arguments: a JSON array, or the only one')
-    .option('--tenant <name>', 'for whom')
+  add(policy, 'explain', 'Explain why a call is permitted or denied')
+    .argument('[decision]', 'decision ID from an error or from skein audit')
+    .option('--skill <name>', 'instead of a decision ID: the skill, as name or name@range')
+    .option('--call <call>', 'host call to evaluate, e.g. http.request or kv.set')
+    .option('--args <json>', 'call arguments: a JSON array, or a single value')
+    .option('--tenant <name>', 'tenant to evaluate the call for')
     .action(
       does(async (options: ExplainOptions, decision?: string) =>
         (await policies()).explainPolicyCommand(decision, options),
       ),
     );
-  add(program, 'audit', 'what was denied and what was done, oldest first')
-    .option('--since <time>', 'a span back (30m) or a time (2027-01-31T12:00)', timeSince)
-    .option('--until <time>', 'before then: a span back (5m) or a time', timeSince)
-    .option('--skill <name>', 'of one skill')
-    .option('--tenant <name>', 'what concerns this tenant')
-    .option('--denied', 'denials alone')
-    .option('--report', 'what it adds up to, as md and json in the data directory')
+  add(program, 'audit', 'Show the audit log')
+    .option(
+      '--since <time>',
+      'start time: a duration ago (30m) or a timestamp (2027-01-31T12:00)',
+      timeSince,
+    )
+    .option('--until <time>', 'end time: a duration ago (5m) or a timestamp', timeSince)
+    .option('--skill <name>', 'filter by skill')
+    .option('--tenant <name>', 'filter by tenant')
+    .option('--denied', 'only denials')
+    .option('--report', 'write a summary to the data directory, as Markdown and JSON')
     .addOption(
-      new Option('--limit <n>', 'the latest so many').default(100).argParser(wholeNumber(1, 1_000)),
+      new Option('--limit <n>', 'maximum number of entries, counted from the newest')
+        .default(100)
+        .argParser(wholeNumber(1, 1_000)),
     )
     .action(
       does(async (options: AuditOptions) => (await import('./audit.ts')).auditCommand(options)),
@@ -45,18 +54,22 @@ export function addPolicy(program: Command): void {
 
 export function addApprovals(program: Command): void {
   const votes = () => import('./approvals.ts');
-  const approvals = add(program, 'approvals', 'actions that wait for people');
-  add(approvals, 'ls', 'those that wait and those that did, newest first').action(
+  const approvals = add(program, 'approvals', 'Review, approve or deny high-risk actions');
+  add(approvals, 'ls', 'List pending and past approval requests').action(
     does(async (options) => (await votes()).listApprovalsCommand(options)),
   );
-  add(approvals, 'show', 'the exact action, who approved it, when it expires')
+  add(approvals, 'show', 'Show the action, votes and expiry of a request')
     .argument('<approval>', 'its ID')
     .action(does(async (options, id: string) => (await votes()).showApprovalCommand(id, options)));
   for (const verdict of ['approve', 'deny'] as const) {
-    const vote = add(approvals, verdict, `${verdict} exactly what is shown, with your key`)
+    const vote = add(
+      approvals,
+      verdict,
+      `${verdict === 'approve' ? 'Approve' : 'Deny'} a request, signed with your key`,
+    )
       .argument('<approval>', 'its ID')
       .addOption(
-        new Option('--key <file>', 'your key, as `skein skills keygen` makes it')
+        new Option('--key <file>', 'your private key, from skein skills keygen')
           .env('SKEIN_APPROVER_KEY')
           .makeOptionMandatory(),
       )
@@ -65,7 +78,8 @@ export function addApprovals(program: Command): void {
           .env('SKEIN_APPROVER')
           .makeOptionMandatory(),
       );
-    if (verdict === 'deny') vote.requiredOption('--reason <text>', 'why, for the audit log');
+    if (verdict === 'deny')
+      vote.requiredOption('--reason <text>', 'reason to record in the audit log');
     vote.action(
       does(async (options: VoteOptions, id: string) =>
         (await votes()).voteCommand(verdict, id, options),

@@ -1,6 +1,7 @@
 /**
- * `halt --local` and `halt --release` without the node: an order goes straight into the folder of orders. A node that does not run begins under it; the
- * threads of one that hangs see it within 250 ms, and its main thread when it can.
+ * `halt --local` and `halt --release` without a responding node: the order is written directly to
+ * the halt folder. A stopped node starts under the order. A hung node's worker threads see it
+ * within 250 ms, and its main thread when it recovers.
  */
 import { basename, join } from 'node:path';
 import { ALIVE_PATH, ControlClient } from '../../api/index.ts';
@@ -26,13 +27,14 @@ import { type NodeKey, nodeKeyOf } from '../../transport/index.ts';
 import { inTime } from '../shared/ask-node.ts';
 
 const HANGS =
-  'it runs and does not answer: its threads read the order within 250 ms, but nothing says so; end its process to be sure';
+  'the node is running but not responding; its threads should read the order within 250 ms, but cannot confirm it; kill the process to be sure';
 
 const SIGN_OF_LIFE_MS = 500;
 
 /**
- * To each node of a data directory by itself, past whoever supervises them. One that gives no sign of life is not waited for: its threads
- * read the order from its folder. Failures: as of `orderWithoutNode`, when no node got the order.
+ * Sends the order directly to each node of a data directory, bypassing the supervisor. An
+ * unresponsive node is not waited for, because its threads read the order from disk. Fails like
+ * `orderWithoutNode` if no node got the order.
  */
 export async function orderToEach(
   dataDir: string,
@@ -43,7 +45,7 @@ export async function orderToEach(
   const { scope } = wish;
   const named = ofGroup.filter((each) => scope.kind === 'node' && basename(each) === scope.name);
   const give = async (each: string): Promise<Result<HaltAnswer>> => {
-    // In a group nodes have names too.
+    // Nodes of a group can be addressed by name.
     const key = named.length > 0 ? inspectNodeKey(each) : undefined;
     const id = key?.ok && key.value ? nodeKeyOf(key.value.seed).id : undefined;
     const order = id === undefined ? wish : { ...wish, scope: { kind: 'node', name: id } as const };
@@ -62,7 +64,10 @@ export async function orderToEach(
   return success({ ...first, confirmations: given.flatMap(({ confirmations }) => confirmations) });
 }
 
-/** For every node below a group's data directory. Failures: FILE_UNREADABLE, NODE_KEY_UNUSABLE, NODE_UNREACHABLE when none ever ran. */
+/**
+ * Writes the order for every node under a data directory. Fails with FILE_UNREADABLE,
+ * NODE_KEY_UNUSABLE, or NODE_UNREACHABLE if no node has ever run there.
+ */
 async function orderWithoutNode(
   dataDir: string,
   wish: HaltWish & { readonly id: string },
@@ -82,12 +87,15 @@ async function orderWithoutNode(
     confirmations.push(isRunning ? silent(key) : confirmed(wish.id, key));
   }
   if (record) return success({ record, confirmations });
-  return failure('NODE_UNREACHABLE', { endpoint: dataDir, reason: 'no node has ever run there' });
+  return failure('NODE_UNREACHABLE', {
+    endpoint: dataDir,
+    reason: 'no node has ever run in this directory',
+  });
 }
 
 /**
- * Releases one order, or `all`, for whoever starts there next. Only where nothing runs: a node that does would not hear of it. `others`
- * says that those that run were told.
+ * Releases one order, or `all`, on stopped nodes. A running node would not notice the change, so
+ * `others` states whether running nodes have already been told.
  */
 export async function releaseWithoutNode(
   dataDir: string,
@@ -102,7 +110,7 @@ export async function releaseWithoutNode(
   for (const each of nodeDirsIn(dataDir)) {
     const isRunning = await isInUse(join(each, 'journal.db'));
     if (!isRunning) stopped.push(each);
-    // All or none: half a release would be told as a failure.
+    // Nothing is released in this case, because a partial release would be reported as a failure.
     else if (others === 'away')
       return failure('NODE_UNREACHABLE', { endpoint: each, reason: HANGS });
   }
@@ -131,7 +139,7 @@ export async function releaseWithoutNode(
   return success([...released.values()]);
 }
 
-/** Nodes of a group that do not run, with the orders under which they will begin. */
+/** Returns a group's stopped nodes with the orders that will apply when they start. */
 export async function haltedWithoutNode(dataDir: string) {
   const halted: { readonly name: string; readonly standing: readonly HaltOrder[] }[] = [];
   for (const each of nodeDirsIn(dataDir).slice(1)) {
@@ -142,7 +150,7 @@ export async function haltedWithoutNode(dataDir: string) {
   return halted;
 }
 
-/** Orders that stand in the data directory, or in that of any node below it. */
+/** Returns the active orders in the data directory and in those of its nodes. */
 export const standingWithoutNode = (dataDir: string): readonly HaltOrder[] =>
   standingIn(...nodeDirsIn(dataDir));
 
@@ -161,7 +169,7 @@ const silent = ({ id: node }: NodeKey): Confirmation => ({
   reason: HANGS,
 });
 
-/** Nobody has the journal open, so nothing of the node runs: that can be said in its name. */
+/** Acknowledges on the node's behalf, which is safe because no process has its journal open. */
 function confirmed(order: string, key: NodeKey): Confirmation {
   const facts = { order, act: 'halt', atMs: Math.floor(realPorts.clock.wallMs()) } as const;
   const receipt = signReceipt({ ...facts, elapsedMs: 0, stopped: NOTHING_STOPPED }, key);

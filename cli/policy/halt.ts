@@ -1,28 +1,13 @@
-/** `skein halt`: throws the kill switch, waits for the receipt of every node, and releases what was halted. */
+/** `skein halt`: issues or releases a halt order, and waits for every node's acknowledgement. */
 import { RELEASE_GRACE_MS } from '../../api/control/protocol.ts';
 import { nearest, type SkeinError, skeinError } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { HaltAnswer, HaltReleased, HaltStatus } from '../../runtime/index.ts';
-import type {
-  Confirmation,
-  HaltScope,
-  readReceipt as ReadReceipt,
-  Stopped,
-} from '../../sandbox/index.ts';
+import type { Confirmation, HaltScope, readReceipt as ReadReceipt, Stopped } from '../../sandbox/index.ts';
 import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
 import { type GroupHalts, orderLine } from '../cluster/node-status.ts';
 import { inTime } from '../shared/ask-node.ts';
-import {
-  bold,
-  folded,
-  type GlobalOptions,
-  green,
-  milliseconds,
-  printJson,
-  printLine,
-  red,
-  reportError,
-} from '../shared/output.ts';
+import { bold, folded, type GlobalOptions, green, milliseconds, printJson, printLine, red, reportError } from '../shared/output.ts';
 import { clientOf, whatRuns } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 
@@ -34,28 +19,28 @@ export interface HaltOptions extends GlobalOptions {
   readonly reason: string;
   readonly by?: string;
   readonly local?: boolean;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly timeout: number;
   readonly release?: string;
   readonly list?: boolean;
-  /** Though no node holds a skill of that name. */
+  /** Halts a skill even if no node has it registered. */
   readonly force?: boolean;
 }
 
 export type HaltWishes = Omit<HaltOptions, 'timeout'> & Partial<Pick<HaltOptions, 'timeout'>>;
 
 const RECEIPT_MS = 2_000;
-/** Nobody is in danger meanwhile, and nodes that begin anew have much to do. */
+/** A release is not urgent, and nodes are busy resuming work. */
 const RELEASE_MS = 10_000;
-/** On top of the time that receipts have: the node gathers them. */
+/** Time for the node to collect the acknowledgements, on top of their timeout. */
 const GRACE_MS = 1_500;
-/** For the names of the skills that there are. */
+/** The timeout for listing the registered skills. */
 const KNOWN_MS = 1_000;
 
-/** What needs the keys and folders of nodes: loaded when an order is on its way. */
+/** Loaded lazily, so that reading keys and node directories does not delay the order. */
 const withoutNode = () => import('./halt-offline.ts');
 
-/** Exit code 1 when a node has not confirmed. */
+/** Exits with 1 if a node did not acknowledge. */
 export async function haltCommand(wishes: HaltWishes): Promise<number> {
   const patienceMs = wishes.release === undefined ? RECEIPT_MS : RELEASE_MS;
   const options = { timeout: patienceMs, ...wishes };
@@ -80,12 +65,15 @@ function scopesIn({ all, node, skill, tenant }: HaltOptions): readonly HaltScope
 
 const oneOf = (wanted: number): SkeinError =>
   skeinError('ARGUMENT_INVALID', {
-    argument: 'what to halt',
+    argument: 'halt target',
     found: wanted === 0 ? 'nothing' : `${wanted} of them`,
-    expected: 'one of --all, --node, --skill, --tenant, --release, --list',
+    expected: 'exactly one of --all, --node, --skill, --tenant, --release or --list',
   });
 
-/** A mistyped name would be confirmed by every node, and what was meant would run on. */
+/**
+ * Catches typos. Every node would acknowledge a misspelt name while the intended skill kept
+ * running.
+ */
 async function unknownSkill(
   scope: HaltScope,
   { data, force = false }: HaltOptions,
@@ -93,15 +81,15 @@ async function unknownSkill(
   if (scope.kind !== 'skill' || force) return undefined;
   const asked = clientOf(data).get<readonly { readonly name: string }[]>('/v1/skills');
   const answer = await inTime(asked, KNOWN_MS);
-  // Who does not answer now is given the order at once.
+  // A slow node gets the order without this check.
   if (answer === 'late' || !answer.ok) return undefined;
   const names = answer.value.map(({ name }) => name);
   if (names.includes(scope.name)) return undefined;
   const near = nearest(scope.name, names);
-  // One that is run from its folder is held by nobody.
+  // A skill that is run from a folder is not registered, so only near misses are rejected.
   if (near === undefined) return undefined;
-  const found = `${scope.name}, which no node holds: nothing is halted`;
-  const expected = `${near}; --force halts what has that name all the same, such as a skill run from a folder`;
+  const found = `${scope.name}, which is not registered (nothing was halted)`;
+  const expected = `${near}, or --force to halt this name anyway, such as a skill run from a folder`;
   return skeinError('ARGUMENT_INVALID', { argument: '--skill', found, expected });
 }
 
@@ -132,7 +120,7 @@ async function order(scope: HaltScope, options: HaltOptions): Promise<number> {
 const stopped = (dataDir: string): SkeinError =>
   skeinError('NODE_UNREACHABLE', {
     endpoint: dataDir,
-    reason: 'nothing is halted; --local gives the order to whatever starts there',
+    reason: 'nothing was halted; use --local to apply the order when a node next starts',
   });
 
 const hangs = (endpoint: string, timeoutMs: number): SkeinError =>
@@ -150,14 +138,15 @@ async function releaseOrder(id: string, options: HaltOptions): Promise<number> {
   const answer = await inTime(asked, patienceMs + GRACE_MS);
   if (answer === 'late') return reportError(hangs(data, patienceMs), json);
   const others = !answer.ok && answer.error.code === 'NODE_UNREACHABLE' ? 'away' : 'told';
-  // Nodes of a group that do not run would begin under it again, and may have orders that nobody else knows.
+  // A group's stopped nodes would otherwise restart under the order, and may hold orders that no
+  // other node knows.
   const offline = await (await withoutNode()).releaseWithoutNode(data, id, { reason, by, others });
   if (!offline.ok) return reportError(offline.error, json);
   if (!answer.ok && offline.value.length === 0) return reportError(answer.error, json);
   const { released: told, setAside } = answer.ok ? answer.value : { released: [], setAside: [] };
   const released = mergedById([...told, ...offline.value]);
-  if (!json) for (const file of setAside) printLine(`${file} is set aside`);
-  if (released.length === 0 && !json && setAside.length === 0) printLine('no order stands');
+  if (!json) for (const file of setAside) printLine(`Quarantined the damaged order file ${file}`);
+  if (released.length === 0 && !json && setAside.length === 0) printLine('No active halt orders.');
   return show(released, options, setAside);
 }
 
@@ -175,7 +164,7 @@ interface Judged {
   readonly stopped: Stopped | null;
 }
 
-/** What a receipt says counts only with the signature of its node. */
+/** An acknowledgement only counts if its node has signed it. */
 function judge(
   { record }: HaltAnswer,
   confirmation: Confirmation,
@@ -187,7 +176,7 @@ function judge(
   const read = readReceipt(receipt, { node, order: record.id, act });
   if (typeof read !== 'string')
     return { node, confirmed: true, elapsedMs, reason: null, stopped: read.stopped };
-  const why = `its receipt is not to be believed: ${read}`;
+  const why = `its acknowledgement is invalid: ${read}`;
   return { node, confirmed: false, elapsedMs: null, reason: why, stopped: null };
 }
 
@@ -219,7 +208,7 @@ async function show(
         const name = names.get(each.node) ?? each.node;
         printLine(`  ${folded(line(name, each, release === null), 4)}`);
       }
-      if (!release) printLine(`  until: skein halt --release ${id}`);
+      if (!release) printLine(`  To release it: skein halt --release ${id}`);
     }
   }
   return isDone ? 0 : 1;
@@ -248,29 +237,29 @@ async function list(options: HaltOptions): Promise<number> {
   if (options.json) printJson({ ...answer.value, stopped });
   else for (const each of listLines(answer.value)) printLine(each);
   for (const { name, standing } of options.json ? [] : stopped) {
-    printLine(`${name}  does not run; it will begin under the orders of its group, and`);
+    printLine(`${name} is stopped. It will start under its group's orders and these:`);
     for (const order of standing) printLine(`  ${orderLine(order)}`);
   }
   return 0;
 }
 
-/** What whoever starts there will begin under. */
+/** Lists the orders that will apply when a node starts. */
 async function listStopped({ data, json }: HaltOptions): Promise<number> {
   const standing = (await withoutNode()).standingWithoutNode(data);
   if (json) printJson({ haltedBy: null, standing, channel: null });
   else {
-    printLine(`nothing runs on ${data}; what starts there begins under`);
-    for (const each of standing.length > 0 ? standing.map(orderLine) : ['no halt order'])
+    printLine(`No node is running on ${data}. Orders that apply at the next start:`);
+    for (const each of standing.length > 0 ? standing.map(orderLine) : ['none'])
       printLine(`  ${each}`);
   }
   return 0;
 }
 
-/** Of a group what its nodes have in common is said once. */
+/** Groups nodes that have the same orders. */
 function listLines(status: HaltStatus | GroupHalts): readonly string[] {
   if (!('nodes' in status)) return standingLines(status);
   const same = Map.groupBy(status.nodes, ({ halts }) =>
-    halts ? standingLines(halts).join('\n  ') : 'does not answer',
+    halts ? standingLines(halts).join('\n  ') : 'is not responding',
   );
   return [...same].flatMap(([lines, nodes]) => [
     nodes.map(({ name }) => name).join(', '),
@@ -279,7 +268,7 @@ function listLines(status: HaltStatus | GroupHalts): readonly string[] {
 }
 
 function standingLines({ standing, channel }: HaltStatus): readonly string[] {
-  const away = channel === 'away' ? ['the control channel is away'] : [];
-  if (standing.length === 0) return ['no halt order stands', ...away];
+  const away = channel === 'away' ? ['The control channel is unavailable.'] : [];
+  if (standing.length === 0) return ['No active halt orders.', ...away];
   return [...standing.map(orderLine), ...away];
 }

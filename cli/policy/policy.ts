@@ -1,4 +1,4 @@
-/** `skein policy check`, `show`, `explain`: what the operator's policy says, and why. */
+/** `skein policy check`, `show` and `explain`. */
 import {
   DEFAULT_TENANT,
   type Json,
@@ -20,7 +20,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 
-/** Exit code 2 when a problem is an error. */
+/** Exits with 2 if the file has errors. Warnings do not count. */
 export async function checkPolicyCommand(file: string, { json }: GlobalOptions): Promise<number> {
   const { checkPolicyFile } = await import('../../sandbox/index.ts');
   const { readCeiling } = await import('../../runtime/index.ts');
@@ -28,7 +28,7 @@ export async function checkPolicyCommand(file: string, { json }: GlobalOptions):
     const ceiling = await readCeiling(file);
     if (!ceiling.ok) return reportError(ceiling.error, json);
     if (json) printJson({ ok: true, ceiling: ceiling.value });
-    else printLine(`${green('valid')} the ceiling ${printable(ceiling.value.name)}`);
+    else printLine(`${green('valid')} resource limits ${printable(ceiling.value.name)}`);
     return 0;
   }
   const checked = await checkPolicyFile(file);
@@ -41,7 +41,7 @@ export async function checkPolicyCommand(file: string, { json }: GlobalOptions):
       const named = policy === undefined ? '' : ` (${policy})`;
       printLine(`${file}:${line}:${column}: ${severity}: ${printable(message)}${named}`);
     }
-    printLine(source ? `${green('valid')} ${policies} policies` : red('not valid'));
+    printLine(source ? `${green('valid')} ${policies} policies` : red('invalid'));
   }
   return source ? 0 : 2;
 }
@@ -60,9 +60,9 @@ export async function showPolicyCommand(options: GlobalOptions): Promise<number>
 }
 
 const DECIDED_BY = {
-  file: 'the operator’s file',
-  grants: 'what each run is granted: there is no policy file',
-  denied: 'nothing: everything is denied',
+  file: 'the policy file',
+  grants: 'the grants of each run (no policy file)',
+  denied: 'default deny (everything is denied)',
 } as const;
 
 function showPolicy(view: PolicyView): void {
@@ -85,7 +85,7 @@ export interface ExplainOptions extends GlobalOptions {
   readonly tenant?: string;
 }
 
-/** Exit code 0 when it passes, 1 when it does not. */
+/** Exits with 0 if the call would be allowed, and 1 otherwise. */
 export async function explainPolicyCommand(
   decision: string | undefined,
   options: ExplainOptions,
@@ -107,18 +107,18 @@ export async function explainPolicyCommand(
   return found.value.needed.length === 0 ? 0 : 1;
 }
 
-/** @returns what is wrong with the flags, as a text */
+/** @returns the query, or a usage error as a string */
 function queryOf(decision: string | undefined, options: ExplainOptions): ExplainQuery | string {
   if (decision !== undefined) return { decision };
   const { skill, call, args = '[]', tenant = DEFAULT_TENANT } = options;
   if (skill === undefined || call === undefined)
-    return 'it takes the ID of a decision, or --skill and --call';
+    return 'pass a decision ID, or both --skill and --call';
   try {
     const given = JSON.parse(args) as Json;
     const list = Array.isArray(given) ? given : [given];
     return { skill, call, args: list, tenant: tenant as TenantId };
   } catch {
-    return '--args is no JSON';
+    return '--args is not valid JSON';
   }
 }
 
@@ -131,12 +131,12 @@ function showExplanation(explanation: Explanation): void {
   if (recorded) {
     const { allowed, policyHash } = recorded.body as { allowed: boolean; policyHash: string };
     const at = new Date(recorded.atMs).toISOString();
-    const since = policyHash === decision.policyHash ? '' : ', under another policy than now';
-    printLine(`made at ${at}: ${allowed ? 'permitted' : 'denied'}${since}`);
+    const since = policyHash === decision.policyHash ? '' : ', under a different policy';
+    printLine(`decided at ${at}: ${allowed ? 'permitted' : 'denied'}${since}`);
   }
   const isRefused = decision.allowed && needed.length > 0;
   const verdict = decision.allowed ? green('permitted') : red('denied');
-  const said = isRefused ? `${red('refused')}, though the policy permits it` : verdict;
+  const said = isRefused ? `${red('rejected')}, although the policy permits it` : verdict;
   printLine(`${said}, ${decision.risk} risk  ${dim(`decision ${decision.id}`)}`);
   for (const line of forbids) showLine(red('forbids'), line, file);
   for (const line of permits) showLine(green('permits'), line, file);

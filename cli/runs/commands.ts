@@ -1,4 +1,4 @@
-/** The commands about runs: before they begin, while they go on, and afterwards. */
+/** Declares the commands that start, inspect, control and replay runs. */
 import { type Command, Option } from 'commander';
 import type { MemoryOptions } from '../../features/ai/commands/memory.ts';
 import type { ReceiptOptions, VerifyOptions } from '../../features/receipts/commands/receipt.ts';
@@ -10,18 +10,17 @@ import type { ForkOptions, ReplayRunOptions } from './replay.ts';
 import type { RunsOptions, RunWish, SteerOptions } from './runs.ts';
 import type { SimulateOptions } from './simulate.ts';
 
-/** What ran and runs, and what can be done with it. */
 export function addSteering(program: Command): void {
   const steering = () => import('./runs.ts');
-  const runs = add(
-    program,
-    'runs',
-    'what ran, newest first; how one run stands; what to do with it',
-  )
-    .argument('[ids...]', 'run IDs or correlation IDs')
-    .addOption(new Option('--limit <n>', 'how many').default(20).argParser(wholeNumber(1, 1_000)))
+  const runs = add(program, 'runs', 'List, inspect and control runs')
+    .argument('[ids...]', 'show these runs, by run ID or correlation ID')
     .addOption(
-      new Option('--state <state>', 'those alone').choices([
+      new Option('--limit <n>', 'maximum number of runs')
+        .default(20)
+        .argParser(wholeNumber(1, 1_000)),
+    )
+    .addOption(
+      new Option('--state <state>', 'filter by state').choices([
         'running',
         'interrupted',
         'waiting',
@@ -30,13 +29,21 @@ export function addSteering(program: Command): void {
         'failed',
       ]),
     )
-    .option('--plan <name>', 'of this plan alone')
-    .option('--skill <name>', 'that use this skill')
-    .option('--label <key=value>', 'that have this label', oneLabel)
-    .option('--tenant <name>', 'of this tenant')
-    .option('--since <time>', 'begun in the last 5m, 12h, or since 2027-01-31T12:00', timeSince)
-    .option('--until <time>', 'before then: a span back (5m) or a time', timeSince)
-    .option('--longer <time>', 'that took, or have taken, longer', timeSpan)
+    .option('--plan <name>', 'filter by plan')
+    .option('--skill <name>', 'filter by skill')
+    .option('--label <key=value>', 'filter by label', oneLabel)
+    .option('--tenant <name>', 'filter by tenant')
+    .option(
+      '--since <time>',
+      'started after: a duration ago (12h) or a timestamp (2027-01-31T12:00)',
+      timeSince,
+    )
+    .option('--until <time>', 'started before: a duration ago (5m) or a timestamp', timeSince)
+    .option(
+      '--longer <time>',
+      'only runs that took, or have been running, longer than this',
+      timeSpan,
+    )
     .action(
       does(async (options: RunsOptions, ids: readonly string[]) => {
         const { runsCommand, showRuns } = await steering();
@@ -46,9 +53,9 @@ export function addSteering(program: Command): void {
     );
   const one = (name: string, description: string): Command =>
     add(runs, name, description).argument('<id>', 'run ID or correlation ID');
-  one('show', 'how a run stands: what failed, where, and with which input')
-    .option('--picture <file.svg>', 'draw it, too')
-    .option('--step <id>', 'what the calls of this step were given and gave')
+  one('show', 'Show the state, steps and errors of a run')
+    .option('--picture <file.svg>', 'also draw the run as an SVG graph')
+    .option('--step <id>', 'show the input and output of each call of this step')
     .action(
       does(async (options: GlobalOptions & { picture?: string; step?: string }, id: string) =>
         options.step === undefined
@@ -56,9 +63,9 @@ export function addSteering(program: Command): void {
           : (await import('./step-calls.ts')).callsCommand(id, options.step, options),
       ),
     );
-  one('follow', 'show a run to its end, and its value')
-    .option('--out <file>', 'write the value of the run to a file')
-    .option('--quiet', 'the value alone, or why there is none')
+  one('follow', "Stream a run's progress and print its result")
+    .option('--out <file>', 'write the result to a file')
+    .option('--quiet', 'print only the result or the error')
     .action(does(async (options, id: string) => (await steering()).followCommand(id, options)));
   const steers = (wish: RunWish) =>
     does(async (options: SteerOptions, ids: readonly string[]) =>
@@ -66,37 +73,36 @@ export function addSteering(program: Command): void {
     );
   const some = (name: string, description: string, argument = '<ids...>'): Command =>
     add(runs, name, description).argument(argument, 'run IDs or correlation IDs');
-  some('cancel', 'end runs, and what their steps are doing').action(steers('cancel'));
-  some('pause', 'begin nothing more of runs, over restarts too').action(steers('pause'));
-  some('resume', 'let paused runs go on').action(steers('resume'));
-  one('signal', 'send a run what one of its steps waits for')
-    .argument('<name>', 'of the signal')
-    .argument('[value]', 'what comes with it: JSON, @file or -')
+  some('cancel', 'Cancel runs and their active calls').action(steers('cancel'));
+  some('pause', 'Pause runs until they are resumed, even across restarts').action(steers('pause'));
+  some('resume', 'Resume paused runs').action(steers('resume'));
+  one('signal', 'Send a signal to a run')
+    .argument('<name>', 'signal name')
+    .argument('[value]', 'payload as JSON, @file, or - for standard input')
     .action(
       does(async (options, id: string, name: string, value?: string) =>
         (await steering()).signalCommand(id, name, value, options),
       ),
     );
-  some('retry', 'go on with failed runs from where they failed', '[ids...]')
-    .option('--since <time>', 'instead of IDs: all that began since and failed', timeSince)
-    .option('--until <time>', 'of those, the ones that began before', timeSince)
-    .option('--plan <name>', 'of these those of one plan')
-    .option('--output <json>', 'what failed was done after all, and gave this: JSON, @file or -')
-    .option('--new-skills', 'with its skills as they are now')
+  some('retry', 'Retry failed runs from the failed step', '[ids...]')
+    .option(
+      '--since <time>',
+      'instead of IDs: retry all failed runs started after this time',
+      timeSince,
+    )
+    .option('--until <time>', 'with --since: only runs started before this time', timeSince)
+    .option('--plan <name>', 'with --since: only runs of this plan')
+    .option('--output <json>', 'treat the failed call as done, with this output (JSON, @file or -)')
+    .option('--new-skills', 'use the current versions of the skills')
     .action(steers('retry'));
 }
 
-/** What a plan would do. */
 export function addSimulation(program: Command): void {
-  add(
-    program,
-    'simulate',
-    'what a plan would do: who may what, how long, how much; nothing is done',
-  )
-    .argument('<plan>', 'a plan file, a skill folder or name@range')
-    .argument('[files...]', 'files that the plan reads')
-    .option('--input <json>', 'JSON, @file or -')
-    .option('--picture <file.svg>', 'draw it, too')
+  add(program, 'simulate', 'Dry-run a plan: estimate permissions, time and cost')
+    .argument('<plan>', 'plan file, skill folder, or name@range')
+    .argument('[files...]', 'files to pass as input.files')
+    .option('--input <json>', 'input as JSON, @file, or - for standard input')
+    .option('--picture <file.svg>', 'also draw the plan as an SVG graph')
     .action(
       does(async (options: SimulateOptions, target: string, files: readonly string[]) =>
         (await import('./simulate.ts')).simulateCommand(target, files, options),
@@ -104,24 +110,23 @@ export function addSimulation(program: Command): void {
     );
 }
 
-/** Why runs fail. */
 export function addFailures(program: Command): void {
   const commands = () => import('./failures.ts');
-  add(program, 'failures', 'what runs have failed of, the same causes together')
+  add(program, 'failures', 'Group recent run failures by cause')
     .option(
       '--since <time>',
-      'in the last 5m, 12h, or since 2027-01-31T12:00; default 1d',
+      'start time: a duration ago (12h) or a timestamp (default: 1d)',
       timeSince,
     )
-    .option('--plan <name>', 'of this plan alone')
-    .option('--rules', 'print a rule for each, to begin a failure-rules.yaml with')
+    .option('--plan <name>', 'filter by plan')
+    .option('--rules', 'print a draft failure-rules.yaml with one rule per cause')
     .addOption(
-      new Option('--limit <n>', 'runs that are looked at, the newest first')
+      new Option('--limit <n>', 'maximum number of failed runs to examine')
         .default(200)
         .argParser(wholeNumber(1, 1_000)),
     )
     .action(does(async (options: FailuresOptions) => (await commands()).failuresCommand(options)));
-  add(program, 'explain', 'what an error code means, what to do, and how often it was met here')
+  add(program, 'explain', 'Explain an error code and what to do about it')
     .argument('<code>', 'as SKILL_THREW')
     .action(
       does(async (options: GlobalOptions, code: string) =>
@@ -130,46 +135,45 @@ export function addFailures(program: Command): void {
     );
 }
 
-/** Runs that were, once more. */
 export function addReplays(program: Command): void {
   const commands = () => import('./replay.ts');
-  add(program, 'replay', 'repeat what a run did, from its record, without asking anything outside')
-    .argument('<run>', 'run ID, correlation ID, or a file that `skein export` has written')
-    .option('--step <id>', 'the calls of this step alone')
-    .option('--with <folder>', 'with the skill of this folder as it is now')
-    .option('--keep', 'make tests of that skill out of what had failed and now succeeds')
-    .option('--inspect', 'stop a debugger in that folder, at the line that threw')
+  add(program, 'replay', 'Replay a run from its history, without side effects')
+    .argument('<run>', 'run ID, correlation ID, or a file from skein export')
+    .option('--step <id>', 'replay only this step')
+    .option('--with <folder>', 'use the skill in this folder instead of the recorded one')
+    .option('--keep', 'with --with: save calls that now succeed as tests of the skill')
+    .option('--inspect', 'with --with: break in a debugger at the line that threw')
     .action(
       does(async (options: ReplayRunOptions, run: string) =>
         (await commands()).replayRunCommand(run, options),
       ),
     );
-  add(program, 'fork', 'begin a new run in the middle of one that was')
+  add(program, 'fork', 'Start a new run from a step of an earlier one')
     .argument('<run>', 'run ID or correlation ID')
     .option(
       '--from <step>',
-      'the first that is done again; default: the one that failed; STEP/CALL: within one that has tools',
+      'first step to re-execute, or STEP/CALL for a tool call (default: the failed step)',
     )
-    .option('--input <json>', 'laid over the input that it had: JSON, @file or -')
-    .option('--new-skills', 'with its skills as they are now')
-    .option('--plan <file>', 'by this plan: what it changes is done again, and what waits for that')
-    .option('--yes', 'also when something outside may change a second time')
+    .option('--input <json>', 'merged over the original input (JSON, @file or -)')
+    .option('--new-skills', 'use the current versions of the skills')
+    .option('--plan <file>', 'use this plan; changed steps and their dependents are re-executed')
+    .option('--yes', 'allow side effects to be repeated')
     .action(
       does(async (options: ForkOptions, run: string) =>
         (await commands()).forkCommand(run, options),
       ),
     );
-  add(program, 'diff', 'where two runs part, and what led to it')
-    .argument('<one>', 'run ID, correlation ID, or a file that `skein export` has written')
+  add(program, 'diff', 'Compare two runs')
+    .argument('<one>', 'run ID, correlation ID, or a file from skein export')
     .argument('<other>', 'another')
     .action(
       does(async (options: GlobalOptions, one: string, other: string) =>
         (await import('./diff.ts')).diffCommand(one, other, options),
       ),
     );
-  add(program, 'export', 'write all that it takes to replay a run into one file')
+  add(program, 'export', 'Export a run to a file for replay elsewhere')
     .argument('<run>', 'run ID or correlation ID')
-    .argument('[file]', 'a new one; default: the ID with .json')
+    .argument('[file]', 'new file, or - for standard output (default: RUN_ID.json)')
     .action(
       does(async (options: GlobalOptions, run: string, file?: string) =>
         (await commands()).exportCommand(run, file, options),
@@ -177,22 +181,21 @@ export function addReplays(program: Command): void {
     );
 }
 
-/** What runs did, signed. */
 export function addReceipts(program: Command): void {
   const commands = () => import('../../features/receipts/commands/receipt.ts');
-  add(program, 'receipt', 'write what a run did, in hashes, signed by its node')
+  add(program, 'receipt', 'Write a signed receipt for a run')
     .argument('<run>', 'run ID or correlation ID')
-    .argument('[file]', 'a new one, or - for standard output; default: the ID with .receipt')
-    .option('--step <id>', 'of this step alone')
+    .argument('[file]', 'new file, or - for standard output (default: RUN_ID.receipt)')
+    .option('--step <id>', 'cover only this step')
     .action(
       does(async (options: ReceiptOptions, run: string, file?: string) =>
         (await commands()).receiptCommand(run, file, options),
       ),
     );
-  add(program, 'verify', 'check a receipt, without a node')
-    .argument('<file>', 'that `skein receipt` has written')
-    .option('--run <file>', 'compare it with the record that `skein export` has written')
-    .option('--key <node>', 'refuse it unless this node signed it: its ID or its public key')
+  add(program, 'verify', 'Verify a run receipt offline')
+    .argument('<file>', 'file from skein receipt')
+    .option('--run <file>', 'also compare it with this file from skein export')
+    .option('--key <node>', 'require a signature by this node ID or public key')
     .action(
       does(async (options: VerifyOptions, file: string) =>
         (await commands()).verifyCommand(file, options),
@@ -200,23 +203,18 @@ export function addReceipts(program: Command): void {
     );
 }
 
-/** Plans that run by themselves. */
 export function addSchedules(program: Command): void {
   const commands = () => import('./schedules.ts');
-  const schedules = add(
-    program,
-    'schedules',
-    'plans that run by themselves: when, and what became of it',
-  );
+  const schedules = add(program, 'schedules', 'List, trigger, pause and resume schedules');
   schedules.action(does(async (options) => (await commands()).schedulesCommand(options)));
   const steers = {
-    run: 'now, whatever its times',
-    pause: 'begin none until it is resumed',
-    resume: 'at its times again',
+    run: 'Trigger a schedule now',
+    pause: 'Pause a schedule',
+    resume: 'Resume a paused schedule',
   };
   for (const [wish, description] of Object.entries(steers))
     add(schedules, wish, description)
-      .argument('<name>', 'of the schedule')
+      .argument('<name>', 'schedule name')
       .action(
         does(async (options, name: string) =>
           (await commands()).steerScheduleCommand(wish as keyof typeof steers, name, options),
@@ -224,22 +222,21 @@ export function addSchedules(program: Command): void {
       );
 }
 
-/** What agents remember. */
 export function addMemory(program: Command): void {
-  add(
-    program,
-    'memory',
-    'who remembers something; what an agent does: the newest, or what matters for a goal',
-  )
-    .argument('[agent]', 'as skills and plans name it')
-    .argument('[goal]', 'a question, or what is to be done')
-    .option('--tenant <name>', 'whose agent it is; default: default')
-    .option('--limit <facts>', 'show at most so many; default 20', wholeNumber(1, 1_000))
-    .option('--tokens <number>', 'show what fits in so many', wholeNumber(1, 100_000))
-    .addOption(
-      new Option('--forget <ids...>', 'delete these facts, for good').conflicts('forgetAll'),
+  add(program, 'memory', 'List, search and delete agent memories')
+    .argument('[agent]', 'agent name (default: list all agents)')
+    .argument('[goal]', 'show the facts most relevant to this text (default: the newest)')
+    .option('--tenant <name>', 'tenant that owns the agent (default: default)')
+    .option('--limit <facts>', 'maximum number of facts (default: 20)', wholeNumber(1, 1_000))
+    .option(
+      '--tokens <number>',
+      'maximum total size of the facts, in tokens',
+      wholeNumber(1, 100_000),
     )
-    .option('--forget-all', 'delete all that it remembers, for good')
+    .addOption(
+      new Option('--forget <ids...>', 'permanently delete these facts').conflicts('forgetAll'),
+    )
+    .option('--forget-all', "permanently delete all of the agent's facts")
     .action(
       does(async (options: MemoryOptions, agent?: string, goal?: string) =>
         (await import('../../features/ai/commands/memory.ts')).memoryCommand(agent, goal, options),

@@ -1,6 +1,7 @@
 /**
- * `skein replay --inspect`: one recorded call in this very process, under a debugger, in the source that its author wrote. It runs twice: the first
- * time shows where it throws, and the second stops there. There is no wall around it.
+ * `skein replay --inspect`: replays one call from the author's source in this process, under a
+ * debugger and without a sandbox. The first execution finds where it throws, and the second breaks
+ * there.
  */
 import { pathToFileURL } from 'node:url';
 import { ReplayDiffered, replayTape, type SkillRun } from '../../chaos/test-kit/index.ts';
@@ -10,13 +11,13 @@ import { type RecordedCall, type RunRecording, tapeFileOf, whyNot } from '../../
 import { findEntry, readManifest } from '../../skills/index.ts';
 import { bold, type GlobalOptions, printLine, printNote, reportError } from '../shared/output.ts';
 
-/** Where code stands, from 1. */
+/** A source position. Lines count from 1. */
 interface Place {
   readonly file: string;
   readonly line: number;
 }
 
-/** `folder`: of the skill. `name`: of the call, for people. */
+/** `folder` is the skill's folder, and `name` is the call's display name. */
 export async function inspectCall(
   recording: RunRecording,
   { call, name }: { readonly call: RecordedCall; readonly name: string },
@@ -34,15 +35,15 @@ export async function inspectCall(
     line: 1,
   };
   printLine(`${bold(name)} ${endOf(first.value)}`);
-  printLine(`it runs again and stops at ${place.file}:${place.line}`);
-  printLine('once you attach a debugger to it:');
+  printLine(`The call will run again and break at ${place.file}:${place.line}`);
+  printLine('Attach a debugger to continue:');
   const end = await stopAt(place, (address) => {
     printLine(`  node inspect ${address}`);
-    printLine('  or chrome://inspect, or "Attach to Node Process" of your editor');
+    printLine('  or use chrome://inspect, or "Attach to Node Process" in your editor');
   });
   const again = await runOnce(recording, call, entry.value);
   await end();
-  printNote(again.ok ? `it ${endOf(again.value)}` : again.error.message);
+  printNote(again.ok ? `The call ${endOf(again.value)}` : again.error.message);
   return 0;
 }
 
@@ -67,7 +68,7 @@ async function runOnce(
   }
 }
 
-/** The first place of a stack that is in the folder, and no package of others. */
+/** Finds the first stack frame in the folder, ignoring dependencies. */
 function placeIn(thrown: unknown, folder: string): Place | undefined {
   const { stack = '' } = Object(thrown) as { readonly stack?: string };
   for (const [, file = '', line = ''] of String(stack).matchAll(/(file:[^\s()]+?):(\d+):\d+/g))
@@ -79,6 +80,6 @@ function placeIn(thrown: unknown, folder: string): Place | undefined {
 const endOf = ({ result }: SkillRun): string =>
   printable(
     result.ok
-      ? `gives ${JSON.stringify(result.value).slice(0, 300)}`
+      ? `returns ${JSON.stringify(result.value).slice(0, 300)}`
       : `fails: ${result.error.message}`,
   );

@@ -1,4 +1,4 @@
-/** `skein run --detach`: begins a run and leaves; `--each`: one for each line of a file. */
+/** `skein run --detach` starts a run and exits. `--each` starts one run per line of a file. */
 
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -26,15 +26,18 @@ interface Begun {
   readonly correlationId: CorrelationId;
 }
 
-/** Asked for at the same time: more than one thread of a node can begin. */
+/** Several requests are in flight, because a node can start runs on more than one thread. */
 const AT_ONCE = 8;
-/** A node that is full or being replaced takes the next run soon. */
+/** How long to retry. A node that is overloaded or being replaced usually recovers soon. */
 const PATIENCE_MS = 30_000;
 const AGAIN_MS = 50;
 const PROGRESS_MS = 5_000;
-/** Nothing has begun, and may soon: who does not answer within a moment was sent nothing. */
+/**
+ * Errors that are safe to retry because no run has started. An unresponsive node was never sent the
+ * request.
+ */
 const BUSY: ReadonlySet<string> = new Set(['OVERLOADED', 'NODE_DRAINING', 'NODE_UNRESPONSIVE']);
-/** The next line would fare no better. */
+/** Errors that would also hit the following lines. */
 const HOPELESS: ReadonlySet<string> = new Set([
   'NODE_UNREACHABLE',
   'NODE_UNRESPONSIVE',
@@ -43,7 +46,10 @@ const HOPELESS: ReadonlySet<string> = new Set([
   'HALTED',
 ]);
 
-/** Prints the ID of the run. @returns the exit code */
+/**
+ * Starts one run and prints its ID.
+ * @returns the exit code
+ */
 export async function beginOne(request: ControlRun, options: RunOptions): Promise<number> {
   const client = clientOf(options.data);
   const begun = await begin(request, client);
@@ -55,17 +61,21 @@ export async function beginOne(request: ControlRun, options: RunOptions): Promis
   else printLine(runId);
   if (options.json || options.quiet) return 0;
   if (durability) printNote(OUTLIVES[durability]);
-  printNote(`skein runs follow ${runId} shows how it ends`);
+  printNote(`To follow it: skein runs follow ${runId}`);
   return 0;
 }
 
 const OUTLIVES: Readonly<Record<Durability, string>> = {
-  memory: 'it is in the memory of its node alone, and ends with it',
-  fsynced: 'it is on the disk of its node, and outlives its process',
-  replicated: 'it is on the disk of its node and in the cluster, and outlives the node',
+  memory: 'The run is held in memory only, and is lost if the node stops.',
+  fsynced: 'The run is stored on disk, and survives a restart of the node.',
+  replicated: 'The run is replicated in the cluster, and survives the loss of the node.',
 };
 
-/** A run for each line of JSON. Prints their IDs in the order of the lines; whoever stops it learns of all that had begun. @returns the exit code */
+/**
+ * Starts one run per line of JSON, and prints the IDs in input order. If interrupted, it still
+ * prints every run that started.
+ * @returns the exit code
+ */
 export async function beginEach(
   request: ControlRun,
   file: string,
@@ -93,7 +103,7 @@ export async function beginEach(
       if (stopped.signal.aborted) break;
       line++;
       if (teller.isHopeless) {
-        rest = `; from line ${line} on nothing was tried`;
+        rest = `; lines from ${line} on were skipped`;
         break;
       }
       if (text.trim() !== '') underWay.push([line, beginLine(request, text, client)]);
@@ -103,17 +113,16 @@ export async function beginEach(
     return reportError(failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) }).error, json);
   }
   while (underWay.length > 0) await settleOldest();
-  if (stopped.signal.aborted) rest = `; it was stopped: nothing after line ${line} was tried`;
+  if (stopped.signal.aborted) rest = `; interrupted, lines after ${line} were skipped`;
   const { begun, refused } = teller;
   if (!quiet || rest)
-    printNote(`${haveBegun(begun)}${refused > 0 ? `, ${refused} not` : ''}${rest}`);
+    printNote(`${haveBegun(begun)}${refused > 0 ? `, ${refused} rejected` : ''}${rest}`);
   return stopped.signal.aborted ? Number(stopped.signal.reason) : refused > 0 ? 1 : 0;
 }
 
-const haveBegun = (runs: number): string =>
-  runs === 1 ? '1 run has begun' : `${runs} runs have begun`;
+const haveBegun = (runs: number): string => (runs === 1 ? '1 run started' : `${runs} runs started`);
 
-/** Says what became of each line. */
+/** Prints and counts the result of each line. */
 class Teller {
   begun = 0;
   refused = 0;
@@ -152,19 +161,19 @@ function beginLine(
 ): Promise<Result<Begun>> {
   try {
     const own = JSON.parse(text) as Json;
-    // Files that the command names are for each of them.
+    // Files named on the command line are passed to every run.
     const isMore = [own, request.input].every(
       (each) => Object(each) === each && !Array.isArray(each),
     );
     const input = isMore ? { ...(request.input as object), ...(own as object) } : own;
     return begin({ ...request, input }, client);
   } catch {
-    const wrong = { argument: '--each', found: 'no JSON', expected: 'one JSON value a line' };
+    const wrong = { argument: '--each', found: 'no JSON', expected: 'one JSON value per line' };
     return Promise.resolve(failure('ARGUMENT_INVALID', wrong));
   }
 }
 
-/** Leaves when the run is on the record: from then on nothing can lose it. */
+/** Resolves once the start of the run is in the journal, after which it cannot be lost. */
 async function begin(request: ControlRun, client: ControlClient): Promise<Result<Begun>> {
   const { clock, timers } = realPorts;
   for (const untilMs = clock.monotonicMs() + PATIENCE_MS; ; ) {

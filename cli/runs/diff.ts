@@ -1,4 +1,7 @@
-/** `skein diff`: where two runs part, in the order in which it happened: what stands on top led to the rest. Of each step the first difference is told. */
+/**
+ * `skein diff`: lists the differences between two runs in execution order, so the likely cause
+ * comes first. Only the first difference of each step is shown.
+ */
 import type { Json, Result } from '../../contracts/index.ts';
 import { printable, whyFailed } from '../../contracts/index.ts';
 import type { RunRecording } from '../../runs/index.ts';
@@ -20,12 +23,15 @@ import {
 } from '../shared/output.ts';
 import { nameOfCall, recordingFor, shortened, stepsOf } from './replay.ts';
 
-/** `what` is other, at this place in it. */
+/** A difference, with the part of the run in which it was found. */
 export interface Parting extends Difference {
   readonly what: string;
 }
 
-/** `one`, `other`: run IDs, or files that `skein export` has written. @returns 1 when they differ, as `diff` does */
+/**
+ * `one` and `other` are run IDs or files from `skein export`.
+ * @returns 1 if they differ, like `diff`
+ */
 export async function diffCommand(
   one: string,
   other: string,
@@ -44,7 +50,7 @@ export async function diffCommand(
   return parted.length === 0 ? 0 : 1;
 }
 
-/** Where the two are not the same, the earliest first. */
+/** Returns the differences between two runs, earliest first. */
 export function partingsOf(one: RunRecording, other: RunRecording): readonly Parting[] {
   const parted = (what: string, of: (run: RunRecording) => unknown) =>
     [...differences(of(one) as Json, of(other) as Json)].map((each) => ({ what, ...each }));
@@ -52,7 +58,7 @@ export function partingsOf(one: RunRecording, other: RunRecording): readonly Par
   return [
     parted('the plan', planOf),
     parted('the input', ({ input }) => input),
-    parted('what it was granted', ({ terms }) => terms),
+    parted('the grants', ({ terms }) => terms),
     parted('the skills', skillsOf),
     ...[...steps].map((id) => stepParting(one, other, id) ?? []),
   ].flat();
@@ -63,13 +69,13 @@ function partingOf(what: string, one: Json, other: Json): Parting | undefined {
   return found && { what, ...found };
 }
 
-/** With its steps by their names: one more is no reason for all after it to be others. */
+/** Keys the steps by ID, so that an inserted step does not make all later ones differ. */
 const planOf = ({ plan: { steps, ...plan } }: RunRecording) => ({
   ...plan,
   steps: Object.fromEntries(steps.map((step) => [step.id, step])),
 });
 
-/** The first of its calls that is other. */
+/** Finds the first call of a step that differs. */
 function stepParting(one: RunRecording, other: RunRecording, id: string): Parting | undefined {
   const [mine, theirs] = [lastCalls(one, id), lastCalls(other, id)];
   for (const [at, call] of mine) {
@@ -78,10 +84,10 @@ function stepParting(one: RunRecording, other: RunRecording, id: string): Partin
     const found = twin && callParting(call, twin, own?.contentHash === its?.contentHash);
     if (found) return { ...found, what: `${nameOfCall(one, call)}: ${found.what}` };
   }
-  return partingOf(`${id}: how many calls it made`, mine.size, theirs.size);
+  return partingOf(`${id}: number of calls`, mine.size, theirs.size);
 }
 
-/** Their versions, and a piece of their hashes: text may be other in the same version. */
+/** Includes a hash prefix, because the same version can have different content. */
 const skillsOf = ({ skills }: RunRecording): Json =>
   Object.fromEntries(
     skills.map(({ manifest, contentHash }) => [
@@ -90,28 +96,29 @@ const skillsOf = ({ skills }: RunRecording): Json =>
     ]),
   );
 
-/** Of each call of a step the attempt that counted. */
+/** Returns the final attempt of each call of a step. */
 const lastCalls = ({ calls }: RunRecording, id: string): ReadonlyMap<number, RecordedCall> =>
   new Map(calls.filter(({ step }) => step === id).map((made) => [made.call, made]));
 
-/** What it was given, or else what it was told, or else what it gave. */
+/** Reports the input if it differs, else the responses to host calls, else the output. */
 function callParting(
   call: RecordedCall,
   twin: RecordedCall,
   isSameSkill: boolean,
 ): Parting | undefined {
-  const given = partingOf('what it was given', plain(call.input), plain(twin.input));
+  const given = partingOf('input', plain(call.input), plain(twin.input));
   if (given) return given;
-  const gave = partingOf('what it gave', plain(call.result), plain(twin.result));
-  if (!gave) return partingOf('the attempts it took', call.attempt, twin.attempt);
-  // The clock and the headers are other each time, and seldom the cause: never where the skill is another.
+  const gave = partingOf('output', plain(call.result), plain(twin.result));
+  if (!gave) return partingOf('number of attempts', call.attempt, twin.attempt);
+  // Clock, randomness and headers always differ and are rarely the cause. They are compared last,
+  // and only if the skill is the same.
   for (const isAll of isSameSkill ? [false, true] : [false]) {
     const others = heardBy(twin, isAll);
     for (const [at, { name, args, answer }] of heardBy(call, isAll).entries()) {
       const same = others[at]?.name === name ? others[at] : undefined;
       const found =
-        partingOf(`what it asked of ${name}`, args, same?.args ?? null) ??
-        partingOf(`what ${name} answered`, answer, same?.answer ?? null);
+        partingOf(`arguments of ${name}`, args, same?.args ?? null) ??
+        partingOf(`response of ${name}`, answer, same?.answer ?? null);
       if (found) return found;
     }
   }
@@ -132,22 +139,20 @@ function heardBy({ effects }: RecordedCall, isAll: boolean) {
     });
 }
 
-/** As people read it: errors by their code and message. */
+/** Reduces an error to its code and message. */
 const plain = (result: Result<Json>): Json =>
   result.ok ? result.value : `${result.error.code}: ${result.error.message}`;
-
-// --- what people see ------------------------------------------------------------------------------------------------
 
 const SHOWN_MAX = 20;
 
 function showPartings(runs: readonly RunRecording[], parted: readonly Parting[]): void {
   for (const [at, { runId, startedAtMs, plan, outcome }] of runs.entries()) {
     const took = outcome === null ? '' : ` after ${milliseconds(outcome.elapsedMs)}`;
-    const end = outcome === null ? 'not over' : outcome.ok ? 'succeeded' : whyFailed(outcome);
+    const end = outcome === null ? 'not finished' : outcome.ok ? 'succeeded' : whyFailed(outcome);
     const said = `${bold(printable(plan.plan))}, ${runId}, ${shortTime(startedAtMs)}: ${printable(end)}${took}`;
     printLine(`${at + 1}  ${folded(said, 3)}`);
   }
-  if (parted.length === 0) return printLine('\nBoth did the same, and came to the same.');
+  if (parted.length === 0) return printLine('\nThe runs are identical.');
   for (const { what, pointer, one, other } of parted.slice(0, SHOWN_MAX)) {
     printLine(`\n${folded(printable(`${what}${pointer && `, at ${pointer}`}`), 0)}`);
     for (const [at, value] of [one, other].entries())
@@ -156,5 +161,5 @@ function showPartings(runs: readonly RunRecording[], parted: readonly Parting[])
       );
   }
   if (parted.length > SHOWN_MAX)
-    printLine(`\nand ${parted.length - SHOWN_MAX} more; --json has all`);
+    printLine(`\n… ${parted.length - SHOWN_MAX} more; use --json to see all`);
 }

@@ -1,59 +1,36 @@
-/** `skein failures`: what runs have failed of lately, the same causes together; `skein explain CODE`: what a code means, and how often it was met here. */
+/**
+ * `skein failures` groups recent failures by cause. `skein explain CODE` explains an error code and
+ * counts its occurrences.
+ */
 
 import { stringify } from 'yaml';
-import {
-  ERROR_TABLE,
-  type ErrorCode,
-  failure,
-  nearest,
-  printable,
-  type Result,
-  success,
-} from '../../contracts/index.ts';
+import { ERROR_TABLE, type ErrorCode, failure, nearest, printable, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import {
-  type FailureRule,
-  isOfCalls,
-  type RunFilter,
-  type RunReport,
-  rulesInForce,
-} from '../../runs/index.ts';
+import { type FailureRule, isOfCalls, type RunFilter, type RunReport, rulesInForce } from '../../runs/index.ts';
 import { groupDirOf } from '../../runtime/data-directory/last-start.ts';
 import { askJournals } from '../shared/ask-node.ts';
-import {
-  bold,
-  dim,
-  folded,
-  type GlobalOptions,
-  printJson,
-  printLine,
-  printNote,
-  printValue,
-  red,
-  reportError,
-  shortTime,
-} from '../shared/output.ts';
+import { bold, dim, folded, type GlobalOptions, printJson, printLine, printNote, printValue, red, reportError, shortTime } from '../shared/output.ts';
 
 export interface FailuresOptions extends GlobalOptions {
-  /** Unix epoch. */
+  /** Unix time in milliseconds. */
   readonly since?: number;
   readonly plan?: string;
-  /** Prints a rule for each cause. */
+  /** Prints a failure rule for each cause. */
   readonly rules?: boolean;
-  /** Runs that are looked at, the newest first. */
+  /** How many of the newest failed runs to examine. */
   readonly limit: number;
 }
 
-/** Failures that look alike. */
+/** A group of similar failures. */
 interface Cause {
   readonly code: string;
   readonly plan: string;
   readonly step: string | null;
   readonly skill: string | null;
-  /** Of the newest. */
+  /** The message of the newest failure. */
   readonly why: string;
   readonly lastAtMs: number;
-  /** The newest first. */
+  /** Run IDs, newest first. */
   readonly runs: readonly string[];
 }
 
@@ -82,17 +59,20 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
   }
   const count = causes.value.reduce((sum, { runs }) => sum + runs.length, 0);
   const runs = count === 1 ? '1 run' : `${count} runs`;
-  const many = count === limit ? `the newest ${runs} that failed` : `${runs} failed`;
+  const many = count === limit ? `The newest ${runs} that failed` : `${runs} failed`;
   const kinds = causes.value.length === 1 ? '1 cause' : `${causes.value.length} causes`;
-  if (count === 0) printLine(`no run has failed since ${shortTime(sinceMs)}`);
-  else printLine(`${many} since ${shortTime(sinceMs)}, of ${kinds}`);
+  if (count === 0) printLine(`No failed runs since ${shortTime(sinceMs)}.`);
+  else printLine(`${many} since ${shortTime(sinceMs)}, with ${kinds}`);
   for (const cause of causes.value.slice(0, CAUSES_SHOWN)) showCause(cause);
   const rest = causes.value.length - CAUSES_SHOWN;
-  if (rest > 0) printNote(`and ${rest} more causes: --json has all`);
+  if (rest > 0) printNote(`… ${rest} more causes; use --json to see all`);
   return 0;
 }
 
-/** For `failure-rules.yaml`, to be read and changed by whoever takes them: what may pass by itself is tried again, for the rest a person is asked. */
+/**
+ * Drafts a `failure-rules.yaml`: retryable errors are retried, and all others pause for an
+ * operator.
+ */
 function rulesFor(causes: readonly Cause[]): string {
   const seen = new Set<string>();
   const rules = causes.flatMap(({ code, skill, why }) => {
@@ -144,11 +124,11 @@ async function causesOf(
     const asked = some.map(async (run) => {
       const report = await askJournals(data, { kind: 'run', run: run.runId });
       if (report.ok) return report.value;
-      // One that was forgotten meanwhile is nobody's trouble any more.
+      // The run expired since it was listed.
       const { code, message } = report.error;
       return code === 'RUN_NOT_FOUND'
         ? []
-        : { run, failed: null, error: `no more can be read now: ${message}` };
+        : { run, failed: null, error: `details are unavailable: ${message}` };
     });
     reports.push(...(await Promise.all(asked)).flat());
   }
@@ -169,25 +149,27 @@ async function causesOf(
   return success([...causes.values()].toSorted((a, b) => b.runs.length - a.runs.length));
 }
 
-/** Without what differs from run to run: numbers, IDs, and what is quoted. */
+/** Masks what varies between runs: numbers, IDs and quoted text. */
 const likeness = (why: string): string =>
   why.replace(/"[^"]*"|'[^']*'|\b[0-9a-f]{8,}\b|\d+/g, '…').slice(0, 200);
 
-/** `of ask_*, with status 429 or 529: 8 tries, then its output is null` */
+/**
+ * Describes a rule, for example `in ask_*, with status 429 or 529: 8 attempts, then output null`.
+ */
 function wordsOf({ when: { status, skill }, retry, value, ask }: FailureRule): string {
   const of = [
-    ...(skill === undefined ? [] : [`of ${skill}`]),
+    ...(skill === undefined ? [] : [`in ${skill}`]),
     ...(status === undefined ? [] : [`with status ${[status].flat().join(' or ')}`]),
   ];
   const then = [
-    ...(retry ? [`${retry.attempts} tries`] : []),
-    ...(value === undefined ? [] : [`its output is ${JSON.stringify(value).slice(0, 200)}`]),
-    ...(ask ? ['the run stands still until somebody looks'] : []),
+    ...(retry ? [`${retry.attempts} attempts`] : []),
+    ...(value === undefined ? [] : [`output ${JSON.stringify(value).slice(0, 200)}`]),
+    ...(ask ? ['pause the run for an operator'] : []),
   ];
   return `${of.join(', ') || 'always'}: ${then.join(', then ')}`;
 }
 
-/** `wanted`: a code of the table. */
+/** `wanted` is an error code, in any letter case. */
 export async function explainCommand(
   wanted: string,
   { data, json }: GlobalOptions,
@@ -196,7 +178,7 @@ export async function explainCommand(
   const code = codes.find((each) => each === wanted.toUpperCase());
   if (!code) {
     const meant = nearest(wanted.toUpperCase(), codes);
-    const expected = meant ?? 'a code as errors have it: docs/errors.md lists them';
+    const expected = meant ?? 'an error code listed in docs/errors.md';
     const details = { argument: 'code', found: wanted, expected };
     return reportError(failure('ARGUMENT_INVALID', details).error, json);
   }
@@ -215,16 +197,18 @@ export async function explainCommand(
   printLine(
     folded(
       retryable
-        ? 'It may pass: `retry` in a plan makes the call again.'
-        : 'It does not pass by itself: `retry` in a plan leaves it alone.',
+        ? 'Retryable: a step with `retry` repeats the call.'
+        : 'Not retryable: `retry` in a plan does not apply.',
       0,
     ),
   );
-  if (rules.length > 0) printLine(`\n${file}: the first that fits decides`);
+  if (rules.length > 0) printLine(`\nRules in ${file} (the first match applies):`);
   for (const rule of rules) printLine(`  ${bold(rule.id)}: ${folded(wordsOf(rule), 2)}`);
   if (rules.length > 0) printLine();
   if (runs !== null)
-    printLine(`${runs === 1 ? '1 run has' : `${runs} runs have`} ended with it in 30 days`);
+    printLine(
+      `${runs === 1 ? '1 run' : `${runs} runs`} failed with this code in the last 30 days.`,
+    );
   if (runs) printLine(dim('skein failures --since 30d'));
   return 0;
 }

@@ -1,6 +1,7 @@
 /**
- * A plan may come from anybody, and it grants itself what it asks for. One from outside the working folder shows which files it reads and
- * whom it reaches, and asks before its first run.
+ * Asks for confirmation before the first run of a plan from outside the working directory. A plan
+ * can come from anywhere and declares its own grants, so the prompt lists the files and hosts that
+ * it uses.
  */
 
 import { createHash } from 'node:crypto';
@@ -21,11 +22,11 @@ const AGREED_FILE = join(
 export interface PlanFile {
   readonly plan: Plan;
   readonly file: string;
-  /** What the command line gives: what it names is the user's own choice. */
+  /** The input from the command line. Files named in it need no confirmation. */
   readonly input: Json | undefined;
 }
 
-/** `isAgreed`: the user has said so on the command line. Failure: ARGUMENT_INVALID, when the answer is no or nobody can be asked. */
+/** `isAgreed` means that `--yes` was passed. Fails like `confirmOnce`. */
 export async function agreeToPlan(
   { plan, file, input }: PlanFile,
   isAgreed: boolean,
@@ -35,8 +36,11 @@ export async function agreeToPlan(
   return agreeOnce(JSON.stringify(plan), {
     question: 'Run it? [y/N] ',
     isAgreed,
-    lines: [`${bold(file)} is from outside this folder. It`, ...wants.map((want) => `  ${want}`)],
-    what: `a plan from outside this folder that ${wants.join('; ')}`,
+    lines: [
+      `${bold(file)} is outside the current directory. It`,
+      ...wants.map((want) => `  ${want}`),
+    ],
+    what: `a plan from outside the current directory that ${wants.join('; ')}`,
   });
 }
 
@@ -44,11 +48,14 @@ export interface Consent {
   readonly lines: readonly string[];
   readonly question: string;
   readonly what: string;
-  /** The user has said so on the command line. */
+  /** The user passed `--yes`. */
   readonly isAgreed: boolean;
 }
 
-/** Asks about a thing once for ever. Failure: ARGUMENT_INVALID, when the answer is no or nobody can be asked. */
+/**
+ * Asks for confirmation and remembers a yes permanently. Fails with ARGUMENT_INVALID if there is no
+ * terminal, or RUN_CANCELLED if the user declines.
+ */
 export async function agreeOnce(thing: string, consent: Consent): Promise<Result<void>> {
   const { lines: shown, question, what, isAgreed } = consent;
   const hash = createHash('sha256').update(thing).digest('hex');
@@ -58,18 +65,18 @@ export async function agreeOnce(thing: string, consent: Consent): Promise<Result
     if (process.stdin.isTTY !== true)
       return failure('ARGUMENT_INVALID', {
         argument: '--yes',
-        found: 'nothing, and nobody who can be asked',
-        expected: `it, if you agree: ${what}`,
+        found: 'no terminal for a confirmation prompt',
+        expected: `--yes to confirm: ${what}`,
       });
     if (!(await askUser(shown, question)))
-      return failure('RUN_CANCELLED', { reason: `you said no: ${what}` });
+      return failure('RUN_CANCELLED', { reason: `you declined: ${what}` });
   }
   makeFolder(dirname(AGREED_FILE));
   await appendFile(AGREED_FILE, `${hash}\n`, { mode: 0o600 });
   return success(undefined);
 }
 
-/** Whether somebody at the terminal says yes. */
+/** Asks a yes/no question on the terminal. */
 export async function askUser(shown: readonly string[], question: string): Promise<boolean> {
   for (const line of shown) printNote(folded(line, 2));
   const lines = createInterface({ input: process.stdin, output: process.stderr });
@@ -88,11 +95,12 @@ const textsIn = (value: unknown): readonly string[] => {
   return typeof value === 'object' && value !== null ? Object.values(value).flatMap(textsIn) : [];
 };
 
-/** In the words of a sentence about the plan. */
+/** Describes the plan's access, as predicates of a sentence about it. */
 function wantsOf({ steps, input, grants = {} }: Plan, given: Json | undefined): readonly string[] {
   const { http, secret, notify, llm, memory } = grants;
   const own = new Set(textsIn(given));
-  // As the run finds them. What cannot be resolved fails there, and reads nothing.
+  // References are resolved as in the run. One that cannot be resolved fails there and reads
+  // nothing.
   const scope = { input: mergeInput(input, given), steps: {} };
   const files = steps.flatMap((step) => {
     const named = readsFiles(step) ? resolveReferences(step.forEach?.items, scope) : undefined;
@@ -103,8 +111,8 @@ function wantsOf({ steps, input, grants = {} }: Plan, given: Json | undefined): 
     ['reaches', http?.hosts],
     ['uses the secrets', secret?.names],
     ['writes to the channels', notify?.channels],
-    ['asks the models', llm?.models],
-    ['knows what is remembered by', memory?.agents],
+    ['calls the models', llm?.models],
+    ['accesses the memory of', memory?.agents],
   ];
   return all.flatMap(([what, names = []]) =>
     names.length === 0 ? [] : [`${what} ${names.join(', ')}`],

@@ -1,4 +1,7 @@
-/** `skein plan`: a plan from a goal in words, made by rules or by a language model from the skills at hand; or from a file, as a node reads it. */
+/**
+ * `skein plan`: generates a plan from a goal, by rules or with a language model, or prints the plan
+ * in a file as a node would read it.
+ */
 
 import { stringify } from 'yaml';
 import { type Json, LIMITS, type Plan, printable, success } from '../../contracts/index.ts';
@@ -11,7 +14,7 @@ import { type GlobalOptions, printJson, printNote, reportError } from '../shared
 import { execute, type RunOptions } from './run.ts';
 
 export interface PlanOptions extends RunOptions {
-  /** As the operator of the node names it. */
+  /** A model name from the node's configuration. */
   readonly model?: string;
 }
 
@@ -28,7 +31,7 @@ export async function planCommand(goal: string, options: PlanOptions): Promise<n
     const made = await planByModel({ goal }, registry.value.list(), ask);
     if (!made.ok) return reportError(made.error, options.json);
     printNote(
-      'nothing of it was run, and it has no grants: skein simulate says what it would ask for',
+      'The plan has not been run and has no grants. To see what it needs, use skein simulate.',
     );
     return print(made.value, options);
   }
@@ -38,12 +41,12 @@ export async function planCommand(goal: string, options: PlanOptions): Promise<n
   const unplanned = unplannedWords(goal, plan.value, manifests);
   if (unplanned.length > 0)
     printNote(
-      `no skill of this plan speaks of: ${unplanned.map(printable).join(', ')}. See whether something is missing`,
+      `warning: no skill in this plan matches ${unplanned.map(printable).join(', ')}. Check whether a step is missing.`,
     );
   return print(plan.value, options);
 }
 
-/** Each answer is a run of its own, on record with what it has cost. */
+/** Each model call is a run, so its cost is recorded. */
 const askWith =
   (model: string, options: PlanOptions): AskModel =>
   async (messages) => {

@@ -1,10 +1,10 @@
-/** One line for each event of a run, as it happens. */
+/** Prints one line per event while a run executes. */
 
 import { printable } from '../../contracts/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import { dim, green, milliseconds, red } from '../shared/output.ts';
 
-/** Steps with many calls are shown in tenths, not call by call. */
+/** Steps with more calls than this report progress in tenths instead of call by call. */
 const FEW_CALLS = 5;
 
 interface Place {
@@ -21,10 +21,10 @@ export function progressPrinter(
   const calls = new Map<string, { total: number; done: number }>();
   const say = (text: string): void =>
     print(`${dim(`${((nowMs() - startMs) / 1_000).toFixed(2).padStart(7)}s`)} ${text}`);
-  /** A call of several is named by its item. */
+  /** Names a call, with its index if the step has several. */
   const placeOf = ({ step, call, ...made }: Place): string => {
     if ((calls.get(step)?.total ?? 1) > 1) return `${step}[${call}]`;
-    // Its skill uses others.
+    // Later calls of a single-call step are tool calls.
     return call === 0 ? step : `${step}[${call}]${made.skill ? ` ${made.skill}` : ''}`;
   };
 
@@ -42,7 +42,7 @@ export function progressPrinter(
         return say(`correlation ID ${event.correlationId}`);
       case 'step.started':
         calls.set(event.step, { total: event.calls, done: 0 });
-        if (event.calls === 0) return say(`${event.step}: has nothing to do`);
+        if (event.calls === 0) return say(`${event.step}: no items to process`);
         return say(`${event.step}: started${event.calls === 1 ? '' : `, ${event.calls} calls`}`);
       case 'attempt.failed': {
         const where = event.thread ? ` on ${event.thread}` : '';
@@ -54,8 +54,8 @@ export function progressPrinter(
       case 'attempt.succeeded': {
         const count = calls.get(event.step) ?? { total: 1, done: 0 };
         count.done++;
-        if (event.hasFailed) return say(`${placeOf(event)}: the run goes on without it`);
-        // Nobody was called: the run has waited.
+        if (event.hasFailed) return say(`${placeOf(event)}: failed, continuing without it`);
+        // A step that only waited made no call.
         const by = event.peer?.name ?? event.thread;
         if (by === '') return;
         if (count.total <= FEW_CALLS) {
@@ -96,33 +96,40 @@ export function progressPrinter(
   };
 }
 
-/** `waits`: why each step waits for its peer, which is said once. Empty: nothing is to be said. */
+/**
+ * Reports why a step waits for a peer cluster, once per reason, tracked in `waits`. An empty string
+ * suppresses the event.
+ */
 function waitOfPeer(event: RunEvent, waits: Map<string, string>): string | undefined {
-  // Each look at a peer is a life of the run.
+  // Each poll of a peer cluster resumes the run.
   if (event.type === 'run.resumed' && waits.size > 0) return '';
   if (event.type === 'peer.reached')
-    return waits.delete(event.step) ? `${event.step}: ${event.peer} goes on` : '';
+    return waits.delete(event.step) ? `${event.step}: ${event.peer} is reachable again` : '';
   if (event.type !== 'step.paused' || event.wait.kind !== 'peer') return undefined;
   const { peer, reason } = event.wait;
   if (waits.get(event.step) === reason) return '';
   waits.set(event.step, reason);
-  return `${event.step}: waits for peer ${peer}: ${printable(reason)}`;
+  return `${event.step}: waiting for peer ${peer}: ${printable(reason)}`;
 }
 
-/** Of a plan its steps; of a single call what went wrong. */
+/**
+ * Describes a peer cluster's event: step results for a plan, and only failures for a single call.
+ */
 function saidByPeer({ run, event }: Extract<RunEvent, { type: 'peer.event' }>): string | undefined {
   const { type, attempt, code } = event;
   const step = printable(event.step ?? '');
-  if (type === 'run.started') return `has begun ${run}`;
-  if (type === 'run.retried') return `goes on with ${run}`;
-  if (type === 'attempt.failed') return `says: ${step}, attempt ${attempt} ${red(code ?? '')}`;
-  if (type === 'step.waiting') return `says: ${step} waits for people there`;
-  return type === 'step.succeeded' && step !== 'call' ? `says: ${step} is done` : undefined;
+  if (type === 'run.started') return `started ${run}`;
+  if (type === 'run.retried') return `resumed ${run}`;
+  if (type === 'attempt.failed') return `reports: ${step}, attempt ${attempt} ${red(code ?? '')}`;
+  if (type === 'step.waiting') return `reports: ${step} is waiting for approval`;
+  return type === 'step.succeeded' && step !== 'call' ? `reports: ${step} is done` : undefined;
 }
 
 const WORDS = 60;
 
-/** Whoever watches an agent wants to know what it does; of others a hash says whether two gave the same. */
+/**
+ * Shows an agent's tool calls and their results. Other outputs are shown as a hash, for comparison.
+ */
 function gaveOf(
   { call, output, outputHash }: Extract<RunEvent, { readonly type: 'attempt.succeeded' }>,
   calls: number,
@@ -134,50 +141,51 @@ function gaveOf(
   );
   if (calls > 1 || value === undefined || (wants.length === 0 && call === 0))
     return `output ${outputHash.slice(0, 12)}`;
-  const text = wants.length > 0 ? `wants ${wants.join(', ')}` : JSON.stringify(value);
+  const text = wants.length > 0 ? `calls ${wants.join(', ')}` : JSON.stringify(value);
   return printable(text.length > WORDS ? `${text.slice(0, WORDS)}…` : text);
 }
 
-/** What comes after an attempt that failed, and by whose rule. */
+/** Describes what follows a failed attempt, and which failure rule decided it. */
 function nextOf({
   retryInMs,
   rule,
 }: Extract<RunEvent, { readonly type: 'attempt.failed' }>): string {
   const again = retryInMs === null ? '' : `; retry in ${milliseconds(retryInMs)}`;
   if (rule === undefined) return again;
-  return retryInMs === 0 ? `; rule ${rule} asks a person` : `${again}, by rule ${rule}`;
+  return retryInMs === 0 ? `; rule ${rule} pauses for an operator` : `${again}, by rule ${rule}`;
 }
 
-/** What happens to a run beside its steps. */
+/** Describes waits and changes to the state of the run. */
 function turnOf(event: RunEvent): string | undefined {
   switch (event.type) {
     case 'run.resumed':
-      return event.isPaused ? undefined : `goes on, on ${event.node}`;
+      return event.isPaused ? undefined : `resumed on ${event.node}`;
     case 'step.paused': {
       const { wait } = event;
       const until =
         wait.untilMs === null ? '' : ` until ${new Date(wait.untilMs).toISOString().slice(0, 19)}Z`;
-      const what = wait.kind === 'signal' ? ` for the signal ${wait.name}` : '';
-      return `${event.step}: waits${what}${until}`;
+      const what = wait.kind === 'signal' ? ` for signal ${wait.name}` : '';
+      return `${event.step}: waiting${what}${until}`;
     }
     case 'step.waiting': {
       const until = new Date(event.expiresAtMs).toISOString().slice(11, 19);
-      return `${event.step}: ${event.action} is of ${event.risk} risk and waits for approval ${event.approval} until ${until}Z`;
+      return `${event.step}: ${event.action} is ${event.risk} risk; waiting for approval ${event.approval} until ${until}Z`;
     }
     case 'step.resumed':
-      return `${event.step}: ${event.approval} is approved`;
+      return `${event.step}: ${event.approval} was approved`;
     case 'run.signalled':
-      return `${printable(event.by)} sent the signal ${event.name}`;
+      return `${printable(event.by)} sent signal ${event.name}`;
     case 'run.moved':
-      return 'another node goes on with it';
+      return 'moved to another node';
     case 'run.paused':
-      return `stands still: ${printable(event.by)} paused it (skein runs resume, or cancel)`;
+      return `paused by ${printable(event.by)} (use skein runs resume or skein runs cancel)`;
     case 'run.undoing': {
-      const why = event.step === undefined ? 'it is to end' : `step ${event.step} failed`;
-      return `takes back what it did, since ${why}: ${printable(event.error.message)}`;
+      const why =
+        event.step === undefined ? 'the run is being stopped' : `step ${event.step} failed`;
+      return `compensating because ${why}: ${printable(event.error.message)}`;
     }
     case 'run.retried':
-      return `${printable(event.by)} lets it go on from where it failed`;
+      return `retried from the failed step by ${printable(event.by)}`;
     default:
       return undefined;
   }

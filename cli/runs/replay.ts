@@ -1,6 +1,7 @@
 /**
- * Runs that were, once more: `skein replay` repeats their calls from the record without asking anything outside, `skein export` lets that happen on
- * another machine, and `skein fork` begins a new run in the middle of an old one.
+ * `skein replay` re-executes a run's calls from its event history, without external effects. `skein
+ * export` writes a run to a file for replay elsewhere. `skein fork` starts a new run from a step of
+ * an old one.
  */
 
 import { existsSync, writeFileSync } from 'node:fs';
@@ -49,13 +50,13 @@ import { readInput, requestOf } from './run.ts';
 import { followCommand } from './runs.ts';
 
 export interface ReplayRunOptions extends GlobalOptions {
-  /** This one alone. */
+  /** Replays only this step. */
   readonly step?: string;
-  /** A folder of a skill, in the place of the one that the run had. */
+  /** A skill folder to use instead of the recorded version. */
   readonly with?: string;
-  /** Makes tests of that skill out of the calls that had failed. */
+  /** Saves calls that failed before and now succeed as tests of that skill. */
   readonly keep?: boolean;
-  /** Stops a debugger where the first of these calls threw. */
+  /** Breaks in a debugger where the first failed call threw. */
   readonly inspect?: boolean;
 }
 
@@ -78,22 +79,23 @@ export async function exportCommand(
   if (json) printJson({ run: runId, file: path, calls: calls.length, lacking: lacking.length });
   else {
     printLine(`${green('written')} ${path}: ${many(calls.length)}`);
-    printNote('it has what people gave, and what services answered; secrets are not in it');
+    printNote('The file contains user input and service responses, but no secrets.');
     const [first] = lacking;
-    if (first) printNote(folded(`${many(lacking.length)} cannot be repeated from it: ${first}`, 2));
-    printNote(`npx skein replay ${file ?? `${runId}.json`}   # on any machine`);
+    if (first)
+      printNote(folded(`warning: ${many(lacking.length)} cannot be replayed: ${first}`, 2));
+    printNote(`To replay it on any machine: npx skein replay ${file ?? `${runId}.json`}`);
   }
   return 0;
 }
 
-/** `run`: its ID, or a file that `skein export` has written. */
+/** `run` is a run ID or a file from `skein export`. */
 export async function replayRunCommand(run: string, options: ReplayRunOptions): Promise<number> {
   const { json, step, with: folder, keep, inspect } = options;
   const recording = await recordingFor(run, options.data);
   if (!recording.ok) return reportError(recording.error, json);
   if (folder === undefined && (keep || inspect)) {
     const argument = keep ? '--keep' : '--inspect';
-    const expected = '--with FOLDER as well: the skill that it is about';
+    const expected = '--with FOLDER as well, to name the skill';
     const alone = failure('ARGUMENT_INVALID', { argument, found: 'alone', expected });
     return reportError(alone.error, json);
   }
@@ -133,15 +135,15 @@ export async function replayRunCommand(run: string, options: ReplayRunOptions): 
 
 export interface ForkOptions extends GlobalOptions {
   readonly from?: string;
-  /** JSON, @file or -. */
+  /** JSON, `@file` or `-`. */
   readonly input?: string;
   readonly newSkills?: boolean;
-  /** A file. */
+  /** The path of a replacement plan. */
   readonly plan?: string;
   readonly yes?: boolean;
 }
 
-/** Begins a new run out of one that was, and shows it to its end. */
+/** Starts a new run from an earlier one, and follows it. */
 export async function forkCommand(id: string, options: ForkOptions): Promise<number> {
   const { data, json, from, newSkills, yes } = options;
   const input = await readInput(options.input);
@@ -161,35 +163,36 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
   const mayAsk = !forked.ok && forked.error.code === 'EFFECT_REPEATED' && process.stdin.isTTY;
   if (!forked.ok && mayAsk) {
     const { askUser } = await import('./plan-consent.ts');
-    if (await askUser([forked.error.message], 'Do it again? [y/N] ')) forked = await ask(true);
+    if (await askUser([forked.error.message], 'Repeat the side effect? [y/N] '))
+      forked = await ask(true);
   }
   if (!forked.ok) return reportError(forked.error, json);
   const { runId, kept, steps } = forked.value;
-  const taken = kept.length > 0 ? `takes over ${kept.join(', ')}, and ` : '';
-  printNote(folded(`${runId} ${taken}does ${steps.join(', ')}`, 2));
+  const taken = kept.length > 0 ? `reuses ${kept.join(', ')} and ` : '';
+  printNote(folded(`${runId} ${taken}executes ${steps.join(', ')}`, 2));
   if (await whatRuns(data, clientOf(data))) return followCommand(runId, options);
   if (json) printJson(forked.value);
-  else printLine(`${runId} begins once a node runs there: skein up`);
+  else printLine(`${runId} will start when a node is running: skein up`);
   return 0;
 }
 
-/** `wanted`: the ID of a run, or a file that `skein export` has written. */
+/** `wanted` is a run ID or a file from `skein export`. */
 export const recordingFor = (wanted: string, data: string): Promise<Result<RunRecording>> =>
   /[./]/.test(wanted) || existsSync(wanted)
     ? readRecording(resolve(wanted))
     : recordingOn(data, wanted);
 
-/** Another machine of the cluster may have it: then the run is known here, and its record is not. */
+/** In a cluster, the run may be known here while its event history is on another machine. */
 export async function recordingOn(data: string, run: string): Promise<Result<RunRecording>> {
   const found = await askJournals(data, { kind: 'recording', run });
   if (found.ok || found.error.code !== 'RUN_NOT_FOUND') return found;
   const report = await askJournals(data, { kind: 'run', run });
   if (!report.ok) return found;
-  const reason = `its record is on the machine of node ${report.value.run.node}: say it there`;
+  const reason = `the event history is on node ${report.value.run.node}; run the command on that machine`;
   return failure('TAPE_MISSING', { skill: report.value.run.runId, reason });
 }
 
-/** Failures: those of `loadSkillPackage`, and ARGUMENT_INVALID for one that the run has not called. */
+/** Fails like `loadSkillPackage`, or with ARGUMENT_INVALID if the run did not use the skill. */
 async function mendedSkill(
   { skills }: RunRecording,
   folder: string,
@@ -199,11 +202,11 @@ async function mendedSkill(
   const names = [...new Set(skills.map(({ manifest }) => manifest.name))];
   const { name: found } = skill.value.manifest;
   if (names.includes(found)) return skill;
-  const expected = `a skill of this run: ${names.join(', ')}`;
+  const expected = `a skill that this run used: ${names.join(', ')}`;
   return failure('ARGUMENT_INVALID', { argument: '--with', found, expected });
 }
 
-/** Those that are wanted. Failure: ARGUMENT_INVALID when there are none. */
+/** Selects the calls to replay. Fails with ARGUMENT_INVALID if there are none. */
 function callsOf(
   { plan, skills, calls }: RunRecording,
   step: string | undefined,
@@ -221,9 +224,9 @@ function callsOf(
   );
   if (wanted.length > 0) return success(wanted);
   const found =
-    step === undefined ? 'no call of a skill on its record' : `${step}, which has called nothing`;
+    step === undefined ? 'a run with no recorded skill calls' : `${step}, which made no calls`;
   const called = [...new Set(calls.map((call) => call.step))].join(', ');
-  const expected = called ? `a step that has: ${called}` : 'a run that has called one';
+  const expected = called ? `a step that made calls: ${called}` : 'a run that called a skill';
   return failure('ARGUMENT_INVALID', {
     argument: step === undefined ? 'run' : '--step',
     found,
@@ -231,7 +234,7 @@ function callsOf(
   });
 }
 
-/** `skein skills test` repeats it from now on. */
+/** Saves the call as a recording that `skein skills test` replays. */
 function keepAsTest(
   folder: string,
   recording: RunRecording,
@@ -243,25 +246,23 @@ function keepAsTest(
   const path = join(resolve(folder), 'tapes', `${runId.slice(0, 8)}-${step}-${call}.json`);
   makeFolder(join(resolve(folder), 'tapes'), 0o777);
   const written = writeNew(path, tapeFileOf(recording, made, now));
-  printNote(written.ok ? `${path}: a test from now on` : written.error.message);
+  printNote(written.ok ? `Saved as a test: ${path}` : written.error.message);
 }
 
-/** Failure: FILE_UNWRITABLE, also where there is one. */
+/** Writes JSON to a new private file. Fails with FILE_UNWRITABLE, also if the file exists. */
 export function writeNew(path: string, value: object): Result<void> {
   try {
     writeFileSync(path, `${JSON.stringify(value)}\n`, { mode: 0o600, flag: 'wx' });
     return success(undefined);
   } catch (thrown) {
     const isThere = (thrown as { readonly code?: unknown }).code === 'EEXIST';
-    const reason = isThere ? 'it is there already: name another' : reasonOf(thrown);
+    const reason = isThere ? 'the file already exists; choose another name' : reasonOf(thrown);
     return failure('FILE_UNWRITABLE', { file: path, reason });
   }
 }
 
-// --- what people see ------------------------------------------------------------------------------------------------
-
 function showRun({ plan, startedAtMs, outcome }: RunRecording): void {
-  const end = outcome === null ? 'is not over' : outcome.ok ? 'succeeded' : whyFailed(outcome);
+  const end = outcome === null ? 'not finished' : outcome.ok ? 'succeeded' : whyFailed(outcome);
   const said = `${bold(printable(plan.plan))}, ${shortTime(startedAtMs)}: ${printable(end)}`;
   printLine(folded(said, 2));
 }
@@ -271,7 +272,7 @@ const NEWS_MS = 5_000;
 const BAD = ['different', 'not repeated', 'cannot tell'] as const;
 const VALUE_LENGTH = 300;
 const many = (calls: number): string => (calls === 1 ? '1 call' : `${calls} calls`);
-/** As much of it as people read. */
+/** Truncates a value for display. */
 export const shortened = (text: string): string =>
   printable(text.length > VALUE_LENGTH ? `${text.slice(0, VALUE_LENGTH)} …` : text);
 const textOf = (result: Result<Json>): string =>
@@ -279,7 +280,7 @@ const textOf = (result: Result<Json>): string =>
     result.ok ? JSON.stringify(result.value) : `${result.error.code}: ${result.error.message}`,
   );
 
-/** Of its plan, and those that took them back. */
+/** Returns the plan's steps and any compensation steps that ran. */
 export const stepsOf = ({
   plan,
   calls,
@@ -287,16 +288,16 @@ export const stepsOf = ({
   ...new Set([...plan.steps.map(({ id }) => id), ...calls.map(({ step }) => step)]),
 ];
 
-/** `fetch, item 3, attempt 2`, as far as it needs saying. */
+/** Names a call as `fetch, item 3, attempt 2`, omitting the parts that are not needed. */
 export function nameOfCall({ plan }: RunRecording, { step, call, attempt }: RecordedCall): string {
-  // What takes a step back is made as often as the step was.
+  // A compensation step has as many calls as the step that it compensates.
   const own = plan.steps.find(({ id }) => id === step || step.endsWith(`:${id}`));
   const isOfMany = own?.forEach !== undefined;
   const item = isOfMany ? `, item ${call}` : own?.tools ? `, call ${call}` : '';
   return `${step}${item}${attempt > 1 ? `, attempt ${attempt}` : ''}`;
 }
 
-/** Tells of each call that did not give its value again, and counts all. */
+/** Counts verdicts, and prints each call that did not succeed with the recorded result. */
 class Tally {
   readonly #recording: RunRecording;
   readonly #isJson: boolean;
@@ -328,20 +329,18 @@ class Tally {
     printLine(`  then  ${folded(textOf(then), 8)}`);
     printLine(`  now   ${folded(textOf(now), 8)}`);
     const place = then.ok && now.ok ? firstDifference(then.value, now.value) : undefined;
-    if (place) printLine(`  they differ first at ${printable(place.pointer || '/')}`);
+    if (place) printLine(`  first difference at ${printable(place.pointer || '/')}`);
   }
 
   end(): void {
     if (this.#isJson) return;
-    if (this.#told > SHOWN_MAX) printLine(`and ${this.#told - SHOWN_MAX} more like these`);
+    if (this.#told > SHOWN_MAX) printLine(`… ${this.#told - SHOWN_MAX} more`);
     const calls = [...this.#counts.values()].reduce((sum, count) => sum + count, 0);
     const counts = [...this.#counts].map(([said, count]) => `${count} ${said}`);
     const left = this.#counts.get('not repeated') ?? 0;
     const all = left === 0 ? many(calls) : `${calls - left} of ${many(calls)}`;
-    printLine(`${all} repeated, nothing asked outside: ${counts.join(', ')}`);
+    printLine(`${all} replayed without external effects: ${counts.join(', ')}`);
     if (this.#counts.has('cannot tell'))
-      printNote(
-        'cannot tell: it asks for what it had not asked for then, and no answer is on record',
-      );
+      printNote('inconclusive: the skill made a host call that has no recorded response');
   }
 }

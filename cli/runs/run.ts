@@ -1,4 +1,4 @@
-/** `skein run`: a plan, a skill folder or a skill by name, on the running node or on one of its own. */
+/** `skein run`: runs a plan or a skill on the running node, or on a temporary one. */
 
 import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
@@ -42,22 +42,21 @@ import { progressPrinter } from './progress.ts';
 export interface RunOptions extends GlobalOptions, Settings {
   readonly input?: string;
   readonly out?: string;
-  /** The value alone, or why there is none. */
+  /** Prints only the result or the error. */
   readonly quiet?: boolean;
-  /** Runs a plan from elsewhere without asking. */
+  /** Skips the confirmation prompts. */
   readonly yes?: boolean;
   readonly profile?: string;
   readonly label?: Readonly<Record<string, string>>;
-  /** Begins the run and leaves. */
+  /** Starts the run without waiting for it. */
   readonly detach?: boolean;
   readonly tenant?: string;
-  /** A file of inputs: a run for each. */
+  /** A file with one input per line, each of which starts a run. */
   readonly each?: string;
-  /** On a node of the command's own, though a group has the data directory. */
+  /** Uses a temporary node even if the data directory belongs to a group. */
   readonly local?: boolean;
 }
 
-/** @returns the exit code. */
 export async function runCommand(
   target: string,
   files: readonly string[],
@@ -107,9 +106,10 @@ export async function runCommand(
   const code = await showAnswer(answer.value, options);
   if (missing > 0 && code === 0 && !options.json)
     printNote(
-      red(`${missing === 1 ? '1 call' : `${missing} calls`} failed: its output says of what`),
+      red(`${missing === 1 ? '1 call' : `${missing} calls`} failed; see the output for details`),
     );
-  // Who names files, as to `cat`, is told by the exit code that one was not read; a plan has allowed it.
+  // Like `cat`, the command fails if a named file could not be processed. A plan file allows such
+  // failures explicitly.
   return missing > 0 && asked.kind === 'plan' && asked.folder === undefined ? 1 : code;
 }
 
@@ -124,21 +124,24 @@ async function warnOfUnreadInput(
   if (warning !== undefined) printNote(`warning: ${warning}`);
 }
 
-/** A skill by itself has nobody else to grant it something: what it asks for it gets when the user agrees, and otherwise nothing. */
+/**
+ * A skill run without a plan has no grants. It gets its declared capabilities only if the user
+ * confirms.
+ */
 async function withGrants(request: ControlRun, options: RunOptions): Promise<Result<ControlRun>> {
   const { target } = request;
   const canAgree = options.yes || (process.stdin.isTTY === true && !options.json);
   if (target.kind !== 'skill' || !canAgree) return success(request);
   const { findManifest } = await import('../skills/describe.ts');
   const manifest = await findManifest(target.skill, options.data);
-  // Whatever is wrong with it the run says too.
+  // The run itself will report the problem.
   if (!manifest.ok) return success(request);
   const { grantsFor } = await import('../skills/consent.ts');
   const grants = await grantsFor(target.skill, manifest.value, options, request.input);
   return grants.ok ? success(granted(request, target.skill, grants.value)) : grants;
 }
 
-/** A skill by itself that has these grants. */
+/** Wraps a skill in a one-step plan with these grants. */
 export function granted(request: ControlRun, skill: string, grants: object): ControlRun {
   const steps = [{ id: 'call', skill, input: '${input}' }];
   return {
@@ -147,10 +150,10 @@ export function granted(request: ControlRun, skill: string, grants: object): Con
   };
 }
 
-/** `spans`: of a node that was there for this run alone. */
+/** `spans` is set if a temporary node executed the run. */
 type Answer = RunAnswer & { readonly spans?: readonly SpanRecord[] };
 
-/** On the node that runs there, or on one of its own. */
+/** Executes the run on the running node, or on a temporary one. */
 export async function execute(
   request: ControlRun,
   options: RunOptions,
@@ -160,8 +163,12 @@ export async function execute(
   const own = RULES.find((flag) => typed.includes(flag));
   const client = clientOf(data);
   if (own !== undefined && (await client.get('/v1/status')).ok) {
-    const found = 'it, and a running node with rules of its own';
-    return failure('ARGUMENT_INVALID', { argument: flagOf(own), found, expected: 'one of them' });
+    const found = 'the flag while a node with its own rules is running';
+    return failure('ARGUMENT_INVALID', {
+      argument: flagOf(own),
+      found,
+      expected: 'no rule flags, or no running node',
+    });
   }
   if (!local) {
     const remote = await overRestarts(
@@ -175,16 +182,16 @@ export async function execute(
   const sound = await checkTarget(request);
   if (!sound.ok) return sound;
   const { startOwnNode } = await import('../shared/temporary-node.ts');
-  // For one run a second thread would be started and not used.
+  // A single run would not use a second thread.
   const threads = options.threads ?? 1;
   let over: Promise<unknown> = Promise.resolve();
   const patience = () => over;
   const node = await startOwnNode({ ...options, threads, mayBeLocal: true, patience });
   if (!node.ok) return node;
   if (!options.quiet && !options.json)
-    printNote(`no node runs on ${data}: ${node.value.id}, started for this run, does it`);
+    printNote(`No node is running on ${data}. Using temporary node ${node.value.id}.`);
   const ended = node.value.execute(request, (event) => {
-    // Who ends the command ends the run: no node that is started here later is to go on with it.
+    // Ctrl-C cancels the run, so that the next node started here does not resume it.
     if (event.type === 'run.started')
       process.once('SIGINT', () => {
         over = ended;
@@ -198,12 +205,12 @@ export async function execute(
   return success({ outcome, spans });
 }
 
-/** Said before the run: its value would have no place. */
+/** Checks the output file before the run starts, so that the result has somewhere to go. */
 async function whyUnwritable(file: string) {
   const unwritable = (reason: string) => failure('FILE_UNWRITABLE', { file, reason });
   try {
     const found = await stat(file).catch(() => undefined);
-    if (found?.isDirectory()) return unwritable('it is a folder');
+    if (found?.isDirectory()) return unwritable('the path is a directory');
     await access(found ? file : dirname(resolve(file)), constants.W_OK);
     return undefined;
   } catch (thrown) {
@@ -211,14 +218,14 @@ async function whyUnwritable(file: string) {
   }
 }
 
-/** Who leaves before the end learns that the run goes on without them. */
+/** On Ctrl-C, tells the user that the run continues in the background. */
 export function sayWhenLeft(onEvent: Parameters<ControlClient['run']>[1]): typeof onEvent {
   return (event) => {
     if (event.type === 'run.started')
       process.once('SIGINT', () => {
         const { runId } = event;
-        printNote(`\n${runId} goes on. \`skein runs follow ${runId}\` shows how it ends,`);
-        printNote(`\`skein runs cancel ${runId}\` ends it.`);
+        printNote(`\n${runId} is still running. To follow it: skein runs follow ${runId}`);
+        printNote(`To cancel it: skein runs cancel ${runId}`);
         process.exit(130);
       });
     onEvent(event);
@@ -228,7 +235,7 @@ export function sayWhenLeft(onEvent: Parameters<ControlClient['run']>[1]): typeo
 const BACK_MS = 30_000;
 const AGAIN_MS = 500;
 
-/** Hears a run to its end though its node ends meanwhile: whoever runs it may start it again. */
+/** Follows a run to its end, reconnecting if its node restarts. */
 export async function overRestarts(
   client: ControlClient,
   begin: (onEvent: Parameters<ControlClient['run']>[1]) => Promise<Result<RunAnswer>>,
@@ -254,13 +261,14 @@ export async function overRestarts(
     const cut =
       code === 'RUN_INTERRUPTED' ? (details as { runId: string; reason: string }) : undefined;
     runId ??= cut?.runId;
-    // Nothing has begun, or it is over.
+    // The run has finished or never started.
     if (!error || runId === undefined) return answer;
     if (clock.monotonicMs() > untilMs) {
       const reason = cut?.reason ?? message ?? '';
       return failure('RUN_INTERRUPTED', { runId: runId as RunId, reason });
     }
-    if (at > 0 && !isSaid) printNote(`its node is away; ${runId} goes on when it is back`);
+    if (at > 0 && !isSaid)
+      printNote(`The node is unreachable. ${runId} will resume when it is back.`);
     isSaid = true;
     at = 0;
     await sleep(timers, AGAIN_MS);
@@ -271,7 +279,10 @@ export async function overRestarts(
 
 const QUIET_MS = 10_000;
 
-/** Once: that nothing happens since NATS is away. Until it is aborted. */
+/**
+ * Prints one note if the run is stalled because NATS is unavailable. Abort the result to stop
+ * checking.
+ */
 function sayWhyQuiet(
   client: ControlClient,
   heard: () => { readonly runId: string | undefined; readonly at: number },
@@ -284,21 +295,21 @@ function sayWhyQuiet(
     const found = isQuiet ? await client.post<RunReport>('/v1/queries', query) : undefined;
     const wait = found?.ok && found.value.waits.find(({ kind }) => kind === 'nats');
     if (over.signal.aborted) return;
-    if (wait) printNote(`${runId} waits ${(await import('./runs.ts')).waitText(wait)}`);
+    if (wait) printNote(`${runId} is waiting ${(await import('./runs.ts')).waitText(wait)}`);
     else realPorts.timers.after(QUIET_MS, () => void look(at));
   };
   realPorts.timers.after(QUIET_MS, () => void look(heard().at));
   return over;
 }
 
-/** Whoever answers says nothing of how the run ended. */
+/** Returns the error if the response leaves the run's outcome unknown. */
 function whyUnheard(answer: Result<RunAnswer>): SkeinError | undefined {
   const { error } = answer.ok ? { error: undefined, ...answer.value.outcome } : answer;
   if (!error) return undefined;
   const isOfRun = answer.ok && error.code !== 'RUN_INTERRUPTED';
   return isOfRun || FINAL.has(error.code) ? undefined : error;
 }
-/** Waiting for a node does not help. */
+/** Errors that a node restart does not fix. */
 const FINAL: ReadonlySet<string> = new Set([
   'JOURNAL_CORRUPT',
   'ARGUMENT_INVALID',
@@ -325,7 +336,7 @@ export async function showAnswer(
     try {
       await writeFile(options.out, text.endsWith('\n') ? text : `${text}\n`);
     } catch (thrown) {
-      // What the run has made is not lost.
+      // The result is printed instead, so that it is not lost.
       if (!options.json) printValue(text);
       const facts = { file: options.out, reason: reasonOf(thrown) };
       return reportError(failure('FILE_UNWRITABLE', facts).error, false);
@@ -337,20 +348,23 @@ export async function showAnswer(
   if (options.quiet) return 0;
   const { attempts, elapsedMs, usage, correlationId } = outcome;
   const tries = attempts === 1 ? '1 attempt' : `${attempts} attempts`;
-  const trace = `; skein trace ${correlationId} shows where the time went`;
+  const trace = `; for timing details: skein trace ${correlationId}`;
   printNote(
     `${bold('ok')} ${tries}, ${milliseconds(elapsedMs)}, cpu ${milliseconds(usage.cpuMs)}${trace}`,
   );
   return 0;
 }
 
-/** What runs there may have ended since. */
+/** Returns no spans if the node has stopped in the meantime. */
 async function traceFrom(dataDir: string, id: string): Promise<readonly SpanRecord[]> {
   const spans = await clientOf(dataDir).get<readonly SpanRecord[]>(`/v1/traces/${id}`);
   return spans.ok ? spans.value : [];
 }
 
-/** Files after the target become `input.files`, as absolute paths. A skill that takes `data` is called for each, with its bytes. */
+/**
+ * Builds the run request. `files` become `input.files`, as absolute paths. A skill with a `data`
+ * input is called once per file, with its bytes.
+ */
 export async function requestOf(
   target: string,
   files: readonly string[],
@@ -384,12 +398,12 @@ export async function requestOf(
     return success({ target: { kind: 'plan', plan: plan.value, folder }, ...given });
   }
   if (/[/\\]|\.(ya?ml|json|[cm]?[jt]s)$/.test(target)) {
-    return failure('FILE_UNREADABLE', { file: target, reason: 'there is no such file or folder' });
+    return failure('FILE_UNREADABLE', { file: target, reason: 'no such file or directory' });
   }
   return ofSkill(target);
 }
 
-/** @returns undefined for a skill that takes no `data`, or asks for something that somebody has to grant */
+/** @returns undefined if the skill has no `data` input or needs grants */
 async function callForEach(
   skill: string,
   { length }: readonly string[],
@@ -404,7 +418,7 @@ async function callForEach(
   const forEach = { items: '${input.files}', encoding: 'base64' } as const;
   return {
     plan: skill.slice(0, 200),
-    // One that cannot be read keeps nobody from the others.
+    // One unreadable file does not stop the others.
     steps: [
       { id: 'call', skill, forEach, input: '${item}', ...(length > 1 ? { mayFail: true } : {}) },
     ],
@@ -412,7 +426,7 @@ async function callForEach(
   };
 }
 
-/** `--input`: JSON, `@file`, or `-` for standard input. */
+/** Reads a JSON argument, given inline, as `@file`, or as `-` for standard input. */
 export async function readInput(
   text: string | undefined,
   argument = '--input',
@@ -432,8 +446,8 @@ export async function readInput(
     const isFile = file === undefined && (await stat(text).catch(() => undefined))?.isFile();
     return failure('ARGUMENT_INVALID', {
       argument,
-      found: file === undefined ? 'no JSON' : `no JSON in ${file}`,
-      expected: isFile ? `@${text}` : 'JSON, @file with JSON, or - for standard input',
+      found: file === undefined ? 'no JSON' : `invalid JSON in ${file}`,
+      expected: isFile ? `@${text}` : 'JSON, @file, or - for standard input',
     });
   }
 }

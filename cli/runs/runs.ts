@@ -1,31 +1,13 @@
-/** `skein runs`: what ran, how one run stands, and what can be done with it: follow, cancel, pause, resume, retry. */
+/**
+ * `skein runs`: lists and shows runs, and follows, signals, cancels, pauses, resumes or retries
+ * them.
+ */
 import { ControlClient } from '../../api/control/client.ts';
-import {
-  failure,
-  type Json,
-  nearest,
-  printable,
-  type Result,
-  skeinError,
-  success,
-} from '../../contracts/index.ts';
+import { failure, type Json, nearest, printable, type Result, skeinError, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { RunFilter, RunReport, RunState, RunSummary } from '../../runs/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
-import {
-  bold,
-  dim,
-  folded,
-  type GlobalOptions,
-  green,
-  milliseconds,
-  printJson,
-  printLine,
-  printNote,
-  red,
-  reportError,
-  shortTime,
-} from '../shared/output.ts';
+import { bold, dim, folded, type GlobalOptions, green, milliseconds, printJson, printLine, printNote, red, reportError, shortTime } from '../shared/output.ts';
 import { clientOf, whatRuns, withNodeNames } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 import type { DrawnStep } from './picture.ts';
@@ -33,10 +15,10 @@ import type { DrawnStep } from './picture.ts';
 export interface RunsOptions
   extends GlobalOptions,
     Omit<RunFilter, 'sinceMs' | 'untilMs' | 'longer'> {
-  /** Unix epoch. */
+  /** Unix time in milliseconds. */
   readonly since?: number;
   readonly until?: number;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly longer?: number;
 }
 
@@ -51,7 +33,7 @@ const COLOUR: Readonly<Record<RunState, (text: string) => string>> = {
 const RUN_WIDTH = 20;
 const STATE_WIDTH = 18;
 const PLAN_WIDTH = 17;
-/** As much of its ID as is shown. */
+/** How much of a node ID is shown. */
 const NODE_WIDTH = 10;
 
 export async function runsCommand(options: RunsOptions): Promise<number> {
@@ -77,9 +59,11 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
   if (!runs.ok) return reportError(runs.error, json);
   if (json) printJson(runs.value);
   else if (runs.value.length === 0)
-    printLine(isFiltered ? 'no run is like that' : `no run is known on ${data}: skein run hello`);
+    printLine(
+      isFiltered ? 'No matching runs.' : `No runs in ${data}. To start one: skein run hello`,
+    );
   else {
-    // Which node has a run says something where there are several.
+    // The node column is only useful if there are several nodes.
     const isOfSeveral = new Set(runs.value.map(({ node }) => node)).size > 1;
     printLine(dim(lineOf(['began', 'run', 'state', 'took', 'plan', 'node'], isOfSeveral)));
     const named = isOfSeveral ? await withNodeNames(runs.value, data) : runs.value;
@@ -89,12 +73,13 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
       const text = waits.get(run.runId);
       if (text) printLine(dim(`${' '.repeat(15)}${cut(text, 64)}`));
     }
-    if (runs.value.length === limit) printNote(`the newest ${limit}; --limit shows more`);
+    if (runs.value.length === limit)
+      printNote(`Showing the newest ${limit} runs. Use --limit to see more.`);
   }
   return 0;
 }
 
-/** Of the newest that wait; without a node nobody is asked. */
+/** Only the newest waiting runs get a reason, and only while a node is running. */
 const WAITS_SHOWN = 20;
 
 async function waitsOf(
@@ -107,7 +92,7 @@ async function waitsOf(
     const report = await clientOf(data).post<RunReport>('/v1/queries', query);
     const all = report.ok ? report.value.waits : [];
     const [first] = all.map(
-      (wait) => `waits ${waitText(wait, report.ok ? report.value.signals : [])}`,
+      (wait) => `waiting ${waitText(wait, report.ok ? report.value.signals : [])}`,
     );
     const more = all.length > 1 ? `, and ${all.length - 1} more` : '';
     return [runId, first === undefined ? '' : `${first}${more}`] as const;
@@ -129,7 +114,7 @@ function summaryLine(
   { runId, plan, startedAtMs, state, code, elapsedMs, changedAtMs, node }: RunSummary,
   isOfSeveral: boolean,
 ): string {
-  // With the time in which it waited.
+  // The duration includes time spent waiting.
   const took = elapsedMs === null ? '' : milliseconds(changedAtMs - startedAtMs);
   const end = cut(code ?? state, STATE_WIDTH - 1);
   const name = cut(printable(plan), PLAN_WIDTH);
@@ -140,7 +125,7 @@ function summaryLine(
 const cut = (text: string, width: number): string =>
   text.length <= width ? text : `${text.slice(0, width - 1)}…`;
 
-/** `wishes`: what may stand in the place of the first instead. */
+/** Shows each run. An ID that resembles one of `subcommands` is reported as a typo. */
 export async function showRuns(
   ids: readonly string[],
   wishes: readonly string[],
@@ -157,7 +142,7 @@ export async function showRuns(
   return exitCode;
 }
 
-/** By its ID or its correlation ID. `picture`: an SVG file. */
+/** `id` is a run ID or a correlation ID. `picture` is the path of an SVG file. */
 export async function showCommand(
   id: string,
   { data, json, picture }: GlobalOptions & { readonly picture?: string },
@@ -187,7 +172,7 @@ const DRAWN: Readonly<Record<RunReport['steps'][number]['state'], DrawnStep['col
   'left out': 'faint',
 };
 
-/** `failed`: what made the run take back what it did. */
+/** `failed` is the step whose failure triggered the compensation. */
 function drawnStep(
   { step, needs: own, state, calls, elapsedMs }: RunReport['steps'][number],
   failed: string | undefined,
@@ -214,12 +199,12 @@ function reportLines(report: RunReport): readonly string[] {
     row('began', `${shortTime(startedAtMs)} on ${node}`),
     ...(labels.length > 0 ? [row('labels', labels.join(' '))] : []),
     ...(error === null ? [] : [row('why', red(printable(error)))]),
-    ...(failed ? [row('there', `step ${place}, skill ${failed.skill}, was given ${given}`)] : []),
+    ...(failed ? [row('there', `step ${place}, skill ${failed.skill}, input ${given}`)] : []),
     ...waits.map((wait) => row('waits', waitText(wait, report.signals))),
     ...waits.flatMap((wait) =>
       wait.kind === 'signal' && wait.question ? row('asks', printable(wait.question)) : [],
     ),
-    ...(report.isUndoing ? [row('now', 'it takes back what it did')] : []),
+    ...(report.isUndoing ? [row('now', 'compensating completed steps')] : []),
     '',
     dim(stepLine(['step', 'state', 'calls', 'attempts', 'took'])),
     ...steps.map((step) => {
@@ -237,7 +222,10 @@ function reportLines(report: RunReport): readonly string[] {
     ...steps
       .filter(({ replaced }) => replaced > 0)
       .map(({ step, replaced, calls, rules }) =>
-        folded(`${step}: ${replaced} of ${calls} have the value of rule ${rules.join(', ')}`, 2),
+        folded(
+          `${step}: ${replaced} of ${calls} used the fallback value of rule ${rules.join(', ')}`,
+          2,
+        ),
       ),
     '',
     ...spentLines(report),
@@ -245,17 +233,17 @@ function reportLines(report: RunReport): readonly string[] {
   ];
 }
 
-/** What a run waits for, after "waits". `signals`: those that are there. */
+/** Completes the phrase "waiting …". `signals` are those that have already arrived. */
 export function waitText(
   wait: RunReport['waits'][number],
   signals: readonly string[] = [],
 ): string {
   if (wait.kind === 'nats')
-    return 'for NATS, which is away: what may change something outside begins when it is back';
+    return 'for NATS, which is unavailable; calls with side effects start when it is back';
   if (wait.kind === 'peer')
     return `for peer ${wait.peer} since ${shortTime(wait.sinceMs)}: ${printable(wait.reason)}`;
   if (wait.kind === 'signal' && signals.includes(wait.name))
-    return `no more for signal ${wait.name}: it is here, and is taken when the run goes on`;
+    return `to process signal ${wait.name}, which has arrived`;
   const until = wait.untilMs === null ? '' : ` until ${shortTime(wait.untilMs)}`;
   if (wait.kind === 'time') return until.trim();
   const what = wait.kind === 'signal' ? `signal ${wait.name}` : `approval ${wait.approval}`;
@@ -274,66 +262,72 @@ const FIGURES = [
   ['money', '', 'cost'],
 ] as const;
 
-/** What it has used, and of what it may how much is left. */
+/** Lists the run's usage and what is left of its budget. */
 function spentLines({ run, budget, used, attempts, left }: RunReport): readonly string[] {
   const spent = { ...used, attempts, wallMs: run.elapsedMs };
   return FIGURES.flatMap(([name, unit, key]) => {
     const value = spent[key];
     const most = budget[key];
     if (!value && most === undefined) return [];
-    // Money comes in parts of a cent.
+    // Costs can be fractions of a cent.
     const rounded = (amount: number): number =>
       key === 'cost' ? Number(amount.toFixed(4)) : Math.round(amount);
     const rest = most === undefined ? '' : `, ${rounded(left[key] ?? most)} of ${most} left`;
-    const figure = value === null ? 'not over yet' : `${rounded(value ?? 0)} ${unit}`.trimEnd();
+    const figure = value === null ? 'still running' : `${rounded(value ?? 0)} ${unit}`.trimEnd();
     return [`${name.padEnd(11)}${figure}${rest}`];
   });
 }
 
-/** What a person may want next. */
+/** Suggests commands to run next. */
 function nextLines({ run, steps, waits, signals, failed }: RunReport): readonly string[] {
   const { state, runId, code } = run;
   const undone = steps.filter(({ step }) => step.startsWith('undo:'));
   if (undone.length > 0 && undone.every((step) => step.state === 'succeeded'))
-    return ['', dim(`skein fork ${runId} --from ${steps[0]?.step}   does it anew`)];
+    return ['', dim(`skein fork ${runId} --from ${steps[0]?.step}   # run it again`)];
   if (code === 'ANSWER_REVOKED')
-    return ['', dim(`skein fork ${runId}   does it anew from the wrong answer on`)];
+    return ['', dim(`skein fork ${runId}   # re-execute from the revoked result`)];
   if (code === 'UNDO_FAILED')
-    return ['', dim(`skein runs retry ${runId}   goes on taking back what it did`)];
+    return ['', dim(`skein runs retry ${runId}   # resume the compensation`)];
   if (code === 'EFFECT_UNKNOWN')
     return [
       '',
-      dim('See outside whether it was done. If it was not,'),
-      dim(`skein runs retry ${runId}`),
-      dim('does it now; if it was,'),
-      dim(`skein runs retry ${runId} --output JSON`),
+      dim('Check whether the side effect happened. If it did not, execute it now:'),
+      dim(`  skein runs retry ${runId}`),
+      dim('If it did, continue with its result:'),
+      dim(`  skein runs retry ${runId} --output JSON`),
       dim('goes on with what it gave.'),
     ];
   const next: Partial<Record<RunState, string | readonly string[]>> = {
     failed: [
-      `skein runs retry ${runId}   goes on from there`,
+      `skein runs retry ${runId}   # retry from the failed step`,
       ...(failed?.skill.includes(':')
-        ? [`skein fork ${runId}   begins it anew, with what the peer has now`]
+        ? [`skein fork ${runId}   # start again with the peer's current skills`]
         : [
-            `skein runs retry ${runId} --new-skills   with mended skills`,
-            `skein replay ${runId}   repeats it here, asking nobody`,
+            `skein runs retry ${runId} --new-skills   # retry with updated skills`,
+            `skein replay ${runId}   # replay without side effects`,
           ]),
     ],
-    paused: [`skein runs resume ${runId}   lets it go on`, `skein runs cancel ${runId}   ends it`],
-    interrupted: 'skein up   goes on with it',
-    running: `skein runs follow ${runId}   shows how it ends`,
+    paused: [
+      `skein runs resume ${runId}   # resume it`,
+      `skein runs cancel ${runId}   # cancel it`,
+    ],
+    interrupted: 'skein up   # start a node to resume it',
+    running: `skein runs follow ${runId}   # follow its progress`,
   };
   const lines = waits.flatMap((wait) => {
     if (wait.kind === 'signal' && signals.includes(wait.name)) return [];
-    if (wait.kind === 'signal') return `skein runs signal ${runId} ${wait.name} JSON   sends it`;
-    if (wait.kind === 'peer') return 'skein peers   says who answers now';
-    return wait.kind === 'approval' ? `skein approvals show ${wait.approval}   says for what` : [];
+    if (wait.kind === 'signal')
+      return `skein runs signal ${runId} ${wait.name} JSON   # send the signal`;
+    if (wait.kind === 'peer') return 'skein peers   # check which peers are reachable';
+    return wait.kind === 'approval'
+      ? `skein approvals show ${wait.approval}   # review the request`
+      : [];
   });
   lines.push(...[next[state] ?? []].flat());
   return lines.length === 0 ? [] : ['', ...lines.map((line) => dim(line))];
 }
 
-/** Shows a run to its end, and gives its value as `skein run` does. */
+/** Follows a run to its end, and prints its result like `skein run`. */
 export async function followCommand(
   id: string,
   options: GlobalOptions & { readonly out?: string; readonly quiet?: boolean },
@@ -350,7 +344,7 @@ export async function followCommand(
   return answer.ok ? showAnswer(answer.value, options) : reportError(answer.error, json);
 }
 
-/** Sends what a step `signal` waits for. */
+/** Sends the signal that a `signal` step waits for. */
 export async function signalCommand(
   id: string,
   name: string,
@@ -366,21 +360,24 @@ export async function signalCommand(
   if (!told.ok) return reportError(told.error, json);
   await sayWhoKnows(data);
   if (json) printJson({ run: id, signal: name });
-  else printLine(`${id} has the signal ${name}`);
+  else printLine(`Sent signal ${name} to ${id}.`);
   return 0;
 }
 
-/** What is told to the node that has a run. */
+/** An action to send to a run's owner node. */
 export type RunWish = 'cancel' | 'pause' | 'resume' | 'retry';
 
 const DONE: Readonly<Record<RunWish, string>> = {
-  cancel: 'is cancelled',
-  pause: 'stands still as soon as its calls are done; `skein runs resume` lets it go on',
-  resume: 'goes on',
-  retry: 'goes on from where it failed',
+  cancel: 'cancelled',
+  pause: 'will pause when its active calls finish; resume it with `skein runs resume`',
+  resume: 'resumed',
+  retry: 'is retrying from the failed step',
 };
 
-/** What people say while the cluster is away a node that goes on with the run elsewhere has not heard. */
+/**
+ * Warns that a change made while NATS is unavailable is not replicated, so a failover could miss
+ * it.
+ */
 async function sayWhoKnows(data: string): Promise<void> {
   const client = new ControlClient(data, () => undefined);
   const status = await client.get<{
@@ -393,7 +390,7 @@ async function sayWhoKnows(data: string): Promise<void> {
   if (isNatsAnswering === false || isConnected === false)
     printNote(
       folded(
-        'NATS is away. Until it is back only the node of the run knows this: should that node end now, another may go on without it until the first is there again',
+        "warning: NATS is unavailable, so only the run's owner node has this change. If that node stops now, another may resume the run without the change until the owner is back.",
         0,
       ),
     );
@@ -402,13 +399,13 @@ async function sayWhoKnows(data: string): Promise<void> {
 export interface SteerOptions extends GlobalOptions {
   readonly output?: string;
   readonly newSkills?: boolean;
-  /** Unix epoch. */
+  /** Unix time in milliseconds. */
   readonly since?: number;
   readonly until?: number;
   readonly plan?: string;
 }
 
-/** Each by itself: one that cannot be steered keeps none of the others from it. */
+/** Applies the action to each run. A failure for one run does not affect the others. */
 export async function steerCommand(
   wish: RunWish,
   ids: readonly string[],
@@ -423,13 +420,15 @@ export async function steerCommand(
   if (!wanted.ok) return reportError(wanted.error, json);
   const goesOn = wish === 'resume' || wish === 'retry';
   const isAway = goesOn && (await whatRuns(options.data, clientOf(options.data))) === undefined;
-  const done = isAway ? `${DONE[wish]}, once a node runs there: skein up` : DONE[wish];
+  const done = isAway
+    ? `${DONE[wish]} (takes effect when a node is running: skein up)`
+    : DONE[wish];
   let exitCode = 0;
   let count = 0;
   const left = new Map<string, number>();
   for (const id of wanted.value) {
     const told = await steerOne(wish, id, options, given);
-    // Of many those that were taken back, or go on already, are nobody's to retry.
+    // A bulk retry skips runs that were compensated or are already running.
     if (!told.ok && ids.length === 0 && told.error.code === 'RUN_CONFLICT') {
       const { state } = told.error.details as { readonly state: string };
       left.set(state, (left.get(state) ?? 0) + 1);
@@ -443,14 +442,17 @@ export async function steerCommand(
     if (json) printJson({ run: id, done: wish });
     else printLine(`${id} ${done}`);
   }
-  for (const [state, runs] of left) printNote(`left alone, since they are ${state}: ${runs}`);
+  for (const [state, runs] of left) printNote(`Skipped runs that are ${state}: ${runs}`);
   if (count > 0) await sayWhoKnows(options.data);
   return exitCode;
 }
 
 const MANY = 1_000;
 
-/** Those that may be tried again without a look. Failure: ARGUMENT_INVALID without `--since`. */
+/**
+ * Returns the failed runs that are safe to retry in bulk. Fails with ARGUMENT_INVALID without
+ * `--since`.
+ */
 async function failedRuns({
   data,
   since: sinceMs,
@@ -458,7 +460,7 @@ async function failedRuns({
   plan,
 }: SteerOptions): Promise<Result<readonly string[]>> {
   if (sinceMs === undefined) {
-    const expected = 'run IDs, or --since 12h for all that failed since';
+    const expected = 'run IDs, or --since 12h to retry all recent failures';
     return failure('ARGUMENT_INVALID', { argument: 'ids', found: 'none', expected });
   }
   const filter = {
@@ -473,9 +475,9 @@ async function failedRuns({
   const isUnknown = ({ code }: RunSummary) => code === 'EFFECT_UNKNOWN';
   const unknown = found.value.filter(isUnknown).map(({ runId }) => runId);
   if (unknown.length > 0)
-    printNote(`left alone, since nobody knows what they did: ${unknown.join(' ')}`);
+    printNote(`Skipped runs whose side effects are unknown: ${unknown.join(' ')}`);
   const rest = found.value.filter((run) => !isUnknown(run) && run.code !== 'RUN_CANCELLED');
-  if (rest.length === 0) printNote('no run is left to be tried again');
+  if (rest.length === 0) printNote('No runs to retry.');
   return success(rest.map(({ runId }) => runId));
 }
 

@@ -1,4 +1,4 @@
-/** `skein schedules`: plans that run by themselves. */
+/** `skein schedules`: lists and controls scheduled plans. */
 import { printable } from '../../contracts/index.ts';
 import type { ScheduleView } from '../../runs/index.ts';
 import {
@@ -17,7 +17,8 @@ export async function schedulesCommand({ data, json }: GlobalOptions): Promise<n
   const found = await clientOf(data).get<readonly ScheduleView[]>('/v1/schedules');
   if (!found.ok) return reportError(found.error, json);
   if (json) printJson(found.value);
-  else if (found.value.length === 0) printLine('there are none: skein up --schedules FILE');
+  else if (found.value.length === 0)
+    printLine('No schedules. To load some: skein up --schedules FILE');
   else {
     printLine(dim(lineOf(['name', 'next', 'last', 'run', 'state'])));
     for (const view of found.value) for (const line of linesOf(view)) printLine(line);
@@ -36,13 +37,13 @@ function linesOf({
   skipped,
   error,
 }: ScheduleView): readonly string[] {
-  const next = nextAtMs === null ? (isPaused ? 'paused' : 'in a moment') : shortTime(nextAtMs);
+  const next = nextAtMs === null ? (isPaused ? 'paused' : 'now') : shortTime(nextAtMs);
   const before = last ? [shortTime(last.atMs), last.runId, last.state ?? 'forgotten'] : [];
   const short = name.length > 16 ? `${name.slice(0, 15)}…` : name;
   return [
     lineOf([short, next, ...before]),
     ...(skipped > 0
-      ? [dim(`  ${skipped} times no run began: late, or the one before was not over`)]
+      ? [dim(`  ${skipped} runs skipped: too late, or the previous run was still active`)]
       : []),
     ...(error === null ? [] : [red(`  ${printable(error)}`)]),
   ];

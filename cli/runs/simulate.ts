@@ -1,4 +1,4 @@
-/** `skein simulate`: what a plan would do, told without doing any of it. */
+/** `skein simulate`: predicts what a plan would do, without executing it. */
 
 import type { ControlRun } from '../../api/control/client.ts';
 import { printable, type Result } from '../../contracts/index.ts';
@@ -23,11 +23,11 @@ import { granted, requestOf } from './run.ts';
 
 export interface SimulateOptions extends GlobalOptions {
   readonly input?: string;
-  /** An SVG file. */
+  /** The path of an SVG file. */
   readonly picture?: string;
 }
 
-/** @returns 1 when it would fail for sure */
+/** @returns 1 if the plan is certain to fail */
 export async function simulateCommand(
   target: string,
   files: readonly string[],
@@ -52,7 +52,10 @@ export async function simulateCommand(
   return isDenied || short.some(({ isCertain }) => isCertain) ? 1 : 0;
 }
 
-/** A skill by itself gets what it asks for when its user agrees, as `skein run` asks them to. */
+/**
+ * Assumes that the user grants a standalone skill its declared capabilities, as `skein run` would
+ * ask.
+ */
 async function asIfAgreed(request: ControlRun, data: string): Promise<ControlRun> {
   const { target, input } = request;
   if (target.kind !== 'skill') return request;
@@ -70,9 +73,9 @@ function drawnStep({ step: id, skill, needs, when, calls, asks }: ForecastStep):
 
 const UNITS = {
   wallMs: 'time',
-  cpuMs: 'processor time',
+  cpuMs: 'CPU time',
   attempts: 'calls',
-  egressBytes: 'bytes of network',
+  egressBytes: 'network bytes',
   tokens: 'tokens',
   cost: 'money',
 } as const;
@@ -80,19 +83,17 @@ const UNITS = {
 function show({ plan, steps, runs, expected, short, risks }: Forecast): void {
   const from =
     runs === 0
-      ? 'no run of it has succeeded here yet'
-      : `figures of ${runs === 1 ? 'its last run' : `its last ${runs} runs`}`;
-  printLine(`${bold(printable(plan))}: nothing is done; ${from}`);
+      ? 'no successful runs to estimate from'
+      : `estimates from ${runs === 1 ? 'its last run' : `its last ${runs} runs`}`;
+  printLine(`${bold(printable(plan))}: dry run; ${from}`);
   for (const step of steps) showStep(step);
   printLine();
   for (const { step, reference } of risks)
-    printLine(
-      folded(`${step} reads ${printable(reference)}, and fails when that step is left out`, 2),
-    );
+    printLine(folded(`${step} reads ${printable(reference)} and fails if that step is skipped`, 2));
   for (const [figure, span] of Object.entries(expected) as [keyof typeof UNITS, Span][])
     printLine(`${UNITS[figure].padEnd(17)} ${between(span, figure)}`);
   for (const { figure, most, isCertain } of short) {
-    const said = `${UNITS[figure]}: its budget of ${figureOf(most, figure)}`;
+    const said = `${UNITS[figure]}: the budget of ${figureOf(most, figure)}`;
     printLine(isCertain ? red(`${said} is not enough`) : `${said} may not be enough`);
   }
 }
@@ -104,8 +105,7 @@ const SAID = {
 } as const;
 
 function showStep({ step, skill, needs, when, calls, elapsedMs, asks, quote }: ForecastStep): void {
-  const made =
-    calls === 0 ? ', is left out' : calls === null || calls === 1 ? '' : `, ${calls} calls`;
+  const made = calls === 0 ? ', skipped' : calls === null || calls === 1 ? '' : `, ${calls} calls`;
   const took = elapsedMs ? `, ${between(elapsedMs, 'wallMs')}` : '';
   const after = needs.length > 0 ? dim(` after ${needs.join(', ')}`) : '';
   printLine();
@@ -127,13 +127,13 @@ function showStep({ step, skill, needs, when, calls, elapsedMs, asks, quote }: F
 function showQuote(quote: NonNullable<ForecastStep['quote']>, calls: number | null): void {
   const { confidence, auditRatio, verifiers, most, held } = quote;
   const others =
-    verifiers === 1 ? 'another operator' : `${verifiers} operators, who all have to agree`;
-  const share = `${Number((auditRatio * 100).toFixed(2))} % of what other nodes answer`;
-  const audit = `confidence ${confidence}: ${share} is done again ${verifiers > 0 ? `by ${others} (here, where there are too few)` : 'here'}`;
+    verifiers === 1 ? 'another operator' : `${verifiers} operators, who must all agree`;
+  const share = `${Number((auditRatio * 100).toFixed(2))} % of results from other nodes`;
+  const audit = `confidence ${confidence}: ${share} are re-executed ${verifiers > 0 ? `by ${others} (locally if there are too few)` : 'locally'}`;
   if (confidence > 0) printLine(`  audit   ${folded(audit, 10)}`);
-  const checked = held === most ? '' : `, ${held} with those who verify`;
+  const checked = held === most ? '' : `, ${held} including verifiers`;
   const all = calls !== null && calls > 1 ? `; ${BigInt(held) * BigInt(calls)} for all calls` : '';
-  const price = `up to ${most} units a call on another node${checked}${all}`;
+  const price = `up to ${most} units per call on another node${checked}${all}`;
   if (held !== '0') printLine(`  price   ${folded(price, 10)}`);
 }
 

@@ -1,4 +1,7 @@
-/** `skein runs show ID --step STEP`: what the calls of one step were given and gave. Of one with tools that is what was said and done, turn by turn. */
+/**
+ * `skein runs show ID --step STEP`: prints the input and output of each call of a step. For a step
+ * with tools, this is the conversation, round by round.
+ */
 import { stringify } from 'yaml';
 import { failure, type Json, printable } from '../../contracts/index.ts';
 import type { RecordedCall } from '../../runs/index.ts';
@@ -34,7 +37,7 @@ export async function callsCommand(
     printJson(made.map(({ skill, ...call }) => ({ ...call, skill: nameOf(skill, skills) })));
     return 0;
   }
-  if (made.length === 0) printLine(`no call of ${step} is over yet`);
+  if (made.length === 0) printLine(`No call of step ${step} has finished yet.`);
   const { tools = [] } = plan.steps.find((each) => each.id === step) ?? {};
   const settled = tools.flatMap((tool) =>
     typeof tool === 'string' ? [] : Object.keys(tool.input ?? {}),
@@ -44,7 +47,7 @@ export async function callsCommand(
   if (tools.length > 0 && last !== undefined)
     printLine(
       dim(
-        `\nskein fork ${runId} --from ${step}/${last}   begins anew with that call; --yes, if it may do again what it did`,
+        `\nTo restart from the last call (add --yes to allow repeated side effects):\n  skein fork ${runId} --from ${step}/${last}`,
       ),
     );
   return 0;
@@ -61,7 +64,7 @@ function show(
   settled: readonly string[],
 ): void {
   const again = attempt > 1 ? dim(`, attempt ${attempt}`) : '';
-  printLine(`${String(call).padStart(3)}  ${bold(skill ?? 'nobody was called')}${again}`);
+  printLine(`${String(call).padStart(3)}  ${bold(skill ?? '(no skill called)')}${again}`);
   const row = (name: string, text: string): void =>
     printLine(`     ${dim(name.padEnd(6))} ${folded(text, INDENT + 3)}`);
   const given = input.ok ? newIn(input.value, call > 0 ? settled : []) : undefined;
@@ -70,7 +73,9 @@ function show(
   else row('failed', red(printable(`${result.error.code}: ${result.error.message}`)));
 }
 
-/** Whoever is asked once more is told all that was before, which stands above; what the plan has settled for tools stands there. */
+/**
+ * Strips the input of what is already known: earlier rounds, and tool inputs that the plan fixes.
+ */
 function newIn(input: Json, settled: readonly string[]): Json | undefined {
   if (typeof input !== 'object' || input === null || Array.isArray(input)) return input;
   const { turns, tools, turnsLeft, ...given } = input as Readonly<Record<string, Json>>;
@@ -78,7 +83,7 @@ function newIn(input: Json, settled: readonly string[]): Json | undefined {
   return Object.fromEntries(Object.entries(input).filter(([name]) => !settled.includes(name)));
 }
 
-/** Of an answer of a model what it says. */
+/** Reduces a model's response to its text, value and tool calls. */
 function saidIn(output: Json): Json {
   const { text, value, calls, usage } = Object(output) as Readonly<Record<string, Json>>;
   if (typeof text !== 'string' || usage === undefined) return output;
@@ -95,11 +100,11 @@ const wantIn = (call: Json): Json => {
 
 const LINES_MAX = 40;
 
-/** As people write it, so that a letter reads like one. */
+/** Prints a value as YAML, which keeps multi-line text readable. */
 function block(name: string, value: Json): void {
   const text = typeof value === 'string' ? value : stringify(value, { lineWidth: 0 }).trimEnd();
   const lines = text
-    // Nobody reads the bytes of a file.
+    // Long unbroken strings are usually encoded files.
     .replace(/\S{300,}/g, (word) => `${word.slice(0, 50)}… (${word.length} characters)`)
     .split('\n')
     .flatMap((line) => printable(line).match(/.{1,69}(?: |$)|.{1,69}/g) ?? ['']);
@@ -107,5 +112,5 @@ function block(name: string, value: Json): void {
   const more = lines.length - shown.length;
   for (const [at, line] of shown.entries())
     printLine(`     ${dim((at === 0 ? name : '').padEnd(6))}${line.trimEnd()}`);
-  if (more > 0) printLine(dim(`           and ${more} lines more; --json has all of it`));
+  if (more > 0) printLine(dim(`           … ${more} more lines; use --json to see all`));
 }

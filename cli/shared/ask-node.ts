@@ -1,4 +1,6 @@
-/** Asks what runs on a data directory and, where nothing does, a node that is started for just that question. */
+/**
+ * Sends a request to the node of a data directory. If none is running, a temporary node serves it.
+ */
 
 import { ControlClient } from '../../api/control/client.ts';
 import { type Result, sleep, within } from '../../contracts/index.ts';
@@ -9,18 +11,21 @@ import { clientOf, nodesOf } from './running.ts';
 
 export interface Question {
   readonly path: string;
-  /** Sent as POST; without one it is a GET. */
+  /** The POST body. A request without one is a GET. */
   readonly body?: object;
-  /** It changes nothing, so it leaves nothing behind where nothing was. */
+  /** The request is read-only, so it must not create a data directory. */
   readonly isQuestion?: boolean;
-  /** Of what the cluster has together: a node by itself would answer from nothing, and keep what nobody ever sees. */
+  /**
+   * The request concerns cluster-wide state. A standalone node would answer from empty state and
+   * store changes that no other node sees.
+   */
   readonly isOfCluster?: boolean;
 }
 
 const BUSY_MS = 60_000;
 const AGAIN_MS = 250;
 
-/** Tries again while another command has the data directory for a moment, or a node begins there that does not answer yet. */
+/** Retries while another command holds the data directory, or a node is still starting there. */
 export async function unlessBusy<T>(
   dataDir: string,
   attempt: () => Promise<Result<T>>,
@@ -31,12 +36,12 @@ export async function unlessBusy<T>(
     const result = await attempt();
     const isBusy = !result.ok && result.error.code === 'NODE_RUNNING';
     if (!isBusy || clock.monotonicMs() > untilMs) return result;
-    if (!isTold) printNote(`another command works on ${dataDir}: this one waits for it`);
+    if (!isTold) printNote(`Waiting for another command to release ${dataDir}.`);
     await sleep(timers, AGAIN_MS);
   }
 }
 
-/** Asks the running node or, where none runs, one that is started on the data directory for just that. */
+/** Sends the request to the running node, or to a temporary one if none is running. */
 export const askNode = <T>(dataDir: string, question: Question): Promise<Result<T>> =>
   unlessBusy(dataDir, () => askOnce(dataDir, question));
 
@@ -52,11 +57,13 @@ async function askOnce<T>(
   return askAlone(dataDir, { isQuestion, isOfCluster }, (node) => askHere<T>(node, path, body));
 }
 
-/** The answer, or `late`. */
+/** Resolves with the response, or with `late` after the timeout. */
 export const inTime = <T>(asked: Promise<Result<T>>, timeoutMs: number) =>
   within(realPorts.timers, timeoutMs, asked);
 
-/** What journals say: of the running node or group or, where none runs, as they lie on the disk. */
+/**
+ * Queries the journals through the running node or group, or directly on disk if none is running.
+ */
 export async function askJournals<Q extends JournalQuery>(
   dataDir: string,
   query: Q,
@@ -76,7 +83,7 @@ const isAway = (answer: Result<unknown>): boolean =>
 
 const READ: readonly string[] = ['ready', 'draining', 'drained', 'stopped', 'failed', 'waiting'];
 
-/** Of a group the nodes that answer tell what they have; an answer that lacks some says so. */
+/** Warns about nodes of a group whose data is missing from a response. */
 export async function sayWhoIsMissing(dataDir: string): Promise<void> {
   for (const each of await whoIsMissing(dataDir)) printNote(each);
 }
@@ -84,12 +91,12 @@ export async function sayWhoIsMissing(dataDir: string): Promise<void> {
 async function whoIsMissing(dataDir: string): Promise<readonly string[]> {
   const asked = (await nodesOf(dataDir)).map(async ({ name, state, error, pid, dataDir: own }) => {
     const isDamaged = error?.code === 'JOURNAL_CORRUPT';
-    const why = isDamaged ? `is ${state}, its journal is damaged` : `is ${state}`;
+    const why = isDamaged ? `is ${state} and its journal is damaged` : `is ${state}`;
     const isMissing = isDamaged || !READ.includes(state);
-    // A group learns a little later that a node hangs, or that its folder is gone.
+    // The supervisor takes a moment to notice that a node hangs or has lost its directory.
     const isSilent = !isMissing && pid !== null && !(await new ControlClient(own).isAnswering());
     return isMissing || isSilent
-      ? [`${name} ${isSilent ? 'does not answer' : why}: what it alone knows is missing here`]
+      ? [`warning: ${name} ${isSilent ? 'is not responding' : why}, so results may be incomplete`]
       : [];
   });
   return (await Promise.all(asked)).flat();

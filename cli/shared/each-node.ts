@@ -1,4 +1,7 @@
-/** For commands that have many questions to each node of a data directory. Where none runs, they are started for that long. */
+/**
+ * Supports commands that send many requests to each node of a data directory. Stopped nodes are
+ * started temporarily.
+ */
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { ControlClient } from '../../api/control/client.ts';
@@ -9,19 +12,25 @@ import { clientOf, hungOn, whatRuns } from './running.ts';
 
 export interface AskedNode {
   readonly name: string;
-  /** A path without a slash in front is below `/v1/nodes/self/`. @throws the failure as a `SkeinException` */
+  /**
+   * Sends a request. A relative path is resolved under `/v1/nodes/self/`.
+   * @throws SkeinException on failure
+   */
   readonly ask: <T>(path: string, body?: object) => Promise<T>;
 }
 export type AskedNodes = readonly [AskedNode, ...AskedNode[]];
 
 export interface EachNodeOptions extends GlobalOptions {
-  /** Of a group this one alone. */
+  /** Restricts the command to one node of a group. */
   readonly node?: string | undefined;
-  /** Default: the command only looks. */
+  /** The command writes. By default it is read-only. */
   readonly changes?: boolean;
 }
 
-/** What `work` throws is reported. @returns the exit code */
+/**
+ * Calls `work` with the nodes, and reports anything it throws.
+ * @returns the exit code
+ */
 export async function withNodes(
   { data, json, node: only, changes = false }: EachNodeOptions,
   work: (nodes: AskedNodes) => Promise<number>,
@@ -35,12 +44,14 @@ export async function withNodes(
     const last = running ? undefined : (await import('../../runtime/index.ts')).readLastStart(data);
     const names = running?.nodeNames ?? (last?.ok ? last.value?.nodes : undefined);
     if (only !== undefined && !names?.includes(only)) {
-      const expected = names?.join(', ') ?? 'none: this directory has one node';
+      const expected = names?.join(', ') ?? 'no --node, because this directory has a single node';
       return failure('ARGUMENT_INVALID', { argument: '--node', found: only, expected });
     }
     for (const name of names && !only ? readdirSync(join(data, 'nodes')) : [])
       if (!names?.includes(name) && existsSync(join(data, 'nodes', name, 'accounts.db')))
-        printNote(`${name} has left the group; its books: --data ${join(data, 'nodes', name)}`);
+        printNote(
+          `${name} has left the group. To see its ledger, use --data ${join(data, 'nodes', name)}`,
+        );
     const folders = (only ? [only] : names)?.map((name) => join(data, 'nodes', name)) ?? [data];
     if (!running) return started(folders, changes, done);
     const clients = folders.map((folder) => [folder, new ControlClient(folder)] as const);

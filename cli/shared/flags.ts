@@ -1,4 +1,4 @@
-/** Flags: those of a node's settings, made from the one list of them, and readers for what others take. */
+/** Generates flags from the list of node settings, and provides parsers for other flags. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { failure, valueIn } from '../../contracts/errors.ts';
@@ -7,26 +7,31 @@ import { realClock } from '../../host/clock.ts';
 
 const { settingNames, settingOf, variableOf } = kinds;
 
-/** A variable that says no is none: a flag without a value is on as soon as it is there. */
+/**
+ * Removes boolean variables that are set to a false value, because commander treats any value as
+ * true.
+ */
 export function dropNo(env: NodeJS.ProcessEnv): void {
   const isFlag = (name: kinds.SettingName) => settingOf(name).kind.schema.type === 'boolean';
   for (const name of ['SKEIN_JSON', ...ALL_SETTINGS.filter(isFlag).map(variableOf)])
     if (/^(0|no|off|false)?$/i.test(env[name] ?? 'unset')) delete env[name];
 }
 
-/** Reads what a flag takes, and refuses the rest with what it takes. */
+/** Turns a setting kind into a commander argument parser. */
 const taking =
   <T>(kind: kinds.Kind<T>) =>
   (text: string, before?: T): T => {
     const value = kind.read(text);
-    if (value === undefined) throw new InvalidArgumentError(`It takes ${kind.takes}.`);
+    if (value === undefined) throw new InvalidArgumentError(`Expected ${kind.takes}.`);
     return before === undefined || !kind.both ? value : kind.both(before, value);
   };
 
-/** Commander would repeat what it refuses, with its password. */
+/**
+ * Throws its own error, because commander would echo the rejected value, including any password.
+ */
 const takingSecret = (name: kinds.SettingName) => (text: string) => {
   const { read, takes: expected } = settingOf(name).kind;
-  const facts = { argument: kinds.flagOf(name), found: 'something else', expected };
+  const facts = { argument: kinds.flagOf(name), found: 'an invalid value (not shown)', expected };
   return read(text) ?? valueIn(failure('ARGUMENT_INVALID', facts));
 };
 
@@ -36,14 +41,14 @@ export const labels = taking(
   settingOf('labels').kind as kinds.Kind<Readonly<Record<string, string>>>,
 );
 
-/** Below 100: nothing is always well. */
+/** Rejects 100, which would leave no error budget. */
 export function percentage(text: string): number {
   const percent = Number(text);
   if (text !== '' && percent >= 0 && percent < 100) return percent;
-  throw new InvalidArgumentError('It takes a number from 0 to below 100, such as 99.5.');
+  throw new InvalidArgumentError('Expected a number from 0 to less than 100, such as 99.5.');
 }
 
-/** As it is looked for: `team=a`. */
+/** Validates a label filter such as `team=a`. */
 export function oneLabel(text: string): string {
   labels(text);
   return text;
@@ -53,31 +58,31 @@ export function seedRange(text: string): readonly [number, number] {
   const [, first, last] = /^(\d{1,15})(?:\.\.(\d{1,15}))?$/.exec(text) ?? [];
   const range = [Number(first), Number(last ?? first)] as const;
   if (first !== undefined && range[0] <= range[1]) return range;
-  throw new InvalidArgumentError('It takes a seed, or two with the smaller first: 1..100.');
+  throw new InvalidArgumentError('Expected a seed or an ascending range, such as 1..100.');
 }
 
-/** A span of time back from now, or a time. */
+/** Parses a timestamp, or a duration counted back from now. */
 export function timeSince(text: string): number {
   const atMs = Date.parse(text);
   const [day] = /^\d{4}-\d\d-\d\d/.exec(text) ?? [];
-  // The language takes the 30th of February for a day in March.
+  // `Date` would accept 30 February as a day in March.
   const isOfCalendar = day === undefined || new Date(day).getUTCDate() === Number(day.slice(-2));
   if (!Number.isNaN(atMs) && /^\d{4}-/.test(text) && isOfCalendar) return atMs;
   try {
     return realClock.wallMs() - timeSpan(text);
   } catch {
-    throw new InvalidArgumentError('It takes a span of time (30m) or a time (2027-01-31T12:00).');
+    throw new InvalidArgumentError('Expected a duration (30m) or a timestamp (2027-01-31T12:00).');
   }
 }
 
 const HELP_GROUPS: Readonly<Record<kinds.Scope, string>> = {
-  rules: 'What skills may do, and where values live:',
-  node: 'The node:',
-  cluster: 'The cluster:',
-  start: 'This start:',
+  rules: 'Policy and storage options:',
+  node: 'Node options:',
+  cluster: 'Cluster options:',
+  start: 'Startup options:',
 };
 
-/** Its value is found under the name of the setting, whatever the flag is called. */
+/** Stores its value under the setting's name, which may differ from the flag's. */
 class SettingOption extends Option {
   readonly #name: kinds.SettingName;
 
@@ -103,6 +108,6 @@ export function addSettings(command: Command, ...names: readonly kinds.SettingNa
 export const RULES = settingNames('rules');
 export const ALL_SETTINGS = settingNames('rules', 'node', 'cluster', 'start');
 
-/** The settings among the options of a command. */
+/** Picks the node settings out of a command's options. */
 export const settingsAmong = (options: object): kinds.Settings =>
   kinds.settingsOf(options, 'rules', 'node', 'cluster', 'start');

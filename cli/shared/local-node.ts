@@ -1,4 +1,7 @@
-/** A node in the command's own process: started with progress, ended by the first Ctrl-C in order, by the second at once. */
+/**
+ * Runs a node in the command's process. The first Ctrl-C stops it gracefully, and the second exits
+ * immediately.
+ */
 import { ControlClient } from '../../api/index.ts';
 import {
   describeExit,
@@ -22,32 +25,32 @@ import { onStopSignal, type StopSignal } from './stop-signals.ts';
 
 export interface LocalNodeOptions
   extends Pick<NodeOptions, 'dataDir' | 'log' | 'onPhase' | 'resumesRuns'> {
-  /** What was said of the node. */
+  /** The settings from flags and the environment. */
   readonly settings: Settings;
-  /** It is in a cluster. Default: by itself. */
+  /** The node joins a cluster. By default it is standalone. */
   readonly isMember?: boolean;
-  /** Ctrl-C is how this command is meant to end: the command itself goes on after the node has closed. */
+  /** Ctrl-C is the command's normal end, so the process does not exit when the node has closed. */
   readonly endsByInterrupt?: boolean;
-  /** What Ctrl-C waits for before the node closes: a run that takes back what it did. */
+  /** Awaited after Ctrl-C, before the node closes, so that a run can finish its compensation. */
   readonly patience?: (() => Promise<unknown>) | undefined;
-  /** A terminal's Ctrl-C meets the whole group: the supervisor alone acts on it. */
+  /** Ignores SIGINT, which a terminal sends to the whole group and only the supervisor handles. */
   readonly isSupervised?: boolean;
-  /** Its rules hold for nodes of single commands that run on the data directory later. */
+  /** Stores the node's rules, so that later temporary nodes on the directory follow them. */
   readonly keepsRules?: boolean;
 }
 
-/** Who sends SIGTERM and waits, as init systems and orchestrators do, wants work to end well; most give 30 s. */
+/** The drain timeout after SIGTERM. Most init systems and orchestrators allow 30 s. */
 export const TERM_DRAIN_MS = 25_000;
 
 async function drainAndClose(node: SkeinNode): Promise<void> {
   const { activeRuns } = node.facts();
-  printNote(`draining ${activeRuns} runs; once more to stop at once`);
+  printNote(`Draining ${activeRuns} runs. Signal again to stop immediately.`);
   const drained = await node.drain({ timeoutMs: TERM_DRAIN_MS });
   if (!drained.ok) printNote(`${drained.error.message}`);
   await node.close();
 }
 
-/** A command that shows no start phases still has to say why its start takes long. */
+/** Commands that print no startup phases still report migrations, which can be slow. */
 const noteMigration: NonNullable<NodeOptions['onPhase']> = ({ name }) => {
   if (name.startsWith('migration')) printNote(name);
 };
@@ -56,16 +59,16 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
   let node: SkeinNode | undefined;
   const stop = (signal: StopSignal, isAgain: boolean): void => {
     const code = signal === 'SIGINT' ? 130 : 143;
-    // Sandbox hosts die with the pipe to this process, so leaving at once leaves nothing behind.
+    // Sandbox hosts exit when their pipe closes, so an immediate exit leaves no processes behind.
     if (isAgain || !node) process.exit(code);
     const { close } = node;
-    // Who cancels a run hears the signal after this.
+    // The handler that cancels the run is called after this one.
     const interrupted = (): Promise<void> =>
       Promise.resolve()
         .then(() => options.patience?.())
         .then(close, close);
     const closed = signal === 'SIGTERM' ? drainAndClose(node) : interrupted();
-    if (signal === 'SIGINT') printNote('stopping; once more to stop at once');
+    if (signal === 'SIGINT') printNote('Stopping. Press Ctrl-C again to stop immediately.');
     if (!options.endsByInterrupt) void closed.then(() => process.exit(code));
   };
   const {
@@ -96,7 +99,7 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
   void node.ended.then(({ reason }) => {
     forget();
     if (reason.kind === 'shutdown') return;
-    printNote(`the node ended: ${describeExit(reason)}`);
+    printNote(`The node stopped: ${describeExit(reason)}`);
     process.exit(1);
   });
   return started;

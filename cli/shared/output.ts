@@ -1,34 +1,37 @@
-/** How commands speak: answers on stdout, everything else on stderr, one exit code for each kind of end. */
+/** Terminal output. Results go to stdout, and everything else goes to stderr. */
 import { ERROR_TABLE, printable, type SkeinError } from '../../contracts/index.ts';
 
 export interface GlobalOptions {
   readonly json: boolean;
   readonly data: string;
-  /** Names of the flags that were typed, not taken from the environment or a default. */
+  /** The options that were typed on the command line, as opposed to variables and defaults. */
   readonly typed?: readonly string[];
 }
 
-/** The same data, with escapes for the characters that JSON leaves bare and a terminal obeys. */
+/** Prints JSON, escaping the control characters that JSON allows but a terminal would interpret. */
 export const printJson = (value: unknown): void => {
   process.stdout.write(`${printable(JSON.stringify(value) ?? 'null')}\n`);
 };
-/** What a skill gave: to a terminal as any line, to a file or a program as it is. */
+/** Prints a skill's result: sanitised for a terminal, and unchanged for a file or pipe. */
 export const printValue = (text: string): void =>
   process.stdout.isTTY ? printLine(text) : void process.stdout.write(`${text}\n`);
-/** Of what skills, packages and other nodes wrote in it nothing reaches the terminal as a command, but the colours that `paint` gives. */
+/**
+ * Prints a line without control sequences other than colours, because it may contain untrusted
+ * text.
+ */
 export const printLine = (text = ''): void => {
   process.stdout.write(`${terminalText(text)}\n`);
 };
 
-/** What is no answer: progress, advice, what went wrong. A file that it is written to gets no colours. */
+/** Prints progress, advice or an error to stderr. Colours are removed unless it is a terminal. */
 export const printNote = (text: string): void => {
   const shown = terminalText(text);
   process.stderr.write(`${process.stderr.isTTY ? shown : shown.replaceAll(COLOUR, '')}\n`);
 };
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: the sequences that `paint` writes
+// biome-ignore lint/suspicious/noControlCharactersInRegex: matches the colour codes of `paint`
 const COLOUR = /\u001b\[\d{1,2}m/g;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: the one sequence that is let through
+// biome-ignore lint/suspicious/noControlCharactersInRegex: colour codes are the only sequences allowed
 const KEPT = /(\u001b\[\d{1,2}m|[\n\t])/;
 export const terminalText = (text: string): string =>
   text
@@ -36,10 +39,13 @@ export const terminalText = (text: string): string =>
     .map((part, at) => (at % 2 === 0 ? printable(part) : part))
     .join('');
 
-/** Files and programs get lines as they are. */
+/** Only terminal output is wrapped. */
 const perhapsFolded = (text: string): string => (process.stderr.isTTY ? folded(text, 2) : text);
 
-/** Says what went wrong and what to do. @returns the exit code. */
+/**
+ * Prints an error with its advice.
+ * @returns the exit code
+ */
 export function reportError(error: SkeinError, json: boolean): number {
   const { advice, exitCode } = ERROR_TABLE[error.code];
   if (json) printJson({ ok: false, error });
@@ -51,7 +57,7 @@ export function reportError(error: SkeinError, json: boolean): number {
 }
 
 const COLUMNS = 80;
-/** Text in lines of a terminal, the second and later ones under the first, which begins at column `indent`. */
+/** Wraps text that starts at column `indent`, and indents the following lines to match. */
 export function folded(text: string, indent: number): string {
   const lines = [''];
   let width = indent;
@@ -77,7 +83,7 @@ const columnsOf = (text: string): number =>
     ? text.length
     : [...text].reduce((sum, character) => sum + (WIDE.test(character) ? 2 : 1), 0);
 
-/** A word that is longer than a line, in pieces: some languages write without spaces. */
+/** Splits a word that is longer than a line, because some languages do not use spaces. */
 function parts(word: string, columns: number): readonly string[] {
   if (columnsOf(word) <= columns || !/[^ -~]/.test(word)) return [word];
   const pieces = [''];
@@ -95,7 +101,7 @@ export const red = paint(31);
 export const dim = paint(2);
 export const bold = paint(1);
 
-/** Of the day and the second, UTC: `12-17 10:53:30`. `--json` has the year. */
+/** Formats a UTC time without the year: `12-17 10:53:30`. */
 export const shortTime = (ms: number): string =>
   new Date(ms).toISOString().slice(5, 19).replace('T', ' ');
 

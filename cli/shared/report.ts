@@ -1,4 +1,7 @@
-/** The report of an operator's command, as md and json in the data directory. Without one there it is not made for it. */
+/**
+ * Writes the report of an operator command to the data directory, as Markdown and JSON. It never
+ * creates the directory.
+ */
 import { existsSync } from 'node:fs';
 import type { Json } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
@@ -12,7 +15,7 @@ export interface Step {
   readonly detail: string;
 }
 
-/** Times a command: `finish` gives what is reported of it. */
+/** Starts timing a command. `finish` builds its report. */
 export function timed(command: string) {
   const { clock } = realPorts;
   const [startedAtMs, sinceMs] = [clock.wallMs(), clock.monotonicMs()];
@@ -28,7 +31,10 @@ export function timed(command: string) {
   return { elapsedMs, finish };
 }
 
-/** @returns where it is; undefined when it could not be written, which is said on stderr unless `isQuiet`. */
+/**
+ * A write failure is printed to stderr unless `isQuiet`.
+ * @returns the report's files, if written
+ */
 export async function keepReport(
   folder: string,
   report: OperatorReport,
@@ -39,12 +45,12 @@ export async function keepReport(
   const { writeOperatorReport } = await import('../../ops/operator-report.ts');
   const written = await writeOperatorReport(folder, report);
   if (!written.ok) {
-    if (!isQuiet) printNote(`the report was not written: ${written.error.message}`);
+    if (!isQuiet) printNote(`warning: the report was not written: ${written.error.message}`);
     return undefined;
   }
-  if (!json) printLine(dim(`report in ${written.value.md}`));
+  if (!json) printLine(dim(`Report: ${written.value.md}`));
   return written.value;
 }
 
-/** JSON as it is: what is undefined is left out. */
+/** Converts a value to plain JSON, dropping undefined fields. */
 export const asJson = (value: unknown): Json => JSON.parse(JSON.stringify(value ?? null)) as Json;

@@ -1,4 +1,4 @@
-/** What runs on a data directory, as its control endpoint says: a node, or a group of nodes in directories below it. */
+/** Finds out from its control socket whether a node or a group is running on a data directory. */
 import { join } from 'node:path';
 import { ControlClient } from '../../api/control/client.ts';
 import type { SkeinError } from '../../contracts/index.ts';
@@ -10,20 +10,20 @@ import { printNote } from './output.ts';
 
 export interface Running {
   readonly pid: number;
-  /** Undefined: it is a group. */
+  /** Undefined for a group. */
   readonly status: NodeStatus | undefined;
-  /** Of a group: node `n1` has its data in `<data>/nodes/n1`. */
+  /** The nodes of a group. Node `n1` has its data in `<data>/nodes/n1`. */
   readonly nodeNames: readonly string[] | undefined;
   readonly group: readonly GroupNode[] | undefined;
   readonly cluster: string | undefined;
   readonly nats: string | undefined;
   readonly natsCredsFile: string | undefined;
   readonly natsCaFile: string | undefined;
-  /** Whom the nats-server cut off that runs with it; null: none does. */
+  /** The clients that the embedded nats-server disconnected, or null if there is no such server. */
   readonly slowConsumers: GroupStatus['slowConsumers'];
 }
 
-/** A group says which nodes it has, and names its cluster and its NATS without more. */
+/** The fields read from a group's status. */
 interface GroupAnswer {
   readonly pid: number;
   readonly nodes: readonly GroupNode[];
@@ -32,27 +32,32 @@ interface GroupAnswer {
   readonly slowConsumers?: GroupStatus['slowConsumers'];
 }
 
-/** Who answers for a data directory: its node, its group or, while the supervisor of a group is gone, one of its nodes. */
+/**
+ * Returns a client for a data directory. If a group's supervisor is unavailable, it falls back to
+ * one of the nodes and prints a note.
+ */
 export function clientOf(dataDir: string): ControlClient {
   let said = '';
   return new ControlClient(dataDir, (node, supervisor) => {
     const pid = notedIn(join(dataDir, SUPERVISOR_FILE));
     const why =
       supervisor === 'hung'
-        ? `the supervisor of this group (process ${pid}) does not answer: ${node} and the others do, and skein up --take-over puts another in its place`
+        ? `The supervisor (process ${pid}) is not responding, so ${node} answered. To replace it: skein up --take-over`
         : pid === undefined
-          ? `the supervisor of this group is gone: ${node} and the others answer, and skein up takes them over`
-          : `this group begins or ends just now: ${node} answers meanwhile`;
+          ? `The supervisor is not running, so ${node} answered. To start a new one: skein up`
+          : `The group is starting or stopping, so ${node} answered.`;
     if (said !== why) printNote(why);
     said = why;
   });
 }
 
-/** Of a group, also while its supervisor is away; empty: it is none. */
+/** Returns the nodes of a group, even without its supervisor. It is empty for a single node. */
 export const nodesOf = async (dataDir: string): Promise<readonly GroupNode[]> =>
   (await whatRuns(dataDir, new ControlClient(dataDir, () => undefined)))?.group ?? [];
 
-/** The same with the nodes of a group under the names that `skein status` has for them; IDs where the group does not run. */
+/**
+ * Replaces node IDs in a value with the names that `skein status` shows, if the group is running.
+ */
 export async function withNodeNames<T>(value: T, dataDir: string): Promise<T> {
   const group = await nodesOf(dataDir);
   const named = group.reduce(
@@ -62,13 +67,13 @@ export async function withNodeNames<T>(value: T, dataDir: string): Promise<T> {
   return JSON.parse(named) as T;
 }
 
-/** Why it cannot be asked, when something runs there that does not answer. */
+/** Returns the error if a node is running but unresponsive. */
 export async function hungOn(dataDir: string): Promise<SkeinError | undefined> {
   const answer = await new ControlClient(dataDir).get('/v1/status');
   return !answer.ok && answer.error.code === 'NODE_UNRESPONSIVE' ? answer.error : undefined;
 }
 
-/** Undefined: nothing answers there. */
+/** Returns undefined if nothing responds. */
 export async function whatRuns(
   dataDir: string,
   client = new ControlClient(dataDir),

@@ -1,16 +1,19 @@
-/** A screen that is drawn anew until Ctrl-C. */
+/** Redraws the terminal periodically until Ctrl-C. */
 import { realPorts } from '../../host/index.ts';
 import { printLine } from './output.ts';
 
 const HOME_AND_CLEAR = '\u001b[H\u001b[J';
 
-/** Instead of what stood there, on a terminal; else below it. */
+/** Replaces the screen on a terminal, and appends otherwise. */
 export function drawLines(lines: readonly string[]): void {
   if (process.stdout.isTTY === true) process.stdout.write(HOME_AND_CLEAR);
   printLine(lines.join('\n'));
 }
 
-/** Settles with Ctrl-C, or when nobody reads. `look` is called this long after it has settled. */
+/**
+ * Calls `refresh` repeatedly, `everyMs` after each call ends. Resolves on Ctrl-C or when stdout
+ * closes.
+ */
 export async function lookAgain(everyMs: number, look: () => Promise<unknown>): Promise<void> {
   const { promise: over, resolve: end } = Promise.withResolvers<void>();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => end());

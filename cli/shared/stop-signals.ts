@@ -1,17 +1,20 @@
 /**
- * Ctrl-C and SIGTERM. A signal for a whole process group, as init systems and terminals send it, also comes a second time from `npx` or whatever else
- * has started this process and passes it on: what comes together counts once.
+ * Handles Ctrl-C and SIGTERM. A signal sent to the process group arrives twice when a parent such
+ * as `npx` forwards it, so signals in quick succession count once.
  */
 import { realPorts } from '../../host/index.ts';
 
 export type StopSignal = 'SIGINT' | 'SIGTERM';
 
-/** Nobody who wants it to end at once presses twice so fast. */
+/** This is shorter than a deliberate second key press. */
 const SAME_MS = 300;
 
 const STOP_SIGNALS: readonly StopSignal[] = ['SIGINT', 'SIGTERM'];
 
-/** Calls `stop` for each of `signals`, and says whether one came before. The others do nothing. @returns what ends that */
+/**
+ * Calls `stop` for each of `signals`, with whether one came before. Other stop signals are ignored.
+ * @returns a function that removes the handler
+ */
 export function onStopSignal(
   stop: (signal: StopSignal, isAgain: boolean) => void,
   signals = STOP_SIGNALS,

@@ -1,6 +1,6 @@
 /**
- * A node for one command, where none runs on the data directory. It is held to what the last node there was started with, and it does
- * not stand in for a group: what a group runs goes through its own nodes, unless the user asks for a local one.
+ * Starts a temporary node for one command when none is running. It follows the rules of the
+ * directory's last start. It only stands in for a stopped group if the user passes `--local`.
  */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -29,18 +29,18 @@ import { printNote } from './output.ts';
 
 export interface OwnNodeOptions extends Settings {
   readonly data: string;
-  /** The user wants one on this machine though a group has the directory: it runs as the group's first node. */
+  /** Runs as the first node of the stopped group that owns the directory. */
   readonly local?: boolean;
-  /** The command has a flag for that. */
+  /** The command has a `--local` flag, which errors can suggest. */
   readonly mayBeLocal?: boolean;
-  /** Under the rules of the directory, and nothing is written there. */
+  /** Follows the directory's rules but writes nothing to it. */
   readonly isInMemory?: boolean;
-  /** Ctrl-C is how the command is meant to end. */
+  /** Ctrl-C is the command's normal end. */
   readonly endsByInterrupt?: boolean;
   readonly patience?: LocalNodeOptions['patience'];
 }
 
-/** Failures: NODE_UNREACHABLE when the directory is a group's; those of a start. */
+/** Fails with NODE_UNREACHABLE if the directory belongs to a group, or with a startup error. */
 export async function startOwnNode(options: OwnNodeOptions): Promise<Result<SkeinNode>> {
   const { data, local = false, mayBeLocal = false, isInMemory = false } = options;
   const { endsByInterrupt = false, patience } = options;
@@ -57,10 +57,10 @@ export async function startOwnNode(options: OwnNodeOptions): Promise<Result<Skei
   return own.ok ? start(dataDir, { ...rulesOf(own.value), ...told }, ends) : own;
 }
 
-/** Schedules are for a node that stays. */
+/** Only rules carry over. Schedules are for long-running nodes. */
 const rulesOf = (last: LastStart | undefined): Settings => settingsOf(last ?? {}, 'rules');
 
-/** What a run or a question met is told as its answer. */
+/** Logs only errors, because the command prints the outcome itself. */
 const start = (
   dataDir: string,
   settings: Settings,
@@ -71,21 +71,21 @@ const start = (
     settings,
     ...ends,
     log: { level: 'error', format: 'plain' },
-    // A command does what it was told, and nothing that waits for a node.
+    // A one-off command does not resume other runs.
     resumesRuns: ends.endsByInterrupt ?? false,
   });
 
 const groupAway = (dataDir: string, last: LastStart, mayBeLocal: boolean) =>
   failure('NODE_UNREACHABLE', {
     endpoint: dataDir,
-    reason: `the group of nodes that has this directory does not run; \`skein up ${sameGroup(last)} --data ${dataDir}\` starts it${mayBeLocal ? '; --local has one of its nodes do this alone' : ''}`,
+    reason: `the node group is not running; start it with \`skein up ${sameGroup(last)} --data ${dataDir}\`${mayBeLocal ? ', or pass --local to use one of its nodes temporarily' : ''}`,
   });
 
-/** The flags that start the nodes of a directory again. */
+/** Returns the flags that restart a directory's group. */
 export const sameGroup = ({ nodes = [], file }: Pick<LastStart, 'nodes' | 'file'>): string =>
   file === undefined ? `--nodes ${nodes.length}` : `--file ${file}`;
 
-/** Of a node that is started on the data directory for just one question. */
+/** Serves one request with a temporary node. */
 export async function askAlone<T>(
   dataDir: string,
   { isQuestion = false, isOfCluster = false }: Pick<Question, 'isQuestion' | 'isOfCluster'>,
@@ -94,12 +94,13 @@ export async function askAlone<T>(
   if (isOfCluster && isInCluster(dataDir))
     return failure('NODE_UNREACHABLE', {
       endpoint: dataDir,
-      reason: 'it does not run, and its actors are those of its cluster (`skein up` starts it)',
+      reason:
+        'the node is not running, and this request needs its cluster; start it with `skein up`',
     });
   const isUnused = !existsSync(join(dataDir, 'journal.db'));
-  // What is changed there would be lost on whoever meant another directory.
+  // The user probably meant another directory, so a write here would be lost.
   if (!isQuestion && isUnused && !existsSync(dataDir)) {
-    const reason = 'no node runs there, and none ever has; --data DIR names the directory of yours';
+    const reason = 'no node has ever run there; pass your data directory with --data DIR';
     return failure('NODE_UNREACHABLE', { endpoint: resolve(dataDir), reason });
   }
   const isNew = isQuestion && isUnused;
@@ -110,21 +111,21 @@ export async function askAlone<T>(
   if (!node.ok) return node;
   if (!isQuestion)
     printNote(
-      `no node runs on ${resolve(dataDir)}: a temporary one serves this command, and stores its changes there`,
+      `No node is running on ${resolve(dataDir)}. A temporary node will store the changes there.`,
     );
   const answer = await alone(node.value);
   await node.value.close();
   return answer;
 }
 
-/** Of journals as they lie on the disk. */
+/** Queries the journals directly on disk. */
 export function askStopped<Q extends JournalQuery>(
   dataDir: string,
   query: Q,
 ): Promise<Result<QueryAnswers[Q['kind']]>> {
   const asked = nodeDirsIn(dataDir).map(stoppedNode);
   const sayDamage = ({ message }: SkeinError) =>
-    printNote(`${message}: what it knows is missing here`);
+    printNote(`warning: ${message}; results may be incomplete`);
   return askAll(asked, query, sayDamage) as Promise<Result<QueryAnswers[Q['kind']]>>;
 }
 

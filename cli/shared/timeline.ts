@@ -1,4 +1,4 @@
-/** The phases of an operator's command as they happen: printed live, kept for its report. */
+/** Prints the phases of an operator command as they happen, and collects them for its report. */
 
 import type { Json } from '../../contracts/index.ts';
 import type { OperatorReport } from '../../ops/index.ts';
@@ -12,7 +12,7 @@ interface PhaseEnd {
   readonly detail?: string;
 }
 
-/** Of a report: a node that comes and goes for days must not fill it. */
+/** Bounds the report, because a node can keep restarting for days. */
 const PHASES_MAX = 10_000;
 
 export class Timeline {
@@ -29,7 +29,7 @@ export class Timeline {
     return this.#timed.elapsedMs();
   }
 
-  /** Notes a phase without printing it. */
+  /** Records a phase without printing it. */
   keep(name: string, { ok = true, detail }: PhaseEnd = {}): Phase {
     const more = detail === undefined ? {} : { detail: detail.slice(0, 10_000) };
     const phase: Phase = { name, elapsedMs: this.elapsedMs(), ok, ...more };
@@ -37,7 +37,7 @@ export class Timeline {
     return phase;
   }
 
-  /** Notes a phase and prints it: `  1234 ms  n1 ready  process 17`. */
+  /** Records a phase and prints it: `  1234 ms  n1 ready  process 17`. */
   note(name: string, end: PhaseEnd = {}): void {
     const phase = this.keep(name, end);
     const { ok, detail } = phase;
@@ -49,10 +49,10 @@ export class Timeline {
     }
   }
 
-  /** Writes the report and says where; a report that cannot be written is said on stderr and changes nothing else. */
+  /** Writes the report and returns its path. A write failure is only a warning. */
   async report(outcome: OperatorReport['outcome'], facts: Json): Promise<string | undefined> {
     const report = { ...this.#timed.finish(true, [], facts), outcome, phases: this.#phases };
-    // Why a command failed matters more.
+    // If the command failed, its error matters more than a missing report.
     return (await keepReport(this.#options.data, report, true, outcome === 'failed'))?.md;
   }
 }

@@ -1,4 +1,4 @@
-/** Who gives an order when nobody is named: the user and the machine. */
+/** Returns `user@host`, the default identity recorded for an operator's actions. */
 import { hostname, userInfo } from 'node:os';
 
 export const userName = (): string => `${userInfo().username}@${hostname()}`.slice(0, 200);

@@ -1,4 +1,6 @@
-/** `skein actors`: messages to the actors that skill packages bring, and those that live on the node now. */
+/**
+ * `skein actors`: sends messages to actors defined by skill packages, and lists the active ones.
+ */
 
 import type { ActorMessage } from '../../actors/index.ts';
 import { failure, type Json, type Result, reasonOf, success } from '../../contracts/index.ts';
@@ -48,7 +50,7 @@ export async function listCommand({ data, json }: GlobalOptions): Promise<number
   if (!actors.ok) return reportError(actors.error, json);
   if (json) printJson(actors.value);
   else if (actors.value.length === 0)
-    printLine('none lives here now; a message brings one to life');
+    printLine('No active actors. An actor is activated by its first message.');
   else
     for (const { skill, tenant, key } of actors.value)
       printLine(`${bold(skill)}  ${tenant}  ${key}`);

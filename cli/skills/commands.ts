@@ -1,4 +1,4 @@
-/** The commands for skills, the packages that they come in, and the actors in those. */
+/** Declares the commands for developing, packaging and managing skills and their actors. */
 import type { Command } from 'commander';
 import { add, does } from '../shared/command.ts';
 import { timeSpan } from '../shared/flags.ts';
@@ -10,36 +10,36 @@ import type { SignOptions } from './signing.ts';
 import type { ImportOptions, TestOptions } from './testing.ts';
 
 export function addSkills(program: Command, skills: Command): void {
-  add(skills, 'ls', 'list the skills, where they come from and who signed them').action(
+  add(skills, 'ls', 'List skills with their origin and signer').action(
     does(async (options) => (await import('./registry.ts')).listSkillsCommand(options)),
   );
-  add(skills, 'add', 'register a skill folder with the node, for good')
-    .argument('<folders...>', 'folders with skill.json')
+  add(skills, 'add', 'Register skill folders with the node')
+    .argument('<folders...>', 'skill folders')
     .action(
       does(async (options, folders: string[]) =>
         (await import('./contract.ts')).addSkillsCommand(folders, options),
       ),
     );
-  add(skills, 'import', 'make a skill of each tool of an MCP server')
-    .argument('<url>', 'where it is: https://mcp.example.com/mcp')
-    .argument('<folder>', 'for the skills; its name begins theirs')
-    .option('--secret <name>', 'sent as a bearer token')
-    .option('--secrets <file>', 'where it is, unless it is SKEIN_SECRET_NAME')
+  add(skills, 'import', 'Generate a skill for each tool of an MCP server')
+    .argument('<url>', 'URL of the MCP server')
+    .argument('<folder>', 'output folder; its name prefixes the skill names')
+    .option('--secret <name>', 'secret to send as a bearer token')
+    .option('--secrets <file>', 'secrets file (default: the variable SKEIN_SECRET_NAME)')
     .action(
       does(async (options: ImportOptions, url: string, folder: string) =>
         (await import('./testing.ts')).importCommand(url, folder, options),
       ),
     );
-  add(skills, 'remove', 'forget a version that was added from a folder')
+  add(skills, 'remove', 'Remove a version that was added from a folder')
     .argument('<skill>', 'NAME@VERSION')
     .action(
       does(async (options, skill: string) =>
         (await import('./registry.ts')).removeCommand(skill, options),
       ),
     );
-  add(skills, 'contract', 'show the limits and grants that a call is held to')
+  add(skills, 'contract', 'Show the limits and grants that apply to a call')
     .argument('<skill>', 'name, name@range or folder')
-    .option('--profile <file>', 'YAML: the caller’s ceiling')
+    .option('--profile <file>', "YAML file with the caller's resource limits")
     .action(
       does(async (options: GlobalOptions & { readonly profile?: string }, skill: string) =>
         (await import('./contract.ts')).contractCommand(skill, options),
@@ -49,7 +49,7 @@ export function addSkills(program: Command, skills: Command): void {
     [skills, 'describe'],
     [program, 'describe-skill'],
   ] as const) {
-    add(parent, name, 'show a skill’s manifest and content hash')
+    add(parent, name, "Show a skill's manifest and content hash")
       .argument('<skill>', 'name, name@range or folder')
       .action(
         does(async (options, skill: string) =>
@@ -59,99 +59,100 @@ export function addSkills(program: Command, skills: Command): void {
   }
 }
 
-/** For authors of skill packages, from an empty folder to a published version. */
 export function addPackages(skills: Command): void {
   const testing = () => import('./testing.ts');
   const packing = () => import('./packing.ts');
   const signing = () => import('./signing.ts');
   const registry = () => import('./registry.ts');
-  add(skills, 'init', 'make a folder with a skill that runs, its tests and its types')
-    .argument('[folder]', 'its name is the name of the skill; default: here')
+  add(skills, 'init', 'Create a skill with tests and types')
+    .argument('[folder]', 'folder to create, which also names the skill (default: .)')
     .action(
       does(async (options, folder?: string) => (await testing()).initCommand(folder, options)),
     );
-  add(skills, 'test', 'check types, run the examples of the manifest, tapes/ and *.test.ts')
-    .argument('[folders...]', 'folders with skill.json; default: this one')
-    .option('--record', 'write a tape of each example into tapes/')
+  add(skills, 'test', 'Check types and run examples, recordings and tests')
+    .argument('[folders...]', 'skill folders (default: .)')
+    .option('--record', 'save a recording of each example in tapes/')
     .action(
       does(async (options: TestOptions, folders: string[]) =>
         (await testing()).testCommand(folders, options),
       ),
     );
-  add(skills, 'dev', 'test a folder again at each save, until Ctrl-C; `skein dev` also runs it')
-    .argument('[folder]', 'folder with skill.json', '.')
+  add(skills, 'dev', 'Test a skill on every save, without a node')
+    .argument('[folder]', 'skill folder', '.')
     .action(
       does(async (options, folder: string) =>
         (await import('./watch.ts')).watchCommand(folder, options),
       ),
     );
-  add(skills, 'types', 'write skill-types.d.ts from skill.json')
-    .argument('[folder]', 'folder with skill.json', '.')
+  add(skills, 'types', 'Generate skill-types.d.ts from skill.json')
+    .argument('[folder]', 'skill folder', '.')
     .action(
       does(async (options, folder: string) => (await packing()).typesCommand(folder, options)),
     );
-  add(skills, 'pack', 'bundle a folder into one package file, its types checked')
-    .argument('[folder]', 'folder with skill.json', '.')
-    .option('--out <file>', 'default: NAME-VERSION.skein.json here')
+  add(skills, 'pack', 'Type-check and bundle a skill into a package file')
+    .argument('[folder]', 'skill folder', '.')
+    .option('--out <file>', 'output file (default: NAME-VERSION.skein.json)')
     .action(
       does(async (options, folder: string) => (await packing()).packCommand(folder, options)),
     );
-  add(skills, 'keygen', 'make a key that signs packages')
-    .argument('[file]', 'never overwritten', 'signer.key')
+  add(skills, 'keygen', 'Generate a key for signing packages')
+    .argument('[file]', 'new key file', 'signer.key')
     .action(does(async (options, file: string) => (await signing()).keygenCommand(file, options)));
-  add(skills, 'sign', 'add a signature to a package file')
+  add(skills, 'sign', 'Sign a package file')
     .argument('<file>', 'NAME-VERSION.skein.json')
-    .requiredOption('--key <file>', 'made with skein skills keygen')
+    .requiredOption('--key <file>', 'private key from skein skills keygen')
     .action(
       does(async (options: SignOptions, file: string) =>
         (await signing()).signCommand(file, options),
       ),
     );
-  add(skills, 'publish', 'give a signed package to the node or to all nodes of its cluster')
+  add(skills, 'publish', 'Publish a signed package to the node or cluster')
     .argument('<file>', 'NAME-VERSION.skein.json')
-    .option('--allow-older', 'though a higher version is published')
+    .option('--allow-older', 'publish even if a higher version exists')
     .action(
       does(async (options: PublishOptions, file: string) =>
         (await registry()).publishCommand(file, options),
       ),
     );
-  add(skills, 'yank', 'take a published version out of what ranges find')
+  add(skills, 'yank', 'Exclude a published version from version ranges')
     .argument('<skill>', 'NAME@VERSION')
-    .option('--reason <text>', 'shown to who looks for it')
-    .option('--undo', 'offer it again')
+    .option('--reason <text>', 'reason to show to users of the version')
+    .option('--undo', 'restore a yanked version')
     .action(
       does(async (options: YankOptions, skill: string) =>
         (await registry()).yankCommand(skill, options),
       ),
     );
-  add(skills, 'inspect', 'show what is in a package file, and whether it would be believed here')
+  add(skills, 'inspect', "Show a package file's contents and whether it is trusted")
     .argument('<file>', 'NAME-VERSION.skein.json')
-    .option('--signers <file>', 'default: trusted-signers.yaml of the data directory')
+    .option(
+      '--signers <file>',
+      'trusted signers file (default: trusted-signers.yaml in the data directory)',
+    )
     .action(
       does(async (options, file: string) => (await signing()).inspectPackageCommand(file, options)),
     );
 }
 
-/** Which version the name of a skill stands for. */
 export function addPromotions(skills: Command): void {
   const commands = () => import('./promote.ts');
-  add(skills, 'promote', 'let a name stand for a version, if receipts show that it is better')
+  add(skills, 'promote', 'Make a version the default if run receipts show it is better')
     .argument('<skill>', 'NAME@VERSION')
-    .option('--dry-run', 'compare, and change nothing')
-    .option('--force <reason>', 'whatever the comparison says; the lineage keeps the reason')
+    .option('--dry-run', 'compare the versions without promoting')
+    .option('--force <reason>', 'promote regardless of the comparison, and record this reason')
     .action(
       does(async (options: PromoteOptions, skill: string) =>
         (await commands()).promoteCommand(skill, options),
       ),
     );
-  add(skills, 'lineage', 'show which versions a name has stood for, and why')
-    .argument('<name>', 'of the skill')
+  add(skills, 'lineage', 'Show the promotion history of a skill')
+    .argument('<name>', 'skill name')
     .action(
       does(async (options, name: string) => (await commands()).lineageCommand(name, options)),
     );
-  add(skills, 'rollback', 'let a name stand for the version of an earlier generation')
-    .argument('<name>', 'of the skill')
-    .argument('[generation]', 'its version, or the beginning of its hash; default: the one before')
+  add(skills, 'rollback', 'Make an earlier promoted version the default again')
+    .argument('<name>', 'skill name')
+    .argument('[generation]', 'version or generation hash prefix (default: the previous one)')
     .action(
       does(async (options, name: string, to?: string) =>
         (await commands()).rollbackCommand(name, to, options),
@@ -160,20 +161,20 @@ export function addPromotions(skills: Command): void {
 }
 
 export function addActors(program: Command): void {
-  const actors = add(program, 'actors', 'ask the actors of skill packages, and list them');
-  add(actors, 'ask', 'send a message to an actor, wherever it lives, and print its reply')
-    .argument('<skill>', 'the package that brings it')
-    .argument('<key>', 'which of them')
-    .argument('<type>', 'of the message, as its manifest lists it')
-    .argument('[payload]', 'JSON; default null')
-    .option('--tenant <name>', 'whose actor it is; default: default')
-    .option('--timeout <time>', 'over all tries, as 10s, which is the default', timeSpan)
+  const actors = add(program, 'actors', 'Call and list the actors of skill packages');
+  add(actors, 'ask', 'Send a message to an actor and print its reply')
+    .argument('<skill>', 'package that defines the actor')
+    .argument('<key>', 'actor key')
+    .argument('<type>', 'message type from the manifest')
+    .argument('[payload]', 'payload as JSON (default: null)')
+    .option('--tenant <name>', 'tenant that owns the actor (default: default)')
+    .option('--timeout <time>', 'total timeout, including retries (default: 10s)', timeSpan)
     .action(
       does(async (options: AskOptions, skill: string, key: string, type: string, text?: string) =>
         (await import('./actors.ts')).askCommand({ skill, key, type }, text, options),
       ),
     );
-  add(actors, 'ls', 'list the actors that live on the node, or group of nodes, now').action(
+  add(actors, 'ls', 'List the active actors').action(
     does(async (options) => (await import('./actors.ts')).listCommand(options)),
   );
 }

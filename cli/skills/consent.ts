@@ -1,4 +1,7 @@
-/** A skill gets what its manifest asks for when whoever runs it agrees: they are asked once, and again when it asks for more. */
+/**
+ * Grants a skill its declared capabilities after the user confirms. The user is asked again only
+ * when they change.
+ */
 
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -19,16 +22,16 @@ import { bold, printNote } from '../shared/output.ts';
 export interface ConsentOptions {
   readonly data: string;
   readonly signers?: string | undefined;
-  /** The user has said so on the command line. */
+  /** The user passed `--yes`. */
   readonly yes?: boolean;
 }
 
-/** A node looks at its trusted signers more often. */
+/** This is longer than the interval at which a node reloads its trusted signers. */
 const READ_AGAIN_MS = 1_000;
-/** Everybody has these. */
+/** Capabilities that every skill has. */
 const HARMLESS: ReadonlySet<string> = new Set(['log', 'clock', 'random']);
 
-/** What a skill asks for, as far as somebody has to agree. */
+/** Returns the declared capabilities that need confirmation. */
 export function wishesOf(
   { capabilities = {} }: Pick<SkillManifest, 'capabilities'>,
   input: unknown,
@@ -39,7 +42,7 @@ export function wishesOf(
   return Object.fromEntries(asked.map(([name, wish]) => [name, narrowed(wish, input)]));
 }
 
-/** What the manifest asks for, when the user agrees: asked once, and again when it asks for more. */
+/** Returns the grants for a skill, after asking the user if they have not been confirmed before. */
 export async function grantsFor(
   place: string,
   { name, capabilities, sandbox }: SkillManifest,
@@ -56,19 +59,22 @@ export async function grantsFor(
     wish === true ? capability : `${capability} ${JSON.stringify(wish)}`,
   );
   const agreed = await agreeOnce(`${place} ${JSON.stringify(grants)}`, {
-    lines: [`${bold(name)} asks for`, ...wishes.map((wish) => `  ${wish}`)],
-    question: 'Grant it? [y/N] ',
-    what: `${name} asks for ${wishes.join(', ')}`,
+    lines: [`${bold(name)} requests these capabilities:`, ...wishes.map((wish) => `  ${wish}`)],
+    question: 'Grant them? [y/N] ',
+    what: `${name} requests ${wishes.join(', ')}`,
     isAgreed: options.yes ?? false,
   });
   return agreed.ok ? success(grants) : agreed;
 }
 
-/** Whether a host is this machine. */
+/** Whether a host is a loopback address or `localhost`. */
 export const isOwnMachine = (host: string): boolean =>
   /^(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/.test(host);
 
-/** Where a skill takes any host, those that its input names are meant. Who names a host of this machine means that too. */
+/**
+ * Narrows a host wildcard to the hosts in the input. Naming a loopback host also allows private
+ * addresses.
+ */
 function narrowed(wish: unknown, input: unknown): unknown {
   const { hosts } = Object(wish) as { readonly hosts?: readonly string[] };
   if (!hosts) return wish;
@@ -85,8 +91,9 @@ const hostsIn = (value: unknown): readonly string[] => {
 };
 
 /**
- * Without the sandbox runs what the operator of the node has named, who is the user here: at the terminal they are asked, and `--yes` is not enough.
- * Nodes read the file again by themselves, and say what is missing where nobody was asked.
+ * Adds a folder to the list of those that may run without the sandbox. This needs a confirmation on
+ * the terminal, and `--yes` is not enough. Nodes reload the file, and report an error if the folder
+ * is missing from it.
  */
 async function nameFolder(
   folder: string,
@@ -99,9 +106,9 @@ async function nameFolder(
   if (!read.ok) return read;
   if (read.value.folders.includes(folder) || process.stdin.isTTY !== true)
     return success(undefined);
-  const words = `${bold(name)} asks to run without the sandbox, with all that you may do yourself.`;
-  if (!(await askUser([words], 'Let it, from this folder? [y/N] ')))
-    return failure('RUN_CANCELLED', { reason: `you said no: ${name} runs without the sandbox` });
+  const words = `${bold(name)} requests to run without the sandbox, with all of your user's permissions.`;
+  if (!(await askUser([words], 'Allow this for its folder? [y/N] ')))
+    return failure('RUN_CANCELLED', { reason: `you declined to run ${name} without the sandbox` });
   const document = parseDocument(text);
   const { folders } = read.value;
   if (folders.length === 0) document.set('withoutSandbox', [folder]);
@@ -112,7 +119,7 @@ async function nameFolder(
   } catch (thrown) {
     return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
   }
-  printNote(`${relative('.', file)} names this folder now`);
+  printNote(`Added the folder to ${relative('.', file)}.`);
   await sleep(realPorts.timers, READ_AGAIN_MS);
   return success(undefined);
 }

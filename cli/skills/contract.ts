@@ -1,4 +1,7 @@
-/** `skein skills add` and `skein skills contract`: a skill into the registry, and what a call of one is held to. */
+/**
+ * `skein skills add` registers skills. `skein skills contract` shows the limits and grants of a
+ * call.
+ */
 import { resolve } from 'node:path';
 import type { CallContract } from '../../actors/index.ts';
 import type { Ceiling, Result, SkillPackage } from '../../contracts/index.ts';
@@ -14,7 +17,10 @@ import {
   reportError,
 } from '../shared/output.ts';
 
-/** One after the other. @returns the exit code: that of the first that failed */
+/**
+ * Adds the folders in order.
+ * @returns the exit code of the first failure, or 0
+ */
 export async function addSkillsCommand(
   paths: readonly string[],
   options: GlobalOptions,
@@ -40,7 +46,7 @@ async function addSkill(path: string, options: GlobalOptions): Promise<number> {
     );
   if (manifest.sandbox === false)
     printNote(
-      'it runs without the sandbox where it is signed and named: skein skills ls says whether',
+      'This skill needs to run without the sandbox, which requires a trusted signer. Check with: skein skills ls',
     );
   return 0;
 }
@@ -63,7 +69,7 @@ export async function contractCommand(
   if (options.json) printJson(contract.value);
   else {
     const { resources, grants } = contract.value;
-    printLine(bold(`a call of ${skill} is held to`));
+    printLine(bold(`Limits and grants for a call of ${skill}`));
     for (const [name, value] of Object.entries(resources))
       printLine(`  ${name.padEnd(20)} ${value}`);
     printLine(`  ${'grants'.padEnd(20)} ${JSON.stringify(grants)}`);

@@ -1,4 +1,6 @@
-/** `skein skills describe`: what a running node, or the data directory without one, knows of a skill. */
+/**
+ * `skein skills describe`: shows a skill's manifest, from the running node or the data directory.
+ */
 import {
   printable,
   type Result,
@@ -38,7 +40,7 @@ export async function describeSkillCommand(
   return 0;
 }
 
-/** What a skill says of itself. */
+/** Reads a skill's manifest from its folder or from the registry. */
 export async function findManifest(
   wanted: string,
   dataDir: string,

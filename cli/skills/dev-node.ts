@@ -1,4 +1,7 @@
-/** The node that `skein dev` uses: the one that runs on the data directory, or one for as long as the command lasts, which other commands use meanwhile. */
+/**
+ * The node behind `skein dev`: the one already running on the data directory, or a temporary one
+ * that other commands can also use.
+ */
 
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -18,12 +21,12 @@ import { clientOf } from '../shared/running.ts';
 import { isOwnMachine } from './consent.ts';
 
 const SECRETS_TEXT =
-  '# Secrets of the nodes that `skein dev` starts. They are read again when this changes.\n{}\n';
-/** Another one is just starting, or ending. */
+  '# Secrets for nodes started by `skein dev`. Changes are reloaded automatically.\n{}\n';
+/** The retry delay while another node is starting or stopping. */
 const AGAIN_MS = 500;
 const TRIES = 20;
 
-/** Finds or starts a node, as often as it takes. */
+/** Finds a running node or starts one, whenever one is needed. */
 export class DevNode {
   readonly secretsFile: string;
   readonly #options: GlobalOptions & Settings;
@@ -34,7 +37,7 @@ export class DevNode {
     this.#options = options;
     this.#data = options.data;
     const data = resolve(options.data);
-    // `.skein` is a folder of the project, whose files its author looks at.
+    // The secrets file goes next to `.skein`, where the author can see it.
     const project = basename(data).startsWith('.') ? dirname(data) : data;
     this.secretsFile = join(project, '.dev.secrets');
   }
@@ -47,7 +50,10 @@ export class DevNode {
     return this.#close();
   }
 
-  /** @returns what to call the node that answers now. Failures: those of a start */
+  /**
+   * Fails like `startTemporaryNode`.
+   * @returns a display name for the node
+   */
   async ensure(): Promise<Result<string>> {
     for (let tries = 1; ; tries++) {
       const status = await this.client.get<{ readonly node?: string }>('/v1/status');
@@ -60,14 +66,14 @@ export class DevNode {
       if (code === 'NODE_UNREACHABLE' && this.#data !== own) {
         this.#data = own;
         printNote(
-          `the group of ${this.#options.data} does not run: other commands take --data ${own}`,
+          `The group in ${this.#options.data} is not running. Use --data ${own} with other commands.`,
         );
       } else if (code === 'NODE_RUNNING') await sleep(realPorts.timers, AGAIN_MS);
       else return started;
     }
   }
 
-  /** An entry for each secret that the skill asks for, to be filled in. */
+  /** Adds a placeholder to the secrets file for each secret that the skill declares. */
   async nameSecrets({ capabilities: { secret, http } = {} }: SkillManifest): Promise<void> {
     if (!secret || !existsSync(this.secretsFile)) return;
     const document = parseDocument(await readFile(this.secretsFile, 'utf8'));
@@ -78,10 +84,10 @@ export class DevNode {
     for (const name of missing)
       document.set(name, document.createNode({ value: 'replace-this-text', hosts, ...plain }));
     await writeFile(this.secretsFile, document.toString());
-    printNote(`write ${missing.join(', ')} into ${relative('.', this.secretsFile)}`);
+    printNote(`Set ${missing.join(', ')} in ${relative('.', this.secretsFile)}`);
   }
 
-  /** The actor of a folder, as it is now. */
+  /** Registers the current version of a folder's actor. */
   async register(
     folder: string,
     { name, version, actor }: SkillManifest,
@@ -89,7 +95,7 @@ export class DevNode {
     await this.client.post('/v1/removals', { name, version });
     const added = await this.client.post('/v1/skills', { folder });
     const [message = ''] = Object.keys(actor?.messages ?? {});
-    if (added.ok) printNote(`it answers: skein actors ask ${name} KEY ${message}`);
+    if (added.ok) printNote(`To call the actor: skein actors ask ${name} KEY ${message}`);
     return added;
   }
 
@@ -120,6 +126,6 @@ export class DevNode {
       await control.value.close();
       await node.close();
     };
-    return success(`${node.id}, started for this`);
+    return success(`temporary node ${node.id}`);
   }
 }

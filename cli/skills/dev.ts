@@ -1,6 +1,6 @@
 /**
- * `skein dev`: the loop of somebody who writes a skill. Each save is run as a node runs it, with its log lines, and then tested. What the manifest asks
- * for it gets once its author has said yes.
+ * `skein dev`: the skill author's edit loop. On each save the skill runs on a node and is then
+ * tested. It gets its declared capabilities once the author has confirmed them.
  */
 import { resolve } from 'node:path';
 import {
@@ -33,11 +33,10 @@ import { printReport, stopping } from './testing.ts';
 
 export interface DevOptions extends GlobalOptions, Settings {
   readonly input?: string;
-  /** Grants what the skill asks for without asking. */
+  /** Grants the declared capabilities without a prompt. */
   readonly yes?: boolean;
 }
 
-/** @returns the exit code. */
 export async function devCommand(path: string, options: DevOptions): Promise<number> {
   const folder = resolve(path);
   const given = await readInput(options.input);
@@ -51,7 +50,9 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
   if (!ready.ok) return reportError(ready.error, options.json);
   const ended = stopping();
   if (!options.json)
-    printNote(`${bold(first.value.name)} runs on ${ready.value} at each save; Ctrl-C ends it`);
+    printNote(
+      `Running ${bold(first.value.name)} on ${ready.value} on every save. Press Ctrl-C to stop.`,
+    );
   let notes = '';
   const { clock, timers } = realPorts;
   const watched = await atEachSave({
@@ -61,12 +62,12 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
     besides: node.secretsFile,
     round: async (signal, changed) => {
       const startMs = clock.monotonicMs();
-      if (changed !== undefined && !options.json) printLine(dim(`${changed} has changed`));
+      if (changed !== undefined && !options.json) printLine(dim(`${changed} changed`));
       const ran = await runOnce({ folder, input: given.value, options, signal, node });
       if (signal.aborted) return;
       const ranMs = clock.monotonicMs() - startMs;
       if (!options.json && ran) printRun(ran, ranMs);
-      // What may not run as it wants to is not run by a test either.
+      // A skill that the node refuses to run must not be run by its tests either.
       if (codeOf(ran) === 'SIGNATURE_REFUSED') {
         if (options.json) printJson({ changed: changed ?? null, ran, ranMs, tested: null });
         return;
@@ -76,7 +77,7 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
       const elapsedMs = clock.monotonicMs() - startMs;
       if (options.json) printJson({ changed: changed ?? null, ran: ran ?? null, ranMs, tested });
       else if (tested.ok) {
-        // They are the same at each save, most of the time.
+        // Notes rarely change between saves, so they are only printed when they do.
         const isKnown = notes === tested.value.notes.join();
         notes = tested.value.notes.join();
         printReport(isKnown ? { ...tested.value, notes: [] } : tested.value, folder, elapsedMs);
@@ -88,7 +89,7 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
   return watched.ok ? 0 : reportError(watched.error, options.json);
 }
 
-/** Undefined: it has an actor alone, which is asked and not run. */
+/** Returns undefined for a package that has only an actor, and so nothing to run. */
 async function runOnce({
   folder,
   input,
@@ -104,7 +105,7 @@ async function runOnce({
 }): Promise<Result<StructuredOutcome> | undefined> {
   const manifest = await readManifest(folder);
   if (!manifest.ok) return manifest;
-  // That of another `skein dev`, or of a group, may have ended.
+  // The node may have belonged to another `skein dev` or a group that has since stopped.
   const ready = await node.ensure();
   if (!ready.ok) return ready;
   await node.nameSecrets(manifest.value);
@@ -116,7 +117,7 @@ async function runOnce({
   const [example] = manifest.value.examples ?? [];
   const value = input ?? (example?.input as Json | undefined);
   if (value === undefined && !options.json)
-    printNote(dim('no input: --input gives one, or the first of `examples` in skill.json'));
+    printNote(dim('No input. Pass --input, or add an entry to `examples` in skill.json.'));
   const plan = {
     plan: manifest.value.name,
     steps: [{ id: 'call', skill: folder, input: '${input}' }],
@@ -132,7 +133,7 @@ async function runOnce({
   const answer = await client.run(request, (event) => {
     if (event.type === 'run.started') {
       const end = () => void client.post(`/v1/runs/${event.runId}/cancel`, { by: 'skein dev' });
-      // The next save, or the end, waits for nobody.
+      // The next save or Ctrl-C cancels the run instead of waiting for it.
       if (signal.aborted) end();
       else signal.addEventListener('abort', end, { once: true });
     }

@@ -1,4 +1,4 @@
-/** `skein skills types | pack`: what a manifest says as types, and a folder as one package file. */
+/** `skein skills types` and `skein skills pack`. */
 import { join, resolve } from 'node:path';
 import { packageFileName, readManifest } from '../../skills/index.ts';
 import { packSkill, TYPES_FILE, writeSkillTypes } from '../authoring/index.ts';
@@ -20,7 +20,7 @@ export async function typesCommand(path: string, options: GlobalOptions): Promis
   if (!written.ok) return reportError(written.error, options.json);
   const file = join(folder, TYPES_FILE);
   if (options.json) printJson({ file, written: written.value });
-  else printLine(written.value ? `${green('written')} ${file}` : `${file} says it already`);
+  else printLine(written.value ? `${green('written')} ${file}` : `${file} is up to date`);
   return 0;
 }
 
@@ -49,11 +49,11 @@ export async function packCommand(
     return 0;
   }
   for (const note of notes) printNote(`note: ${note}`);
-  if (types.kind === 'unchecked') printNote(`the types were not checked: ${types.reason}`);
+  if (types.kind === 'unchecked') printNote(`warning: types were not checked: ${types.reason}`);
   printLine(`${green('packed')} ${name}@${version} into ${file}`);
   printLine(
     dim(
-      `content ${contentHash}, ${Buffer.byteLength(source)} bytes of ${signed.sbom.components.length} parts`,
+      `content ${contentHash}, ${Buffer.byteLength(source)} bytes from ${signed.sbom.components.length} components`,
     ),
   );
   return 0;

@@ -1,4 +1,7 @@
-/** `skein skills promote | lineage | rollback`: which version a name stands for, decided by receipts. */
+/**
+ * `skein skills promote`, `lineage` and `rollback`: choose a skill's default version, based on run
+ * receipts.
+ */
 import { hash } from 'node:crypto';
 import { checkProof, verifyReceipt } from '../../bin/verify-receipt.mjs';
 import { canonicalJson, errorOf, failure, valueIn } from '../../contracts/index.ts';
@@ -31,7 +34,7 @@ import { userName } from '../shared/user-name.ts';
 import { registryReport, versionIn } from './registry.ts';
 
 export interface PromoteOptions extends GlobalOptions {
-  /** Why it is promoted whatever the comparison says. */
+  /** The reason for promoting regardless of the comparison. */
   readonly force?: string;
   readonly dryRun?: boolean;
 }
@@ -64,7 +67,7 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
       skill === named && !isDismissed;
     const disputes = await disputesOf(nodes);
     const open = disputes.find(isOpen);
-    if (open) refuse(`${open.id} about one of its answers stands`);
+    if (open) refuse(`${open.id} about one of its results is still open`);
     const inUse = last?.said ?? held.findLast((each) => each !== candidate);
     const { receipts = {}, comparison } = inUse ? await compare(inUse, candidate, nodes, data) : {};
     if (comparison && inUse && !json) show(comparison, [inUse.version, version]);
@@ -73,17 +76,17 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
       refuse(`its replicas disagreed on ${comparison.contradictions} inputs`);
     if (!isChosen || dryRun) {
       if (json) printJson({ comparison, generation: null });
-      const stands = last?.said.version ?? `its highest version until one is promoted`;
-      printNote(folded(`not promoted: ${name} stands for ${stands}`, 2));
+      const stands = last?.said.version ?? 'the highest version until one is promoted';
+      printNote(folded(`Not promoted. ${name} still resolves to ${stands}.`, 2));
       if (comparison?.verdict === 'not enough evidence')
         printNote(
           comparison.inputs < 10
-            ? 'run both on the same inputs, ten at least; or decide with --force REASON'
-            : 'more inputs may show more; or decide with --force REASON',
+            ? 'Run both versions on at least 10 identical inputs, or override with --force REASON.'
+            : 'Run both versions on more inputs, or override with --force REASON.',
         );
       return isChosen ? 0 : 1;
     }
-    // So that there is a generation to go back to.
+    // The current version is recorded first, so that there is a generation to roll back to.
     if (inUse && !last)
       last = await enter(nodes, inUse, { parent: null, why: 'the first', receipts: {} });
     const found = comparison ? `${comparison.verdict}: ${comparison.why}` : 'the first';
@@ -96,7 +99,10 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
     return tell(await enter(nodes, candidate, grounds), comparison, json);
   });
 
-/** By the receipts of the last runs of the skill, each checked as an outsider would. */
+/**
+ * Compares the versions by the receipts of the skill's latest runs. Each receipt is verified
+ * independently.
+ */
 async function compare(inUse: Version, candidate: Version, nodes: AskedNodes, data: string) {
   const own = (await nodesOf(data)).map(({ node }) => node);
   const samples = new Map([inUse, candidate].map((each) => [each.contentHash, [] as Sample[]]));
@@ -110,7 +116,7 @@ async function compare(inUse: Version, candidate: Version, nodes: AskedNodes, da
       if (code === 'ANSWER_REVOKED') continue;
       const receipt = await ask<Receipt>('/v1/queries', { kind: 'receipt', run }).catch(
         (thrown) => {
-          // Another node has carried it out, or it goes on again.
+          // The run belongs to another node, or has been resumed.
           if (!['RUN_NOT_FOUND', 'RUN_CONFLICT'].includes(errorOf(thrown).code)) throw thrown;
         },
       );
@@ -127,7 +133,7 @@ async function compare(inUse: Version, candidate: Version, nodes: AskedNodes, da
         ),
       );
       for (const { step, call, outcome, cpuMs, hashes, by } of calls) {
-        // Nobody checks what another operator says of failures and time.
+        // Failures and timings reported by another operator cannot be verified.
         if (by !== signer.id && !own.includes(by)) continue;
         if (!samples.has(hashes.package) || !hashes.input || isCutOff(outcome)) continue;
         const isContradicted = disagreed.has(`${step}/${call}`);
@@ -156,7 +162,7 @@ function show(
     );
   if (inUse.hollow ?? candidate.hollow)
     row(
-      'answers are',
+      'answers',
       both.map(({ hollow = '' }) => hollow),
     );
   printLine(folded(`${bold(verdict)}: ${why}`, 2));
@@ -172,11 +178,13 @@ function tell(generation: Generation, comparison: Comparison | undefined, json: 
   const { name, version, contentHash } = generation.said;
   const hashes = `content ${contentHash.slice(0, 12)}, generation ${generation.hash.slice(0, 12)}`;
   if (json) printJson({ comparison, generation });
-  else printLine(`${green(`${name} stands for ${version}`)}: ${hashes}`);
+  else printLine(`${green(`${name} now resolves to ${version}`)}: ${hashes}`);
   return 0;
 }
 
-/** @throws LINEAGE_BROKEN as a `SkeinException`, unless each generation is in the log that its node has signed */
+/**
+ * @throws LINEAGE_BROKEN as a `SkeinException` unless every generation is in its node's signed log
+ */
 function lineageOf(name: string, data: string): readonly Generation[] {
   const all = valueIn(new Lineages(skillsFolderOf(data)).of(name));
   try {
@@ -193,14 +201,14 @@ export async function lineageCommand(name: string, { data, json }: GlobalOptions
   try {
     const all = lineageOf(name, data);
     if (json) printJson(all);
-    else if (all.length === 0) printLine(`no version of ${name} was promoted`);
+    else if (all.length === 0) printLine(`No version of ${name} has been promoted.`);
     for (const [at, { hash: own, said, node }] of json ? [] : all.entries()) {
-      const use = at === all.length - 1 ? green('  in use') : '';
+      const use = at === all.length - 1 ? green('  current') : '';
       printLine(
         `${bold(own.slice(0, 12))}  ${said.version}  ${shortTime(said.atMs)}  by ${said.by}${use}`,
       );
       printLine(`  ${folded(said.why, 2)}`);
-      printLine(`  ${Object.keys(said.receipts).length} receipts; in the log of ${node.id}`);
+      printLine(`  ${Object.keys(said.receipts).length} receipts; logged by ${node.id}`);
     }
     return 0;
   } catch (thrown) {
@@ -211,7 +219,8 @@ export async function lineageCommand(name: string, { data, json }: GlobalOptions
 export const rollbackCommand = (name: string, to: string | undefined, options: GlobalOptions) =>
   withNodes({ ...options, changes: true }, async (nodes) => {
     const all = lineageOf(name, options.data);
-    // Before the version in use first came: a second rollback goes further back, and not forth again.
+    // The search starts before the current version's first promotion, so a second rollback goes
+    // further back.
     const since = all.findIndex(({ said }) => said.contentHash === all.at(-1)?.said.contentHash);
     const meant =
       to === undefined
@@ -219,11 +228,11 @@ export const rollbackCommand = (name: string, to: string | undefined, options: G
         : all.filter(({ hash: own, said }) => own.startsWith(to) || said.version === to);
     const [wanted] = meant;
     if (!wanted || meant.some(({ said }) => said.contentHash !== wanted.said.contentHash)) {
-      const expected = `the hash of one generation in \`skein skills lineage ${name}\`, which has ${all.length}`;
+      const expected = `the hash of one of the ${all.length} generations in \`skein skills lineage ${name}\``;
       return valueIn(
         failure('ARGUMENT_INVALID', {
           argument: 'generation',
-          found: to ?? 'no version before the one in use',
+          found: to ?? 'no earlier version',
           expected,
         }),
       );

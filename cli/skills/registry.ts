@@ -1,4 +1,4 @@
-/** `skein skills publish | ls | yank`: what the registry of a node, or of its cluster, is told and says. */
+/** `skein skills publish`, `ls`, `remove` and `yank`: read and change the skill registry. */
 import { resolve } from 'node:path';
 import { failure, printable, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
@@ -51,7 +51,7 @@ export async function removeCommand(named: string, options: GlobalOptions): Prom
   const removed = await askNode(options.data, request);
   if (!removed.ok) return reportError(removed.error, options.json);
   if (options.json) printJson({ name, version });
-  else printLine(`${green('removed')} ${named}: the version may be added anew`);
+  else printLine(`${green('removed')} ${named}; this version can be added again`);
   return 0;
 }
 
@@ -62,7 +62,7 @@ export async function versionIn(
   const at = named.lastIndexOf('@');
   const [name, version] = [named.slice(0, at), named.slice(at + 1)];
   if (at > 0 && valid(version) !== null) return success({ name, version });
-  const expected = 'NAME@VERSION, the version in full';
+  const expected = 'NAME@VERSION with an exact version';
   return failure('ARGUMENT_INVALID', { argument: 'skill', found: named, expected });
 }
 
@@ -80,8 +80,8 @@ export async function yankCommand(named: string, options: YankOptions): Promise<
   const answer = await askNode<unknown>(options.data, request);
   if (!answer.ok) return reportError(answer.error, options.json);
   if (options.json) printJson({ name, version, yanked: reason });
-  else if (reason === null) printLine(`${green('offered again')} ${named}`);
-  else printLine(`${green('yanked')} ${named}: ranges pass over it, its exact version still runs`);
+  else if (reason === null) printLine(`${green('restored')} ${named}`);
+  else printLine(`${green('yanked')} ${named}; ranges skip it, but the exact version still runs`);
   return 0;
 }
 
@@ -99,24 +99,24 @@ export async function listSkillsCommand(options: GlobalOptions): Promise<number>
     for (const note of notesOf(entry)) printLine(`  ${note}`);
   }
   if (isFollowing === false)
-    printLine(red('the registry of the cluster is away; this is what the node holds'));
-  if (signersProblem !== null) printLine(red(`the trusted signers: ${signersProblem}`));
+    printLine(red("The cluster registry is unavailable. This list is the node's local copy."));
+  if (signersProblem !== null) printLine(red(`Cannot load the trusted signers: ${signersProblem}`));
   return 0;
 }
 
 export function notesOf(entry: RegistryEntry): readonly string[] {
   const { origin, signer, yanked, refused, isSandboxed, isPromoted } = entry;
   return [
-    ...(isPromoted ? ['promoted: its name stands for this version'] : []),
+    ...(isPromoted ? ['promoted: the default version'] : []),
     ...(signer === null ? [] : [dim(`signed by ${printable(signer)}`)]),
-    ...(origin === 'added' ? [dim('added by its folder')] : []),
+    ...(origin === 'added' ? [dim('added from a folder')] : []),
     ...(isSandboxed ? [] : ['runs without the sandbox']),
     ...(yanked === null ? [] : [`yanked: ${printable(yanked)}`]),
-    ...(refused === null ? [] : [red(`does not run: ${printable(refused)}`)]),
+    ...(refused === null ? [] : [red(`cannot run: ${printable(refused)}`)]),
   ];
 }
 
-/** Of the running node or group, or of the data directory where none runs. */
+/** Reads the registry from the running node or group, or else from the data directory. */
 export async function registryReport(options: GlobalOptions): Promise<Result<RegistryReport>> {
   const remote = await clientOf(options.data).get<RegistryReport>('/v1/registry');
   if (remote.ok || remote.error.code !== 'NODE_UNREACHABLE') return remote;
@@ -126,7 +126,7 @@ export async function registryReport(options: GlobalOptions): Promise<Result<Reg
   if (!signers.ok) return signers;
   const { wallMs } = realPorts.clock;
   const trust = { signers: () => signers.value, wallMs };
-  // Of a group that is stopped its first node knows as much as the others.
+  // In a stopped group, every node has the same registry, so the first one is read.
   const [own = options.data, ofNode = own] = nodeDirsIn(options.data);
   const registry = await openRegistry({ dataDir: ofNode }, trust);
   if (!registry.ok) return registry;

@@ -1,4 +1,4 @@
-/** `skein skills keygen | sign | inspect`: an author's key, what it signs, and what is in a package file. */
+/** `skein skills keygen`, `sign` and `inspect`. */
 import { join, resolve } from 'node:path';
 import {
   failure,
@@ -43,8 +43,8 @@ export async function keygenCommand(path: string, options: GlobalOptions): Promi
   const keyid = keyIdOf(key.value.publicKey);
   if (options.json) printJson({ file, publicKey, keyid });
   else {
-    printLine(`${green('made')} ${file}; keep it to yourself`);
-    printLine('for trusted-signers.yaml of whoever is to run what it signs:');
+    printLine(`${green('created')} ${file}; keep it private`);
+    printLine('To trust this key, operators add it to trusted-signers.yaml:');
     printLine(`signers:\n  - name: you\n    publicKey: ${publicKey}`);
   }
   return 0;
@@ -70,7 +70,7 @@ export async function signCommand(path: string, options: SignOptions): Promise<n
   return 0;
 }
 
-/** The file appears whole, or stays as it was. Failure: FILE_UNWRITABLE. */
+/** Writes the file atomically. Fails with FILE_UNWRITABLE. */
 export function writePackage(file: string, signed: SignedPackage): Result<void> {
   try {
     writeFileDurably(file, Buffer.from(encodePackage(signed)).toString(), 0o644);
@@ -84,7 +84,7 @@ export interface SignersOption {
   readonly signers?: string;
 }
 
-/** The signers that an operator's file names; without a file there are none. */
+/** Reads the trusted signers. A missing default file means that there are none. */
 export async function signersOf({
   data,
   signers,
@@ -128,18 +128,18 @@ export async function inspectPackageCommand(
   printLine(`${bold(`${manifest.name}@${manifest.version}`)}  ${printable(manifest.description)}`);
   printLine(dim(`content ${contentHash}`));
   const asks = Object.keys(manifest.capabilities ?? {}).join(', ') || 'nothing';
-  printLine(`  source ${Buffer.byteLength(source)} bytes; asks for ${asks}`);
+  printLine(`  source ${Buffer.byteLength(source)} bytes; requests ${asks}`);
   printLine('  signatures');
   for (const signature of signed.signatures)
     printLine(`    ${signatureLine(signature, signers.value)}`);
   printLine(`  ${judged.ok ? green(`trusted: ${judged.value.name}`) : red(judged.error.message)}`);
-  printLine('  made of');
+  printLine('  components');
   for (const component of signed.sbom.components) printLine(`    ${componentLine(component)}`);
   return 0;
 }
 
 function signatureLine({ keyid }: PackageSignature, signers: readonly TrustedSigner[]): string {
-  const name = signers.find((signer) => signer.keyid === keyid)?.name ?? 'somebody unknown here';
+  const name = signers.find((signer) => signer.keyid === keyid)?.name ?? 'an unknown signer';
   return `key ${keyid.slice(0, 12)} of ${name}`;
 }
 

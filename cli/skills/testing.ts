@@ -1,4 +1,4 @@
-/** `skein skills init | test`: a folder to start from, and what is wrong with one. */
+/** `skein skills init`, `import` and `test`. */
 import { existsSync } from 'node:fs';
 import { basename, relative, resolve } from 'node:path';
 import { failure, printable } from '../../contracts/index.ts';
@@ -30,8 +30,8 @@ export async function initCommand(
 ): Promise<number> {
   const folder = resolve(named ?? '.');
   if (named === undefined && existsSync('package.json')) {
-    const found = 'none, and this folder is a project of its own (package.json)';
-    const expected = 'a folder for the skill: skein skills init greeter';
+    const found = 'none, and the current directory already has a package.json';
+    const expected = 'a folder for the skill, as in: skein skills init greeter';
     const details = { argument: 'folder', found, expected };
     return reportError(failure('ARGUMENT_INVALID', details).error, options.json);
   }
@@ -42,10 +42,10 @@ export async function initCommand(
     printJson(made.value);
     return 0;
   }
-  printLine(`${green('made')} ${name} in ${folder}: ${files.join(', ')}`);
+  printLine(`${green('created')} ${name} in ${folder}: ${files.join(', ')}`);
   printLine('next:');
   const place = named === undefined ? '' : ` ./${relative('.', folder)}`;
-  printLine(`  npx skein dev${place}    # runs and tests it at each save`);
+  printLine(`  npx skein dev${place}    # run and test it on every save`);
   printLine(`  npx skein run${place || ' ./'} --input '{"name":"Ada"}'`);
   printLine(`  npx skein skills pack${place}`);
   return 0;
@@ -68,19 +68,20 @@ export async function importCommand(
     return 0;
   }
   for (const { tool, skill, note } of made.value) {
-    printLine(`${green('made')} ${skill} ${dim(`of ${printable(tool)}`)}`);
-    if (note !== null) printNote(`  takes any object: ${printable(note)}`);
+    printLine(`${green('created')} ${skill} ${dim(`from ${printable(tool)}`)}`);
+    if (note !== null)
+      printNote(`  accepts any object, because its schema is unsupported: ${printable(note)}`);
   }
   const [first] = made.value;
-  if (!first) printLine('the server has no tools');
+  if (!first) printLine('The server has no tools.');
   else {
-    printLine('read what each says of itself in its skill.json; then:');
+    printLine('Review the description in each skill.json, then:');
     const place = relative('.', first.folder);
     printLine(
       `  npx skein run ${place.startsWith('.') ? place : `./${place}`} --yes --input '{…}'`,
     );
     printLine(`  npx skein skills add ${relative('.', folder)}/*    # for plans and agents`);
-    printLine('a plan grants them `http`, policy.cedar agents: docs/skills.md shows both');
+    printLine('Grant them `http` in a plan, or in policy.cedar for agents. See docs/skills.md.');
   }
   return 0;
 }
@@ -89,7 +90,10 @@ export interface TestOptions extends GlobalOptions {
   readonly record?: boolean;
 }
 
-/** One folder after the other. @returns the exit code: that of the first that failed */
+/**
+ * Tests the folders in order.
+ * @returns the exit code of the first failure, or 0
+ */
 export async function testCommand(paths: readonly string[], options: TestOptions): Promise<number> {
   const ended = stopping();
   let code = 0;
@@ -112,7 +116,7 @@ async function testOne(folder: string, options: TestOptions, signal: AbortSignal
   return tested.value.ok ? 0 : 1;
 }
 
-/** The first Ctrl-C ends what runs in order; the second the process. */
+/** Returns a signal that the first Ctrl-C aborts. The second Ctrl-C exits the process. */
 export function stopping(): { readonly signal: AbortSignal; readonly release: () => void } {
   const controller = new AbortController();
   const release = onStopSignal((_signal, isAgain) => {
@@ -128,10 +132,10 @@ export function printReport(report: FolderReport, folder: string, elapsedMs: num
   if (printed !== '') printLine(dim(printed.trimEnd()));
   const failed = cases.filter(({ ok }) => !ok);
   for (const each of failed) printFailed(each, folder);
-  if (fault !== null) printLine(red(`the tests did not come to their end: ${fault}`));
+  if (fault !== null) printLine(red(`The tests did not finish: ${fault}`));
   const skipped = cases.filter(({ isSkipped }) => isSkipped).length;
   const parts = [
-    types.kind === 'checked' ? 'types fit' : `types not checked (${types.reason})`,
+    types.kind === 'checked' ? 'types ok' : `types not checked (${types.reason})`,
     `${cases.length - failed.length - skipped} passed`,
     ...(failed.length > 0 ? [red(`${failed.length} failed`)] : []),
     ...(skipped > 0 ? [`${skipped} skipped`] : []),

@@ -1,16 +1,17 @@
-/** `skein skills dev`: tests a folder at each save. Unlike `skein dev` it needs no node and no grants. */
+/**
+ * `skein skills dev`: tests a folder on every save. Unlike `skein dev`, it needs no node or grants.
+ */
 import { resolve } from 'node:path';
 import { realPorts } from '../../host/index.ts';
 import { atEachSave, testSkillFolder } from '../authoring/index.ts';
 import { dim, type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
 import { printReport, stopping } from './testing.ts';
 
-/** @returns the exit code */
 export async function watchCommand(path: string, { json }: GlobalOptions): Promise<number> {
   const folder = resolve(path);
   const { clock, timers } = realPorts;
   const ended = stopping();
-  if (!json) printLine(dim(`watching ${folder}; Ctrl-C ends it`));
+  if (!json) printLine(dim(`Watching ${folder}. Press Ctrl-C to stop.`));
   const watched = await atEachSave({
     folder,
     timers,
@@ -20,10 +21,11 @@ export async function watchCommand(path: string, { json }: GlobalOptions): Promi
       const tested = await testSkillFolder(folder, { signal });
       if (signal.aborted) return;
       if (json) return printJson({ changed: changed ?? null, ...tested });
-      if (changed !== undefined) printLine(dim(`${changed} has changed`));
+      if (changed !== undefined) printLine(dim(`${changed} changed`));
       if (!tested.ok) return void reportError(tested.error, false);
       printReport(tested.value, folder, clock.monotonicMs() - startedMs);
-      for (const { name, output } of tested.value.gave) printLine(dim(`  ${name} gives ${output}`));
+      for (const { name, output } of tested.value.gave)
+        printLine(dim(`  ${name} returned ${output}`));
     },
   });
   ended.release();

@@ -1,6 +1,7 @@
 /**
- * `skein diagnose`: what somebody needs who is to help with a node, packed, shown, and sent to nobody without a yes. Nothing is taken out of it afterwards: it
- * is made of counts, codes and Skein's own sentences, so no input, name, address or secret gets in.
+ * `skein diagnose`: prints a support bundle, and sends it only with the user's consent. It needs no
+ * redaction: it is built from counts, codes and Skein's own messages, so it never contains inputs,
+ * names, addresses or secrets.
  */
 import { existsSync } from 'node:fs';
 import { arch, availableParallelism, platform, release, totalmem } from 'node:os';
@@ -51,12 +52,15 @@ export async function diagnoseCommand(options: DiagnoseOptions): Promise<number>
     url?.protocol === 'https:' || (url?.protocol === 'http:' && url.hostname === '127.0.0.1');
   const hasUser = Boolean(url?.username || url?.password);
   if (send !== undefined && (!isSafe || hasUser)) {
-    const found = hasUser ? 'a URL with a user or a password' : send.slice(0, 100);
+    const found = hasUser ? 'a URL with credentials' : send.slice(0, 100);
     const wrong = { argument: '--send', found, expected: 'https://HOST/PATH' };
     return reportError(failure('ARGUMENT_INVALID', wrong).error, json);
   }
   if (!nodeDirsIn(data).some((folder) => existsSync(join(folder, 'journal.db')))) {
-    const none = failure('FILE_UNREADABLE', { file: data, reason: 'no node has a journal there' });
+    const none = failure('FILE_UNREADABLE', {
+      file: data,
+      reason: 'the directory contains no journal',
+    });
     return reportError(none.error, json);
   }
   const key = keyIn(data);
@@ -68,12 +72,14 @@ export async function diagnoseCommand(options: DiagnoseOptions): Promise<number>
   else printLine(JSON.stringify(packed, null, 2));
   if (!url) return 0;
   if (!key.ok) return reportError(key.error, json);
-  const shown = [`That is all that ${url.host} would get, signed with the key that it names.`];
-  // Nobody is asked about what went to a file.
+  const shown = [
+    `The data above is everything that ${url.host} will receive, signed with the key shown.`,
+  ];
+  // The prompt only appears if the user has seen the bundle, so not when it went to a file.
   const isSeen = process.stdin.isTTY && process.stdout.isTTY;
   const isAgreed = yes || (isSeen && (await askUser(shown, 'Send it? [y/N] ')));
   if (!isAgreed) {
-    printNote('nothing was sent; --yes agrees');
+    printNote('Nothing was sent. Pass --yes to send without a prompt.');
     return 1;
   }
   const payload = Buffer.from(canonicalJson(packed));
@@ -86,7 +92,7 @@ export async function diagnoseCommand(options: DiagnoseOptions): Promise<number>
     signatures: [{ keyid: keyIdOf(key.value.publicKey), sig }],
   });
   if (!sent.ok) return reportError(sent.error, json);
-  printNote(`it was sent to ${url.host}`);
+  printNote(`Sent to ${url.host}.`);
   return 0;
 }
 
@@ -95,10 +101,13 @@ function keyIn(data: string): Result<NodeKey> {
   if (!secret.ok) return secret;
   return secret.value
     ? success(nodeKeyOf(secret.value.seed))
-    : failure('FILE_UNREADABLE', { file: join(data, 'node.key'), reason: 'it is not there' });
+    : failure('FILE_UNREADABLE', {
+        file: join(data, 'node.key'),
+        reason: 'the file does not exist',
+      });
 }
 
-/** Why a node tells nothing, and whether its journal does. */
+/** Describes a node that does not respond, and whether its journal is readable. */
 async function ofSilent(folder: string, code: string) {
   if (code !== 'NODE_UNREACHABLE') return { error: code };
   if (!existsSync(join(folder, 'journal.db'))) return { error: code, journal: 'missing' };
@@ -106,7 +115,10 @@ async function ofSilent(folder: string, code: string) {
   return { error: code, journal: read.ok ? 'readable' : read.error.code };
 }
 
-/** What cannot be read is told by its code: that is when somebody needs help. */
+/**
+ * Anything unreadable is reported by its error code, because the bundle matters most when things
+ * are broken.
+ */
 async function pack(data: string) {
   const nowMs = realPorts.clock.wallMs();
   const sinceMs = nowMs - DAY_MS;
@@ -146,7 +158,10 @@ const figuresOf = (status: NodeStatus) => ({
   hostProcesses: status.sandboxes.map(({ living }) => living),
 });
 
-/** The sentence of a line is Skein's and its facts stand beside it; but skills and actors say what they like. */
+/**
+ * Counts log lines by message. Skein's messages are fixed text, but those of skills and actors can
+ * contain anything and are left out.
+ */
 function counted(lines: readonly LogLine[]): Readonly<Record<string, number>> {
   const said = Map.groupBy(lines, (line) => {
     if (line.skill !== undefined || line.actor !== undefined) return 'of a skill or an actor';
@@ -157,7 +172,7 @@ function counted(lines: readonly LogLine[]): Readonly<Record<string, number>> {
   return Object.fromEntries([...said].map(([sentence, all]) => [sentence, all.length]));
 }
 
-/** Failure: EGRESS_FAILED. */
+/** Fails with EGRESS_FAILED. */
 async function post(url: URL, envelope: object): Promise<Result<void>> {
   const { hostname, host } = url;
   const failed = (reason: string) => failure('EGRESS_FAILED', { url: host, reason });

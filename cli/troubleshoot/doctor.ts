@@ -1,4 +1,4 @@
-/** `skein doctor`: what is wrong, from the ground up. */
+/** `skein doctor`: checks each layer from the bottom up, and names the first that fails. */
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { controlSocket } from '../../api/index.ts';
@@ -29,7 +29,7 @@ export interface DoctorCommandOptions extends GlobalOptions {
   readonly cluster?: string;
 }
 
-/** Names of the nodes of a group that answer, each by itself. */
+/** Returns the names of a group's nodes that respond directly. */
 async function answeringIn(dataDir: string): Promise<readonly string[]> {
   const [, ...folders] = nodeDirsIn(dataDir);
   const found = folders.map(async (each) => ((await whatRuns(each)) ? [basename(each)] : []));
@@ -65,7 +65,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
     cluster,
     ports: realPorts,
     log,
-    // Who closes takes its socket away.
+    // A clean shutdown removes the socket.
     wasKilled: !running && existsSync(controlSocket(dataDir).path),
     unsupervised,
     slowConsumers: running?.slowConsumers ?? null,
@@ -85,7 +85,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
     if (failing) {
       const { layer, advice = '' } = failing;
       printLine(`\n${red('failing')} ${folded(`${layer}. ${advice}`, 8)}`);
-    } else printLine(`\n${green('nothing fails')}`);
+    } else printLine(`\n${green('No check failed.')}`);
   }
   const report = await keepReport(dataDir, finish(exitCode === 0, steps, asJson(diagnosis)), json);
   if (json)
@@ -95,11 +95,14 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
 
 type Way = Pick<Running, 'nats' | 'natsCredsFile' | 'natsCaFile'>;
 
-/** Of what runs there when something does. A server of its own runs only then. */
+/**
+ * Returns the stored NATS settings, for when no node is running. An embedded server is down then
+ * too.
+ */
 const wayOf = (place: ClusterPlace | undefined): Way | undefined =>
   place && { nats: place.nats, natsCredsFile: place.natsCreds, natsCaFile: place.natsCa };
 
-/** What flags name; without them, what the running node uses. */
+/** Flags take precedence over the settings of the running node. */
 function accessOf(
   options: DoctorCommandOptions,
   running: Way | undefined,
@@ -127,7 +130,7 @@ const MARKS: Readonly<Record<CheckReport['verdict'], string>> = {
   skipped: dim('skipped'),
 };
 
-/** Many are skipped for one reason: it is said once. */
+/** Groups skipped checks by reason. */
 function showSkipped(checks: readonly CheckReport[]): void {
   const skipped = checks.filter(({ verdict }) => verdict === 'skipped');
   for (const [why, same] of Map.groupBy(skipped, ({ found }) => found))

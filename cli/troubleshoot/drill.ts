@@ -1,6 +1,6 @@
 /**
- * `skein drill`: three nodes of its own fall ill, and a runbook shows what it is worth. Are people told, do its commands name the
- * cause, does the cluster get well by them, and is every run known afterwards?
+ * `skein drill`: tests a runbook on a temporary three-node cluster. It checks that the alert fires,
+ * that the runbook's commands find the cause and fix it, and that no run is lost.
  */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -36,22 +36,24 @@ import { loadRunbook, type Runbook, type RunbookStep, runbookNames, saysSo } fro
 
 export interface DrillOptions extends GlobalOptions {
   readonly all?: boolean;
-  /** Whoever practises mends it. */
+  /** The user fixes the problem instead of the runbook's commands. */
   readonly byHand?: boolean;
 }
 
-/** What a drill has shown. */
 interface DrillResult {
   readonly name: string;
-  /** From the cause until people were told; null: they were not. */
+  /** Time from injection to the alert, or null if none fired. */
   readonly toldAfterMs: number | null;
-  /** From the cause until everything worked again; null: it did not. */
+  /** Time from injection to recovery, or null if the cluster did not recover. */
   readonly wellAfterMs: number | null;
-  /** In sentences; empty: the runbook is worth its name. */
+  /** Empty if the drill passed. */
   readonly problems: readonly string[];
 }
 
-/** Of the folder in which the commands of a runbook run, as they do for its reader. */
+/**
+ * The data directory, relative to where the runbook's commands run. It is the default, as for a
+ * reader.
+ */
 const DATA = '.skein';
 const PREFIX = 'skein-drill-';
 const DAY_MS = 86_400_000;
@@ -61,7 +63,7 @@ const UNRESPONSIVE = /^error\s+NODE_UNRESPONSIVE/m;
 const TOLD_MS = 180_000;
 const LOOK_MS = 500;
 const END_MS = 60_000;
-/** As an experiment says it. */
+/** Matches the line that an experiment prints when it starts injecting faults. */
 const BEGUN = /\d+ faults? in /;
 
 export async function drillCommand(
@@ -70,7 +72,7 @@ export async function drillCommand(
 ): Promise<number> {
   const names = all ? runbookNames() : wanted;
   if (names.length === 0 || (all && wanted.length > 0)) {
-    const expected = `either --all or some of ${runbookNames().join(', ')}`;
+    const expected = `either --all or one or more of ${runbookNames().join(', ')}`;
     const none = { argument: 'runbook', found: all ? 'both' : 'none', expected };
     return reportError(failure('ARGUMENT_INVALID', none).error, json);
   }
@@ -93,14 +95,18 @@ export async function drillCommand(
 }
 
 function show({ name, toldAfterMs, wellAfterMs, problems }: DrillResult): void {
-  const told = toldAfterMs === null ? 'nobody was told' : `told after ${milliseconds(toldAfterMs)}`;
-  const well = wellAfterMs === null ? 'not well' : `well after ${milliseconds(wellAfterMs)}`;
+  const told = toldAfterMs === null ? 'no alert' : `alert after ${milliseconds(toldAfterMs)}`;
+  const well =
+    wellAfterMs === null ? 'not recovered' : `recovered after ${milliseconds(wellAfterMs)}`;
   const verdict = problems.length === 0 ? green('passed') : red('failed');
   printLine(`${bold(name.padEnd(20))} ${verdict}  ${told}, ${well}`);
   for (const problem of problems) printLine(`  ${folded(problem, 2)}`);
 }
 
-/** Sockets have names of a hundred characters at most. What killed drills have left goes after a day. */
+/**
+ * Returns a temporary directory short enough for socket paths (about 100 characters). It also
+ * removes day-old leftovers of killed drills.
+ */
 function shortTemporary(): string {
   const folder = tmpdir().length > 40 ? '/tmp' : tmpdir();
   for (const name of readdirSync(folder).filter((each) => each.startsWith(PREFIX))) {
@@ -112,7 +118,7 @@ function shortTemporary(): string {
   return folder;
 }
 
-/** One runbook on a cluster that is made for it and removed again. */
+/** Runs one runbook on its own temporary cluster. */
 class Drill {
   readonly #book: Runbook;
   readonly #say: (text: string) => void;
@@ -122,7 +128,7 @@ class Drill {
   readonly #problems: string[] = [];
   readonly #stop = new AbortController();
   #group: Started | undefined;
-  /** The load, with the faults if there are any. */
+  /** The experiment that generates the load and any faults. */
   #load: Started | undefined;
 
   constructor(book: Runbook, say: (text: string) => void) {
@@ -135,10 +141,10 @@ class Drill {
     const { name, title, Look, Mend, Practise } = this.#book;
     const none = { name, toldAfterMs: null, wellAfterMs: null, problems: this.#problems };
     this.#say(`${bold(title)}`);
-    this.#tell(`three nodes begin in ${this.#folder}`);
+    this.#tell(`starting three nodes in ${this.#folder}`);
     this.#group = this.#start('skein up --nodes 3 --threads 1 --unsupervised 5s');
     if ((await this.#do('skein status --wait 2m')).exitCode !== 0) {
-      this.#problems.push(`the nodes did not begin: ${this.#group.said()}`);
+      this.#problems.push(`the nodes did not start: ${this.#group.said()}`);
       return none;
     }
     if (!(await this.#plant(Practise))) return none;
@@ -149,23 +155,21 @@ class Drill {
       for (const step of [...Look, ...Mend])
         if (!this.#stop.signal.aborted) await this.#follow(step, Mend.includes(step));
     if (this.#stop.signal.aborted) {
-      this.#problems.push('somebody interrupted it');
+      this.#problems.push('the drill was interrupted');
       return { ...none, toldAfterMs };
     }
     const wellMs = await this.#well();
     return { ...none, toldAfterMs, wellAfterMs: wellMs === null ? null : wellMs - illMs };
   }
 
-  /** The cluster ends, and nothing of it stays. */
+  /** Stops the cluster and deletes its files. */
   async end(): Promise<void> {
     this.#stop.abort();
     for (const started of [this.#load, this.#group]) await started?.end();
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  // --- what a page says -------------------------------------------------------------------------------------------
-
-  /** @returns whether the cause is there */
+  /** @returns whether the problem was injected */
   async #plant(steps: readonly RunbookStep[]): Promise<boolean> {
     for (const step of steps) {
       if ('byHand' in step) continue;
@@ -176,24 +180,27 @@ class Drill {
         if (await this.#load.says(BEGUN)) continue;
         const report = this.#readLoad();
         const why = typeof report === 'string' ? report : report.reasons.join('; ');
-        this.#problems.push(`the cause could not be planted: ${why}`);
+        this.#problems.push(`the problem could not be injected: ${why}`);
         return false;
       }
       const { exitCode, output } = await this.#do(command);
       if (exitCode === 0) continue;
-      this.#problems.push(`the cause could not be planted: ${command}: ${output.trim()}`);
+      this.#problems.push(`the problem could not be injected: ${command}: ${output.trim()}`);
       return false;
     }
     return true;
   }
 
-  /** Until somebody would have been woken. @returns how long that took */
+  /**
+   * Waits for the alert to be sent.
+   * @returns how long that took
+   */
   async #told(sinceMs: number): Promise<number | null> {
     const { alert } = this.#book;
     const data = join(this.#folder, DATA);
     const client = new ControlClient(data, () => undefined);
     const seen = new Set<string>();
-    this.#tell(`waiting until people are told: ${alert}`);
+    this.#tell(`waiting for the alert: ${alert}`);
     while (this.#nowMs() - sinceMs < TOLD_MS && !this.#stop.signal.aborted) {
       const found = await client.get<readonly StandingAlert[]>('/v1/alerts');
       for (const { summary, isTold } of found.ok ? await withNodeNames(found.value, data) : []) {
@@ -207,15 +214,17 @@ class Drill {
     }
     if (this.#stop.signal.aborted) return null;
     const others =
-      seen.size > 0 ? `they were told: ${[...seen].join('; ')}` : 'nor of anything else';
-    this.#problems.push(`nobody was told of "${alert}" in ${milliseconds(TOLD_MS)}, ${others}`);
+      seen.size > 0 ? `other alerts: ${[...seen].join('; ')}` : 'there were no other alerts';
+    this.#problems.push(
+      `the alert "${alert}" did not fire within ${milliseconds(TOLD_MS)}; ${others}`,
+    );
     return null;
   }
 
   async #follow(step: RunbookStep, isRepair: boolean, attempt = 1): Promise<void> {
     if ('byHand' in step) {
-      this.#tell(`by hand: ${step.byHand}`);
-      // What people mend outside is the fault here.
+      this.#tell(`manual step: ${step.byHand}`);
+      // In a drill, removing the injected fault stands in for a manual repair.
       await this.#endLoad();
       return;
     }
@@ -223,7 +232,7 @@ class Drill {
     this.#tell(`$ ${command}`);
     const { exitCode, output, fault } = await this.#do(command);
     if (fault && !this.#stop.signal.aborted) {
-      this.#problems.push(`"${command}" did not end: ${fault}`);
+      this.#problems.push(`"${command}" did not finish: ${fault}`);
       return;
     }
     // A diagnosis may exit with an error by design. A repair with no expected output has only its exit code to show that it worked.
@@ -233,39 +242,41 @@ class Drill {
     }
     const missing = expected.filter((line) => !saysSo(output, line));
     // A diagnosis changes nothing, so it is repeated when a busy node was left out of its output.
-    const isIncomplete = !isRepair && missing.length > 0 && output.includes('does not answer');
+    const isIncomplete = !isRepair && missing.length > 0 && output.includes('is not responding');
     if (isIncomplete && attempt < COMMAND_ATTEMPTS)
       return this.#follow(step, isRepair, attempt + 1);
     for (const line of expected) if (!missing.includes(line)) this.#say(dim(`            ${line}`));
     if (missing.length === 0) return;
     this.#say(output.trimEnd());
-    this.#problems.push(`"${command}" does not say: ${missing.join(' / ')}`);
+    this.#problems.push(`"${command}" did not print: ${missing.join(' / ')}`);
   }
 
   async #letMend(): Promise<void> {
-    this.#tell('your turn. In another terminal `skein` is that of these nodes after');
+    this.#tell('Your turn. To point `skein` at these nodes, run this in another terminal:');
     this.#say(`\n  cd '${this.#folder}' && PATH="$PWD:$PATH"\n`);
-    this.#say(`            Look what is wrong, and mend what commands can mend. Press Enter
-            here when you know what has to be done outside (a disk, a network):
-            it is done then.`);
+    this.#say(`            Find the problem and fix what you can with commands. If it needs an
+            external fix (a disk, the network), press Enter here to apply it.`);
     const isThere = await new Promise<boolean>((answered) =>
       process.stdin.once('data', () => answered(true)).once('end', () => answered(false)),
     );
     process.stdin.pause();
-    if (!isThere) this.#problems.push('nobody was there to mend it');
+    if (!isThere) this.#problems.push('standard input closed before the problem was fixed');
   }
 
-  /** By the experiment whose load it was. @returns when everything worked again */
+  /**
+   * Checks recovery with the report of the load experiment.
+   * @returns the time of recovery
+   */
   async #well(): Promise<number | null> {
     await this.#endLoad();
     const report = this.#readLoad();
     if (typeof report === 'string') {
-      this.#problems.push(`nobody knows how the runs went: ${report}`);
+      this.#problems.push(`the load produced no report: ${report}`);
       return null;
     }
     const { recoveredAfterMs, lost, verdict, reasons } = report;
     if (lost.length > 0 || verdict === 'failed') this.#problems.push(...reasons);
-    else this.#tell('all works, and no run is lost');
+    else this.#tell('the cluster recovered and no run was lost');
     return recoveredAfterMs === null ? null : this.#healedMs + recoveredAfterMs;
   }
 
@@ -285,8 +296,6 @@ class Drill {
       return this.#load?.said() || reasonOf(thrown);
     }
   }
-
-  // --- processes --------------------------------------------------------------------------------------------------
 
   get #env(): Readonly<Record<string, string>> {
     return { PATH: `${this.#folder}:${process.env.PATH}`, NO_COLOR: '1' };
@@ -324,7 +333,10 @@ class Drill {
   }
 }
 
-/** `skein` for this cluster alone: whatever names another in the terminal of the reader counts for nothing here. */
+/**
+ * A `skein` wrapper for the drill's cluster. It clears `SKEIN_*` variables, which could point at a
+ * real one.
+ */
 const launcher = (folder: string): string => `#!/bin/sh
 for name in $(env | sed -n 's/^\\(SKEIN_[A-Z_]*\\)=.*/\\1/p'); do unset "$name"; done
 export SKEIN_DATA_DIR='${join(folder, DATA)}'
@@ -333,7 +345,7 @@ exec '${process.execPath}' --disable-warning=ExperimentalWarning '${packageFile(
 
 const SAID_MAX = 4_000;
 
-/** A command that goes on beside others. */
+/** A command running in the background. */
 class Started {
   readonly #handle: ProcessHandle;
   readonly #exited: Promise<void>;
@@ -353,7 +365,10 @@ class Started {
     return this.#said.trim();
   }
 
-  /** @returns false: it ended before */
+  /**
+   * Waits for matching output on stderr.
+   * @returns false if the command exits first
+   */
   async says(what: RegExp): Promise<boolean> {
     const { promise: heard, resolve } = Promise.withResolvers<boolean>();
     const hear = () => what.test(this.#said) && resolve(true);
@@ -363,7 +378,7 @@ class Started {
     return isHeard;
   }
 
-  /** As by Ctrl-C. */
+  /** Stops the command with SIGINT. */
   async end(): Promise<void> {
     const { pid } = this.#handle;
     if (pid !== undefined) signalProcess(pid, 'SIGINT');

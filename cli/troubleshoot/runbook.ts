@@ -1,11 +1,14 @@
-/** Runbooks: pages that say what an alert means and what to do, whose commands `skein drill` carries out. */
+/**
+ * Loads runbooks: Markdown pages that explain an alert, with commands that `skein drill` can
+ * execute.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { failure, nearest, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { packageFile } from '../../host/index.ts';
 import { bold, type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
 
-/** A command with what it has to print, or something that people do outside. */
+/** A command with its expected output, or a manual step. */
 export type RunbookStep =
   | { readonly command: string; readonly expected: readonly string[] }
   | { readonly byHand: string };
@@ -16,21 +19,24 @@ type Section = (typeof SECTIONS)[number];
 export interface Runbook extends Readonly<Record<Section, readonly RunbookStep[]>> {
   readonly name: string;
   readonly title: string;
-  /** What people are told; `…` stands for anything. */
+  /** The text of the alert, with `…` as a wildcard. */
   readonly alert: string;
   readonly text: string;
 }
 
-/** The names of those that come with Skein. */
+/** Returns the names of the built-in runbooks. */
 export const runbookNames = (): readonly string[] =>
   readdirSync(packageFile('runbooks')).map((file) => file.replace(/\.md$/, ''));
 
-/** A file, or the name of one that comes with Skein. Failures: ARGUMENT_INVALID, FILE_UNREADABLE, CONFIG_INVALID. */
+/**
+ * Loads a file or a built-in runbook. Fails with ARGUMENT_INVALID, FILE_UNREADABLE or
+ * CONFIG_INVALID.
+ */
 export function loadRunbook(fileOrName: string): Result<Runbook> {
   const isName = /^[\w-]+$/.test(fileOrName);
   const known = runbookNames();
   if (isName && !known.includes(fileOrName)) {
-    const expected = nearest(fileOrName, known) ?? `one of ${known.join(', ')}, or a file.md`;
+    const expected = nearest(fileOrName, known) ?? `one of ${known.join(', ')}, or a Markdown file`;
     return failure('ARGUMENT_INVALID', { argument: 'runbook', found: fileOrName, expected });
   }
   const file = isName ? packageFile(`runbooks/${fileOrName}.md`) : fileOrName;
@@ -41,23 +47,28 @@ export function loadRunbook(fileOrName: string): Result<Runbook> {
   }
 }
 
-/** Takes the steps out of a page: what stands in its blocks of `console`, section by section. */
+/** Extracts the steps from the `console` blocks of each section. */
 export function readRunbook(text: string, file: string): Result<Runbook> {
   const wrong = (pointer: string, expected: string) =>
     failure('CONFIG_INVALID', { file, pointer, found: 'none', expected });
   const title = /^# (.+)/.exec(text)?.[1];
   const alert = /^Alert: `([^`]+)`$/m.exec(text)?.[1];
   if (title === undefined) return wrong('title', 'a first line such as "# A disk is full"');
-  if (alert === undefined) return wrong('alert', 'a line such as: Alert: `n2 takes no work: …`');
+  if (alert === undefined) return wrong('alert', 'a line such as: Alert: `n2 is not ready: …`');
   const steps = Object.fromEntries(
     SECTIONS.map((section) => [section, stepsIn(sectionOf(text, section))]),
   ) as Record<Section, readonly RunbookStep[]>;
   const empty = SECTIONS.find((section) => steps[section].length === 0);
-  if (empty) return wrong(`## ${empty}`, 'a block of ```console with a command: $ skein status');
+  if (empty)
+    return wrong(`## ${empty}`, 'a ```console block with a command, such as: $ skein status');
   const isLoaded = steps.Practise.some(
     (step) => 'command' in step && /^skein chaos run .*&$/.test(step.command),
   );
-  if (!isLoaded) return wrong('## Practise', 'a load: $ skein chaos run noop --for 10m --yes &');
+  if (!isLoaded)
+    return wrong(
+      '## Practise',
+      'a background load, such as: $ skein chaos run noop --for 10m --yes &',
+    );
   return success({ ...steps, name: basename(file, '.md'), title, alert, text });
 }
 
@@ -77,7 +88,10 @@ function stepsIn(section: string): readonly RunbookStep[] {
   return steps;
 }
 
-/** Whether a text has the words of the line, with anything where it says `…`. */
+/**
+ * Whether the text contains the line, ignoring differences in whitespace and with `…` as a
+ * wildcard.
+ */
 export const saysSo = (text: string, line: string): boolean =>
   new RegExp(
     line

@@ -1,4 +1,4 @@
-/** `skein validate`: gates with pass or fail, for a data directory and the node that runs on it; of a group for each of its nodes. */
+/** `skein validate`: runs pass/fail checks on a data directory and on each of its nodes. */
 
 import { join } from 'node:path';
 import { printable } from '../../contracts/index.ts';
@@ -47,7 +47,7 @@ export async function validateCommand(options: ValidateOptions): Promise<number>
       const detail = `${result}: ${why}`;
       steps.push({ name: of + id, elapsedMs: elapsedMs(), ok: result !== 'fail', detail });
       gates.push(node === undefined ? gate : { ...gate, node });
-      // What a group keeps beside its nodes has none of what is looked for in a node.
+      // Node checks do not apply to a group's own directory, so those skips are not printed.
       const isOfNodes = node === undefined && names.length > 0 && result === 'skip';
       if (!json && !isOfNodes) show(gate);
     });

@@ -1,42 +1,42 @@
-/** What the process of an author's tests tells the command that started it: one JSON document a line. */
+/** The protocol between an author's test process and the command: one JSON document per line. */
 
 import type { SkillManifest } from '../../../contracts/index.ts';
 
-/** One test, example or tape that was run. */
+/** The result of one test, example or recording. */
 export interface CaseReport {
   readonly name: string;
   readonly ok: boolean;
   readonly isSkipped: boolean;
   readonly durationMs: number;
   readonly file: string | null;
-  /** Where it failed, or where the test is. */
+  /** The line of the failure, or else of the test. */
   readonly line: number | null;
-  /** What is wrong, when it failed. */
+  /** The failure message. */
   readonly message: string | null;
 }
 
 export type CaseLine =
   | ({ readonly kind: 'case' } & CaseReport)
-  /** What the tests print. */
+  /** Output of the tests. */
   | { readonly kind: 'printed'; readonly text: string }
-  /** A file of tests begins, and has come to its end. */
+  /** A test file has started or finished. */
   | { readonly kind: 'begun' | 'ended'; readonly file: string }
-  /** What an example gave. */
+  /** The output of an example. */
   | { readonly kind: 'gave'; readonly name: string; readonly output: string };
 
-/** Of a process that runs tests: what takes more without end is ended early. */
+/** The heap limit of a test process, which stops runaway allocation early. */
 export const TEST_HEAP_MIB = 1_024;
 
-/** Before what an example gave, in the diagnostics of its test. */
+/** The prefix of the test diagnostic that carries an example's output. */
 export const GAVE = 'gave ';
 
-/** What the process of the cases is given, as JSON in the file that CASES_VARIABLE names. */
+/** The input of `cases-main.ts`, passed as a JSON file named by CASES_VARIABLE. */
 export interface CasesJob {
   readonly manifest: SkillManifest;
   readonly source: string;
   readonly examples: readonly { readonly input: unknown; readonly output?: unknown }[];
   readonly tapes: readonly { readonly file: string; readonly recording: unknown }[];
-  /** A folder for recordings of the examples; null: nothing is recorded. */
+  /** The folder to write recordings of the examples to, or null to record nothing. */
   readonly recordTo: string | null;
 }
 

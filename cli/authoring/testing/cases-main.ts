@@ -1,4 +1,4 @@
-/** Run by `node --test`: the examples of a manifest and the recorded tapes of a folder, each as a test. */
+/** Runs a manifest's examples and a folder's recordings as tests, under `node --test`. */
 
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,9 @@ import { describeSandboxFailure, openWall } from './sandbox-runner.ts';
 const { source, manifest, examples, tapes, recordTo } = JSON.parse(
   readFileSync(process.env[CASES_VARIABLE] ?? '', 'utf8'),
 ) as CasesJob;
-/** What a test can play by itself; a host on the network has to be faked, in a test of the author's. */
+/**
+ * The capabilities that need no setup. Network access has to be faked in the author's own tests.
+ */
 const GRANTS = { fs: 'write', kv: true, random: true, clock: true, log: true } as const;
 
 const isWalled = manifest.sandbox !== false && examples.length > 0;
@@ -23,23 +25,24 @@ after(() => (wall?.ok ? wall.value.close() : undefined));
 for (const [at, { input, ...rest }] of examples.entries()) {
   const name = `example ${at + 1}`;
   test(name, async (t) => {
-    // It is real work, which a test of its author's can prepare and undo.
+    // An unsandboxed skill has real effects, which only the author's tests can set up and clean up.
     if (manifest.sandbox === false)
-      return t.skip('it runs without the sandbox: a test with testSkill plays it');
+      return t.skip('the skill runs without the sandbox; test it with testSkill');
     const recording = await record(input as Json);
     const { result } = recording;
     if (!result.ok) {
       const { code, message, details } = result.error;
       const capability = (details as { readonly capability?: string } | undefined)?.capability;
       const isFaked = capability !== undefined && !Object.hasOwn(GRANTS, capability);
-      // `skein dev` runs it with all that the manifest asks for.
+      // `skein dev` does run the example, with every capability that the manifest declares.
       if (isFaked)
-        return t.skip(`it needs ${capability}: a test with testSkill({ grants, fakes }) plays it`);
-      assert.fail(`${JSON.stringify(input)} gave ${code}: ${message}`);
+        return t.skip(`the example needs ${capability}; test it with testSkill({ grants, fakes })`);
+      assert.fail(`${JSON.stringify(input)} failed with ${code}: ${message}`);
     }
     t.diagnostic(`${GAVE}${name}\n${JSON.stringify(result.value)}`);
     if ('output' in rest) assert.deepEqual(result.value, rest.output);
-    // In the kit it has to come to the same, or the author's own tests would show something else.
+    // The test kit must reproduce the sandbox's result, or the author's own tests would be
+    // misleading.
     if (wall?.ok) await replayTape(source, recording);
     if (recordTo === null) return;
     makeFolder(recordTo, 0o777);

@@ -1,8 +1,11 @@
-/** A reporter of `node --test` that gives each test as a line of JSON. https://nodejs.org/api/test.html#custom-reporters */
+/**
+ * A `node --test` reporter that prints each result as a line of JSON.
+ * https://nodejs.org/api/test.html#custom-reporters
+ */
 import { fileURLToPath } from 'node:url';
 import { type CaseLine, GAVE, TEST_HEAP_MIB } from './case-lines.ts';
 
-/** The fields that are read here. The events carry more, and not all of them each. */
+/** The fields of test events that the reporter reads. Not every event has all of them. */
 interface TestEvent {
   readonly type: string;
   readonly data: {
@@ -47,7 +50,7 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
   }
 }
 
-/** Node runs each file in a process of its own, as a test that is named like it. */
+/** Node runs each file in its own process, and reports it as a test named after the file. */
 function fileOf(type: string, { name = '' }: TestEvent['data']): CaseLine | undefined {
   if (!name.startsWith('/') || !/\.[cm]?[jt]s$/.test(name)) return undefined;
   if (type === 'test:dequeue') return { kind: 'begun', file: name };
@@ -58,15 +61,15 @@ const line = (each: CaseLine): string => `${JSON.stringify(each)}\n`;
 
 function caseOf(ok: boolean, data: TestEvent['data'], printed: string): CaseLine | undefined {
   const { name = '', file = null, details } = data;
-  // A file without tests is one test of its own; it says nothing when it passes.
+  // A file without tests counts as one test, which is only reported if it fails.
   const isFile = file !== null && (name === file || file.endsWith(`/${name}`));
   if (isFile && ok) return undefined;
   const error = details?.error;
   const cause = error?.cause instanceof Error ? error.cause : error;
   const place = ok ? undefined : placeIn(cause?.stack ?? '', file);
   const isFull = /heap out of memory|heap limit/.test(printed);
-  const crashed = isFull ? `it took more than ${TEST_HEAP_MIB} MiB of memory` : printed;
-  const message = isFile && printed !== '' ? crashed : (cause?.message ?? 'it failed');
+  const crashed = isFull ? `the test exceeded ${TEST_HEAP_MIB} MiB of memory` : printed;
+  const message = isFile && printed !== '' ? crashed : (cause?.message ?? 'the test failed');
   return {
     kind: 'case',
     name,
@@ -79,7 +82,7 @@ function caseOf(ok: boolean, data: TestEvent['data'], printed: string): CaseLine
   };
 }
 
-/** The line of the test's own file at which the error came about. */
+/** Finds the line of the test file in a stack trace. */
 function placeIn(stack: string, file: string | null): number | undefined {
   for (const [, path = '', at] of stack.matchAll(/\(?((?:file:\/\/)?\/[^\s():]+):(\d+):\d+\)?/g)) {
     const found = path.startsWith('file:') ? fileURLToPath(path) : path;

@@ -1,6 +1,7 @@
 /**
- * Loaded into the process of an author's tests (`node --import`): `skein/testing`, `skein/skill` and `skein/plan` are those of the Skein that runs
- * them, so that a folder with nothing but a skill has its tests at once.
+ * Preloaded into an author's test process (`node --import`). It resolves `skein/testing`,
+ * `skein/skill` and `skein/plan` to the running installation, so that tests work in a folder
+ * without `node_modules`.
  */
 import { existsSync } from 'node:fs';
 import { registerHooks } from 'node:module';
@@ -12,7 +13,7 @@ const DOORS: Readonly<Record<string, string>> = {
   'skein/testing': 'testing',
 };
 
-/** Sources in a checkout, compiled files in an installed package. */
+/** Resolves to sources in a checkout, and to compiled files in an installed package. */
 function urlOf(door: string): string {
   const source = new URL(`../../../${door}.ts`, import.meta.url);
   return existsSync(source) ? source.href : new URL(`../../../${door}.js`, import.meta.url).href;

@@ -1,6 +1,7 @@
 /**
- * Runs the examples of a skill in a sandbox, as a node does, in the world that the test kit makes. They come before anything of the
- * skill runs in the tests' own process: what never ends, or takes all memory, ends at its limits and is named.
+ * Runs a skill's examples in a real sandbox, with the test kit's fake effects. They run before any
+ * skill code runs in the test process, so that an infinite loop or a memory leak hits a limit and
+ * is reported.
  */
 import { resourcesOf } from '../../../actors/index.ts';
 import { fakeEffects } from '../../../chaos/test-kit/fake-effects.ts';
@@ -20,7 +21,7 @@ import { realPorts, realProcesses } from '../../../host/index.ts';
 import { effectiveGrants, grantsPolicy, startSandbox } from '../../../sandbox/index.ts';
 import { packageOf } from '../../../skills/index.ts';
 
-/** Recordings are the same whenever they are made. */
+/** A fixed start time keeps recordings reproducible. */
 const START_WALL_MS = 1_767_225_600_000;
 const CORRELATION_ID = '0123456789abcdef0123456789abcdef' as CorrelationId;
 
@@ -32,13 +33,13 @@ export interface Wall {
 export const describeSandboxFailure = ({ code, message }: SkeinError): string =>
   `${code}: ${message}. No skill can run on this machine; run \`skein doctor\`.`;
 
-/** Starts and stops one host process. Failures: those of `openWall`. */
+/** Starts and stops one host process. Fails like `startSandboxRunner`. */
 export async function probeSandbox(): Promise<Result<void>> {
   const sandbox = await startSandbox({ ports: realPorts, processes: realProcesses, warmHosts: 0 });
   return sandbox.ok ? success(await sandbox.value.close()) : sandbox;
 }
 
-/** Failures: SANDBOX_UNSUPPORTED and SANDBOX_UNAVAILABLE where there is no sandbox. */
+/** Fails with SANDBOX_UNSUPPORTED or SANDBOX_UNAVAILABLE. */
 export async function openWall(
   source: string,
   manifest: SkillManifest,

@@ -1,6 +1,6 @@
 /**
- * All that can be said of a skill's folder without a node: does it build, do its types fit, do its examples, its recorded tapes and its
- * own tests pass. The tests run in processes of their own, which are ended with the command.
+ * Tests a skill folder without a node: build, type check, examples, recordings and the author's
+ * tests. Tests run in child processes that end with the command.
  */
 
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
@@ -24,31 +24,33 @@ export interface FolderReport {
   readonly version: string;
   readonly ok: boolean;
   readonly types: TypeCheck;
-  /** Examples, tapes and the author's tests, as they ended. */
+  /** Results of examples, recordings and the author's tests. */
   readonly cases: readonly CaseReport[];
-  /** What each example gave, as JSON. */
+  /** The output of each example, as JSON. */
   readonly gave: readonly { readonly name: string; readonly output: string }[];
-  /** What the tests printed. */
+  /** The standard output of the tests. */
   readonly printed: string;
-  /** Why the tests did not come to their end. */
+  /** Why the tests did not finish. */
   readonly fault: string | null;
   readonly notes: readonly string[];
 }
 
 export interface FolderTestOptions {
   readonly signal?: AbortSignal;
-  /** Writes a tape of each example into `tapes/`. */
+  /** Writes a recording of each example to `tapes/`. */
   readonly isRecording?: boolean;
 }
 
 const TIMEOUT_MS = 600_000;
-/** A loop without end prints nothing. */
+/** Tests that print nothing for this long are assumed to be in an infinite loop. */
 const SILENT_MS = 30_000;
 const FILES_MAX = 1_000;
 const TEST_FILE = /\.test\.[cm]?[jt]s$/;
 const own = (name: string): URL => new URL(moduleBeside(import.meta.url, name));
 
-/** Failures: those of `packSkill` and `probeSandbox`. A test that fails is none: the report says so. */
+/**
+ * Fails like `packSkill` and `probeSandbox`. A failing test is part of the report, not an error.
+ */
 export async function testSkillFolder(
   path: string,
   { signal, isRecording = false }: FolderTestOptions = {},
@@ -59,7 +61,8 @@ export async function testSkillFolder(
   const { name, version } = packed.value.signed.skill.manifest;
   const { types, notes } = packed.value;
   const { sandbox, examples = [] } = packed.value.signed.skill.manifest;
-  // Examples run in a sandbox. Without any, the tests would pass on a machine where the skill cannot run.
+  // Only examples use a sandbox. Without this probe, a skill with no examples would pass on a
+  // machine where it cannot run.
   if (sandbox !== false && examples.length === 0) {
     const { probeSandbox } = await import('./sandbox-runner.ts');
     const probed = await probeSandbox();
@@ -90,7 +93,7 @@ const NOTHING: Ran = { cases: [], gave: [], printed: '', fault: null };
 const NOT_RUN: Ran = {
   ...NOTHING,
   fault:
-    'no test of yours was run: outside a sandbox nothing ends what an example does without end',
+    'your tests were skipped: an example exceeded its CPU or memory limit, and tests run without those limits',
 };
 const isBoundless = ({ ok, message }: CaseReport): boolean =>
   !ok && /SKILL_(CPU|HEAP)_EXCEEDED/.test(message ?? '');
@@ -112,7 +115,7 @@ async function jobOf(folder: string, { signed }: Packed, isRecording: boolean): 
     tapes.push({ file: name, recording: text.ok ? jsonOr(text.value) : null });
   }
   const recordTo = isRecording ? tapesFolder : null;
-  // What is recorded anew is not compared with what was there.
+  // Recordings that are about to be replaced are not replayed.
   const played = tapes.filter(({ file }) => !isRecording || !/^example-\d+\.json$/.test(file));
   return { manifest, source, examples: manifest.examples ?? [], tapes: played, recordTo };
 }
@@ -159,7 +162,7 @@ async function runTests(
       ...files,
     ],
     cwd: folder,
-    // As in the sandbox, wherever the author is.
+    // The time zone and locale match the sandbox's.
     env: { [CASES_VARIABLE]: job, TZ: 'UTC', LC_ALL: 'en_US.UTF-8' },
     timeoutMs: TIMEOUT_MS,
     silentMs: SILENT_MS,
@@ -169,11 +172,12 @@ async function runTests(
   const cases = lines.flatMap((line) => {
     if (line.kind !== 'case') return [];
     const { kind, ...rest } = line;
-    // Node's verdict counts: a test that its author expects to fail is no failure.
+    // Node's exit code decides, so that an expected failure does not fail the suite.
     return [exitCode === 0 && !rest.ok ? { ...rest, ok: true, isSkipped: true } : rest];
   });
   const hasFailed = cases.some(({ ok }) => !ok);
-  const silent = exitCode !== 0 && !hasFailed ? 'the tests ended without a word' : null;
+  const silent =
+    exitCode !== 0 && !hasFailed ? 'the test process exited without reporting a failure' : null;
   return {
     cases,
     gave: lines.flatMap((line) => (line.kind === 'gave' ? [line] : [])),
@@ -182,14 +186,14 @@ async function runTests(
   };
 }
 
-/** Files that had begun and not ended: one of them holds the others up. */
+/** Names the files that started but did not finish. */
 function underWay(lines: readonly CaseLine[], folder: string): string {
   const files = new Set<string>();
   for (const each of lines) {
     if (each.kind === 'begun') files.add(relative(folder, each.file));
     if (each.kind === 'ended') files.delete(relative(folder, each.file));
   }
-  return `it was in ${[...files].join(', ') || 'none of the tests'}`;
+  return `still running: ${[...files].join(', ') || 'no test file'}`;
 }
 
 const linesOf = (output: string): readonly CaseLine[] =>

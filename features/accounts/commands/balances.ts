@@ -1,4 +1,7 @@
-/** `skein accounts`: each node of a group keeps books of its own, and its operator sees and fills them as one. */
+/**
+ * `skein accounts`: shows and changes balances. Each node of a group has its own ledger, and these
+ * commands treat them as one.
+ */
 
 import { type AskedNodes, type EachNodeOptions, withNodes } from '../../../cli/shared/each-node.ts';
 import {
@@ -47,7 +50,7 @@ export const accountsCommand = (account: string | undefined, options: EachNodeOp
     for (const { node } of all.get(account) ??
       valueIn<never>(failure('ACCOUNT_NOT_FOUND', { account }))) {
       const { balance, entries } = await node.ask<AccountStatement>('statement', { account });
-      const where = nodes.length > 1 ? ` in the books of ${node.name}` : '';
+      const where = nodes.length > 1 ? ` in the ledger of ${node.name}` : '';
       if (options.json) printJson({ node: node.name, account, balance, entries });
       else printLine(bold(`${account} has ${balance}${where}`));
       for (const entry of options.json ? [] : entries) showEntry(entry, account);
@@ -56,7 +59,8 @@ export const accountsCommand = (account: string | undefined, options: EachNodeOp
   });
 
 export function showBalances(rows: readonly Balance[]): void {
-  if (rows.length === 0) printLine('nothing is booked: skein accounts deposit tenant:default 1000');
+  if (rows.length === 0)
+    printLine('The ledger is empty. To add funds: skein accounts deposit tenant:default 1000');
   for (const { account, balance, operator } of rows)
     printLine(
       `${account.padEnd(28)} ${balance.padStart(14)}${operator ? dim(`  of ${operator}`) : ''}`,
@@ -71,7 +75,7 @@ function showEntry({ atMs, order, moves }: Entry, account: string): void {
   printLine(`${shortTime(atMs)} ${signed}  ${folded(describeOrder(order), 27)}`);
 }
 
-/** In one line. */
+/** Describes a ledger order in one line. */
 export function describeOrder(order: Order): string {
   const { id, job, claim, dispute, note } = Object(order);
   return `${order.kind} ${id ?? job ?? claim?.job ?? dispute}${note ? `: ${note}` : ''}`;
@@ -86,35 +90,36 @@ export const transferCommand = (move: Move, options: TransferOptions) =>
         await node.ask('order', { kind: 'transfer', ...move, id, amount, note });
     } catch (thrown) {
       if (errorOf(thrown).code !== 'ORDER_REFUSED')
-        printNote(`a part of it may be booked: the same with --id ${id} books the rest`);
+        printNote(
+          `The transfer may be partly posted. Repeat the command with --id ${id} to post the rest.`,
+        );
       throw thrown;
     }
     const booked = Object.fromEntries(shares.map(({ node, amount }) => [node.name, amount]));
     const each = Object.entries(booked).map((share) => share.join(' '));
     if (json) printJson({ id, ...move, booked });
-    else if (shares.length === 0) printLine(`${id} was booked before: nothing has changed`);
+    else if (shares.length === 0) printLine(`${id} was already posted. Nothing changed.`);
     else
       printLine(
-        folded(`${green('booked')} ${move.amount} from ${move.from} to ${move.to}, as ${id}`, 2),
+        folded(`${green('posted')} ${move.amount} from ${move.from} to ${move.to}, as ${id}`, 2),
       );
     if (!json && nodes.length > 1 && each.length > 0)
       printLine(dim(`  ${folded(each.join(', '), 2)}`));
     return 0;
   });
 
-/** What is left of a transfer, for the nodes that have not booked their share: evenly, as far as each has it. */
+/**
+ * Splits the rest of a transfer evenly over the nodes that have not posted their share, as far as
+ * their balances allow.
+ */
 async function sharesOf({ from, to, amount }: Move, id: string, nodes: AskedNodes) {
   const refuse = (argument: string, found: string, expected: string) =>
     valueIn(failure('ARGUMENT_INVALID', { argument, found, expected }));
   if (!/^[1-9]\d{0,39}$/.test(amount))
-    refuse('amount', amount, 'whole units from 1, in digits alone');
+    refuse('amount', amount, 'a positive whole number, in digits only');
   for (const account of [from, to])
     if (!/^(outside|treasury|tenant:.+|(earned|stake):n-[a-z2-7]{16})$/.test(account))
-      refuse(
-        'account',
-        account,
-        'tenant:NAME, treasury, or stake:NODE or earned:NODE with the ID of a node',
-      );
+      refuse('account', account, 'treasury, tenant:NAME, stake:NODE_ID or earned:NODE_ID');
   const asked = nodes.map(async (node) => {
     const [before] = await node.ask<Entry[]>('transferred', { id });
     const balances = await node.ask<Balance[]>('balances');
@@ -133,12 +138,12 @@ async function sharesOf({ from, to, amount }: Move, id: string, nodes: AskedNode
   let left = BigInt(amount) - sum(done.map((each) => each.amount));
   const isOther = done.some((each) => each.from !== from || each.to !== to);
   if (isOther || left < 0n || (left > 0n && open.length === 0))
-    refuse('--id', `${id}, which another transfer has`, 'a new one');
+    refuse('--id', `${id}, which another transfer uses`, 'an unused ID');
   const has = sum(open.map((each) => each.has));
   const keeper = nodes.map(({ name }) => name).join(', ');
   if (has < left)
     valueIn(failure('FUNDS_SHORT', { keeper, account: from, has: `${has}`, needs: `${left}` }));
-  if (!all.some(({ isKnown }) => isKnown)) printNote(`${to} is a new account`);
+  if (!all.some(({ isKnown }) => isKnown)) printNote(`Creating account ${to}.`);
   return open.flatMap((each, at) => {
     let share = left / BigInt(open.length - at);
     if (share > each.has) share = each.has;

@@ -1,4 +1,4 @@
-/** `skein dispute`: answers that audits found wrong, and how anybody judges them again. */
+/** `skein dispute`: lists results that spot checks found wrong, and lets anyone re-check them. */
 
 import { writeNew } from '../../../cli/runs/replay.ts';
 import { type AskedNodes, type EachNodeOptions, withNodes } from '../../../cli/shared/each-node.ts';
@@ -21,7 +21,7 @@ import { readJson } from '../../receipts/commands/receipt.ts';
 import { type DisputeFile, readDispute, ruleOn } from '../dispute-file.ts';
 import type { Dispute } from '../ledger/tables.ts';
 
-/** Oldest first, each with the node that has opened it. */
+/** Returns all disputes, oldest first, each with a client for the node that opened it. */
 export async function disputesOf(nodes: AskedNodes) {
   const asked = nodes.map(async ({ ask }) =>
     (await ask<Dispute[]>('disputes')).map((dispute) => ({ ...dispute, ask })),
@@ -38,7 +38,7 @@ export const disputeCommand = (
     const all = await disputesOf(nodes);
     if (id === undefined) {
       if (options.json) printJson(all);
-      else if (all.length === 0) printLine('no audit has found a wrong answer');
+      else if (all.length === 0) printLine('No disputes.');
       else all.forEach(show);
       return 0;
     }
@@ -48,18 +48,18 @@ export const disputeCommand = (
     valueIn(writeNew(file, await found.ask<DisputeFile>('dispute', { id: found.id })));
     if (options.json) printJson({ dispute: found.id, file });
     else printLine(`${green('written')} ${file}`);
-    printNote('it has the skill, the input of the call, and what services answered');
-    printNote(`npx skein dispute replay ${file}   # on any machine`);
+    printNote('The file contains the skill, the input of the call and the service responses.');
+    printNote(`To check it on any machine: npx skein dispute replay ${file}`);
     return 0;
   });
 
 function show({ id, atMs, claim, skill, task, charged, isLate, isDismissed }: Dispute): void {
   const units = charged.reduce((sum, { amount }) => sum + BigInt(amount), 0n);
   const did = claim.role === 'work' ? 'answered' : 'verified';
-  const state = isDismissed ? 'dismissed' : `stands, ${units} charged`;
+  const state = isDismissed ? 'dismissed' : `open, ${units} charged`;
   printLine(`${bold(id)}  ${shortTime(atMs)}  ${state}`);
   printLine(`  ${claim.node} ${did} ${skill} wrongly`);
-  printLine(`  in ${task}, found ${isLate ? 'after' : 'before'} it was used`);
+  printLine(`  in ${task}, detected ${isLate ? 'after' : 'before'} the result was used`);
 }
 
 export const dismissCommand = (id: string, options: EachNodeOptions) =>
@@ -78,12 +78,12 @@ export const dismissCommand = (id: string, options: EachNodeOptions) =>
   });
 
 const VERDICTS = {
-  wrong: 'upheld: the answer is wrong',
-  right: 'not upheld: the answer is right',
-  unproven: 'not upheld: here the call gives nothing that shows the answer wrong',
+  wrong: 'upheld: the result is wrong',
+  right: 'not upheld: the result is correct',
+  unproven: 'not upheld: re-executing the call here did not prove the result wrong',
 } as const;
 
-/** @returns 0 when the dispute is upheld */
+/** @returns 0 if the dispute is upheld */
 export async function replayCommand(file: string, { json }: GlobalOptions): Promise<number> {
   const read = readJson(file);
   if (!read.ok) return reportError(read.error, json);
@@ -98,7 +98,7 @@ export async function replayCommand(file: string, { json }: GlobalOptions): Prom
   const lines = {
     'signed by': `${claim.node}, for ${claim.keeper}`,
     call: `${manifest.name}@${manifest.version} ${preview(question.input)}`,
-    'it said': preview(answer),
+    claimed: preview(answer),
     here: here?.ok ? preview(here.value) : `${here?.error.message}`,
   };
   if (json) printJson({ verdict, claim, answer, here });

@@ -1,4 +1,7 @@
-/** `skein accounts export` and `check`: books as files, for whoever does not take the word of their keeper. */
+/**
+ * `skein accounts export` and `check`: export a ledger so that others can verify it without
+ * trusting its owner.
+ */
 import { appendFileSync, rmSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -41,7 +44,7 @@ export const exportCommand = (folder: string, options: EachNodeOptions) =>
     let isMade = false;
     try {
       isMade = makeFolder(folder);
-      if (!isMade) return unwritable('it is there already: name another');
+      if (!isMade) return unwritable('the directory already exists; choose another name');
       const written = [];
       for (const node of nodes) written.push(await exportBooks(node, folder));
       if (options.json) printJson(written);
@@ -49,7 +52,7 @@ export const exportCommand = (folder: string, options: EachNodeOptions) =>
         printLine(`${green('written')} ${file}, .settlement, .journal: ${entries} entries`);
       return 0;
     } catch (thrown) {
-      // Books that do not add up are evidence; half an export is nothing.
+      // An inconsistent ledger is kept as evidence. Any other partial export is removed.
       const isTyped = thrown instanceof SkeinException;
       if (isMade && !(isTyped && thrown.error.code === 'BOOKS_REFUSED'))
         rmSync(folder, { recursive: true });
@@ -75,7 +78,7 @@ async function exportBooks({ ask }: AskedNode, folder: string) {
   const settlement = valueIn(await settle(fileOf('books')));
   const { accounts, entries, root } = settlement;
   write('settlement', [JSON.stringify(settlement)]);
-  // hledger adds all up by itself, and holds it against these balances.
+  // hledger recomputes the balances and checks them against these assertions.
   write('journal', [
     `${dayOf(lastMs)} settlement ${root}`,
     ...accounts.map(({ account, balance }) => `    ${account}  0 units = ${balance} units`),
@@ -98,12 +101,12 @@ function transactionOf({ number, atMs, order, moves }: Entry): readonly string[]
   return moves.length === 0 ? [] : [head, ...postings, ''];
 }
 
-/** Failures: FILE_UNREADABLE, BOOKS_REFUSED. */
+/** Fails with FILE_UNREADABLE or BOOKS_REFUSED. */
 async function settle(file: string, onEntry?: (entry: Entry) => void): Promise<Result<Settlement>> {
   try {
     await using handle = await open(file);
     const found = await checkBooks(handle.readLines(), (entry) => {
-      if (entry.number % NEWS_ENTRIES === 0) printNote(`${entry.number} entries add up`);
+      if (entry.number % NEWS_ENTRIES === 0) printNote(`${entry.number} entries verified`);
       onEntry?.(entry);
     });
     return typeof found === 'string'
@@ -114,7 +117,7 @@ async function settle(file: string, onEntry?: (entry: Entry) => void): Promise<R
   }
 }
 
-/** With `--json` it prints the settlement file. */
+/** With `--json`, prints the settlement. */
 export async function checkCommand(file: string, options: CheckOptions): Promise<number> {
   const { after, json } = options;
   const earlier = after === undefined ? success(undefined) : await settle(after);
@@ -128,12 +131,12 @@ export async function checkCommand(file: string, options: CheckOptions): Promise
   if (!found.ok) return reportError(found.error, json);
   const { keeper, entries, root, accounts } = found.value;
   if (earlier.value && (earlier.value.keeper !== keeper || !hasGrown)) {
-    const reason = `it does not begin with the ${earlier.value.entries} entries that ${earlier.value.keeper} has sealed in ${after}`;
+    const reason = `the ledger does not start with the ${earlier.value.entries} entries that ${earlier.value.keeper} sealed in ${after}`;
     return reportError(failure('BOOKS_REFUSED', { file, reason }).error, json);
   }
   if (!json) {
     printLine(
-      `${green('the books add up')}: ${entries} entries, sealed by ${keeper}\nroot ${root}`,
+      `${green('The ledger is consistent')}: ${entries} entries, sealed by ${keeper}\nroot ${root}`,
     );
     if (accounts.length > 0) showBalances(accounts);
   } else if (!options.bills) printJson(found.value);
@@ -143,10 +146,10 @@ export async function checkCommand(file: string, options: CheckOptions): Promise
 const LATER_MS = 86_400_000;
 const [PAID, LATER] = ['paid', 'newer than these books'];
 
-/** What books say has become of each job. */
+/** Tracks the payment status of each job in a ledger. */
 class Fates {
   readonly #said = new Map<string, string>();
-  /** What the keeper has taken out of the accounts of nodes by hand, as for a payout. */
+  /** Manual transfers out of node accounts by the ledger owner, such as payouts. */
   readonly taken: Entry['moves'][number][] = [];
   #lastMs = 0;
 
@@ -172,13 +175,16 @@ class Fates {
 
   of({ job, node, atMs }: Bill): string {
     const said = this.#said.get(`${job} earned:${node}`) ?? this.#said.get(job);
-    // A keeper who leaves jobs out can date its entries back, too.
+    // A ledger owner who omits jobs could also backdate its entries.
     const sinceMs = Math.max(this.#lastMs, realPorts.clock.wallMs() - LATER_MS);
     return said ?? (atMs > sinceMs ? LATER : 'missing in these books');
   }
 }
 
-/** @returns 1 unless there are bills, all that the books can know of are paid, and nothing of it went to another */
+/**
+ * @returns 0 only if there are bills, all that the ledger could contain are paid, and no earnings
+ * went to another party
+ */
 const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
   withNodes(options, async (nodes) => {
     const bills: Bill[] = [];
@@ -196,16 +202,19 @@ const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
     }));
     const isGood = ({ fate }: (typeof rows)[number]) => fate.startsWith(PAID) || fate === LATER;
     if (options.json) printJson(rows);
-    else printLine(`\nthe nodes of ${options.data} have sent it ${bills.length} bills`);
+    else
+      printLine(
+        `\nThe nodes in ${options.data} sent ${bills.length} bills to this ledger's owner.`,
+      );
     for (const row of options.json ? [] : rows) {
       const said = `${row.bills} for ${row.units} units: ${row.fate}`;
-      printLine(`  ${isGood(row) ? said : red(folded(`${said}; --json names the jobs`, 4))}`);
+      printLine(`  ${isGood(row) ? said : red(folded(`${said}; use --json to list the jobs`, 4))}`);
     }
     const own = new Set(bills.map(({ node }) => node));
     const taken = fates.taken.filter(({ from }) => own.has(from.replace(/^\w+:/, '')));
     for (const { from, to, amount } of taken)
       printNote(
-        `  ${amount} of ${from} ${to === 'outside' ? 'are said to be paid out' : `went to ${to}`}`,
+        `  ${amount} from ${from} ${to === 'outside' ? 'recorded as paid out' : `transferred to ${to}`}`,
       );
     const isKept = taken.every(
       ({ to }) => to === 'outside' || own.has(to.replace(/^(earned|stake):/, '')),

@@ -1,4 +1,7 @@
-/** `skein report`: what an operator tells those whose work and machines they have, as Markdown. Counts from the records; no input, no output, nobody's name. */
+/**
+ * `skein report`: a Markdown report that an operator can publish to tenants and node owners. It
+ * contains only counts, and no inputs, outputs or names.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { askJournals } from '../../../cli/shared/ask-node.ts';
@@ -21,7 +24,7 @@ import type { Balance } from '../node-accounts.ts';
 import { disputesOf } from './disputes.ts';
 
 export interface ReportOptions extends GlobalOptions {
-  /** Unix epoch, milliseconds. */
+  /** Unix time in milliseconds. */
   readonly since?: number;
 }
 
@@ -33,15 +36,15 @@ export async function reportCommand(options: ReportOptions): Promise<number> {
   const { since: sinceMs = nowMs - USUAL_MS } = options;
   const [since = '', until] = [sinceMs, nowMs].map((ms) => new Date(ms).toISOString().slice(0, 16));
   if (sinceMs > nowMs) {
-    const wrong = { argument: '--since', found: since, expected: 'a time that has been' };
+    const wrong = { argument: '--since', found: since, expected: 'a time in the past' };
     return reportError(failure('ARGUMENT_INVALID', wrong).error, json);
   }
   const [file] = missingJournals(data);
   if (file !== undefined) {
-    const reason = 'it is not there, and a report without it would count too little';
+    const reason = 'the journal is missing, so the report would be incomplete';
     return reportError(failure('FILE_UNREADABLE', { file, reason }).error, json);
   }
-  // Nodes that are started for their books note that on their audit logs, so those are read afterwards.
+  // Starting a temporary node adds to its audit log, so the ledgers are read before the audit logs.
   let books: Readonly<Record<string, Figures>> = {};
   const code = await withNodes(options, async (nodes) => {
     books = await ofBooks(nodes, sinceMs);
@@ -79,7 +82,7 @@ const sum = (counts: readonly number[]): number => counts.reduce((all, each) => 
 const named = (word: string, counts: readonly (readonly [string, number])[]): Figures =>
   Object.fromEntries(counts.map(([name, count]) => [`${word} ${name}`, count]));
 
-/** Of the nodes that were started there last. */
+/** Checks the nodes of the directory's last start. */
 function missingJournals(data: string): readonly string[] {
   const last = readLastStart(data);
   const names = last.ok ? last.value?.nodes : undefined;
@@ -131,7 +134,8 @@ function show(period: string, sections: Record<string, Figures>, lastHash: strin
     printLine(`\n## ${title}\n\n${rows.join('\n') || 'None.'}`);
   }
   const limits =
-    'Not counted: runs that were forgotten, requests that were turned away before they became a run, and what other data directories have.';
+    'Not counted: expired runs, requests rejected before they became runs, and other data directories.';
   printLine(`\n## Source\n\n${folded(`${limits} The audit logs end with these hashes:`, 0)}\n`);
-  for (const hash of lastHash?.split(' ') ?? ['none: they are empty']) printLine(`    ${hash}`);
+  for (const hash of lastHash?.split(' ') ?? ['none (the logs are empty)'])
+    printLine(`    ${hash}`);
 }

@@ -1,4 +1,4 @@
-/** `skein memory`: who remembers what, and how it is forgotten. */
+/** `skein memory`: lists, searches and deletes agents' memories. */
 
 import { askNode } from '../../../cli/shared/ask-node.ts';
 import {
@@ -32,7 +32,7 @@ export async function memoryCommand(
   if (!forget && !forgetAll)
     return agent === undefined ? agentsCommand(options) : recallCommand(agent, goal, options);
   if (agent === undefined || goal !== undefined) {
-    const found = agent === undefined ? 'no agent' : 'a goal beside it';
+    const found = agent === undefined ? 'no agent' : 'a goal as well';
     const expected = 'skein memory AGENT --forget ID, or --forget-all';
     const argument = forget ? '--forget' : '--forget-all';
     return reportError(failure('ARGUMENT_INVALID', { argument, found, expected }).error, json);
@@ -50,7 +50,7 @@ async function agentsCommand({ data, json, tenant }: MemoryOptions): Promise<num
   });
   if (!found.ok) return reportError(found.error, json);
   if (json) printJson(found.value);
-  else if (found.value.length === 0) printLine('nobody remembers anything');
+  else if (found.value.length === 0) printLine('No agent has any memories.');
   for (const { agent, facts, tenant: of } of json ? [] : found.value)
     printLine(
       `${printable(agent).padEnd(24)} ${countOf(facts)}${of === DEFAULT_TENANT ? '' : `, tenant ${of}`}`,
@@ -81,7 +81,7 @@ async function recallCommand(
   const { facts, leftOut } = found.value;
   if (json) printJson(found.value);
   else if (facts.length + leftOut.length === 0)
-    printLine(`${printable(agent)} remembers nothing; skein memory lists who does`);
+    printLine(`${printable(agent)} has no memories. To list the agents that do: skein memory`);
   for (const { id, text, about, atMs } of json ? [] : facts) {
     const day = new Date(atMs).toISOString().slice(0, 10);
     printLine(dim(`${id}  ${day}`));
@@ -89,7 +89,7 @@ async function recallCommand(
     printLine(`  ${folded(plain(text), 2)}`);
   }
   if (!json && leftOut.length > 0)
-    printLine(dim(`${countOf(leftOut.length)} more than ${tokens} tokens have room for`));
+    printLine(dim(`${countOf(leftOut.length)} omitted to stay within ${tokens} tokens`));
   return 0;
 }
 
@@ -107,9 +107,9 @@ async function forgetCommand(
   });
   if (!gone.ok) return reportError(gone.error, json);
   if (json) printJson({ forgotten: gone.value });
-  else printLine(`${printable(agent)} has forgotten ${countOf(gone.value)}`);
+  else printLine(`Deleted ${countOf(gone.value)} from the memory of ${printable(agent)}.`);
   const missing = ids === 'all' ? 0 : new Set(ids).size - gone.value;
   if (missing > 0)
-    printNote(`${missing} of these IDs it does not have: skein memory ${agent} lists them`);
+    printNote(`${missing} of the IDs were not found. To list them: skein memory ${agent}`);
   return missing > 0 ? 1 : 0;
 }

@@ -1,4 +1,7 @@
-/** `skein cohort status`: how far a cluster has grown, and what has really run; and the watch that `skein up` keeps for it. */
+/**
+ * `skein cohort status` shows the progress of staged admission. `skein up` runs the monitor that
+ * measures it.
+ */
 import { join } from 'node:path';
 import { ControlClient } from '../../../api/control/client.ts';
 import {
@@ -27,7 +30,10 @@ import {
   type Watch,
 } from '../cohorts.ts';
 
-/** Nodes of the cluster that those of a data directory hear; undefined: none runs there. */
+/**
+ * Counts the live cluster members that this directory's nodes see. Returns undefined if none is
+ * running.
+ */
 async function aliveIn(dataDir: string): Promise<number | undefined> {
   const status = await new ControlClient(dataDir).get<GroupStatus | NodeStatus>('/v1/status');
   if (!status.ok) return undefined;
@@ -37,18 +43,21 @@ async function aliveIn(dataDir: string): Promise<number | undefined> {
   return members.filter((member) => ['alive', 'suspect'].includes(member.status)).length;
 }
 
-/** Looks at the cluster as long as the process lives. A look that fails counts for nothing. @returns what ends it */
+/**
+ * Checks the cluster periodically and records the cohort's progress. A failed check is ignored.
+ * @returns a function that stops the monitor
+ */
 export function watchCohorts(dataDir: string): () => void {
   const { clock, timers } = realPorts;
   let toldOf = '';
   const look = async (): Promise<string | undefined> => {
     const first = readCohorts(dataDir);
     if (!first.ok || !first.value)
-      return first.ok ? undefined : `${first.error.message}; nobody is let in`;
+      return first.ok ? undefined : `${first.error.message}; no node can join`;
     const query = { kind: 'ends', sinceMs: first.value.seen.watch?.sinceMs ?? clock.wallMs() };
     const ends = await new ControlClient(dataDir).post<Ends>('/v1/queries', query);
     const alive = await aliveIn(dataDir);
-    // A guest may have come meanwhile.
+    // The file is read again, because a node may have joined during the queries.
     const now = readCohorts(dataDir);
     if (!ends.ok || alive === undefined || !now.ok || !now.value) return undefined;
     const { file, seen } = now.value;
@@ -79,7 +88,7 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   if (!read.ok) return reportError(read.error, json);
   if (!read.value) {
     const reason =
-      'there is none: cohorts are kept where invitations are given (docs/admission.md)';
+      'the file does not exist; create it in the data directory that issues invitations (see docs/admission.md)';
     return reportError(
       failure('FILE_UNREADABLE', { file: join(data, COHORTS_FILE), reason }).error,
       json,
@@ -97,29 +106,30 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
     return 0;
   }
   for (const each of kept) {
-    printLine(`${bold(each.cohort)} has kept its levels`);
+    printLine(`${bold(each.cohort)} met its objectives`);
     row('when', `${shortTime(each.sinceMs)} to ${shortTime(each.lookedMs)}`);
-    row('ran', `${lasting(each.keptMs)}, with ${each.aliveMost} nodes at most; ${runsOf(each)}`);
+    row('ran', `${lasting(each.keptMs)}, with up to ${each.aliveMost} nodes; ${runsOf(each)}`);
   }
   printLine(`${bold(open.name)} is open`);
   row(
     'seats',
-    `${taken} of ${open.nodes} are taken, by ${guests} guest${guests === 1 ? '' : 's'} and the cluster itself`,
+    `${taken} of ${open.nodes} taken, by ${guests} invited member${guests === 1 ? '' : 's'} and the cluster itself`,
   );
   row(
     'alive',
     alive === null
-      ? 'nothing answers here, so no time counts'
-      : `${alive}; time counts from ${open.aliveMin} on`,
+      ? 'no node is running here, so no time is counted'
+      : `${alive}; time counts with at least ${open.aliveMin}`,
   );
   row(
     'ran',
     watch
       ? `${lasting(watch.keptMs)} since ${shortTime(watch.sinceMs)}; ${runsOf(watch)}`
-      : 'not looked at yet',
+      : 'not measured yet',
   );
-  if (watch?.misses) row('missed', `its objective ${watch.misses} times, and its time began anew`);
-  const needs = `${file.keptFor} and ${open.runsMin} runs, of which ${open.percent} % end well`;
+  if (watch?.misses)
+    row('missed', `the objective ${watch.misses} times; each miss restarts the period`);
+  const needs = `${file.keptFor} and ${open.runsMin} runs with ${open.percent} % success`;
   row('next', open.next ? `${open.next.name}, ${open.next.nodes} nodes, after ${needs}` : 'none');
   const refusals = Object.entries(refused).map(([rule, count]) => `${count} by ${rule}`);
   if (refusals.length > 0) row('refused', refusals.join(', '));
@@ -128,9 +138,9 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
 
 const row = (name: string, text: string): void =>
   printLine(`  ${name.padEnd(9)}${folded(text, 11)}`);
-const runsOf = ({ runs, notWell }: Watch): string => `${runs} runs, ${notWell} not well`;
+const runsOf = ({ runs, notWell }: Watch): string => `${runs} runs, ${notWell} failed`;
 
-/** Rounded down. */
+/** Formats a duration, rounded down. */
 function lasting(ms: number): string {
   const [seconds, minutes, hours] = [1e3, 60e3, 3_600e3].map((unit) => Math.floor(ms / unit)) as [
     number,

@@ -1,4 +1,7 @@
-/** `skein peers`: the clusters that this one works with, each as it answers now; `init` and `add` write `peers.yaml`. */
+/**
+ * `skein peers`: lists peer clusters with their current reachability. `init` and `add` write
+ * `peers.yaml`.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument, stringify } from 'yaml';
@@ -32,7 +35,7 @@ import {
 
 const folderOf = (data: string): string => groupDirOf(data) ?? data;
 
-/** @returns 1 when a peer that has an address does not answer */
+/** @returns 1 if a peer with a URL is unreachable */
 export async function peersCommand({ data, json }: GlobalOptions): Promise<number> {
   const read = federationIn(data);
   if (!read.ok) return reportError(read.error, json);
@@ -40,12 +43,12 @@ export async function peersCommand({ data, json }: GlobalOptions): Promise<numbe
   const seen = await Promise.all(peers.map((peer) => look(read.value, peer)));
   if (json) printJson({ name, key: key.text, offers, peers: seen });
   else {
-    printLine(`${bold(printable(name))}, this cluster`);
+    printLine(`${bold(printable(name))} (this cluster)`);
     row('key', key.text);
     row('offers', offers.join(', ') || 'nothing');
     if (gateway !== undefined) row('gateway', withoutPassword(gateway));
     for (const peer of seen) show(peer);
-    if (peers.length === 0) printNote('it has no peers yet: skein peers add NAME KEY --url URL');
+    if (peers.length === 0) printNote('No peers. To add one: skein peers add NAME KEY --url URL');
   }
   return seen.some(({ problem }) => problem !== null) ? 1 : 0;
 }
@@ -67,9 +70,9 @@ async function look(federation: Federation, peer: Peer) {
 }
 
 function show({ name, key, url, offers, answerMs, problem }: Awaited<ReturnType<typeof look>>) {
-  const answers = answerMs === null ? 'may give work to this cluster' : green('answers');
+  const answers = answerMs === null ? 'may send work to this cluster' : green('answers');
   const took = answerMs === null ? '' : ` in ${milliseconds(answerMs)}`;
-  printLine(`\n${bold(name)} ${problem === null ? `${answers}${took}` : red('takes no work')}`);
+  printLine(`\n${bold(name)} ${problem === null ? `${answers}${took}` : red('is unavailable')}`);
   row('key', key);
   if (problem !== null) row('why', problem);
   else if (url !== null) row('at', url);
@@ -84,7 +87,7 @@ export interface InitPeersOptions extends GlobalOptions {
   readonly gateway?: string;
 }
 
-/** The key is made once; what is said again replaces what was said before. */
+/** Creates the key on first use. Later calls only replace the settings that they pass. */
 export async function initPeersCommand(name: string, options: InitPeersOptions): Promise<number> {
   const { data, json, offer: offers, gateway } = options;
   const seed = keySeedOf(folderOf(data), { ...realPorts.random, bytes: plainSeed }, PEER_KEY_FILE);
@@ -99,14 +102,14 @@ export async function initPeersCommand(name: string, options: InitPeersOptions):
   if (json) printJson({ name, key: key.text });
   else {
     printLine(key.text);
-    if (offers) printNote(`it offers ${offers.join(', ')} now, and nothing else`);
-    printNote('this is the key of this cluster. It is no secret: its peers are told it with');
+    if (offers) printNote(`This cluster now offers only: ${offers.join(', ')}`);
+    printNote("This is the cluster's public key. Peers add it with:");
     printNote('  skein peers add NAME KEY --url URL');
   }
   return 0;
 }
 
-/** A key that begins with a hyphen would be taken for a flag wherever it is typed. */
+/** Avoids keys that start with a hyphen, which would be parsed as a flag. */
 function plainSeed(): Uint8Array {
   const seed = newSeed(realPorts.random);
   return peerKeyOf(seed).text.startsWith('-') ? plainSeed() : seed;
@@ -128,21 +131,25 @@ export async function addPeerCommand(
   ]);
   if (!changed.ok) return reportError(changed.error, json);
   const before = read.value.peers.find((each) => each.name === name)?.key ?? key;
-  if (before !== key) printNote(`${name} had another key, which is a peer no more: ${before}`);
+  if (before !== key)
+    printNote(`Replaced the key of ${name}. The old key is no longer trusted: ${before}`);
   if (json) printJson({ name, key });
-  else printLine(`${name} is a peer now; skein peers shows whether it answers`);
+  else printLine(`Added peer ${name}. To check that it is reachable: skein peers`);
   return 0;
 }
 
-/** Failures: FILE_UNREADABLE without the file too, and those of `readFederation`. */
+/** Fails like `readFederation`, or with FILE_UNREADABLE if the file does not exist. */
 function federationIn(data: string): Result<Federation> {
   const read = readFederation(folderOf(data));
   if (!read.ok || read.value) return read as Result<Federation>;
-  const reason = 'there is none yet: `skein peers init NAME` makes it';
+  const reason = 'the file does not exist; create it with `skein peers init NAME`';
   return failure('FILE_UNREADABLE', { file: join(folderOf(data), PEERS_FILE), reason });
 }
 
-/** Comments and all else stay. Nothing is written that would not be read. Failures: CONFIG_INVALID, FILE_UNWRITABLE. */
+/**
+ * Edits `peers.yaml`, preserving comments, and writes it only if the result is valid. Fails with
+ * CONFIG_INVALID or FILE_UNWRITABLE.
+ */
 function change(
   data: string,
   key: PeerKey,

@@ -1,4 +1,4 @@
-/** Receipts: what a run did, signed, and whether that is so. */
+/** `skein receipt` writes a signed run receipt, and `skein verify` checks one. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { writeNew } from '../../../cli/runs/replay.ts';
@@ -19,7 +19,7 @@ export interface ReceiptOptions extends GlobalOptions {
   readonly step?: string;
 }
 
-/** Writes the receipt of a run into a new file. */
+/** Writes a run's receipt to a new file. */
 export async function receiptCommand(
   run: string,
   file: string | undefined,
@@ -39,7 +39,7 @@ export async function receiptCommand(
   else {
     printLine(`${green('written')} ${path}`);
     if (asked.value.lacks) printNote(red(asked.value.lacks));
-    printNote(`npx skein verify ${file ?? path}   # on any machine`);
+    printNote(`To verify it on any machine: npx skein verify ${file ?? path}`);
   }
   return 0;
 }
@@ -49,7 +49,7 @@ export interface VerifyOptions extends GlobalOptions {
   readonly key?: string;
 }
 
-/** @returns 1 when the receipt is refused */
+/** @returns 1 if the receipt is invalid */
 export async function verifyCommand(file: string, options: VerifyOptions): Promise<number> {
   const { run, key, json } = options;
   const receipt = readJson(file);

@@ -1,4 +1,7 @@
-/** `skein self verify` and `skein upgrade`: what is run is what was signed, and a group that works goes from one release to another. */
+/**
+ * `skein self verify` checks a release against its signature. `skein upgrade` moves a running group
+ * to another release.
+ */
 
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -23,7 +26,7 @@ import type { GroupStatus } from '../../../ops/index.ts';
 const LOOK_AGAIN_MS = 100;
 const START_MS = 60_000;
 
-/** Failures: RELEASE_REFUSED; UPGRADE_FAILED where it could not be unpacked. */
+/** Fails with RELEASE_REFUSED, or UPGRADE_FAILED if the release could not be unpacked. */
 function checked<T>(does: () => T): Result<T> {
   try {
     return success(does());
@@ -36,14 +39,14 @@ function checked<T>(does: () => T): Result<T> {
   }
 }
 
-/** Where this command was installed. Failure: RELEASE_REFUSED. */
+/** Locates the running installation. Fails with RELEASE_REFUSED. */
 function ownInstallation() {
   const folder = packageFile('');
   const into = dirname(dirname(folder));
   const isInstalled = basename(dirname(folder)) === 'releases';
   const { key, ...versions } = installer.installation(into);
   if (isInstalled && key !== undefined) return success({ ...versions, key, folder, into });
-  const reason = `${folder} was not installed from a signed release, so no key is trusted here`;
+  const reason = `${folder} was not installed from a signed release, so there is no trusted key`;
   return failure('RELEASE_REFUSED', { reason });
 }
 
@@ -51,7 +54,7 @@ export interface SelfVerifyOptions extends GlobalOptions {
   readonly key?: string;
 }
 
-/** `release`: one that is not installed yet; default: the one that runs this. */
+/** `release` is the directory of a downloaded release, and defaults to the running installation. */
 export async function selfVerifyCommand(
   release: string | undefined,
   { key: given, json }: SelfVerifyOptions,
@@ -79,13 +82,13 @@ export async function selfVerifyCommand(
 }
 
 export interface UpgradeOptions extends GlobalOptions {
-  /** A version that is installed; true: the newest that is older than the group's. */
+  /** An installed version, or true for the newest one that is older than the group's. */
   readonly back?: string | true;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly timeout: number;
 }
 
-/** Asked again after it was cut off, it goes on: each part is done as often as it is asked for. */
+/** Every stage is idempotent, so an interrupted upgrade resumes when the command is repeated. */
 export async function upgradeCommand(
   release: string | undefined,
   options: UpgradeOptions,
@@ -94,7 +97,7 @@ export async function upgradeCommand(
   const own = ownInstallation();
   if (!own.ok) return reportError(own.error, json);
   if (options.typed?.includes('data') && !existsSync(data)) {
-    const missing = { file: data, reason: 'there is no such folder; nothing was changed' };
+    const missing = { file: data, reason: 'the directory does not exist; nothing was changed' };
     return reportError(failure('FILE_UNREADABLE', missing).error, json);
   }
   const locked = checked(() => installer.lock(own.value.into));
@@ -114,7 +117,7 @@ export async function upgradeCommand(
     timeoutMs: START_MS,
   });
   if (starts.output.trim() !== version) {
-    const reason = `${version} does not start with this Node, ${process.version}; nothing was changed`;
+    const reason = `${version} does not start on Node ${process.version}; nothing was changed`;
     return reportError(failure('UPGRADE_FAILED', { reason }).error, json);
   }
   const moved = before ? await moveGroup(folder, before, options) : success(undefined);
@@ -123,13 +126,18 @@ export async function upgradeCommand(
   if (!used.ok) return reportError(used.error, json);
   if (json) printJson({ version, isGroupMoved: before !== undefined });
   else
-    printLine(bold(`skein is ${version} now${before ? `, and so is the group of ${data}` : ''}`));
-  if (!running.ok) printNote(`nothing runs on ${data}: a group elsewhere is moved with its --data`);
-  else if (!before) printNote(`the one node of ${data} stays as it is until it is started again`);
+    printLine(bold(`skein is now ${version}${before ? `, and so is the group in ${data}` : ''}`));
+  if (!running.ok)
+    printNote(`No node is running on ${data}. To upgrade a group elsewhere, pass its --data.`);
+  else if (!before)
+    printNote(`The single node in ${data} keeps its version until it is restarted.`);
   return 0;
 }
 
-/** Installed, and checked. Failures: ARGUMENT_INVALID, RELEASE_REFUSED, UPGRADE_FAILED. */
+/**
+ * Installs or locates the target release, and verifies it. Fails with ARGUMENT_INVALID,
+ * RELEASE_REFUSED or UPGRADE_FAILED.
+ */
 function wantedOf(
   release: string | undefined,
   { into, key, versions, now }: { into: string; key: string; versions: string[]; now: string },
@@ -138,24 +146,28 @@ function wantedOf(
   const wrong = (argument: string, found: string, expected: string) =>
     failure('ARGUMENT_INVALID', { argument, found, expected });
   if ((release === undefined) === (back === undefined))
-    return wrong('release', back ? 'one beside --back' : 'none', 'the folder of one, or --back');
+    return wrong(
+      'release',
+      back ? 'both a release and --rollback' : 'none',
+      'either a release directory or --rollback',
+    );
   if (release !== undefined) {
     if (!existsSync(join(release, installer.STATEMENT)))
-      return wrong('release', release, `a folder with ${installer.STATEMENT}`);
-    printNote('checks the release, and fetches the packages that it depends on');
+      return wrong('release', release, `a directory containing ${installer.STATEMENT}`);
+    printNote('Verifying the release and fetching its dependencies.');
     return checked(() => installer.install(release, { into, key }));
   }
   const version = versions.findLast((each) =>
     back === true ? installer.compared(each, now) < 0 : each === back,
   );
-  const found = back === true ? `none that is older than ${now}` : `${back}`;
+  const found = back === true ? `no version older than ${now}` : `${back}`;
   if (version === undefined)
-    return wrong('--back', found, `one that is installed: ${versions.join(', ')}`);
+    return wrong('--back', found, `an installed version: ${versions.join(', ')}`);
   const folder = join(into, 'releases', version);
   return checked(() => ({ ...installer.checkInstalled(folder, key), folder }));
 }
 
-/** When a node does not come up with the next release, all go back to the one before. Failure: UPGRADE_FAILED. */
+/** Rolls all nodes back if one does not start on the new release. Fails with UPGRADE_FAILED. */
 async function moveGroup(
   folder: string,
   before: NonNullable<GroupStatus['release']>,
@@ -163,24 +175,24 @@ async function moveGroup(
 ): Promise<Result<void>> {
   const timeline = new Timeline('upgrade', options);
   onStopSignal(async () => {
-    printNote(`the group is between two releases; the same release once more ends that,`);
-    printNote(`and this returns: skein upgrade --back ${before.version}`);
+    printNote('The upgrade is incomplete. Repeat the command to finish it,');
+    printNote(`or roll back with: skein upgrade --rollback ${before.version}`);
     process.exit(130);
   });
   const moved = await moveTo(folder, timeline, options);
-  // It is busy with another order, or has no supervisor that could take one.
+  // Nothing has changed if the group is busy with another operation or has no supervisor.
   const isUnmoved = !moved.ok && ['OVERLOADED', 'UPGRADE_FAILED'].includes(moved.error.code);
   const hasWayBack = !moved.ok && !isUnmoved && existsSync(join(before.folder, 'bin/skein.js'));
   const back = hasWayBack ? await moveTo(before.folder, timeline, options) : undefined;
   await timeline.report(moved.ok ? 'done' : 'failed', { from: before.version, to: folder });
   if (moved.ok || !back) return moved;
   const now = back.ok
-    ? `the group is ${before.version} again`
-    : `nor did it come back to ${before.version}: ${back.error.message}`;
+    ? `the group was rolled back to ${before.version}`
+    : `the rollback to ${before.version} also failed: ${back.error.message}`;
   return failure('UPGRADE_FAILED', { reason: `${moved.error.message}; ${now}` });
 }
 
-/** The supervisor becomes that of the release, in its own process, and then replaces the nodes one by one. */
+/** The supervisor re-executes itself from the release, and then replaces the nodes one by one. */
 async function moveTo(
   folder: string,
   timeline: Timeline,
@@ -200,12 +212,12 @@ async function moveTo(
     const isThere = now.ok && now.value.release?.folder === release;
     const isSettled = isThere && now.value.nodes.every(isSettledNode);
     if (isSettled || (isThere && clock.monotonicMs() > untilMs)) {
-      timeline.note('supervisor', { detail: `${now.value.release?.version}, the nodes work on` });
+      timeline.note('supervisor', { detail: `${now.value.release?.version}, nodes still running` });
       break;
     }
     if (clock.monotonicMs() > untilMs) {
       const reason =
-        'its supervisor has not come back; the nodes work on, and `skein up` takes them over';
+        'the supervisor did not restart; the nodes are still running, and `skein up` adopts them';
       return failure('UPGRADE_FAILED', { reason });
     }
     await sleep(timers, LOOK_AGAIN_MS);
@@ -216,6 +228,8 @@ async function moveTo(
   return done.ok ? success(undefined) : done;
 }
 
-/** A nats-server that the supervisor runs begins anew with it, and no node is replaced while that is away. */
+/**
+ * An embedded nats-server restarts with the supervisor, and no node is replaced until it is back.
+ */
 const isSettledNode = ({ state, facts }: GroupStatus['nodes'][number]): boolean =>
   !['starting', 'joining'].includes(state) && !facts?.troubles.some((each) => /NATS/.test(each));
