@@ -20,7 +20,7 @@ import type { ProfileOptions } from './observe/profile.ts';
 import type { SloOptions } from './observe/slo.ts';
 import type { TracesOptions } from './observe/trace.ts';
 import { addApprovals, addPolicy } from './policy/commands.ts';
-import type { HaltWishes } from './policy/halt.ts';
+import type { HaltFlags } from './policy/halt.ts';
 import {
   addFailures,
   addMemory,
@@ -399,7 +399,7 @@ function addHalt(program: Command): void {
     .option('--list', 'list active halt orders')
     .option('--force', 'halt the skill even if no node has it registered')
     .action(
-      does(async (options: HaltWishes) => (await import('./policy/halt.ts')).haltCommand(options)),
+      does(async (options: HaltFlags) => (await import('./policy/halt.ts')).haltCommand(options)),
     );
 }
 

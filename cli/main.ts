@@ -2,19 +2,19 @@
 import { writeSync } from 'node:fs';
 import { CommanderError } from 'commander';
 import { buildProgram } from './commands.ts';
-import { dropNo } from './shared/flags.ts';
+import { dropFalseVariables } from './shared/flags.ts';
 
 /**
  * Never rejects. Exit codes: 0 success, 1 failed outcome, 2 bad usage or input, 3 no node reached.
  */
 export async function main(args: readonly string[]): Promise<void> {
   let command = '';
-  outliveReaders(() => STAYING.includes(command));
+  handleOutputErrors(() => LONG_RUNNING.includes(command));
   process.exitCode = await runCommandLine(args, (name) => {
     command = name;
   });
   if (typeof process.exitCode !== 'number') return;
-  await written();
+  await flushOutput();
   process.exit(process.exitCode);
 }
 
@@ -26,7 +26,7 @@ export async function runCommandLine(
   args: readonly string[],
   onCommand?: (name: string) => void,
 ): Promise<number | undefined> {
-  dropNo(process.env);
+  dropFalseVariables(process.env);
   const isJson = args.includes('--json') || process.env.SKEIN_JSON !== undefined;
   const before = process.exitCode;
   try {
@@ -74,13 +74,13 @@ const EDIT_DATA_FILES = ['keys', 'invite', 'peers', 'cohort', 'chaos', 'serve'];
  * Long-running commands keep working when their output cannot be written, for example on a full
  * disk.
  */
-const STAYING = ['up', 'node', 'serve'];
-const NOBODY_READS: ReadonlySet<string | undefined> = new Set(['EPIPE', 'ERR_STREAM_DESTROYED']);
+const LONG_RUNNING = ['up', 'node', 'serve'];
+const CLOSED_PIPE: ReadonlySet<string | undefined> = new Set(['EPIPE', 'ERR_STREAM_DESTROYED']);
 
 /**
  * Waits for stdout and stderr to flush, because exiting discards what a pipe has not accepted yet.
  */
-const written = async (): Promise<void> => {
+const flushOutput = async (): Promise<void> => {
   const streams = [process.stdout, process.stderr];
   await Promise.all(streams.map((each) => new Promise((taken) => each.write('', taken))));
 };
@@ -89,10 +89,10 @@ const written = async (): Promise<void> => {
  * Ignores a closed pipe, as in `skein doctor | head -3`, so that the command finishes and cleans
  * up.
  */
-function outliveReaders(isStaying: () => boolean): void {
+function handleOutputErrors(isLongRunning: () => boolean): void {
   for (const stream of [process.stdout, process.stderr])
     stream.on('error', (error: NodeJS.ErrnoException) => {
-      if (NOBODY_READS.has(error.code) || isStaying()) return;
+      if (CLOSED_PIPE.has(error.code) || isLongRunning()) return;
       writeSync(process.stderr.fd, `error: cannot write output: ${error.message}\n`);
       process.exit(1);
     });

@@ -26,7 +26,7 @@ import { loadBuiltIns } from '../../skills/built-ins.ts';
 import { ask } from '../../skills/mcp_call/index.ts';
 
 /** The server to import from, and the destination of its skills. */
-export interface ImportWish {
+export interface ImportRequest {
   readonly url: string;
   /** The destination folder. Its name is the prefix of the skill names. */
   readonly folder: string;
@@ -72,19 +72,19 @@ const SKILL_NAME_MAX = 64;
 /**
  * Fails with ARGUMENT_INVALID, SERVICE_FAILED or FILE_UNWRITABLE (also if a skill already exists).
  */
-export async function importTools(wish: ImportWish): Promise<Result<readonly ImportedTool[]>> {
-  const url = URL.parse(wish.url);
+export async function importTools(source: ImportRequest): Promise<Result<readonly ImportedTool[]>> {
+  const url = URL.parse(source.url);
   if (!url || !/^https?:$/.test(url.protocol)) {
     const expected = 'the URL of an MCP server, such as https://mcp.example.com/mcp';
-    return failure('ARGUMENT_INVALID', { argument: 'url', found: wish.url, expected });
+    return failure('ARGUMENT_INVALID', { argument: 'url', found: source.url, expected });
   }
-  const tools = await toolsOf(wish, url);
+  const tools = await toolsOf(source, url);
   if (!tools.ok) return tools;
-  const folder = resolve(wish.folder);
+  const folder = resolve(source.folder);
   const known = new Map<string, () => Promise<Result<ImportedTool>>>();
   for (const tool of tools.value) {
     const skill = skillName(basename(folder), tool.name);
-    const manifest = manifestOf(skill, tool, wish, url);
+    const manifest = manifestOf(skill, tool, source, url);
     if (!manifest.ok) return manifest;
     const place = join(folder, skill);
     if (known.has(skill) || existsSync(place)) {
@@ -94,7 +94,7 @@ export async function importTools(wish: ImportWish): Promise<Result<readonly Imp
       return failure('FILE_UNWRITABLE', { file: place, reason });
     }
     known.set(skill, async () => {
-      const written = await write(place, manifest.value.manifest, tool.name, wish);
+      const written = await write(place, manifest.value.manifest, tool.name, source);
       const made = { tool: tool.name, skill, folder: place, note: manifest.value.note };
       return written.ok ? success(made) : written;
     });
@@ -114,7 +114,7 @@ export async function importTools(wish: ImportWish): Promise<Result<readonly Imp
  * hosts.
  */
 async function toolsOf(
-  { secret, secretsFile, url }: ImportWish,
+  { secret, secretsFile, url }: ImportRequest,
   { host }: URL,
 ): Promise<Result<readonly Tool[]>> {
   const secrets = new SecretStore({ env: process.env, file: secretsFile });
@@ -143,13 +143,13 @@ async function toolsOf(
   try {
     for (let cursor: string | undefined, pages = 0; pages < PAGES_MAX; pages++) {
       const params = cursor === undefined ? {} : { cursor };
-      const told = checkPage(await ask(server, 'tools/list', params, { http: { request } }));
-      if (!told.ok) {
-        const { pointer, found: wrong, expected } = told.mismatch;
+      const checked = checkPage(await ask(server, 'tools/list', params, { http: { request } }));
+      if (!checked.ok) {
+        const { pointer, found: wrong, expected } = checked.mismatch;
         const reason = `its tool list has ${wrong} at ${pointer}, expected ${expected}`;
         return failure('SERVICE_FAILED', { service: `MCP server ${host}`, reason });
       }
-      const page = told.value;
+      const page = checked.value;
       // Tools that require MCP tasks cannot be called directly.
       found.push(...page.tools.filter(({ execution }) => execution?.taskSupport !== 'required'));
       cursor = page.nextCursor;
@@ -173,15 +173,16 @@ const skillName = (server: string, tool: string): string =>
 function manifestOf(
   name: string,
   { description, inputSchema, outputSchema, annotations = {}, ...tool }: Tool,
-  { secret }: ImportWish,
+  { secret }: ImportRequest,
   { host }: URL,
 ): Result<{ readonly manifest: SkillManifest; readonly note: string | null }> {
-  const said = (description ?? '').trim() || `The tool ${tool.name} of ${host}.`;
+  const summary = (description ?? '').trim() || `The tool ${tool.name} of ${host}.`;
   const repeats = annotations.idempotentHint ? 'idempotent' : 'once';
   const manifestWith = (input: object, output: object): object => ({
     name,
     version: '1.0.0',
-    description: said.length > DESCRIPTION_MAX ? `${said.slice(0, DESCRIPTION_MAX - 1)}…` : said,
+    description:
+      summary.length > DESCRIPTION_MAX ? `${summary.slice(0, DESCRIPTION_MAX - 1)}…` : summary,
     input,
     output,
     capabilities: {
@@ -206,7 +207,7 @@ async function write(
   folder: string,
   manifest: SkillManifest,
   tool: string,
-  { url, secret }: ImportWish,
+  { url, secret }: ImportRequest,
 ): Promise<Result<void>> {
   const server = { url, tool, ...(secret === undefined ? {} : { secret }) };
   const files = {

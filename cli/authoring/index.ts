@@ -3,7 +3,7 @@
 export { type Packed, packSkill } from './pack.ts';
 export { typesOfSchema } from './schema-types.ts';
 export { skillTypes, TYPES_FILE, writeSkillTypes } from './skill-types.ts';
-export { type Made, makeSkillFolder } from './template.ts';
+export { makeSkillFolder, type SkillFolder } from './template.ts';
 export type { CaseReport } from './testing/case-lines.ts';
 export {
   type FolderReport,
@@ -11,4 +11,4 @@ export {
   testSkillFolder,
 } from './testing/test-folder.ts';
 export type { TypeCheck } from './type-check.ts';
-export { atEachSave, type SaveOptions } from './watch-folder.ts';
+export { type WatchOptions, watchFolder } from './watch-folder.ts';

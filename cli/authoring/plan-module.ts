@@ -10,7 +10,7 @@ import { moduleBeside, runProgram } from '../../host/index.ts';
 
 const MODULE_MS = 30_000;
 /** The child prints its result on the last line, because the module may print too. */
-const TELL = `import(process.argv[1]).then(
+const LOADER_SCRIPT = `import(process.argv[1]).then(
   (module) => ({ plan: module.default ?? null }),
   (thrown) => ({ thrown: String(thrown?.message ?? thrown) }),
 ).then((said) => process.stdout.write('\\n' + JSON.stringify(said)));`;
@@ -20,33 +20,33 @@ export const isModule = (file: string): boolean => /\.[cm]?[jt]s$/.test(file);
 /** Fails with PLAN_INVALID, which includes any error that the module threw. */
 export async function planTextOf(file: string): Promise<Result<string>> {
   const path = resolve(file);
-  const doors = moduleBeside(import.meta.url, 'testing/resolve-hooks');
+  const hooks = moduleBeside(import.meta.url, 'testing/resolve-hooks');
   const { output, fault } = await runProgram({
     file: process.execPath,
     args: [
       '--disable-warning=ExperimentalWarning',
       '--import',
-      doors,
+      hooks,
       '--input-type=module',
       '-e',
-      TELL,
+      LOADER_SCRIPT,
       pathToFileURL(path).href,
     ],
     cwd: dirname(path),
     timeoutMs: MODULE_MS,
   });
-  const wrong = (found: string): Result<never> =>
+  const invalid = (found: string): Result<never> =>
     failure('PLAN_INVALID', {
       file,
       pointer: '/',
       found,
       expected: 'a plan as the default export',
     });
-  if (fault) return wrong(fault);
+  if (fault) return invalid(fault);
   try {
-    const said = JSON.parse(output.slice(output.lastIndexOf('\n') + 1));
-    return 'thrown' in said ? wrong(said.thrown) : success(JSON.stringify(said.plan));
+    const reply = JSON.parse(output.slice(output.lastIndexOf('\n') + 1));
+    return 'thrown' in reply ? invalid(reply.thrown) : success(JSON.stringify(reply.plan));
   } catch {
-    return wrong('a module that exited before it finished loading');
+    return invalid('a module that exited before it finished loading');
   }
 }

@@ -63,7 +63,7 @@ export function skillTypes(manifest: SkillManifest, others: readonly SkillManife
  * The methods of `ctx` that each declared capability allows; undefined means all. Other methods are
  * denied at run time.
  */
-const CALLS_ASKED: {
+const ALLOWED_CALLS: {
   readonly [Name in keyof Capabilities]?: (
     asked: NonNullable<Capabilities[Name]>,
   ) => readonly string[] | undefined;
@@ -78,10 +78,10 @@ function contextOf(capabilities: Capabilities): string {
   const narrowed: string[] = [];
   for (const [name, asked] of Object.entries(capabilities).sort(([a], [b]) => (a < b ? -1 : 1))) {
     if (asked === false || asked === undefined) continue;
-    const judge = CALLS_ASKED[name as keyof Capabilities] as
+    const allowedCalls = ALLOWED_CALLS[name as keyof Capabilities] as
       | ((asked: unknown) => readonly string[] | undefined)
       | undefined;
-    const calls = judge?.(asked);
+    const calls = allowedCalls?.(asked);
     if (calls === undefined) whole.push(`'${name}'`);
     else if (calls.length > 0) {
       const names = calls.map((call) => `'${call}'`).join(' | ');

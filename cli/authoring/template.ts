@@ -16,9 +16,9 @@ import {
 import { checkManifest } from '../../contracts/schemas.ts';
 import { makeFolder } from '../../host/index.ts';
 import { skillTypes, TYPES_FILE } from './skill-types.ts';
-import { doorOf } from './type-check.ts';
+import { entryPointTypes } from './type-check.ts';
 
-export interface Made {
+export interface SkillFolder {
   readonly folder: string;
   readonly name: string;
   /** Paths relative to the folder. */
@@ -29,7 +29,7 @@ export interface Made {
  * Fails with ARGUMENT_INVALID for an invalid skill name, or FILE_UNWRITABLE (also if a file already
  * exists).
  */
-export async function makeSkillFolder(path: string, name: string): Promise<Result<Made>> {
+export async function makeSkillFolder(path: string, name: string): Promise<Result<SkillFolder>> {
   const folder = resolve(path);
   const manifest = checkManifest(manifestOf(name));
   if (!manifest.ok) {
@@ -132,7 +132,10 @@ function tsconfigOf(folder: string): string {
   const own = {
     types: [dirname(fileURLToPath(import.meta.resolve('@types/node/package.json')))],
   };
-  const paths = { 'skein/skill': [doorOf('skill')], 'skein/testing': [doorOf('testing')] };
+  const paths = {
+    'skein/skill': [entryPointTypes('skill')],
+    'skein/testing': [entryPointTypes('testing')],
+  };
   const places = isInstalled(folder) ? { types: ['node'] } : { ...own, paths };
   const compilerOptions = {
     target: 'es2024',

@@ -27,7 +27,7 @@ export type TypeCheck =
   | { readonly kind: 'unchecked'; readonly reason: string };
 
 const TIMEOUT_MS = 60_000;
-const FAULTS_SHOWN = 10;
+const ERRORS_SHOWN = 10;
 const CHECK_FILE = 'check.ts';
 const GLOBALS_FILE = 'globals.d.ts';
 const COMPILER = 'node_modules/typescript/lib/tsc.js';
@@ -64,7 +64,7 @@ export async function checkTypes(
       });
     const { exitCode, output, fault } = await compile('--listFiles');
     const lines = output.split('\n');
-    const isListed = (line: string): boolean => isAbsolute(line) && !FAULT.test(line);
+    const isListed = (line: string): boolean => isAbsolute(line) && !DIAGNOSTIC.test(line);
     const refused = await refusedTypeFile(lines.filter(isListed), boundary, work);
     if (refused) {
       const explained = await compile('--explainFiles', '--listFilesOnly');
@@ -102,7 +102,7 @@ function nearest(folder: string, path: string): string | undefined {
  * Returns the file with the types of a package entry point, such as `skein/skill`, in this
  * installation.
  */
-export const doorOf = (name: 'skill' | 'testing'): string => {
+export const entryPointTypes = (name: 'skill' | 'testing'): string => {
   const source = packageFile(`${name}.ts`);
   return existsSync(source) ? source : packageFile(`dist/${name}.d.ts`);
 };
@@ -121,7 +121,7 @@ const configOf = (work: string, files: readonly string[]): object => ({
     allowJs: true,
     allowImportingTsExtensions: true,
     resolveJsonModule: true,
-    paths: { 'skein/skill': [doorOf('skill')] },
+    paths: { 'skein/skill': [entryPointTypes('skill')] },
   },
   files: files.map((file) => join(work, file)),
 });
@@ -167,7 +167,7 @@ const checkText = (folder: string, entry: string, manifest: SkillManifest): stri
     }),
   ].join('\n');
 
-interface Fault {
+interface Diagnostic {
   readonly file: string;
   readonly line?: number;
   readonly column?: number;
@@ -185,7 +185,7 @@ function refusal(
   fault: string | undefined,
   { folder, entry, work }: Checked,
 ): Result<never> {
-  const faults = faultsIn(output).map((found): Fault => {
+  const diagnostics = diagnosticsIn(output).map((found): Diagnostic => {
     const file = resolve(folder, found.file);
     // An error in the generated check file is really an error in the skill's export.
     if (file === join(work, CHECK_FILE)) {
@@ -194,13 +194,13 @@ function refusal(
     }
     return { ...found, file: relative(folder, file) };
   });
-  const [first, ...others] = faults;
+  const [first, ...others] = diagnostics;
   if (!first) {
     const reason = fault ?? (output.trim().slice(0, 500) || 'TypeScript exited without output');
     return failure('SKILL_BUILD_FAILED', { file: relative(folder, entry), reason });
   }
   const more = others
-    .slice(0, FAULTS_SHOWN - 1)
+    .slice(0, ERRORS_SHOWN - 1)
     .map(
       (each) => `${each.file}${each.line ? `:${each.line}:${each.column}` : ''}: ${each.reason}`,
     );
@@ -208,19 +208,24 @@ function refusal(
 }
 
 /** Parses the compiler's errors, each with the last line of its explanation. */
-function faultsIn(output: string): readonly Fault[] {
-  const faults: Fault[] = [];
+function diagnosticsIn(output: string): readonly Diagnostic[] {
+  const diagnostics: Diagnostic[] = [];
   for (const line of output.split('\n')) {
-    const [, file, at, column, reason = ''] = FAULT.exec(line) ?? [];
-    const last = faults.at(-1);
+    const [, file, at, column, reason = ''] = DIAGNOSTIC.exec(line) ?? [];
+    const last = diagnostics.at(-1);
     if (file !== undefined)
-      faults.push({ file, line: Number(at), column: Number(column), reason: withHint(reason) });
+      diagnostics.push({
+        file,
+        line: Number(at),
+        column: Number(column),
+        reason: withHint(reason),
+      });
     else if (last && /^\s+\S/.test(line)) {
       const [head = ''] = last.reason.split(' — ', 1);
-      faults[faults.length - 1] = { ...last, reason: `${head} — ${line.trim()}` };
+      diagnostics[diagnostics.length - 1] = { ...last, reason: `${head} — ${line.trim()}` };
     }
   }
-  return faults;
+  return diagnostics;
 }
 
 /**
@@ -228,9 +233,9 @@ function faultsIn(output: string): readonly Fault[] {
  * the sandbox.
  */
 function withHint(reason: string): string {
-  const [, said = '', global = ''] = /^(TS\d+: Cannot find name '(\w+)'\.)/.exec(reason) ?? [];
+  const [, message = '', global = ''] = /^(TS\d+: Cannot find name '(\w+)'\.)/.exec(reason) ?? [];
   const hint = insteadOf(global);
-  return hint === undefined ? reason : `${said} In a skill ${hint}`;
+  return hint === undefined ? reason : `${message} In a skill ${hint}`;
 }
 
-const FAULT = /^(.+?)\((\d+),(\d+)\): error (TS\d+: .*)$/;
+const DIAGNOSTIC = /^(.+?)\((\d+),(\d+)\): error (TS\d+: .*)$/;

@@ -14,13 +14,13 @@ import {
 } from '../../contracts/index.ts';
 import { TYPES_FILE } from './skill-types.ts';
 
-export interface SaveOptions {
+export interface WatchOptions {
   readonly folder: string;
   readonly timers: Timers;
   /** Stops watching. */
   readonly signal: AbortSignal;
   /** An additional file to watch, outside the folder. */
-  readonly besides?: string;
+  readonly extraFile?: string;
   /**
    * Runs one round. `changed` names the trigger and is undefined in the first round. `signal`
    * aborts when the next round is due.
@@ -29,29 +29,29 @@ export interface SaveOptions {
 }
 
 /** Changes are debounced because editors save a file in several steps. */
-const QUIET_MS = 80;
-const BACK_MS = 500;
+const DEBOUNCE_MS = 80;
+const POLL_MS = 500;
 
 /**
  * Resolves once the signal has aborted and the last round has ended. Fails with FILE_UNREADABLE.
  */
-export async function atEachSave(options: SaveOptions): Promise<Result<void>> {
-  const { folder, timers, signal, besides } = options;
+export async function watchFolder(options: WatchOptions): Promise<Result<void>> {
+  const { folder, timers, signal, extraFile: besides } = options;
   let wake: () => void = () => undefined;
   let changed: string | undefined;
   let isDue = true;
   let round = new AbortController();
   let quiet: TimerHandle | undefined;
   let back: TimerHandle | undefined;
-  const look = (): void => {
+  const startRound = (): void => {
     isDue = true;
     round.abort();
     wake();
   };
-  const hear = (file: string): void => {
+  const onChange = (file: string): void => {
     changed = file;
     quiet?.cancel();
-    quiet = timers.after(QUIET_MS, look);
+    quiet = timers.after(DEBOUNCE_MS, startRound);
   };
   const stop = (): void => {
     round.abort();
@@ -63,23 +63,23 @@ export async function atEachSave(options: SaveOptions): Promise<Result<void>> {
       watcher?.close();
       watcher = watch(folder, { recursive: true }, (_kind, file) => {
         if (!existsSync(folder)) awaitReturn();
-        else if (file !== null && isWatched(file)) hear(file);
+        else if (file !== null && isWatched(file)) onChange(file);
       });
-      watcher.on('error', (thrown) => hear(reasonOf(thrown)));
+      watcher.on('error', (thrown) => onChange(reasonOf(thrown)));
     };
     /** Waits for a moved folder to reappear, because its watcher has moved with it. */
     const awaitReturn = (): void => {
       watcher?.close();
       back?.cancel();
-      back = timers.after(BACK_MS, () => {
+      back = timers.after(POLL_MS, () => {
         if (!existsSync(folder)) return awaitReturn();
         follow();
-        hear('the folder');
+        onChange('the folder');
       });
     };
     follow();
     if (besides !== undefined)
-      watchFile(besides, { interval: BACK_MS }, () => hear(basename(besides)));
+      watchFile(besides, { interval: POLL_MS }, () => onChange(basename(besides)));
     signal.addEventListener('abort', stop);
     while (!signal.aborted) {
       if (!isDue)

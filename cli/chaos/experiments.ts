@@ -26,7 +26,6 @@ import { nodeDirsIn } from '../../runtime/index.ts';
 import {
   bold,
   dim,
-  folded,
   type GlobalOptions,
   green,
   printJson,
@@ -34,10 +33,11 @@ import {
   printNote,
   red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
 import { userName } from '../shared/user-name.ts';
-import { figures, showReport } from './reports.ts';
+import { phaseStatistics, showReport } from './reports.ts';
 
 export interface ChaosOptions extends GlobalOptions {
   readonly seed?: number;
@@ -65,7 +65,7 @@ export async function chaosListCommand({ json }: GlobalOptions): Promise<number>
   else
     for (const { name, title, isLive } of profiles)
       printLine(
-        `${bold(name.padEnd(22))} ${folded(isLive ? title : `${title} (in \`skein sim\` alone)`, 23)}`,
+        `${bold(name.padEnd(22))} ${wrap(isLive ? title : `${title} (in \`skein sim\` alone)`, 23)}`,
       );
   if (!json)
     printNote(
@@ -86,7 +86,7 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
   const expected = await readInput(options.expect, '--expect');
   if (!expected.ok) return reportError(expected.error, json);
   if (!json) showReady(ready.value);
-  const agreed = await agree(ready.value.nodes, options);
+  const agreed = await confirm(ready.value.nodes, options);
   if (!agreed.ok) return reportError(agreed.error, json);
   const [name = 'plan'] = /[A-Za-z0-9][\w-]{0,60}/.exec(basename(profile)) ?? [];
   const run = { ...request.value, labels: { experiment: name } };
@@ -101,7 +101,7 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
   const startedMs = realPorts.clock.monotonicMs();
   const tell = (what: string): void => {
     const at = `${((realPorts.clock.monotonicMs() - startedMs) / 1_000).toFixed(1)} s`;
-    printNote(`${dim(at.padStart(8))}  ${folded(what, 10)}`);
+    printNote(`${dim(at.padStart(8))}  ${wrap(what, 10)}`);
   };
   const { report, folder } = await carryOut({
     name: reportName(profile, realPorts.clock.wallMs()),
@@ -118,8 +118,8 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
     printJson({
       ...report,
       samples: undefined,
-      runs: figures(report, 'run'),
-      asks: figures(report, 'ask'),
+      runs: phaseStatistics(report, 'run'),
+      asks: phaseStatistics(report, 'ask'),
     });
   else showReport(report);
   if (folder.ok) printNote(`Report: ${join(folder.value, 'report.md')} (with a chart next to it)`);
@@ -159,7 +159,7 @@ function asTyped({ run, input, expect, rate, typed = [] }: ChaosOptions): string
     .join('');
 }
 
-async function agree(
+async function confirm(
   nodes: readonly LiveNode[],
   { yes, data }: Pick<ChaosOptions, 'yes' | 'data'>,
 ): Promise<Result<void>> {
@@ -185,7 +185,7 @@ function showReady(ready: ReadyExperiment): void {
   printLine(`${bold(plan.title)}, seed ${seed}, on ${nodes.map(({ name }) => name).join(', ')}`);
   for (const event of schedule.slice(0, SHOWN_MAX)) {
     const target = targetIn({ nodes: names }, event.target);
-    printLine(`  ${folded(describeEvent({ ...event, target }), 4)}`);
+    printLine(`  ${wrap(describeEvent({ ...event, target }), 4)}`);
   }
   if (schedule.length > SHOWN_MAX) printLine(`  and ${schedule.length - SHOWN_MAX} more`);
 }
@@ -203,11 +203,11 @@ export async function chaosStopCommand({ data, json, lift }: ChaosStopOptions): 
     const reason = "the directory does not exist; pass the nodes' data directory with --data DIR";
     return reportError(failure('NODE_UNREACHABLE', { endpoint: data, reason }).error, json);
   }
-  const told = await stopFaults(data, { by: userName(), isLifted: lift === true });
-  const isDone = told.every(({ isSilent }) => !isSilent);
-  if (json) printJson(told);
+  const results = await stopFaults(data, { by: userName(), isLifted: lift === true });
+  const isDone = results.every(({ isSilent }) => !isSilent);
+  if (json) printJson(results);
   else {
-    for (const { folder, state, isSilent } of told)
+    for (const { folder, state, isSilent } of results)
       printLine(`${folder}: ${isSilent ? red(state) : green(state)}`);
     if (!lift) printNote('New faults are blocked. To allow them: skein chaos stop --unblock');
   }

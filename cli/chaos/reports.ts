@@ -13,15 +13,15 @@ import { failure } from '../../contracts/index.ts';
 import {
   bold,
   dim,
-  folded,
+  formatDuration,
   type GlobalOptions,
   green,
-  milliseconds,
   printJson,
   printLine,
   printNote,
   red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
 
 export interface ChaosReportOptions extends GlobalOptions {
@@ -29,27 +29,27 @@ export interface ChaosReportOptions extends GlobalOptions {
 }
 
 /** Returns the statistics of each phase, for `--json`. */
-export const figures = (report: ExperimentReport, what: 'run' | 'ask') =>
+export const phaseStatistics = (report: ExperimentReport, what: 'run' | 'ask') =>
   Object.fromEntries(PHASES.map((phase) => [phase, figuresOf(report, what, phase)]));
 
 export function showReport(report: ExperimentReport): void {
   const { verdict, reasons, recoveredAfterMs, hits, confirmed } = report;
   printLine(verdict === 'passed' ? green(bold(verdict)) : red(bold(verdict)));
-  for (const reason of reasons) printLine(`  ${folded(reason, 2)}`);
+  for (const reason of reasons) printLine(`  ${wrap(reason, 2)}`);
   const during = figuresOf(report, 'run', 'during');
   if (verdict === 'passed' && during.answered < during.count) {
     const share = `${during.count - during.answered} of ${during.count} runs did not succeed during the faults`;
-    printLine(`  ${folded(`${share}; set \`expect\` in the fault plan to limit this`, 2)}`);
+    printLine(`  ${wrap(`${share}; set \`expect\` in the fault plan to limit this`, 2)}`);
   }
   if (verdict === 'not started') return;
   if (recoveredAfterMs !== null) printLine(`  recovered ${soon(recoveredAfterMs)} the last fault`);
   if (confirmed.length > 0) printLine(`  fault removal confirmed by ${confirmed.join(', ')}`);
-  for (const line of alertsIn(report)) printLine(`  ${folded(line, 2)}`);
-  const struck = Object.values(hits).flatMap((found) => Object.entries(found));
+  for (const line of alertsIn(report)) printLine(`  ${wrap(line, 2)}`);
+  const counts = Object.values(hits).flatMap((found) => Object.entries(found));
   const sums = new Map<string, number>();
-  for (const [what, count] of struck) sums.set(what, (sums.get(what) ?? 0) + count);
+  for (const [what, count] of counts) sums.set(what, (sums.get(what) ?? 0) + count);
   if (sums.size > 0)
-    printLine(`  ${folded([...sums].map(([what, count]) => `${count} ${what}`).join(', '), 2)}`);
+    printLine(`  ${wrap([...sums].map(([what, count]) => `${count} ${what}`).join(', '), 2)}`);
   printLine();
   printLine(
     dim(
@@ -65,7 +65,7 @@ export function showReport(report: ExperimentReport): void {
         shareOf(found),
         String(failed),
         String(unknown),
-        ...[p50Ms, p99Ms].map((ms) => (ms === null ? '-' : milliseconds(ms))),
+        ...[p50Ms, p99Ms].map((ms) => (ms === null ? '-' : formatDuration(ms))),
       ];
       const name = `${what === 'run' ? 'runs' : 'questions'} ${phase}`;
       printLine(`${name.padEnd(18)}${cells.map((cell) => cell.padStart(10)).join('')}`);
@@ -112,7 +112,7 @@ function compare(
   printLine(dim(`${'runs during the faults'.padEnd(44)}${cells(['answered', 'p50', 'p99'])}`));
   for (const { name, report } of reports) {
     const found = figuresOf(report, 'run', 'during');
-    const times = [found.p50Ms, found.p99Ms].map((ms) => (ms === null ? '-' : milliseconds(ms)));
+    const times = [found.p50Ms, found.p99Ms].map((ms) => (ms === null ? '-' : formatDuration(ms)));
     const { verdict } = report;
     const shown = (verdict === 'passed' ? green : red)(verdict.padEnd(10));
     printLine(

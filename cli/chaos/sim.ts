@@ -31,7 +31,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 
-export interface WorldOptions extends GlobalOptions {
+export interface SimulationFlags extends GlobalOptions {
   /** Nodes and threads default to the profile's values, or else to 3 and 1. */
   readonly nodes?: number;
   readonly threads?: number;
@@ -42,7 +42,7 @@ export interface WorldOptions extends GlobalOptions {
   readonly profile?: string;
 }
 
-export interface SimOptions extends WorldOptions {
+export interface SimOptions extends SimulationFlags {
   readonly seeds: readonly [first: number, last: number];
   readonly twice: boolean;
   readonly toFirst: boolean;
@@ -56,18 +56,18 @@ const FAILURES_SHOWN = 5;
 export async function simCommand(options: SimOptions): Promise<number> {
   const { seeds, json, twice: isTwice, toFirst: isToFirst, jobs } = options;
   if (options.list) return listFaults(json);
-  const how = await howOf(options);
-  if (!how.ok) return reportError(how.error, json);
+  const simulation = await simulationOptionsOf(options);
+  if (!simulation.ok) return reportError(simulation.error, json);
   const startedMs = realClock.monotonicMs();
   const elapsedMs = (): number => realClock.monotonicMs() - startedMs;
-  let toldMs = 0;
+  let reportedMs = 0;
   const [first, last] = seeds;
   const pool = jobs > 1 ? sweepPool(jobs) : undefined;
   const range = { first, last, isTwice, isToFirst, jobs, ...(pool ? { run: pool.run } : {}) };
-  const report = await sweep({ ...how.value, ...range }, (soFar) => {
-    if (elapsedMs() - toldMs < PROGRESS_MS) return;
-    toldMs = elapsedMs();
-    printNote(`${progressOf(soFar, last - first + 1, toldMs)}`);
+  const report = await sweep({ ...simulation.value, ...range }, (soFar) => {
+    if (elapsedMs() - reportedMs < PROGRESS_MS) return;
+    reportedMs = elapsedMs();
+    printNote(`${progressOf(soFar, last - first + 1, reportedMs)}`);
   });
   await pool?.close();
   const ms = elapsedMs();
@@ -79,15 +79,18 @@ export async function simCommand(options: SimOptions): Promise<number> {
   return isGood ? 0 : 1;
 }
 
-export interface ReplayOptions extends WorldOptions {
+export interface ReplayOptions extends SimulationFlags {
   readonly trace: boolean;
   readonly untilViolation: boolean;
 }
 
 export async function replayCommand(seed: number, options: ReplayOptions): Promise<number> {
-  const how = await howOf(options);
-  if (!how.ok) return reportError(how.error, options.json);
-  const { lines, violations, seen, transitions, ...facts } = await simulate({ ...how.value, seed });
+  const simulation = await simulationOptionsOf(options);
+  if (!simulation.ok) return reportError(simulation.error, options.json);
+  const { lines, violations, seen, transitions, ...facts } = await simulate({
+    ...simulation.value,
+    seed,
+  });
   const at = lines.findIndex((line) => line.includes('VIOLATION'));
   const shown = options.untilViolation && at >= 0 ? lines.slice(0, at + 1) : lines;
   if (options.json) {
@@ -103,16 +106,16 @@ export async function replayCommand(seed: number, options: ReplayOptions): Promi
   return violations.length === 0 ? 0 : 1;
 }
 
-export interface ShrinkOptions extends WorldOptions {
+export interface ShrinkOptions extends SimulationFlags {
   readonly out?: string;
 }
 
 /** Exits with 0 if the seed violates an invariant and a smaller plan was found. */
 export async function shrinkCommand(seed: number, options: ShrinkOptions): Promise<number> {
   const { json, out } = options;
-  const how = await howOf(options);
-  if (!how.ok) return reportError(how.error, json);
-  const shrunk = await shrink({ ...how.value, seed }, ({ schedule, forMs, runs }) => {
+  const simulation = await simulationOptionsOf(options);
+  if (!simulation.ok) return reportError(simulation.error, json);
+  const shrunk = await shrink({ ...simulation.value, seed }, ({ schedule, forMs, runs }) => {
     printNote(`run ${runs}: ${schedule.length} faults in ${forMs} ms still fail`);
   });
   if (!shrunk) {
@@ -124,7 +127,7 @@ export async function shrinkCommand(seed: number, options: ShrinkOptions): Promi
     );
   }
   const { schedule, nodes, threads, forMs, workload, invariant, what, runs, from } = shrunk;
-  const { steadyState, rollback, verify } = how.value.plan ?? {};
+  const { steadyState, rollback, verify } = simulation.value.plan ?? {};
   const plan: FaultPlan = {
     version: 1,
     title: `seed ${seed}: ${invariant}`,
@@ -179,13 +182,13 @@ function listFaults(json: boolean): number {
   return 0;
 }
 
-async function howOf({
+async function simulationOptionsOf({
   nodes,
   threads,
   for: forMs,
   faults,
   profile,
-}: WorldOptions): Promise<Result<Omit<SimulationOptions, 'seed'>>> {
+}: SimulationFlags): Promise<Result<Omit<SimulationOptions, 'seed'>>> {
   const unknown = faults?.find((name) => !Object.hasOwn(FAULTS, name));
   if (unknown !== undefined) {
     const expected = Object.keys(FAULTS).join(', ');

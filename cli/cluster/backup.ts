@@ -2,11 +2,11 @@
 import { resolve } from 'node:path';
 import type { BackedUp } from '../../ops/index.ts';
 import { type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
-import { clientOf, whatRuns } from '../shared/running.ts';
+import { clientOf, findRunning } from '../shared/running.ts';
 
 export async function backupCommand(given: string, { data, json }: GlobalOptions): Promise<number> {
   const folder = resolve(given);
-  const isRunning = (await whatRuns(data, clientOf(data))) !== undefined;
+  const isRunning = (await findRunning(data, clientOf(data))) !== undefined;
   const copied = isRunning
     ? await clientOf(data).post<BackedUp>('/v1/backups', { folder })
     : await backUpStopped(resolve(data), folder);

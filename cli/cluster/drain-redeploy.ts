@@ -6,14 +6,14 @@ import { type SkeinError, skeinError } from '../../contracts/index.ts';
 import type { DrainReport } from '../../supervisor/index.ts';
 import {
   bold,
+  formatDuration,
   type GlobalOptions,
-  milliseconds,
   printJson,
   printLine,
   reportError,
 } from '../shared/output.ts';
 import { asJson } from '../shared/report.ts';
-import { whatRuns } from '../shared/running.ts';
+import { findRunning } from '../shared/running.ts';
 import { Timeline } from '../shared/timeline.ts';
 
 export interface DrainOptions extends GlobalOptions {
@@ -30,7 +30,7 @@ export async function drainCommand(
   const name = node ?? 'self';
   const client = new ControlClient(options.data);
   if (node === undefined) {
-    const names = (await whatRuns(options.data))?.nodeNames;
+    const names = (await findRunning(options.data))?.nodeNames;
     if (names) return reportError(whichOf(names), options.json);
   }
   const path = `/v1/nodes/${encodeURIComponent(name)}`;
@@ -103,7 +103,7 @@ export async function redeployCommand(options: RedeployOptions, node?: string): 
   else {
     printLine(
       bold(
-        `${replaced.length === 1 ? '1 node' : `${replaced.length} nodes`} replaced in ${milliseconds(elapsedMs)}`,
+        `${replaced.length === 1 ? '1 node' : `${replaced.length} nodes`} replaced in ${formatDuration(elapsedMs)}`,
       ),
     );
     if (report !== undefined) printLine(`Report: ${report}`);

@@ -13,14 +13,14 @@ import {
   printNote,
   reportError,
 } from '../shared/output.ts';
-import { whatRuns } from '../shared/running.ts';
+import { findRunning } from '../shared/running.ts';
 
 const LOOPBACK = /^\w+:\/\/(127\.|localhost|\[::1\])/;
 
 export async function inviteCommand(name: string, options: GlobalOptions): Promise<number> {
   const { data, json } = options;
   const dataDir = groupDirOf(data) ?? data;
-  const running = await whatRuns(dataDir);
+  const running = await findRunning(dataDir);
   const { cluster, nats } = running ?? {};
   if (!cluster || !nats) return reportError(noCluster(dataDir, running !== undefined).error, json);
   const key = inspectNodeKey(dataDir);

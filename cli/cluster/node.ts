@@ -38,30 +38,29 @@ const UNSUPERVISED_MS = 600_000;
 export async function nodeCommand(options: NodeCommandOptions): Promise<number> {
   const parent = options.supervised ? openParentPipe() : undefined;
   if (parent && !parent.ok) return reportError(parent.error, options.json);
-  const supervision =
-    parent && new Supervision(parent.value, options.unsupervised ?? UNSUPERVISED_MS);
+  const link = parent && new SupervisorLink(parent.value, options.unsupervised ?? UNSUPERVISED_MS);
   const fail = (error: SkeinError): number => {
-    supervision?.say({ kind: 'failed', error });
+    link?.send({ kind: 'failed', error });
     return reportError(error, options.json);
   };
   // The supervisor gets the cause. The node's log has the details.
   process.once('uncaughtExceptionMonitor', (thrown) =>
-    supervision?.say({ kind: 'failed', error: errorOf(thrown) }),
+    link?.send({ kind: 'failed', error: errorOf(thrown) }),
   );
-  const started = await start(options, supervision).catch((thrown: unknown) => ({
+  const started = await start(options, link).catch((thrown: unknown) => ({
     ok: false as const,
     error: errorOf(thrown),
   }));
   if (!started.ok) return fail(started.error);
   const node = started.value;
   for (const note of node.recovered) printNote(`recovered: ${note}`);
-  const control = await startControlServer(node, options.data, () => supervision?.next());
+  const control = await startControlServer(node, options.data, () => link?.next());
   if (!control.ok) {
     await node.close();
     return fail(control.error);
   }
-  if (supervision) supervision.begin(node);
-  else await sayReady(node, options);
+  if (link) link.begin(node);
+  else await printReady(node, options);
   await node.ended;
   await control.value.close();
   await node.close();
@@ -70,7 +69,7 @@ export async function nodeCommand(options: NodeCommandOptions): Promise<number> 
 
 function start(
   options: NodeCommandOptions,
-  supervision: Supervision | undefined,
+  link: SupervisorLink | undefined,
 ): Promise<Result<SkeinNode>> {
   const isPlain = !options.json && process.stderr.isTTY === true;
   return startLocalNode({
@@ -78,18 +77,18 @@ function start(
     settings: settingsAmong(options),
     isMember: true,
     endsByInterrupt: true,
-    isSupervised: supervision !== undefined,
+    isSupervised: link !== undefined,
     keepsRules: true,
     log: { level: options.log ?? 'info', format: isPlain ? 'plain' : 'json' },
     onPhase: (phase) => {
-      if (supervision) supervision.say({ kind: 'phase', ...phase });
+      if (link) link.send({ kind: 'phase', ...phase });
       else if (options.json) printJson({ phase });
       else printLine(`${green('up')} ${phase.name} (${Math.round(phase.elapsedMs)} ms)`);
     },
   });
 }
 
-async function sayReady(node: SkeinNode, options: NodeCommandOptions): Promise<void> {
+async function printReady(node: SkeinNode, options: NodeCommandOptions): Promise<void> {
   const { json, data } = options;
   const { key = '', name: cluster = '' } = (await node.status()).cluster ?? {};
   if (json)
@@ -103,30 +102,30 @@ async function sayReady(node: SkeinNode, options: NodeCommandOptions): Promise<v
  * The node's side of the supervisor protocol. If the supervisor disappears, the node keeps working
  * for a while and waits for a new one.
  */
-class Supervision {
+class SupervisorLink {
   readonly #unsupervisedMs: number;
-  readonly #bornMs = realPorts.clock.monotonicMs();
+  readonly #startedMs = realPorts.clock.monotonicMs();
   /** Undefined while there is no supervisor. */
   #supervisor: ByteStream | undefined;
-  #patience: TimerHandle | undefined;
+  #orphanTimer: TimerHandle | undefined;
   #node: SkeinNode | undefined;
-  #isOver = false;
-  #told = '';
-  #toldMs = 0;
+  #isStopping = false;
+  #lastFacts = '';
+  #lastFactsMs = 0;
 
   constructor(pipe: ByteStream, unsupervisedMs: number) {
     this.#unsupervisedMs = unsupervisedMs;
     this.#listenTo(pipe);
   }
 
-  say(message: FromNode): void {
+  send(message: FromNode): void {
     this.#supervisor?.write(lineOf(message));
   }
 
   begin(node: SkeinNode): void {
     this.#node = node;
-    this.#sayReady(node);
-    this.#tellFacts(node);
+    this.#sendReady(node);
+    this.#sendFacts(node);
   }
 
   /**
@@ -134,13 +133,13 @@ class Supervision {
    */
   next(): ((supervisor: ByteStream) => void) | undefined {
     const node = this.#node;
-    if (!node || this.#supervisor || this.#isOver) return undefined;
+    if (!node || this.#supervisor || this.#isStopping) return undefined;
     return (supervisor) => {
-      this.#patience?.cancel();
+      this.#orphanTimer?.cancel();
       node.system.log.info('supervisor reconnected');
       this.#listenTo(supervisor);
-      this.#sayReady(node);
-      this.#told = '';
+      this.#sendReady(node);
+      this.#lastFacts = '';
     };
   }
 
@@ -152,33 +151,33 @@ class Supervision {
     });
     supervisor.onClose(() => {
       this.#supervisor = undefined;
-      if (this.#isOver) this.#endSoon();
-      else this.#workOn();
+      if (this.#isStopping) this.#scheduleForcedExit();
+      else this.#awaitSupervisor();
     });
   }
 
-  #workOn(): void {
+  #awaitSupervisor(): void {
     const forMs = this.#unsupervisedMs;
     if (!this.#node || forMs === 0) return this.#endAlone();
     this.#node.system.log.warn('supervisor lost, waiting for a new one', {
       forMs,
     });
-    this.#patience = realPorts.timers.after(forMs, () => this.#endAlone());
+    this.#orphanTimer = realPorts.timers.after(forMs, () => this.#endAlone());
   }
 
   #endAlone(): void {
-    this.#endSoon();
+    this.#scheduleForcedExit();
     this.#end();
   }
 
   /** Forces an exit if the shutdown hangs, because no supervisor is left to do that. */
-  #endSoon(): void {
+  #scheduleForcedExit(): void {
     realPorts.timers.after(ORPHAN_MS, () => process.exit(1));
   }
 
-  #sayReady(node: SkeinNode): void {
-    const upMs = realPorts.clock.monotonicMs() - this.#bornMs;
-    this.say({ kind: 'ready', node: node.id, upMs });
+  #sendReady(node: SkeinNode): void {
+    const upMs = realPorts.clock.monotonicMs() - this.#startedMs;
+    this.send({ kind: 'ready', node: node.id, upMs });
   }
 
   #receive(message: ToNode): void {
@@ -190,27 +189,27 @@ class Supervision {
 
   async #drain(timeoutMs: number): Promise<void> {
     const drained = await this.#node?.drain({ timeoutMs });
-    if (drained?.ok) this.say({ kind: 'drained', report: drained.value });
-    else if (drained) this.say({ kind: 'not-drained', error: drained.error });
+    if (drained?.ok) this.send({ kind: 'drained', report: drained.value });
+    else if (drained) this.send({ kind: 'not-drained', error: drained.error });
   }
 
   /** A node that is still starting exits immediately. Sandbox hosts exit when their pipe closes. */
   #end(): void {
-    this.#isOver = true;
+    this.#isStopping = true;
     if (!this.#node) process.exit(0);
     void this.#node.close();
   }
 
-  #tellFacts(node: SkeinNode): void {
-    if (this.#isOver) return;
+  #sendFacts(node: SkeinNode): void {
+    if (this.#isStopping) return;
     const facts = node.facts();
     const text = JSON.stringify(facts);
     const nowMs = realPorts.clock.monotonicMs();
-    if (text !== this.#told || nowMs - this.#toldMs >= UNCHANGED_MS) {
-      this.say({ kind: 'facts', facts });
-      this.#toldMs = nowMs;
+    if (text !== this.#lastFacts || nowMs - this.#lastFactsMs >= UNCHANGED_MS) {
+      this.send({ kind: 'facts', facts });
+      this.#lastFactsMs = nowMs;
     }
-    this.#told = text;
-    realPorts.timers.after(FACTS_MS, () => this.#tellFacts(node));
+    this.#lastFacts = text;
+    realPorts.timers.after(FACTS_MS, () => this.#sendFacts(node));
   }
 }

@@ -20,8 +20,8 @@ import {
   red,
   reportError,
 } from '../shared/output.ts';
-import { asJson, keepReport, timed } from '../shared/report.ts';
-import { whatRuns } from '../shared/running.ts';
+import { asJson, saveReport, timed } from '../shared/report.ts';
+import { findRunning } from '../shared/running.ts';
 
 export interface NukeOptions extends GlobalOptions {
   readonly dryRun: boolean;
@@ -46,7 +46,7 @@ export async function nukeCommand(options: NukeOptions): Promise<number> {
     else printLine('\nDry run: nothing was removed.');
     return 0;
   }
-  const agreed = options.yes ? success(true) : await agree(dataDir);
+  const agreed = options.yes ? success(true) : await confirm(dataDir);
   if (!agreed.ok) return reportError(agreed.error, json);
   const done = await nuke(dataDir, plan.value);
   const sockets = await removeSockets(dataDirsIn(dataDir, plan.value));
@@ -57,21 +57,21 @@ export async function nukeCommand(options: NukeOptions): Promise<number> {
   if (options.report !== undefined) {
     const detail = `${done.files} files, ${done.folders} folders, ${done.sizeBytes} bytes`;
     const step = { name: 'remove', elapsedMs: elapsedMs(), ok: isDone, detail };
-    await keepReport(options.report, finish(isDone, [step], asJson(facts)), json);
+    await saveReport(options.report, finish(isDone, [step], asJson(facts)), json);
   }
   return isDone ? 0 : 1;
 }
 
 async function refuseRunning(dataDir: string, plan: NukePlan): Promise<Result<void>> {
   for (const each of dataDirsIn(dataDir, plan)) {
-    const running = await whatRuns(each);
+    const running = await findRunning(each);
     if (running) return failure('NODE_RUNNING', { dataDir: each, pid: running.pid });
   }
   return refuseInUse(plan);
 }
 
 /** Fails with ARGUMENT_INVALID if there is no terminal or the typed name does not match. */
-async function agree(dataDir: string): Promise<Result<boolean>> {
+async function confirm(dataDir: string): Promise<Result<boolean>> {
   const name = basename(dataDir);
   if (process.stdin.isTTY !== true) {
     const found = 'no terminal for a confirmation prompt';

@@ -8,16 +8,16 @@ import type { GroupStatus } from '../../ops/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import {
   bold,
-  folded,
   type GlobalOptions,
   green,
   printJson,
   printLine,
   red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
-import { drawLines, lookAgain } from '../shared/screen.ts';
+import { drawLines, refreshUntilStopped } from '../shared/screen.ts';
 import { groupOrderLines, nodeLines } from './node-status.ts';
 
 export interface StatusOptions extends GlobalOptions {
@@ -28,8 +28,8 @@ export interface StatusOptions extends GlobalOptions {
 
 type Status = NodeStatus | (GroupStatus & { readonly waitingRuns: number });
 
-const WATCH_MS = 1_000;
-const ASK_AGAIN_MS = 250;
+const REFRESH_MS = 1_000;
+const POLL_MS = 250;
 
 export async function statusCommand(options: StatusOptions): Promise<number> {
   const client = clientOf(options.data);
@@ -45,7 +45,7 @@ export async function statusCommand(options: StatusOptions): Promise<number> {
   const exitCode = (await show()) || (isReady ? 0 : 1);
   if (!options.watch || exitCode !== 0) return exitCode;
   // While watching, an unreachable node is reported and polled again.
-  await lookAgain(WATCH_MS, show);
+  await refreshUntilStopped(REFRESH_MS, show);
   return 0;
 }
 
@@ -56,7 +56,7 @@ async function readyWithin(client: ControlClient, waitMs: number): Promise<boole
     const status = await client.get<Status>('/v1/status');
     if (status.ok && isReadyNow(status.value)) return true;
     if (realPorts.clock.monotonicMs() >= endMs) return false;
-    await sleep(realPorts.timers, ASK_AGAIN_MS);
+    await sleep(realPorts.timers, POLL_MS);
   }
 }
 
@@ -93,7 +93,7 @@ export function groupLines(status: GroupStatus & { readonly waitingRuns?: number
       String(node.pid ?? '-'),
       stateOf(node),
       heardMsAgo === null ? '-' : `${(heardMsAgo / 1_000).toFixed(1)} s`,
-      upMs > 0 ? span(upMs) : '-',
+      upMs > 0 ? formatUptime(upMs) : '-',
       facts?.load.toFixed(2) ?? '-',
       String(facts?.activeRuns ?? '-'),
       String(node.restarts),
@@ -108,11 +108,11 @@ export function groupLines(status: GroupStatus & { readonly waitingRuns?: number
   const waiting = waitingRuns > 0 ? `, ${waitingRuns} runs waiting for a node` : '';
   return [
     `${bold(`cluster ${cluster}`)}  ${ready} of ${nodes.length} nodes ready${doing}${waiting}`,
-    `  ${pid === 0 ? red('no supervisor (skein up starts one)') : `supervisor ${pid}, up ${span(uptimeMs)}`}, NATS at ${nats}${status.isNatsAnswering === false ? red(' is not responding') : ''}`,
+    `  ${pid === 0 ? red('no supervisor (skein up starts one)') : `supervisor ${pid}, up ${formatUptime(uptimeMs)}`}, NATS at ${nats}${status.isNatsAnswering === false ? red(' is not responding') : ''}`,
     ...otherRelease(status),
     `  ${line(HEAD).trimEnd()}`,
     ...rows.map((row) => `  ${tint(row[3] ?? '')(line(row).trimEnd())}`),
-    ...whyNot(nodes),
+    ...problemLines(nodes),
     ...(parts.length > 1 && status.isNatsAnswering !== false
       ? [red(`  network partition: ${parts.join(' | ')}`)]
       : []),
@@ -135,7 +135,7 @@ export function stateOf({ state, facts }: Node): string {
 }
 
 /** Lists problems, with one line for all nodes that share one. */
-function whyNot(nodes: readonly Node[]): readonly string[] {
+function problemLines(nodes: readonly Node[]): readonly string[] {
   const names = new Map<string, string[]>();
   for (const { name, state, error, facts } of nodes) {
     const isDown = !['ready', 'draining', 'drained'].includes(state);
@@ -143,7 +143,7 @@ function whyNot(nodes: readonly Node[]): readonly string[] {
     const troubles = isDown ? (error ? [error.message] : []) : known;
     for (const each of troubles) names.set(each, [...(names.get(each) ?? []), name]);
   }
-  return [...names].map(([why, who]) => `  ${folded(`${who.join(', ')}: ${why}`, 4)}`);
+  return [...names].map(([why, who]) => `  ${wrap(`${who.join(', ')}: ${why}`, 4)}`);
 }
 
 /** Lists the cluster members outside this group. */
@@ -155,10 +155,10 @@ function otherMembers(nodes: readonly Node[]): readonly string[] {
   const others = [...seen].filter((id) => !own.has(id));
   return others.length === 0
     ? []
-    : [`  ${folded(`also in the cluster: ${others.sort().join(', ')}`, 4)}`];
+    : [`  ${wrap(`also in the cluster: ${others.sort().join(', ')}`, 4)}`];
 }
 
-function span(ms: number): string {
+function formatUptime(ms: number): string {
   const minutes = Math.floor(ms / 60_000);
   if (minutes < 1) return `${Math.floor(ms / 1_000)} s`;
   if (minutes < 60) return `${minutes} min`;

@@ -30,12 +30,12 @@ import {
   startNodeGroup,
 } from '../../ops/index.ts';
 import type { GroupEvent } from '../../supervisor/index.ts';
-import { openFrontDoor } from '../gateway/gateway-process.ts';
+import { startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { TERM_DRAIN_MS } from '../shared/local-node.ts';
 import {
   bold,
-  milliseconds,
+  formatDuration,
   printJson,
   printLine,
   printNote,
@@ -64,21 +64,21 @@ export async function upGroupCommand(
   if (taken.ok) {
     const { pid } = taken.value;
     const left = options.takeOver
-      ? await leftBy(pid, options.data)
+      ? await requestHandover(pid, options.data)
       : failure('NODE_RUNNING', { dataDir: options.data, pid });
     if (!left.ok) return reportError(left.error, options.json);
   } else if (taken.error.code === 'NODE_UNRESPONSIVE') {
     // The supervisor hangs, while its nodes keep working.
     if (!options.takeOver || !endNoted(pidFile)) return reportError(taken.error, options.json);
-    const ended = await overWhen(() => notedIn(pidFile) === undefined, options.data);
+    const ended = await waitForExit(() => notedIn(pidFile) === undefined, options.data);
     if (!ended.ok) return reportError(ended.error, options.json);
     printNote('Killed the unresponsive supervisor.');
   }
   const names = plan.value.nodes.map(({ name }) => name);
-  const away = before.filter((name) => !names.includes(name));
-  if (away.length > 0)
+  const dropped = before.filter((name) => !names.includes(name));
+  if (dropped.length > 0)
     printNote(
-      `warning: ${away.join(', ')} ran last time but will not start, so runs and skills stored only there are unavailable`,
+      `warning: ${dropped.join(', ')} ran last time but will not start, so runs and skills stored only there are unavailable`,
     );
   const timeline = new Timeline('up', options);
   const group = await start(plan.value, options, timeline);
@@ -97,7 +97,7 @@ export async function upGroupCommand(
     printNote('Another supervisor is taking over. The nodes keep running.');
     await group.value.leave();
     const release = await operator.left;
-    if (release !== undefined) become(release);
+    if (release !== undefined) execRelease(release);
     return 0;
   }
   await group.value.stop();
@@ -108,32 +108,32 @@ export async function upGroupCommand(
  * Replaces this process with the same command from another release, so that the terminal or systemd
  * sees no exit.
  */
-function become(release: string): void {
+function execRelease(release: string): void {
   const { execPath, execArgv, argv, env } = process;
   const args = [execPath, ...execArgv, join(release, 'bin/skein.js'), ...argv.slice(2)];
   process.execve?.(execPath, args, env);
 }
 
-const LEAVE_MS = 20_000;
-const LOOK_AGAIN_MS = 50;
+const HANDOVER_MS = 20_000;
+const POLL_MS = 50;
 
 /**
  * Asks the supervisor to hand over its nodes, and waits for it to exit. Fails with
  * NODE_UNREACHABLE, or OVERLOADED during a redeploy.
  */
-async function leftBy(pid: number, dataDir: string): Promise<Result<void>> {
+async function requestHandover(pid: number, dataDir: string): Promise<Result<void>> {
   const left = await new ControlClient(dataDir).post<void>('/v1/leave', {});
-  return left.ok ? overWhen(() => !isProcessAlive(pid), dataDir) : left;
+  return left.ok ? waitForExit(() => !isProcessAlive(pid), dataDir) : left;
 }
 
 /** Polls until the supervisor has exited. Fails with NODE_UNREACHABLE on timeout. */
-async function overWhen(isOver: () => boolean, endpoint: string): Promise<Result<void>> {
+async function waitForExit(isOver: () => boolean, endpoint: string): Promise<Result<void>> {
   const { clock, timers } = realPorts;
-  const untilMs = clock.monotonicMs() + LEAVE_MS;
+  const untilMs = clock.monotonicMs() + HANDOVER_MS;
   while (!isOver()) {
     if (clock.monotonicMs() > untilMs)
       return failure('NODE_UNREACHABLE', { endpoint, reason: 'the supervisor did not exit' });
-    await sleep(timers, LOOK_AGAIN_MS);
+    await sleep(timers, POLL_MS);
   }
   return success(undefined);
 }
@@ -148,9 +148,9 @@ async function planOf(
   version: string,
 ): Promise<Result<GroupPlan>> {
   const { file, nodes } = options;
-  const told = settingsAmong(options);
+  const given = settingsAmong(options);
   if (file === undefined)
-    return success({ settings: { ...kept, ...told }, nodes: equalNodes(nodes ?? 1) });
+    return success({ settings: { ...kept, ...given }, nodes: equalNodes(nodes ?? 1) });
   if (nodes !== undefined) {
     const argument = '--nodes';
     const found = 'both --nodes and --file';
@@ -158,7 +158,7 @@ async function planOf(
   }
   const plan = await readClusterFile(file, version);
   if (!plan.ok) return plan;
-  const settings = { ...plan.value.settings, ...told };
+  const settings = { ...plan.value.settings, ...given };
   return success({ ...plan.value, settings, file: resolve(file) });
 }
 
@@ -231,12 +231,12 @@ async function serve(
 ): Promise<number> {
   const control = await startGroupServer(operator, options.data, realPorts);
   if (!control.ok) return reportError(control.error, options.json);
-  const opening = openFrontDoor(options);
+  const opening = startGatewayProcess(options);
   const isOver = await Promise.race([
     group.supervisor.settled().then(() => false),
     interrupted.then(() => true),
   ]);
-  const door = await opening;
+  const gateway = await opening;
   const status = operator.status();
   const down = status.nodes.filter(({ state }) => state !== 'ready');
   const isWhole = down.length === 0;
@@ -249,7 +249,7 @@ async function serve(
   // The group keeps running as long as at least one node has started.
   if (isOver) code = 130;
   else if (down.length < status.nodes.length) {
-    sayReady(status, { options, elapsedMs: timeline.elapsedMs(), report, url: door?.url });
+    printReady(status, { options, elapsedMs: timeline.elapsedMs(), report, url: gateway?.url });
     if (group.nodeBefore !== undefined)
       printNote(`The single node that used ${options.data} is now ${group.nodeBefore}.`);
     if (group.takenOver.length > 0)
@@ -260,21 +260,21 @@ async function serve(
     await interrupted;
     endWatch();
   } else if (down[0]?.error) code = reportError(down[0].error, options.json);
-  door?.close();
+  gateway?.close();
   await control.value.close();
   return code;
 }
 
-function sayReady(
+function printReady(
   status: GroupStatus,
-  said: {
+  details: {
     options: UpOptions;
     elapsedMs: number;
     report: string | undefined;
     url: string | undefined;
   },
 ): void {
-  const { options, elapsedMs, report, url } = said;
+  const { options, elapsedMs, report, url } = details;
   const { cluster, nats, pid, nodes: all } = status;
   const nodes = all.filter(({ state }) => state === 'ready');
   const down = all.filter(({ state }) => state !== 'ready');
@@ -292,7 +292,7 @@ function sayReady(
   printLine();
   printLine(
     bold(
-      `cluster ${cluster}: ${down.length > 0 ? `${nodes.length} of ${all.length}` : nodes.length} nodes are ready after ${milliseconds(elapsedMs)}`,
+      `cluster ${cluster}: ${down.length > 0 ? `${nodes.length} of ${all.length}` : nodes.length} nodes are ready after ${formatDuration(elapsedMs)}`,
     ),
   );
   for (const { name, node, pid: nodePid, dataDir } of nodes)

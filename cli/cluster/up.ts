@@ -14,7 +14,7 @@ import {
 } from '../../contracts/index.ts';
 import { watchCohorts } from '../../features/cohorts/commands/cohort.ts';
 import { type LastStart, lastingOf, readLastStart } from '../../runtime/index.ts';
-import { openFrontDoor } from '../gateway/gateway-process.ts';
+import { startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { startLocalNode } from '../shared/local-node.ts';
 import {
@@ -26,7 +26,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { asJson } from '../shared/report.ts';
-import { sameGroup } from '../shared/temporary-node.ts';
+import { groupFlags } from '../shared/temporary-node.ts';
 import { Timeline } from '../shared/timeline.ts';
 import { upGroupCommand } from './up-group.ts';
 
@@ -34,7 +34,7 @@ import { upGroupCommand } from './up-group.ts';
  * Rejects `--nodes` for a group defined by a file, because new nodes would have none of its runs,
  * orders or skills.
  */
-function notOfDirectory(
+function groupMismatch(
   { data, nodes, file }: UpOptions,
   last: LastStart | undefined,
 ): SkeinError | undefined {
@@ -44,12 +44,12 @@ function notOfDirectory(
   return skeinError('ARGUMENT_INVALID', {
     argument: '--nodes',
     found: `--nodes, but the group in ${data} is defined by a file`,
-    expected: `${sameGroup({ nodes: before, file: fileBefore })}, or another directory with --data DIR`,
+    expected: `${groupFlags({ nodes: before, file: fileBefore })}, or another directory with --data DIR`,
   });
 }
 
 /** Restarts the directory's previous group unless flags say otherwise. */
-function sameAsBefore(options: UpOptions, last: LastStart | undefined): UpOptions {
+function withPreviousGroup(options: UpOptions, last: LastStart | undefined): UpOptions {
   const { nodes = [], file } = last ?? {};
   if (options.nodes !== undefined || options.file !== undefined || nodes.length === 0)
     return options;
@@ -62,9 +62,9 @@ function sameAsBefore(options: UpOptions, last: LastStart | undefined): UpOption
  */
 function keptRules(options: UpOptions, last: LastStart | undefined): Settings {
   if (options.forgetRules || options.file !== undefined) return {};
-  const told = settingsAmong(options);
+  const given = settingsAmong(options);
   const kept = Object.entries(lastingOf(last ?? {})).filter(
-    ([name]) => told[name as SettingName] === undefined,
+    ([name]) => given[name as SettingName] === undefined,
   );
   for (const [name, value] of kept)
     printNote(
@@ -87,8 +87,8 @@ export interface UpOptions extends GlobalOptions, Settings {
 export async function upCommand(given: UpOptions): Promise<number> {
   const last = readLastStart(given.data);
   if (!last.ok) return reportError(last.error, given.json);
-  const options = sameAsBefore(given, last.value);
-  const wrong = notOfDirectory(options, last.value);
+  const options = withPreviousGroup(given, last.value);
+  const wrong = groupMismatch(options, last.value);
   if (wrong) return reportError(wrong, options.json);
   const kept = keptRules(options, last.value);
   if (options.nodes !== undefined || options.file !== undefined)
@@ -127,7 +127,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
     await node.close();
     return reportError(control.error, options.json);
   }
-  const door = await openFrontDoor(options);
+  const gateway = await startGatewayProcess(options);
   const { id, metricsUrl } = node;
   await timeline.report('done', asJson({ node: id, pid: process.pid, metricsUrl }));
   if (options.json)
@@ -141,13 +141,13 @@ export async function upCommand(given: UpOptions): Promise<number> {
     });
   else {
     if (node.metricsUrl) printLine(`Metrics: ${node.metricsUrl}`);
-    if (door?.url) printLine(`HTTP API and console: ${door.url}`);
+    if (gateway?.url) printLine(`HTTP API and console: ${gateway.url}`);
     printLine(`Node ${node.id} is ready, with data in ${options.data}. Press Ctrl-C to stop.`);
   }
   const endWatch = watchCohorts(options.data);
   await node.ended;
   endWatch();
-  door?.close();
+  gateway?.close();
   await control.value.close();
   await node.close();
   return 0;

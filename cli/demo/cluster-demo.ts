@@ -15,8 +15,8 @@ import { showTrace } from '../observe/trace.ts';
 import { progressPrinter } from '../runs/progress.ts';
 import {
   bold,
+  formatDuration,
   green,
-  milliseconds,
   printJson,
   printLine,
   red,
@@ -26,11 +26,11 @@ import { onStopSignal } from '../shared/stop-signals.ts';
 import type { DemoOptions } from './demo-options.ts';
 import { type PriceFeed, startPriceFeed } from './price-feed.ts';
 import { clusterPlan } from './price-plan.ts';
-import { type ReportDesk, startReportDesk } from './report-service.ts';
+import { type ReportService, startReportService } from './report-service.ts';
 
 const FRONT = 'n1';
-const LOOK_MS = 20;
-const LOOKS_MAX = 500;
+const POLL_MS = 20;
+const POLLS_MAX = 500;
 
 interface Killed {
   readonly name: string;
@@ -38,11 +38,11 @@ interface Killed {
   readonly pid: number;
 }
 
-interface World {
+interface Demo {
   readonly group: RunningGroup;
   readonly feed: PriceFeed;
-  readonly desk: ReportDesk;
-  readonly say: (text?: string) => void;
+  readonly reports: ReportService;
+  readonly print: (text?: string) => void;
 }
 
 export async function clusterDemo(options: DemoOptions & { nodes: number }): Promise<number> {
@@ -68,12 +68,12 @@ export async function clusterDemo(options: DemoOptions & { nodes: number }): Pro
   }
   const readyMs = realPorts.clock.monotonicMs() - startedMs;
   say(
-    `${bold(`${options.nodes} nodes`)} connected through ${group.nats}, ready in ${milliseconds(readyMs)}`,
+    `${bold(`${options.nodes} nodes`)} connected through ${group.nats}, ready in ${formatDuration(readyMs)}`,
   );
-  const world = { group, say, feed: await startPriceFeed(), desk: await startReportDesk() };
-  const code = await show(world, options);
-  await world.feed.close();
-  await world.desk.close();
+  const demo = { group, say, feed: await startPriceFeed(), desk: await startReportService() };
+  const code = await show(demo, options);
+  await demo.feed.close();
+  await demo.desk.close();
   if (!options.once && code === 0) {
     say(
       `\nThe nodes keep running. In another terminal: npx skein --data ${dataOf(group, FRONT)} status`,
@@ -85,8 +85,8 @@ export async function clusterDemo(options: DemoOptions & { nodes: number }): Pro
   return code;
 }
 
-async function show(world: World, options: DemoOptions): Promise<number> {
-  const { feed, desk, group, say } = world;
+async function show(demo: Demo, options: DemoOptions): Promise<number> {
+  const { feed, reports: desk, group, print: say } = demo;
   say(`The price feed at ${feed.url} hangs once, returns 503 once, then returns sample data.`);
   say(`The report service at ${desk.url} stores reports, but never answers the first request.\n`);
   const onEvent = options.json
@@ -94,16 +94,16 @@ async function show(world: World, options: DemoOptions): Promise<number> {
     : progressPrinter(realPorts.clock.monotonicMs, printLine);
   const client = new ControlClient(dataOf(group, FRONT));
   const running = client.run({ target: { kind: 'plan', plan: clusterPlan(feed, desk) } }, onEvent);
-  const killed = await Promise.race([killWhoReports(world), running.then(() => undefined)]);
+  const killed = await Promise.race([killReportingNode(demo), running.then(() => undefined)]);
   const answer: Result<RunAnswer> = await running;
   if (!answer.ok) return reportError(answer.error, options.json);
   const { outcome } = answer.value;
   const trace = await client.get<readonly SpanRecord[]>(`/v1/traces/${outcome.correlationId}`);
   const spans = trace.ok ? trace.value : [];
   const nodes = [...new Set(spans.flatMap(({ thread }) => nodeOf(thread)))];
-  const isOnce = desk.booked().length === 1 && desk.requests() > 1;
+  const isOnce = desk.stored().length === 1 && desk.requests() > 1;
   if (options.json) {
-    const effects = { requests: desk.requests(), booked: desk.booked().length };
+    const effects = { requests: desk.requests(), booked: desk.stored().length };
     printJson({ ...outcome, killed: killed ?? null, effects, nodesInTrace: nodes, spans });
   } else {
     say();
@@ -112,16 +112,20 @@ async function show(world: World, options: DemoOptions): Promise<number> {
     showTrace(spans);
     say();
     say(`Nodes in the trace: ${FRONT} (owner of the run) and ${nodes.join(', ') || 'no others'}`);
-    const asked = `the report service got ${desk.requests()} requests with one idempotency key and stored ${desk.booked().length} report`;
+    const asked = `the report service got ${desk.requests()} requests with one idempotency key and stored ${desk.stored().length} report`;
     say(`${isOnce ? green('exactly once:') : red('not exactly once:')} ${asked}`);
   }
   return outcome.ok && isOnce && killed ? 0 : 1;
 }
 
 /** Kills the node that sent the first report, while it waits for a response. */
-async function killWhoReports({ desk, group, say }: World): Promise<Killed | undefined> {
-  await desk.firstCame;
-  for (let look = 0; look < LOOKS_MAX; look++) {
+async function killReportingNode({
+  reports: desk,
+  group,
+  print: say,
+}: Demo): Promise<Killed | undefined> {
+  await desk.firstRequest;
+  for (let poll = 0; poll < POLLS_MAX; poll++) {
     for (const { name, node, pid } of group.supervisor.nodes()) {
       const status = await new ControlClient(dataOf(group, name)).get<NodeStatus>('/v1/status');
       const isAtWork = status.ok && (status.value.cluster?.delegation?.activeForOthers ?? 0) > 0;
@@ -130,7 +134,7 @@ async function killWhoReports({ desk, group, say }: World): Promise<Killed | und
       process.kill(pid, 'SIGKILL');
       return { name, node, pid };
     }
-    await sleep(realPorts.timers, LOOK_MS);
+    await sleep(realPorts.timers, POLL_MS);
   }
   return undefined;
 }

@@ -6,7 +6,7 @@ import { ApiKeys } from '../../api/http/index.ts';
 import { startControlServer } from '../../api/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
-import { freePort, openFrontDoor } from '../gateway/gateway-process.ts';
+import { freePort, startGatewayProcess } from '../gateway/gateway-process.ts';
 import { showTrace } from '../observe/trace.ts';
 import { progressPrinter } from '../runs/progress.ts';
 import { startLocalNode } from '../shared/local-node.ts';
@@ -22,12 +22,12 @@ const DEMO = 'demo';
 
 export async function demoCommand(options: DemoOptions): Promise<number> {
   if (options.nodes > 1) return clusterDemo(options);
-  const say = options.json ? () => undefined : printLine;
+  const print = options.json ? () => undefined : printLine;
   const started = await startLocalNode({
     dataDir: options.data,
     settings: {},
     endsByInterrupt: !options.once,
-    onPhase: ({ name, elapsedMs }) => say(`${green('up')} ${name} (${Math.round(elapsedMs)} ms)`),
+    onPhase: ({ name, elapsedMs }) => print(`${green('up')} ${name} (${Math.round(elapsedMs)} ms)`),
   });
   if (!started.ok) return reportError(started.error, options.json);
   const node = started.value;
@@ -36,19 +36,22 @@ export async function demoCommand(options: DemoOptions): Promise<number> {
     await node.close();
     return reportError(control.error, options.json);
   }
-  const code = await showPrices(node, options, say);
+  const code = await showPrices(node, options, print);
   if (options.once) {
     await control.value.close();
     await node.close();
     return code;
   }
-  const door = await openFrontDoor({ data: options.data, httpPort: await freePort(HTTP_PORT) });
-  say(
+  const gateway = await startGatewayProcess({
+    data: options.data,
+    httpPort: await freePort(HTTP_PORT),
+  });
+  print(
     `\nThe node keeps running. Press Ctrl-C to stop it. In another terminal, try:\n\n  npx skein status\n  npx skein run hello --input '{"name":"you"}'`,
   );
-  if (door?.url) sayHowToAsk(options.data, door.url, say);
+  if (gateway?.url) printAccess(options.data, gateway.url, print);
   await node.ended;
-  door?.close();
+  gateway?.close();
   await control.value.close();
   await node.close();
   return code;
@@ -58,33 +61,33 @@ export async function demoCommand(options: DemoOptions): Promise<number> {
  * Prints how to use the console and the API, with a key that expires after a day or when the demo
  * restarts.
  */
-function sayHowToAsk(dataDir: string, url: string, say: (text?: string) => void): void {
+function printAccess(dataDir: string, url: string, print: (text?: string) => void): void {
   const keys = new ApiKeys(dataDir, realPorts);
   keys.revoke(DEMO);
   const expiresAtMs = realPorts.clock.wallMs() + DAY_MS;
   // The user who started the demo gets full access.
   const key = keys.create({ name: DEMO, tenant: 'default', role: 'operator', expiresAtMs });
   if (!key.ok) return;
-  say(`\nOpen the console in a browser:\n\n  ${url}/#key=${key.value}`);
-  say('\nOr call the HTTP API:\n');
-  say(`  KEY=${key.value}`);
-  say(`  curl -H "authorization: Bearer $KEY" '${url}/v1/runs?waitMs=9000' \\`);
-  say(`    -d '{"skill":"hello","input":{"name":"you"}}'`);
+  print(`\nOpen the console in a browser:\n\n  ${url}/#key=${key.value}`);
+  print('\nOr call the HTTP API:\n');
+  print(`  KEY=${key.value}`);
+  print(`  curl -H "authorization: Bearer $KEY" '${url}/v1/runs?waitMs=9000' \\`);
+  print(`    -d '{"skill":"hello","input":{"name":"you"}}'`);
 }
 
 async function showPrices(
   node: SkeinNode,
   options: DemoOptions,
-  say: (text?: string) => void,
+  print: (text?: string) => void,
 ): Promise<number> {
   const feed = await startPriceFeed();
-  say(
+  print(
     `${node.skills().length} skills: ${node
       .skills()
       .map(({ manifest }) => manifest.name)
       .join(', ')}`,
   );
-  say(`The price feed at ${feed.url} hangs once, returns 503 once, then returns sample data.\n`);
+  print(`The price feed at ${feed.url} hangs once, returns 503 once, then returns sample data.\n`);
   const onEvent = options.json
     ? () => undefined
     : progressPrinter(realPorts.clock.monotonicMs, printLine);

@@ -39,11 +39,15 @@ export const pricePlan = (feed: { readonly host: string; readonly url: string })
  */
 export const clusterPlan = (
   feed: { readonly host: string; readonly url: string },
-  desk: { readonly host: string; readonly url: string },
+  reports: { readonly host: string; readonly url: string },
 ) => {
   const { steps, output, ...plan } = pricePlan(feed);
   const place = { labels: { role: 'worker' } };
-  const http = { hosts: [feed.host, desk.host], methods: ['GET', 'POST'], privateAddresses: true };
+  const http = {
+    hosts: [feed.host, reports.host],
+    methods: ['GET', 'POST'],
+    privateAddresses: true,
+  };
   const report = { latestUsd: '${steps.latest.priceUsd}', meanOfLast7DaysUsd: '${steps.summary}' };
   return {
     ...plan,
@@ -54,7 +58,7 @@ export const clusterPlan = (
         id: 'report',
         skill: 'http_call',
         place,
-        input: { url: desk.url, method: 'POST', json: report, timeoutMs: 30_000 },
+        input: { url: reports.url, method: 'POST', json: report, timeoutMs: 30_000 },
       },
     ],
     output: { ...output, receipt: '${steps.report.body.receipt}' },

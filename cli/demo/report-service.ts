@@ -5,17 +5,17 @@
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-export interface ReportDesk {
+export interface ReportService {
   readonly host: string;
   readonly url: string;
   /** Resolves when the first report has arrived. */
-  readonly firstCame: Promise<void>;
+  readonly firstRequest: Promise<void>;
   readonly requests: () => number;
-  readonly booked: () => readonly string[];
+  readonly stored: () => readonly string[];
   readonly close: () => Promise<void>;
 }
 
-export async function startReportDesk(): Promise<ReportDesk> {
+export async function startReportService(): Promise<ReportService> {
   const receipts = new Map<string, number>();
   let requests = 0;
   const { promise: firstCame, resolve: came } = Promise.withResolvers<void>();
@@ -33,9 +33,9 @@ export async function startReportDesk(): Promise<ReportDesk> {
   return {
     host,
     url: `http://${host}/reports`,
-    firstCame,
+    firstRequest: firstCame,
     requests: () => requests,
-    booked: () => [...receipts.keys()],
+    stored: () => [...receipts.keys()],
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve());

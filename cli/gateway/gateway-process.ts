@@ -6,14 +6,14 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { type ProcessHandle, sleep, type TimerHandle } from '../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../host/index.ts';
 
-const AGAIN_MS = 1_000;
-const AGAIN_MS_MAX = 30_000;
+const RESTART_MS = 1_000;
+const RESTART_MS_MAX = 30_000;
 /** A process that ran this long started successfully, which resets the backoff. */
-const WORKED_MS = 5_000;
+const STABLE_MS = 5_000;
 const OPEN_MS = 10_000;
-const LOOK_AGAIN_MS = 20;
+const POLL_MS = 20;
 
-export interface FrontDoor {
+export interface GatewayProcess {
   /** Undefined if the gateway failed to start. It has printed the reason and will be retried. */
   readonly url: string | undefined;
   readonly close: () => void;
@@ -23,17 +23,17 @@ export interface FrontDoor {
  * Resolves when the gateway is listening, or with undefined if no port is configured. Other
  * settings come from the environment, as for `skein serve`.
  */
-export async function openFrontDoor({
+export async function startGatewayProcess({
   data,
   httpPort,
 }: {
   readonly data: string;
   readonly httpPort?: number | undefined;
-}): Promise<FrontDoor | undefined> {
+}): Promise<GatewayProcess | undefined> {
   if (httpPort === undefined) return undefined;
   const port = httpPort === 0 ? await freePort(0) : httpPort;
-  let door: ProcessHandle | undefined;
-  let again: TimerHandle | undefined;
+  let child: ProcessHandle | undefined;
+  let restart: TimerHandle | undefined;
   let isClosed = false;
   const open = (waitMs: number): void => {
     const beganMs = realPorts.clock.monotonicMs();
@@ -47,34 +47,34 @@ export async function openFrontDoor({
       '--port',
       `${port}`,
     ];
-    door = realProcesses.start({
+    child = realProcesses.start({
       file: process.execPath,
       args,
       env: process.env as Record<string, string>,
       sharesStderr: true,
     });
-    door.onExit(() => {
+    child.onExit(() => {
       if (isClosed) return;
-      const hasWorked = realPorts.clock.monotonicMs() - beganMs > WORKED_MS;
-      const nextMs = hasWorked ? AGAIN_MS : Math.min(2 * waitMs, AGAIN_MS_MAX);
-      again = realPorts.timers.after(waitMs, () => open(nextMs));
+      const hasWorked = realPorts.clock.monotonicMs() - beganMs > STABLE_MS;
+      const nextMs = hasWorked ? RESTART_MS : Math.min(2 * waitMs, RESTART_MS_MAX);
+      restart = realPorts.timers.after(waitMs, () => open(nextMs));
     });
   };
   // If the port is taken, another program would answer the readiness check.
   const isTaken = (await freePort(port)) !== port;
-  open(AGAIN_MS);
-  const ended = new Promise<false>((hear) => door?.onExit(() => hear(false)));
-  const isOpen = !isTaken && (await Promise.race([ended, answers(port)]));
+  open(RESTART_MS);
+  const ended = new Promise<false>((resolve) => child?.onExit(() => resolve(false)));
+  const isOpen = !isTaken && (await Promise.race([ended, waitForPort(port)]));
   const close = (): void => {
     isClosed = true;
-    again?.cancel();
-    door?.kill();
+    restart?.cancel();
+    child?.kill();
   };
-  return { url: isOpen ? frontDoorUrl(port) : undefined, close };
+  return { url: isOpen ? gatewayUrl(port) : undefined, close };
 }
 
 /** Waits for the port to accept connections. Returns false on timeout. */
-async function answers(port: number): Promise<boolean> {
+async function waitForPort(port: number): Promise<boolean> {
   const { SKEIN_HTTP_HOST: host = '127.0.0.1' } = process.env;
   const { clock, timers } = realPorts;
   for (const untilMs = clock.monotonicMs() + OPEN_MS; clock.monotonicMs() < untilMs; ) {
@@ -84,7 +84,7 @@ async function answers(port: number): Promise<boolean> {
       socket.once('connect', () => socket.destroy());
     });
     if (isThere) return true;
-    await sleep(timers, LOOK_AGAIN_MS);
+    await sleep(timers, POLL_MS);
   }
   return false;
 }
@@ -105,7 +105,7 @@ export async function freePort(wanted: number): Promise<number> {
 }
 
 /** Returns the gateway's URL as seen from this machine. */
-function frontDoorUrl(port: number): string {
+function gatewayUrl(port: number): string {
   const { SKEIN_HTTP_TLS_CERT: cert, SKEIN_HTTP_HOST: host = '127.0.0.1' } = process.env;
   return `${cert === undefined ? 'http' : 'https'}://${host}:${port}`;
 }

@@ -17,13 +17,13 @@ import { askJournals } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
-  folded,
   type GlobalOptions,
   printJson,
   printLine,
   printNote,
   reportError,
   shortTime,
+  wrap,
 } from '../shared/output.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
 
@@ -90,7 +90,7 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
  * been replaced.
  */
 function watchTls(options: ServeOptions, renew: HttpServer['renew']): void {
-  const again = (): void => {
+  const reload = (): void => {
     const read = tlsFrom(options);
     if (read.ok && !read.value) return;
     const renewed = read.ok && read.value ? renew(read.value) : read;
@@ -98,7 +98,7 @@ function watchTls(options: ServeOptions, renew: HttpServer['renew']): void {
     else printNote(`warning: ${renewed.error?.message}; keeping the previous certificate`);
   };
   for (const file of [options.tlsCert, options.tlsKey, options.tlsClientCa])
-    if (file !== undefined) watchFile(file, { interval: RENEWAL_MS, persistent: false }, again);
+    if (file !== undefined) watchFile(file, { interval: RENEWAL_MS, persistent: false }, reload);
 }
 
 /** Returns undefined if TLS is not configured. Fails with ARGUMENT_INVALID or FILE_UNREADABLE. */
@@ -156,7 +156,7 @@ export async function tenantsCommand({ data, json }: GlobalOptions): Promise<num
   return 0;
 }
 
-interface SeenTenant {
+interface TenantSummary {
   readonly name: string;
   readonly keys: number;
   readonly openRuns: number;
@@ -164,9 +164,9 @@ interface SeenTenant {
   readonly terms: Tenant;
 }
 
-function showTenant({ name, keys, openRuns, spentToday, terms }: SeenTenant): void {
+function showTenant({ name, keys, openRuns, spentToday, terms }: TenantSummary): void {
   const { runsAtOnce, runsPerSecond, tokensPerDay, costPerDay, skills, grants } = terms;
-  const may = [
+  const limits = [
     ...(runsAtOnce === undefined ? [] : [`${runsAtOnce} concurrent runs`]),
     ...(runsPerSecond === undefined ? [] : [`${runsPerSecond} runs/s`]),
     ...(tokensPerDay === undefined ? [] : [`${tokensPerDay} tokens/day`]),
@@ -178,8 +178,8 @@ function showTenant({ name, keys, openRuns, spentToday, terms }: SeenTenant): vo
   const used = spentToday
     ? `; today ${spentToday.tokens} tokens, cost ${Number(spentToday.cost.toPrecision(4))}`
     : '';
-  const said = `${has}${used}${may.length === 0 ? '' : `; limits: ${may.join(', ')}`}`;
-  printLine(`${bold(printable(name).padEnd(12))} ${folded(printable(said), 13)}`);
+  const said = `${has}${used}${limits.length === 0 ? '' : `; limits: ${limits.join(', ')}`}`;
+  printLine(`${bold(printable(name).padEnd(12))} ${wrap(printable(said), 13)}`);
 }
 
 export interface CreateKeyOptions extends GlobalOptions, Pick<ApiKey, 'tenant' | 'role'> {
@@ -214,7 +214,7 @@ function showKey({ id, name, tenant, role, createdAtMs, expiresAtMs }: Omit<ApiK
   const until =
     expiresAtMs === null ? '' : `, ${isOver ? 'over since' : 'until'} ${shortTime(expiresAtMs)}`;
   const about = `${role} of ${tenant}, made ${shortTime(createdAtMs)}${until}`;
-  printLine(`${bold(id)}  ${folded(`${printable(name)}: ${dim(about)}`, 10)}`);
+  printLine(`${bold(id)}  ${wrap(`${printable(name)}: ${dim(about)}`, 10)}`);
 }
 
 export async function revokeKeyCommand(

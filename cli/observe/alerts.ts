@@ -3,12 +3,12 @@ import type { StandingAlert } from '../../ops/index.ts';
 import {
   bold,
   dim,
-  folded,
   type GlobalOptions,
   printJson,
   printLine,
   reportError,
   shortTime,
+  wrap,
 } from '../shared/output.ts';
 import { clientOf, withNodeNames } from '../shared/running.ts';
 
@@ -19,8 +19,8 @@ export async function alertsCommand({ data, json }: GlobalOptions): Promise<numb
   else if (found.value.length === 0) printLine('No active alerts.');
   else
     for (const { summary, advice, sinceMs } of await withNodeNames(found.value, data)) {
-      printLine(`${bold(folded(summary, 0))}`);
-      printLine(dim(folded(`since ${shortTime(sinceMs)}; next step: ${advice}`, 2)));
+      printLine(`${bold(wrap(summary, 0))}`);
+      printLine(dim(wrap(`since ${shortTime(sinceMs)}; next step: ${advice}`, 2)));
     }
   return 0;
 }

@@ -6,7 +6,6 @@ import { askJournals } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
-  folded,
   type GlobalOptions,
   printJson,
   printLine,
@@ -14,6 +13,7 @@ import {
   red,
   reportError,
   shortTime,
+  wrap,
 } from '../shared/output.ts';
 import { withNodeNames } from '../shared/running.ts';
 
@@ -25,11 +25,11 @@ export interface LogsOptions extends GlobalOptions, Omit<LogFilter, 'of' | 'sinc
   readonly follow?: boolean;
 }
 
-const AGAIN_MS = 500;
+const POLL_MS = 500;
 
 export async function logsCommand(options: LogsOptions): Promise<number> {
   const { run, skill, level, since, until, limit, follow = false, data, json } = options;
-  const about = run === undefined ? undefined : await asked(run, data);
+  const about = run === undefined ? undefined : await findRun(run, data);
   const of: string[] = about?.ok ? [about.value.run.runId, about.value.run.correlationId] : [];
   // Log lines can outlive their run's retention.
   if (about?.ok === false && run !== undefined) of.push(run);
@@ -40,17 +40,17 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
     ...(level === undefined ? {} : { level }),
     ...(until === undefined ? {} : { untilMs: until }),
   };
-  let told = new Set<string>();
+  let printed = new Set<string>();
   for (let sinceMs = since ?? 0; ; ) {
     const found = await askJournals(data, { kind: 'logs', ...filter, sinceMs });
     if (!found.ok) return reportError(found.error, json);
     const texts = found.value.map((line) => JSON.stringify(line));
-    const fresh = found.value.filter((_, at) => !told.has(texts[at] ?? ''));
-    if (about?.ok === false && told.size + fresh.length === 0)
+    const fresh = found.value.filter((_, at) => !printed.has(texts[at] ?? ''));
+    if (about?.ok === false && printed.size + fresh.length === 0)
       return reportError(about.error, json);
     if (json) fresh.forEach(printJson);
     else if (fresh.length > 0)
-      for (const line of counted(await withNodeNames(fresh, data))) printLine(line);
+      for (const line of collapsed(await withNodeNames(fresh, data))) printLine(line);
     if (!follow) {
       if (fresh.length === limit)
         printNote(
@@ -62,13 +62,13 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
     // Several nodes can log in the same millisecond, so the next poll overlaps and skips
     // duplicates.
     const last = found.value.at(-1);
-    if (last) [sinceMs, told] = [Date.parse(last.time), new Set(texts)];
-    await sleep(realPorts.timers, AGAIN_MS);
+    if (last) [sinceMs, printed] = [Date.parse(last.time), new Set(texts)];
+    await sleep(realPorts.timers, POLL_MS);
   }
 }
 
 /** Looks up a run, because its log lines carry either its run ID or its correlation ID. */
-const asked = (id: string, data: string) =>
+const findRun = (id: string, data: string) =>
   askJournals(data, { kind: 'budget', runId: id as RunId });
 
 const FIRST: ReadonlySet<string> = new Set(['level', 'time', 'message', 'node', 'thread']);
@@ -76,7 +76,7 @@ const INDENT = 21;
 const NODE_LENGTH = 10;
 
 /** Collapses consecutive identical lines into one, with a count. */
-function counted(lines: readonly LogLine[]): readonly string[] {
+function collapsed(lines: readonly LogLine[]): readonly string[] {
   const shown: string[] = [];
   for (let at = 0; at < lines.length; ) {
     const line = lines[at] as LogLine;
@@ -103,5 +103,5 @@ function lineOf(line: LogLine, times: number): string {
   const head = `${shortTime(Date.parse(time))} ${level.padEnd(INDENT - 16)} `;
   // Piped output keeps each entry on one line, for grep.
   if (!process.stdout.isTTY) return `${head}${said}  ${facts}`;
-  return `${head}${paint(folded(said, INDENT))}\n${' '.repeat(INDENT)}${dim(folded(facts, INDENT))}`;
+  return `${head}${paint(wrap(said, INDENT))}\n${' '.repeat(INDENT)}${dim(wrap(facts, INDENT))}`;
 }

@@ -11,7 +11,7 @@ import {
   printNote,
   reportError,
 } from '../shared/output.ts';
-import { clientOf, whatRuns } from '../shared/running.ts';
+import { clientOf, findRunning } from '../shared/running.ts';
 
 export interface ProfileOptions extends GlobalOptions {
   readonly heap?: boolean;
@@ -45,10 +45,10 @@ export async function profileCommand(
   name: string | undefined,
   { data, json, heap, thread, for: forMs, out }: ProfileOptions,
 ): Promise<number> {
-  const running = await whatRuns(data);
+  const running = await findRunning(data);
   const node = name ?? running?.nodeNames?.[0] ?? 'self';
   const kind = heap ? 'heap' : 'cpu';
-  const file = resolve(out ?? `${node}-${thread}-${compactTime()}.${ENDINGS[kind]}`);
+  const file = resolve(out ?? `${node}-${thread}-${compactTime()}.${EXTENSIONS[kind]}`);
   if (!json)
     printNote(
       heap
@@ -78,7 +78,7 @@ export async function profileCommand(
 const compactTime = (): string =>
   new Date(realPorts.clock.wallMs()).toISOString().slice(0, 19).replaceAll(/[:-]/g, '');
 
-const ENDINGS = { cpu: 'cpuprofile', heap: 'heapsnapshot' } as const;
+const EXTENSIONS = { cpu: 'cpuprofile', heap: 'heapsnapshot' } as const;
 
 /** Ranks functions by self time, as a percentage of the profile. */
 export function costsIn({ nodes, samples, timeDeltas }: CpuProfile) {

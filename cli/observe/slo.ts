@@ -7,11 +7,11 @@ import type { Ends } from '../../ops/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
   dim,
-  folded,
   type GlobalOptions,
   printJson,
   printLine,
   reportError,
+  wrap,
 } from '../shared/output.ts';
 
 export interface SloOptions extends GlobalOptions {
@@ -50,7 +50,7 @@ export async function sloCommand({ objective: percent, data, json }: SloOptions)
   if (causes.length === 0) return 0;
   const named = causes.slice(0, SHOWN).map(([code, count]) => `${code} ${count}`);
   printLine();
-  printLine(folded(`Failures: ${named.join(', ')}`, 10));
+  printLine(wrap(`Failures: ${named.join(', ')}`, 10));
   printLine(dim('To list the failed runs: skein traces --errors'));
   return 0;
 }

@@ -7,35 +7,35 @@ import { type BusyActor, describeRing, ringsIn } from '../../kernel/index.ts';
 import type { NodeActivity } from '../../runtime/index.ts';
 import {
   dim,
-  folded,
+  formatDuration,
   type GlobalOptions,
-  milliseconds,
   printJson,
   printLine,
   red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
-import { drawLines, lookAgain } from '../shared/screen.ts';
+import { drawLines, refreshUntilStopped } from '../shared/screen.ts';
 
 /** The sampling interval over which CPU percentages are computed. */
-const BETWEEN_MS = 1_000;
+const SAMPLE_MS = 1_000;
 const CALLS_SHOWN = 10;
 const ACTORS_SHOWN = 8;
 /** An actor with an empty mailbox is listed once its turn has lasted this long. */
 const LONG_MS = 1_000;
 const COLUMNS = 80;
 
-type Looks = readonly NodeLook[];
+type Samples = readonly NodeLook[];
 
 export async function topCommand({ data, json }: GlobalOptions): Promise<number> {
   const client = clientOf(data);
-  const look = () => client.get<Looks>('/v1/activity');
-  const first = await look();
+  const sample = () => client.get<Samples>('/v1/activity');
+  const first = await sample();
   if (!first.ok) return reportError(first.error, json);
   let before = first.value;
   const show = async (print: (lines: readonly string[]) => void): Promise<number> => {
-    const now = await look();
+    const now = await sample();
     if (!now.ok) return reportError(now.error, json);
     if (json) printJson(now.value);
     else print(topLines(now.value, before));
@@ -43,27 +43,32 @@ export async function topCommand({ data, json }: GlobalOptions): Promise<number>
     return 0;
   };
   if (!json && process.stdout.isTTY) {
-    await lookAgain(BETWEEN_MS, () => show(drawLines));
+    await refreshUntilStopped(SAMPLE_MS, () => show(drawLines));
     return 0;
   }
-  await sleep(realPorts.timers, BETWEEN_MS);
+  await sleep(realPorts.timers, SAMPLE_MS);
   return show((lines) => printLine(lines.join('\n')));
 }
 
 /** Formats a sample. CPU percentages are computed against the previous one. */
-export function topLines(looks: Looks, before: Looks): readonly string[] {
-  const now = withNames(looks);
+export function topLines(samples: Samples, before: Samples): readonly string[] {
+  const now = withNames(samples);
   const shares = new Map(before.map(({ name, activity }) => [name, activity]));
   const used = now.map(({ name, activity }) => shareOf(activity, shares.get(name) ?? null));
-  return [...nodeLines(now, used), ...callLines(now, used), ...actorLines(now), ...ringLines(now)];
+  return [
+    ...nodeLines(now, used),
+    ...callLines(now, used),
+    ...actorLines(now),
+    ...deadlockLines(now),
+  ];
 }
 
 /** Replaces node IDs with node names. */
-const withNames = (looks: Looks): Looks =>
+const withNames = (samples: Samples): Samples =>
   JSON.parse(
-    looks.reduce(
+    samples.reduce(
       (text, { name, activity }) => (activity ? text.replaceAll(activity.node, name) : text),
-      JSON.stringify(looks),
+      JSON.stringify(samples),
     ),
   );
 
@@ -89,7 +94,7 @@ const usedIn = ({ threads }: NodeActivity): readonly (readonly [string, number])
 
 const percent = (share: number | undefined): string => (share === undefined ? '' : `${share} %`);
 
-function nodeLines(now: Looks, used: readonly Shares[]): readonly string[] {
+function nodeLines(now: Samples, used: readonly Shares[]): readonly string[] {
   const rows = now.map(({ name, state, activity }, at) => {
     if (!activity) return [name, state === 'ready' ? 'not responding' : state];
     const shares = used[at] ?? new Map();
@@ -108,7 +113,7 @@ function nodeLines(now: Looks, used: readonly Shares[]): readonly string[] {
   return table(['node', 'processor', 'memory', 'runs', 'queued calls', 'threads'], rows);
 }
 
-function callLines(now: Looks, used: readonly Shares[]): readonly string[] {
+function callLines(now: Samples, used: readonly Shares[]): readonly string[] {
   const calls = now
     .flatMap(({ name, activity }, at) =>
       (activity?.threads ?? []).flatMap((thread) =>
@@ -120,7 +125,7 @@ function callLines(now: Looks, used: readonly Shares[]): readonly string[] {
   const rows = shown.map(({ skill, version, name, forMs, share, waitsFor }) => [
     `${skill} ${version}`,
     name,
-    milliseconds(forMs),
+    formatDuration(forMs),
     percent(share),
     waitsFor === null ? 'computes' : 'waits',
   ]);
@@ -130,7 +135,7 @@ function callLines(now: Looks, used: readonly Shares[]): readonly string[] {
   return table(['skill', 'node', 'for', 'processor', 'doing'], rows, { below, all: calls.length });
 }
 
-function actorLines(now: Looks): readonly string[] {
+function actorLines(now: Samples): readonly string[] {
   const actors = actorsIn(now).filter(
     ({ kind, waiting, turn }) => waiting > 0 || (kind !== 'skill' && (turn?.forMs ?? 0) >= LONG_MS),
   );
@@ -140,12 +145,12 @@ function actorLines(now: Looks): readonly string[] {
     .map(({ address, waiting, turn }) => [
       shortOf(address),
       String(waiting),
-      turn ? `${turn.type}, for ${milliseconds(turn.forMs)}` : '',
+      turn ? `${turn.type}, for ${formatDuration(turn.forMs)}` : '',
     ]);
   return table(['actor', 'mailbox', 'doing'], rows, { all: actors.length });
 }
 
-const actorsIn = (now: Looks): readonly BusyActor[] =>
+const actorsIn = (now: Samples): readonly BusyActor[] =>
   now.flatMap(({ activity }) => activity?.threads.flatMap(({ actors }) => actors) ?? []);
 
 const shortOf = (address: string): string => address.replace('skein://', '');
@@ -176,9 +181,9 @@ function table(
 }
 
 /** Reports deadlocks: cycles of actors that each wait for a reply from the next. */
-function ringLines(now: Looks): readonly string[] {
+function deadlockLines(now: Samples): readonly string[] {
   const waits = actorsIn(now).flatMap(({ address, turn, asked }) =>
     turn ? [[address, asked] as const] : [],
   );
-  return ringsIn(new Map(waits)).map((ring) => red(folded(describeRing(ring.map(shortOf)), 2)));
+  return ringsIn(new Map(waits)).map((ring) => red(wrap(describeRing(ring.map(shortOf)), 2)));
 }

@@ -11,19 +11,19 @@ import { realPorts } from '../../host/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { firstFailure, runIn, timeIn } from '../../telemetry/work.ts';
 import { readStdin } from '../runs/run.ts';
-import { askJournals, sayWhoIsMissing } from '../shared/ask-node.ts';
+import { askJournals, warnOfMissingNodes } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
-  folded,
+  formatDuration,
   type GlobalOptions,
-  milliseconds,
   printJson,
   printLine,
   printNote,
   red,
   reportError,
   shortTime,
+  wrap,
 } from '../shared/output.ts';
 import { clientOf, withNodeNames } from '../shared/running.ts';
 import { summarise, waterfall, workLines } from './waterfall.ts';
@@ -40,7 +40,7 @@ export async function traceCommand(wanted: string, options: TraceOptions): Promi
   if (!spans.ok) return reportError(spans.error, options.json);
   const [first] = spans.value;
   // The trace may be on a node that is down.
-  if (!first && wanted !== '-') await sayWhoIsMissing(options.data);
+  if (!first && wanted !== '-') await warnOfMissingNodes(options.data);
   if (!first)
     return reportError(failure('TRACE_NOT_FOUND', { correlationId: wanted }).error, options.json);
   const summary = summarise(spans.value);
@@ -48,7 +48,7 @@ export async function traceCommand(wanted: string, options: TraceOptions): Promi
   else {
     const named = await withNodeNames(spans.value, options.data);
     if (!options.explain || !runIn(named)) showTrace(named, options.all);
-    else for (const sentence of explanation(named)) printLine(folded(sentence, 0));
+    else for (const sentence of explanation(named)) printLine(wrap(sentence, 0));
     const next = nextStep(named);
     if (next) printNote(next);
   }
@@ -71,7 +71,7 @@ export function showTrace(spans: readonly SpanRecord[], all = false): void {
   const lines = workLines(spans);
   for (const line of lines) printLine(line);
   if (lines.length > 0) printLine();
-  for (const sentence of explanation(spans)) printLine(folded(sentence, 0));
+  for (const sentence of explanation(spans)) printLine(wrap(sentence, 0));
 }
 
 /** Suggests a command for a run that has failed or is waiting. */
@@ -91,7 +91,7 @@ function nextStep(spans: readonly SpanRecord[]): string | undefined {
 }
 
 /** Smaller shares of a run's time are left out of the summary. */
-const WORTH_PERCENT = 5;
+const MIN_PERCENT = 5;
 const CAUSES_MAX = 3;
 
 /** Summarises how the run ended, where its time went and what failed first. */
@@ -102,20 +102,20 @@ function explanation(spans: readonly SpanRecord[]): readonly string[] {
   const name = plan === undefined ? 'It' : `"${printable(String(plan))}"`;
   const isOpen = run.attributes['skein.open'] === true;
   const end = run.error === null ? 'succeeded after' : `failed with ${code ?? 'an error'} after`;
-  const stands = run.attributes['skein.stopped']
+  const state = run.attributes['skein.stopped']
     ? 'is interrupted, and will resume when its node restarts'
-    : `${isOpen ? 'has been running for' : end} ${milliseconds(took)}`;
+    : `${isOpen ? 'has been running for' : end} ${formatDuration(took)}`;
   const causes = timeIn(spans)
     .map(({ what, ms }) => ({ what, ms, percent: Math.round((100 * ms) / Math.max(took, 0.001)) }))
-    .filter(({ percent }) => percent >= WORTH_PERCENT)
+    .filter(({ percent }) => percent >= MIN_PERCENT)
     .slice(0, CAUSES_MAX)
-    .map(({ what, ms, percent }) => `${milliseconds(ms)} (${percent} %) ${printable(what)}`);
+    .map(({ what, ms, percent }) => `${formatDuration(ms)} (${percent} %) ${printable(what)}`);
   const failed = firstFailure(spans);
   const { 'skein.step': step, 'skein.call': call = 0 } = failed?.attributes ?? {};
   const of = step === undefined ? '' : ` of ${call === 0 ? '' : `call ${call} of `}step ${step}`;
-  const when = failed && milliseconds(failed.endMs - run.startMs);
+  const when = failed && formatDuration(failed.endMs - run.startMs);
   return [
-    `${name} ${stands}.`,
+    `${name} ${state}.`,
     ...(causes.length > 0 ? [`Time spent: ${causes.join('; ')}.`] : []),
     failed
       ? `First failure, after ${when}: ${failed.name}${of}: ${red(printable(failed.error ?? ''))}`
@@ -222,7 +222,7 @@ export async function tracesCommand(options: TracesOptions): Promise<number> {
   else printLine(dim(`${'began'.padEnd(14)} ${'trace'.padEnd(32)} ${'took'.padStart(8)} of`));
   for (const run of json ? [] : runs) {
     const { startedAtMs, correlationId, code, plan, state } = run;
-    const took = milliseconds(tookOf(run)).padStart(8);
+    const took = formatDuration(tookOf(run)).padStart(8);
     const end = code === null ? (state === 'succeeded' ? '' : `${state} `) : `${code} `;
     const of = `${end}${printable(plan)}`.slice(0, 23);
     const line = `${shortTime(startedAtMs)} ${correlationId} ${took} `;

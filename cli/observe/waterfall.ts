@@ -2,14 +2,14 @@
 import { printable } from '../../contracts/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { childrenIn, type Work, workIn } from '../../telemetry/work.ts';
-import { dim, folded, milliseconds, red } from '../shared/output.ts';
+import { dim, formatDuration, red, wrap } from '../shared/output.ts';
 
 /** With their separators, the three columns fill 80 characters. */
 const LABEL_COLUMNS = 43;
 const TIME_COLUMNS = 8;
 const BAR_COLUMNS = 27;
 const ERROR_LENGTH = 400;
-const MANY = 400;
+const SPANS_MAX = 400;
 
 export interface TraceSummary {
   readonly spans: number;
@@ -41,7 +41,7 @@ function barOf({ startMs, endMs }: Times, whole: Times): string {
   const left = Math.min(BAR_COLUMNS - 1, Math.floor((startMs - whole.startMs) * scale));
   const width = Math.round((endMs - startMs) * scale);
   const bar = '█'.repeat(Math.max(1, Math.min(BAR_COLUMNS - left, width)));
-  return `${milliseconds(endMs - startMs).padStart(TIME_COLUMNS)} ${' '.repeat(left)}${bar}`;
+  return `${formatDuration(endMs - startMs).padStart(TIME_COLUMNS)} ${' '.repeat(left)}${bar}`;
 }
 
 /** Draws a run's steps with their calls, waits and failures, in 80 columns. */
@@ -49,17 +49,17 @@ export function workLines(spans: readonly SpanRecord[]): readonly string[] {
   const whole = wholeOf(spans);
   const draw = (work: Work, depth: number, before?: Work): readonly string[] => {
     const { error, isOpen, thread } = work;
-    const isSaid = error !== null && work.label.includes(error);
+    const isInLabel = error !== null && work.label.includes(error);
     const place = thread === undefined || thread.endsWith('main') ? '' : ` on ${thread}`;
     const label = cut(`${' '.repeat(depth)}${printable(work.label)}`, LABEL_COLUMNS);
     const where = label.length + place.length <= LABEL_COLUMNS ? place : '';
     const gap = ' '.repeat(LABEL_COLUMNS - label.length - where.length);
-    const name = isSaid ? red(label) : label;
+    const name = isInLabel ? red(label) : label;
     const line = `${name}${dim(where)}${gap} ${barOf(work, whole)}${isOpen ? '…' : ''}`;
     const indent = ' '.repeat(depth + 2);
     const isSame = error !== null && error === before?.error;
     const text = isSame ? 'same error' : printable(error ?? '').slice(0, ERROR_LENGTH);
-    const why = error && !isSaid && folded(text, indent.length);
+    const why = error && !isInLabel && wrap(text, indent.length);
     return [
       line,
       ...(why ? why.split('\n').map((text) => `${indent}${red(text.trim())}`) : []),
@@ -94,9 +94,9 @@ export function waterfall(spans: readonly SpanRecord[]): readonly string[] {
     for (const child of children.get(span.spanId) ?? []) draw(child, depth + 1);
   };
   for (const root of children.get(null) ?? []) draw(root, 0);
-  if (lines.length <= MANY) return lines;
-  const more = dim(`… ${lines.length - MANY} more spans; use --json to see all`);
-  return [...lines.slice(0, MANY), more];
+  if (lines.length <= SPANS_MAX) return lines;
+  const more = dim(`… ${lines.length - SPANS_MAX} more spans; use --json to see all`);
+  return [...lines.slice(0, SPANS_MAX), more];
 }
 
 const cut = (text: string, width: number): string =>

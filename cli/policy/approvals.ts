@@ -21,7 +21,7 @@ import {
 export async function listApprovalsCommand(options: GlobalOptions): Promise<number> {
   const found = await askNode<readonly ApprovalView[]>(options.data, {
     path: '/v1/approvals',
-    isQuestion: true,
+    isReadOnly: true,
   });
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) printJson(found.value);
@@ -62,9 +62,9 @@ export async function voteCommand(
     return reportError(failure('APPROVAL_REFUSED', { approval: id, reason: why }).error, json);
   }
   if (!json) showApproval(found.value);
-  const said = { by, verdict, reason };
-  const signature = Buffer.from(key.value.sign(voteBytes(found.value, said))).toString('base64');
-  const vote: Vote = { approval: id, ...said, signature };
+  const ballot = { by, verdict, reason };
+  const signature = Buffer.from(key.value.sign(voteBytes(found.value, ballot))).toString('base64');
+  const vote: Vote = { approval: id, ...ballot, signature };
   const cast: Result<ApprovalView> = await askNode(options.data, {
     path: '/v1/approvals',
     body: vote,
@@ -81,7 +81,7 @@ export async function voteCommand(
 }
 
 const showOf = (id: string, { data }: GlobalOptions): Promise<Result<ApprovalView>> =>
-  askNode(data, { path: `/v1/approvals/${encodeURIComponent(id)}`, isQuestion: true });
+  askNode(data, { path: `/v1/approvals/${encodeURIComponent(id)}`, isReadOnly: true });
 
 const at = (ms: number): string => new Date(ms).toISOString().slice(0, 19);
 

@@ -13,7 +13,7 @@ import {
   reportError,
   shortTime,
 } from '../shared/output.ts';
-import { asJson, keepReport, timed } from '../shared/report.ts';
+import { asJson, saveReport, timed } from '../shared/report.ts';
 
 export interface AuditOptions extends GlobalOptions {
   readonly since?: number;
@@ -69,7 +69,7 @@ async function reportCommand({
     ok: true,
     detail: `${permitted} permitted, ${denied} denied (${sums(codes)}); ${sums(actions)}`,
   }));
-  const report = await keepReport(data, finish(true, steps, asJson(found.value)), json);
+  const report = await saveReport(data, finish(true, steps, asJson(found.value)), json);
   if (json) printJson({ ...found.value, report: report ?? null });
   else {
     printLine(

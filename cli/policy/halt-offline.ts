@@ -24,12 +24,12 @@ import {
 } from '../../sandbox/index.ts';
 import { isInUse } from '../../store/index.ts';
 import { type NodeKey, nodeKeyOf } from '../../transport/index.ts';
-import { inTime } from '../shared/ask-node.ts';
+import { withTimeout } from '../shared/ask-node.ts';
 
-const HANGS =
+const UNRESPONSIVE_REASON =
   'the node is running but not responding; its threads should read the order within 250 ms, but cannot confirm it; kill the process to be sure';
 
-const SIGN_OF_LIFE_MS = 500;
+const LIVENESS_MS = 500;
 
 /**
  * Sends the order directly to each node of a data directory, bypassing the supervisor. An
@@ -38,29 +38,30 @@ const SIGN_OF_LIFE_MS = 500;
  */
 export async function orderToEach(
   dataDir: string,
-  wish: HaltWish & { readonly id: string },
+  request: HaltWish & { readonly id: string },
   timeoutMs: number,
 ): Promise<Result<HaltAnswer>> {
   const [own = dataDir, ...ofGroup] = nodeDirsIn(dataDir);
-  const { scope } = wish;
+  const { scope } = request;
   const named = ofGroup.filter((each) => scope.kind === 'node' && basename(each) === scope.name);
   const give = async (each: string): Promise<Result<HaltAnswer>> => {
     // Nodes of a group can be addressed by name.
     const key = named.length > 0 ? inspectNodeKey(each) : undefined;
     const id = key?.ok && key.value ? nodeKeyOf(key.value.seed).id : undefined;
-    const order = id === undefined ? wish : { ...wish, scope: { kind: 'node', name: id } as const };
+    const order =
+      id === undefined ? request : { ...request, scope: { kind: 'node', name: id } as const };
     const client = new ControlClient(each);
-    const sign = await inTime(client.get(ALIVE_PATH), SIGN_OF_LIFE_MS);
+    const sign = await withTimeout(client.get(ALIVE_PATH), LIVENESS_MS);
     const asked =
       sign !== 'late' && sign.ok && client.post<HaltAnswer>('/v1/halts', { ...order, timeoutMs });
-    const answer = asked && (await inTime(asked, timeoutMs));
+    const answer = asked && (await withTimeout(asked, timeoutMs));
     return answer && answer !== 'late' && answer.ok ? answer : orderWithoutNode(each, order);
   };
   const wanted = [named, ofGroup, [own]].find((each) => each.length > 0) ?? [];
   const answers = await Promise.all(wanted.map(give));
   const given = answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
   const [first] = given;
-  if (!first) return answers[0] ?? orderWithoutNode(own, wish);
+  if (!first) return answers[0] ?? orderWithoutNode(own, request);
   return success({ ...first, confirmations: given.flatMap(({ confirmations }) => confirmations) });
 }
 
@@ -70,7 +71,7 @@ export async function orderToEach(
  */
 async function orderWithoutNode(
   dataDir: string,
-  wish: HaltWish & { readonly id: string },
+  request: HaltWish & { readonly id: string },
 ): Promise<Result<HaltAnswer>> {
   const confirmations: Confirmation[] = [];
   let record: HaltRecord | undefined;
@@ -79,12 +80,12 @@ async function orderWithoutNode(
     if (!secret.ok) return secret;
     if (!secret.value) continue;
     const key = nodeKeyOf(secret.value.seed);
-    const order = signOrder({ ...wish, atMs: Math.floor(realPorts.clock.wallMs()) }, key);
-    record = { id: wish.id, order, release: null };
+    const order = signOrder({ ...request, atMs: Math.floor(realPorts.clock.wallMs()) }, key);
+    record = { id: request.id, order, release: null };
     const kept = new HaltFolder(each).keep(record);
     if (!kept.ok) return kept;
     const isRunning = await isInUse(join(each, 'journal.db'));
-    confirmations.push(isRunning ? silent(key) : confirmed(wish.id, key));
+    confirmations.push(isRunning ? silent(key) : confirmed(request.id, key));
   }
   if (record) return success({ record, confirmations });
   return failure('NODE_UNREACHABLE', {
@@ -102,7 +103,7 @@ export async function releaseWithoutNode(
   wanted: string,
   {
     others,
-    ...said
+    ...author
   }: { readonly reason: string; readonly by: string; readonly others: 'told' | 'away' },
 ): Promise<Result<readonly HaltAnswer[]>> {
   const released = new Map<string, { record: HaltRecord; confirmations: Confirmation[] }>();
@@ -112,7 +113,7 @@ export async function releaseWithoutNode(
     if (!isRunning) stopped.push(each);
     // Nothing is released in this case, because a partial release would be reported as a failure.
     else if (others === 'away')
-      return failure('NODE_UNREACHABLE', { endpoint: each, reason: HANGS });
+      return failure('NODE_UNREACHABLE', { endpoint: each, reason: UNRESPONSIVE_REASON });
   }
   for (const each of stopped) {
     const secret = inspectNodeKey(each);
@@ -123,7 +124,7 @@ export async function releaseWithoutNode(
     for (const record of folder.read().records) {
       if (record.release || (wanted !== 'all' && wanted !== record.id)) continue;
       const atMs = Math.floor(realPorts.clock.wallMs());
-      const release = signRelease({ ...said, id: record.id, atMs }, key);
+      const release = signRelease({ ...author, id: record.id, atMs }, key);
       const kept = folder.keep({ ...record, release });
       if (!kept.ok) return kept;
       const facts = { order: record.id, act: 'release', atMs } as const;
@@ -143,7 +144,7 @@ export async function releaseWithoutNode(
 export async function haltedWithoutNode(dataDir: string) {
   const halted: { readonly name: string; readonly standing: readonly HaltOrder[] }[] = [];
   for (const each of nodeDirsIn(dataDir).slice(1)) {
-    const standing = standingIn(each);
+    const standing = activeOrdersIn(each);
     if (standing.length > 0 && !(await isInUse(join(each, 'journal.db'))))
       halted.push({ name: basename(each), standing });
   }
@@ -151,10 +152,10 @@ export async function haltedWithoutNode(dataDir: string) {
 }
 
 /** Returns the active orders in the data directory and in those of its nodes. */
-export const standingWithoutNode = (dataDir: string): readonly HaltOrder[] =>
-  standingIn(...nodeDirsIn(dataDir));
+export const activeOrdersOnDisk = (dataDir: string): readonly HaltOrder[] =>
+  activeOrdersIn(...nodeDirsIn(dataDir));
 
-function standingIn(...dataDirs: readonly string[]): readonly HaltOrder[] {
+function activeOrdersIn(...dataDirs: readonly string[]): readonly HaltOrder[] {
   let records: HaltRecords = new Map();
   const folders = dataDirs.map((each) => new HaltFolder(each).read());
   for (const record of folders.flatMap((each) => each.records))
@@ -166,7 +167,7 @@ const silent = ({ id: node }: NodeKey): Confirmation => ({
   node,
   receipt: null,
   elapsedMs: null,
-  reason: HANGS,
+  reason: UNRESPONSIVE_REASON,
 });
 
 /** Acknowledges on the node's behalf, which is safe because no process has its journal open. */

@@ -3,12 +3,27 @@ import { RELEASE_GRACE_MS } from '../../api/control/protocol.ts';
 import { nearest, type SkeinError, skeinError } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { HaltAnswer, HaltReleased, HaltStatus } from '../../runtime/index.ts';
-import type { Confirmation, HaltScope, readReceipt as ReadReceipt, Stopped } from '../../sandbox/index.ts';
+import type {
+  Confirmation,
+  HaltScope,
+  readReceipt as ReadReceipt,
+  Stopped,
+} from '../../sandbox/index.ts';
 import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
 import { type GroupHalts, orderLine } from '../cluster/node-status.ts';
-import { inTime } from '../shared/ask-node.ts';
-import { bold, folded, type GlobalOptions, green, milliseconds, printJson, printLine, red, reportError } from '../shared/output.ts';
-import { clientOf, whatRuns } from '../shared/running.ts';
+import { withTimeout } from '../shared/ask-node.ts';
+import {
+  bold,
+  formatDuration,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  red,
+  reportError,
+  wrap,
+} from '../shared/output.ts';
+import { clientOf, findRunning } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 
 export interface HaltOptions extends GlobalOptions {
@@ -27,23 +42,23 @@ export interface HaltOptions extends GlobalOptions {
   readonly force?: boolean;
 }
 
-export type HaltWishes = Omit<HaltOptions, 'timeout'> & Partial<Pick<HaltOptions, 'timeout'>>;
+export type HaltFlags = Omit<HaltOptions, 'timeout'> & Partial<Pick<HaltOptions, 'timeout'>>;
 
-const RECEIPT_MS = 2_000;
+const ACKNOWLEDGE_MS = 2_000;
 /** A release is not urgent, and nodes are busy resuming work. */
 const RELEASE_MS = 10_000;
 /** Time for the node to collect the acknowledgements, on top of their timeout. */
 const GRACE_MS = 1_500;
 /** The timeout for listing the registered skills. */
-const KNOWN_MS = 1_000;
+const LIST_SKILLS_MS = 1_000;
 
 /** Loaded lazily, so that reading keys and node directories does not delay the order. */
 const withoutNode = () => import('./halt-offline.ts');
 
 /** Exits with 1 if a node did not acknowledge. */
-export async function haltCommand(wishes: HaltWishes): Promise<number> {
-  const patienceMs = wishes.release === undefined ? RECEIPT_MS : RELEASE_MS;
-  const options = { timeout: patienceMs, ...wishes };
+export async function haltCommand(flags: HaltFlags): Promise<number> {
+  const waitMs = flags.release === undefined ? ACKNOWLEDGE_MS : RELEASE_MS;
+  const options = { timeout: waitMs, ...flags };
   const { json, release } = options;
   const scopes = scopesIn(options);
   const wanted = scopes.length + Number(release !== undefined) + Number(options.list === true);
@@ -80,7 +95,7 @@ async function unknownSkill(
 ): Promise<SkeinError | undefined> {
   if (scope.kind !== 'skill' || force) return undefined;
   const asked = clientOf(data).get<readonly { readonly name: string }[]>('/v1/skills');
-  const answer = await inTime(asked, KNOWN_MS);
+  const answer = await withTimeout(asked, LIST_SKILLS_MS);
   // A slow node gets the order without this check.
   if (answer === 'late' || !answer.ok) return undefined;
   const names = answer.value.map(({ name }) => name);
@@ -99,16 +114,16 @@ async function order(scope: HaltScope, options: HaltOptions): Promise<number> {
   if (unknown) return reportError(unknown, json);
   const { reason, by = userName() } = options;
   const id = `h-${Buffer.from(realPorts.random.bytes(8)).toString('hex')}`;
-  const wish = { id, scope, reach: local ? 'local' : 'cluster', reason, by } as const;
+  const request = { id, scope, reach: local ? 'local' : 'cluster', reason, by } as const;
   if (local) {
-    const given = await (await withoutNode()).orderToEach(data, wish, timeout);
+    const given = await (await withoutNode()).orderToEach(data, request, timeout);
     return given.ok ? show([given.value], options) : reportError(given.error, json);
   }
   const asked = clientOf(data).post<HaltAnswer>('/v1/halts', {
-    ...wish,
+    ...request,
     timeoutMs: timeout,
   });
-  const answer = await inTime(asked, timeout + GRACE_MS);
+  const answer = await withTimeout(asked, timeout + GRACE_MS);
   if (answer === 'late' || !answer.ok) {
     if (answer !== 'late' && answer.error.code !== 'NODE_UNREACHABLE')
       return reportError(answer.error, json);
@@ -134,17 +149,17 @@ async function releaseOrder(id: string, options: HaltOptions): Promise<number> {
     by,
     timeoutMs: timeout,
   });
-  const patienceMs = timeout + RELEASE_GRACE_MS;
-  const answer = await inTime(asked, patienceMs + GRACE_MS);
-  if (answer === 'late') return reportError(hangs(data, patienceMs), json);
+  const waitMs = timeout + RELEASE_GRACE_MS;
+  const answer = await withTimeout(asked, waitMs + GRACE_MS);
+  if (answer === 'late') return reportError(hangs(data, waitMs), json);
   const others = !answer.ok && answer.error.code === 'NODE_UNREACHABLE' ? 'away' : 'told';
   // A group's stopped nodes would otherwise restart under the order, and may hold orders that no
   // other node knows.
   const offline = await (await withoutNode()).releaseWithoutNode(data, id, { reason, by, others });
   if (!offline.ok) return reportError(offline.error, json);
   if (!answer.ok && offline.value.length === 0) return reportError(answer.error, json);
-  const { released: told, setAside } = answer.ok ? answer.value : { released: [], setAside: [] };
-  const released = mergedById([...told, ...offline.value]);
+  const { released: online, setAside } = answer.ok ? answer.value : { released: [], setAside: [] };
+  const released = mergedById([...online, ...offline.value]);
   if (!json) for (const file of setAside) printLine(`Quarantined the damaged order file ${file}`);
   if (released.length === 0 && !json && setAside.length === 0) printLine('No active halt orders.');
   return show(released, options, setAside);
@@ -156,7 +171,7 @@ const mergedById = (answers: readonly HaltAnswer[]): readonly HaltAnswer[] =>
     confirmations: same.flatMap(({ confirmations }) => confirmations),
   }));
 
-interface Judged {
+interface Acknowledgement {
   readonly node: string;
   readonly confirmed: boolean;
   readonly elapsedMs: number | null;
@@ -165,11 +180,11 @@ interface Judged {
 }
 
 /** An acknowledgement only counts if its node has signed it. */
-function judge(
+function verifyAcknowledgement(
   { record }: HaltAnswer,
   confirmation: Confirmation,
   readReceipt: typeof ReadReceipt,
-): Judged {
+): Acknowledgement {
   const { node, receipt, elapsedMs, reason } = confirmation;
   const act = record.release ? 'release' : 'halt';
   if (!receipt) return { node, confirmed: false, elapsedMs: null, reason, stopped: null };
@@ -186,27 +201,27 @@ async function show(
   setAside: readonly string[] = [],
 ): Promise<number> {
   const { readReceipt } = await import('../../sandbox/index.ts');
-  const judged = answers.map((answer) => ({
+  const verified = answers.map((answer) => ({
     order: answer.record.id,
     record: answer.record,
-    nodes: answer.confirmations.map((each) => judge(answer, each, readReceipt)),
+    nodes: answer.confirmations.map((each) => verifyAcknowledgement(answer, each, readReceipt)),
     receipts: answer.confirmations.flatMap(({ receipt }) => (receipt ? [receipt] : [])),
   }));
-  const isDone = judged.every(({ nodes }) => nodes.every(({ confirmed }) => confirmed));
+  const isDone = verified.every(({ nodes }) => nodes.every(({ confirmed }) => confirmed));
   if (options.json)
-    printJson({ ok: isDone, orders: judged, ...(setAside.length > 0 ? { setAside } : {}) });
+    printJson({ ok: isDone, orders: verified, ...(setAside.length > 0 ? { setAside } : {}) });
   else {
-    const running = await whatRuns(options.data);
+    const running = await findRunning(options.data);
     const names = new Map(running?.group?.map(({ node, name }) => [String(node), name]));
-    for (const { record, nodes } of judged) {
+    for (const { record, nodes } of verified) {
       const { order, release, id } = record;
       const scope = order ? describeScope(order.scope) : 'unknown';
       const what = release ? `no longer halts ${scope}` : `halts ${scope}`;
-      const said = release ?? order;
-      printLine(bold(`order ${id} ${what}, by ${said?.by}: ${said?.reason}`));
+      const author = release ?? order;
+      printLine(bold(`order ${id} ${what}, by ${author?.by}: ${author?.reason}`));
       for (const each of nodes) {
         const name = names.get(each.node) ?? each.node;
-        printLine(`  ${folded(line(name, each, release === null), 4)}`);
+        printLine(`  ${wrap(line(name, each, release === null), 4)}`);
       }
       if (!release) printLine(`  To release it: skein halt --release ${id}`);
     }
@@ -216,11 +231,11 @@ async function show(
 
 function line(
   name: string,
-  { confirmed, elapsedMs, reason, stopped }: Judged,
+  { confirmed, elapsedMs, reason, stopped }: Acknowledgement,
   isHalt: boolean,
 ): string {
   if (!confirmed) return `${name}  ${red('FAILED')}  ${reason}`;
-  const head = `${name}  ${green('CONFIRMED')} in ${milliseconds(elapsedMs ?? 0)}`;
+  const head = `${name}  ${green('CONFIRMED')} in ${formatDuration(elapsedMs ?? 0)}`;
   if (!isHalt || !stopped) return reason ? `${head}  ${reason}` : head;
   const { runs, hostCalls, sandboxHosts, actors } = stopped;
   return `${head}  stopped ${runs} runs, ${hostCalls} host calls, ${sandboxHosts} sandbox hosts, ${actors} actors`;
@@ -228,7 +243,7 @@ function line(
 
 async function list(options: HaltOptions): Promise<number> {
   const asked = clientOf(options.data).get<HaltStatus | GroupHalts>('/v1/halts');
-  const answer = await inTime(asked, options.timeout);
+  const answer = await withTimeout(asked, options.timeout);
   if (answer === 'late') return reportError(hangs(options.data, options.timeout), options.json);
   if (!answer.ok && answer.error.code === 'NODE_UNREACHABLE') return listStopped(options);
   if (!answer.ok) return reportError(answer.error, options.json);
@@ -245,7 +260,7 @@ async function list(options: HaltOptions): Promise<number> {
 
 /** Lists the orders that will apply when a node starts. */
 async function listStopped({ data, json }: HaltOptions): Promise<number> {
-  const standing = (await withoutNode()).standingWithoutNode(data);
+  const standing = (await withoutNode()).activeOrdersOnDisk(data);
   if (json) printJson({ haltedBy: null, standing, channel: null });
   else {
     printLine(`No node is running on ${data}. Orders that apply at the next start:`);
@@ -257,9 +272,9 @@ async function listStopped({ data, json }: HaltOptions): Promise<number> {
 
 /** Groups nodes that have the same orders. */
 function listLines(status: HaltStatus | GroupHalts): readonly string[] {
-  if (!('nodes' in status)) return standingLines(status);
+  if (!('nodes' in status)) return activeOrderLines(status);
   const same = Map.groupBy(status.nodes, ({ halts }) =>
-    halts ? standingLines(halts).join('\n  ') : 'is not responding',
+    halts ? activeOrderLines(halts).join('\n  ') : 'is not responding',
   );
   return [...same].flatMap(([lines, nodes]) => [
     nodes.map(({ name }) => name).join(', '),
@@ -267,7 +282,7 @@ function listLines(status: HaltStatus | GroupHalts): readonly string[] {
   ]);
 }
 
-function standingLines({ standing, channel }: HaltStatus): readonly string[] {
+function activeOrderLines({ standing, channel }: HaltStatus): readonly string[] {
   const away = channel === 'away' ? ['The control channel is unavailable.'] : [];
   if (standing.length === 0) return ['No active halt orders.', ...away];
   return [...standing.map(orderLine), ...away];

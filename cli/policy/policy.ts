@@ -51,7 +51,7 @@ export async function showPolicyCommand(options: GlobalOptions): Promise<number>
   const found: Result<PolicyView> = await askNode(options.data, {
     path: '/v1/queries',
     body: query,
-    isQuestion: true,
+    isReadOnly: true,
   });
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) printJson(found.value);
@@ -99,7 +99,7 @@ export async function explainPolicyCommand(
   const found: Result<Explanation> = await askNode(options.data, {
     path: '/v1/queries',
     body: asked,
-    isQuestion: true,
+    isReadOnly: true,
   });
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) printJson(found.value);
@@ -136,8 +136,8 @@ function showExplanation(explanation: Explanation): void {
   }
   const isRefused = decision.allowed && needed.length > 0;
   const verdict = decision.allowed ? green('permitted') : red('denied');
-  const said = isRefused ? `${red('rejected')}, although the policy permits it` : verdict;
-  printLine(`${said}, ${decision.risk} risk  ${dim(`decision ${decision.id}`)}`);
+  const outcome = isRefused ? `${red('rejected')}, although the policy permits it` : verdict;
+  printLine(`${outcome}, ${decision.risk} risk  ${dim(`decision ${decision.id}`)}`);
   for (const line of forbids) showLine(red('forbids'), line, file);
   for (const line of permits) showLine(green('permits'), line, file);
   for (const need of needed) printLine(`${bold('needed')}   ${printable(need)}`);

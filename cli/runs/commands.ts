@@ -7,7 +7,7 @@ import { oneLabel, timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { FailuresOptions } from './failures.ts';
 import type { ForkOptions, ReplayRunOptions } from './replay.ts';
-import type { RunsOptions, RunWish, SteerOptions } from './runs.ts';
+import type { RunAction, RunActionOptions, RunsOptions } from './runs.ts';
 import type { SimulateOptions } from './simulate.ts';
 
 export function addSteering(program: Command): void {
@@ -67,9 +67,9 @@ export function addSteering(program: Command): void {
     .option('--out <file>', 'write the result to a file')
     .option('--quiet', 'print only the result or the error')
     .action(does(async (options, id: string) => (await steering()).followCommand(id, options)));
-  const steers = (wish: RunWish) =>
-    does(async (options: SteerOptions, ids: readonly string[]) =>
-      (await steering()).steerCommand(wish, ids, options),
+  const steers = (wish: RunAction) =>
+    does(async (options: RunActionOptions, ids: readonly string[]) =>
+      (await steering()).runActionCommand(wish, ids, options),
     );
   const some = (name: string, description: string, argument = '<ids...>'): Command =>
     add(runs, name, description).argument(argument, 'run IDs or correlation IDs');
@@ -217,7 +217,7 @@ export function addSchedules(program: Command): void {
       .argument('<name>', 'schedule name')
       .action(
         does(async (options, name: string) =>
-          (await commands()).steerScheduleCommand(wish as keyof typeof steers, name, options),
+          (await commands()).scheduleActionCommand(wish as keyof typeof steers, name, options),
         ),
       );
 }

@@ -12,13 +12,13 @@ import { findEntry, readManifest } from '../../skills/index.ts';
 import { bold, type GlobalOptions, printLine, printNote, reportError } from '../shared/output.ts';
 
 /** A source position. Lines count from 1. */
-interface Place {
+interface SourcePosition {
   readonly file: string;
   readonly line: number;
 }
 
 /** `folder` is the skill's folder, and `name` is the call's display name. */
-export async function inspectCall(
+export async function debugCall(
   recording: RunRecording,
   { call, name }: { readonly call: RecordedCall; readonly name: string },
   folder: string,
@@ -69,7 +69,7 @@ async function runOnce(
 }
 
 /** Finds the first stack frame in the folder, ignoring dependencies. */
-function placeIn(thrown: unknown, folder: string): Place | undefined {
+function placeIn(thrown: unknown, folder: string): SourcePosition | undefined {
   const { stack = '' } = Object(thrown) as { readonly stack?: string };
   for (const [, file = '', line = ''] of String(stack).matchAll(/(file:[^\s()]+?):(\d+):\d+/g))
     if (file.startsWith(folder) && !file.includes('/node_modules/'))

@@ -21,16 +21,16 @@ import { clientOf } from '../shared/running.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
 import type { RunOptions } from './run.ts';
 
-interface Begun {
+interface StartedRun {
   readonly runId: RunId;
   readonly correlationId: CorrelationId;
 }
 
 /** Several requests are in flight, because a node can start runs on more than one thread. */
-const AT_ONCE = 8;
+const CONCURRENCY = 8;
 /** How long to retry. A node that is overloaded or being replaced usually recovers soon. */
-const PATIENCE_MS = 30_000;
-const AGAIN_MS = 50;
+const RETRY_FOR_MS = 30_000;
+const RETRY_MS = 50;
 const PROGRESS_MS = 5_000;
 /**
  * Errors that are safe to retry because no run has started. An unresponsive node was never sent the
@@ -38,7 +38,7 @@ const PROGRESS_MS = 5_000;
  */
 const BUSY: ReadonlySet<string> = new Set(['OVERLOADED', 'NODE_DRAINING', 'NODE_UNRESPONSIVE']);
 /** Errors that would also hit the following lines. */
-const HOPELESS: ReadonlySet<string> = new Set([
+const FATAL: ReadonlySet<string> = new Set([
   'NODE_UNREACHABLE',
   'NODE_UNRESPONSIVE',
   'JOURNAL_UNAVAILABLE',
@@ -50,9 +50,9 @@ const HOPELESS: ReadonlySet<string> = new Set([
  * Starts one run and prints its ID.
  * @returns the exit code
  */
-export async function beginOne(request: ControlRun, options: RunOptions): Promise<number> {
+export async function startDetached(request: ControlRun, options: RunOptions): Promise<number> {
   const client = clientOf(options.data);
-  const begun = await begin(request, client);
+  const begun = await startRun(request, client);
   if (!begun.ok) return reportError(begun.error, options.json);
   const { runId } = begun.value;
   const kept = await client.get<Durability>(`/v1/runs/${runId}/durability`);
@@ -60,12 +60,12 @@ export async function beginOne(request: ControlRun, options: RunOptions): Promis
   if (options.json) printJson({ ...begun.value, durability });
   else printLine(runId);
   if (options.json || options.quiet) return 0;
-  if (durability) printNote(OUTLIVES[durability]);
+  if (durability) printNote(DURABILITY_NOTES[durability]);
   printNote(`To follow it: skein runs follow ${runId}`);
   return 0;
 }
 
-const OUTLIVES: Readonly<Record<Durability, string>> = {
+const DURABILITY_NOTES: Readonly<Record<Durability, string>> = {
   memory: 'The run is held in memory only, and is lost if the node stops.',
   fsynced: 'The run is stored on disk, and survives a restart of the node.',
   replicated: 'The run is replicated in the cluster, and survives the loss of the node.',
@@ -76,18 +76,18 @@ const OUTLIVES: Readonly<Record<Durability, string>> = {
  * prints every run that started.
  * @returns the exit code
  */
-export async function beginEach(
+export async function startEach(
   request: ControlRun,
   file: string,
   options: RunOptions,
 ): Promise<number> {
   const { json, data, quiet } = options;
   const client = clientOf(data);
-  const teller = new Teller(options);
-  const underWay: (readonly [number, Promise<Result<Begun>>])[] = [];
+  const reporter = new BatchReporter(options);
+  const inFlight: (readonly [number, Promise<Result<StartedRun>>])[] = [];
   const settleOldest = async (): Promise<void> => {
-    const [[line, result] = []] = [underWay.shift()];
-    if (line !== undefined && result) teller.tell(line, await result);
+    const [[line, result] = []] = [inFlight.shift()];
+    if (line !== undefined && result) reporter.tell(line, await result);
   };
   const stopped = new AbortController();
   onStopSignal((signal, isAgain) => {
@@ -102,39 +102,40 @@ export async function beginEach(
     for await (const text of createInterface({ input, signal: stopped.signal })) {
       if (stopped.signal.aborted) break;
       line++;
-      if (teller.isHopeless) {
+      if (reporter.hasFatalError) {
         rest = `; lines from ${line} on were skipped`;
         break;
       }
-      if (text.trim() !== '') underWay.push([line, beginLine(request, text, client)]);
-      if (underWay.length >= AT_ONCE) await settleOldest();
+      if (text.trim() !== '') inFlight.push([line, startLine(request, text, client)]);
+      if (inFlight.length >= CONCURRENCY) await settleOldest();
     }
   } catch (thrown) {
     return reportError(failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) }).error, json);
   }
-  while (underWay.length > 0) await settleOldest();
+  while (inFlight.length > 0) await settleOldest();
   if (stopped.signal.aborted) rest = `; interrupted, lines after ${line} were skipped`;
-  const { begun, refused } = teller;
+  const { begun, refused } = reporter;
   if (!quiet || rest)
-    printNote(`${haveBegun(begun)}${refused > 0 ? `, ${refused} rejected` : ''}${rest}`);
+    printNote(`${startedCount(begun)}${refused > 0 ? `, ${refused} rejected` : ''}${rest}`);
   return stopped.signal.aborted ? Number(stopped.signal.reason) : refused > 0 ? 1 : 0;
 }
 
-const haveBegun = (runs: number): string => (runs === 1 ? '1 run started' : `${runs} runs started`);
+const startedCount = (runs: number): string =>
+  runs === 1 ? '1 run started' : `${runs} runs started`;
 
 /** Prints and counts the result of each line. */
-class Teller {
+class BatchReporter {
   begun = 0;
   refused = 0;
-  isHopeless = false;
+  hasFatalError = false;
   readonly #options: RunOptions;
-  #saidMs = realPorts.clock.monotonicMs();
+  #reportedMs = realPorts.clock.monotonicMs();
 
   constructor(options: RunOptions) {
     this.#options = options;
   }
 
-  tell(line: number, result: Result<Begun>): void {
+  tell(line: number, result: Result<StartedRun>): void {
     const { json, quiet } = this.#options;
     if (result.ok) {
       this.begun++;
@@ -143,22 +144,22 @@ class Teller {
     } else {
       const { error } = result;
       this.refused++;
-      if (!this.isHopeless)
+      if (!this.hasFatalError)
         reportError({ ...error, message: `line ${line}: ${error.message}` }, json);
-      this.isHopeless ||= HOPELESS.has(error.code);
+      this.hasFatalError ||= FATAL.has(error.code);
     }
     const nowMs = realPorts.clock.monotonicMs();
-    if (quiet || nowMs - this.#saidMs < PROGRESS_MS) return;
-    this.#saidMs = nowMs;
-    printNote(haveBegun(this.begun));
+    if (quiet || nowMs - this.#reportedMs < PROGRESS_MS) return;
+    this.#reportedMs = nowMs;
+    printNote(startedCount(this.begun));
   }
 }
 
-function beginLine(
+function startLine(
   request: ControlRun,
   text: string,
   client: ControlClient,
-): Promise<Result<Begun>> {
+): Promise<Result<StartedRun>> {
   try {
     const own = JSON.parse(text) as Json;
     // Files named on the command line are passed to every run.
@@ -166,7 +167,7 @@ function beginLine(
       (each) => Object(each) === each && !Array.isArray(each),
     );
     const input = isMore ? { ...(request.input as object), ...(own as object) } : own;
-    return begin({ ...request, input }, client);
+    return startRun({ ...request, input }, client);
   } catch {
     const wrong = { argument: '--each', found: 'no JSON', expected: 'one JSON value per line' };
     return Promise.resolve(failure('ARGUMENT_INVALID', wrong));
@@ -174,11 +175,11 @@ function beginLine(
 }
 
 /** Resolves once the start of the run is in the journal, after which it cannot be lost. */
-async function begin(request: ControlRun, client: ControlClient): Promise<Result<Begun>> {
+async function startRun(request: ControlRun, client: ControlClient): Promise<Result<StartedRun>> {
   const { clock, timers } = realPorts;
-  for (const untilMs = clock.monotonicMs() + PATIENCE_MS; ; ) {
+  for (const untilMs = clock.monotonicMs() + RETRY_FOR_MS; ; ) {
     const left = new AbortController();
-    let begun: Begun | undefined;
+    let begun: StartedRun | undefined;
     const answer = await client.run(
       request,
       (event) => {
@@ -192,6 +193,6 @@ async function begin(request: ControlRun, client: ControlClient): Promise<Result
     if (begun) return success(begun);
     const { error } = answer.ok ? (answer.value.outcome as { readonly error: SkeinError }) : answer;
     if (!BUSY.has(error.code) || clock.monotonicMs() > untilMs) return { ok: false, error };
-    await sleep(timers, AGAIN_MS);
+    await sleep(timers, RETRY_MS);
   }
 }

@@ -13,18 +13,18 @@ import {
 } from '../../runs/index.ts';
 import {
   bold,
-  folded,
+  formatDuration,
   type GlobalOptions,
-  milliseconds,
   printJson,
   printLine,
   reportError,
   shortTime,
+  wrap,
 } from '../shared/output.ts';
 import { nameOfCall, recordingFor, shortened, stepsOf } from './replay.ts';
 
 /** A difference, with the part of the run in which it was found. */
-export interface Parting extends Difference {
+export interface RunDifference extends Difference {
   readonly what: string;
 }
 
@@ -44,27 +44,27 @@ export async function diffCommand(
     runs.push(recording.value);
   }
   const [left, right] = runs as [RunRecording, RunRecording];
-  const parted = partingsOf(left, right);
-  if (json) printJson({ runs: [left.runId, right.runId], differences: parted });
-  else showPartings([left, right], parted);
-  return parted.length === 0 ? 0 : 1;
+  const differing = runDifferences(left, right);
+  if (json) printJson({ runs: [left.runId, right.runId], differences: differing });
+  else showDifferences([left, right], differing);
+  return differing.length === 0 ? 0 : 1;
 }
 
 /** Returns the differences between two runs, earliest first. */
-export function partingsOf(one: RunRecording, other: RunRecording): readonly Parting[] {
-  const parted = (what: string, of: (run: RunRecording) => unknown) =>
+export function runDifferences(one: RunRecording, other: RunRecording): readonly RunDifference[] {
+  const differing = (what: string, of: (run: RunRecording) => unknown) =>
     [...differences(of(one) as Json, of(other) as Json)].map((each) => ({ what, ...each }));
   const steps = new Set([one, other].flatMap(stepsOf));
   return [
-    parted('the plan', planOf),
-    parted('the input', ({ input }) => input),
-    parted('the grants', ({ terms }) => terms),
-    parted('the skills', skillsOf),
-    ...[...steps].map((id) => stepParting(one, other, id) ?? []),
+    differing('the plan', planOf),
+    differing('the input', ({ input }) => input),
+    differing('the grants', ({ terms }) => terms),
+    differing('the skills', skillsOf),
+    ...[...steps].map((id) => stepDifference(one, other, id) ?? []),
   ].flat();
 }
 
-function partingOf(what: string, one: Json, other: Json): Parting | undefined {
+function differenceOf(what: string, one: Json, other: Json): RunDifference | undefined {
   const found = firstDifference(one, other);
   return found && { what, ...found };
 }
@@ -76,15 +76,19 @@ const planOf = ({ plan: { steps, ...plan } }: RunRecording) => ({
 });
 
 /** Finds the first call of a step that differs. */
-function stepParting(one: RunRecording, other: RunRecording, id: string): Parting | undefined {
+function stepDifference(
+  one: RunRecording,
+  other: RunRecording,
+  id: string,
+): RunDifference | undefined {
   const [mine, theirs] = [lastCalls(one, id), lastCalls(other, id)];
   for (const [at, call] of mine) {
     const twin = theirs.get(at);
     const [own, its] = [one.skills[call.skill], twin && other.skills[twin.skill]];
-    const found = twin && callParting(call, twin, own?.contentHash === its?.contentHash);
+    const found = twin && callDifference(call, twin, own?.contentHash === its?.contentHash);
     if (found) return { ...found, what: `${nameOfCall(one, call)}: ${found.what}` };
   }
-  return partingOf(`${id}: number of calls`, mine.size, theirs.size);
+  return differenceOf(`${id}: number of calls`, mine.size, theirs.size);
 }
 
 /** Includes a hash prefix, because the same version can have different content. */
@@ -101,35 +105,35 @@ const lastCalls = ({ calls }: RunRecording, id: string): ReadonlyMap<number, Rec
   new Map(calls.filter(({ step }) => step === id).map((made) => [made.call, made]));
 
 /** Reports the input if it differs, else the responses to host calls, else the output. */
-function callParting(
+function callDifference(
   call: RecordedCall,
   twin: RecordedCall,
   isSameSkill: boolean,
-): Parting | undefined {
-  const given = partingOf('input', plain(call.input), plain(twin.input));
+): RunDifference | undefined {
+  const given = differenceOf('input', plain(call.input), plain(twin.input));
   if (given) return given;
-  const gave = partingOf('output', plain(call.result), plain(twin.result));
-  if (!gave) return partingOf('number of attempts', call.attempt, twin.attempt);
+  const gave = differenceOf('output', plain(call.result), plain(twin.result));
+  if (!gave) return differenceOf('number of attempts', call.attempt, twin.attempt);
   // Clock, randomness and headers always differ and are rarely the cause. They are compared last,
   // and only if the skill is the same.
   for (const isAll of isSameSkill ? [false, true] : [false]) {
-    const others = heardBy(twin, isAll);
-    for (const [at, { name, args, answer }] of heardBy(call, isAll).entries()) {
+    const others = effectsOf(twin, isAll);
+    for (const [at, { name, args, answer }] of effectsOf(call, isAll).entries()) {
       const same = others[at]?.name === name ? others[at] : undefined;
       const found =
-        partingOf(`arguments of ${name}`, args, same?.args ?? null) ??
-        partingOf(`response of ${name}`, answer, same?.answer ?? null);
+        differenceOf(`arguments of ${name}`, args, same?.args ?? null) ??
+        differenceOf(`response of ${name}`, answer, same?.answer ?? null);
       if (found) return found;
     }
   }
   return gave;
 }
 
-const BY_CHANCE = /^(clock|random|timer)\./;
+const NONDETERMINISTIC = /^(clock|random|timer)\./;
 
-function heardBy({ effects }: RecordedCall, isAll: boolean) {
-  const heard = (effects ?? []).filter(({ name }) => isAll || !BY_CHANCE.test(name));
-  return heard
+function effectsOf({ effects }: RecordedCall, isAll: boolean) {
+  const relevant = (effects ?? []).filter(({ name }) => isAll || !NONDETERMINISTIC.test(name));
+  return relevant
     .toSorted((one, other) => one.seq - other.seq)
     .map(({ name, args, answer }) => {
       const value = answer ? plain(answer) : null;
@@ -145,21 +149,21 @@ const plain = (result: Result<Json>): Json =>
 
 const SHOWN_MAX = 20;
 
-function showPartings(runs: readonly RunRecording[], parted: readonly Parting[]): void {
+function showDifferences(runs: readonly RunRecording[], differing: readonly RunDifference[]): void {
   for (const [at, { runId, startedAtMs, plan, outcome }] of runs.entries()) {
-    const took = outcome === null ? '' : ` after ${milliseconds(outcome.elapsedMs)}`;
+    const took = outcome === null ? '' : ` after ${formatDuration(outcome.elapsedMs)}`;
     const end = outcome === null ? 'not finished' : outcome.ok ? 'succeeded' : whyFailed(outcome);
-    const said = `${bold(printable(plan.plan))}, ${runId}, ${shortTime(startedAtMs)}: ${printable(end)}${took}`;
-    printLine(`${at + 1}  ${folded(said, 3)}`);
+    const summary = `${bold(printable(plan.plan))}, ${runId}, ${shortTime(startedAtMs)}: ${printable(end)}${took}`;
+    printLine(`${at + 1}  ${wrap(summary, 3)}`);
   }
-  if (parted.length === 0) return printLine('\nThe runs are identical.');
-  for (const { what, pointer, one, other } of parted.slice(0, SHOWN_MAX)) {
-    printLine(`\n${folded(printable(`${what}${pointer && `, at ${pointer}`}`), 0)}`);
+  if (differing.length === 0) return printLine('\nThe runs are identical.');
+  for (const { what, pointer, one, other } of differing.slice(0, SHOWN_MAX)) {
+    printLine(`\n${wrap(printable(`${what}${pointer && `, at ${pointer}`}`), 0)}`);
     for (const [at, value] of [one, other].entries())
       printLine(
-        `  ${at + 1}  ${folded(value === undefined ? 'nothing' : shortened(JSON.stringify(value)), 5)}`,
+        `  ${at + 1}  ${wrap(value === undefined ? 'nothing' : shortened(JSON.stringify(value)), 5)}`,
       );
   }
-  if (parted.length > SHOWN_MAX)
-    printLine(`\n… ${parted.length - SHOWN_MAX} more; use --json to see all`);
+  if (differing.length > SHOWN_MAX)
+    printLine(`\n… ${differing.length - SHOWN_MAX} more; use --json to see all`);
 }

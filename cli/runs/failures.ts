@@ -4,12 +4,38 @@
  */
 
 import { stringify } from 'yaml';
-import { ERROR_TABLE, type ErrorCode, failure, nearest, printable, type Result, success } from '../../contracts/index.ts';
+import {
+  ERROR_TABLE,
+  type ErrorCode,
+  failure,
+  nearest,
+  printable,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { type FailureRule, isOfCalls, type RunFilter, type RunReport, rulesInForce } from '../../runs/index.ts';
+import {
+  type FailureRule,
+  isOfCalls,
+  type RunFilter,
+  type RunReport,
+  rulesInForce,
+} from '../../runs/index.ts';
 import { groupDirOf } from '../../runtime/data-directory/last-start.ts';
 import { askJournals } from '../shared/ask-node.ts';
-import { bold, dim, folded, type GlobalOptions, printJson, printLine, printNote, printValue, red, reportError, shortTime } from '../shared/output.ts';
+import {
+  bold,
+  dim,
+  type GlobalOptions,
+  printJson,
+  printLine,
+  printNote,
+  printValue,
+  red,
+  reportError,
+  shortTime,
+  wrap,
+} from '../shared/output.ts';
 
 export interface FailuresOptions extends GlobalOptions {
   /** Unix time in milliseconds. */
@@ -35,7 +61,7 @@ interface Cause {
 }
 
 const DAY_MS = 86_400_000;
-const ASKED_AT_ONCE = 16;
+const CONCURRENCY = 16;
 const CAUSES_SHOWN = 10;
 
 export async function failuresCommand(options: FailuresOptions): Promise<number> {
@@ -86,8 +112,8 @@ function rulesFor(causes: readonly Cause[]): string {
     if (!isOfCalls(code) || name === undefined || seen.has(id)) return [];
     seen.add(id);
     const when = { code, ...(status ? { status: Number(status) } : {}), skill: name };
-    const isPassing = ERROR_TABLE[code as ErrorCode].retryable;
-    const then = isPassing
+    const isRetryable = ERROR_TABLE[code as ErrorCode].retryable;
+    const then = isRetryable
       ? { retry: { attempts: 6, minMs: 1_000, maxMs: 60_000 } }
       : { ask: true };
     const rule = stringify([{ id: id.slice(0, 64), when, ...then }], {
@@ -95,8 +121,8 @@ function rulesFor(causes: readonly Cause[]): string {
     });
     const alike = causes.filter((each) => each.code === code && each.skill === skill);
     const count = alike.reduce((sum, { runs }) => sum + runs.length, 0);
-    const said = `${count} runs: ${printable(why)}`.replace(/\s+/g, ' ').slice(0, 100);
-    return `# ${said}\n${rule}`;
+    const comment = `${count} runs: ${printable(why)}`.replace(/\s+/g, ' ').slice(0, 100);
+    return `# ${comment}\n${rule}`;
   });
   return `rules:\n${rules.join('').replace(/^(?=.)/gm, '  ')}`;
 }
@@ -107,8 +133,8 @@ function showCause({ code, plan, step, skill, why, lastAtMs, runs }: Cause): voi
   printLine(
     `${bold(String(runs.length).padStart(5))}  ${red(code)}  ${dim(`last ${shortTime(lastAtMs)}`)}`,
   );
-  printLine(`       ${folded(printable(where), 7)}`);
-  printLine(`       ${folded(printable(why), 7)}`);
+  printLine(`       ${wrap(printable(where), 7)}`);
+  printLine(`       ${wrap(printable(why), 7)}`);
   printLine(dim(`       skein runs show ${runs[0]}`));
 }
 
@@ -119,8 +145,8 @@ async function causesOf(
   const found = await askJournals(data, { kind: 'runs', ...filter });
   if (!found.ok) return found;
   const reports: Pick<RunReport, 'run' | 'failed' | 'error'>[] = [];
-  for (let at = 0; at < found.value.length; at += ASKED_AT_ONCE) {
-    const some = found.value.slice(at, at + ASKED_AT_ONCE);
+  for (let at = 0; at < found.value.length; at += CONCURRENCY) {
+    const some = found.value.slice(at, at + CONCURRENCY);
     const asked = some.map(async (run) => {
       const report = await askJournals(data, { kind: 'run', run: run.runId });
       if (report.ok) return report.value;
@@ -142,7 +168,7 @@ async function causesOf(
       step: failed?.step ?? null,
       skill: failed?.skill ?? null,
     };
-    const key = JSON.stringify([facts, likeness(why)]);
+    const key = JSON.stringify([facts, normalised(why)]);
     const known = causes.get(key) ?? { ...facts, why, lastAtMs, runs: [] };
     causes.set(key, { ...known, runs: [...known.runs, runId] });
   }
@@ -150,13 +176,13 @@ async function causesOf(
 }
 
 /** Masks what varies between runs: numbers, IDs and quoted text. */
-const likeness = (why: string): string =>
+const normalised = (why: string): string =>
   why.replace(/"[^"]*"|'[^']*'|\b[0-9a-f]{8,}\b|\d+/g, '…').slice(0, 200);
 
 /**
  * Describes a rule, for example `in ask_*, with status 429 or 529: 8 attempts, then output null`.
  */
-function wordsOf({ when: { status, skill }, retry, value, ask }: FailureRule): string {
+function describeRule({ when: { status, skill }, retry, value, ask }: FailureRule): string {
   const of = [
     ...(skill === undefined ? [] : [`in ${skill}`]),
     ...(status === undefined ? [] : [`with status ${[status].flat().join(' or ')}`]),
@@ -193,9 +219,9 @@ export async function explainCommand(
     return 0;
   }
   printLine(`${bold(code)}  ${category}`);
-  printLine(folded(advice, 0));
+  printLine(wrap(advice, 0));
   printLine(
-    folded(
+    wrap(
       retryable
         ? 'Retryable: a step with `retry` repeats the call.'
         : 'Not retryable: `retry` in a plan does not apply.',
@@ -203,7 +229,7 @@ export async function explainCommand(
     ),
   );
   if (rules.length > 0) printLine(`\nRules in ${file} (the first match applies):`);
-  for (const rule of rules) printLine(`  ${bold(rule.id)}: ${folded(wordsOf(rule), 2)}`);
+  for (const rule of rules) printLine(`  ${bold(rule.id)}: ${wrap(describeRule(rule), 2)}`);
   if (rules.length > 0) printLine();
   if (runs !== null)
     printLine(

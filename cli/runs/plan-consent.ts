@@ -12,7 +12,7 @@ import { createInterface } from 'node:readline/promises';
 import { failure, type Json, type Plan, type Result, success } from '../../contracts/index.ts';
 import { makeFolder } from '../../host/index.ts';
 import { mergeInput, readsFiles, resolveReferences } from '../../runs/index.ts';
-import { bold, folded, printNote } from '../shared/output.ts';
+import { bold, printNote, wrap } from '../shared/output.ts';
 
 const AGREED_FILE = join(
   process.env.XDG_STATE_HOME || join(homedir(), '.local/state'),
@@ -27,20 +27,20 @@ export interface PlanFile {
 }
 
 /** `isAgreed` means that `--yes` was passed. Fails like `confirmOnce`. */
-export async function agreeToPlan(
+export async function confirmPlan(
   { plan, file, input }: PlanFile,
   isAgreed: boolean,
 ): Promise<Result<void>> {
-  const wants = wantsOf(plan, input);
-  if (wants.length === 0 || (await isInWorkingFolder(file))) return success(undefined);
+  const access = accessOf(plan, input);
+  if (access.length === 0 || (await isInWorkingFolder(file))) return success(undefined);
   return agreeOnce(JSON.stringify(plan), {
     question: 'Run it? [y/N] ',
     isAgreed,
     lines: [
       `${bold(file)} is outside the current directory. It`,
-      ...wants.map((want) => `  ${want}`),
+      ...access.map((want) => `  ${want}`),
     ],
-    what: `a plan from outside the current directory that ${wants.join('; ')}`,
+    what: `a plan from outside the current directory that ${access.join('; ')}`,
   });
 }
 
@@ -78,7 +78,7 @@ export async function agreeOnce(thing: string, consent: Consent): Promise<Result
 
 /** Asks a yes/no question on the terminal. */
 export async function askUser(shown: readonly string[], question: string): Promise<boolean> {
-  for (const line of shown) printNote(folded(line, 2));
+  for (const line of shown) printNote(wrap(line, 2));
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   const answer = await lines.question(question);
   lines.close();
@@ -96,7 +96,7 @@ const textsIn = (value: unknown): readonly string[] => {
 };
 
 /** Describes the plan's access, as predicates of a sentence about it. */
-function wantsOf({ steps, input, grants = {} }: Plan, given: Json | undefined): readonly string[] {
+function accessOf({ steps, input, grants = {} }: Plan, given: Json | undefined): readonly string[] {
   const { http, secret, notify, llm, memory } = grants;
   const own = new Set(textsIn(given));
   // References are resolved as in the run. One that cannot be resolved fails there and reads

@@ -2,12 +2,12 @@
 
 import { printable } from '../../contracts/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
-import { dim, green, milliseconds, red } from '../shared/output.ts';
+import { dim, formatDuration, green, red } from '../shared/output.ts';
 
 /** Steps with more calls than this report progress in tenths instead of call by call. */
 const FEW_CALLS = 5;
 
-interface Place {
+interface CallRef {
   readonly step: string;
   readonly call: number;
   readonly skill?: string;
@@ -19,10 +19,10 @@ export function progressPrinter(
 ): (event: RunEvent) => void {
   const startMs = nowMs();
   const calls = new Map<string, { total: number; done: number }>();
-  const say = (text: string): void =>
+  const printTimed = (text: string): void =>
     print(`${dim(`${((nowMs() - startMs) / 1_000).toFixed(2).padStart(7)}s`)} ${text}`);
   /** Names a call, with its index if the step has several. */
-  const placeOf = ({ step, call, ...made }: Place): string => {
+  const nameOf = ({ step, call, ...made }: CallRef): string => {
     if ((calls.get(step)?.total ?? 1) > 1) return `${step}[${call}]`;
     // Later calls of a single-call step are tool calls.
     return call === 0 ? step : `${step}[${call}]${made.skill ? ` ${made.skill}` : ''}`;
@@ -30,66 +30,68 @@ export function progressPrinter(
 
   const waits = new Map<string, string>();
   return (event) => {
-    const turn = waitOfPeer(event, waits) ?? turnOf(event);
-    if (turn !== undefined) return turn === '' ? undefined : say(turn);
+    const transition = describePeerWait(event, waits) ?? describeTransition(event);
+    if (transition !== undefined) return transition === '' ? undefined : printTimed(transition);
     switch (event.type) {
       case 'peer.event': {
-        const said = (calls.get(event.step)?.total ?? 1) <= FEW_CALLS && saidByPeer(event);
-        return said ? say(`${placeOf(event)}: ${event.peer} ${said}`) : undefined;
+        const text = (calls.get(event.step)?.total ?? 1) <= FEW_CALLS && describePeerEvent(event);
+        return text ? printTimed(`${nameOf(event)}: ${event.peer} ${text}`) : undefined;
       }
       case 'run.started':
-        say(`${event.runId} of "${printable(event.plan)}" on ${event.node}`);
-        return say(`correlation ID ${event.correlationId}`);
+        printTimed(`${event.runId} of "${printable(event.plan)}" on ${event.node}`);
+        return printTimed(`correlation ID ${event.correlationId}`);
       case 'step.started':
         calls.set(event.step, { total: event.calls, done: 0 });
-        if (event.calls === 0) return say(`${event.step}: no items to process`);
-        return say(`${event.step}: started${event.calls === 1 ? '' : `, ${event.calls} calls`}`);
+        if (event.calls === 0) return printTimed(`${event.step}: no items to process`);
+        return printTimed(
+          `${event.step}: started${event.calls === 1 ? '' : `, ${event.calls} calls`}`,
+        );
       case 'attempt.failed': {
         const where = event.thread ? ` on ${event.thread}` : '';
         const message = printable(event.error.message);
-        return say(
-          `${placeOf(event)}: attempt ${event.attempt} ${red(event.error.code)}${where}: ${message}${nextOf(event)}`,
+        return printTimed(
+          `${nameOf(event)}: attempt ${event.attempt} ${red(event.error.code)}${where}: ${message}${nextOf(event)}`,
         );
       }
       case 'attempt.succeeded': {
         const count = calls.get(event.step) ?? { total: 1, done: 0 };
         count.done++;
-        if (event.hasFailed) return say(`${placeOf(event)}: failed, continuing without it`);
+        if (event.hasFailed) return printTimed(`${nameOf(event)}: failed, continuing without it`);
         // A step that only waited made no call.
         const by = event.peer?.name ?? event.thread;
         if (by === '') return;
         if (count.total <= FEW_CALLS) {
-          const where = `on ${by}, ${milliseconds(event.usage.wallMs)}, ${gaveOf(event, count.total)}`;
-          return say(`${placeOf(event)}: attempt ${event.attempt} ok ${where}`);
+          const where = `on ${by}, ${formatDuration(event.usage.wallMs)}, ${describeOutput(event, count.total)}`;
+          return printTimed(`${nameOf(event)}: attempt ${event.attempt} ok ${where}`);
         }
         if (count.done % Math.ceil(count.total / 10) === 0)
-          say(`${event.step}: ${count.done} of ${count.total} calls done`);
+          printTimed(`${event.step}: ${count.done} of ${count.total} calls done`);
         return;
       }
       case 'skill.logged': {
         const { level, message, fields } = event;
         const paint = level === 'error' || level === 'warn' ? red : dim;
         const more = fields === undefined ? '' : ` ${dim(JSON.stringify(fields))}`;
-        return say(`${placeOf(event)}: ${paint(level)} ${printable(message)}${more}`);
+        return printTimed(`${nameOf(event)}: ${paint(level)} ${printable(message)}${more}`);
       }
       case 'step.verified': {
         if ((calls.get(event.step)?.total ?? 1) > FEW_CALLS) return;
         const threads = event.executions
           .map(({ thread, outcome }) => `${thread} ${outcome.slice(0, 12)}`)
           .join(', ');
-        return say(
-          `${placeOf(event)}: verified, ${event.agreeing} of ${event.replicas} agree (${threads})`,
+        return printTimed(
+          `${nameOf(event)}: verified, ${event.agreeing} of ${event.replicas} agree (${threads})`,
         );
       }
       case 'step.succeeded':
         if (calls.get(event.step)?.total === 0) return;
-        return say(`${event.step}: ${green('done')} in ${milliseconds(event.elapsedMs)}`);
+        return printTimed(`${event.step}: ${green('done')} in ${formatDuration(event.elapsedMs)}`);
       case 'step.failed':
-        return say(`${event.step}: ${red('failed')} ${event.error.code}`);
+        return printTimed(`${event.step}: ${red('failed')} ${event.error.code}`);
       case 'step.skipped':
-        return say(`${event.step}: skipped because ${event.because}`);
+        return printTimed(`${event.step}: skipped because ${event.because}`);
       case 'run.completed':
-        return say(
+        return printTimed(
           event.outcome.ok ? green('outcome: ok') : red(`outcome: ${event.outcome.error.code}`),
         );
     }
@@ -100,7 +102,7 @@ export function progressPrinter(
  * Reports why a step waits for a peer cluster, once per reason, tracked in `waits`. An empty string
  * suppresses the event.
  */
-function waitOfPeer(event: RunEvent, waits: Map<string, string>): string | undefined {
+function describePeerWait(event: RunEvent, waits: Map<string, string>): string | undefined {
   // Each poll of a peer cluster resumes the run.
   if (event.type === 'run.resumed' && waits.size > 0) return '';
   if (event.type === 'peer.reached')
@@ -115,7 +117,10 @@ function waitOfPeer(event: RunEvent, waits: Map<string, string>): string | undef
 /**
  * Describes a peer cluster's event: step results for a plan, and only failures for a single call.
  */
-function saidByPeer({ run, event }: Extract<RunEvent, { type: 'peer.event' }>): string | undefined {
+function describePeerEvent({
+  run,
+  event,
+}: Extract<RunEvent, { type: 'peer.event' }>): string | undefined {
   const { type, attempt, code } = event;
   const step = printable(event.step ?? '');
   if (type === 'run.started') return `started ${run}`;
@@ -125,12 +130,12 @@ function saidByPeer({ run, event }: Extract<RunEvent, { type: 'peer.event' }>): 
   return type === 'step.succeeded' && step !== 'call' ? `reports: ${step} is done` : undefined;
 }
 
-const WORDS = 60;
+const PREVIEW_LENGTH = 60;
 
 /**
  * Shows an agent's tool calls and their results. Other outputs are shown as a hash, for comparison.
  */
-function gaveOf(
+function describeOutput(
   { call, output, outputHash }: Extract<RunEvent, { readonly type: 'attempt.succeeded' }>,
   calls: number,
 ): string {
@@ -142,7 +147,7 @@ function gaveOf(
   if (calls > 1 || value === undefined || (wants.length === 0 && call === 0))
     return `output ${outputHash.slice(0, 12)}`;
   const text = wants.length > 0 ? `calls ${wants.join(', ')}` : JSON.stringify(value);
-  return printable(text.length > WORDS ? `${text.slice(0, WORDS)}…` : text);
+  return printable(text.length > PREVIEW_LENGTH ? `${text.slice(0, PREVIEW_LENGTH)}…` : text);
 }
 
 /** Describes what follows a failed attempt, and which failure rule decided it. */
@@ -150,13 +155,13 @@ function nextOf({
   retryInMs,
   rule,
 }: Extract<RunEvent, { readonly type: 'attempt.failed' }>): string {
-  const again = retryInMs === null ? '' : `; retry in ${milliseconds(retryInMs)}`;
+  const again = retryInMs === null ? '' : `; retry in ${formatDuration(retryInMs)}`;
   if (rule === undefined) return again;
   return retryInMs === 0 ? `; rule ${rule} pauses for an operator` : `${again}, by rule ${rule}`;
 }
 
 /** Describes waits and changes to the state of the run. */
-function turnOf(event: RunEvent): string | undefined {
+function describeTransition(event: RunEvent): string | undefined {
   switch (event.type) {
     case 'run.resumed':
       return event.isPaused ? undefined : `resumed on ${event.node}`;

@@ -34,7 +34,6 @@ import { askJournals, askNode } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
-  folded,
   type GlobalOptions,
   green,
   printJson,
@@ -43,8 +42,9 @@ import {
   red,
   reportError,
   shortTime,
+  wrap,
 } from '../shared/output.ts';
-import { clientOf, whatRuns } from '../shared/running.ts';
+import { clientOf, findRunning } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 import { readInput, requestOf } from './run.ts';
 import { followCommand } from './runs.ts';
@@ -81,8 +81,7 @@ export async function exportCommand(
     printLine(`${green('written')} ${path}: ${many(calls.length)}`);
     printNote('The file contains user input and service responses, but no secrets.');
     const [first] = lacking;
-    if (first)
-      printNote(folded(`warning: ${many(lacking.length)} cannot be replayed: ${first}`, 2));
+    if (first) printNote(wrap(`warning: ${many(lacking.length)} cannot be replayed: ${first}`, 2));
     printNote(`To replay it on any machine: npx skein replay ${file ?? `${runId}.json`}`);
   }
   return 0;
@@ -99,29 +98,29 @@ export async function replayRunCommand(run: string, options: ReplayRunOptions): 
     const alone = failure('ARGUMENT_INVALID', { argument, found: 'alone', expected });
     return reportError(alone.error, json);
   }
-  const mended =
-    folder === undefined ? success(undefined) : await mendedSkill(recording.value, folder);
-  if (!mended.ok) return reportError(mended.error, json);
-  const calls = callsOf(recording.value, step, mended.value);
+  const replacement =
+    folder === undefined ? success(undefined) : await replacementSkill(recording.value, folder);
+  if (!replacement.ok) return reportError(replacement.error, json);
+  const calls = callsOf(recording.value, step, replacement.value);
   if (!calls.ok) return reportError(calls.error, json);
   if (inspect && folder !== undefined) {
-    const { inspectCall } = await import('./debug-call.ts');
+    const { debugCall } = await import('./debug-call.ts');
     const [first] = calls.value.toSorted((a, b) => Number(a.result.ok) - Number(b.result.ok));
     const call = first as RecordedCall;
     const wanted = { call, name: nameOfCall(recording.value, call) };
-    return inspectCall(recording.value, wanted, resolve(folder), options);
+    return debugCall(recording.value, wanted, resolve(folder), options);
   }
   const sandbox = await startSandbox({ ports: realPorts, processes: realProcesses, warmHosts: 0 });
   if (!sandbox.ok) return reportError(sandbox.error, json);
   const replay = new Replay(recording.value, sandbox.value);
   if (!json) showRun(recording.value);
-  const tally = new Tally(recording.value, json, mended.value !== undefined);
-  let toldMs = realPorts.clock.monotonicMs();
+  const tally = new Tally(recording.value, json, replacement.value !== undefined);
+  let reportedMs = realPorts.clock.monotonicMs();
   for (const [at, made] of calls.value.entries()) {
-    const replayed = await replay.repeat(made, mended.value);
+    const replayed = await replay.repeat(made, replacement.value);
     tally.add(made, replayed);
-    if (realPorts.clock.monotonicMs() - toldMs > NEWS_MS) {
-      toldMs = realPorts.clock.monotonicMs();
+    if (realPorts.clock.monotonicMs() - reportedMs > PROGRESS_MS) {
+      reportedMs = realPorts.clock.monotonicMs();
       printNote(`${at + 1} of ${calls.value.length} calls`);
     }
     const isKept = keep && folder !== undefined && !made.result.ok && replayed.now.ok;
@@ -153,9 +152,9 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
     options.plan === undefined ? undefined : await requestOf(options.plan, [], undefined, data);
   if (other?.ok === false) return reportError(other.error, json);
   const target = other ? { target: other.value.target } : {};
-  const wish = { by: userName(), ...(from === undefined ? {} : { from }), ...given, ...target };
+  const request = { by: userName(), ...(from === undefined ? {} : { from }), ...given, ...target };
   const ask = (mayRepeat: boolean): Promise<Result<Forked>> => {
-    const body = { ...wish, mayRepeat, skills: newSkills === true };
+    const body = { ...request, mayRepeat, skills: newSkills === true };
     const path = `/v1/runs/${encodeURIComponent(id)}/fork`;
     return askNode<Forked>(data, { path, body });
   };
@@ -169,8 +168,8 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
   if (!forked.ok) return reportError(forked.error, json);
   const { runId, kept, steps } = forked.value;
   const taken = kept.length > 0 ? `reuses ${kept.join(', ')} and ` : '';
-  printNote(folded(`${runId} ${taken}executes ${steps.join(', ')}`, 2));
-  if (await whatRuns(data, clientOf(data))) return followCommand(runId, options);
+  printNote(wrap(`${runId} ${taken}executes ${steps.join(', ')}`, 2));
+  if (await findRunning(data, clientOf(data))) return followCommand(runId, options);
   if (json) printJson(forked.value);
   else printLine(`${runId} will start when a node is running: skein up`);
   return 0;
@@ -193,7 +192,7 @@ export async function recordingOn(data: string, run: string): Promise<Result<Run
 }
 
 /** Fails like `loadSkillPackage`, or with ARGUMENT_INVALID if the run did not use the skill. */
-async function mendedSkill(
+async function replacementSkill(
   { skills }: RunRecording,
   folder: string,
 ): Promise<Result<SkillPackage>> {
@@ -210,7 +209,7 @@ async function mendedSkill(
 function callsOf(
   { plan, skills, calls }: RunRecording,
   step: string | undefined,
-  mended: SkillPackage | undefined,
+  replacement: SkillPackage | undefined,
 ): Result<readonly RecordedCall[]> {
   const steps = stepsOf({ plan, calls });
   if (step !== undefined && !steps.includes(step)) {
@@ -220,7 +219,7 @@ function callsOf(
   const wanted = calls.filter(
     (call) =>
       (step === undefined || call.step === step) &&
-      (!mended || skills[call.skill]?.manifest.name === mended.manifest.name),
+      (!replacement || skills[call.skill]?.manifest.name === replacement.manifest.name),
   );
   if (wanted.length > 0) return success(wanted);
   const found =
@@ -263,12 +262,12 @@ export function writeNew(path: string, value: object): Result<void> {
 
 function showRun({ plan, startedAtMs, outcome }: RunRecording): void {
   const end = outcome === null ? 'not finished' : outcome.ok ? 'succeeded' : whyFailed(outcome);
-  const said = `${bold(printable(plan.plan))}, ${shortTime(startedAtMs)}: ${printable(end)}`;
-  printLine(folded(said, 2));
+  const label = `${bold(printable(plan.plan))}, ${shortTime(startedAtMs)}: ${printable(end)}`;
+  printLine(wrap(label, 2));
 }
 
 const SHOWN_MAX = 20;
-const NEWS_MS = 5_000;
+const PROGRESS_MS = 5_000;
 const BAD = ['different', 'not repeated', 'cannot tell'] as const;
 const VALUE_LENGTH = 300;
 const many = (calls: number): string => (calls === 1 ? '1 call' : `${calls} calls`);
@@ -301,42 +300,42 @@ export function nameOfCall({ plan }: RunRecording, { step, call, attempt }: Reco
 class Tally {
   readonly #recording: RunRecording;
   readonly #isJson: boolean;
-  readonly #hasMended: boolean;
+  readonly #hasReplacement: boolean;
   readonly #counts = new Map<string, number>();
-  #told = 0;
+  #reported = 0;
 
-  constructor(recording: RunRecording, isJson: boolean, hasMended: boolean) {
+  constructor(recording: RunRecording, isJson: boolean, hasReplacement: boolean) {
     this.#recording = recording;
     this.#isJson = isJson;
-    this.#hasMended = hasMended;
+    this.#hasReplacement = hasReplacement;
   }
 
   get isGood(): boolean {
-    return !BAD.some((said) => this.#counts.has(said));
+    return !BAD.some((label) => this.#counts.has(label));
   }
 
   add(made: RecordedCall, { verdict, now }: Replayed): void {
     const { step, call, attempt, result: then } = made;
-    const isMended = !then.ok && now.ok && verdict === 'different';
-    const asksAnew = this.#hasMended && !now.ok && now.error.code === 'TAPE_DIVERGED';
-    const said = isMended ? 'mended' : asksAnew ? 'cannot tell' : verdict;
-    this.#counts.set(said, (this.#counts.get(said) ?? 0) + 1);
-    if (this.#isJson) return printJson({ step, call, attempt, verdict: said, then, now });
-    if ((said === 'same' && then.ok) || ++this.#told > SHOWN_MAX) return;
-    const paint = said === 'different' ? red : said === 'mended' ? green : dim;
-    printLine(`${nameOfCall(this.#recording, made)}: ${paint(said)}`);
-    if (said === 'same') return printLine(`  ${folded(textOf(then), 2)}`);
-    printLine(`  then  ${folded(textOf(then), 8)}`);
-    printLine(`  now   ${folded(textOf(now), 8)}`);
+    const isFixed = !then.ok && now.ok && verdict === 'different';
+    const hasDiverged = this.#hasReplacement && !now.ok && now.error.code === 'TAPE_DIVERGED';
+    const label = isFixed ? 'mended' : hasDiverged ? 'cannot tell' : verdict;
+    this.#counts.set(label, (this.#counts.get(label) ?? 0) + 1);
+    if (this.#isJson) return printJson({ step, call, attempt, verdict: label, then, now });
+    if ((label === 'same' && then.ok) || ++this.#reported > SHOWN_MAX) return;
+    const paint = label === 'different' ? red : label === 'mended' ? green : dim;
+    printLine(`${nameOfCall(this.#recording, made)}: ${paint(label)}`);
+    if (label === 'same') return printLine(`  ${wrap(textOf(then), 2)}`);
+    printLine(`  then  ${wrap(textOf(then), 8)}`);
+    printLine(`  now   ${wrap(textOf(now), 8)}`);
     const place = then.ok && now.ok ? firstDifference(then.value, now.value) : undefined;
     if (place) printLine(`  first difference at ${printable(place.pointer || '/')}`);
   }
 
   end(): void {
     if (this.#isJson) return;
-    if (this.#told > SHOWN_MAX) printLine(`… ${this.#told - SHOWN_MAX} more`);
+    if (this.#reported > SHOWN_MAX) printLine(`… ${this.#reported - SHOWN_MAX} more`);
     const calls = [...this.#counts.values()].reduce((sum, count) => sum + count, 0);
-    const counts = [...this.#counts].map(([said, count]) => `${count} ${said}`);
+    const counts = [...this.#counts].map(([label, count]) => `${count} ${label}`);
     const left = this.#counts.get('not repeated') ?? 0;
     const all = left === 0 ? many(calls) : `${calls - left} of ${many(calls)}`;
     printLine(`${all} replayed without external effects: ${counts.join(', ')}`);

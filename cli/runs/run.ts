@@ -24,12 +24,12 @@ import { realPorts } from '../../host/index.ts';
 import { isPassing, type RunEvent } from '../../runs/history/events.ts';
 import type { RunReport } from '../../runs/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
-import { unlessBusy } from '../shared/ask-node.ts';
+import { retryWhileBusy } from '../shared/ask-node.ts';
 import { RULES } from '../shared/flags.ts';
 import {
   bold,
+  formatDuration,
   type GlobalOptions,
-  milliseconds,
   printJson,
   printNote,
   printValue,
@@ -68,9 +68,9 @@ export async function runCommand(
   if (unwritable) return reportError(unwritable.error, options.json);
   const { target: asked } = request.value;
   if (asked.kind === 'plan') {
-    const { agreeToPlan } = await import('./plan-consent.ts');
+    const { confirmPlan } = await import('./plan-consent.ts');
     const plan = { plan: asked.plan as Plan, file: target, input: request.value.input };
-    const agreed = await agreeToPlan(plan, options.yes ?? false);
+    const agreed = await confirmPlan(plan, options.yes ?? false);
     if (!agreed.ok) return reportError(agreed.error, options.json);
     await warnOfUnreadInput(plan.plan, request.value.input, options);
   }
@@ -88,20 +88,20 @@ export async function runCommand(
     ...(options.tenant === undefined ? {} : { tenant: options.tenant as TenantId }),
   };
   if (options.detach || options.each !== undefined) {
-    const { beginEach, beginOne } = await import('./detached.ts');
+    const { startEach, startDetached } = await import('./detached.ts');
     return options.each === undefined
-      ? beginOne(wanted, options)
-      : beginEach(wanted, options.each, options);
+      ? startDetached(wanted, options)
+      : startEach(wanted, options.each, options);
   }
   const { clock } = realPorts;
-  const tell =
+  const printProgress =
     options.json || options.quiet ? () => undefined : progressPrinter(clock.monotonicMs, printNote);
   let missing = 0;
   const onEvent = (event: RunEvent): void => {
     if (event.type === 'attempt.succeeded' && event.hasFailed) missing++;
-    tell(event);
+    printProgress(event);
   };
-  const answer = await unlessBusy(options.data, () => execute(wanted, options, onEvent));
+  const answer = await retryWhileBusy(options.data, () => execute(wanted, options, onEvent));
   if (!answer.ok) return reportError(answer.error, options.json);
   const code = await showAnswer(answer.value, options);
   if (missing > 0 && code === 0 && !options.json)
@@ -138,11 +138,11 @@ async function withGrants(request: ControlRun, options: RunOptions): Promise<Res
   if (!manifest.ok) return success(request);
   const { grantsFor } = await import('../skills/consent.ts');
   const grants = await grantsFor(target.skill, manifest.value, options, request.input);
-  return grants.ok ? success(granted(request, target.skill, grants.value)) : grants;
+  return grants.ok ? success(withSkillGrants(request, target.skill, grants.value)) : grants;
 }
 
 /** Wraps a skill in a one-step plan with these grants. */
-export function granted(request: ControlRun, skill: string, grants: object): ControlRun {
+export function withSkillGrants(request: ControlRun, skill: string, grants: object): ControlRun {
   const steps = [{ id: 'call', skill, input: '${input}' }];
   return {
     ...request,
@@ -171,22 +171,27 @@ export async function execute(
     });
   }
   if (!local) {
-    const remote = await overRestarts(
+    const remote = await followAcrossRestarts(
       client,
-      (hear) => client.run(request, hear),
-      sayWhenLeft(onEvent),
+      (forward) => client.run(request, forward),
+      noteOnInterrupt(onEvent),
     );
     if (remote.ok || remote.error.code !== 'NODE_UNREACHABLE') return remote;
   }
   const { checkTarget } = await import('../../runs/index.ts');
-  const sound = await checkTarget(request);
-  if (!sound.ok) return sound;
-  const { startOwnNode } = await import('../shared/temporary-node.ts');
+  const checked = await checkTarget(request);
+  if (!checked.ok) return checked;
+  const { startTemporaryNode } = await import('../shared/temporary-node.ts');
   // A single run would not use a second thread.
   const threads = options.threads ?? 1;
   let over: Promise<unknown> = Promise.resolve();
   const patience = () => over;
-  const node = await startOwnNode({ ...options, threads, mayBeLocal: true, patience });
+  const node = await startTemporaryNode({
+    ...options,
+    threads,
+    mayBeLocal: true,
+    beforeClose: patience,
+  });
   if (!node.ok) return node;
   if (!options.quiet && !options.json)
     printNote(`No node is running on ${data}. Using temporary node ${node.value.id}.`);
@@ -219,7 +224,7 @@ async function whyUnwritable(file: string) {
 }
 
 /** On Ctrl-C, tells the user that the run continues in the background. */
-export function sayWhenLeft(onEvent: Parameters<ControlClient['run']>[1]): typeof onEvent {
+export function noteOnInterrupt(onEvent: Parameters<ControlClient['run']>[1]): typeof onEvent {
   return (event) => {
     if (event.type === 'run.started')
       process.once('SIGINT', () => {
@@ -232,31 +237,31 @@ export function sayWhenLeft(onEvent: Parameters<ControlClient['run']>[1]): typeo
   };
 }
 
-const BACK_MS = 30_000;
-const AGAIN_MS = 500;
+const RECONNECT_FOR_MS = 30_000;
+const RETRY_MS = 500;
 
 /** Follows a run to its end, reconnecting if its node restarts. */
-export async function overRestarts(
+export async function followAcrossRestarts(
   client: ControlClient,
   begin: (onEvent: Parameters<ControlClient['run']>[1]) => Promise<Result<RunAnswer>>,
   onEvent: Parameters<ControlClient['run']>[1],
 ): Promise<Result<RunAnswer>> {
   const { clock, timers } = realPorts;
-  let told = 0;
+  let delivered = 0;
   let at = 0;
   let runId: string | undefined;
-  const hear = (event: Parameters<typeof onEvent>[0]): void => {
+  const forward = (event: Parameters<typeof onEvent>[0]): void => {
     if (event.type === 'run.started') runId = event.runId;
     if (isPassing(event)) return onEvent(event);
-    if (++at <= told) return;
-    told = at;
+    if (++at <= delivered) return;
+    delivered = at;
     onEvent(event);
   };
-  const quiet = sayWhyQuiet(client, () => ({ runId, at }));
-  let answer = await begin(hear);
+  const quiet = noteWhenStalled(client, () => ({ runId, at }));
+  let answer = await begin(forward);
   quiet.abort();
-  for (let untilMs = clock.monotonicMs() + BACK_MS, isSaid = false; ; ) {
-    const error = whyUnheard(answer);
+  for (let untilMs = clock.monotonicMs() + RECONNECT_FOR_MS, hasWarned = false; ; ) {
+    const error = interruptionOf(answer);
     const { code, details, message } = error ?? {};
     const cut =
       code === 'RUN_INTERRUPTED' ? (details as { runId: string; reason: string }) : undefined;
@@ -267,13 +272,13 @@ export async function overRestarts(
       const reason = cut?.reason ?? message ?? '';
       return failure('RUN_INTERRUPTED', { runId: runId as RunId, reason });
     }
-    if (at > 0 && !isSaid)
+    if (at > 0 && !hasWarned)
       printNote(`The node is unreachable. ${runId} will resume when it is back.`);
-    isSaid = true;
+    hasWarned = true;
     at = 0;
-    await sleep(timers, AGAIN_MS);
-    answer = await client.follow(runId, hear);
-    if (at > 0) untilMs = clock.monotonicMs() + BACK_MS;
+    await sleep(timers, RETRY_MS);
+    answer = await client.follow(runId, forward);
+    if (at > 0) untilMs = clock.monotonicMs() + RECONNECT_FOR_MS;
   }
 }
 
@@ -283,27 +288,27 @@ const QUIET_MS = 10_000;
  * Prints one note if the run is stalled because NATS is unavailable. Abort the result to stop
  * checking.
  */
-function sayWhyQuiet(
+function noteWhenStalled(
   client: ControlClient,
-  heard: () => { readonly runId: string | undefined; readonly at: number },
+  position: () => { readonly runId: string | undefined; readonly at: number },
 ): AbortController {
   const over = new AbortController();
-  const look = async (before: number): Promise<void> => {
-    const { runId, at } = heard();
+  const check = async (before: number): Promise<void> => {
+    const { runId, at } = position();
     const isQuiet = runId !== undefined && at === before && !over.signal.aborted;
     const query = { kind: 'run', run: runId };
     const found = isQuiet ? await client.post<RunReport>('/v1/queries', query) : undefined;
     const wait = found?.ok && found.value.waits.find(({ kind }) => kind === 'nats');
     if (over.signal.aborted) return;
     if (wait) printNote(`${runId} is waiting ${(await import('./runs.ts')).waitText(wait)}`);
-    else realPorts.timers.after(QUIET_MS, () => void look(at));
+    else realPorts.timers.after(QUIET_MS, () => void check(at));
   };
-  realPorts.timers.after(QUIET_MS, () => void look(heard().at));
+  realPorts.timers.after(QUIET_MS, () => void check(position().at));
   return over;
 }
 
 /** Returns the error if the response leaves the run's outcome unknown. */
-function whyUnheard(answer: Result<RunAnswer>): SkeinError | undefined {
+function interruptionOf(answer: Result<RunAnswer>): SkeinError | undefined {
   const { error } = answer.ok ? { error: undefined, ...answer.value.outcome } : answer;
   if (!error) return undefined;
   const isOfRun = answer.ok && error.code !== 'RUN_INTERRUPTED';
@@ -350,7 +355,7 @@ export async function showAnswer(
   const tries = attempts === 1 ? '1 attempt' : `${attempts} attempts`;
   const trace = `; for timing details: skein trace ${correlationId}`;
   printNote(
-    `${bold('ok')} ${tries}, ${milliseconds(elapsedMs)}, cpu ${milliseconds(usage.cpuMs)}${trace}`,
+    `${bold('ok')} ${tries}, ${formatDuration(elapsedMs)}, cpu ${formatDuration(usage.cpuMs)}${trace}`,
   );
   return 0;
 }
@@ -410,9 +415,10 @@ async function callForEach(
   dataDir: string,
 ): Promise<Plan | undefined> {
   const { findManifest } = await import('../skills/describe.ts');
-  const { wishesOf } = await import('../skills/consent.ts');
+  const { requestedCapabilities } = await import('../skills/consent.ts');
   const manifest = await findManifest(skill, dataDir);
-  if (!manifest.ok || Object.keys(wishesOf(manifest.value, null)).length > 0) return undefined;
+  if (!manifest.ok || Object.keys(requestedCapabilities(manifest.value, null)).length > 0)
+    return undefined;
   const { properties = {} } = Object(manifest.value.input) as { readonly properties?: object };
   if (!('data' in properties)) return undefined;
   const forEach = { items: '${input.files}', encoding: 'base64' } as const;

@@ -3,12 +3,33 @@
  * them.
  */
 import { ControlClient } from '../../api/control/client.ts';
-import { failure, type Json, nearest, printable, type Result, skeinError, success } from '../../contracts/index.ts';
+import {
+  failure,
+  type Json,
+  nearest,
+  printable,
+  type Result,
+  skeinError,
+  success,
+} from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { RunFilter, RunReport, RunState, RunSummary } from '../../runs/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
-import { bold, dim, folded, type GlobalOptions, green, milliseconds, printJson, printLine, printNote, red, reportError, shortTime } from '../shared/output.ts';
-import { clientOf, whatRuns, withNodeNames } from '../shared/running.ts';
+import {
+  bold,
+  dim,
+  formatDuration,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  red,
+  reportError,
+  shortTime,
+  wrap,
+} from '../shared/output.ts';
+import { clientOf, findRunning, withNodeNames } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 import type { DrawnStep } from './picture.ts';
 
@@ -64,12 +85,12 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
     );
   else {
     // The node column is only useful if there are several nodes.
-    const isOfSeveral = new Set(runs.value.map(({ node }) => node)).size > 1;
-    printLine(dim(lineOf(['began', 'run', 'state', 'took', 'plan', 'node'], isOfSeveral)));
-    const named = isOfSeveral ? await withNodeNames(runs.value, data) : runs.value;
+    const hasSeveralNodes = new Set(runs.value.map(({ node }) => node)).size > 1;
+    printLine(dim(lineOf(['began', 'run', 'state', 'took', 'plan', 'node'], hasSeveralNodes)));
+    const named = hasSeveralNodes ? await withNodeNames(runs.value, data) : runs.value;
     const waits = await waitsOf(runs.value, data);
     for (const run of named) {
-      printLine(summaryLine(run, isOfSeveral));
+      printLine(summaryLine(run, hasSeveralNodes));
       const text = waits.get(run.runId);
       if (text) printLine(dim(`${' '.repeat(15)}${cut(text, 64)}`));
     }
@@ -102,23 +123,23 @@ async function waitsOf(
 
 const lineOf = (
   [began = '', run = '', state = '', took = '', plan = '', node = '']: readonly string[],
-  isOfSeveral: boolean,
+  hasSeveralNodes: boolean,
 ): string => {
   const head = `${began.padEnd(14)} ${run.padEnd(RUN_WIDTH)}`;
-  if (!isOfSeveral) return `${head} ${state.padEnd(STATE_WIDTH)} ${took.padStart(7)} ${plan}`;
+  if (!hasSeveralNodes) return `${head} ${state.padEnd(STATE_WIDTH)} ${took.padStart(7)} ${plan}`;
   const name = cut(plan, PLAN_WIDTH - NODE_WIDTH).padEnd(PLAN_WIDTH - NODE_WIDTH);
   return `${head} ${state.padEnd(STATE_WIDTH - 1)} ${took.padStart(7)} ${name} ${node.slice(0, NODE_WIDTH)}`;
 };
 
 function summaryLine(
   { runId, plan, startedAtMs, state, code, elapsedMs, changedAtMs, node }: RunSummary,
-  isOfSeveral: boolean,
+  hasSeveralNodes: boolean,
 ): string {
   // The duration includes time spent waiting.
-  const took = elapsedMs === null ? '' : milliseconds(changedAtMs - startedAtMs);
+  const took = elapsedMs === null ? '' : formatDuration(changedAtMs - startedAtMs);
   const end = cut(code ?? state, STATE_WIDTH - 1);
   const name = cut(printable(plan), PLAN_WIDTH);
-  const line = lineOf([shortTime(startedAtMs), runId, end, took, name, node], isOfSeveral);
+  const line = lineOf([shortTime(startedAtMs), runId, end, took, name, node], hasSeveralNodes);
   return line.replace(end, COLOUR[state](end));
 }
 
@@ -128,11 +149,11 @@ const cut = (text: string, width: number): string =>
 /** Shows each run. An ID that resembles one of `subcommands` is reported as a typo. */
 export async function showRuns(
   ids: readonly string[],
-  wishes: readonly string[],
+  subcommands: readonly string[],
   options: GlobalOptions,
 ): Promise<number> {
   const [first = ''] = ids;
-  const expected = nearest(first, wishes);
+  const expected = nearest(first, subcommands);
   if (expected !== undefined) {
     const wrong = { argument: 'runs', found: first.slice(0, 60), expected };
     return reportError(skeinError('ARGUMENT_INVALID', wrong), options.json);
@@ -180,7 +201,7 @@ function drawnStep(
   const isFirst = step.startsWith('undo:') && own.length === 0 && failed !== undefined;
   const needs = isFirst ? [failed] : own;
   const many = calls > 1 ? `, ${calls} calls` : '';
-  const took = elapsedMs === null || state === 'left out' ? '' : ` in ${milliseconds(elapsedMs)}`;
+  const took = elapsedMs === null || state === 'left out' ? '' : ` in ${formatDuration(elapsedMs)}`;
   return { id: step, needs, about: `${state}${took}${many}`, colour: DRAWN[state] };
 }
 
@@ -189,7 +210,7 @@ const VALUE_LENGTH = 300;
 function reportLines(report: RunReport): readonly string[] {
   const { run, error, failed, steps, waits, labels } = report;
   const { runId, plan, state, correlationId, startedAtMs, node } = run;
-  const row = (name: string, value: string): string => `${name.padEnd(11)}${folded(value, 11)}`;
+  const row = (name: string, value: string): string => `${name.padEnd(11)}${wrap(value, 11)}`;
   const place = failed?.item == null ? failed?.step : `${failed.step}[${failed.item}]`;
   const given = failed && cut(JSON.stringify(failed.input), VALUE_LENGTH);
   return [
@@ -208,7 +229,7 @@ function reportLines(report: RunReport): readonly string[] {
     '',
     dim(stepLine(['step', 'state', 'calls', 'attempts', 'took'])),
     ...steps.map((step) => {
-      const took = step.elapsedMs === null ? '' : milliseconds(step.elapsedMs);
+      const took = step.elapsedMs === null ? '' : formatDuration(step.elapsedMs);
       const calls = step.calls === 0 ? '' : `${step.done} of ${step.calls}`;
       const attempts = step.attempts === 0 ? '' : String(step.attempts);
       const name = `${step.step} (${step.skill})`;
@@ -217,12 +238,12 @@ function reportLines(report: RunReport): readonly string[] {
     ...steps
       .filter(({ failed: some }) => some > 0)
       .map(({ step, failed: some, calls }) =>
-        folded(`${step}: ${some} of ${calls} failed; skein runs show ${runId} --step ${step}`, 2),
+        wrap(`${step}: ${some} of ${calls} failed; skein runs show ${runId} --step ${step}`, 2),
       ),
     ...steps
       .filter(({ replaced }) => replaced > 0)
       .map(({ step, replaced, calls, rules }) =>
-        folded(
+        wrap(
           `${step}: ${replaced} of ${calls} used the fallback value of rule ${rules.join(', ')}`,
           2,
         ),
@@ -253,7 +274,7 @@ export function waitText(
 const stepLine = ([step = '', state = '', calls = '', attempts = '', took = '']: string[]) =>
   `${step.padEnd(30)} ${state.padEnd(10)} ${calls.padStart(14)} ${attempts.padStart(9)} ${took.padStart(10)}`;
 
-const FIGURES = [
+const USAGE = [
   ['worked', 'ms', 'wallMs'],
   ['attempts', '', 'attempts'],
   ['processor', 'ms', 'cpuMs'],
@@ -265,7 +286,7 @@ const FIGURES = [
 /** Lists the run's usage and what is left of its budget. */
 function spentLines({ run, budget, used, attempts, left }: RunReport): readonly string[] {
   const spent = { ...used, attempts, wallMs: run.elapsedMs };
-  return FIGURES.flatMap(([name, unit, key]) => {
+  return USAGE.flatMap(([name, unit, key]) => {
     const value = spent[key];
     const most = budget[key];
     if (!value && most === undefined) return [];
@@ -333,14 +354,14 @@ export async function followCommand(
   options: GlobalOptions & { readonly out?: string; readonly quiet?: boolean },
 ): Promise<number> {
   const { data, json, quiet = false } = options;
-  const { overRestarts, sayWhenLeft, showAnswer } = await import('./run.ts');
+  const { followAcrossRestarts, noteOnInterrupt, showAnswer } = await import('./run.ts');
   const { progressPrinter } = await import('./progress.ts');
   const { clock } = realPorts;
   const onEvent =
     json || quiet ? () => undefined : progressPrinter(() => clock.monotonicMs(), printNote);
   const client = clientOf(data);
   const follow = (hear: typeof onEvent) => client.follow(id, hear);
-  const answer = await overRestarts(client, follow, sayWhenLeft(onEvent));
+  const answer = await followAcrossRestarts(client, follow, noteOnInterrupt(onEvent));
   return answer.ok ? showAnswer(answer.value, options) : reportError(answer.error, json);
 }
 
@@ -356,18 +377,18 @@ export async function signalCommand(
   const sent = { by: userName(), ...(value.value === undefined ? {} : { value: value.value }) };
   const path = `/v1/runs/${encodeURIComponent(id)}/signal`;
   const body = { name, ...sent };
-  const told = await askNode<unknown>(data, { path, body });
-  if (!told.ok) return reportError(told.error, json);
-  await sayWhoKnows(data);
+  const result = await askNode<unknown>(data, { path, body });
+  if (!result.ok) return reportError(result.error, json);
+  await warnIfNotReplicated(data);
   if (json) printJson({ run: id, signal: name });
   else printLine(`Sent signal ${name} to ${id}.`);
   return 0;
 }
 
 /** An action to send to a run's owner node. */
-export type RunWish = 'cancel' | 'pause' | 'resume' | 'retry';
+export type RunAction = 'cancel' | 'pause' | 'resume' | 'retry';
 
-const DONE: Readonly<Record<RunWish, string>> = {
+const DONE: Readonly<Record<RunAction, string>> = {
   cancel: 'cancelled',
   pause: 'will pause when its active calls finish; resume it with `skein runs resume`',
   resume: 'resumed',
@@ -378,7 +399,7 @@ const DONE: Readonly<Record<RunWish, string>> = {
  * Warns that a change made while NATS is unavailable is not replicated, so a failover could miss
  * it.
  */
-async function sayWhoKnows(data: string): Promise<void> {
+async function warnIfNotReplicated(data: string): Promise<void> {
   const client = new ControlClient(data, () => undefined);
   const status = await client.get<{
     readonly isNatsAnswering?: boolean;
@@ -389,14 +410,14 @@ async function sayWhoKnows(data: string): Promise<void> {
   const { isConnected } = Object(cluster) as { readonly isConnected?: boolean };
   if (isNatsAnswering === false || isConnected === false)
     printNote(
-      folded(
+      wrap(
         "warning: NATS is unavailable, so only the run's owner node has this change. If that node stops now, another may resume the run without the change until the owner is back.",
         0,
       ),
     );
 }
 
-export interface SteerOptions extends GlobalOptions {
+export interface RunActionOptions extends GlobalOptions {
   readonly output?: string;
   readonly newSkills?: boolean;
   /** Unix time in milliseconds. */
@@ -406,10 +427,10 @@ export interface SteerOptions extends GlobalOptions {
 }
 
 /** Applies the action to each run. A failure for one run does not affect the others. */
-export async function steerCommand(
-  wish: RunWish,
+export async function runActionCommand(
+  action: RunAction,
   ids: readonly string[],
-  options: SteerOptions,
+  options: RunActionOptions,
 ): Promise<number> {
   const { json, output } = options;
   const { readInput } = await import('./run.ts');
@@ -418,36 +439,37 @@ export async function steerCommand(
   const given = value.value === undefined ? {} : { output: value.value as Json };
   const wanted = ids.length > 0 ? success(ids) : await failedRuns(options);
   if (!wanted.ok) return reportError(wanted.error, json);
-  const goesOn = wish === 'resume' || wish === 'retry';
-  const isAway = goesOn && (await whatRuns(options.data, clientOf(options.data))) === undefined;
-  const done = isAway
-    ? `${DONE[wish]} (takes effect when a node is running: skein up)`
-    : DONE[wish];
+  const resumes = action === 'resume' || action === 'retry';
+  const isStopped =
+    resumes && (await findRunning(options.data, clientOf(options.data))) === undefined;
+  const done = isStopped
+    ? `${DONE[action]} (takes effect when a node is running: skein up)`
+    : DONE[action];
   let exitCode = 0;
   let count = 0;
   const left = new Map<string, number>();
   for (const id of wanted.value) {
-    const told = await steerOne(wish, id, options, given);
+    const result = await applyAction(action, id, options, given);
     // A bulk retry skips runs that were compensated or are already running.
-    if (!told.ok && ids.length === 0 && told.error.code === 'RUN_CONFLICT') {
-      const { state } = told.error.details as { readonly state: string };
+    if (!result.ok && ids.length === 0 && result.error.code === 'RUN_CONFLICT') {
+      const { state } = result.error.details as { readonly state: string };
       left.set(state, (left.get(state) ?? 0) + 1);
       continue;
     }
-    if (!told.ok) {
-      exitCode = reportError(told.error, json);
+    if (!result.ok) {
+      exitCode = reportError(result.error, json);
       continue;
     }
     count++;
-    if (json) printJson({ run: id, done: wish });
+    if (json) printJson({ run: id, done: action });
     else printLine(`${id} ${done}`);
   }
   for (const [state, runs] of left) printNote(`Skipped runs that are ${state}: ${runs}`);
-  if (count > 0) await sayWhoKnows(options.data);
+  if (count > 0) await warnIfNotReplicated(options.data);
   return exitCode;
 }
 
-const MANY = 1_000;
+const BULK_RETRY_MAX = 1_000;
 
 /**
  * Returns the failed runs that are safe to retry in bulk. Fails with ARGUMENT_INVALID without
@@ -458,7 +480,7 @@ async function failedRuns({
   since: sinceMs,
   until: untilMs,
   plan,
-}: SteerOptions): Promise<Result<readonly string[]>> {
+}: RunActionOptions): Promise<Result<readonly string[]>> {
   if (sinceMs === undefined) {
     const expected = 'run IDs, or --since 12h to retry all recent failures';
     return failure('ARGUMENT_INVALID', { argument: 'ids', found: 'none', expected });
@@ -466,7 +488,7 @@ async function failedRuns({
   const filter = {
     state: 'failed',
     sinceMs,
-    limit: MANY,
+    limit: BULK_RETRY_MAX,
     ...(untilMs === undefined ? {} : { untilMs }),
     ...(plan === undefined ? {} : { plan }),
   } as const;
@@ -481,15 +503,15 @@ async function failedRuns({
   return success(rest.map(({ runId }) => runId));
 }
 
-async function steerOne(
-  wish: RunWish,
+async function applyAction(
+  action: RunAction,
   id: string,
-  { data, newSkills = false }: SteerOptions,
+  { data, newSkills = false }: RunActionOptions,
   given: { readonly output?: Json },
 ): Promise<Result<unknown>> {
   const by = userName();
   const how = { by, skills: newSkills, ...given };
-  const body = wish === 'retry' ? how : wish === 'resume' ? {} : { by };
-  const path = `/v1/runs/${encodeURIComponent(id)}/${wish}`;
+  const body = action === 'retry' ? how : action === 'resume' ? {} : { by };
+  const path = `/v1/runs/${encodeURIComponent(id)}/${action}`;
   return askNode<unknown>(data, { path, body });
 }

@@ -49,7 +49,7 @@ function linesOf({
   ];
 }
 
-export async function steerScheduleCommand(
+export async function scheduleActionCommand(
   wish: 'run' | 'pause' | 'resume',
   name: string,
   { data, json }: GlobalOptions,

@@ -7,19 +7,19 @@ import { askNode } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
-  folded,
+  formatDuration,
   type GlobalOptions,
   green,
-  milliseconds,
   printJson,
   printLine,
   red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
-import { wishesOf } from '../skills/consent.ts';
+import { requestedCapabilities } from '../skills/consent.ts';
 import { findManifest } from '../skills/describe.ts';
 import { type DrawnStep, drawTo } from './picture.ts';
-import { granted, requestOf } from './run.ts';
+import { requestOf, withSkillGrants } from './run.ts';
 
 export interface SimulateOptions extends GlobalOptions {
   readonly input?: string;
@@ -35,19 +35,19 @@ export async function simulateCommand(
 ): Promise<number> {
   const request = await requestOf(target, files, input, data);
   if (!request.ok) return reportError(request.error, json);
-  const body = { kind: 'simulate', request: await asIfAgreed(request.value, data) } as const;
-  const told: Result<Forecast> = await askNode<Forecast>(data, {
+  const body = { kind: 'simulate', request: await withAssumedGrants(request.value, data) } as const;
+  const forecast: Result<Forecast> = await askNode<Forecast>(data, {
     path: '/v1/queries',
     body,
-    isQuestion: true,
+    isReadOnly: true,
   });
-  if (!told.ok) return reportError(told.error, json);
-  const { steps, short } = told.value;
+  if (!forecast.ok) return reportError(forecast.error, json);
+  const { steps, short } = forecast.value;
   const isDenied = steps.some(({ asks }) => asks.some(({ verdict }) => verdict === 'denied'));
-  if (json) printJson(told.value);
-  else show(told.value);
+  if (json) printJson(forecast.value);
+  else show(forecast.value);
   const drawn =
-    picture === undefined ? undefined : drawTo(picture, told.value.plan, steps.map(drawnStep));
+    picture === undefined ? undefined : drawTo(picture, forecast.value.plan, steps.map(drawnStep));
   if (drawn?.ok === false) return reportError(drawn.error, json);
   return isDenied || short.some(({ isCertain }) => isCertain) ? 1 : 0;
 }
@@ -56,11 +56,13 @@ export async function simulateCommand(
  * Assumes that the user grants a standalone skill its declared capabilities, as `skein run` would
  * ask.
  */
-async function asIfAgreed(request: ControlRun, data: string): Promise<ControlRun> {
+async function withAssumedGrants(request: ControlRun, data: string): Promise<ControlRun> {
   const { target, input } = request;
   if (target.kind !== 'skill') return request;
   const manifest = await findManifest(target.skill, data);
-  return manifest.ok ? granted(request, target.skill, wishesOf(manifest.value, input)) : request;
+  return manifest.ok
+    ? withSkillGrants(request, target.skill, requestedCapabilities(manifest.value, input))
+    : request;
 }
 
 function drawnStep({ step: id, skill, needs, when, calls, asks }: ForecastStep): DrawnStep {
@@ -89,12 +91,12 @@ function show({ plan, steps, runs, expected, short, risks }: Forecast): void {
   for (const step of steps) showStep(step);
   printLine();
   for (const { step, reference } of risks)
-    printLine(folded(`${step} reads ${printable(reference)} and fails if that step is skipped`, 2));
+    printLine(wrap(`${step} reads ${printable(reference)} and fails if that step is skipped`, 2));
   for (const [figure, span] of Object.entries(expected) as [keyof typeof UNITS, Span][])
     printLine(`${UNITS[figure].padEnd(17)} ${between(span, figure)}`);
   for (const { figure, most, isCertain } of short) {
-    const said = `${UNITS[figure]}: the budget of ${figureOf(most, figure)}`;
-    printLine(isCertain ? red(`${said} is not enough`) : `${said} may not be enough`);
+    const budget = `${UNITS[figure]}: the budget of ${formatAmount(most, figure)}`;
+    printLine(isCertain ? red(`${budget} is not enough`) : `${budget} may not be enough`);
   }
 }
 
@@ -110,17 +112,17 @@ function showStep({ step, skill, needs, when, calls, elapsedMs, asks, quote }: F
   const after = needs.length > 0 ? dim(` after ${needs.join(', ')}`) : '';
   printLine();
   printLine(`${bold(step)}  ${skill}${made}${took}${after}`);
-  if (when !== null) printLine(`  only if ${folded(printable(when), 10)}`);
+  if (when !== null) printLine(`  only if ${wrap(printable(when), 10)}`);
   if (quote) showQuote(quote, calls);
   const allowed = asks.filter(({ verdict, call }) => verdict === 'allowed' && call !== 'run');
   if (allowed.length > 0)
     printLine(
-      `  ${green('may')}     ${folded(printable(allowed.map(({ call }) => call).join(', ')), 10)}`,
+      `  ${green('may')}     ${wrap(printable(allowed.map(({ call }) => call).join(', ')), 10)}`,
     );
   for (const { call, verdict, why } of asks) {
     if (verdict === 'allowed') continue;
     const [word, paint] = SAID[verdict];
-    printLine(`  ${paint(word)} ${folded(printable(`${call}: ${why.join('; ')}`), 10)}`);
+    printLine(`  ${paint(word)} ${wrap(printable(`${call}: ${why.join('; ')}`), 10)}`);
   }
 }
 
@@ -130,20 +132,20 @@ function showQuote(quote: NonNullable<ForecastStep['quote']>, calls: number | nu
     verifiers === 1 ? 'another operator' : `${verifiers} operators, who must all agree`;
   const share = `${Number((auditRatio * 100).toFixed(2))} % of results from other nodes`;
   const audit = `confidence ${confidence}: ${share} are re-executed ${verifiers > 0 ? `by ${others} (locally if there are too few)` : 'locally'}`;
-  if (confidence > 0) printLine(`  audit   ${folded(audit, 10)}`);
+  if (confidence > 0) printLine(`  audit   ${wrap(audit, 10)}`);
   const checked = held === most ? '' : `, ${held} including verifiers`;
   const all = calls !== null && calls > 1 ? `; ${BigInt(held) * BigInt(calls)} for all calls` : '';
   const price = `up to ${most} units per call on another node${checked}${all}`;
-  if (held !== '0') printLine(`  price   ${folded(price, 10)}`);
+  if (held !== '0') printLine(`  price   ${wrap(price, 10)}`);
 }
 
 const between = ([least, most]: Span, figure: keyof typeof UNITS): string => {
-  const [from, to] = [figureOf(least, figure), figureOf(most, figure)];
+  const [from, to] = [formatAmount(least, figure), formatAmount(most, figure)];
   if (from === to) return from;
   return least === 0 ? `up to ${to}` : `${from} to ${to}`;
 };
 
-const figureOf = (value: number, figure: keyof typeof UNITS): string =>
+const formatAmount = (value: number, figure: keyof typeof UNITS): string =>
   figure === 'wallMs' || figure === 'cpuMs'
-    ? milliseconds(value)
+    ? formatDuration(value)
     : String(figure === 'cost' ? Number(value.toFixed(4)) : Math.round(value));

@@ -8,12 +8,12 @@ import type { RecordedCall } from '../../runs/index.ts';
 import {
   bold,
   dim,
-  folded,
   type GlobalOptions,
   printJson,
   printLine,
   red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
 import { recordingOn, stepsOf } from './replay.ts';
 
@@ -39,10 +39,10 @@ export async function callsCommand(
   }
   if (made.length === 0) printLine(`No call of step ${step} has finished yet.`);
   const { tools = [] } = plan.steps.find((each) => each.id === step) ?? {};
-  const settled = tools.flatMap((tool) =>
+  const fixed = tools.flatMap((tool) =>
     typeof tool === 'string' ? [] : Object.keys(tool.input ?? {}),
   );
-  for (const call of made) show(call, nameOf(call.skill, skills), settled);
+  for (const call of made) show(call, nameOf(call.skill, skills), fixed);
   const last = made.at(-1)?.call;
   if (tools.length > 0 && last !== undefined)
     printLine(
@@ -61,39 +61,39 @@ const INDENT = 9;
 function show(
   { call, attempt, input, result }: Pick<RecordedCall, 'call' | 'attempt' | 'input' | 'result'>,
   skill: string | null,
-  settled: readonly string[],
+  fixed: readonly string[],
 ): void {
   const again = attempt > 1 ? dim(`, attempt ${attempt}`) : '';
   printLine(`${String(call).padStart(3)}  ${bold(skill ?? '(no skill called)')}${again}`);
   const row = (name: string, text: string): void =>
-    printLine(`     ${dim(name.padEnd(6))} ${folded(text, INDENT + 3)}`);
-  const given = input.ok ? newIn(input.value, call > 0 ? settled : []) : undefined;
+    printLine(`     ${dim(name.padEnd(6))} ${wrap(text, INDENT + 3)}`);
+  const given = input.ok ? newInput(input.value, call > 0 ? fixed : []) : undefined;
   if (given !== undefined) block('given', given);
-  if (result.ok) block('gave', saidIn(result.value));
+  if (result.ok) block('gave', essentialOutput(result.value));
   else row('failed', red(printable(`${result.error.code}: ${result.error.message}`)));
 }
 
 /**
  * Strips the input of what is already known: earlier rounds, and tool inputs that the plan fixes.
  */
-function newIn(input: Json, settled: readonly string[]): Json | undefined {
+function newInput(input: Json, fixed: readonly string[]): Json | undefined {
   if (typeof input !== 'object' || input === null || Array.isArray(input)) return input;
   const { turns, tools, turnsLeft, ...given } = input as Readonly<Record<string, Json>>;
   if (turnsLeft !== undefined) return Array.isArray(turns) && turns.length > 0 ? undefined : given;
-  return Object.fromEntries(Object.entries(input).filter(([name]) => !settled.includes(name)));
+  return Object.fromEntries(Object.entries(input).filter(([name]) => !fixed.includes(name)));
 }
 
 /** Reduces a model's response to its text, value and tool calls. */
-function saidIn(output: Json): Json {
+function essentialOutput(output: Json): Json {
   const { text, value, calls, usage } = Object(output) as Readonly<Record<string, Json>>;
   if (typeof text !== 'string' || usage === undefined) return output;
   const wants: Readonly<Record<string, Json>> = Array.isArray(calls)
-    ? { wants: calls.map(wantIn) }
+    ? { wants: calls.map(toolCallIn) }
     : {};
   const all: Readonly<Record<string, Json>> = { ...(text ? { text } : {}), ...wants };
   return value === undefined ? all : value;
 }
-const wantIn = (call: Json): Json => {
+const toolCallIn = (call: Json): Json => {
   const { tool, input } = Object(call) as { readonly tool: string; readonly input: Json };
   return { [tool]: input };
 };

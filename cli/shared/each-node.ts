@@ -6,11 +6,11 @@ import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { ControlClient } from '../../api/control/client.ts';
 import { errorOf, failure, type Result, success, valueIn } from '../../contracts/index.ts';
-import { unlessBusy } from './ask-node.ts';
+import { retryWhileBusy } from './ask-node.ts';
 import { type GlobalOptions, printNote, reportError } from './output.ts';
-import { clientOf, hungOn, whatRuns } from './running.ts';
+import { clientOf, findRunning, unresponsiveError } from './running.ts';
 
-export interface AskedNode {
+export interface NodeClient {
   readonly name: string;
   /**
    * Sends a request. A relative path is resolved under `/v1/nodes/self/`.
@@ -18,7 +18,7 @@ export interface AskedNode {
    */
   readonly ask: <T>(path: string, body?: object) => Promise<T>;
 }
-export type AskedNodes = readonly [AskedNode, ...AskedNode[]];
+export type NodeClients = readonly [NodeClient, ...NodeClient[]];
 
 export interface EachNodeOptions extends GlobalOptions {
   /** Restricts the command to one node of a group. */
@@ -33,13 +33,13 @@ export interface EachNodeOptions extends GlobalOptions {
  */
 export async function withNodes(
   { data, json, node: only, changes = false }: EachNodeOptions,
-  work: (nodes: AskedNodes) => Promise<number>,
+  work: (nodes: NodeClients) => Promise<number>,
 ): Promise<number> {
-  const done = (nodes: readonly AskedNode[]): Promise<Result<number>> =>
-    work(nodes as AskedNodes).then(success, (thrown) => ({ ok: false, error: errorOf(thrown) }));
-  const ended = await unlessBusy(data, async (): Promise<Result<number>> => {
-    const running = await whatRuns(data, clientOf(data));
-    const hung = !running && (await hungOn(data));
+  const done = (nodes: readonly NodeClient[]): Promise<Result<number>> =>
+    work(nodes as NodeClients).then(success, (thrown) => ({ ok: false, error: errorOf(thrown) }));
+  const ended = await retryWhileBusy(data, async (): Promise<Result<number>> => {
+    const running = await findRunning(data, clientOf(data));
+    const hung = !running && (await unresponsiveError(data));
     if (hung) return { ok: false, error: hung };
     const last = running ? undefined : (await import('../../runtime/index.ts')).readLastStart(data);
     const names = running?.nodeNames ?? (last?.ok ? last.value?.nodes : undefined);
@@ -65,7 +65,7 @@ export async function withNodes(
 const asked = (
   folder: string,
   post: (path: string, body: object) => Promise<Result<unknown>>,
-): AskedNode => ({
+): NodeClient => ({
   name: basename(folder),
   ask: async <T>(path: string, body = {}) =>
     valueIn(await post(path.startsWith('/') ? path : `/v1/nodes/self/${path}`, body)) as T,
@@ -74,11 +74,11 @@ const asked = (
 async function started(
   [folder, ...rest]: readonly string[],
   changes: boolean,
-  work: (nodes: readonly AskedNode[]) => Promise<Result<number>>,
+  work: (nodes: readonly NodeClient[]) => Promise<Result<number>>,
 ): Promise<Result<number>> {
   if (folder === undefined) return work([]);
-  const { askAlone, askHere } = await import('./temporary-node.ts');
-  return askAlone(folder, { isQuestion: !changes }, (node) => {
+  const { withTemporaryNode, askHere } = await import('./temporary-node.ts');
+  return withTemporaryNode(folder, { isReadOnly: !changes }, (node) => {
     const first = asked(folder, (path, body) => askHere(node, path, body));
     return started(rest, changes, (others) => work([first, ...others]));
   });

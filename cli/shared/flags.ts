@@ -11,14 +11,14 @@ const { settingNames, settingOf, variableOf } = kinds;
  * Removes boolean variables that are set to a false value, because commander treats any value as
  * true.
  */
-export function dropNo(env: NodeJS.ProcessEnv): void {
+export function dropFalseVariables(env: NodeJS.ProcessEnv): void {
   const isFlag = (name: kinds.SettingName) => settingOf(name).kind.schema.type === 'boolean';
   for (const name of ['SKEIN_JSON', ...ALL_SETTINGS.filter(isFlag).map(variableOf)])
     if (/^(0|no|off|false)?$/i.test(env[name] ?? 'unset')) delete env[name];
 }
 
 /** Turns a setting kind into a commander argument parser. */
-const taking =
+const parserOf =
   <T>(kind: kinds.Kind<T>) =>
   (text: string, before?: T): T => {
     const value = kind.read(text);
@@ -29,15 +29,15 @@ const taking =
 /**
  * Throws its own error, because commander would echo the rejected value, including any password.
  */
-const takingSecret = (name: kinds.SettingName) => (text: string) => {
+const secretParserOf = (name: kinds.SettingName) => (text: string) => {
   const { read, takes: expected } = settingOf(name).kind;
   const facts = { argument: kinds.flagOf(name), found: 'an invalid value (not shown)', expected };
   return read(text) ?? valueIn(failure('ARGUMENT_INVALID', facts));
 };
 
-export const wholeNumber = (min: number, max: number) => taking(kinds.wholeNumber(min, max));
-export const timeSpan = taking(kinds.timeSpan);
-export const labels = taking(
+export const wholeNumber = (min: number, max: number) => parserOf(kinds.wholeNumber(min, max));
+export const timeSpan = parserOf(kinds.timeSpan);
+export const labels = parserOf(
   settingOf('labels').kind as kinds.Kind<Readonly<Record<string, string>>>,
 );
 
@@ -75,7 +75,7 @@ export function timeSince(text: string): number {
   }
 }
 
-const HELP_GROUPS: Readonly<Record<kinds.Scope, string>> = {
+const OPTION_GROUPS: Readonly<Record<kinds.Scope, string>> = {
   rules: 'Policy and storage options:',
   node: 'Node options:',
   cluster: 'Cluster options:',
@@ -90,8 +90,8 @@ class SettingOption extends Option {
     const { flag, help, kind, scope, isHidden = false, isSecret } = settingOf(name);
     super(flag, help);
     this.#name = name;
-    this.env(variableOf(name)).hideHelp(isHidden).helpGroup(HELP_GROUPS[scope]);
-    if (!this.isBoolean()) this.argParser(isSecret ? takingSecret(name) : taking(kind));
+    this.env(variableOf(name)).hideHelp(isHidden).helpGroup(OPTION_GROUPS[scope]);
+    if (!this.isBoolean()) this.argParser(isSecret ? secretParserOf(name) : parserOf(kind));
     if (Array.isArray(kind.schema.enum)) this.argChoices = [...kind.schema.enum];
   }
 

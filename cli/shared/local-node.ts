@@ -32,7 +32,7 @@ export interface LocalNodeOptions
   /** Ctrl-C is the command's normal end, so the process does not exit when the node has closed. */
   readonly endsByInterrupt?: boolean;
   /** Awaited after Ctrl-C, before the node closes, so that a run can finish its compensation. */
-  readonly patience?: (() => Promise<unknown>) | undefined;
+  readonly beforeClose?: (() => Promise<unknown>) | undefined;
   /** Ignores SIGINT, which a terminal sends to the whole group and only the supervisor handles. */
   readonly isSupervised?: boolean;
   /** Stores the node's rules, so that later temporary nodes on the directory follow them. */
@@ -65,7 +65,7 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     // The handler that cancels the run is called after this one.
     const interrupted = (): Promise<void> =>
       Promise.resolve()
-        .then(() => options.patience?.())
+        .then(() => options.beforeClose?.())
         .then(close, close);
     const closed = signal === 'SIGTERM' ? drainAndClose(node) : interrupted();
     if (signal === 'SIGINT') printNote('Stopping. Press Ctrl-C again to stop immediately.');
@@ -87,17 +87,17 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     if (running.ok) return failure('NODE_RUNNING', { dataDir, pid: running.value.pid });
   }
   const cluster = isMember ? membershipOf(settings) : undefined;
-  const forget = onStopSignal(stop, options.isSupervised ? ['SIGTERM'] : undefined);
+  const removeHandler = onStopSignal(stop, options.isSupervised ? ['SIGTERM'] : undefined);
   const started = await startNode({ ...told.value, dataDir, cluster, log, onPhase, resumesRuns });
   if (!started.ok) {
-    forget();
+    removeHandler();
     return started;
   }
   node = started.value;
   const kept = keepsRules ? keepLastStart(dataDir, lastingOf(settings)) : success(undefined);
   if (!kept.ok) printNote(`${kept.error.message}`);
   void node.ended.then(({ reason }) => {
-    forget();
+    removeHandler();
     if (reason.kind === 'shutdown') return;
     printNote(`The node stopped: ${describeExit(reason)}`);
     process.exit(1);

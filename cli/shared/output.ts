@@ -40,7 +40,7 @@ export const terminalText = (text: string): string =>
     .join('');
 
 /** Only terminal output is wrapped. */
-const perhapsFolded = (text: string): string => (process.stderr.isTTY ? folded(text, 2) : text);
+const wrapForTerminal = (text: string): string => (process.stderr.isTTY ? wrap(text, 2) : text);
 
 /**
  * Prints an error with its advice.
@@ -51,14 +51,14 @@ export function reportError(error: SkeinError, json: boolean): number {
   if (json) printJson({ ok: false, error });
   else
     printNote(
-      `${perhapsFolded(`error ${error.code}: ${error.message}`)}\n  ${perhapsFolded(advice)}`,
+      `${wrapForTerminal(`error ${error.code}: ${error.message}`)}\n  ${wrapForTerminal(advice)}`,
     );
   return exitCode;
 }
 
 const COLUMNS = 80;
 /** Wraps text that starts at column `indent`, and indents the following lines to match. */
-export function folded(text: string, indent: number): string {
+export function wrap(text: string, indent: number): string {
   const lines = [''];
   let width = indent;
   for (const word of text.split(' ').flatMap((word) => parts(word, COLUMNS - indent))) {
@@ -105,5 +105,5 @@ export const bold = paint(1);
 export const shortTime = (ms: number): string =>
   new Date(ms).toISOString().slice(5, 19).replace('T', ' ');
 
-export const milliseconds = (ms: number): string =>
+export const formatDuration = (ms: number): string =>
   ms >= 1_000 ? `${(ms / 1_000).toFixed(2)} s` : `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;

@@ -35,7 +35,7 @@ export function timed(command: string) {
  * A write failure is printed to stderr unless `isQuiet`.
  * @returns the report's files, if written
  */
-export async function keepReport(
+export async function saveReport(
   folder: string,
   report: OperatorReport,
   json: boolean,

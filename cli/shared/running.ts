@@ -37,7 +37,7 @@ interface GroupAnswer {
  * one of the nodes and prints a note.
  */
 export function clientOf(dataDir: string): ControlClient {
-  let said = '';
+  let lastNote = '';
   return new ControlClient(dataDir, (node, supervisor) => {
     const pid = notedIn(join(dataDir, SUPERVISOR_FILE));
     const why =
@@ -46,14 +46,14 @@ export function clientOf(dataDir: string): ControlClient {
         : pid === undefined
           ? `The supervisor is not running, so ${node} answered. To start a new one: skein up`
           : `The group is starting or stopping, so ${node} answered.`;
-    if (said !== why) printNote(why);
-    said = why;
+    if (lastNote !== why) printNote(why);
+    lastNote = why;
   });
 }
 
 /** Returns the nodes of a group, even without its supervisor. It is empty for a single node. */
 export const nodesOf = async (dataDir: string): Promise<readonly GroupNode[]> =>
-  (await whatRuns(dataDir, new ControlClient(dataDir, () => undefined)))?.group ?? [];
+  (await findRunning(dataDir, new ControlClient(dataDir, () => undefined)))?.group ?? [];
 
 /**
  * Replaces node IDs in a value with the names that `skein status` shows, if the group is running.
@@ -68,13 +68,13 @@ export async function withNodeNames<T>(value: T, dataDir: string): Promise<T> {
 }
 
 /** Returns the error if a node is running but unresponsive. */
-export async function hungOn(dataDir: string): Promise<SkeinError | undefined> {
+export async function unresponsiveError(dataDir: string): Promise<SkeinError | undefined> {
   const answer = await new ControlClient(dataDir).get('/v1/status');
   return !answer.ok && answer.error.code === 'NODE_UNRESPONSIVE' ? answer.error : undefined;
 }
 
 /** Returns undefined if nothing responds. */
-export async function whatRuns(
+export async function findRunning(
   dataDir: string,
   client = new ControlClient(dataDir),
 ): Promise<Running | undefined> {

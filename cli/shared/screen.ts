@@ -14,19 +14,22 @@ export function drawLines(lines: readonly string[]): void {
  * Calls `refresh` repeatedly, `everyMs` after each call ends. Resolves on Ctrl-C or when stdout
  * closes.
  */
-export async function lookAgain(everyMs: number, look: () => Promise<unknown>): Promise<void> {
+export async function refreshUntilStopped(
+  everyMs: number,
+  refresh: () => Promise<unknown>,
+): Promise<void> {
   const { promise: over, resolve: end } = Promise.withResolvers<void>();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => end());
   process.stdout.once('error', () => end());
-  let isOver = false;
+  let isStopped = false;
   const next = (): void => {
     realPorts.timers.after(everyMs, async () => {
-      if (isOver) return;
-      await look();
+      if (isStopped) return;
+      await refresh();
       next();
     });
   };
   next();
   await over;
-  isOver = true;
+  isStopped = true;
 }

@@ -7,7 +7,7 @@ import { realPorts } from '../../host/index.ts';
 export type StopSignal = 'SIGINT' | 'SIGTERM';
 
 /** This is shorter than a deliberate second key press. */
-const SAME_MS = 300;
+const DUPLICATE_MS = 300;
 
 const STOP_SIGNALS: readonly StopSignal[] = ['SIGINT', 'SIGTERM'];
 
@@ -21,16 +21,16 @@ export function onStopSignal(
   { clock }: Pick<typeof realPorts, 'clock'> = realPorts,
 ): () => void {
   let lastAtMs: number | undefined;
-  const hear = (signal: StopSignal): void => {
+  const onSignal = (signal: StopSignal): void => {
     if (!signals.includes(signal)) return;
     const nowMs = clock.monotonicMs();
     const isAgain = lastAtMs !== undefined;
-    if (lastAtMs !== undefined && nowMs - lastAtMs < SAME_MS) return;
+    if (lastAtMs !== undefined && nowMs - lastAtMs < DUPLICATE_MS) return;
     lastAtMs = nowMs;
     stop(signal, isAgain);
   };
-  for (const signal of STOP_SIGNALS) process.on(signal, hear);
+  for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
   return () => {
-    for (const signal of STOP_SIGNALS) process.off(signal, hear);
+    for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
   };
 }

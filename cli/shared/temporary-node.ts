@@ -22,12 +22,12 @@ import {
   type SkeinNode,
 } from '../../runtime/index.ts';
 import { POLICY_FILE } from '../../sandbox/index.ts';
-import type { Question } from './ask-node.ts';
+import type { NodeRequest } from './ask-node.ts';
 import { settingsAmong } from './flags.ts';
 import { type LocalNodeOptions, startLocalNode } from './local-node.ts';
 import { printNote } from './output.ts';
 
-export interface OwnNodeOptions extends Settings {
+export interface TemporaryNodeOptions extends Settings {
   readonly data: string;
   /** Runs as the first node of the stopped group that owns the directory. */
   readonly local?: boolean;
@@ -37,24 +37,26 @@ export interface OwnNodeOptions extends Settings {
   readonly isInMemory?: boolean;
   /** Ctrl-C is the command's normal end. */
   readonly endsByInterrupt?: boolean;
-  readonly patience?: LocalNodeOptions['patience'];
+  readonly beforeClose?: LocalNodeOptions['beforeClose'];
 }
 
 /** Fails with NODE_UNREACHABLE if the directory belongs to a group, or with a startup error. */
-export async function startOwnNode(options: OwnNodeOptions): Promise<Result<SkeinNode>> {
+export async function startTemporaryNode(
+  options: TemporaryNodeOptions,
+): Promise<Result<SkeinNode>> {
   const { data, local = false, mayBeLocal = false, isInMemory = false } = options;
-  const { endsByInterrupt = false, patience } = options;
+  const { endsByInterrupt = false, beforeClose: patience } = options;
   const ends = { endsByInterrupt, patience };
-  const told = settingsAmong(options);
+  const given = settingsAmong(options);
   const last = readLastStart(data);
   if (!last.ok) return last;
   const [first] = last.value?.nodes ?? [];
   if (first === undefined)
-    return start(isInMemory ? 'memory' : data, { ...rulesOf(last.value), ...told }, ends);
-  if (!local) return groupAway(data, last.value ?? {}, mayBeLocal);
+    return start(isInMemory ? 'memory' : data, { ...rulesOf(last.value), ...given }, ends);
+  if (!local) return groupNotRunning(data, last.value ?? {}, mayBeLocal);
   const dataDir = join(data, 'nodes', first);
   const own = readLastStart(dataDir);
-  return own.ok ? start(dataDir, { ...rulesOf(own.value), ...told }, ends) : own;
+  return own.ok ? start(dataDir, { ...rulesOf(own.value), ...given }, ends) : own;
 }
 
 /** Only rules carry over. Schedules are for long-running nodes. */
@@ -75,21 +77,24 @@ const start = (
     resumesRuns: ends.endsByInterrupt ?? false,
   });
 
-const groupAway = (dataDir: string, last: LastStart, mayBeLocal: boolean) =>
+const groupNotRunning = (dataDir: string, last: LastStart, mayBeLocal: boolean) =>
   failure('NODE_UNREACHABLE', {
     endpoint: dataDir,
-    reason: `the node group is not running; start it with \`skein up ${sameGroup(last)} --data ${dataDir}\`${mayBeLocal ? ', or pass --local to use one of its nodes temporarily' : ''}`,
+    reason: `the node group is not running; start it with \`skein up ${groupFlags(last)} --data ${dataDir}\`${mayBeLocal ? ', or pass --local to use one of its nodes temporarily' : ''}`,
   });
 
 /** Returns the flags that restart a directory's group. */
-export const sameGroup = ({ nodes = [], file }: Pick<LastStart, 'nodes' | 'file'>): string =>
+export const groupFlags = ({ nodes = [], file }: Pick<LastStart, 'nodes' | 'file'>): string =>
   file === undefined ? `--nodes ${nodes.length}` : `--file ${file}`;
 
 /** Serves one request with a temporary node. */
-export async function askAlone<T>(
+export async function withTemporaryNode<T>(
   dataDir: string,
-  { isQuestion = false, isOfCluster = false }: Pick<Question, 'isQuestion' | 'isOfCluster'>,
-  alone: (node: SkeinNode) => Promise<Result<T>>,
+  {
+    isReadOnly: isQuestion = false,
+    isClusterWide: isOfCluster = false,
+  }: Pick<NodeRequest, 'isQuestion' | 'isOfCluster'>,
+  work: (node: SkeinNode) => Promise<Result<T>>,
 ): Promise<Result<T>> {
   if (isOfCluster && isInCluster(dataDir))
     return failure('NODE_UNREACHABLE', {
@@ -107,13 +112,13 @@ export async function askAlone<T>(
   const policy = join(dataDir, POLICY_FILE);
   const rules = existsSync(policy) ? { policy } : {};
   const wanted = { data: dataDir, threads: 1 };
-  const node = await startOwnNode(isNew ? { ...wanted, ...rules, isInMemory: true } : wanted);
+  const node = await startTemporaryNode(isNew ? { ...wanted, ...rules, isInMemory: true } : wanted);
   if (!node.ok) return node;
   if (!isQuestion)
     printNote(
       `No node is running on ${resolve(dataDir)}. A temporary node will store the changes there.`,
     );
-  const answer = await alone(node.value);
+  const answer = await work(node.value);
   await node.value.close();
   return answer;
 }
@@ -124,9 +129,9 @@ export function askStopped<Q extends JournalQuery>(
   query: Q,
 ): Promise<Result<QueryAnswers[Q['kind']]>> {
   const asked = nodeDirsIn(dataDir).map(stoppedNode);
-  const sayDamage = ({ message }: SkeinError) =>
+  const warnOfDamage = ({ message }: SkeinError) =>
     printNote(`warning: ${message}; results may be incomplete`);
-  return askAll(asked, query, sayDamage) as Promise<Result<QueryAnswers[Q['kind']]>>;
+  return askAll(asked, query, warnOfDamage) as Promise<Result<QueryAnswers[Q['kind']]>>;
 }
 
 export { askHere } from '../../api/index.ts';

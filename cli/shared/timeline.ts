@@ -3,7 +3,7 @@
 import type { Json } from '../../contracts/index.ts';
 import type { OperatorReport } from '../../ops/index.ts';
 import { dim, type GlobalOptions, green, printJson, printLine, red } from './output.ts';
-import { keepReport, timed } from './report.ts';
+import { saveReport, timed } from './report.ts';
 
 type Phase = OperatorReport['phases'][number];
 
@@ -53,6 +53,6 @@ export class Timeline {
   async report(outcome: OperatorReport['outcome'], facts: Json): Promise<string | undefined> {
     const report = { ...this.#timed.finish(true, [], facts), outcome, phases: this.#phases };
     // If the command failed, its error matters more than a missing report.
-    return (await keepReport(this.#options.data, report, true, outcome === 'failed'))?.md;
+    return (await saveReport(this.#options.data, report, true, outcome === 'failed'))?.md;
   }
 }

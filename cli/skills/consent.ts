@@ -27,19 +27,19 @@ export interface ConsentOptions {
 }
 
 /** This is longer than the interval at which a node reloads its trusted signers. */
-const READ_AGAIN_MS = 1_000;
+const RELOAD_MS = 1_000;
 /** Capabilities that every skill has. */
 const HARMLESS: ReadonlySet<string> = new Set(['log', 'clock', 'random']);
 
 /** Returns the declared capabilities that need confirmation. */
-export function wishesOf(
+export function requestedCapabilities(
   { capabilities = {} }: Pick<SkillManifest, 'capabilities'>,
   input: unknown,
 ): Readonly<Record<string, unknown>> {
   const asked = Object.entries(capabilities).filter(
-    ([capability, wish]) => wish !== false && !HARMLESS.has(capability),
+    ([capability, request]) => request !== false && !HARMLESS.has(capability),
   );
-  return Object.fromEntries(asked.map(([name, wish]) => [name, narrowed(wish, input)]));
+  return Object.fromEntries(asked.map(([name, request]) => [name, narrowed(request, input)]));
 }
 
 /** Returns the grants for a skill, after asking the user if they have not been confirmed before. */
@@ -49,38 +49,41 @@ export async function grantsFor(
   options: ConsentOptions,
   input: unknown = null,
 ): Promise<Result<object>> {
-  const grants = wishesOf({ capabilities }, input);
+  const grants = requestedCapabilities({ capabilities }, input);
   if (sandbox === false && place.includes('/')) {
-    const named = await nameFolder(resolve(place), name, options);
+    const named = await trustFolder(resolve(place), name, options);
     if (!named.ok) return named;
   }
   if (Object.keys(grants).length === 0) return success({});
-  const wishes = Object.entries(grants).map(([capability, wish]) =>
-    wish === true ? capability : `${capability} ${JSON.stringify(wish)}`,
+  const requests = Object.entries(grants).map(([capability, request]) =>
+    request === true ? capability : `${capability} ${JSON.stringify(request)}`,
   );
   const agreed = await agreeOnce(`${place} ${JSON.stringify(grants)}`, {
-    lines: [`${bold(name)} requests these capabilities:`, ...wishes.map((wish) => `  ${wish}`)],
+    lines: [
+      `${bold(name)} requests these capabilities:`,
+      ...requests.map((request) => `  ${request}`),
+    ],
     question: 'Grant them? [y/N] ',
-    what: `${name} requests ${wishes.join(', ')}`,
+    what: `${name} requests ${requests.join(', ')}`,
     isAgreed: options.yes ?? false,
   });
   return agreed.ok ? success(grants) : agreed;
 }
 
 /** Whether a host is a loopback address or `localhost`. */
-export const isOwnMachine = (host: string): boolean =>
+export const isLoopbackHost = (host: string): boolean =>
   /^(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/.test(host);
 
 /**
  * Narrows a host wildcard to the hosts in the input. Naming a loopback host also allows private
  * addresses.
  */
-function narrowed(wish: unknown, input: unknown): unknown {
-  const { hosts } = Object(wish) as { readonly hosts?: readonly string[] };
-  if (!hosts) return wish;
+function narrowed(request: unknown, input: unknown): unknown {
+  const { hosts } = Object(request) as { readonly hosts?: readonly string[] };
+  if (!hosts) return request;
   const found = hosts.includes('*') ? hostsIn(input) : hosts;
-  const own = found.some(isOwnMachine) ? { privateAddresses: true } : {};
-  return { ...Object(wish), hosts: found, ...own };
+  const own = found.some(isLoopbackHost) ? { privateAddresses: true } : {};
+  return { ...Object(request), hosts: found, ...own };
 }
 
 const hostsIn = (value: unknown): readonly string[] => {
@@ -95,7 +98,7 @@ const hostsIn = (value: unknown): readonly string[] => {
  * the terminal, and `--yes` is not enough. Nodes reload the file, and report an error if the folder
  * is missing from it.
  */
-async function nameFolder(
+async function trustFolder(
   folder: string,
   name: string,
   { data, signers }: ConsentOptions,
@@ -120,6 +123,6 @@ async function nameFolder(
     return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
   }
   printNote(`Added the folder to ${relative('.', file)}.`);
-  await sleep(realPorts.timers, READ_AGAIN_MS);
+  await sleep(realPorts.timers, RELOAD_MS);
   return success(undefined);
 }

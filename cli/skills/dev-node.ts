@@ -18,12 +18,12 @@ import {
 import { makeFolder, realPorts } from '../../host/index.ts';
 import { type GlobalOptions, printNote } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
-import { isOwnMachine } from './consent.ts';
+import { isLoopbackHost } from './consent.ts';
 
 const SECRETS_TEXT =
   '# Secrets for nodes started by `skein dev`. Changes are reloaded automatically.\n{}\n';
 /** The retry delay while another node is starting or stopping. */
-const AGAIN_MS = 500;
+const RETRY_MS = 500;
 const TRIES = 20;
 
 /** Finds a running node or starts one, whenever one is needed. */
@@ -68,19 +68,21 @@ export class DevNode {
         printNote(
           `The group in ${this.#options.data} is not running. Use --data ${own} with other commands.`,
         );
-      } else if (code === 'NODE_RUNNING') await sleep(realPorts.timers, AGAIN_MS);
+      } else if (code === 'NODE_RUNNING') await sleep(realPorts.timers, RETRY_MS);
       else return started;
     }
   }
 
   /** Adds a placeholder to the secrets file for each secret that the skill declares. */
-  async nameSecrets({ capabilities: { secret, http } = {} }: SkillManifest): Promise<void> {
+  async addSecretPlaceholders({
+    capabilities: { secret, http } = {},
+  }: SkillManifest): Promise<void> {
     if (!secret || !existsSync(this.secretsFile)) return;
     const document = parseDocument(await readFile(this.secretsFile, 'utf8'));
     const missing = secret.names.filter((name) => !document.has(name));
     if (missing.length === 0 || document.errors.length > 0) return;
     const hosts = (http && 'hosts' in http ? http.hosts : []).filter((host) => host !== '*');
-    const plain = hosts.some(isOwnMachine) ? { plain: true } : {};
+    const plain = hosts.some(isLoopbackHost) ? { plain: true } : {};
     for (const name of missing)
       document.set(name, document.createNode({ value: 'replace-this-text', hosts, ...plain }));
     await writeFile(this.secretsFile, document.toString());
@@ -103,11 +105,11 @@ export class DevNode {
     makeFolder(dirname(this.secretsFile));
     if (!existsSync(this.secretsFile))
       await writeFile(this.secretsFile, SECRETS_TEXT, { mode: 0o600 });
-    const [{ startOwnNode }, { startControlServer }] = await Promise.all([
+    const [{ startTemporaryNode }, { startControlServer }] = await Promise.all([
       import('../shared/temporary-node.ts'),
       import('../../api/index.ts'),
     ]);
-    const started = await startOwnNode({
+    const started = await startTemporaryNode({
       secrets: this.secretsFile,
       threads: 1,
       ...this.#options,

@@ -13,15 +13,15 @@ import {
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { readManifest } from '../../skills/index.ts';
-import { atEachSave, testSkillFolder } from '../authoring/index.ts';
+import { testSkillFolder, watchFolder } from '../authoring/index.ts';
 import { progressPrinter } from '../runs/progress.ts';
 import { readInput } from '../runs/run.ts';
 import {
   bold,
   dim,
+  formatDuration,
   type GlobalOptions,
   green,
-  milliseconds,
   printJson,
   printLine,
   printNote,
@@ -29,7 +29,7 @@ import {
 } from '../shared/output.ts';
 import { grantsFor } from './consent.ts';
 import { DevNode } from './dev-node.ts';
-import { printReport, stopping } from './testing.ts';
+import { abortOnStopSignal, printReport } from './testing.ts';
 
 export interface DevOptions extends GlobalOptions, Settings {
   readonly input?: string;
@@ -48,18 +48,18 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
   const node = new DevNode(options);
   const ready = await node.ensure();
   if (!ready.ok) return reportError(ready.error, options.json);
-  const ended = stopping();
+  const ended = abortOnStopSignal();
   if (!options.json)
     printNote(
       `Running ${bold(first.value.name)} on ${ready.value} on every save. Press Ctrl-C to stop.`,
     );
   let notes = '';
   const { clock, timers } = realPorts;
-  const watched = await atEachSave({
+  const watched = await watchFolder({
     folder,
     timers,
     signal: ended.signal,
-    besides: node.secretsFile,
+    extraFile: node.secretsFile,
     round: async (signal, changed) => {
       const startMs = clock.monotonicMs();
       if (changed !== undefined && !options.json) printLine(dim(`${changed} changed`));
@@ -108,7 +108,7 @@ async function runOnce({
   // The node may have belonged to another `skein dev` or a group that has since stopped.
   const ready = await node.ensure();
   if (!ready.ok) return ready;
-  await node.nameSecrets(manifest.value);
+  await node.addSecretPlaceholders(manifest.value);
   const isKnown = manifest.value.actor ? await node.register(folder, manifest.value) : success('');
   if (!isKnown.ok) return isKnown;
   if (manifest.value.input === false) return undefined;
@@ -124,7 +124,7 @@ async function runOnce({
     output: '${steps.call}',
     grants: granted.value,
   };
-  const said = progressPrinter(realPorts.clock.monotonicMs, printNote);
+  const printProgress = progressPrinter(realPorts.clock.monotonicMs, printNote);
   const { client } = node;
   const request = {
     target: { kind: 'plan', plan } as const,
@@ -137,7 +137,7 @@ async function runOnce({
       if (signal.aborted) end();
       else signal.addEventListener('abort', end, { once: true });
     }
-    if (event.type === 'skill.logged' && !options.json) said(event);
+    if (event.type === 'skill.logged' && !options.json) printProgress(event);
   });
   return answer.ok ? success(answer.value.outcome) : answer;
 }
@@ -153,5 +153,5 @@ function printRun(ran: Result<StructuredOutcome>, elapsedMs: number): void {
   if (!outcome.ok)
     return void reportError({ ...outcome.error, message: whyFailed(outcome) }, false);
   printLine(JSON.stringify(outcome.value, null, 2));
-  printLine(`${green('ran')} in ${milliseconds(elapsedMs)}`);
+  printLine(`${green('ran')} in ${formatDuration(elapsedMs)}`);
 }

@@ -17,10 +17,9 @@ import {
   type Promotion,
   type Sample,
 } from '../../skills/index.ts';
-import { type AskedNodes, withNodes } from '../shared/each-node.ts';
+import { type NodeClients, withNodes } from '../shared/each-node.ts';
 import {
   bold,
-  folded,
   type GlobalOptions,
   green,
   printJson,
@@ -28,6 +27,7 @@ import {
   printNote,
   reportError,
   shortTime,
+  wrap,
 } from '../shared/output.ts';
 import { nodesOf } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
@@ -62,7 +62,8 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
     const candidate = held.find((each) => each.version === version);
     if (!candidate) return valueIn(failure('SKILL_NOT_FOUND', { skill: named }));
     let last = lineageOf(name, data).at(-1);
-    if (last?.said.contentHash === candidate.contentHash) return tell(last, undefined, json);
+    if (last?.said.contentHash === candidate.contentHash)
+      return printPromotion(last, undefined, json);
     const isOpen = ({ skill, isDismissed }: { skill: string; isDismissed: boolean }) =>
       skill === named && !isDismissed;
     const disputes = await disputesOf(nodes);
@@ -76,8 +77,8 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
       refuse(`its replicas disagreed on ${comparison.contradictions} inputs`);
     if (!isChosen || dryRun) {
       if (json) printJson({ comparison, generation: null });
-      const stands = last?.said.version ?? 'the highest version until one is promoted';
-      printNote(folded(`Not promoted. ${name} still resolves to ${stands}.`, 2));
+      const current = last?.said.version ?? 'the highest version until one is promoted';
+      printNote(wrap(`Not promoted. ${name} still resolves to ${current}.`, 2));
       if (comparison?.verdict === 'not enough evidence')
         printNote(
           comparison.inputs < 10
@@ -88,7 +89,7 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
     }
     // The current version is recorded first, so that there is a generation to roll back to.
     if (inUse && !last)
-      last = await enter(nodes, inUse, { parent: null, why: 'the first', receipts: {} });
+      last = await recordPromotion(nodes, inUse, { parent: null, why: 'the first', receipts: {} });
     const found = comparison ? `${comparison.verdict}: ${comparison.why}` : 'the first';
     const why = force === undefined ? found : `forced: ${force}`.slice(0, 300);
     const grounds = {
@@ -96,14 +97,14 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
       why,
       receipts: force === undefined ? receipts : {},
     };
-    return tell(await enter(nodes, candidate, grounds), comparison, json);
+    return printPromotion(await recordPromotion(nodes, candidate, grounds), comparison, json);
   });
 
 /**
  * Compares the versions by the receipts of the skill's latest runs. Each receipt is verified
  * independently.
  */
-async function compare(inUse: Version, candidate: Version, nodes: AskedNodes, data: string) {
+async function compare(inUse: Version, candidate: Version, nodes: NodeClients, data: string) {
   const own = (await nodesOf(data)).map(({ node }) => node);
   const samples = new Map([inUse, candidate].map((each) => [each.contentHash, [] as Sample[]]));
   const receipts: Record<string, string> = {};
@@ -165,16 +166,20 @@ function show(
       'answers',
       both.map(({ hollow = '' }) => hollow),
     );
-  printLine(folded(`${bold(verdict)}: ${why}`, 2));
+  printLine(wrap(`${bold(verdict)}: ${why}`, 2));
 }
 
-const enter = (
-  [{ ask }]: AskedNodes,
+const recordPromotion = (
+  [{ ask }]: NodeClients,
   { name, version, contentHash }: Version,
   grounds: Pick<Promotion, 'parent' | 'why' | 'receipts'>,
 ) => ask<Generation>('promotion', { name, version, contentHash, by: userName(), ...grounds });
 
-function tell(generation: Generation, comparison: Comparison | undefined, json: boolean): number {
+function printPromotion(
+  generation: Generation,
+  comparison: Comparison | undefined,
+  json: boolean,
+): number {
   const { name, version, contentHash } = generation.said;
   const hashes = `content ${contentHash.slice(0, 12)}, generation ${generation.hash.slice(0, 12)}`;
   if (json) printJson({ comparison, generation });
@@ -207,7 +212,7 @@ export async function lineageCommand(name: string, { data, json }: GlobalOptions
       printLine(
         `${bold(own.slice(0, 12))}  ${said.version}  ${shortTime(said.atMs)}  by ${said.by}${use}`,
       );
-      printLine(`  ${folded(said.why, 2)}`);
+      printLine(`  ${wrap(said.why, 2)}`);
       printLine(`  ${Object.keys(said.receipts).length} receipts; logged by ${node.id}`);
     }
     return 0;
@@ -239,5 +244,9 @@ export const rollbackCommand = (name: string, to: string | undefined, options: G
     }
     const why = `back to ${wanted.hash.slice(0, 12)}`;
     const grounds = { parent: all.at(-1)?.hash ?? null, why, receipts: {} };
-    return tell(await enter(nodes, wanted.said, grounds), undefined, options.json);
+    return printPromotion(
+      await recordPromotion(nodes, wanted.said, grounds),
+      undefined,
+      options.json,
+    );
   });

@@ -8,13 +8,13 @@ import { askNode } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
-  folded,
   type GlobalOptions,
   green,
   printJson,
   printLine,
   red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 
@@ -95,7 +95,7 @@ export async function listSkillsCommand(options: GlobalOptions): Promise<number>
   }
   for (const entry of entries) {
     const name = `${entry.name}@${entry.version}`.padEnd(24);
-    printLine(`${bold(name)} ${folded(printable(entry.description), 25)}`);
+    printLine(`${bold(name)} ${wrap(printable(entry.description), 25)}`);
     for (const note of notesOf(entry)) printLine(`  ${note}`);
   }
   if (isFollowing === false)

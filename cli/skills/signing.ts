@@ -145,7 +145,7 @@ function signatureLine({ keyid }: PackageSignature, signers: readonly TrustedSig
 
 function componentLine(component: object): string {
   const { type, name, version } = component as Readonly<Record<string, unknown>>;
-  const said = (part: unknown): string =>
+  const text = (part: unknown): string =>
     printable(typeof part === 'string' ? part : (JSON.stringify(part) ?? '')).slice(0, 200);
-  return `${said(type)} ${said(name)}${version === undefined ? '' : `@${said(version)}`}`;
+  return `${text(type)} ${text(name)}${version === undefined ? '' : `@${text(version)}`}`;
 }

@@ -13,9 +13,9 @@ import {
 import {
   bold,
   dim,
+  formatDuration,
   type GlobalOptions,
   green,
-  milliseconds,
   printJson,
   printLine,
   printNote,
@@ -95,7 +95,7 @@ export interface TestOptions extends GlobalOptions {
  * @returns the exit code of the first failure, or 0
  */
 export async function testCommand(paths: readonly string[], options: TestOptions): Promise<number> {
-  const ended = stopping();
+  const ended = abortOnStopSignal();
   let code = 0;
   for (const path of paths.length === 0 ? ['.'] : paths) {
     if (ended.signal.aborted) break;
@@ -117,7 +117,10 @@ async function testOne(folder: string, options: TestOptions, signal: AbortSignal
 }
 
 /** Returns a signal that the first Ctrl-C aborts. The second Ctrl-C exits the process. */
-export function stopping(): { readonly signal: AbortSignal; readonly release: () => void } {
+export function abortOnStopSignal(): {
+  readonly signal: AbortSignal;
+  readonly release: () => void;
+} {
   const controller = new AbortController();
   const release = onStopSignal((_signal, isAgain) => {
     if (isAgain) process.exit(130);
@@ -142,7 +145,7 @@ export function printReport(report: FolderReport, folder: string, elapsedMs: num
   ];
   const head = report.ok ? green('ok') : red('failed');
   printLine(
-    `${head} ${bold(`${name}@${version}`)}  ${parts.join(', ')} ${dim(`in ${milliseconds(elapsedMs)}`)}`,
+    `${head} ${bold(`${name}@${version}`)}  ${parts.join(', ')} ${dim(`in ${formatDuration(elapsedMs)}`)}`,
   );
 }
 

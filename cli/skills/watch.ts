@@ -3,16 +3,16 @@
  */
 import { resolve } from 'node:path';
 import { realPorts } from '../../host/index.ts';
-import { atEachSave, testSkillFolder } from '../authoring/index.ts';
+import { testSkillFolder, watchFolder } from '../authoring/index.ts';
 import { dim, type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
-import { printReport, stopping } from './testing.ts';
+import { abortOnStopSignal, printReport } from './testing.ts';
 
 export async function watchCommand(path: string, { json }: GlobalOptions): Promise<number> {
   const folder = resolve(path);
   const { clock, timers } = realPorts;
-  const ended = stopping();
+  const ended = abortOnStopSignal();
   if (!json) printLine(dim(`Watching ${folder}. Press Ctrl-C to stop.`));
-  const watched = await atEachSave({
+  const watched = await watchFolder({
     folder,
     timers,
     signal: ended.signal,

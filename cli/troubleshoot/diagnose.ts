@@ -108,7 +108,7 @@ function keyIn(data: string): Result<NodeKey> {
 }
 
 /** Describes a node that does not respond, and whether its journal is readable. */
-async function ofSilent(folder: string, code: string) {
+async function describeUnreachable(folder: string, code: string) {
   if (code !== 'NODE_UNREACHABLE') return { error: code };
   if (!existsSync(join(folder, 'journal.db'))) return { error: code, journal: 'missing' };
   const read = await askStoppedNode(folder, { kind: 'audit-summary' }, realPorts.timers);
@@ -127,7 +127,7 @@ async function pack(data: string) {
   const folders = nodeDirsIn(data);
   const nodes = (folders.length > 1 ? folders.slice(1) : folders).map(async (folder) => {
     const status = await new ControlClient(folder).get<NodeStatus>('/v1/status');
-    return status.ok ? figuresOf(status.value) : ofSilent(folder, status.error.code);
+    return status.ok ? summaryOf(status.value) : describeUnreachable(folder, status.error.code);
   });
   return {
     at: new Date(nowMs).toISOString(),
@@ -144,7 +144,7 @@ async function pack(data: string) {
   };
 }
 
-const figuresOf = (status: NodeStatus) => ({
+const summaryOf = (status: NodeStatus) => ({
   work: status.work,
   troubles: status.readiness.troubles.length,
   uptimeMs: Math.round(status.uptimeMs),
@@ -163,13 +163,13 @@ const figuresOf = (status: NodeStatus) => ({
  * contain anything and are left out.
  */
 function counted(lines: readonly LogLine[]): Readonly<Record<string, number>> {
-  const said = Map.groupBy(lines, (line) => {
+  const byMessage = Map.groupBy(lines, (line) => {
     if (line.skill !== undefined || line.actor !== undefined) return 'of a skill or an actor';
     const { code, error } = line as { readonly code?: unknown; readonly error?: unknown };
     const known = String(code ?? Object(error).code);
     return `${line.message}${Object.hasOwn(ERROR_TABLE, known) ? `: ${known}` : ''}`;
   });
-  return Object.fromEntries([...said].map(([sentence, all]) => [sentence, all.length]));
+  return Object.fromEntries([...byMessage].map(([sentence, all]) => [sentence, all.length]));
 }
 
 /** Fails with EGRESS_FAILED. */

@@ -11,16 +11,16 @@ import { silentLog } from '../../telemetry/index.ts';
 import {
   bold,
   dim,
-  folded,
   type GlobalOptions,
   green,
   printJson,
   printLine,
   red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
-import { asJson, keepReport, type Step, timed } from '../shared/report.ts';
-import { hungOn, type Running, whatRuns } from '../shared/running.ts';
+import { asJson, type Step, saveReport, timed } from '../shared/report.ts';
+import { findRunning, type Running, unresponsiveError } from '../shared/running.ts';
 
 export interface DoctorCommandOptions extends GlobalOptions {
   readonly nats?: string;
@@ -30,17 +30,17 @@ export interface DoctorCommandOptions extends GlobalOptions {
 }
 
 /** Returns the names of a group's nodes that respond directly. */
-async function answeringIn(dataDir: string): Promise<readonly string[]> {
+async function respondingNodes(dataDir: string): Promise<readonly string[]> {
   const [, ...folders] = nodeDirsIn(dataDir);
-  const found = folders.map(async (each) => ((await whatRuns(each)) ? [basename(each)] : []));
+  const found = folders.map(async (each) => ((await findRunning(each)) ? [basename(each)] : []));
   return (await Promise.all(found)).flat();
 }
 
 export async function doctorCommand(options: DoctorCommandOptions): Promise<number> {
   const { data: dataDir, json } = options;
-  const hung = await hungOn(dataDir);
+  const hung = await unresponsiveError(dataDir);
   if (hung) return reportError(hung, json);
-  const running = await whatRuns(dataDir);
+  const running = await findRunning(dataDir);
   const place = readPlace(dataDir);
   const kept = place.ok ? place.value : undefined;
   const cluster = options.cluster ?? running?.cluster ?? kept?.cluster ?? 'default';
@@ -49,14 +49,14 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
     const details = { argument: 'cluster', found: cluster.slice(0, 100), expected };
     return reportError(failure('ARGUMENT_INVALID', details).error, json);
   }
-  const access = accessOf(options, running ?? wayOf(kept), kept);
+  const access = accessOf(options, running ?? storedNatsSettings(kept), kept);
   const asked = await Promise.all(
     (running?.group ?? []).map(async ({ name, dataDir: own }) => {
-      const status = (await whatRuns(own))?.status;
+      const status = (await findRunning(own))?.status;
       return status ? [{ name, status }] : [];
     }),
   );
-  const unsupervised = running ? [] : await answeringIn(dataDir);
+  const unsupervised = running ? [] : await respondingNodes(dataDir);
   const log = silentLog(realPorts.clock);
   const { elapsedMs, finish } = timed('doctor');
   const steps: Step[] = [];
@@ -84,28 +84,28 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
     showSkipped(diagnosis.checks);
     if (failing) {
       const { layer, advice = '' } = failing;
-      printLine(`\n${red('failing')} ${folded(`${layer}. ${advice}`, 8)}`);
+      printLine(`\n${red('failing')} ${wrap(`${layer}. ${advice}`, 8)}`);
     } else printLine(`\n${green('No check failed.')}`);
   }
-  const report = await keepReport(dataDir, finish(exitCode === 0, steps, asJson(diagnosis)), json);
+  const report = await saveReport(dataDir, finish(exitCode === 0, steps, asJson(diagnosis)), json);
   if (json)
     printJson({ ...diagnosis, groupNodes: running?.nodeNames ?? null, report: report ?? null });
   return exitCode;
 }
 
-type Way = Pick<Running, 'nats' | 'natsCredsFile' | 'natsCaFile'>;
+type NatsSettings = Pick<Running, 'nats' | 'natsCredsFile' | 'natsCaFile'>;
 
 /**
  * Returns the stored NATS settings, for when no node is running. An embedded server is down then
  * too.
  */
-const wayOf = (place: ClusterPlace | undefined): Way | undefined =>
+const storedNatsSettings = (place: ClusterPlace | undefined): NatsSettings | undefined =>
   place && { nats: place.nats, natsCredsFile: place.natsCreds, natsCaFile: place.natsCa };
 
 /** Flags take precedence over the settings of the running node. */
 function accessOf(
   options: DoctorCommandOptions,
-  running: Way | undefined,
+  running: NatsSettings | undefined,
   kept: ClusterPlace | undefined,
 ) {
   const { nats, natsCreds, natsCa } = options;
@@ -135,12 +135,12 @@ function showSkipped(checks: readonly CheckReport[]): void {
   const skipped = checks.filter(({ verdict }) => verdict === 'skipped');
   for (const [why, same] of Map.groupBy(skipped, ({ found }) => found))
     printLine(
-      `${MARKS.skipped} ${folded(`${same.map(({ layer }) => layer).join(', ')}: ${printable(why)}`, 8)}`,
+      `${MARKS.skipped} ${wrap(`${same.map(({ layer }) => layer).join(', ')}: ${printable(why)}`, 8)}`,
     );
 }
 
 const INDENT = 28;
 function show({ layer, verdict, found, advice }: CheckReport): void {
-  printLine(`${MARKS[verdict]} ${layer.padEnd(19)} ${folded(printable(found), INDENT)}`);
-  if (advice !== undefined) printLine(`${' '.repeat(INDENT)}${folded(advice, INDENT)}`);
+  printLine(`${MARKS[verdict]} ${layer.padEnd(19)} ${wrap(printable(found), INDENT)}`);
+  if (advice !== undefined) printLine(`${' '.repeat(INDENT)}${wrap(advice, INDENT)}`);
 }

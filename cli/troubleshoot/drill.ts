@@ -21,18 +21,24 @@ import type { StandingAlert } from '../../ops/index.ts';
 import {
   bold,
   dim,
-  folded,
+  formatDuration,
   type GlobalOptions,
   green,
-  milliseconds,
   printJson,
   printLine,
   red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
 import { withNodeNames } from '../shared/running.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
-import { loadRunbook, type Runbook, type RunbookStep, runbookNames, saysSo } from './runbook.ts';
+import {
+  containsLine,
+  loadRunbook,
+  type Runbook,
+  type RunbookStep,
+  runbookNames,
+} from './runbook.ts';
 
 export interface DrillOptions extends GlobalOptions {
   readonly all?: boolean;
@@ -60,11 +66,11 @@ const DAY_MS = 86_400_000;
 const COMMAND_MS = 180_000;
 const COMMAND_ATTEMPTS = 3;
 const UNRESPONSIVE = /^error\s+NODE_UNRESPONSIVE/m;
-const TOLD_MS = 180_000;
-const LOOK_MS = 500;
+const ALERT_TIMEOUT_MS = 180_000;
+const POLL_MS = 500;
 const END_MS = 60_000;
 /** Matches the line that an experiment prints when it starts injecting faults. */
-const BEGUN = /\d+ faults? in /;
+const FAULTS_STARTED = /\d+ faults? in /;
 
 export async function drillCommand(
   { json, all = false, byHand = false }: DrillOptions,
@@ -76,18 +82,18 @@ export async function drillCommand(
     const none = { argument: 'runbook', found: all ? 'both' : 'none', expected };
     return reportError(failure('ARGUMENT_INVALID', none).error, json);
   }
-  const books: Runbook[] = [];
+  const runbooks: Runbook[] = [];
   for (const name of names) {
-    const book = loadRunbook(name);
-    if (!book.ok) return reportError(book.error, json);
-    books.push(book.value);
+    const runbook = loadRunbook(name);
+    if (!runbook.ok) return reportError(runbook.error, json);
+    runbooks.push(runbook.value);
   }
   const results: DrillResult[] = [];
-  for (const book of books) {
+  for (const book of runbooks) {
     const drill = new Drill(book, json ? () => undefined : printLine);
-    const forget = onStopSignal(() => void drill.end().then(() => process.exit(130)));
+    const removeHandler = onStopSignal(() => void drill.end().then(() => process.exit(130)));
     results.push(await drill.run(byHand).finally(() => drill.end()));
-    forget();
+    removeHandler();
   }
   if (json) printJson(results);
   else for (const result of results) show(result);
@@ -95,12 +101,12 @@ export async function drillCommand(
 }
 
 function show({ name, toldAfterMs, wellAfterMs, problems }: DrillResult): void {
-  const told = toldAfterMs === null ? 'no alert' : `alert after ${milliseconds(toldAfterMs)}`;
-  const well =
-    wellAfterMs === null ? 'not recovered' : `recovered after ${milliseconds(wellAfterMs)}`;
+  const alerted = toldAfterMs === null ? 'no alert' : `alert after ${formatDuration(toldAfterMs)}`;
+  const recovered =
+    wellAfterMs === null ? 'not recovered' : `recovered after ${formatDuration(wellAfterMs)}`;
   const verdict = problems.length === 0 ? green('passed') : red('failed');
-  printLine(`${bold(name.padEnd(20))} ${verdict}  ${told}, ${well}`);
-  for (const problem of problems) printLine(`  ${folded(problem, 2)}`);
+  printLine(`${bold(name.padEnd(20))} ${verdict}  ${alerted}, ${recovered}`);
+  for (const problem of problems) printLine(`  ${wrap(problem, 2)}`);
 }
 
 /**
@@ -120,37 +126,37 @@ function shortTemporary(): string {
 
 /** Runs one runbook on its own temporary cluster. */
 class Drill {
-  readonly #book: Runbook;
-  readonly #say: (text: string) => void;
+  readonly #runbook: Runbook;
+  readonly #print: (text: string) => void;
   readonly #folder = mkdtempSync(join(shortTemporary(), PREFIX));
   readonly #processes = dyingWithParent(realProcesses);
   readonly #startedMs = realPorts.clock.monotonicMs();
   readonly #problems: string[] = [];
   readonly #stop = new AbortController();
-  #group: Started | undefined;
+  #group: BackgroundCommand | undefined;
   /** The experiment that generates the load and any faults. */
-  #load: Started | undefined;
+  #load: BackgroundCommand | undefined;
 
-  constructor(book: Runbook, say: (text: string) => void) {
-    this.#book = book;
-    this.#say = say;
+  constructor(runbook: Runbook, print: (text: string) => void) {
+    this.#runbook = runbook;
+    this.#print = print;
     writeFileSync(join(this.#folder, 'skein'), launcher(this.#folder), { mode: 0o755 });
   }
 
-  async run(isByHand: boolean): Promise<DrillResult> {
-    const { name, title, Look, Mend, Practise } = this.#book;
+  async run(isManual: boolean): Promise<DrillResult> {
+    const { name, title, Look, Mend, Practise } = this.#runbook;
     const none = { name, toldAfterMs: null, wellAfterMs: null, problems: this.#problems };
-    this.#say(`${bold(title)}`);
-    this.#tell(`starting three nodes in ${this.#folder}`);
+    this.#print(`${bold(title)}`);
+    this.#log(`starting three nodes in ${this.#folder}`);
     this.#group = this.#start('skein up --nodes 3 --threads 1 --unsupervised 5s');
-    if ((await this.#do('skein status --wait 2m')).exitCode !== 0) {
-      this.#problems.push(`the nodes did not start: ${this.#group.said()}`);
+    if ((await this.#run('skein status --wait 2m')).exitCode !== 0) {
+      this.#problems.push(`the nodes did not start: ${this.#group.stderr()}`);
       return none;
     }
-    if (!(await this.#plant(Practise))) return none;
-    const illMs = this.#nowMs();
-    const toldAfterMs = await this.#told(illMs);
-    if (isByHand) await this.#letMend();
+    if (!(await this.#inject(Practise))) return none;
+    const injectedMs = this.#nowMs();
+    const toldAfterMs = await this.#waitForAlert(injectedMs);
+    if (isManual) await this.#waitForManualFix();
     else
       for (const step of [...Look, ...Mend])
         if (!this.#stop.signal.aborted) await this.#follow(step, Mend.includes(step));
@@ -158,8 +164,12 @@ class Drill {
       this.#problems.push('the drill was interrupted');
       return { ...none, toldAfterMs };
     }
-    const wellMs = await this.#well();
-    return { ...none, toldAfterMs, wellAfterMs: wellMs === null ? null : wellMs - illMs };
+    const recoveredMs = await this.#waitForRecovery();
+    return {
+      ...none,
+      toldAfterMs,
+      wellAfterMs: recoveredMs === null ? null : recoveredMs - injectedMs,
+    };
   }
 
   /** Stops the cluster and deletes its files. */
@@ -170,20 +180,20 @@ class Drill {
   }
 
   /** @returns whether the problem was injected */
-  async #plant(steps: readonly RunbookStep[]): Promise<boolean> {
+  async #inject(steps: readonly RunbookStep[]): Promise<boolean> {
     for (const step of steps) {
       if ('byHand' in step) continue;
       const { command } = step;
-      this.#tell(`cause: ${command}`);
+      this.#log(`cause: ${command}`);
       if (command.endsWith('&')) {
         this.#load = this.#start(`${command.slice(0, -1)} --json > load.json`);
-        if (await this.#load.says(BEGUN)) continue;
+        if (await this.#load.waitForOutput(FAULTS_STARTED)) continue;
         const report = this.#readLoad();
         const why = typeof report === 'string' ? report : report.reasons.join('; ');
         this.#problems.push(`the problem could not be injected: ${why}`);
         return false;
       }
-      const { exitCode, output } = await this.#do(command);
+      const { exitCode, output } = await this.#run(command);
       if (exitCode === 0) continue;
       this.#problems.push(`the problem could not be injected: ${command}: ${output.trim()}`);
       return false;
@@ -195,42 +205,42 @@ class Drill {
    * Waits for the alert to be sent.
    * @returns how long that took
    */
-  async #told(sinceMs: number): Promise<number | null> {
-    const { alert } = this.#book;
+  async #waitForAlert(sinceMs: number): Promise<number | null> {
+    const { alert } = this.#runbook;
     const data = join(this.#folder, DATA);
     const client = new ControlClient(data, () => undefined);
     const seen = new Set<string>();
-    this.#tell(`waiting for the alert: ${alert}`);
-    while (this.#nowMs() - sinceMs < TOLD_MS && !this.#stop.signal.aborted) {
+    this.#log(`waiting for the alert: ${alert}`);
+    while (this.#nowMs() - sinceMs < ALERT_TIMEOUT_MS && !this.#stop.signal.aborted) {
       const found = await client.get<readonly StandingAlert[]>('/v1/alerts');
       for (const { summary, isTold } of found.ok ? await withNodeNames(found.value, data) : []) {
         seen.add(summary);
-        if (!isTold || !saysSo(summary, alert)) continue;
+        if (!isTold || !containsLine(summary, alert)) continue;
         const afterMs = this.#nowMs() - sinceMs;
-        this.#tell(`${red('alert')} after ${milliseconds(afterMs)}: ${summary}`);
+        this.#log(`${red('alert')} after ${formatDuration(afterMs)}: ${summary}`);
         return afterMs;
       }
-      await sleep(realPorts.timers, LOOK_MS);
+      await sleep(realPorts.timers, POLL_MS);
     }
     if (this.#stop.signal.aborted) return null;
     const others =
       seen.size > 0 ? `other alerts: ${[...seen].join('; ')}` : 'there were no other alerts';
     this.#problems.push(
-      `the alert "${alert}" did not fire within ${milliseconds(TOLD_MS)}; ${others}`,
+      `the alert "${alert}" did not fire within ${formatDuration(ALERT_TIMEOUT_MS)}; ${others}`,
     );
     return null;
   }
 
   async #follow(step: RunbookStep, isRepair: boolean, attempt = 1): Promise<void> {
     if ('byHand' in step) {
-      this.#tell(`manual step: ${step.byHand}`);
+      this.#log(`manual step: ${step.byHand}`);
       // In a drill, removing the injected fault stands in for a manual repair.
       await this.#endLoad();
       return;
     }
     const { command, expected } = step;
-    this.#tell(`$ ${command}`);
-    const { exitCode, output, fault } = await this.#do(command);
+    this.#log(`$ ${command}`);
+    const { exitCode, output, fault } = await this.#run(command);
     if (fault && !this.#stop.signal.aborted) {
       this.#problems.push(`"${command}" did not finish: ${fault}`);
       return;
@@ -240,21 +250,22 @@ class Drill {
       this.#problems.push(`"${command}" failed with exit code ${exitCode}: ${output.trim()}`);
       return;
     }
-    const missing = expected.filter((line) => !saysSo(output, line));
+    const missing = expected.filter((line) => !containsLine(output, line));
     // A diagnosis changes nothing, so it is repeated when a busy node was left out of its output.
     const isIncomplete = !isRepair && missing.length > 0 && output.includes('is not responding');
     if (isIncomplete && attempt < COMMAND_ATTEMPTS)
       return this.#follow(step, isRepair, attempt + 1);
-    for (const line of expected) if (!missing.includes(line)) this.#say(dim(`            ${line}`));
+    for (const line of expected)
+      if (!missing.includes(line)) this.#print(dim(`            ${line}`));
     if (missing.length === 0) return;
-    this.#say(output.trimEnd());
+    this.#print(output.trimEnd());
     this.#problems.push(`"${command}" did not print: ${missing.join(' / ')}`);
   }
 
-  async #letMend(): Promise<void> {
-    this.#tell('Your turn. To point `skein` at these nodes, run this in another terminal:');
-    this.#say(`\n  cd '${this.#folder}' && PATH="$PWD:$PATH"\n`);
-    this.#say(`            Find the problem and fix what you can with commands. If it needs an
+  async #waitForManualFix(): Promise<void> {
+    this.#log('Your turn. To point `skein` at these nodes, run this in another terminal:');
+    this.#print(`\n  cd '${this.#folder}' && PATH="$PWD:$PATH"\n`);
+    this.#print(`            Find the problem and fix what you can with commands. If it needs an
             external fix (a disk, the network), press Enter here to apply it.`);
     const isThere = await new Promise<boolean>((answered) =>
       process.stdin.once('data', () => answered(true)).once('end', () => answered(false)),
@@ -267,7 +278,7 @@ class Drill {
    * Checks recovery with the report of the load experiment.
    * @returns the time of recovery
    */
-  async #well(): Promise<number | null> {
+  async #waitForRecovery(): Promise<number | null> {
     await this.#endLoad();
     const report = this.#readLoad();
     if (typeof report === 'string') {
@@ -276,7 +287,7 @@ class Drill {
     }
     const { recoveredAfterMs, lost, verdict, reasons } = report;
     if (lost.length > 0 || verdict === 'failed') this.#problems.push(...reasons);
-    else this.#tell('the cluster recovered and no run was lost');
+    else this.#log('the cluster recovered and no run was lost');
     return recoveredAfterMs === null ? null : this.#healedMs + recoveredAfterMs;
   }
 
@@ -293,7 +304,7 @@ class Drill {
       const said = JSON.parse(readFileSync(join(this.#folder, 'load.json'), 'utf8'));
       return 'error' in said ? String(said.error.message) : (said as ExperimentReport);
     } catch (thrown) {
-      return this.#load?.said() || reasonOf(thrown);
+      return this.#load?.stderr() || reasonOf(thrown);
     }
   }
 
@@ -302,7 +313,7 @@ class Drill {
   }
 
   /** On a busy machine a healthy node can miss the liveness check of a command. An operator would repeat the command, so the drill does. */
-  async #do(command: string) {
+  async #run(command: string) {
     const run = {
       file: 'sh',
       args: ['-c', `exec 2>&1; ${command}`],
@@ -311,25 +322,27 @@ class Drill {
     };
     for (let attempt = 1; ; attempt++) {
       const ran = await runProgram({ ...run, timeoutMs: COMMAND_MS, signal: this.#stop.signal });
-      const isUnheard =
+      const isUnresponsive =
         ran.exitCode !== 0 && command.startsWith('skein ') && UNRESPONSIVE.test(ran.output);
-      if (!isUnheard || attempt === COMMAND_ATTEMPTS) return ran;
+      if (!isUnresponsive || attempt === COMMAND_ATTEMPTS) return ran;
     }
   }
 
-  #start(command: string): Started {
+  #start(command: string): BackgroundCommand {
     const env = { ...process.env, ...this.#env } as Readonly<Record<string, string>>;
     const args = ['-c', `exec ${command}`];
-    return new Started(this.#processes.start({ file: '/bin/sh', args, env, cwd: this.#folder }));
+    return new BackgroundCommand(
+      this.#processes.start({ file: '/bin/sh', args, env, cwd: this.#folder }),
+    );
   }
 
   #nowMs(): number {
     return realPorts.clock.monotonicMs() - this.#startedMs;
   }
 
-  #tell(what: string): void {
+  #log(what: string): void {
     const at = `${(this.#nowMs() / 1_000).toFixed(1)} s`.padStart(8);
-    this.#say(`${dim(at)}  ${folded(what, 10)}`);
+    this.#print(`${dim(at)}  ${wrap(what, 10)}`);
   }
 }
 
@@ -343,38 +356,38 @@ export SKEIN_DATA_DIR='${join(folder, DATA)}'
 exec '${process.execPath}' --disable-warning=ExperimentalWarning '${packageFile('bin/skein.js')}' "$@"
 `;
 
-const SAID_MAX = 4_000;
+const STDERR_MAX = 4_000;
 
 /** A command running in the background. */
-class Started {
+class BackgroundCommand {
   readonly #handle: ProcessHandle;
   readonly #exited: Promise<void>;
-  readonly #heard = new Set<() => void>();
-  #said = '';
+  readonly #listeners = new Set<() => void>();
+  #stderr = '';
 
   constructor(handle: ProcessHandle) {
     this.#handle = handle;
     handle.onStderr((bytes) => {
-      this.#said = `${this.#said}${Buffer.from(bytes)}`.slice(-SAID_MAX);
-      for (const hear of this.#heard) hear();
+      this.#stderr = `${this.#stderr}${Buffer.from(bytes)}`.slice(-STDERR_MAX);
+      for (const hear of this.#listeners) hear();
     });
     this.#exited = new Promise((exited) => handle.onExit(() => exited()));
   }
 
-  said(): string {
-    return this.#said.trim();
+  stderr(): string {
+    return this.#stderr.trim();
   }
 
   /**
    * Waits for matching output on stderr.
    * @returns false if the command exits first
    */
-  async says(what: RegExp): Promise<boolean> {
+  async waitForOutput(what: RegExp): Promise<boolean> {
     const { promise: heard, resolve } = Promise.withResolvers<boolean>();
-    const hear = () => what.test(this.#said) && resolve(true);
-    this.#heard.add(hear);
+    const hear = () => what.test(this.#stderr) && resolve(true);
+    this.#listeners.add(hear);
     const isHeard = await Promise.race([heard, this.#exited.then(() => false)]);
-    this.#heard.delete(hear);
+    this.#listeners.delete(hear);
     return isHeard;
   }
 

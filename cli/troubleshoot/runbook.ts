@@ -92,7 +92,7 @@ function stepsIn(section: string): readonly RunbookStep[] {
  * Whether the text contains the line, ignoring differences in whitespace and with `…` as a
  * wildcard.
  */
-export const saysSo = (text: string, line: string): boolean =>
+export const containsLine = (text: string, line: string): boolean =>
   new RegExp(
     line
       .trim()
@@ -106,16 +106,16 @@ export async function runbookCommand(
   wanted: string | undefined,
 ): Promise<number> {
   const names = wanted === undefined ? runbookNames() : [wanted];
-  const books: Runbook[] = [];
+  const runbooks: Runbook[] = [];
   for (const name of names) {
-    const book = loadRunbook(name);
-    if (!book.ok) return reportError(book.error, json);
-    books.push(book.value);
+    const runbook = loadRunbook(name);
+    if (!runbook.ok) return reportError(runbook.error, json);
+    runbooks.push(runbook.value);
   }
-  if (json) printJson(wanted === undefined ? books : books[0]);
-  else if (wanted !== undefined) printLine(books[0]?.text.trimEnd());
+  if (json) printJson(wanted === undefined ? runbooks : runbooks[0]);
+  else if (wanted !== undefined) printLine(runbooks[0]?.text.trimEnd());
   else
-    for (const { name, title, alert } of books)
+    for (const { name, title, alert } of runbooks)
       printLine(`${bold(name.padEnd(20))} ${title}\n${''.padEnd(21)}${alert}`);
   return 0;
 }

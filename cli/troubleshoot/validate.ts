@@ -9,16 +9,16 @@ import { readLastStart } from '../../runtime/index.ts';
 import {
   bold,
   dim,
-  folded,
   type GlobalOptions,
   green,
   printJson,
   printLine,
   red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
-import { asJson, keepReport, type Step, timed } from '../shared/report.ts';
-import { hungOn, whatRuns } from '../shared/running.ts';
+import { asJson, type Step, saveReport, timed } from '../shared/report.ts';
+import { findRunning, unresponsiveError } from '../shared/running.ts';
 
 export interface ValidateOptions extends GlobalOptions {
   readonly policy?: string;
@@ -29,7 +29,7 @@ export interface ValidateOptions extends GlobalOptions {
 export async function validateCommand(options: ValidateOptions): Promise<number> {
   const { data, json, policy: policyFile, file: clusterFile, deadLetters } = options;
   const { elapsedMs, finish } = timed('validate');
-  const hung = await hungOn(data);
+  const hung = await unresponsiveError(data);
   if (hung) return reportError(hung, json);
   const steps: Step[] = [];
   const start = readLastStart(data);
@@ -37,11 +37,11 @@ export async function validateCommand(options: ValidateOptions): Promise<number>
   const gates: (GateReport & { readonly node?: string })[] = [];
   for (const node of [undefined, ...names]) {
     const dataDir = node === undefined ? data : join(data, 'nodes', node);
-    const status = async () => (await whatRuns(dataDir))?.status;
+    const status = async () => (await findRunning(dataDir))?.status;
     const facts = node === undefined ? { clusterFile } : { clusterFile: undefined };
-    const world = { dataDir, policyFile, version: VERSION, status, ...facts };
+    const target = { dataDir, policyFile, version: VERSION, status, ...facts };
     if (node !== undefined && !json) printLine(`\n${bold(node)}`);
-    await validate({ ...world, deadLettersMax: deadLetters, ports: realPorts }, (gate) => {
+    await validate({ ...target, deadLettersMax: deadLetters, ports: realPorts }, (gate) => {
       const { id, result, why } = gate;
       const of = node === undefined ? '' : `${node} `;
       const detail = `${result}: ${why}`;
@@ -58,7 +58,7 @@ export async function validateCommand(options: ValidateOptions): Promise<number>
     printLine(
       failed.length > 0 ? `\n${red('failed')} ${failed.join(', ')}` : `\n${green('valid')}`,
     );
-  const report = await keepReport(data, finish(failed.length === 0, steps, asJson(outcome)), json);
+  const report = await saveReport(data, finish(failed.length === 0, steps, asJson(outcome)), json);
   if (json) printJson({ ...outcome, report: report ?? null });
   return failed.length === 0 ? 0 : 1;
 }
@@ -71,6 +71,6 @@ const MARKS: Readonly<Record<GateReport['result'], string>> = {
 
 const INDENT = 22;
 function show({ id, result, why, advice }: GateReport): void {
-  printLine(`${MARKS[result]} ${id.padEnd(16)} ${folded(printable(why), INDENT)}`);
-  if (advice !== undefined) printLine(`${' '.repeat(INDENT)}${folded(advice, INDENT)}`);
+  printLine(`${MARKS[result]} ${id.padEnd(16)} ${wrap(printable(why), INDENT)}`);
+  if (advice !== undefined) printLine(`${' '.repeat(INDENT)}${wrap(advice, INDENT)}`);
 }

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterAll, expect } from 'vitest';
-import { saysSo } from '../../cli/troubleshoot/runbook.ts';
+import { containsLine } from '../../cli/troubleshoot/runbook.ts';
 import { runProgram } from '../../host/index.ts';
 import { dataDir, root } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
@@ -65,7 +65,7 @@ withNats.it(
         }
         const { output } = await shell(command);
         for (const line of expected.split('\n').filter(Boolean))
-          expect(saysSo(output, line), `${command} says ${line}, not:\n${output}`).toBe(true);
+          expect(containsLine(output, line), `${command} says ${line}, not:\n${output}`).toBe(true);
       }
     }
   },

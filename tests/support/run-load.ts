@@ -1,7 +1,7 @@
 /** A load of runs on a node or a group: so many in flight at any time, each counted with how it ended. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ControlClient } from '../../api/index.ts';
-import { overRestarts } from '../../cli/runs/run.ts';
+import { followAcrossRestarts } from '../../cli/runs/run.ts';
 import type { SkeinError } from '../../contracts/index.ts';
 
 /** A step is tried again when the machine is too busy for its time limit; a run that is refused or lost is not. */
@@ -43,7 +43,7 @@ export function startLoad(dataDir: string, inFlight: number): RunLoad {
     while (!isOver) {
       const startMs = performance.now();
       const request = { target: { kind: 'plan', plan: PLAN }, input: { name } } as const;
-      let answer = await overRestarts(
+      let answer = await followAcrossRestarts(
         client,
         (hear) => client.run(request, hear),
         () => undefined,
@@ -51,7 +51,7 @@ export function startLoad(dataDir: string, inFlight: number): RunLoad {
       // Nobody was there: nothing has begun.
       while (!answer.ok && answer.error.code === 'NODE_UNREACHABLE') {
         await delay(200);
-        answer = await overRestarts(
+        answer = await followAcrossRestarts(
           client,
           (hear) => client.run(request, hear),
           () => undefined,

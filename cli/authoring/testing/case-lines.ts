@@ -28,7 +28,7 @@ export type CaseLine =
 export const TEST_HEAP_MIB = 1_024;
 
 /** The prefix of the test diagnostic that carries an example's output. */
-export const GAVE = 'gave ';
+export const OUTPUT_PREFIX = 'gave ';
 
 /** The input of `cases-main.ts`, passed as a JSON file named by CASES_VARIABLE. */
 export interface CasesJob {

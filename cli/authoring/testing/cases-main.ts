@@ -7,8 +7,8 @@ import { after, test } from 'node:test';
 import { replayTape, type SkillRecording, testSkill } from '../../../chaos/test-kit/index.ts';
 import type { Json } from '../../../contracts/index.ts';
 import { makeFolder } from '../../../host/index.ts';
-import { CASES_VARIABLE, type CasesJob, GAVE } from './case-lines.ts';
-import { describeSandboxFailure, openWall } from './sandbox-runner.ts';
+import { CASES_VARIABLE, type CasesJob, OUTPUT_PREFIX } from './case-lines.ts';
+import { describeSandboxFailure, startSandboxRunner } from './sandbox-runner.ts';
 
 const { source, manifest, examples, tapes, recordTo } = JSON.parse(
   readFileSync(process.env[CASES_VARIABLE] ?? '', 'utf8'),
@@ -18,9 +18,9 @@ const { source, manifest, examples, tapes, recordTo } = JSON.parse(
  */
 const GRANTS = { fs: 'write', kv: true, random: true, clock: true, log: true } as const;
 
-const isWalled = manifest.sandbox !== false && examples.length > 0;
-const wall = isWalled ? await openWall(source, manifest, GRANTS) : undefined;
-after(() => (wall?.ok ? wall.value.close() : undefined));
+const isSandboxed = manifest.sandbox !== false && examples.length > 0;
+const runner = isSandboxed ? await startSandboxRunner(source, manifest, GRANTS) : undefined;
+after(() => (runner?.ok ? runner.value.close() : undefined));
 
 for (const [at, { input, ...rest }] of examples.entries()) {
   const name = `example ${at + 1}`;
@@ -39,11 +39,11 @@ for (const [at, { input, ...rest }] of examples.entries()) {
         return t.skip(`the example needs ${capability}; test it with testSkill({ grants, fakes })`);
       assert.fail(`${JSON.stringify(input)} failed with ${code}: ${message}`);
     }
-    t.diagnostic(`${GAVE}${name}\n${JSON.stringify(result.value)}`);
+    t.diagnostic(`${OUTPUT_PREFIX}${name}\n${JSON.stringify(result.value)}`);
     if ('output' in rest) assert.deepEqual(result.value, rest.output);
     // The test kit must reproduce the sandbox's result, or the author's own tests would be
     // misleading.
-    if (wall?.ok) await replayTape(source, recording);
+    if (runner?.ok) await replayTape(source, recording);
     if (recordTo === null) return;
     makeFolder(recordTo, 0o777);
     const file = join(recordTo, `example-${at + 1}.json`);
@@ -52,9 +52,10 @@ for (const [at, { input, ...rest }] of examples.entries()) {
 }
 
 async function record(input: Json): Promise<SkillRecording> {
-  if (wall?.ok === false) assert.fail(describeSandboxFailure(wall.error));
-  if (!wall) return (await testSkill({ skill: source, manifest, input, grants: GRANTS })).recording;
-  const recorded = await wall.value.run(input);
+  if (runner?.ok === false) assert.fail(describeSandboxFailure(runner.error));
+  if (!runner)
+    return (await testSkill({ skill: source, manifest, input, grants: GRANTS })).recording;
+  const recorded = await runner.value.run(input);
   return recorded.ok ? recorded.value : assert.fail(recorded.error.message);
 }
 

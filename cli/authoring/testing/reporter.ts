@@ -3,7 +3,7 @@
  * https://nodejs.org/api/test.html#custom-reporters
  */
 import { fileURLToPath } from 'node:url';
-import { type CaseLine, GAVE, TEST_HEAP_MIB } from './case-lines.ts';
+import { type CaseLine, OUTPUT_PREFIX, TEST_HEAP_MIB } from './case-lines.ts';
 
 /** The fields of test events that the reporter reads. Not every event has all of them. */
 interface TestEvent {
@@ -25,7 +25,7 @@ interface TestEvent {
 const MESSAGE_CHARACTERS = 4_000;
 
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
-  let said = '';
+  let example = '';
   let printed = '';
   for await (const { type, data } of events) {
     const place = fileOf(type, data);
@@ -35,16 +35,16 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
       printed = (printed + (data.message ?? '')).slice(-MESSAGE_CHARACTERS);
     else if (type === 'test:diagnostic') {
       const { message = '' } = data;
-      if (message.startsWith(GAVE)) said = message.slice(GAVE.length);
+      if (message.startsWith(OUTPUT_PREFIX)) example = message.slice(OUTPUT_PREFIX.length);
     } else if (type === 'test:pass' || type === 'test:fail') {
       if (data.details?.type === 'suite') continue;
       const found = caseOf(type === 'test:pass', data, printed);
       if (found) yield line(found);
       printed = '';
     }
-    if (said !== '') {
-      const [name = '', output = ''] = said.split('\n', 2);
-      said = '';
+    if (example !== '') {
+      const [name = '', output = ''] = example.split('\n', 2);
+      example = '';
       yield line({ kind: 'gave', name, output });
     }
   }

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 
-const DOORS: Readonly<Record<string, string>> = {
+const ENTRY_POINTS: Readonly<Record<string, string>> = {
   skein: 'index',
   'skein/plan': 'plan',
   'skein/skill': 'skill',
@@ -14,15 +14,17 @@ const DOORS: Readonly<Record<string, string>> = {
 };
 
 /** Resolves to sources in a checkout, and to compiled files in an installed package. */
-function urlOf(door: string): string {
-  const source = new URL(`../../../${door}.ts`, import.meta.url);
-  return existsSync(source) ? source.href : new URL(`../../../${door}.js`, import.meta.url).href;
+function urlOf(entryPoint: string): string {
+  const source = new URL(`../../../${entryPoint}.ts`, import.meta.url);
+  return existsSync(source)
+    ? source.href
+    : new URL(`../../../${entryPoint}.js`, import.meta.url).href;
 }
 
 registerHooks({
   resolve: (specifier, context, next) => {
-    const door = Object.hasOwn(DOORS, specifier) ? DOORS[specifier] : undefined;
-    if (door === undefined) return next(specifier, context);
-    return { url: urlOf(door), shortCircuit: true };
+    const entryPoint = Object.hasOwn(ENTRY_POINTS, specifier) ? ENTRY_POINTS[specifier] : undefined;
+    if (entryPoint === undefined) return next(specifier, context);
+    return { url: urlOf(entryPoint), shortCircuit: true };
   },
 });

@@ -25,7 +25,7 @@ import { packageOf } from '../../../skills/index.ts';
 const START_WALL_MS = 1_767_225_600_000;
 const CORRELATION_ID = '0123456789abcdef0123456789abcdef' as CorrelationId;
 
-export interface Wall {
+export interface SandboxRunner {
   readonly run: (input: Json) => Promise<Result<SkillRecording>>;
   readonly close: () => Promise<void>;
 }
@@ -40,11 +40,11 @@ export async function probeSandbox(): Promise<Result<void>> {
 }
 
 /** Fails with SANDBOX_UNSUPPORTED or SANDBOX_UNAVAILABLE. */
-export async function openWall(
+export async function startSandboxRunner(
   source: string,
   manifest: SkillManifest,
   given: CapabilityGrants,
-): Promise<Result<Wall>> {
+): Promise<Result<SandboxRunner>> {
   const clock = { ...realPorts.clock, wallMs: () => START_WALL_MS };
   const ports = { ...realPorts, clock };
   const sandbox = await startSandbox({ ports, processes: realProcesses, warmHosts: 0 });

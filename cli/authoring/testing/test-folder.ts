@@ -74,12 +74,12 @@ export async function testSkillFolder(
     const file = join(work, 'cases.json');
     await writeFile(file, JSON.stringify(job));
     const hasCases = job.examples.length + job.tapes.length > 0;
-    const run = (files: readonly string[]): Promise<Ran> =>
+    const run = (files: readonly string[]): Promise<TestResults> =>
       files.length === 0 ? Promise.resolve(NOTHING) : runTests(folder, files, file, signal);
     const first = await run(hasCases ? [fileURLToPath(own('cases-main'))] : []);
-    const ran = together(
+    const ran = merged(
       first,
-      first.cases.some(isBoundless) ? NOT_RUN : await run(await testsIn(folder)),
+      first.cases.some(exceededLimit) ? NOT_RUN : await run(await testsIn(folder)),
     );
     const ok = ran.fault === null && ran.cases.every((each) => each.ok);
     return success({ name, version, ok, types, notes, ...ran });
@@ -88,17 +88,17 @@ export async function testSkillFolder(
   }
 }
 
-type Ran = Pick<FolderReport, 'cases' | 'gave' | 'printed' | 'fault'>;
-const NOTHING: Ran = { cases: [], gave: [], printed: '', fault: null };
-const NOT_RUN: Ran = {
+type TestResults = Pick<FolderReport, 'cases' | 'gave' | 'printed' | 'fault'>;
+const NOTHING: TestResults = { cases: [], gave: [], printed: '', fault: null };
+const NOT_RUN: TestResults = {
   ...NOTHING,
   fault:
     'your tests were skipped: an example exceeded its CPU or memory limit, and tests run without those limits',
 };
-const isBoundless = ({ ok, message }: CaseReport): boolean =>
+const exceededLimit = ({ ok, message }: CaseReport): boolean =>
   !ok && /SKILL_(CPU|HEAP)_EXCEEDED/.test(message ?? '');
 
-const together = (first: Ran, then: Ran): Ran => ({
+const merged = (first: TestResults, then: TestResults): TestResults => ({
   cases: [...first.cases, ...then.cases],
   gave: [...first.gave, ...then.gave],
   printed: first.printed + then.printed,
@@ -146,7 +146,7 @@ async function runTests(
   files: readonly string[],
   job: string,
   signal: AbortSignal | undefined,
-): Promise<Ran> {
+): Promise<TestResults> {
   const { exitCode, output, fault } = await runProgram({
     file: process.execPath,
     args: [
@@ -182,12 +182,12 @@ async function runTests(
     cases,
     gave: lines.flatMap((line) => (line.kind === 'gave' ? [line] : [])),
     printed: lines.flatMap((line) => (line.kind === 'printed' ? [line.text] : [])).join(''),
-    fault: fault === undefined ? silent : `${fault}; ${underWay(lines, folder)}`,
+    fault: fault === undefined ? silent : `${fault}; ${unfinishedFiles(lines, folder)}`,
   };
 }
 
 /** Names the files that started but did not finish. */
-function underWay(lines: readonly CaseLine[], folder: string): string {
+function unfinishedFiles(lines: readonly CaseLine[], folder: string): string {
   const files = new Set<string>();
   for (const each of lines) {
     if (each.kind === 'begun') files.add(relative(folder, each.file));

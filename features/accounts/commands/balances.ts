@@ -3,16 +3,20 @@
  * commands treat them as one.
  */
 
-import { type AskedNodes, type EachNodeOptions, withNodes } from '../../../cli/shared/each-node.ts';
+import {
+  type EachNodeOptions,
+  type NodeClients,
+  withNodes,
+} from '../../../cli/shared/each-node.ts';
 import {
   bold,
   dim,
-  folded,
   green,
   printJson,
   printLine,
   printNote,
   shortTime,
+  wrap,
 } from '../../../cli/shared/output.ts';
 import { errorOf, failure, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -72,7 +76,7 @@ function showEntry({ atMs, order, moves }: Entry, account: string): void {
     sum(moves.flatMap((move) => (move[end] === account ? move.amount : [])));
   const change = of('to') - of('from');
   const signed = `${change > 0n ? '+' : ''}${change}`.padStart(10);
-  printLine(`${shortTime(atMs)} ${signed}  ${folded(describeOrder(order), 27)}`);
+  printLine(`${shortTime(atMs)} ${signed}  ${wrap(describeOrder(order), 27)}`);
 }
 
 /** Describes a ledger order in one line. */
@@ -101,10 +105,10 @@ export const transferCommand = (move: Move, options: TransferOptions) =>
     else if (shares.length === 0) printLine(`${id} was already posted. Nothing changed.`);
     else
       printLine(
-        folded(`${green('posted')} ${move.amount} from ${move.from} to ${move.to}, as ${id}`, 2),
+        wrap(`${green('posted')} ${move.amount} from ${move.from} to ${move.to}, as ${id}`, 2),
       );
     if (!json && nodes.length > 1 && each.length > 0)
-      printLine(dim(`  ${folded(each.join(', '), 2)}`));
+      printLine(dim(`  ${wrap(each.join(', '), 2)}`));
     return 0;
   });
 
@@ -112,7 +116,7 @@ export const transferCommand = (move: Move, options: TransferOptions) =>
  * Splits the rest of a transfer evenly over the nodes that have not posted their share, as far as
  * their balances allow.
  */
-async function sharesOf({ from, to, amount }: Move, id: string, nodes: AskedNodes) {
+async function sharesOf({ from, to, amount }: Move, id: string, nodes: NodeClients) {
   const refuse = (argument: string, found: string, expected: string) =>
     valueIn(failure('ARGUMENT_INVALID', { argument, found, expected }));
   if (!/^[1-9]\d{0,39}$/.test(amount))

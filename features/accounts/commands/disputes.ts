@@ -1,10 +1,13 @@
 /** `skein dispute`: lists results that spot checks found wrong, and lets anyone re-check them. */
 
 import { writeNew } from '../../../cli/runs/replay.ts';
-import { type AskedNodes, type EachNodeOptions, withNodes } from '../../../cli/shared/each-node.ts';
+import {
+  type EachNodeOptions,
+  type NodeClients,
+  withNodes,
+} from '../../../cli/shared/each-node.ts';
 import {
   bold,
-  folded,
   type GlobalOptions,
   green,
   printJson,
@@ -12,6 +15,7 @@ import {
   printNote,
   reportError,
   shortTime,
+  wrap,
 } from '../../../cli/shared/output.ts';
 import { userName } from '../../../cli/shared/user-name.ts';
 import { failure, preview, valueIn } from '../../../contracts/index.ts';
@@ -22,7 +26,7 @@ import { type DisputeFile, readDispute, ruleOn } from '../dispute-file.ts';
 import type { Dispute } from '../ledger/tables.ts';
 
 /** Returns all disputes, oldest first, each with a client for the node that opened it. */
-export async function disputesOf(nodes: AskedNodes) {
+export async function disputesOf(nodes: NodeClients) {
   const asked = nodes.map(async ({ ask }) =>
     (await ask<Dispute[]>('disputes')).map((dispute) => ({ ...dispute, ask })),
   );
@@ -104,6 +108,6 @@ export async function replayCommand(file: string, { json }: GlobalOptions): Prom
   if (json) printJson({ verdict, claim, answer, here });
   else printLine(bold(VERDICTS[verdict]));
   for (const [name, text] of json ? [] : Object.entries(lines))
-    printLine(`${name.padEnd(10)} ${folded(text, 11)}`);
+    printLine(`${name.padEnd(10)} ${wrap(text, 11)}`);
   return verdict === 'wrong' ? 0 : 1;
 }

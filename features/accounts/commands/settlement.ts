@@ -5,15 +5,15 @@
 import { appendFileSync, rmSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type AskedNode, type EachNodeOptions, withNodes } from '../../../cli/shared/each-node.ts';
+import { type EachNodeOptions, type NodeClient, withNodes } from '../../../cli/shared/each-node.ts';
 import {
-  folded,
   green,
   printJson,
   printLine,
   printNote,
   red,
   reportError,
+  wrap,
 } from '../../../cli/shared/output.ts';
 import {
   canonicalJson,
@@ -35,7 +35,7 @@ export interface CheckOptions extends EachNodeOptions {
   readonly bills?: boolean;
 }
 
-const NEWS_ENTRIES = 25_000;
+const PROGRESS_ENTRIES = 25_000;
 
 export const exportCommand = (folder: string, options: EachNodeOptions) =>
   withNodes(options, async (nodes) => {
@@ -46,7 +46,7 @@ export const exportCommand = (folder: string, options: EachNodeOptions) =>
       isMade = makeFolder(folder);
       if (!isMade) return unwritable('the directory already exists; choose another name');
       const written = [];
-      for (const node of nodes) written.push(await exportBooks(node, folder));
+      for (const node of nodes) written.push(await exportLedger(node, folder));
       if (options.json) printJson(written);
       for (const { file, entries } of options.json ? [] : written)
         printLine(`${green('written')} ${file}, .settlement, .journal: ${entries} entries`);
@@ -60,7 +60,7 @@ export const exportCommand = (folder: string, options: EachNodeOptions) =>
     }
   });
 
-async function exportBooks({ ask }: AskedNode, folder: string) {
+async function exportLedger({ ask }: NodeClient, folder: string) {
   const seal = await ask<Seal>('seal');
   const fileOf = (ending: string) => join(folder, `${seal.keeper}.${ending}`);
   const write = (ending: string, lines: readonly string[]) =>
@@ -106,7 +106,7 @@ async function settle(file: string, onEntry?: (entry: Entry) => void): Promise<R
   try {
     await using handle = await open(file);
     const found = await checkBooks(handle.readLines(), (entry) => {
-      if (entry.number % NEWS_ENTRIES === 0) printNote(`${entry.number} entries verified`);
+      if (entry.number % PROGRESS_ENTRIES === 0) printNote(`${entry.number} entries verified`);
       onEntry?.(entry);
     });
     return typeof found === 'string'
@@ -123,10 +123,10 @@ export async function checkCommand(file: string, options: CheckOptions): Promise
   const earlier = after === undefined ? success(undefined) : await settle(after);
   if (!earlier.ok) return reportError(earlier.error, json);
   let hasGrown = !earlier.value?.entries;
-  const fates = new Fates();
+  const statuses = new JobStatuses();
   const found = await settle(file, (entry) => {
     hasGrown ||= entry.hash === earlier.value?.hash;
-    if (options.bills) fates.take(entry);
+    if (options.bills) statuses.take(entry);
   });
   if (!found.ok) return reportError(found.error, json);
   const { keeper, entries, root, accounts } = found.value;
@@ -140,15 +140,15 @@ export async function checkCommand(file: string, options: CheckOptions): Promise
     );
     if (accounts.length > 0) showBalances(accounts);
   } else if (!options.bills) printJson(found.value);
-  return options.bills ? compareBills(keeper, fates, options) : 0;
+  return options.bills ? compareBills(keeper, statuses, options) : 0;
 }
 
 const LATER_MS = 86_400_000;
 const [PAID, LATER] = ['paid', 'newer than these books'];
 
 /** Tracks the payment status of each job in a ledger. */
-class Fates {
-  readonly #said = new Map<string, string>();
+class JobStatuses {
+  readonly #statuses = new Map<string, string>();
   /** Manual transfers out of node accounts by the ledger owner, such as payouts. */
   readonly taken: Entry['moves'][number][] = [];
   #lastMs = 0;
@@ -156,28 +156,28 @@ class Fates {
   take({ order, moves, atMs }: Entry): void {
     this.#lastMs = atMs;
     if (order.kind === 'transfer' && /^(earned|stake):/.test(order.from)) this.taken.push(...moves);
-    if (order.kind === 'hold') this.#said.set(order.job, 'still held');
+    if (order.kind === 'hold') this.#statuses.set(order.job, 'still held');
     if (order.kind === 'convict')
-      this.#said.set(`${order.claim.job} earned:${order.claim.node}`, 'disputed');
+      this.#statuses.set(`${order.claim.job} earned:${order.claim.node}`, 'disputed');
     if (order.kind !== 'settle' && order.kind !== 'release') return;
     const job = order.kind === 'settle' ? order.claim.job : order.job;
-    this.#said.set(
+    this.#statuses.set(
       job,
       `not paid: ${order.kind === 'release' ? order.note : 'the vote did not count'}`,
     );
-    for (const { to } of moves) this.#said.set(`${job} ${to}`, PAID);
+    for (const { to } of moves) this.#statuses.set(`${job} ${to}`, PAID);
     if (order.kind === 'settle' && order.feeBasisPoints)
-      this.#said.set(
+      this.#statuses.set(
         `${job} earned:${order.claim.node}`,
         `${PAID}, less a fee of ${order.feeBasisPoints / 100} %`,
       );
   }
 
   of({ job, node, atMs }: Bill): string {
-    const said = this.#said.get(`${job} earned:${node}`) ?? this.#said.get(job);
+    const text = this.#statuses.get(`${job} earned:${node}`) ?? this.#statuses.get(job);
     // A ledger owner who omits jobs could also backdate its entries.
     const sinceMs = Math.max(this.#lastMs, realPorts.clock.wallMs() - LATER_MS);
-    return said ?? (atMs > sinceMs ? LATER : 'missing in these books');
+    return text ?? (atMs > sinceMs ? LATER : 'missing in these books');
   }
 }
 
@@ -185,7 +185,7 @@ class Fates {
  * @returns 0 only if there are bills, all that the ledger could contain are paid, and no earnings
  * went to another party
  */
-const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
+const compareBills = (keeper: string, statuses: JobStatuses, options: CheckOptions) =>
   withNodes(options, async (nodes) => {
     const bills: Bill[] = [];
     for (const { ask } of nodes)
@@ -194,7 +194,7 @@ const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
         bills.push(...page.filter((bill) => bill.keeper === keeper));
         [daysAgo, after] = page.length > 0 ? [daysAgo, after + page.length] : [daysAgo - 1, 0];
       }
-    const rows = [...Map.groupBy(bills, (bill) => fates.of(bill))].map(([fate, all]) => ({
+    const rows = [...Map.groupBy(bills, (bill) => statuses.of(bill))].map(([fate, all]) => ({
       fate,
       bills: all.length,
       jobs: all.map(({ job }) => job),
@@ -207,11 +207,11 @@ const compareBills = (keeper: string, fates: Fates, options: CheckOptions) =>
         `\nThe nodes in ${options.data} sent ${bills.length} bills to this ledger's owner.`,
       );
     for (const row of options.json ? [] : rows) {
-      const said = `${row.bills} for ${row.units} units: ${row.fate}`;
-      printLine(`  ${isGood(row) ? said : red(folded(`${said}; use --json to list the jobs`, 4))}`);
+      const text = `${row.bills} for ${row.units} units: ${row.fate}`;
+      printLine(`  ${isGood(row) ? text : red(wrap(`${text}; use --json to list the jobs`, 4))}`);
     }
     const own = new Set(bills.map(({ node }) => node));
-    const taken = fates.taken.filter(({ from }) => own.has(from.replace(/^\w+:/, '')));
+    const taken = statuses.taken.filter(({ from }) => own.has(from.replace(/^\w+:/, '')));
     for (const { from, to, amount } of taken)
       printNote(
         `  ${amount} from ${from} ${to === 'outside' ? 'recorded as paid out' : `transferred to ${to}`}`,

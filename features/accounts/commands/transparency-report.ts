@@ -5,13 +5,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { askJournals } from '../../../cli/shared/ask-node.ts';
-import { type AskedNodes, withNodes } from '../../../cli/shared/each-node.ts';
+import { type NodeClients, withNodes } from '../../../cli/shared/each-node.ts';
 import {
-  folded,
   type GlobalOptions,
   printJson,
   printLine,
   reportError,
+  wrap,
 } from '../../../cli/shared/output.ts';
 import { failure } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -28,12 +28,12 @@ export interface ReportOptions extends GlobalOptions {
   readonly since?: number;
 }
 
-const USUAL_MS = 30 * 86_400_000;
+const DEFAULT_PERIOD_MS = 30 * 86_400_000;
 
 export async function reportCommand(options: ReportOptions): Promise<number> {
   const { data, json } = options;
   const nowMs = realPorts.clock.wallMs();
-  const { since: sinceMs = nowMs - USUAL_MS } = options;
+  const { since: sinceMs = nowMs - DEFAULT_PERIOD_MS } = options;
   const [since = '', until] = [sinceMs, nowMs].map((ms) => new Date(ms).toISOString().slice(0, 16));
   if (sinceMs > nowMs) {
     const wrong = { argument: '--since', found: since, expected: 'a time in the past' };
@@ -45,9 +45,9 @@ export async function reportCommand(options: ReportOptions): Promise<number> {
     return reportError(failure('FILE_UNREADABLE', { file, reason }).error, json);
   }
   // Starting a temporary node adds to its audit log, so the ledgers are read before the audit logs.
-  let books: Readonly<Record<string, Figures>> = {};
+  let ledgers: Readonly<Record<string, Counts>> = {};
   const code = await withNodes(options, async (nodes) => {
-    books = await ofBooks(nodes, sinceMs);
+    ledgers = await ofLedgers(nodes, sinceMs);
     return 0;
   });
   if (code !== 0) return code;
@@ -58,12 +58,12 @@ export async function reportCommand(options: ReportOptions): Promise<number> {
   const cohorts = readCohorts(data);
   if (!cohorts.ok) return reportError(cohorts.error, json);
   const { approvals, others, lastHash } = audit.value;
-  const sections: Readonly<Record<string, Figures>> = {
+  const sections: Readonly<Record<string, Counts>> = {
     Runs: ofRuns(ends.value),
     Policy: ofPolicy(audit.value),
     Approvals: approvals,
     'Other records (each node has its own of one halt)': others,
-    ...books,
+    ...ledgers,
     'Admission, of all time': cohorts.value
       ? {
           'open cohort': openCohort(cohorts.value.file, cohorts.value.seen).name,
@@ -76,10 +76,10 @@ export async function reportCommand(options: ReportOptions): Promise<number> {
   return 0;
 }
 
-type Figures = Readonly<Record<string, number | string>>;
+type Counts = Readonly<Record<string, number | string>>;
 
 const sum = (counts: readonly number[]): number => counts.reduce((all, each) => all + each, 0);
-const named = (word: string, counts: readonly (readonly [string, number])[]): Figures =>
+const named = (word: string, counts: readonly (readonly [string, number])[]): Counts =>
   Object.fromEntries(counts.map(([name, count]) => [`${word} ${name}`, count]));
 
 /** Checks the nodes of the directory's last start. */
@@ -90,13 +90,13 @@ function missingJournals(data: string): readonly string[] {
   return folders.map((folder) => join(folder, 'journal.db')).filter((file) => !existsSync(file));
 }
 
-const ofRuns = ({ OK: succeeded = 0, ...failed }: Ends): Figures => ({
+const ofRuns = ({ OK: succeeded = 0, ...failed }: Ends): Counts => ({
   ended: succeeded + sum(Object.values(failed)),
   succeeded,
   ...named('with', Object.entries(failed).sort()),
 });
 
-function ofPolicy({ skills, policies, policiesRefused, uncounted }: AuditSummary): Figures {
+function ofPolicy({ skills, policies, policiesRefused, uncounted }: AuditSummary): Counts {
   const held = sum(skills.map(({ codes }) => codes.APPROVAL_REQUIRED ?? 0));
   return {
     'versions loaded': new Set(policies.map(({ hash }) => hash)).size,
@@ -110,7 +110,7 @@ function ofPolicy({ skills, policies, policiesRefused, uncounted }: AuditSummary
   };
 }
 
-async function ofBooks(nodes: AskedNodes, sinceMs: number): Promise<Record<string, Figures>> {
+async function ofLedgers(nodes: NodeClients, sinceMs: number): Promise<Record<string, Counts>> {
   const disputes = (await disputesOf(nodes)).filter(({ atMs }) => atMs >= sinceMs);
   const balances = await Promise.all(nodes.map(({ ask }) => ask<Balance[]>('balances')));
   const kinds = Map.groupBy(balances.flat(), ({ account }) => account.split(':')[0] ?? '');
@@ -127,7 +127,7 @@ async function ofBooks(nodes: AskedNodes, sinceMs: number): Promise<Record<strin
   };
 }
 
-function show(period: string, sections: Record<string, Figures>, lastHash: string | null): void {
+function show(period: string, sections: Record<string, Counts>, lastHash: string | null): void {
   printLine(`# Transparency report\n\n${period}`);
   for (const [title, figures] of Object.entries(sections)) {
     const rows = Object.entries(figures).map(([name, value]) => `- ${name}: ${value}`);
@@ -135,7 +135,7 @@ function show(period: string, sections: Record<string, Figures>, lastHash: strin
   }
   const limits =
     'Not counted: expired runs, requests rejected before they became runs, and other data directories.';
-  printLine(`\n## Source\n\n${folded(`${limits} The audit logs end with these hashes:`, 0)}\n`);
+  printLine(`\n## Source\n\n${wrap(`${limits} The audit logs end with these hashes:`, 0)}\n`);
   for (const hash of lastHash?.split(' ') ?? ['none (the logs are empty)'])
     printLine(`    ${hash}`);
 }

@@ -3,12 +3,12 @@
 import { askNode } from '../../../cli/shared/ask-node.ts';
 import {
   dim,
-  folded,
   type GlobalOptions,
   printJson,
   printLine,
   printNote,
   reportError,
+  wrap,
 } from '../../../cli/shared/output.ts';
 import { DEFAULT_TENANT, failure, printable, type TenantId } from '../../../contracts/index.ts';
 import type { QueryAnswers } from '../../../runtime/index.ts';
@@ -45,8 +45,8 @@ async function agentsCommand({ data, json, tenant }: MemoryOptions): Promise<num
   const found = await askNode<QueryAnswers['agents']>(data, {
     path: '/v1/queries',
     body: query,
-    isQuestion: true,
-    isOfCluster: true,
+    isReadOnly: true,
+    isClusterWide: true,
   });
   if (!found.ok) return reportError(found.error, json);
   if (json) printJson(found.value);
@@ -74,8 +74,8 @@ async function recallCommand(
   const found = await askNode<QueryAnswers['relevant-memories']>(data, {
     path: '/v1/queries',
     body: query,
-    isQuestion: true,
-    isOfCluster: true,
+    isReadOnly: true,
+    isClusterWide: true,
   });
   if (!found.ok) return reportError(found.error, json);
   const { facts, leftOut } = found.value;
@@ -85,8 +85,8 @@ async function recallCommand(
   for (const { id, text, about, atMs } of json ? [] : facts) {
     const day = new Date(atMs).toISOString().slice(0, 10);
     printLine(dim(`${id}  ${day}`));
-    if (about !== undefined) printLine(`  ${folded(`about ${plain(about)}`, 2)}`);
-    printLine(`  ${folded(plain(text), 2)}`);
+    if (about !== undefined) printLine(`  ${wrap(`about ${plain(about)}`, 2)}`);
+    printLine(`  ${wrap(plain(text), 2)}`);
   }
   if (!json && leftOut.length > 0)
     printLine(dim(`${countOf(leftOut.length)} omitted to stay within ${tokens} tokens`));
@@ -103,7 +103,7 @@ async function forgetCommand(
   const gone = await askNode<number>(data, {
     path: `/v1/memories/${encodeURIComponent(agent)}/forget`,
     body: { tenant, ids },
-    isOfCluster: true,
+    isClusterWide: true,
   });
   if (!gone.ok) return reportError(gone.error, json);
   if (json) printJson({ forgotten: gone.value });

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { ControlClient } from '../../../api/control/client.ts';
 import {
   bold,
-  folded,
   type GlobalOptions,
   printJson,
   printLine,
   printNote,
   reportError,
   shortTime,
+  wrap,
 } from '../../../cli/shared/output.ts';
 import { memberListsOf } from '../../../cluster/index.ts';
 import { failure, type TimerHandle } from '../../../contracts/index.ts';
@@ -49,8 +49,8 @@ async function aliveIn(dataDir: string): Promise<number | undefined> {
  */
 export function watchCohorts(dataDir: string): () => void {
   const { clock, timers } = realPorts;
-  let toldOf = '';
-  const look = async (): Promise<string | undefined> => {
+  let lastNote = '';
+  const check = async (): Promise<string | undefined> => {
     const first = readCohorts(dataDir);
     if (!first.ok || !first.value)
       return first.ok ? undefined : `${first.error.message}; no node can join`;
@@ -68,15 +68,15 @@ export function watchCohorts(dataDir: string): () => void {
     return isOpened ? `cohort ${openCohort(file, next).name} is open` : undefined;
   };
   let timer: TimerHandle | undefined;
-  const again = (): void => {
+  const scheduleCheck = (): void => {
     timer = timers.after(LOOK_EVERY_MS, async () => {
-      const said = (await look()) ?? '';
-      if (said !== '' && said !== toldOf) printNote(said);
-      toldOf = said;
-      if (timer) again();
+      const note = (await check()) ?? '';
+      if (note !== '' && note !== lastNote) printNote(note);
+      lastNote = note;
+      if (timer) scheduleCheck();
     });
   };
-  again();
+  scheduleCheck();
   return () => {
     timer?.cancel();
     timer = undefined;
@@ -98,22 +98,22 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   const open = openCohort(file, seen);
   const { own, all } = memberListsOf(data);
   const [taken, alive = null] = [seatsTaken(own, all), await aliveIn(data)];
-  const guests = own.filter(({ seats }) => seats !== undefined).length;
+  const invited = own.filter(({ seats }) => seats !== undefined).length;
   const watch = seen.watch?.cohort === open.name ? seen.watch : undefined;
   const { kept, refused } = seen;
   if (json) {
-    printJson({ open, taken, guests, alive, watch: watch ?? null, kept, refused });
+    printJson({ open, taken, guests: invited, alive, watch: watch ?? null, kept, refused });
     return 0;
   }
   for (const each of kept) {
     printLine(`${bold(each.cohort)} met its objectives`);
     row('when', `${shortTime(each.sinceMs)} to ${shortTime(each.lookedMs)}`);
-    row('ran', `${lasting(each.keptMs)}, with up to ${each.aliveMost} nodes; ${runsOf(each)}`);
+    row('ran', `${formatPeriod(each.keptMs)}, with up to ${each.aliveMost} nodes; ${runsOf(each)}`);
   }
   printLine(`${bold(open.name)} is open`);
   row(
     'seats',
-    `${taken} of ${open.nodes} taken, by ${guests} invited member${guests === 1 ? '' : 's'} and the cluster itself`,
+    `${taken} of ${open.nodes} taken, by ${invited} invited member${invited === 1 ? '' : 's'} and the cluster itself`,
   );
   row(
     'alive',
@@ -124,7 +124,7 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   row(
     'ran',
     watch
-      ? `${lasting(watch.keptMs)} since ${shortTime(watch.sinceMs)}; ${runsOf(watch)}`
+      ? `${formatPeriod(watch.keptMs)} since ${shortTime(watch.sinceMs)}; ${runsOf(watch)}`
       : 'not measured yet',
   );
   if (watch?.misses)
@@ -136,12 +136,11 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   return 0;
 }
 
-const row = (name: string, text: string): void =>
-  printLine(`  ${name.padEnd(9)}${folded(text, 11)}`);
+const row = (name: string, text: string): void => printLine(`  ${name.padEnd(9)}${wrap(text, 11)}`);
 const runsOf = ({ runs, notWell }: Watch): string => `${runs} runs, ${notWell} failed`;
 
 /** Formats a duration, rounded down. */
-function lasting(ms: number): string {
+function formatPeriod(ms: number): string {
   const [seconds, minutes, hours] = [1e3, 60e3, 3_600e3].map((unit) => Math.floor(ms / unit)) as [
     number,
     number,

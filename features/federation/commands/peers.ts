@@ -7,15 +7,15 @@ import { join } from 'node:path';
 import { parseDocument, stringify } from 'yaml';
 import {
   bold,
-  folded,
+  formatDuration,
   type GlobalOptions,
   green,
-  milliseconds,
   printJson,
   printLine,
   printNote,
   red,
   reportError,
+  wrap,
 } from '../../../cli/shared/output.ts';
 import { failure, printable, type Result, reasonOf, success } from '../../../contracts/index.ts';
 import { realHttpClient, realPorts } from '../../../host/index.ts';
@@ -40,7 +40,7 @@ export async function peersCommand({ data, json }: GlobalOptions): Promise<numbe
   const read = federationIn(data);
   if (!read.ok) return reportError(read.error, json);
   const { name, key, offers = [], gateway, peers } = read.value;
-  const seen = await Promise.all(peers.map((peer) => look(read.value, peer)));
+  const seen = await Promise.all(peers.map((peer) => probe(read.value, peer)));
   if (json) printJson({ name, key: key.text, offers, peers: seen });
   else {
     printLine(`${bold(printable(name))} (this cluster)`);
@@ -53,7 +53,7 @@ export async function peersCommand({ data, json }: GlobalOptions): Promise<numbe
   return seen.some(({ problem }) => problem !== null) ? 1 : 0;
 }
 
-async function look(federation: Federation, peer: Peer) {
+async function probe(federation: Federation, peer: Peer) {
   const { clock } = realPorts;
   const url = peer.url === undefined ? null : withoutPassword(peer.url);
   const known = { name: peer.name, key: peer.key, url, offers: null, answerMs: null };
@@ -69,9 +69,9 @@ async function look(federation: Federation, peer: Peer) {
   return { ...known, offers, answerMs: clock.monotonicMs() - sinceMs, problem: null };
 }
 
-function show({ name, key, url, offers, answerMs, problem }: Awaited<ReturnType<typeof look>>) {
+function show({ name, key, url, offers, answerMs, problem }: Awaited<ReturnType<typeof probe>>) {
   const answers = answerMs === null ? 'may send work to this cluster' : green('answers');
-  const took = answerMs === null ? '' : ` in ${milliseconds(answerMs)}`;
+  const took = answerMs === null ? '' : ` in ${formatDuration(answerMs)}`;
   printLine(`\n${bold(name)} ${problem === null ? `${answers}${took}` : red('is unavailable')}`);
   row('key', key);
   if (problem !== null) row('why', problem);
@@ -80,7 +80,7 @@ function show({ name, key, url, offers, answerMs, problem }: Awaited<ReturnType<
 }
 
 const row = (name: string, text: string): void =>
-  printLine(`  ${name.padEnd(8)}${folded(printable(text), 10)}`);
+  printLine(`  ${name.padEnd(8)}${wrap(printable(text), 10)}`);
 
 export interface InitPeersOptions extends GlobalOptions {
   readonly offer?: readonly string[];
@@ -158,8 +158,8 @@ function change(
   const file = join(folderOf(data), PEERS_FILE);
   try {
     const before = existsSync(file) ? readFileSync(file, 'utf8') : stringify({ name: 'new' });
-    const sound = parsePeers(before, file, key);
-    if (!sound.ok) return sound;
+    const current = parsePeers(before, file, key);
+    if (!current.ok) return current;
     const document = parseDocument(before);
     for (const [path, value] of values) if (value !== undefined) document.setIn(path, value);
     const read = parsePeers(String(document), file, key);

@@ -26,7 +26,7 @@ export async function receiptCommand(
   { data, json, step }: ReceiptOptions,
 ): Promise<number> {
   const body = { kind: 'receipt', run, ...(step === undefined ? {} : { step }) } as const;
-  const asked = await askNode<Receipt>(data, { path: '/v1/queries', body, isQuestion: true });
+  const asked = await askNode<Receipt>(data, { path: '/v1/queries', body, isReadOnly: true });
   if (!asked.ok) return reportError(asked.error, json);
   if (file === '-') {
     printJson(asked.value);

@@ -23,13 +23,13 @@ import { realPorts, runProgram } from '../../../host/index.ts';
 import { packageFile, VERSION } from '../../../host/package-file.ts';
 import type { GroupStatus } from '../../../ops/index.ts';
 
-const LOOK_AGAIN_MS = 100;
+const POLL_MS = 100;
 const START_MS = 60_000;
 
 /** Fails with RELEASE_REFUSED, or UPGRADE_FAILED if the release could not be unpacked. */
-function checked<T>(does: () => T): Result<T> {
+function checked<T>(work: () => T): Result<T> {
   try {
-    return success(does());
+    return success(work());
   } catch (thrown) {
     return thrown instanceof installer.Refused
       ? failure('RELEASE_REFUSED', { reason: thrown.message })
@@ -107,7 +107,7 @@ export async function upgradeCommand(
   if (!running.ok && (isGroupAway || running.error.code !== 'NODE_UNREACHABLE'))
     return reportError(running.error, json);
   const before = running.ok ? running.value.release : undefined;
-  const wanted = wantedOf(release, { ...own.value, now: before?.version ?? VERSION }, options);
+  const wanted = targetRelease(release, { ...own.value, now: before?.version ?? VERSION }, options);
   if (!wanted.ok) return reportError(wanted.error, json);
   const { version, folder } = wanted.value;
   const starts = await runProgram({
@@ -138,7 +138,7 @@ export async function upgradeCommand(
  * Installs or locates the target release, and verifies it. Fails with ARGUMENT_INVALID,
  * RELEASE_REFUSED or UPGRADE_FAILED.
  */
-function wantedOf(
+function targetRelease(
   release: string | undefined,
   { into, key, versions, now }: { into: string; key: string; versions: string[]; now: string },
   { back }: UpgradeOptions,
@@ -182,8 +182,8 @@ async function moveGroup(
   const moved = await moveTo(folder, timeline, options);
   // Nothing has changed if the group is busy with another operation or has no supervisor.
   const isUnmoved = !moved.ok && ['OVERLOADED', 'UPGRADE_FAILED'].includes(moved.error.code);
-  const hasWayBack = !moved.ok && !isUnmoved && existsSync(join(before.folder, 'bin/skein.js'));
-  const back = hasWayBack ? await moveTo(before.folder, timeline, options) : undefined;
+  const canRollBack = !moved.ok && !isUnmoved && existsSync(join(before.folder, 'bin/skein.js'));
+  const back = canRollBack ? await moveTo(before.folder, timeline, options) : undefined;
   await timeline.report(moved.ok ? 'done' : 'failed', { from: before.version, to: folder });
   if (moved.ok || !back) return moved;
   const now = back.ok
@@ -220,7 +220,7 @@ async function moveTo(
         'the supervisor did not restart; the nodes are still running, and `skein up` adopts them';
       return failure('UPGRADE_FAILED', { reason });
     }
-    await sleep(timers, LOOK_AGAIN_MS);
+    await sleep(timers, POLL_MS);
   }
   const done = await new ControlClient(data).redeploy({ timeoutMs }, ({ name, act, detail }) =>
     timeline.note(`${name} ${act}`, { ok: act !== 'failed' && act !== 'turn back', detail }),

@@ -14,9 +14,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import { releaseWithoutNode, standingWithoutNode } from '../../../cli/policy/halt-offline.ts';
+import { activeOrdersOnDisk, releaseWithoutNode } from '../../../cli/policy/halt-offline.ts';
 import { askJournals, askNode } from '../../../cli/shared/ask-node.ts';
-import { startOwnNode } from '../../../cli/shared/temporary-node.ts';
+import { startTemporaryNode } from '../../../cli/shared/temporary-node.ts';
 import { type TenantId, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { closeStores, openStores } from '../../../runtime/data-directory/stores.ts';
@@ -61,7 +61,7 @@ function halt(dataDir: string, reach: 'cluster' | 'local' = 'cluster'): string {
 }
 
 async function own(data: string, flags: object = {}): Promise<SkeinNode> {
-  const started = await startOwnNode({ data, threads: 1, ...flags });
+  const started = await startTemporaryNode({ data, threads: 1, ...flags });
   if (!started.ok) throw new Error(started.error.message);
   nodes.push(started.value);
   return started.value;
@@ -83,7 +83,9 @@ it('what a node keeps is its owner’s alone, whoever made the folder and howeve
 describe('where a group is stopped', FULL, () => {
   it('no node stands in for it, unless the user asks for a local one', async () => {
     const data = stoppedGroup();
-    expect(await startOwnNode({ data })).toMatchObject({ error: { code: 'NODE_UNREACHABLE' } });
+    expect(await startTemporaryNode({ data })).toMatchObject({
+      error: { code: 'NODE_UNREACHABLE' },
+    });
     expect(readdirSync(data).sort()).toEqual(['last-start.json', 'nodes']);
     const outcome = await (await own(data, { local: true })).execute(HELLO);
     expect(outcome).toMatchObject({ ok: true });
@@ -107,13 +109,13 @@ describe('where a group is stopped', FULL, () => {
     expect(await releaseWithoutNode(data, order, { ...said, others: 'away' })).toMatchObject({
       ok: false,
     });
-    expect(standingWithoutNode(data)).toMatchObject([{ id: order }]);
+    expect(activeOrdersOnDisk(data)).toMatchObject([{ id: order }]);
     nodes.pop();
     await node.close();
     expect(await releaseWithoutNode(data, order, { ...said, others: 'away' })).toMatchObject({
       value: [{ record: { id: order, release: said }, confirmations: [{ node: node.id }] }],
     });
-    expect(standingWithoutNode(data)).toEqual([]);
+    expect(activeOrdersOnDisk(data)).toEqual([]);
   });
 
   it.each([

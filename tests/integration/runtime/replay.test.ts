@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { revealsSecret } from '../../../actors/execution.ts';
-import { partingsOf } from '../../../cli/runs/diff.ts';
+import { runDifferences } from '../../../cli/runs/diff.ts';
 import type { Json, RunId, StructuredOutcome } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { type RunRecording, readRecording } from '../../../runs/history/recording.ts';
@@ -187,8 +187,8 @@ it('shows where two runs part: what they were given, or what they were told', as
   rate = 2;
   const [one, dearer, other] = await Promise.all(runs.map(({ runId }) => recordingOf(runId)));
   if (!one || !dearer || !other) throw new Error('there are three');
-  expect(partingsOf(one, one)).toEqual([]);
-  expect(partingsOf(one, dearer)).toEqual([
+  expect(runDifferences(one, one)).toEqual([]);
+  expect(runDifferences(one, dearer)).toEqual([
     {
       what: 'fetch, item 0: what http.request answered',
       pointer: '/body',
@@ -196,7 +196,7 @@ it('shows where two runs part: what they were given, or what they were told', as
       other: '{"cost":{"amount":24}}',
     },
   ]);
-  expect(partingsOf(one, other)).toEqual([
+  expect(runDifferences(one, other)).toEqual([
     { what: 'the input', pointer: '/0', one: 8, other: 9 },
     { what: 'fetch, item 0: what it was given', pointer: '/item', one: 8, other: 9 },
   ]);

@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import {
+  containsLine,
   loadRunbook,
   readRunbook,
   runbookNames,
-  saysSo,
 } from '../../../cli/troubleshoot/runbook.ts';
 import { root } from '../../support/skein-command.ts';
 
@@ -73,10 +73,10 @@ describe('a runbook', () => {
 it('finds the words of a line in what a command has printed, with anything where it says …', () => {
   const output =
     '  n1   n-1   ready\n  n2   n-2   in trouble  0.3 s\n  n2: its journal takes\n    nothing';
-  expect(saysSo(output, 'n2 … in trouble')).toBe(true);
-  expect(saysSo(output, 'its journal takes nothing')).toBe(true);
-  expect(saysSo(output, 'n3 … in trouble')).toBe(false);
-  expect(saysSo(output, 'n2 n-.')).toBe(false);
+  expect(containsLine(output, 'n2 … in trouble')).toBe(true);
+  expect(containsLine(output, 'its journal takes nothing')).toBe(true);
+  expect(containsLine(output, 'n3 … in trouble')).toBe(false);
+  expect(containsLine(output, 'n2 n-.')).toBe(false);
 });
 
 it('every runbook that comes with Skein can be followed, and every one that a message names is there', () => {

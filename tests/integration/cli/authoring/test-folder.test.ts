@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { basename, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import {
-  atEachSave,
   type FolderReport,
   makeSkillFolder,
   testSkillFolder,
+  watchFolder,
   writeSkillTypes,
 } from '../../../../cli/authoring/index.ts';
 import { realTimers } from '../../../../host/index.ts';
@@ -168,7 +168,7 @@ describe('developing', () => {
       const folder = await init('dev');
       const rounds: string[] = [];
       const stop = new AbortController();
-      const ended = atEachSave({
+      const ended = watchFolder({
         folder,
         timers: realTimers,
         signal: stop.signal,
