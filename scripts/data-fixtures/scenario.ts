@@ -36,7 +36,7 @@ export async function play(scenario: Scenario): Promise<Answer> {
   );
   await waitFor('it is ready', () => {
     if (up.child.exitCode !== null) throw new Error(`skein up failed: ${up.stdout}${up.stderr}`);
-    return up.stdout.includes('Ctrl-C ends');
+    return /Ctrl-C (ends|to stop)/.test(up.stdout);
   });
   await addSkills(scenario);
   const values = await storeValues(scenario);

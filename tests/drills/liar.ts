@@ -60,7 +60,7 @@ let said = '';
 up.stdout?.on('data', (chunk) => {
   said += chunk;
 });
-await until('the group is ready', () => said.includes('Ctrl-C ends them all'), STARTS_MS);
+await until('the group is ready', () => said.includes('Ctrl-C to stop all nodes'), STARTS_MS);
 const operators = Array.from(
   { length: count },
   (_, at) => new ControlClient(join(dataDir, 'nodes', `n${at + 1}`)),

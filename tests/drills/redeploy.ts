@@ -38,7 +38,7 @@ async function start(release = root, ...more: readonly string[]) {
   up.stdout?.on('data', (chunk) => {
     said += chunk;
   });
-  await until('the group is ready', () => said.includes('Ctrl-C ends them all'), 120_000);
+  await until('the group is ready', () => said.includes('Ctrl-C to stop all nodes'), 120_000);
   say(said.split('\n').find((line) => line.includes('are ready after')) ?? '');
   return { up, ended };
 }

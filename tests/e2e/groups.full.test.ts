@@ -65,7 +65,7 @@ async function startGroup(...more: readonly string[]): Promise<void> {
   void ended.then(() => {
     isOver = true;
   });
-  const isReady = () => said.includes('Ctrl-C ends them all');
+  const isReady = () => said.includes('Ctrl-C to stop all nodes');
   await until('the group is ready', () => isReady() || isOver, 150_000);
   if (!isReady()) throw new Error((await ended).stdout + (await ended).stderr);
 }

@@ -61,7 +61,7 @@ function up({ dataDir }: Fixture, ...more: string[]) {
 }
 type Started = ReturnType<typeof up>;
 
-const isReady = ({ said }: Started): boolean => said.includes('Ctrl-C ends');
+const isReady = ({ said }: Started): boolean => /Ctrl-C (ends|to stop)/.test(said);
 const settled = (started: Started) =>
   until(
     'it is ready or has ended',
@@ -107,7 +107,7 @@ async function reminderHasFired({ dataDir }: Fixture, url: string): Promise<void
 async function expectWhole(fixture: Fixture, started: Started): Promise<void> {
   const { expected, folder, dataDir } = fixture;
   await settled(started);
-  expect(started.said).toContain('Ctrl-C ends');
+  expect(started.said).toMatch(/Ctrl-C (ends|to stop)/);
   await expectHistory(fixture);
   expectApprovals(await ask(fixture, 'approvals', 'ls'), fixture);
 

@@ -98,7 +98,7 @@ export async function authorSession({
       const isOver = ended.then(() => true);
       await until(
         'the group is ready',
-        async () => said.includes('Ctrl-C ends them all') || Promise.race([isOver, false]),
+        async () => said.includes('Ctrl-C to stop all nodes') || Promise.race([isOver, false]),
         READY_MS,
       );
       return said.split('\n').find((line) => line.includes('are ready after')) ?? said;

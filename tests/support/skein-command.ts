@@ -55,7 +55,7 @@ export async function startSkeinUp(data: string, more: readonly string[]): Promi
   up.stdout?.on('data', (chunk) => {
     said += chunk;
   });
-  await until('it is ready', () => said.includes('Ctrl-C ends'), 150_000);
+  await until('it is ready', () => /Ctrl-C (ends|to stop)/.test(said), 150_000);
   return { up, ended };
 }
 
