@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { valueIn } from '../../contracts/index.ts';
 import { startNode } from '../../runtime/index.ts';
-import { rootBy } from '../support/inclusion.ts';
-import { LedgerWorld, STORY } from '../support/ledger-world.ts';
+import { LedgerWorld, STORY } from '../support/ledger-harness.ts';
+import { rootBy } from '../support/merkle-inclusion.ts';
 import { root } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 

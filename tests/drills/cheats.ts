@@ -3,7 +3,7 @@
  * which cheat together, under audits of 5 %.
  */
 import { parseArgs } from 'node:util';
-import { amongCheats, type Cheat } from '../support/cheats.ts';
+import { amongCheats, type Cheat } from '../support/cheating-cluster.ts';
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values } = parseArgs({

@@ -21,7 +21,7 @@ import * as cohorts from '../../features/cohorts/cohorts.ts';
 import { defineActor } from '../../kernel/index.ts';
 import { settled } from '../../testing.ts';
 import { keyText, type MemberLine, nodeKeyOf, RefusedPackets } from '../../transport/index.ts';
-import { delegationWorld } from '../support/delegation-world.ts';
+import { delegationWorld } from '../support/delegation-harness.ts';
 import { dataDir, skein, startSkeinUp, type Up } from '../support/skein-command.ts';
 import { recordingLog } from '../support/systems.ts';
 import { until } from '../support/until.ts';

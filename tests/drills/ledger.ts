@@ -13,7 +13,7 @@ import { valueIn } from '../../contracts/index.ts';
 import { checkBooks } from '../../features/accounts/ledger/settlement.ts';
 import { realPorts } from '../../host/index.ts';
 import { openSqliteJournal } from '../../store/index.ts';
-import { claimBy, deposit, enrol, LedgerWorld, STORY } from '../support/ledger-world.ts';
+import { claimBy, deposit, enrol, LedgerWorld, STORY } from '../support/ledger-harness.ts';
 import { randomOrders } from '../support/random-orders.ts';
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;

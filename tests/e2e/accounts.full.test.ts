@@ -11,7 +11,7 @@ import type { RunReport } from '../../runs/history/run-report.ts';
 import { startNode } from '../../runtime/index.ts';
 import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
 import { skillFolders } from '../support/skill-folder.ts';
-import { FALSE_HELLO, turncoat } from '../support/turncoat.ts';
+import { FALSE_HELLO, turncoat } from '../support/tampered-node.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 

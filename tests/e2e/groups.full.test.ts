@@ -9,7 +9,7 @@ import type { OperatorReport } from '../../ops/operator-report.ts';
 import { type NodeStatus, startNode } from '../../runtime/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
-import { startOperated } from '../support/operated-server.ts';
+import { startOperated } from '../support/external-nats.ts';
 import { processesWith } from '../support/processes.ts';
 import { startLoad } from '../support/run-load.ts';
 import { dataDir, finished, skein, startSkein, startSkeinUp } from '../support/skein-command.ts';

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../chaos/environment/index.ts';
 import { LIMITS, type TenantId } from '../../contracts/index.ts';
 import { settled } from '../../testing.ts';
-import { delegationWorld, only } from '../support/delegation-world.ts';
+import { delegationWorld, only } from '../support/delegation-harness.ts';
 
 const slow: SimulatedSkill = async (_input, { work }) => {
   await work(20);

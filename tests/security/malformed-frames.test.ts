@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { decodeGossip, encodeGossip } from '../../cluster/membership/gossip-codec.ts';
+import { frameWorld, WAYS } from '../support/frame-harness.ts';
 import { mutated } from '../support/frame-mutations.ts';
-import { frameWorld, WAYS } from '../support/frame-world.ts';
 
 const hex = (text: string): Uint8Array => Buffer.from(text, 'hex');
 const times = (unit: string, count: number): string => unit.repeat(count);

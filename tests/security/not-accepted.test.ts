@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { PACKET, PACKET_HEAD_BYTES, readPacket } from '../../transport/sessions/packet.ts';
-import { frameWorld } from '../support/frame-world.ts';
+import { frameWorld } from '../support/frame-harness.ts';
 
 const EACH = 2_500;
 

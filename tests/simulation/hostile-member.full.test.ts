@@ -13,7 +13,7 @@ import {
   defineActor,
   joinBus,
 } from '../../kernel/index.ts';
-import { below, lie } from '../support/lies.ts';
+import { below, lie } from '../support/forged-messages.ts';
 import { lossyBus, NO_FAULTS } from '../support/lossy-bus.ts';
 import { rounds } from '../support/rounds.ts';
 import { recordingLog } from '../support/systems.ts';

@@ -1,8 +1,8 @@
 /** Owners under partitions, pauses, crashes, lost answers and clocks of different rates: never two at once, always one again. */
 import { describe, expect, it } from 'vitest';
 import type { Json, SharedState } from '../../contracts/index.ts';
-import { heal, type Troubles, trouble } from '../support/ownership-troubles.ts';
-import { OwnershipWorld, type OwnershipWorldOptions } from '../support/ownership-world.ts';
+import { heal, type Troubles, trouble } from '../support/ownership-faults.ts';
+import { OwnershipWorld, type OwnershipWorldOptions } from '../support/ownership-harness.ts';
 import { rounds } from '../support/rounds.ts';
 
 const SEEDS = rounds(320);

@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { type Json, type SharedState, success } from '../../contracts/index.ts';
 import { FULL } from '../support/tiers.ts';
-import { judgeVirtual, troubleVirtual, type Verdict } from '../support/virtual-troubles.ts';
+import { judgeVirtual, troubleVirtual, type Verdict } from '../support/virtual-actor-faults.ts';
 import {
   type VirtualMachine,
   VirtualWorld,
   type VirtualWorldOptions,
-} from '../support/virtual-world.ts';
+} from '../support/virtual-actor-harness.ts';
 
 const SEEDS = Number(process.env.SKEIN_VIRTUAL_SEEDS ?? 60);
 const FIRST_SEED = Number(process.env.SKEIN_VIRTUAL_FIRST ?? 1);

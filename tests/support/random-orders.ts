@@ -5,7 +5,7 @@ import { canonicalJson } from '../../contracts/index.ts';
 import type { Order } from '../../features/accounts/ledger/orders.ts';
 import { disputeIdOf, type Entry } from '../../features/accounts/ledger/postings.ts';
 import { checkBooks } from '../../features/accounts/ledger/settlement.ts';
-import { claimBy, enrol, type LedgerWorld, wordFor } from './ledger-world.ts';
+import { claimBy, enrol, type LedgerWorld, wordFor } from './ledger-harness.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 const ACCOUNTS = [

@@ -6,8 +6,8 @@ import { realPorts } from '../../../host/index.ts';
 import { startNode } from '../../../runtime/index.ts';
 import { createLog } from '../../../telemetry/index.ts';
 import { connectNats, decodeForeign } from '../../../transport/index.ts';
+import { type FrameWorld, frameWorld, WAYS, type Way } from '../../support/frame-harness.ts';
 import { mutated } from '../../support/frame-mutations.ts';
-import { type FrameWorld, frameWorld, WAYS, type Way } from '../../support/frame-world.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { until } from '../../support/until.ts';
 

@@ -21,7 +21,7 @@ import {
   LedgerWorld,
   START_MS,
   wordFor,
-} from '../../support/ledger-world.ts';
+} from '../../support/ledger-harness.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: attacks put anything anywhere, and it reaches the books as it is
 type Op = Readonly<Record<string, any>>;

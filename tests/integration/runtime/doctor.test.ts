@@ -21,7 +21,7 @@ import {
   nodeKeyOf,
 } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
-import { jetStreamIn, LOCALHOST, startOperated, TLS } from '../../support/operated-server.ts';
+import { jetStreamIn, LOCALHOST, startOperated, TLS } from '../../support/external-nats.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
 import { recordingLog } from '../../support/systems.ts';

@@ -4,7 +4,7 @@ import { MemoryIndex, packedVector } from '../../../features/ai/memory/memory-in
 import work from '../../../features/ai/memory/text-thread.ts';
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
 import memory from '../../fixtures/memory/questions.json' with { type: 'json' };
-import { expectDialoguesToReplace, memoryWorld } from '../../support/memory-world.ts';
+import { expectDialoguesToReplace, memoryWorld } from '../../support/agent-memory-harness.ts';
 
 const NO_FACT = { id: '', text: '' };
 

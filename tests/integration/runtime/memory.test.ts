@@ -8,7 +8,11 @@ import { DEFAULT_TENANT, type Json, type TenantId } from '../../../contracts/ind
 import { readEffects, startNode } from '../../../runtime/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
-import { expectDialoguesToReplace, memoryWorld, promptIn } from '../../support/memory-world.ts';
+import {
+  expectDialoguesToReplace,
+  memoryWorld,
+  promptIn,
+} from '../../support/agent-memory-harness.ts';
 import { FULL } from '../../support/tiers.ts';
 
 const world = memoryWorld();

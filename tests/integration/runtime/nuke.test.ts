@@ -20,7 +20,7 @@ import { nuke, refuseInUse } from '../../../ops/nuke/index.ts';
 import { planNuke } from '../../../ops/nuke/plan.ts';
 import { startNode } from '../../../runtime/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
-import { beginNode, tempFolder, use } from '../../support/used-data.ts';
+import { beginNode, tempFolder, use } from '../../support/used-data-dir.ts';
 import { withNats } from '../../support/with-nats.ts';
 
 const open: (() => Promise<unknown>)[] = [];

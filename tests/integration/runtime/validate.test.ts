@@ -23,7 +23,7 @@ import { startTestNats } from '../../support/nats.ts';
 import { recordingLog } from '../../support/systems.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
-import { beginNode, tempFolder, use } from '../../support/used-data.ts';
+import { beginNode, tempFolder, use } from '../../support/used-data-dir.ts';
 import { withNats } from '../../support/with-nats.ts';
 
 const open: (() => Promise<unknown>)[] = [];

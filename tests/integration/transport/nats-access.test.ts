@@ -20,8 +20,8 @@ import {
   welcomeSubject,
 } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
+import { LOCALHOST, startOperated, TLS } from '../../support/external-nats.ts';
 import { openTestState } from '../../support/jetstream.ts';
-import { LOCALHOST, startOperated, TLS } from '../../support/operated-server.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
 import { recordingLog } from '../../support/systems.ts';

@@ -24,10 +24,10 @@ import {
 import { GRANTED } from '../capabilities.ts';
 import { type PlayedHost, playedProcesses, READY } from '../sandbox-fakes.ts';
 import type { Draw } from './draw.ts';
+import { type PlayedWorld, playedEffects, SECRET } from './fake-effects.ts';
+import { policyFor } from './fake-policy.ts';
 import { bytesOfRun, framesOfRun } from './host-lines.ts';
 import { mutatedValue } from './mutate-json.ts';
-import { type PlayedWorld, playedEffects, SECRET } from './played-effects.ts';
-import { policyFor } from './played-policy.ts';
 import { claim, type FuzzTarget } from './run-fuzz.ts';
 
 const EXITS = ['cpu', 'wall', 'heap', 'native-abort', 'killed', 'protocol', 'start-failed'];

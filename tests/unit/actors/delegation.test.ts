@@ -8,7 +8,7 @@ import { type Json, LIMITS, type NodeId } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import type { ActorRef } from '../../../kernel/index.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld, only } from '../../support/delegation-world.ts';
+import { delegationWorld, only } from '../../support/delegation-harness.ts';
 
 const add: SimulatedSkill = async (input) => (input as number) + 1;
 const never: SimulatedSkill = () => new Promise(() => undefined);

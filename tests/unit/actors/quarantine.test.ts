@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { TenantId } from '../../../contracts/index.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld } from '../../support/delegation-world.ts';
+import { delegationWorld } from '../../support/delegation-harness.ts';
 
 const WINDOW_MS = 600_000;
 const faulty: SimulatedSkill = async (input, { abort }) => (input === 'abort' ? abort() : 'done');

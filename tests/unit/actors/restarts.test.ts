@@ -4,7 +4,7 @@ import type { Execution } from '../../../actors/index.ts';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { AskResult } from '../../../kernel/index.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld, only } from '../../support/delegation-world.ts';
+import { delegationWorld, only } from '../../support/delegation-harness.ts';
 
 type World = Awaited<ReturnType<typeof delegationWorld>>;
 

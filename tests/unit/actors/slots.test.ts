@@ -4,7 +4,7 @@ import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { WAIT } from '../../../sandbox/call-table.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld } from '../../support/delegation-world.ts';
+import { delegationWorld } from '../../support/delegation-harness.ts';
 
 const patient: SimulatedSkill = async (_input, { call }) => call(WAIT, 4_000);
 const quick: SimulatedSkill = async () => 'done';

@@ -4,7 +4,7 @@ import { BILL_DAYS, Bills } from '../../../features/accounts/bills.ts';
 import { Refusals } from '../../../features/accounts/refusals.ts';
 import { fingerprintOf } from '../../../host/index.ts';
 import { memoryJournal } from '../../../store/index.ts';
-import { claimBy } from '../../support/ledger-world.ts';
+import { claimBy } from '../../support/ledger-harness.ts';
 
 it('a flood of refusals is on the record to the last one, in few lines', async () => {
   const time = simulatedTime();

@@ -8,9 +8,9 @@ import { type Claim, signClaim } from '../../../features/accounts/ledger/claims.
 import { packageOf } from '../../../skills/index.ts';
 import { unavailable } from '../../../store/index.ts';
 import { settled } from '../../../testing.ts';
-import { amongCheats } from '../../support/cheats.ts';
-import { delegationWorld, only } from '../../support/delegation-world.ts';
-import { deposit } from '../../support/ledger-world.ts';
+import { amongCheats } from '../../support/cheating-cluster.ts';
+import { delegationWorld, only } from '../../support/delegation-harness.ts';
+import { deposit } from '../../support/ledger-harness.ts';
 import { manifestOf } from '../../support/packages.ts';
 import { FULL } from '../../support/tiers.ts';
 

@@ -4,8 +4,8 @@ import { settled } from '../../../chaos/test-kit/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
 import { conditionFault, holds, referencesOf } from '../../../runs/plan/conditions.ts';
 import { readPlan } from '../../../runs/plan/plan-file.ts';
-import { delegationWorld } from '../../support/delegation-world.ts';
-import { runInWorld } from '../../support/run-in-world.ts';
+import { delegationWorld } from '../../support/delegation-harness.ts';
+import { runInWorld } from '../../support/run-simulated-plan.ts';
 
 const scope = {
   input: { region: 'eu', list: [1, 2, 3], many: Array(5_000).fill(1), nothing: null },

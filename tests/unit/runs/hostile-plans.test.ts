@@ -8,8 +8,8 @@ import { HeldOutputs } from '../../../runs/engine/output-memory.ts';
 import { checkPlan } from '../../../runs/plan/plan-file.ts';
 import { resolveReferences } from '../../../runs/plan/references.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld } from '../../support/delegation-world.ts';
-import { runInWorld } from '../../support/run-in-world.ts';
+import { delegationWorld } from '../../support/delegation-harness.ts';
+import { runInWorld } from '../../support/run-simulated-plan.ts';
 
 describe('reading a plan', () => {
   // With time that grows by the square each of these takes minutes.

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld, only } from '../../support/delegation-world.ts';
-import { runInWorld } from '../../support/run-in-world.ts';
+import { delegationWorld, only } from '../../support/delegation-harness.ts';
+import { runInWorld } from '../../support/run-simulated-plan.ts';
 
 const posts: SimulatedSkill = async (_input, { call, work }) => {
   for (;;) {

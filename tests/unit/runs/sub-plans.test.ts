@@ -7,8 +7,8 @@ import type { Json, Plan } from '../../../contracts/index.ts';
 import { withSubPlans } from '../../../runs/plan/sub-plans.ts';
 import { settled } from '../../../testing.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
-import { delegationWorld } from '../../support/delegation-world.ts';
-import { runInWorld } from '../../support/run-in-world.ts';
+import { delegationWorld } from '../../support/delegation-harness.ts';
+import { runInWorld } from '../../support/run-simulated-plan.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-sub-plans-'));
 const write = (name: string, plan: object): void =>

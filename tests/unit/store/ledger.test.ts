@@ -7,7 +7,6 @@ import { commitmentOf } from '../../../features/accounts/ledger/claims.ts';
 import type { Order } from '../../../features/accounts/ledger/orders.ts';
 import { disputeIdOf } from '../../../features/accounts/ledger/postings.ts';
 import { checkBooks } from '../../../features/accounts/ledger/settlement.ts';
-import { rootBy } from '../../support/inclusion.ts';
 import {
   claimBy,
   deposit,
@@ -16,7 +15,8 @@ import {
   START_MS,
   STORY,
   wordFor,
-} from '../../support/ledger-world.ts';
+} from '../../support/ledger-harness.ts';
+import { rootBy } from '../../support/merkle-inclusion.ts';
 import { randomOrders } from '../../support/random-orders.ts';
 
 type Said = Parameters<typeof claimBy>[1];

@@ -4,7 +4,7 @@ import type { CorrelationId, Json, Plan, RunId, TenantId } from '../../contracts
 import { runActor } from '../../runs/engine/run-actor.ts';
 import { RunLog } from '../../runs/history/run-log.ts';
 import { Contents, memoryJournal } from '../../store/index.ts';
-import type { delegationWorld } from './delegation-world.ts';
+import type { delegationWorld } from './delegation-harness.ts';
 
 type World = Awaited<ReturnType<typeof delegationWorld>>;
 

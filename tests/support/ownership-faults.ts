@@ -1,5 +1,5 @@
 /** What goes wrong in a world of owners, drawn from its seed; and the healing. */
-import { KEYS, type Machine, type OwnershipWorld } from './ownership-world.ts';
+import { KEYS, type Machine, type OwnershipWorld } from './ownership-harness.ts';
 
 export interface Troubles {
   /** Processes stand still for up to 8 s. */

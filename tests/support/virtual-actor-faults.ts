@@ -2,7 +2,7 @@
 import type { Fact } from '../../chaos/checkers/checker.ts';
 import { virtualActorsChecker } from '../../chaos/checkers/virtual-actors.ts';
 import type { CounterState } from '../../chaos/workloads/virtual-counter.ts';
-import { VIRTUAL_KEYS, type VirtualMachine, type VirtualWorld } from './virtual-world.ts';
+import { VIRTUAL_KEYS, type VirtualMachine, type VirtualWorld } from './virtual-actor-harness.ts';
 
 /** A lease runs out (2.4 s), watches notice (3 s), every node before the last is waited for, a failed start rests; twice. */
 const HEALED_WITHIN_MS = 20_000;

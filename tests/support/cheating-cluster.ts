@@ -2,8 +2,8 @@
 import type { SimulatedSkill } from '../../chaos/environment/index.ts';
 import { type Terms, valueIn } from '../../contracts/index.ts';
 import { settled } from '../../testing.ts';
-import { delegationWorld } from './delegation-world.ts';
-import { deposit } from './ledger-world.ts';
+import { delegationWorld } from './delegation-harness.ts';
+import { deposit } from './ledger-harness.ts';
 
 /**
  * `liar`: lies in a share of its work, and backs the lie of any other. `lazy`: works honestly, and as a verifier repeats its last answer. `copier`: as a
