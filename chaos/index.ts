@@ -1,4 +1,7 @@
-/** Faults and plans of them, and the simulator that runs a whole cluster on virtual time. */
+/**
+ * Faults, fault plans, live experiments, and the deterministic simulator that runs a whole cluster
+ * on virtual time.
+ */
 export type { Checker, Fact, MakeChecker, Report } from './checkers/checker.ts';
 export { FAULTS } from './faults/fault-table.ts';
 export {

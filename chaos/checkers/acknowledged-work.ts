@@ -1,4 +1,7 @@
-/** What was acknowledged is there for every owner that comes later, nothing in between is lost, and no request is carried out twice. */
+/**
+ * Checks that every later owner sees all acknowledged writes, that no update is lost, and that no
+ * request is applied twice.
+ */
 import type { Checker, Report } from './checker.ts';
 
 export function acknowledgedWorkChecker(report: Report): Checker {
@@ -11,7 +14,7 @@ export function acknowledgedWorkChecker(report: Report): Checker {
           const { copy, key, count } = fact;
           const wanted = counts.get(key) ?? 0;
           if (count !== wanted)
-            report('acknowledged work', `${copy} finds ${count} for ${key}, not ${wanted}`);
+            report('acknowledged work', `${copy} read ${count} for ${key}, expected ${wanted}`);
           return;
         }
         case 'write admitted': {
@@ -19,14 +22,14 @@ export function acknowledgedWorkChecker(report: Report): Checker {
           const before = counts.get(key) ?? 0;
           counts.set(key, count);
           if (count !== before + 1)
-            report('acknowledged work', `${copy} writes ${count} over ${before} of ${key}`);
+            report('acknowledged work', `${copy} overwrote ${before} with ${count} for ${key}`);
           if (request === '') return;
-          if (done.has(request)) report('effects', `${request} was done twice`);
+          if (done.has(request)) report('effects', `${request} was applied twice`);
           return void done.add(request);
         }
         case 'acknowledged':
           if (!done.has(fact.request))
-            report('acknowledged work', `${fact.request} was said to be done, and is not`);
+            report('acknowledged work', `${fact.request} was acknowledged but not applied`);
       }
     },
     finish: () => undefined,

@@ -1,6 +1,6 @@
 /**
- * Every ask ends once, near its deadline at the latest, as what it was: an answer is the right one, what was not delivered was not
- * run, and nothing is run twice.
+ * Checks that every ask settles once, no later than shortly after its deadline, and with a truthful
+ * result: a reply is correct, an undelivered ask was not handled, and no ask is handled twice.
  */
 import type { Checker, Fact, Report } from './checker.ts';
 
@@ -12,27 +12,33 @@ interface Ask {
   settled: (Fact & { readonly kind: 'settled' }) | undefined;
 }
 
-/** What a packet may take on its way, which nobody knows; what it waited before, they do. */
+/**
+ * Allowance for network transit, which the receiver cannot subtract from the deadline as it does
+ * queueing time.
+ */
 const TRANSIT_MS = 20;
-/** Timers of a thread that hangs fire when it wakes. */
+/** The timers of a hung thread fire only when it resumes. */
 const LATE_MS = 15_000;
 
 export function askChecker(report: Report): Checker {
   const asks = new Map<string, Ask>();
-  /** What a thread that hangs finds when it wakes has come just now, as far as it can tell. */
+  /**
+   * A hung thread cannot tell how long a message has waited, so deadlines are not checked after a
+   * hang.
+   */
   let isHanging = false;
-  /** How wrong clocks may be by now: 0.01 is one in a hundred. */
+  /** The largest relative clock error so far: 0.01 is 1%. */
   let drift = 0;
   let transitMs = TRANSIT_MS;
   const check = (name: string, { runs, settled }: Ask): void => {
-    if (runs > 1) report('asks', `${name} was run ${runs} times`);
+    if (runs > 1) report('asks', `${name} was handled ${runs} times`);
     if (settled?.result === 'not-delivered' && runs > 0) {
-      report('asks', `${name} was said not to be delivered (${settled.code}) and was run`);
+      report('asks', `${name} was reported as not delivered (${settled.code}) but was handled`);
     }
     if (settled?.result === 'answered' && (runs === 0 || !settled.isRight)) {
       report(
         'asks',
-        `${name} was answered ${runs === 0 ? 'and never run' : 'with something else'}`,
+        `${name} was answered ${runs === 0 ? 'but never handled' : 'with a wrong value'}`,
       );
     }
   };
@@ -48,23 +54,23 @@ export function askChecker(report: Report): Checker {
       }
       if (fact.kind !== 'ran' && fact.kind !== 'settled') return;
       const ask = asks.get(fact.ask);
-      if (!ask) return report('asks', `${fact.ask} was never asked`);
+      if (!ask) return report('asks', `${fact.ask} was never sent`);
       if (fact.kind === 'ran') {
         ask.runs++;
         const slackMs = drift * ask.timeoutMs + (ask.isLocal ? 0 : transitMs);
         if (!isHanging && nowMs > ask.untilMs + slackMs) {
           report(
             'asks',
-            `${fact.ask} was run ${Math.round(nowMs - ask.untilMs)} ms after its deadline`,
+            `${fact.ask} was handled ${Math.round(nowMs - ask.untilMs)} ms after its deadline`,
           );
         }
       } else {
-        if (ask.settled) report('asks', `${fact.ask} ended twice`);
+        if (ask.settled) report('asks', `${fact.ask} settled twice`);
         ask.settled = fact;
         if (nowMs > ask.untilMs + LATE_MS) {
           report(
             'asks',
-            `${fact.ask} ended ${Math.round(nowMs - ask.untilMs)} ms after its deadline`,
+            `${fact.ask} settled ${Math.round(nowMs - ask.untilMs)} ms after its deadline`,
           );
         }
       }

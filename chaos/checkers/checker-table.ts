@@ -1,4 +1,4 @@
-/** All checkers, always on. */
+/** The checkers that run in every simulation. */
 
 import { acknowledgedWorkChecker } from './acknowledged-work.ts';
 import { askChecker } from './asks.ts';

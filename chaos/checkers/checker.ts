@@ -1,4 +1,6 @@
-/** What the checkers of invariants share: they hear what the workload does, and say when something cannot be. */
+/**
+ * Types shared by the invariant checkers, which observe the workload's facts and report violations.
+ */
 import type { ClusterFact } from '../facts/cluster-facts.ts';
 import type { DelegationFact } from '../facts/delegation-facts.ts';
 import type { VirtualFact } from '../facts/virtual-actor-facts.ts';
@@ -8,7 +10,11 @@ export interface Violation {
   readonly what: string;
 }
 
-/** What happened, in the terms of the workload. Every field of the name `stream`, `ask`, `watch` is unique in a run. */
+/**
+ * An event in the history of the workload. The values of `stream`, `ask` and `watch` are unique
+ * within a simulation.
+ * Kinds and values are hashed into the simulation's digest.
+ */
 export type Fact =
   | ClusterFact
   | DelegationFact
@@ -24,7 +30,7 @@ export type Fact =
       readonly kind: 'asked';
       readonly ask: string;
       readonly timeoutMs: number;
-      /** Within one thread: it may not run a moment after its deadline. */
+      /** The ask stays within one thread, so it must never be handled after its deadline. */
       readonly isLocal: boolean;
     }
   | { readonly kind: 'ran'; readonly ask: string }
@@ -33,14 +39,17 @@ export type Fact =
       readonly ask: string;
       readonly result: 'answered' | 'not-delivered' | 'unknown';
       readonly code: string | undefined;
-      /** Answered with what was asked for. */
+      /** The reply has the expected value. */
       readonly isRight: boolean;
     }
   | { readonly kind: 'dead letter'; readonly type: string }
   | { readonly kind: 'ended'; readonly actor: string }
   | { readonly kind: 'watched'; readonly watch: string; readonly actor: string }
   | { readonly kind: 'terminated'; readonly watch: string }
-  /** `node` is `n-1#2`, the second life of `n-1`; runs bear its name. */
+  /**
+   * `node` names an incarnation: `n-1#2` is the second of `n-1`. The names of its runs start with
+   * it.
+   */
   | { readonly kind: 'node began'; readonly node: string }
   | { readonly kind: 'node ended'; readonly node: string }
   | { readonly kind: 'run began'; readonly run: string }
@@ -51,9 +60,9 @@ export type Fact =
       readonly code: string | undefined;
       readonly isRight: boolean;
     }
-  /** A node goes on with runs of one that is gone. */
+  /** A node took over the runs of a failed node. */
   | { readonly kind: 'runs adopted'; readonly node: string }
-  /** Something that may be done at most once was done. */
+  /** An at-most-once effect was performed. */
   | { readonly kind: 'effect'; readonly key: string }
   | {
       readonly kind: 'journaled';
@@ -61,7 +70,7 @@ export type Fact =
       readonly sequence: number;
       readonly stream: string;
       readonly type: string;
-      /** Of what failed. */
+      /** The error code, if the event records a failure. */
       readonly code: string | undefined;
       readonly streamSequence: number;
       readonly digest: string;
@@ -69,7 +78,7 @@ export type Fact =
   | {
       readonly kind: 'journal opened';
       readonly node: string;
-      /** The first event that could not be kept. */
+      /** The sequence number of the first event lost to damage. */
       readonly damagedAt: number | undefined;
     }
   | {
@@ -81,14 +90,14 @@ export type Fact =
       readonly type: string;
       readonly digest: string;
     }
-  /** From here on all that it holds is told. */
+  /** A full read of the journal starts. A `journal found` fact follows for each event. */
   | { readonly kind: 'journal reading'; readonly node: string }
-  /** That was all. */
+  /** The full read has finished. */
   | { readonly kind: 'journal read'; readonly node: string }
   | {
       readonly kind: 'journal unreadable';
       readonly node: string;
-      /** Or else the sequence of the event. */
+      /** The unreadable stream. If it is absent, `sequence` identifies the event. */
       readonly stream?: string;
       readonly sequence?: number;
       readonly reason: string;
@@ -103,32 +112,35 @@ export type Fact =
   | { readonly kind: 'group gave up'; readonly group: string }
   | { readonly kind: 'child started'; readonly group: string; readonly place: number }
   | { readonly kind: 'child failed'; readonly group: string; readonly place: number }
-  /** A packet was on its way for so long, longer than any before. */
+  /** A packet took longer to arrive than any before it. */
   | { readonly kind: 'transit'; readonly ms: number }
-  /** From here on the clocks of a machine go at this rate. */
+  /** From now on a machine's clocks run at this rate. */
   | { readonly kind: 'clock drift'; readonly rate: number }
-  /** Something was killed or cut off for good: from here on messages may be lost. */
+  /** Something was killed or permanently disconnected, so messages may be lost from now on. */
   | { readonly kind: 'loss'; readonly what: string };
 
-/** Watches a simulated cluster for one thing that must never happen. */
+/** Checks one invariant against the facts of a simulation. */
 export interface Checker {
   readonly hear: (fact: Fact, nowMs: number) => void;
-  /** At the end, when all is healed and quiet. */
+  /** Called at the end, after all faults are healed and the workload has stopped. */
   readonly finish: (nowMs: number) => void;
 }
 
-/** Those among which `verify` of a plan chooses. What the simulation itself finds, such as `bounds`, always counts. */
+/**
+ * The invariants that a plan's `verify` can select. The simulator's own checks, such as `bounds`,
+ * always apply.
+ */
 export const INVARIANTS = [
   ...(['order', 'no loss', 'asks', 'watch', 'restarts', 'journal', 'runs', 'effects'] as const),
   ...(['membership', 'one owner', 'owned again', 'lease', 'fence', 'hand-over'] as const),
   ...(['delegation', 'placement', 'acknowledged work', 'reminders', 'liveness'] as const),
 ];
 
-/** Of `n-1#2/t1`: the node `n-1`, and its life `n-1#2`. */
+/** For `n-1#2/t1`, `nodeOf` returns `n-1` and `incarnationOf` returns `n-1#2`. */
 export const nodeOf = (name: string): string => name.split('#', 1)[0] as string;
 export const lifeOf = (name: string): string => name.split('/', 1)[0] as string;
 
-/** Tells of something that must never happen. */
+/** Reports a violation of an invariant. */
 export type Report = (invariant: (typeof INVARIANTS)[number], what: string) => void;
-/** Makes a checker for one simulation. */
+/** Creates a checker for one simulation. */
 export type MakeChecker = (report: Report) => Checker;

@@ -1,7 +1,10 @@
 /**
- * Steps that nodes do for each other: what may be done once is done at most once, wherever it was tried; what is done under a key has
- * one key a task, whatever the nodes; a step that is said to be done is done, with the right answer; one node does what one attempt does outside once.
- * Nobody is told that it is not known, unless its node was really lost; and nobody waits for a node that is.
+ * Checks steps that are delegated to other nodes:
+ * - An at-most-once effect happens at most once, across all nodes.
+ * - An idempotent task uses the same key on every node.
+ * - A step that is reported as successful was executed and has the right result.
+ * - A node performs the effect of one attempt once.
+ * - An outcome is unknown only if its node was really lost, and no caller waits for a lost node.
  */
 
 import type { Effects } from '../facts/delegation-facts.ts';
@@ -14,19 +17,22 @@ interface Task {
   open: number;
   done: number;
   readonly keys: Set<string>;
-  /** Of each node that began it, how often it reached outside. Its code may begin more often: a call goes on from its tape. */
+  /**
+   * The number of external effects per node that started the task. The code may start more often,
+   * because a call resumes from its effect log.
+   */
   readonly begun: Map<string, number>;
 }
 
-/** Longer than any run may take, and its last ask. */
+/** Longer than the time limit of a run plus its last ask. */
 const RUN_MS_MAX = 60_000;
 
 export function delegationChecker(report: Report): Checker {
   const tasks = new Map<string, Task>();
-  /** When a life of each node ended last. */
+  /** When each node's latest incarnation ended. */
   const endedMs = new Map<string, number>();
   let isCalm = false;
-  /** What skills keep is in the shared state, and is lost with its writes. */
+  /** Skills store their data in the shared state, so lost writes can change their results. */
   let lostWritesMs = -1;
   const wrong = (what: string): void => report('delegation', what);
   const end = (
@@ -38,17 +44,18 @@ export function delegationChecker(report: Report): Checker {
       lost,
     }: { code: string | undefined; isRight: boolean; lost: string | undefined },
   ): void => {
-    if (--task.open < 0) wrong(`${name} ended more often than it was asked for`);
-    if (code === 'INTERNAL') wrong(`${name} ended with a defect`);
+    if (--task.open < 0) wrong(`${name} finished more often than it was requested`);
+    if (code === 'INTERNAL') wrong(`${name} failed with an internal error`);
     const mayHaveLost = task.effects === 'none' && lostWritesMs >= task.beganMs;
-    if (code === undefined && !isRight && !mayHaveLost) wrong(`${name} ended with a wrong answer`);
-    if (code === undefined && task.begun.size === 0) wrong(`${name} was said to be done by nobody`);
+    if (code === undefined && !isRight && !mayHaveLost) wrong(`${name} returned a wrong result`);
+    if (code === undefined && task.begun.size === 0)
+      wrong(`${name} succeeded but no node executed it`);
     const isDone = task.effects === 'none' || task.done > 0;
-    if (code === undefined && !isDone) wrong(`${name} was said to be done, and is not`);
+    if (code === undefined && !isDone) wrong(`${name} succeeded without performing its effect`);
     if (lost === undefined) return;
-    if (task.effects !== 'once') wrong(`${name} may be done again, and nobody did`);
+    if (task.effects !== 'once') wrong(`${name} is safe to retry but was not retried`);
     if (isCalm && (endedMs.get(lost) ?? -1) < task.beganMs)
-      wrong(`${name} is not known to be done, though ${lost} was not lost`);
+      wrong(`${name} has an unknown outcome although ${lost} was not lost`);
   };
   return {
     hear: (fact, nowMs) => {
@@ -63,7 +70,7 @@ export function delegationChecker(report: Report): Checker {
         }
         case 'task performed': {
           const task = tasks.get(fact.task);
-          if (!task) return wrong(`${fact.by} does ${fact.task}, which nobody asked for`);
+          if (!task) return wrong(`${fact.by} executed ${fact.task}, which was never requested`);
           return void task.begun.set(fact.by, task.begun.get(fact.by) ?? 0);
         }
         case 'state lost writes':
@@ -71,19 +78,20 @@ export function delegationChecker(report: Report): Checker {
           return;
         case 'task effect': {
           const task = tasks.get(fact.task);
-          if (!task) return wrong(`${fact.task} was done, which nobody asked for`);
+          if (!task) return wrong(`${fact.task} had an effect but was never requested`);
           return book(task, fact, report);
         }
         case 'task ended': {
           const task = tasks.get(fact.task);
-          if (!task) return wrong(`${fact.task} ended unbegun`);
-          // Of a part of a node: whoever cannot do a task says so, and another does it.
-          if (fact.code === 'ACTOR_FAILED') wrong(`${fact.task} met an actor that failed`);
+          if (!task) return wrong(`${fact.task} finished without starting`);
+          // A node that cannot execute a task must refuse it, so that another node takes it. Its
+          // actors must not fail.
+          if (fact.code === 'ACTOR_FAILED') wrong(`${fact.task} failed because an actor failed`);
           return end(fact.task, task, fact);
         }
         case 'tasks due':
           for (const [name, task] of tasks)
-            if (task.open > 0) wrong(`${name} has not ended ${fact.since}`);
+            if (task.open > 0) wrong(`${name} has not finished ${fact.since}`);
           return;
         case 'node ended': {
           const [node = ''] = fact.node.split('#', 1);
@@ -94,7 +102,7 @@ export function delegationChecker(report: Report): Checker {
     },
     finish: (nowMs) => {
       for (const [name, { open, beganMs }] of tasks)
-        if (open > 0 && nowMs - beganMs > RUN_MS_MAX) wrong(`${name} never ended`);
+        if (open > 0 && nowMs - beganMs > RUN_MS_MAX) wrong(`${name} never finished`);
     },
   };
 }
@@ -103,10 +111,12 @@ function book(task: Task, fact: Extract<Fact, { kind: 'task effect' }>, report: 
   const wrong = (what: string): void => report('delegation', what);
   const times = (task.begun.get(fact.by) ?? 0) + 1;
   task.begun.set(fact.by, times);
-  if (times > task.attempts) wrong(`${fact.by} did ${fact.task} ${times} times`);
+  if (times > task.attempts)
+    wrong(`${fact.by} performed the effect of ${fact.task} ${times} times`);
   task.keys.add(fact.key);
   if (!fact.isRepeat) task.done++;
-  if (fact.key === '') wrong(`${fact.task} was done without a key`);
-  if (task.keys.size > 1) wrong(`${fact.task} has the keys ${[...task.keys].join(', ')}`);
-  if (task.done > 1) report('effects', `${fact.task} was done ${task.done} times`);
+  if (fact.key === '') wrong(`${fact.task} had an effect without an idempotency key`);
+  if (task.keys.size > 1)
+    wrong(`${fact.task} used several idempotency keys: ${[...task.keys].join(', ')}`);
+  if (task.done > 1) report('effects', `${fact.task} took effect ${task.done} times`);
 }

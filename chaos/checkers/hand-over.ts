@@ -1,4 +1,7 @@
-/** A key is given back when its copy has ended, not before; and a copy that has not ended bars the next on the same node. */
+/**
+ * Checks that a key is released only after its activation has ended, and that activations of a key
+ * on one node never overlap.
+ */
 import { type Checker, lifeOf, type Report } from './checker.ts';
 
 interface Active {
@@ -16,7 +19,7 @@ export function handOverChecker(report: Report): Checker {
           const { copy, key, nonce } = fact;
           for (const other of active.values()) {
             if (other.key === key && lifeOf(other.copy) === lifeOf(copy))
-              report('hand-over', `${copy} of ${key} began before ${other.copy} had ended`);
+              report('hand-over', `${copy} of ${key} started before ${other.copy} had ended`);
           }
           return void active.set(copy, { copy, key, nonce });
         }
@@ -28,7 +31,7 @@ export function handOverChecker(report: Report): Checker {
         case 'given back':
           for (const { copy, key, nonce } of active.values()) {
             if (key === fact.key && nonce === fact.nonce)
-              report('hand-over', `${key} was given back before ${copy} had ended`);
+              report('hand-over', `${key} was released before ${copy} had ended`);
           }
       }
     },

@@ -1,24 +1,25 @@
 /**
- * What a journal confirmed as durable is there after every crash, as it was; what cannot be there any more, because a disk lied or a
- * bit turned over, is found and said. Sequences have no gaps, in the journal and in each stream; a run's events tell one story; events
- * that were appended together are all there, or none is.
+ * Checks that every event confirmed as durable survives every crash unchanged, and that damage from
+ * a false flush or a bit flip is detected and reported. Sequence numbers have no gaps, in the
+ * journal or in a stream. A run's history starts with `run.started`. A batch of events is stored
+ * entirely or not at all.
  */
 
 import { BATCH_EVENTS, BATCH_STREAM } from '../workloads/runs.ts';
 import { type Checker, nodeOf, type Report } from './checker.ts';
 
 interface Disk {
-  /** Confirmed events by their sequence. */
+  /** Confirmed events by sequence number. */
   readonly confirmed: Map<number, { readonly digest: string; readonly stream: string }>;
-  /** Streams of the reading that goes on of which an event was found damaged. */
+  /** Streams in which the current read found a damaged event. */
   unreadable: Set<string>;
-  /** What is found in the reading that goes on. */
+  /** The digests of the events that the current read has found. */
   found: Map<number, string>;
   lastOf: Map<string, number>;
-  /** A flush was a lie and the power failed: the end may be missing without a trace. */
+  /** Power failed after a false flush, so the tail of the journal may be missing undetectably. */
   isLossy: boolean;
   isDamaged: boolean;
-  /** A character changed: what was kept before it may end anywhere. */
+  /** A bit was flipped, so the recovered prefix may end in the middle of a batch. */
   isFlipped: boolean;
 }
 
@@ -42,16 +43,22 @@ export function journalChecker(report: Report): Checker {
     for (const [sequence, { digest, stream }] of disk.confirmed) {
       const found = disk.found.get(sequence);
       if (found === digest || disk.unreadable.has(stream)) continue;
-      const what = found === undefined ? 'is gone' : 'is another now';
-      report('journal', `${name}: event ${sequence} was confirmed and ${what}`);
+      const what = found === undefined ? 'is missing' : 'has changed';
+      report('journal', `${name}: event ${sequence} was confirmed but ${what}`);
     }
     const batched = disk.lastOf.get(BATCH_STREAM) ?? 0;
     if (batched % BATCH_EVENTS !== 0 && !disk.isFlipped) {
-      report('journal', `${name}: ${batched} events were appended ${BATCH_EVENTS} at a time`);
+      report(
+        'journal',
+        `${name}: found ${batched} batched events, expected a multiple of ${BATCH_EVENTS}`,
+      );
     }
     const last = Math.max(0, ...disk.found.keys());
     if (disk.found.size !== last && disk.unreadable.size === 0) {
-      report('journal', `${name}: ${disk.found.size} events are there, the last is ${last}`);
+      report(
+        'journal',
+        `${name}: found ${disk.found.size} events, but the last sequence number is ${last}`,
+      );
     }
   };
   return {
@@ -68,7 +75,7 @@ export function journalChecker(report: Report): Checker {
           const disk = at(fact.node);
           const { damagedAt } = fact;
           if (damagedAt !== undefined && !disk.isDamaged) {
-            report('journal', `${fact.node}: damage at ${damagedAt} that nothing caused`);
+            report('journal', `${fact.node}: damage at event ${damagedAt} without a disk fault`);
           }
           if (damagedAt !== undefined) forgetFrom(disk.confirmed, damagedAt);
           return;
@@ -97,7 +104,8 @@ export function journalChecker(report: Report): Checker {
             report('journal', `${fact.stream}: event ${fact.streamSequence} follows ${before}`);
           }
           const isRun = fact.stream.startsWith('run/');
-          // One that came back from another node begins anew in the middle.
+          // Only the first event is checked: a run that returns from another node starts again in
+          // mid-stream.
           if (isRun && fact.streamSequence === 1 && fact.type !== 'run.started') {
             report('journal', `${fact.stream}: event ${fact.streamSequence} is ${fact.type}`);
           }

@@ -1,6 +1,7 @@
 /**
- * Who is alive is known: after the healing all views are right, and a death is in all of them. Nobody who is alive and can be reached
- * is declared dead. Incarnations only grow, and nobody but the member itself raises them.
+ * Checks that all membership views converge after healing, that every node detects a failure, and
+ * that no reachable node is declared dead. Incarnation numbers never decrease, and only the member
+ * itself raises them.
  */
 import { type Checker, nodeOf, type Report } from './checker.ts';
 
@@ -10,13 +11,16 @@ interface Seen {
   readonly atMs: number;
 }
 
-/** Who is gone is forgotten after a minute by the clock of whoever saw it go: what comes later may be older. */
+/**
+ * An observer expires a departed member after a minute on its own clock. It may then accept an
+ * older incarnation.
+ */
 const FORGOTTEN_MS = 50_000;
 
 export function membershipChecker(report: Report): Checker {
   const living = new Set<string>();
   const seen = new Map<string, Seen>();
-  /** The highest that each member has said of itself. */
+  /** The highest incarnation that each member has announced for itself. */
   const own = new Map<string, number>();
   let isCalm = false;
   const isAlive = (node: string): boolean => [...living].some((life) => nodeOf(life) === node);
@@ -33,7 +37,10 @@ export function membershipChecker(report: Report): Checker {
         case 'view': {
           const right = [...living].map((life) => `${nodeOf(life)} alive`).sort();
           if (fact.members === right.join(', ')) return;
-          return report('membership', `${fact.by} sees ${fact.members}, not ${right.join(', ')}`);
+          return report(
+            'membership',
+            `${fact.by} sees ${fact.members}, expected ${right.join(', ')}`,
+          );
         }
         case 'member seen': {
           const { by, node, status, incarnation } = fact;
@@ -43,13 +50,13 @@ export function membershipChecker(report: Report): Checker {
           seen.set(pair, { incarnation, isGone, atMs: nowMs });
           const isKnown = before && !(before.isGone && nowMs - before.atMs > FORGOTTEN_MS);
           if (isKnown && incarnation < before.incarnation)
-            report('membership', `${by}: ${node} went back to incarnation ${incarnation}`);
+            report('membership', `${by}: ${node} regressed to incarnation ${incarnation}`);
           const highest = own.get(node) ?? -1;
           if (nodeOf(by) === node) own.set(node, Math.max(highest, incarnation));
           else if (incarnation > highest)
             report('membership', `${by}: ${node} never had incarnation ${incarnation}`);
           if (isCalm && isGone && isAlive(node))
-            report('membership', `${by}: ${node} is ${status}, and alive`);
+            report('membership', `${by}: ${node} is marked ${status} but is alive`);
         }
       }
     },

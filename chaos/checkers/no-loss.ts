@@ -1,7 +1,10 @@
-/** As long as nothing was killed, every message that was sent arrives or is a dead letter: none is lost in silence. */
+/**
+ * Checks that no message is lost silently: unless something was killed, each one arrives or becomes
+ * a dead letter.
+ */
 import type { Checker, Report } from './checker.ts';
 
-/** What the workload sends as numbered messages. */
+/** The types of the workload's numbered messages. */
 const TYPES: ReadonlySet<string> = new Set(['item', 'note']);
 
 export function noLossChecker(report: Report): Checker {
@@ -22,8 +25,11 @@ export function noLossChecker(report: Report): Checker {
       const count = lost.reduce((sum, [, ids]) => sum + ids.size, 0);
       if (count === deadLetters) return;
       const [stream, ids] = lost[0] ?? ['none', new Set()];
-      const first = `first ${[...ids][0]} of ${stream}`;
-      report('no loss', `${count} messages never came, ${deadLetters} are dead letters; ${first}`);
+      const first = `the first is ${[...ids][0]} of ${stream}`;
+      report(
+        'no loss',
+        `${count} messages never arrived, but there are ${deadLetters} dead letters; ${first}`,
+      );
     },
   };
 }

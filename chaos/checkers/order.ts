@@ -1,4 +1,4 @@
-/** Messages of one sender to one receiver arrive in the order they were sent, none twice. */
+/** Checks that messages from one sender to one receiver arrive in order and without duplicates. */
 import type { Checker, Report } from './checker.ts';
 
 export function orderChecker(report: Report): Checker {
@@ -7,7 +7,7 @@ export function orderChecker(report: Report): Checker {
     hear: (fact) => {
       if (fact.kind !== 'received') return;
       const before = last.get(fact.stream) ?? -1;
-      if (fact.id <= before) report('order', `${fact.stream}: ${fact.id} came after ${before}`);
+      if (fact.id <= before) report('order', `${fact.stream}: ${fact.id} arrived after ${before}`);
       last.set(fact.stream, Math.max(before, fact.id));
     },
     finish: () => undefined,

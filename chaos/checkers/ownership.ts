@@ -1,7 +1,8 @@
 /**
- * One owner a key at every moment, pauses and clocks of different rates included; tokens grow for as long as the state keeps what it
- * acknowledged. Nobody acts for a key for longer than its lease was last written for, and the resource behind the key admits no token
- * lower than the highest. When all is whole every key has an owner, and in the end the one to whom it belongs.
+ * Checks that a key has at most one owner at any time, despite pauses and clock drift. Fencing
+ * tokens increase unless the shared state loses acknowledged writes. No owner acts after its lease
+ * has expired, and the resource rejects tokens below the highest it has seen. After healing every
+ * key has an owner, and eventually the one that placement assigns.
  */
 import type { Checker, Report } from './checker.ts';
 
@@ -19,14 +20,17 @@ export function ownershipChecker(report: Report): Checker {
     const isLower = highest && revision < highest.revision;
     const isOther = revision === highest?.revision && nonce !== highest.nonce;
     if (isLower || isOther)
-      report('fence', `${copy} gets in with ${revision} after ${highest?.revision} of ${key}`);
+      report(
+        'fence',
+        `${copy} was admitted with token ${revision} after ${highest?.revision} for ${key}`,
+      );
     else admitted.set(key, { revision, nonce });
   };
   const endsAtMs = new Map<string, number>();
   const act = (copy: string, nonce: string, sentAtMs: number): void => {
     const lateMs = sentAtMs - (endsAtMs.get(nonce) ?? 0);
     if (lateMs > 0)
-      report('lease', `${copy} acts ${Math.ceil(lateMs)} ms after its lease has ended`);
+      report('lease', `${copy} acted ${Math.ceil(lateMs)} ms after its lease expired`);
   };
   return {
     hear: (fact, nowMs) => {
@@ -43,7 +47,7 @@ export function ownershipChecker(report: Report): Checker {
           if (last !== undefined && fact.revision <= last)
             report(
               'one owner',
-              `${fact.copy} has token ${fact.revision} of ${fact.key}, as ${last}`,
+              `${fact.copy} has token ${fact.revision} for ${fact.key}, expected more than ${last}`,
             );
           return void tokens.set(fact.key, fact.revision);
         }
@@ -61,7 +65,7 @@ export function ownershipChecker(report: Report): Checker {
           const [copy] = holders.get(key) ?? [];
           if (copy === undefined) report('owned again', `${key} has no owner`);
           else if (node !== undefined && !copy.startsWith(`${node}#`))
-            report('placement', `${key} is held by ${copy}, and belongs to ${node}`);
+            report('placement', `${key} is held by ${copy} but is assigned to ${node}`);
         }
       }
     },

@@ -1,4 +1,7 @@
-/** A supervisor restarts whom its scope names, all of them, and gives up when the restart intensity is exceeded: not before, not after. */
+/**
+ * Checks that a supervisor restarts exactly the children in its scope, and gives up exactly when
+ * the restart intensity is exceeded.
+ */
 import { BRITTLE_INTENSITY } from '../workloads/flaky-supervisors.ts';
 import type { Checker, Report } from './checker.ts';
 
@@ -6,9 +9,9 @@ interface Group {
   readonly scope: string;
   readonly children: number;
   failuresMs: number[];
-  /** How often each place may start, and whether it still has to. */
+  /** The number of starts still expected for each child index. */
   readonly due: Map<number, number>;
-  /** More failures than may be have happened: it has to give up. */
+  /** The restart intensity was exceeded, so the supervisor must give up. */
   isExhausted: boolean;
   hasEnded: boolean;
 }
@@ -67,7 +70,8 @@ function takeStart({ due }: Group, place: number): boolean {
 }
 
 function fail(group: Group, place: number, nowMs: number): void {
-  // It is started anew for the failure of another: its own is not judged.
+  // The child is already being restarted for a sibling's failure, so its own failure does not
+  // count.
   if (group.scope === 'resume' || group.due.has(place)) return;
   const { maxRestarts, windowMs } = BRITTLE_INTENSITY;
   group.failuresMs = [...group.failuresMs.filter((atMs) => nowMs - atMs < windowMs), nowMs];

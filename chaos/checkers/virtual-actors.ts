@@ -1,7 +1,10 @@
 /**
- * Virtual actors: one activation a key at every moment, with a token higher than those before; what was acknowledged is there for
- * everybody who asks later, until the state loses what it had acknowledged; nothing is done twice, nothing that was said not to be,
- * and nothing of a turn that failed; reminders come one after the other. When all is whole everybody is answered, and reminded.
+ * Checks virtual actors:
+ * - A key has at most one activation at any time, with a higher token than its predecessors.
+ * - Later reads see every acknowledged increment, unless the shared state lost writes.
+ * - No increment is applied twice, after being reported as undelivered, or by a failed turn.
+ * - Reminders fire in sequence.
+ * - After healing, every ask is answered and reminders keep firing.
  */
 
 import type { CounterAsk } from '../facts/virtual-actor-facts.ts';
@@ -12,7 +15,7 @@ interface Asked {
   readonly key: string;
   readonly what: CounterAsk;
   readonly isCalm: boolean;
-  /** Of a read: increments that were acknowledged before it. */
+  /** For a read, the increments that were acknowledged before it was sent. */
   readonly acknowledged: readonly number[];
 }
 
@@ -21,9 +24,12 @@ interface Fired {
   last: number;
 }
 
-/** Until everybody has met a new life of a node: what goes to the one before is lost with its session. */
+/**
+ * Time for all peers to connect to a node's new incarnation. Messages to the old one are lost with
+ * its session.
+ */
 const MET_MS = 10_000;
-/** As the kernel says it of a message that was still in the mailbox. */
+/** The kernel's reason for a message that was still in the mailbox when its actor stopped. */
 const NOT_WORKED_OFF = 'stopped before it received the message';
 
 export function virtualActorsChecker(report: Report): Checker {
@@ -31,25 +37,34 @@ export function virtualActorsChecker(report: Report): Checker {
   const open = new Map<number, Asked>();
   const acknowledged = new Map<string, number[]>();
   const refused = new Set<number>();
-  /** Of keys that had a reminder set when all was whole: how many had fired at the first look, and at the last. */
+  /**
+   * For keys with a reminder set after healing, the number of firings at the first and the latest
+   * read.
+   */
   const fired = new Map<string, Fired | undefined>();
   const drained = new Set<string>();
   let hasLostWrites = false;
   let isCalm = false;
   let newLifeMs = Number.NEGATIVE_INFINITY;
   let lastId = 0;
-  /** IDs up to this one may be gone with what the state has lost. */
+  /** Increments up to this ID may be among the writes that the shared state lost. */
   let excusedId = 0;
   const judge = (key: string, done: readonly number[], wanted: readonly number[]): void => {
     const times = new Set<number>();
     for (const id of done) {
-      if (id === FAILED_ID) report('acknowledged work', `${key} keeps what a failed turn changed`);
-      else if (times.has(id)) report('effects', `${id} of ${key} was done twice`);
-      if (refused.has(id)) report('effects', `${id} of ${key} was said not to be done, and is`);
+      if (id === FAILED_ID)
+        report('acknowledged work', `${key} persisted the changes of a failed turn`);
+      else if (times.has(id)) report('effects', `increment ${id} of ${key} was applied twice`);
+      if (refused.has(id))
+        report(
+          'effects',
+          `increment ${id} of ${key} was reported as not delivered but was applied`,
+        );
       times.add(id);
     }
     for (const id of wanted)
-      if (id > excusedId && !times.has(id)) report('acknowledged work', `${id} of ${key} is lost`);
+      if (id > excusedId && !times.has(id))
+        report('acknowledged work', `increment ${id} of ${key} was lost`);
   };
   return {
     hear: (fact, nowMs) => {
@@ -66,7 +81,7 @@ export function virtualActorsChecker(report: Report): Checker {
           return;
         case 'stale route':
           if (isCalm && fact.reason.includes(NOT_WORKED_OFF))
-            report('hand-over', `${fact.actor} left what was in its mailbox: ${fact.reason}`);
+            report('hand-over', `${fact.actor} did not drain its mailbox: ${fact.reason}`);
           return;
         case 'activations':
           if (fact.copies.length > 1)
@@ -81,11 +96,14 @@ export function virtualActorsChecker(report: Report): Checker {
         case 'activation began': {
           const { copy, key, revision } = fact;
           if (drained.has(copy.split('/', 1)[0] as string))
-            report('hand-over', `${copy} takes ${key} though its node is drained`);
+            report('hand-over', `${copy} activated ${key} on a drained node`);
           const last = tokens.get(key) ?? 0;
           tokens.set(key, Math.max(last, revision));
           if (revision <= last && !hasLostWrites)
-            report('one owner', `${copy} has token ${revision} of ${key}, after ${last}`);
+            report(
+              'one owner',
+              `${copy} has token ${revision} for ${key}, expected more than ${last}`,
+            );
           return;
         }
         case 'counter asked': {
@@ -98,7 +116,8 @@ export function virtualActorsChecker(report: Report): Checker {
           const { id, key, done, fired: times } = fact;
           judge(key, done, open.get(id)?.acknowledged ?? []);
           const at = times.findIndex((sequence, place) => sequence !== place + 1);
-          if (at >= 0) report('reminders', `${times[at]} of ${key} came as number ${at + 1}`);
+          if (at >= 0)
+            report('reminders', `reminder ${times[at]} of ${key} fired at position ${at + 1}`);
           if (!fired.has(key)) return;
           const before = fired.get(key);
           if (before) before.last = times.length;
@@ -109,7 +128,7 @@ export function virtualActorsChecker(report: Report): Checker {
           const { id, outcome, code } = fact;
           const asked = open.get(id);
           open.delete(id);
-          if (!asked) return report('asks', `${id} was told twice`);
+          if (!asked) return report('asks', `ask ${id} settled twice`);
           const { key, what } = asked;
           if (what === 'increment' && outcome === 'not-delivered') refused.add(id);
           if (what === 'increment' && outcome === 'answered')
@@ -117,14 +136,14 @@ export function virtualActorsChecker(report: Report): Checker {
           if (asked.isCalm && what === 'remindMe' && !fired.has(key)) fired.set(key, undefined);
           const isExcused = code === 'PEER_LOST' && nowMs - newLifeMs < MET_MS;
           if (asked.isCalm && isCalm && what !== 'fail' && outcome !== 'answered' && !isExcused)
-            report('liveness', `${what} ${id} of ${key} ended ${outcome} (${code})`);
+            report('liveness', `${what} ${id} of ${key} settled as ${outcome} (${code})`);
         }
       }
     },
     finish: () => {
       for (const [key, times] of fired)
         if (times && times.last <= times.first)
-          report('reminders', `${key} is not reminded any more`);
+          report('reminders', `the reminder of ${key} stopped firing`);
     },
   };
 }

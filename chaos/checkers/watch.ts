@@ -1,4 +1,7 @@
-/** Whoever watches an actor hears of its end: once, and, as long as nothing was killed, always. */
+/**
+ * Checks that a watcher is notified of an actor's termination at most once, and exactly once unless
+ * something was killed.
+ */
 import type { Checker, Report } from './checker.ts';
 
 export function watchChecker(report: Report): Checker {
@@ -12,13 +15,13 @@ export function watchChecker(report: Report): Checker {
       if (fact.kind === 'watched') watches.set(fact.watch, { actor: fact.actor, told: 0 });
       if (fact.kind !== 'terminated') return;
       const watch = watches.get(fact.watch);
-      if (!watch) return report('watch', `${fact.watch} was never watched`);
-      if (++watch.told > 1) report('watch', `${fact.watch} was told twice`);
+      if (!watch) return report('watch', `${fact.watch} was notified but never registered`);
+      if (++watch.told > 1) report('watch', `${fact.watch} was notified twice`);
     },
     finish: () => {
       if (isExcused) return;
       for (const [name, { actor, told }] of watches) {
-        if (ended.has(actor) && told === 0) report('watch', `${name} was never told`);
+        if (ended.has(actor) && told === 0) report('watch', `${name} was never notified`);
       }
     },
   };

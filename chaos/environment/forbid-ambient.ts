@@ -1,6 +1,7 @@
 /**
- * While a simulation runs, nothing in the process may ask the real world for time, chance or a turn of its event loop: whoever does
- * gets an error with the stack that shows where. A simulation never waits for real I/O, so nobody else runs meanwhile.
+ * Forbids real time, randomness, timers and I/O in the whole process during a simulation. A call
+ * throws an error whose stack shows the caller. A simulation never waits for real I/O, so no
+ * unrelated code runs meanwhile.
  */
 
 import childProcess from 'node:child_process';
@@ -29,7 +30,10 @@ const AMBIENT: readonly Ambient[] = [
 
 export class AmbientCall extends Error {}
 
-/** @returns what ends the ban. `told` hears of each call, since whoever made it may swallow the error. */
+/**
+ * Starts the ban and returns a function that lifts it. `onCall` is notified of each call, because
+ * the caller may swallow the error.
+ */
 export function forbidAmbient(told: (call: AmbientCall) => void): () => void {
   const before = AMBIENT.map(([owner, name]) => [owner, name, Reflect.get(owner, name)] as const);
   for (const [owner, name] of AMBIENT) {

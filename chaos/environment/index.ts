@@ -1,4 +1,7 @@
-/** The simulated bodies of the ports: time, threads, processes, disk, network and shared state in one thread, from a seed. */
+/**
+ * Seeded, single-threaded implementations of the interfaces for time, threads, processes, disk,
+ * network and shared state.
+ */
 export { AmbientCall, forbidAmbient } from './forbid-ambient.ts';
 export { prefixedState } from './prefixed-state.ts';
 export { seededRandom, uniformOf, xoshiro128 } from './seeded-random.ts';

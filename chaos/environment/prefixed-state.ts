@@ -1,4 +1,4 @@
-/** One bucket among several in a shared state: its keys begin with a prefix that nobody sees. */
+/** Presents the keys under a prefix as a separate bucket. Callers never see the prefix. */
 import type { SharedState, StateChange } from '../../contracts/index.ts';
 
 export function prefixedState(state: SharedState, prefix: string): SharedState {

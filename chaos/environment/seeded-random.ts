@@ -1,7 +1,6 @@
 /**
- * A seeded random source: xoshiro128** (Blackman and Vigna, https://prng.di.unimi.it/), its state filled by SplitMix32
- * from a 32-bit FNV-1a hash of the seed's text. A fork's seed is the parent's seed and the fork's name, not the parent's
- * position, so a new draw in one place leaves every other place as it was.
+ * A seeded random source: xoshiro128** (Blackman and Vigna, https://prng.di.unimi.it/), initialized
+ * by SplitMix32 from a 32-bit FNV-1a hash of the seed.
  */
 import type { Random } from '../../contracts/index.ts';
 
@@ -25,7 +24,7 @@ function splitMix32(seed: number): () => number {
   };
 }
 
-/** xoshiro128**: words of 32 bits, one after the other (Blackman and Vigna, https://prng.di.unimi.it/). */
+/** Returns a xoshiro128** generator of 32-bit words. */
 export function xoshiro128(a: number, b: number, c: number, d: number): () => number {
   return () => {
     const word = Math.imul(rotateLeft(Math.imul(b, 5), 7), 9) >>> 0;
@@ -40,10 +39,17 @@ export function xoshiro128(a: number, b: number, c: number, d: number): () => nu
   };
 }
 
-/** A number in [0, 1) with 53 random bits, of two words. */
+/** Combines two words into a number in [0, 1) with 53 random bits. */
 export const uniformOf = (nextWord: () => number): number =>
   ((nextWord() >>> 5) * 2 ** 26 + (nextWord() >>> 6)) / 2 ** 53;
 
+/**
+ * Returns a deterministic random source, which is not suitable for cryptography. A fork depends
+ * only on its parent's seed and its own name, so extra draws from one stream never change another.
+ * @example
+ * const random = seededRandom(42);
+ * const delayMs = random.fork('network').next() * 100;
+ */
 export function seededRandom(seed: string | number): Random {
   const label = String(seed);
   const fill = splitMix32(fnv1a(label));

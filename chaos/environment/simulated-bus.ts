@@ -1,18 +1,23 @@
-/** A bus on virtual time that loses, repeats, delays and reorders packets, and can be split, as told. */
+/**
+ * A bus on virtual time that can drop, duplicate, delay and reorder packets, and can be
+ * partitioned.
+ */
 import type { PacketBus, Random, Toxic } from '../../contracts/index.ts';
 import { ToxicWay, toxicsBetween } from '../../host/index.ts';
 import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
 
 export interface SimulatedBus {
-  /** A connection to the bus: a thread's own. Like NATS with `noEcho`, it does not bring back what it took. */
+  /**
+   * Opens one thread's connection. Like NATS with `noEcho`, it does not receive its own packets.
+   */
   readonly join: (member: string, life: SimulatedLife) => PacketBus;
-  /** @returns what takes it away again */
+  /** Adds a toxic. Returns a function that removes it. */
   readonly add: (toxic: Toxic) => () => void;
-  /** The server is away for everybody. */
+  /** Makes the server unavailable to all members, or available again. */
   readonly setDown: (isDown: boolean) => void;
   readonly isDown: () => boolean;
-  /** No toxic is left, the server is back. */
+  /** Removes all toxics and brings the server back. */
   readonly heal: () => void;
   readonly counts: {
     carried: number;
@@ -22,7 +27,7 @@ export interface SimulatedBus {
     forged: number;
     cut: number;
     delayed: number;
-    /** The longest that a packet was on its way. */
+    /** The longest transit time of any packet. */
     longestMs: number;
   };
 }

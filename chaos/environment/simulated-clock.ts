@@ -1,7 +1,6 @@
 /**
- * Virtual time: a clock and the timers that hang on it. Nothing happens until `advance` or `runUntilIdle`; then timers fire
- * in the order of their time, ties in the order they were set, and immediates run before the next timer. As in Node, promises settle
- * after each of them.
+ * Virtual time. Timers fire in order of due time, with ties in creation order, and immediates run
+ * before the next timer. As in Node, microtasks run after each callback.
  */
 import type { Clock, Timers } from '../../contracts/index.ts';
 
@@ -11,25 +10,39 @@ interface PendingTimer {
   fire: (() => void) | undefined;
 }
 
+/** A virtual clock with its timers. Time moves only when `advance` is called. */
 export interface SimulatedTime {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Moves time on by `byMs`, firing all that falls due; lets promises settle between steps. */
+  /**
+   * Advances time by `byMs` and fires the timers that become due. Promises settle between timers.
+   */
   readonly advance: (byMs: number) => Promise<void>;
-  /** Lets immediates and promises run until none is left; time stands still. */
+  /** Runs all pending immediates and promises without advancing time. */
   readonly settle: () => Promise<void>;
+  /** Returns the number of timers that have neither fired nor been cancelled. */
   readonly pendingTimers: () => number;
 }
 
-/** Rounds after which the promise queue is taken to be empty. */
+/** The number of microtask turns after which the queue is assumed to be empty. */
 const QUIET_ROUNDS = 10;
-/** A shorter one may be lost in rounding: whoever waits for the rest of a time would be woken for ever, and time stand still. */
+/**
+ * A shorter delay could round to zero. Code that waits for the remaining time would then loop
+ * without time advancing.
+ */
 const DELAY_MS_MIN = 0.001;
 
 async function quiet(): Promise<void> {
   for (let round = 0; round < QUIET_ROUNDS; round++) await Promise.resolve();
 }
 
+/**
+ * Creates virtual time. Its wall clock starts at `startWallMs`, by default 2026-01-01 UTC.
+ * @example
+ * const time = simulatedTime();
+ * time.timers.after(60_000, () => console.log('fired'));
+ * await time.advance(60_000);
+ */
 export function simulatedTime(startWallMs = 1_767_225_600_000): SimulatedTime {
   let nowMs = 0;
   let order = 0;
@@ -73,7 +86,7 @@ export function simulatedTime(startWallMs = 1_767_225_600_000): SimulatedTime {
   };
 }
 
-/** The earliest first; what is cancelled stays until its time has come. */
+/** A min-heap by due time. Cancelled timers stay in it until they are due. */
 class TimerHeap {
   readonly #timers: PendingTimer[] = [];
   #size = 0;
@@ -100,7 +113,7 @@ class TimerHeap {
     timer.fire = undefined;
   }
 
-  /** The first that is due by then, if any. */
+  /** Removes and returns the first timer that is due by `untilMs`. */
   take(untilMs: number): PendingTimer | undefined {
     for (;;) {
       const first = this.#timers[0];

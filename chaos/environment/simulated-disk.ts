@@ -1,7 +1,8 @@
 /**
- * A disk on virtual time, as a database with write-ahead log uses it: transactions that are flushed after they were committed, and a
- * note beside them that never is. It can be full, slow, lie about flushes, lose what was not flushed when the power fails (the oldest of
- * that may have been written all the same, the next one in part), and turn over single characters.
+ * A simulated disk as a database with a write-ahead log uses it: transactions are flushed after
+ * they commit, and a side file (the note) is never flushed. The disk can be full or slow,
+ * acknowledge flushes falsely, and flip bits. A power failure loses unflushed transactions,
+ * although the oldest may survive and the next may be torn.
  */
 import type { Random } from '../../contracts/index.ts';
 
@@ -11,13 +12,13 @@ export interface DiskRow {
   readonly hash: string;
 }
 
-/** What a committed transaction changed. */
+/** The changes of a committed transaction. */
 interface Change {
   readonly rows: readonly DiskRow[];
-  /** What stood in their place. */
+  /** The rows that it overwrote. */
   readonly before: readonly DiskRow[];
   readonly headBefore: string | undefined;
-  /** Whoever wrote it was told that it is on the disk. */
+  /** The writer was told that the transaction is durable. */
   isConfirmed: boolean;
 }
 
@@ -28,7 +29,7 @@ const NOTES_KEPT = 50;
 export class SimulatedDisk {
   readonly faults = { isFull: false, isLying: false, stallMs: 0 };
   readonly counts = { commits: 0, refused: 0, lied: 0, lost: 0, torn: 0, flipped: 0 };
-  /** Grows with each opening and each end of a process: who had the files before has them no more. */
+  /** Increases at each open and each power failure, which invalidates earlier handles. */
   generation = 0;
   #rows = new Map<number, DiskRow>();
   #head: string | undefined;
@@ -56,7 +57,10 @@ export class SimulatedDisk {
     return [...this.#rows.values()].filter((row) => row.sequence > sequence);
   }
 
-  /** Until `flush` a loss of power may take it. @throws {DiskError} nothing of it is on the disk then */
+  /**
+   * Commits a transaction, which a power failure can lose until `flush`.
+   * @throws {DiskError} if the disk is full. Nothing is written then.
+   */
   commit(rows: readonly DiskRow[], head: string | undefined): void {
     if (this.faults.isFull && rows.length > 0) {
       this.counts.refused++;
@@ -69,7 +73,7 @@ export class SimulatedDisk {
     this.#head = head;
   }
 
-  /** What was committed lasts from now on, unless the disk lies. */
+  /** Makes all commits durable, unless the disk is acknowledging flushes falsely. */
   flush(): void {
     if (!this.faults.isLying) {
       this.#unflushed = [];
@@ -84,7 +88,7 @@ export class SimulatedDisk {
     this.#note = note;
   }
 
-  /** Everything at once, as by renaming. */
+  /** Replaces the contents atomically, like a rename. */
   replace(rows: readonly DiskRow[], head: string, note: string): void {
     this.#rows = new Map(rows.map((row) => [row.sequence, row]));
     this.#head = head;
@@ -93,7 +97,10 @@ export class SimulatedDisk {
     this.#unflushed = [];
   }
 
-  /** The machine is off: what was never flushed is gone, most of it. @returns whether commits that were confirmed are */
+  /**
+   * Simulates a power failure, which loses most unflushed commits. Returns whether a confirmed
+   * commit was lost.
+   */
   losePower(random: Random): boolean {
     this.generation++;
     if (this.#oldNotes.length > 0 && random.next() < 0.5) {
@@ -109,7 +116,8 @@ export class SimulatedDisk {
       this.counts.lost++;
     }
     const torn = unflushed[kept]?.rows ?? [];
-    // Half of a transaction is what only a disk that lies can leave: the log begins with its checksum.
+    // Only a false flush can leave a torn transaction: otherwise the log's checksum would discard
+    // it.
     if (unflushed[kept]?.isConfirmed && torn.length > 0 && random.next() < 0.5) {
       this.counts.torn++;
       for (const row of torn.slice(0, 1 + Math.floor(random.next() * torn.length))) {
@@ -120,7 +128,7 @@ export class SimulatedDisk {
     return unflushed.slice(kept).some(({ isConfirmed }) => isConfirmed);
   }
 
-  /** One character of one row becomes another. @returns which row */
+  /** Flips one bit in a random row and returns that row's sequence number. */
   flip(random: Random): number | undefined {
     const sequences = [...this.#rows.keys()];
     const row = this.#rows.get(sequences[Math.floor(random.next() * sequences.length)] ?? -1);

@@ -1,7 +1,7 @@
 /**
- * A sandbox host process for the simulator: it speaks the frames of the real one, but a skill's source is the name of a function
- * of the simulation that runs as host code. Leases, budgets, watchdogs, grants and the tape are the real ones, on the node's side
- * of the pipe; the wall of V8 is not there.
+ * A simulated sandbox host. It uses the real frame protocol, but a skill's source text only names a
+ * function of the simulator, which runs without an isolate. Leases, budgets, watchdogs, grants and
+ * the effect log are the real ones on the node's side of the pipe.
  */
 
 import { invariant, type Json, type TimerHandle } from '../../contracts/index.ts';
@@ -18,14 +18,17 @@ import {
 import { seededRandom } from './seeded-random.ts';
 import type { SimulatedProcess } from './simulated-processes.ts';
 
-/** What a simulated skill may do. Each host call may be refused: it then rejects, and so does the run unless caught. */
+/**
+ * The API of a simulated skill. A refused host call rejects, which fails the run unless it is
+ * caught.
+ */
 export interface SimulatedSkillContext {
   readonly call: (name: CallFrame['name'], ...args: readonly Json[]) => Promise<Json>;
-  /** The same in a replay of the same tape. */
+  /** Gives the same sequence when the effect log is replayed. */
   readonly random: () => number;
-  /** Takes processor time, in virtual ms: towards the limits of the call. */
+  /** Consumes virtual CPU time, which counts towards the call's limits. */
   readonly work: (cpuMs: number) => Promise<void>;
-  /** Ends the host as a fault in native code does. */
+  /** Aborts the host, like a crash in native code. */
   readonly abort: () => Promise<never>;
 }
 
@@ -35,7 +38,7 @@ const MIB = 1024 * 1024;
 const FRAME_BYTES_MAX = 128 * MIB;
 const HEAP_BYTES = 2 * MIB;
 const START_CPU_MS = 1;
-/** A real host says after about as long that a run waits. */
+/** A real host reports after about this long that a run is waiting. */
 const WAITS_MS = 5;
 
 class CallFailed extends Error {
@@ -46,7 +49,7 @@ class CallFailed extends Error {
   }
 }
 
-/** `skills` by the source of their package. */
+/** Returns the main function of a simulated host. `skills` is keyed by package source text. */
 export function simulatedHost(
   skills: ReadonlyMap<string, SimulatedSkill>,
 ): (process: SimulatedProcess) => void {
@@ -69,7 +72,7 @@ export function simulatedHost(
       },
     });
     process.onData((bytes) => {
-      invariant(reader.push(bytes), 'the node keeps its own bounds');
+      invariant(reader.push(bytes), 'the node sends no frame above the size limit');
     });
     send({ kind: 'ready', isolatedVm: '7.0.1', node: 'simulated', missing: [] });
   };
@@ -101,13 +104,13 @@ class SimulatedRun {
     this.#open.delete(frame.seq);
   }
 
-  /** Nothing that it does from here on is heard. */
+  /** Suspends the run. Anything that it does afterwards is ignored. */
   setAside(): void {
     this.#isOver = true;
     this.#waits?.cancel();
   }
 
-  /** Unless it does something before that, it only waits. */
+  /** Reports that the run is waiting, unless it does something first. */
   #mayWait(): void {
     const { run } = this.#frame;
     this.#waits?.cancel();

@@ -1,4 +1,7 @@
-/** Keys for nodes whose names are chosen, as in simulations and tests: each follows from the name, and is the only one it has. */
+/**
+ * Keys for nodes with chosen names, as in simulations and tests. A node's only key is derived from
+ * its name.
+ */
 import { createHash } from 'node:crypto';
 import type { NodeId } from '../../contracts/index.ts';
 import { type Identity, type NodeKey, nodeKeyOf } from '../../transport/index.ts';

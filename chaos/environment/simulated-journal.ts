@@ -1,4 +1,7 @@
-/** The journal on a simulated disk: the same chain, the same judgement and recovery as on a real one, without SQLite between. */
+/**
+ * The journal on a simulated disk. It uses the real hash chain, verification and recovery, without
+ * SQLite.
+ */
 
 import {
   type Clock,
@@ -35,7 +38,10 @@ export interface SimulatedJournalOptions {
 const FILE = 'simulated disk';
 const FLUSH_MS = 1;
 
-/** Failures: JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE; as `openSqliteJournal`. `damage` says what was cut off. */
+/**
+ * Opens the journal. `damage` describes what recovery truncated. Fails with JOURNAL_CORRUPT or
+ * JOURNAL_UNAVAILABLE, like `openSqliteJournal`.
+ */
 export async function openSimulatedJournal(
   options: SimulatedJournalOptions,
 ): Promise<Result<{ readonly journal: Journal; readonly damage: Damage | undefined }>> {
@@ -49,7 +55,7 @@ export async function openSimulatedJournal(
       const rows = sorted(disk.rowsAfter(0)).filter(({ sequence }) => sequence < damage.sequence);
       keep(rows, { count: rows.length, hash: rows.at(-1)?.hash ?? GENESIS.hash }, disk);
       judgement = await judgeDisk(store, disk, timers);
-      invariant(judgement.kind === 'sound', 'what comes before the damage is sound');
+      invariant(judgement.kind === 'sound', 'the prefix before the damage is valid');
     }
     if (judgement.kind === 'damaged') {
       return failure('JOURNAL_CORRUPT', { file: FILE, ...judgement.damage });

@@ -1,6 +1,6 @@
 /**
- * Something in the simulation that can die, hang and wake up: a thread or a process. What it would do to the world goes through
- * its life: the dead do nothing, those that hang do it later.
+ * The lifecycle of a simulated thread or process, which can die, hang and resume. All of its
+ * actions go through `act`.
  */
 import type { Ports, Random, Timers } from '../../contracts/index.ts';
 import type { DriftingClock } from '../../host/index.ts';
@@ -16,7 +16,7 @@ export class SimulatedLife {
     return this.#isHung;
   }
 
-  /** Does it now, later, or never. */
+  /** Runs the action now, defers it while hung, or drops it if dead. */
   act(what: () => void): void {
     if (!this.isAlive) return;
     if (this.#isHung) this.#held.push(what);
@@ -39,14 +39,16 @@ export class SimulatedLife {
     this.#isHung = true;
   }
 
-  /** What fell due meanwhile happens at once, in its order, as after a long collection of garbage. */
+  /** Resumes and runs the deferred actions in order, as after a long garbage collection. */
   wake(): void {
     this.#isHung = false;
     for (const what of this.#held.splice(0)) this.act(what);
   }
 }
 
-/** Ports whose timers end with the life. Without a `clock` of its own it goes by true time. */
+/**
+ * Returns ports whose timers stop when `life` dies. Without a `clock` they use true simulated time.
+ */
 export function portsOf(
   life: SimulatedLife,
   time: SimulatedTime,
@@ -60,7 +62,7 @@ export function portsOf(
       const timer = time.timers.after(trueMs, () => life.act(() => isCancelled || fire()));
       return {
         cancel: () => {
-          // Its time may have come while the life hung, its turn not.
+          // The timer may have become due during a hang, with its callback still deferred.
           isCancelled = true;
           timer.cancel();
         },

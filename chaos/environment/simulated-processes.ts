@@ -1,31 +1,34 @@
-/** Child processes on virtual time, all in one real thread. They end with whoever started them, and can be killed or crash. */
+/**
+ * Simulated child processes on virtual time, all in one real thread. They can crash or be killed,
+ * and they die with their parent.
+ */
 import type { Ports, ProcessExit, Processes, ProcessSpec, Random } from '../../contracts/index.ts';
 import type { SimulatedTime } from './simulated-clock.ts';
 import { portsOf, SimulatedLife } from './simulated-life.ts';
 
-/** What a process has of the world. */
+/** The environment of a simulated process. */
 export interface SimulatedProcess {
   readonly spec: ProcessSpec;
   readonly ports: Ports;
   readonly write: (bytes: Uint8Array) => void;
   readonly writeStderr: (text: string) => void;
   readonly onData: (receive: (bytes: Uint8Array) => void) => void;
-  /** After what it wrote last. */
+  /** Exits after the pending output has been delivered. */
   readonly exit: (exit: ProcessExit) => void;
 }
 
 export interface SimulatedProcessesOptions {
   readonly time: SimulatedTime;
   readonly random: Random;
-  /** Of the thread that starts them. */
+  /** The lifecycle of the parent thread. */
   readonly owner: SimulatedLife;
   readonly main: (process: SimulatedProcess) => void;
-  /** Programs that there are; default: every one. */
+  /** Returns whether a program exists. By default all do. */
   readonly exists?: (file: string) => boolean;
 }
 
 export interface SimulatedProcesses extends Processes {
-  /** For faults: those that live. */
+  /** Returns the running processes, for fault injection. */
   readonly alive: () => readonly { readonly pid: number; readonly kill: () => void }[];
 }
 
@@ -99,7 +102,7 @@ export function simulatedProcesses(options: SimulatedProcessesOptions): Simulate
   return { start, alive: () => [...alive].map(([pid, kill]) => ({ pid, kill })) };
 }
 
-/** Bytes of one direction; they wait until somebody reads. */
+/** A one-way pipe that buffers bytes until there is a reader. */
 function pipe(reader: SimulatedLife, time: SimulatedTime) {
   const readers: ((bytes: Uint8Array) => void)[] = [];
   type Written = readonly [bytes: Uint8Array, sent?: () => void];

@@ -1,6 +1,7 @@
 /**
- * The server of a simulated shared state and the ways to it: it can be down, be cut off from a member, lose requests and answers,
- * and lose writes that it acknowledged. What was on its way when a connection broke is lost.
+ * The server of the simulated shared state and its connections. It can be down, be partitioned from
+ * a member, drop requests and replies, and lose acknowledged writes. Data in transit is lost when a
+ * connection breaks.
  */
 import type { Random } from '../../contracts/index.ts';
 import { StateBucket } from '../../store/index.ts';
@@ -8,21 +9,28 @@ import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
 
 export interface StateFaults {
-  /** Shares, 0..1. A request whose answer is lost has happened. */
+  /** Loss rates from 0 to 1. A request whose reply is lost has still been applied. */
   requestLoss: number;
   answerLoss: number;
-  /** Each way takes from `delayMs` to `jitterMs` more; those of one member keep their order, as on one connection. */
+  /**
+   * The one-way latency is `delayMs` plus up to `jitterMs`. Each member's messages stay in order,
+   * as on one connection.
+   */
   delayMs: number;
   jitterMs: number;
-  /** A watcher is told up to this much later; what was overwritten meanwhile it never sees. */
+  /**
+   * The maximum lag of a watch. A watcher never sees a value that was overwritten during the lag.
+   */
   watchLagMs: number;
-  /** A caller waits this long for an answer. */
+  /** How long a caller waits for a reply. */
   timeoutMs: number;
-  /** Writes younger than this can be lost in a crash; JetStream writes to the disk every two minutes. */
+  /**
+   * Writes younger than this can be lost in a crash. JetStream flushes to disk every two minutes.
+   */
   flushMs: number;
 }
 
-/** What is on its way, in order, and when the last of it arrives: nothing overtakes. */
+/** A FIFO queue of messages in transit, with the arrival time of the last one. */
 export interface Lane {
   atMs: number;
   readonly waiting: (() => void)[];
@@ -37,7 +45,7 @@ export interface Member {
   readonly answers: Lane;
 }
 
-/** Who has to know that the connection of a member is gone. */
+/** A listener that is notified when a member's connection breaks. */
 export interface ConnectionListener {
   readonly member: string;
   readonly broken: (by: 'server' | 'cut') => void;
@@ -80,7 +88,7 @@ export class SimulatedStateServer {
     return lost;
   }
 
-  /** @returns what ends it */
+  /** Partitions a member from the server. Returns a function that heals the partition. */
   cut(member: string): () => void {
     const cut = { member };
     this.#cuts.add(cut);
@@ -94,7 +102,10 @@ export class SimulatedStateServer {
     this.setDown(false);
   }
 
-  /** Brings a request to the server; `arrive` is told by which start of the server it was taken. */
+  /**
+   * Delivers a request to the server. `arrive` receives the incarnation of the server that accepted
+   * it.
+   */
   toServer(member: Member, arrive: (start: number) => void): void {
     this.counts.requests++;
     const isLost = this.#random.next() < this.faults.requestLoss;
@@ -107,7 +118,7 @@ export class SimulatedStateServer {
     });
   }
 
-  /** Brings something to the member, or calls `lost`. */
+  /** Delivers a message to the member, or calls `lost`. */
   toMember(
     member: Member,
     way: { readonly start: number; readonly lane: Lane },
@@ -129,7 +140,7 @@ export class SimulatedStateServer {
     return true;
   }
 
-  /** Holds back at the server what a slow watcher is to be told. */
+  /** Delays a watch notification at the server. */
   afterLag(lane: Lane, then: () => void): void {
     const { watchLagMs } = this.faults;
     if (watchLagMs === 0 && lane.waiting.length === 0) then();

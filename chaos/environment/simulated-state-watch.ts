@@ -1,4 +1,7 @@
-/** A watch of a simulated shared state: it notices that it misses something as the real one does, and begins again. */
+/**
+ * A watch on the simulated shared state. Like the real one, it detects missed updates and
+ * resubscribes.
+ */
 import type { StateChange } from '../../contracts/index.ts';
 import { changeOf } from '../../store/index.ts';
 import {
@@ -8,7 +11,7 @@ import {
   type SimulatedStateServer,
 } from './simulated-state-server.ts';
 
-/** Heartbeats that did not come, or a gap in the sequence, show within this time that a watch is broken. */
+/** Missed heartbeats or a sequence gap reveal a broken watch within this time. */
 const NOTICE_MS = 3_000;
 const RETRY_MS = 250;
 

@@ -1,7 +1,8 @@
 /**
- * The shared state on virtual time, one server for all members, with what JetStream can do to those who rely on it: answers that
- * are lost after the write was done, requests that arrive after their caller gave up, watches that start again, and
- * acknowledged writes that a crash loses, whose revisions are then given to others.
+ * The shared state on virtual time, with one server for all members. It models the failures of
+ * JetStream: replies lost after the write was applied, requests that arrive after the caller timed
+ * out, watches that restart, and acknowledged writes lost in a crash, whose revisions are then
+ * reused.
  */
 import {
   failure,
@@ -26,24 +27,24 @@ import { simulatedWatch } from './simulated-state-watch.ts';
 export type { StateFaults } from './simulated-state-server.ts';
 
 export interface SimulatedState {
-  /** The way of one process to the state. */
+  /** Opens one process's connection to the state. */
   readonly join: (member: string, life: SimulatedLife) => SharedState;
   readonly faults: StateFaults;
   /**
-   * From now on nothing gets from the member to the server or back; neither learns of it but by waiting.
-   * @returns what ends it
+   * Silently drops all traffic between the member and the server. Returns a function that heals the
+   * partition.
    */
   readonly cut: (member: string) => () => void;
-  /** The server is away for everybody, and everybody knows at once. */
+  /** Makes the server unavailable, or available again. All members notice immediately. */
   readonly setDown: (isDown: boolean) => void;
   /**
-   * The server goes down and forgets the last writes that it had acknowledged but not flushed, `lostWrites` at most; when it is
-   * back it gives their revisions again. @returns how many were lost
+   * Takes the server down and discards up to `lostWrites` acknowledged but unflushed writes, whose
+   * revisions will be reused. Returns the number lost.
    */
   readonly crash: (lostWrites: number) => number;
-  /** All cuts end, the server is back. */
+  /** Heals all partitions and brings the server back. */
   readonly heal: () => void;
-  /** For checkers: every write at the moment it is done, in the order of the state. */
+  /** Reports every write when it is applied, in order, for checkers. */
   readonly onWrite: (tell: (write: BucketWrite) => void) => () => void;
   readonly counts: {
     requests: number;

@@ -1,4 +1,7 @@
-/** The two ends of one simulated stream. Bytes come in pieces of any size, in order; each end is told of the end once. */
+/**
+ * The two ends of a simulated stream. Bytes arrive in order, in chunks of any size. Each end is
+ * notified of the close once.
+ */
 import type { ByteStream, Random } from '../../contracts/index.ts';
 import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
@@ -8,7 +11,7 @@ export interface Way {
   readonly random: Random;
   readonly delayMs: () => number;
   readonly isCut: (from: string, to: string) => boolean;
-  /** Hears how long bytes were on their way. */
+  /** Called with the transit time of each chunk. */
   readonly tookMs: (ms: number) => void;
 }
 
@@ -19,14 +22,14 @@ export interface Party {
 
 export interface StreamPair {
   readonly ends: readonly [ByteStream, ByteStream];
-  /** Both ends are told; what is on its way is lost. */
+  /** Closes both ends and loses the data in transit. */
   readonly break: () => void;
-  /** Lets go what a cut held back that has ended. */
+  /** Delivers the data that was held back by a cut that has healed. */
   readonly goOn: () => void;
   readonly onEnd: (tell: () => void) => void;
 }
 
-/** Share of writes that arrive in two pieces. */
+/** The fraction of writes that arrive in two chunks. */
 const SPLIT_RATIO = 0.2;
 
 export function streamPair(way: Way, parties: readonly [Party, Party]): StreamPair {
@@ -34,7 +37,7 @@ export function streamPair(way: Way, parties: readonly [Party, Party]): StreamPa
   const onEnd: (() => void)[] = [];
   let isBroken = false;
   const sides = [new Side(parties[0].life), new Side(parties[1].life)] as const;
-  /** What waits for a cut to end, by the side it goes to. */
+  /** Deliveries that wait for a cut to heal, by destination side. */
   const held: readonly [(() => void)[], (() => void)[]] = [[], []];
   const dueMs = [0, 0];
 
@@ -80,7 +83,7 @@ export function streamPair(way: Way, parties: readonly [Party, Party]): StreamPa
       close: () => {
         if (!side.isOpen) return;
         side.end(time);
-        // Who hangs still reads what came before the close.
+        // A hung peer still reads the data that preceded the close.
         carry(other, () =>
           sides[other].life.act(() => {
             sides[other].end(time);
@@ -118,7 +121,7 @@ class Side {
     this.life = life;
   }
 
-  /** What came before anybody listened is kept for the first who does. */
+  /** Data that arrived before there was a listener goes to the first one. */
   listen(receive: (bytes: Uint8Array) => void): void {
     this.#receivers.push(receive);
     const early = this.#early.splice(0);

@@ -1,6 +1,6 @@
 /**
- * Streams on virtual time: between members on machines, by unix sockets and by TLS with a key. A way that is cut holds bytes back,
- * as TCP does, and lets them go on when it is healed; a stream that breaks loses what was on its way.
+ * Simulated Unix socket and pre-shared-key TLS streams on virtual time. Like TCP, a cut holds bytes
+ * back and delivers them when it heals. A broken stream loses the data in transit.
  */
 import {
   failure,
@@ -16,19 +16,22 @@ import type { SimulatedLife } from './simulated-life.ts';
 import { type StreamPair, streamPair, type Way } from './simulated-stream-pair.ts';
 
 export interface SimulatedStreams {
-  /** The streams of one process or thread; they break when its life ends. Default: each member is a machine. */
+  /**
+   * Returns the streams of one process or thread, which break when it dies. By default each member
+   * is its own machine.
+   */
   readonly join: (member: string, life: SimulatedLife, machine?: string) => Streams;
-  /** Bytes take from `delayMs` to this much more; those of one stream and direction keep their order. */
+  /** The latency is `delayMs` plus up to `jitterMs`. Each direction of a stream stays in order. */
   readonly latency: { delayMs: number; jitterMs: number };
-  /** From now on nothing gets from one member to the other, and nobody is told; one direction. @returns what ends it */
+  /** Silently blocks traffic in one direction. Returns a function that heals the cut. */
   readonly cut: (from: string, to: string) => () => void;
-  /** All cuts end; what they held back arrives. */
+  /** Heals all cuts and delivers the data that they held back. */
   readonly heal: () => void;
-  /** Breaks every stream that is open. */
+  /** Breaks every open stream. */
   readonly breakAll: () => void;
-  /** How many streams have been opened. */
+  /** Returns the number of streams opened so far. */
   readonly opened: () => number;
-  /** The longest that bytes were on their way: those that a cut held back. */
+  /** Returns the longest transit time, including time held back by a cut. */
   readonly longestMs: () => number;
 }
 
@@ -46,7 +49,7 @@ const FIRST_PORT = 20_000;
 export function simulatedStreams(time: SimulatedTime, random: Random): SimulatedStreams {
   const { timers } = time;
   const latency = { delayMs: 0.05, jitterMs: 0.1 };
-  /** How many cuts there are of a direction. */
+  /** The number of active cuts per direction. */
   const cuts = new Map<string, number>();
   const pairs = new Set<StreamPair>();
   const folders = new Set<string>();
@@ -73,7 +76,7 @@ export function simulatedStreams(time: SimulatedTime, random: Random): Simulated
     return { address, close };
   };
 
-  /** The dialler's half of the greeting is on its way; the listener's is what is waited for. */
+  /** Handles the listener's side of the handshake, for which the dialler is waiting. */
   const greet = (
     dialler: { readonly member: string; readonly life: SimulatedLife },
     place: string,
@@ -97,7 +100,8 @@ export function simulatedStreams(time: SimulatedTime, random: Random): Simulated
       answer(pair);
       life.act(() => welcome(pair.ends[1]));
     };
-    // The kernel accepts for a process that hangs; a key is proved by the process itself.
+    // The kernel accepts a Unix connection for a hung process, but a TLS handshake needs the
+    // process itself.
     if (kind === 'unix') admit();
     else life.act(admit);
   };

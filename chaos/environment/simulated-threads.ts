@@ -1,4 +1,7 @@
-/** Threads on virtual time, all in one real thread: the same life as on a real one, ports that carry copies with a delay. */
+/**
+ * Simulated worker threads on virtual time, all in one real thread. They have the real lifecycle,
+ * and their ports deliver copies after a delay.
+ */
 import {
   type FramePort,
   type Random,
@@ -16,18 +19,18 @@ export interface SimulatedThreadsOptions {
   readonly time: SimulatedTime;
   readonly random: Random;
   readonly streams: Streams;
-  /** What runs on each thread. */
+  /** The main function of each thread. */
   readonly main: ThreadMain;
-  /** The process that the threads belong to: they end with it. */
+  /** The lifecycle of the owning process. The threads die with it. */
   readonly life: SimulatedLife;
-  /** Of the machine; default: true time. */
+  /** The machine's clock. Default: true simulated time. */
   readonly clock?: DriftingClock;
-  /** A frame takes up to this long; frames of one direction keep their order. */
+  /** The maximum delay of a frame. Each direction stays in order. */
   readonly hopMsMax: number;
 }
 
 export interface SimulatedThreads extends Threads {
-  /** For faults: the thread stops doing anything until it is woken. */
+  /** Returns a thread's lifecycle, so that a fault can hang it. */
   readonly life: (name: string) => SimulatedLife | undefined;
 }
 
@@ -123,7 +126,10 @@ type Copied =
   | { readonly ok: true; readonly copy: unknown }
   | { readonly ok: false; readonly exit: ThreadExit };
 
-/** What a real thread would get: an equal value of its own, or none. */
+/**
+ * Clones the boot data as a real thread would, or returns the exit caused by data that cannot be
+ * cloned.
+ */
 function copied(boot: unknown): Copied {
   try {
     return { ok: true, copy: structuredClone(boot) };
@@ -136,7 +142,10 @@ interface ChannelEnd {
   readonly open: (owner: SimulatedLife) => FramePort;
 }
 
-/** What was posted before an end closed or died still arrives; then the other end is told. */
+/**
+ * Creates a channel. Frames posted before an end closes or dies still arrive, and then the other
+ * end is notified.
+ */
 function channelEnds(
   time: SimulatedTime,
   random: Random,

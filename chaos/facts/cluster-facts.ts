@@ -1,15 +1,25 @@
-/** What nodes do that know of each other and own keys, as the checkers hear it. `node` and `by` with a `#` name one life of a node. */
+/**
+ * Facts about membership and key ownership. A `node` or `by` that contains `#` names one
+ * incarnation of a node.
+ */
 
 export type ClusterFact =
   /**
-   * `troubled`: faults come and go. `healing`: they are over. `calm`: all has had its time, what is wrong now is wrong. `failing`: one
-   * node was killed to see who notices. `ending`: the nodes leave.
+   * The phase of the simulation:
+   * - `troubled`: faults are being injected.
+   * - `healing`: all faults have ended.
+   * - `calm`: the cluster has had time to recover, so liveness is checked.
+   * - `failing`: one node was killed to test failure detection.
+   * - `ending`: the nodes are shutting down.
    */
   | {
       readonly kind: 'phase';
       readonly phase: 'troubled' | 'healing' | 'calm' | 'failing' | 'ending';
     }
-  /** `by` has heard this of `node`. About itself: what it says of itself from here on. */
+  /**
+   * `by` learned this status of `node`. If they are the same node, it announces that status from
+   * now on.
+   */
   | {
       readonly kind: 'member seen';
       readonly by: string;
@@ -17,9 +27,12 @@ export type ClusterFact =
       readonly status: string;
       readonly incarnation: number;
     }
-  /** All that `by` believes, as `n-1 alive, n-2 suspect`, when everybody has to be right. */
+  /**
+   * The membership view of `by`, such as `n-1 alive, n-2 suspect`, at a time when all views must be
+   * correct.
+   */
   | { readonly kind: 'view'; readonly by: string; readonly members: string }
-  /** `copy` is one activation, as `n-1#2/3`; it may act from here on while its lease lasts. */
+  /** `copy` is one activation, such as `n-1#2/3`. It may act until its lease expires. */
   | {
       readonly kind: 'copy began';
       readonly copy: string;
@@ -27,26 +40,29 @@ export type ClusterFact =
       readonly revision: number;
       readonly nonce: string;
     }
-  /** It was told to stop, because its lease runs out or is another's. */
+  /** The activation was told to stop because its lease is expiring or was taken over. */
   | { readonly kind: 'lease lost'; readonly copy: string; readonly reason: string }
-  /** It asked whether it may act, and may not. */
+  /** The activation checked its lease before acting and no longer held it. */
   | { readonly kind: 'held back'; readonly copy: string }
-  /** It acts no more. */
+  /** The activation has stopped. */
   | { readonly kind: 'copy ended'; readonly copy: string }
-  /** The state has taken a lease or its renewal: from here on it lasts for so long. */
+  /** The shared state stored a lease or a renewal, valid for `ttlMs` from now. */
   | {
       readonly kind: 'lease written';
       readonly key: string;
       readonly nonce: string;
       readonly ttlMs: number;
     }
-  /** The state was told that the key is free. */
+  /** The key was released in the shared state. */
   | { readonly kind: 'given back'; readonly key: string; readonly nonce: string }
-  /** Copies that hold their lease at this moment, each by the clock of its own machine. Told when they change. */
+  /**
+   * The activations that hold a lease on the key, each by its own machine's clock. Emitted on
+   * change.
+   */
   | { readonly kind: 'held'; readonly key: string; readonly copies: readonly string[] }
-  /** Somebody has to own the key by now; where it is given, this node. */
+  /** The key must have an owner by now. If `node` is given, it must be that node. */
   | { readonly kind: 'owner due'; readonly key: string; readonly node?: string }
-  /** The resource let a copy in and told it what is there. */
+  /** The resource admitted an activation and returned its count. */
   | {
       readonly kind: 'resource read';
       readonly copy: string;
@@ -61,9 +77,9 @@ export type ClusterFact =
       readonly key: string;
       readonly revision: number;
       readonly nonce: string;
-      /** What the counter of the key is from here on. */
+      /** The key's new count. */
       readonly count: number;
-      /** Of a client, or empty: the copy's own. */
+      /** The client's request, or empty for a write of the activation's own. */
       readonly request: string;
       readonly sentAtMs: number;
     }
@@ -74,9 +90,9 @@ export type ClusterFact =
       readonly nonce: string;
       readonly sentAtMs: number;
     }
-  /** A client was told that its work is done. */
+  /** A client received an acknowledgement of its request. */
   | { readonly kind: 'acknowledged'; readonly request: string }
-  /** A client asked one that its directory named, and that does not own the key. */
+  /** A client's directory routed it to a node that does not own the key. */
   | { readonly kind: 'stale owner asked'; readonly request: string; readonly node: string }
-  /** The shared state lost writes that it had acknowledged; revisions come again. */
+  /** The shared state lost acknowledged writes, so their revisions will be reused. */
   | { readonly kind: 'state lost writes'; readonly writes: number };

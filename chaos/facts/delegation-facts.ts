@@ -1,20 +1,23 @@
-/** What becomes of steps that nodes do for each other, as the checkers hear it. A task is one step, by the name that the workload gave it. */
+/** Facts about delegated steps. A task is one step, under the name that the workload gave it. */
 
 export type Effects = 'none' | 'idempotent' | 'once';
 
 export type DelegationFact =
-  /** `n-1#2 task 3`, of that life of its node. */
+  /** `task` starts with the requesting incarnation, as in `n-1#2 task 3`. */
   | {
       readonly kind: 'task began';
       readonly task: string;
       readonly effects: Effects;
-      /** So often its skill may begin on one node; and so many answers are waited for. */
+      /** How often the skill may start on one node. `calls` is the number of results expected. */
       readonly attempts: number;
       readonly calls: number;
     }
-  /** Its skill begins in this life of a node. */
+  /** The task's skill started on the incarnation `by`. */
   | { readonly kind: 'task performed'; readonly task: string; readonly by: string }
-  /** The world outside was asked to do it under this key, and did, or knew the key and had done it before. */
+  /**
+   * The external service received the effect with this idempotency key. `isRepeat` means that it
+   * deduplicated the request.
+   */
   | {
       readonly kind: 'task effect';
       readonly task: string;
@@ -22,7 +25,7 @@ export type DelegationFact =
       readonly key: string;
       readonly isRepeat: boolean;
     }
-  /** Whoever asked was told. `lost`: the node of which it is not known whether it did it. */
+  /** The caller received the result. `lost` is the node on which the outcome is unknown. */
   | {
       readonly kind: 'task ended';
       readonly task: string;
@@ -31,8 +34,8 @@ export type DelegationFact =
       readonly lost: string | undefined;
     }
   | { readonly kind: 'offer refused'; readonly by: string }
-  /** It has handed over what it owns, and takes nothing until it is resumed. */
+  /** The node has handed over what it owns and accepts no work until it is resumed. */
   | { readonly kind: 'node drained'; readonly node: string }
   | { readonly kind: 'node resumed'; readonly node: string }
-  /** Every node has had time to answer by now. */
+  /** Every task must have finished by now. */
   | { readonly kind: 'tasks due'; readonly since: string };

@@ -1,9 +1,12 @@
-/** What becomes of virtual actors and of those that ask them, as the checkers hear it. `copy` is one activation, as `n-1#2/counter/3`. */
+/**
+ * Facts about virtual actors and their callers. `copy` is one activation, such as
+ * `n-1#2/counter/3`.
+ */
 
 export type CounterAsk = 'increment' | 'read' | 'remindMe' | 'fail';
 
 export type VirtualFact =
-  /** It takes its first turn. */
+  /** The activation runs its first turn. */
   | {
       readonly kind: 'activation began';
       readonly copy: string;
@@ -12,16 +15,16 @@ export type VirtualFact =
       readonly nonce: string;
     }
   | { readonly kind: 'activation ended'; readonly copy: string }
-  /** Those that hold their lease at this moment. Told when they change. */
+  /** The activations that currently hold a lease. Emitted on change. */
   | { readonly kind: 'activations'; readonly key: string; readonly copies: readonly string[] }
-  /** A node has given an activation up, for this reason. */
+  /** A node deactivated the actor for this reason. */
   | {
       readonly kind: 'actor given up';
       readonly by: string;
       readonly key: string;
       readonly reason: string;
     }
-  /** IDs grow with time, over all clients. */
+  /** IDs increase over time, across all clients. */
   | {
       readonly kind: 'counter asked';
       readonly id: number;
@@ -34,7 +37,7 @@ export type VirtualFact =
       readonly outcome: 'answered' | 'not-delivered' | 'unknown';
       readonly code: string | undefined;
     }
-  /** The answer to a `read`. */
+  /** The reply to a `read`. */
   | {
       readonly kind: 'counter found';
       readonly id: number;
@@ -42,10 +45,10 @@ export type VirtualFact =
       readonly done: readonly number[];
       readonly fired: readonly number[];
     }
-  /** A turn that sets a reminder, or is one; it may still come to nothing. */
+  /** A turn sets a reminder or handles one. The turn may still fail to commit. */
   | { readonly kind: 'reminder set'; readonly key: string; readonly by: string }
   | { readonly kind: 'reminder fired'; readonly key: string; readonly by: string }
-  /** A message came to a node that has not got the actor, and goes on to another. */
+  /** A message reached a node that does not host the actor, and is rerouted. */
   | {
       readonly kind: 'stale route';
       readonly actor: string;

@@ -1,10 +1,9 @@
-/** A direction carries few bytes a second. */
 import Type from 'typebox';
 import { between, type Fault } from './fault.ts';
 
 export const bandwidth: Fault = {
   name: 'bandwidth',
-  title: 'A direction carries few bytes a second',
+  title: 'Limits the bandwidth of one link direction',
   target: 'link',
   attributes: Type.Object(
     { bytesPerSecond: Type.Number({ minimum: 1, maximum: 1e12 }) },

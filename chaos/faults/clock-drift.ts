@@ -1,10 +1,9 @@
-/** All clocks of a node go too fast or too slow. */
 import Type from 'typebox';
 import { type Fault, share } from './fault.ts';
 
 export const clockDrift: Fault = {
   name: 'clock-drift',
-  title: 'All clocks of a node go too fast or too slow',
+  title: 'Makes all clocks of a node run fast or slow',
   target: 'node',
   attributes: Type.Object(
     { rate: Type.Number({ minimum: 0.9, maximum: 1.1 }) },

@@ -1,10 +1,9 @@
-/** The wall clock of a node jumps. */
 import Type from 'typebox';
 import { between, type Fault } from './fault.ts';
 
 export const clockJump: Fault = {
   name: 'clock-jump',
-  title: 'The wall clock of a node jumps',
+  title: 'Shifts the wall clock of a node',
   target: 'node',
   attributes: Type.Object(
     { byMs: Type.Number({ minimum: -86_400_000, maximum: 86_400_000 }) },

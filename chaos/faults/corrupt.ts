@@ -1,10 +1,9 @@
-/** Packets are changed in one bit. */
 import Type from 'typebox';
 import { type Fault, share } from './fault.ts';
 
 export const corrupt: Fault = {
   name: 'corrupt',
-  title: 'Packets are changed in one bit',
+  title: 'Flips one bit in a fraction of packets',
   target: 'cluster',
   attributes: Type.Object(
     { share: Type.Number({ minimum: 0, maximum: 1 }) },

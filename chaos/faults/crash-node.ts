@@ -1,9 +1,8 @@
-/** The process of a node is killed, and starts again. */
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const crashNode: Fault = {
   name: 'crash-node',
-  title: 'The process of a node is killed, and starts again',
+  title: 'Kills the process of a node, then restarts it',
   target: 'node',
   ...NO_ATTRIBUTES,
   lastsMs: [50, 6_000],

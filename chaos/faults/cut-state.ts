@@ -1,9 +1,8 @@
-/** A node does not reach the shared state, and hears nothing of it. */
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const cutState: Fault = {
   name: 'cut-state',
-  title: 'A node does not reach the shared state, and hears nothing of it',
+  title: 'Silently disconnects a node from the shared state',
   target: 'node',
   ...NO_ATTRIBUTES,
   lastsMs: [500, 8_000],

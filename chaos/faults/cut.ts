@@ -1,10 +1,9 @@
-/** Nothing gets through in one direction. */
 import Type from 'typebox';
 import type { Fault } from './fault.ts';
 
 export const cut: Fault = {
   name: 'cut',
-  title: 'Nothing gets through in one direction',
+  title: 'Drops all traffic in one link direction',
   target: 'link',
   attributes: Type.Object({}, { additionalProperties: false }),
   cutsOff: true,

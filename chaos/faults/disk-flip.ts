@@ -1,9 +1,8 @@
-/** One character on a disk becomes another. */
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const diskFlip: Fault = {
   name: 'disk-flip',
-  title: 'One character on a disk becomes another',
+  title: 'Flips one bit on the disk of a node',
   target: 'node',
   ...NO_ATTRIBUTES,
   isSimulatedOnly: true,

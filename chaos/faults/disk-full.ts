@@ -1,9 +1,8 @@
-/** The disk of a node takes nothing more. */
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const diskFull: Fault = {
   name: 'disk-full',
-  title: 'The disk of a node takes nothing more',
+  title: 'Makes the disk of a node reject writes as full',
   target: 'node',
   ...NO_ATTRIBUTES,
   lastsMs: [500, 6_000],

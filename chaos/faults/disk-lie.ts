@@ -1,9 +1,8 @@
-/** A disk confirms flushes that it has not done. */
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const diskLie: Fault = {
   name: 'disk-lie',
-  title: 'A disk confirms flushes that it has not done',
+  title: 'Makes a disk acknowledge flushes without performing them',
   target: 'node',
   ...NO_ATTRIBUTES,
   lastsMs: [5_000, 20_000],

@@ -1,10 +1,9 @@
-/** Each flush of a node’s disk takes longer. */
 import Type from 'typebox';
 import { between, type Fault } from './fault.ts';
 
 export const diskSlow: Fault = {
   name: 'disk-slow',
-  title: 'Each flush of a node’s disk takes longer',
+  title: 'Delays every disk flush of a node',
   target: 'node',
   attributes: Type.Object(
     { stallMs: Type.Number({ minimum: 0, maximum: 10_000 }) },

@@ -1,10 +1,9 @@
-/** Packets are repeated. */
 import Type from 'typebox';
 import { type Fault, share } from './fault.ts';
 
 export const duplicate: Fault = {
   name: 'duplicate',
-  title: 'Packets are repeated',
+  title: 'Duplicates a fraction of packets',
   target: 'cluster',
   attributes: Type.Object(
     { share: Type.Number({ minimum: 0, maximum: 1 }) },

@@ -1,10 +1,9 @@
-/** Services that the skills of a node call refuse: with a status, as 429 or 503, or with no connection at all. */
 import Type from 'typebox';
 import { type Fault, share } from './fault.ts';
 
 export const failingServices: Fault = {
   name: 'failing-services',
-  title: 'Services that the skills of a node call refuse, with a status or, 0, no connection',
+  title: 'Fails calls from skills to services with an HTTP status (0 refuses the connection)',
   target: 'node',
   attributes: Type.Object(
     {

@@ -1,4 +1,4 @@
-/** Every fault there is, by its name. */
+/** The registry of faults. */
 
 import { bandwidth } from './bandwidth.ts';
 import { clockDrift } from './clock-drift.ts';
@@ -63,7 +63,7 @@ const ALL: readonly Fault[] = [
   reorder,
   serverDown,
   swizzleClog,
-  // The draws of a seed follow this order: new ones come last.
+  // A seed draws faults in this order, so add new ones at the end.
   corrupt,
   cutState,
   loseWrites,
@@ -80,7 +80,7 @@ const ALL: readonly Fault[] = [
   killActor,
 ];
 
-/** Every fault by its name. */
+/** All faults by name. */
 export const FAULTS: Readonly<Record<string, Fault>> = Object.fromEntries(
   ALL.map((fault) => [fault.name, fault]),
 );

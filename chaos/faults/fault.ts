@@ -1,6 +1,6 @@
 /**
- * What a fault is: one thing that can be done to a cluster, and undone. The same faults are drawn by chance in a sweep and written
- * down in a fault plan; each has a file of its own in `faults/`.
+ * The interface of a fault: a failure that can be injected into a cluster and reverted. Sweeps draw
+ * faults at random, and fault plans name them. Each fault has its own file in this folder.
  */
 
 import Type, { type TSchema } from 'typebox';
@@ -9,25 +9,28 @@ import type { DriftingClock } from '../../host/index.ts';
 import type { SimulatedDisk } from '../environment/index.ts';
 import type { SimulatedNetwork } from '../simulator/simulated-network.ts';
 
-/** What a fault is done to: everything, `n-1`, `n-1/t1`, or the direction `n-1>n-2`. */
+/**
+ * The kind of target: the whole cluster, a node (`n-1`), a thread (`n-1/t1`) or one direction of a
+ * link (`n-1>n-2`).
+ */
 export type TargetKind = 'cluster' | 'node' | 'thread' | 'link';
 
 export type Attributes = Readonly<Record<string, number>>;
 
-/** A node that is alive, as whoever wants to break it has it. */
+/** The operations that faults can perform on a running node. */
 export interface BreakableNode {
-  /** Its process is gone in the middle of whatever it did. */
+  /** Kills the process immediately. */
   readonly crash: () => void;
-  /** Settles when it has ended in order. */
+  /** Shuts the node down gracefully. */
   readonly stop: () => Promise<void>;
-  /** All of its threads stand still. @returns what lets them go on */
+  /** Pauses all threads. Returns a function that resumes them. */
   readonly pause: () => () => void;
-  /** Its threads run for a share of the time alone. @returns what ends that */
+  /** Limits the threads to a fraction of the CPU time. Returns a function that lifts the limit. */
   readonly starve: (share: number) => () => void;
-  /** Takes memory of its process. @returns what gives it back */
+  /** Allocates memory in the process. Returns a function that frees it. */
   readonly fill: (mebibytes: number) => () => void;
   readonly killThread: (thread: ThreadName) => void;
-  /** Makes one of its system actors fail; without a name, a random one. */
+  /** Makes the named system actor fail, or a random one. */
   readonly killActor: (actor: string | undefined) => void;
   readonly lifeOf: (thread: ThreadName) =>
     | {
@@ -39,67 +42,77 @@ export interface BreakableNode {
   readonly sandboxHosts: (thread: ThreadName) => readonly { readonly kill: () => void }[];
 }
 
-/** What a fault can reach, in a cluster that runs as in a simulated one. */
+/** The environment that faults act on, in a live or a simulated cluster. */
 export interface FaultWorld {
   readonly network: {
-    /** @returns what takes it away again */
+    /** Adds a network toxic. Returns a function that removes it. */
     readonly add: (toxic: Toxic) => () => void;
     readonly setServerDown: (isDown: boolean) => void;
-    /** The node does not reach the shared state. @returns what ends it */
+    /** Disconnects the node from the shared state. Returns a function that reconnects it. */
     readonly cutState: (node: NodeId) => () => void;
   };
   readonly nodeIds: readonly NodeId[];
-  /** The node while it is alive. */
+  /** Returns the node if it is running. */
   readonly node: (id: NodeId) => BreakableNode | undefined;
   readonly clock: (id: NodeId) => Pick<DriftingClock, 'jump' | 'setRate'>;
   readonly disk: (id: NodeId) => { readonly faults: { isFull: boolean; stallMs: number } };
-  /** Something is wrong with the services that skills of the node call. @returns what takes it away again */
+  /**
+   * Applies a fault to the services that the node's skills call. Returns a function that removes
+   * it.
+   */
   readonly breakServices: (id: NodeId, fault: ServiceFault) => () => void;
   readonly random: Random;
   readonly later: (delayMs: number, what: () => void) => void;
   readonly restart: (id: NodeId) => void;
-  /** Says that clocks may be wrong by so much from here on. */
+  /** Tells the checkers that a clock runs at this rate from now on. */
   readonly drift: (rate: number) => void;
-  /** Says that messages may be lost from here on. */
+  /** Tells the checkers that messages may be lost from now on. */
   readonly loss: (what: string) => void;
-  /** What only a machine has that can be taken apart. */
+  /** Controls that exist only in a simulation. */
   readonly simulated?: SimulatedParts;
 }
 
 export interface SimulatedParts {
   readonly state: SimulatedNetwork['state'];
-  /** Whether the shared state may lose what it acknowledged: it is not replicated. */
+  /** Whether the shared state is unreplicated and can therefore lose acknowledged writes. */
   readonly isStateForgetful: boolean;
   readonly disk: (id: NodeId) => SimulatedDisk;
-  /** Says that the shared state lost so many writes that it had acknowledged. */
+  /** Tells the checkers that the shared state lost this many acknowledged writes. */
   readonly rolledBack: (writes: number) => void;
-  /** Says that what was confirmed as durable may be gone, or no longer be what it was. */
+  /** Tells the checkers that data confirmed as durable may be lost or corrupted. */
   readonly damage: (id: NodeId, what: string) => void;
 }
 
 export interface Fault {
   readonly name: string;
-  /** What it does, in a sentence without a full stop. */
+  /** A one-line description without a full stop. */
   readonly title: string;
   readonly target: TargetKind;
-  /** Numbers with units in their names; the schema says their bounds. */
+  /** The schema of the fault's numeric attributes. Their names include units. */
   readonly attributes: TSchema;
-  /** Attributes as a sweep draws them. */
+  /** Draws random attributes for a sweep. */
   readonly draw: (random: Random) => Attributes;
-  /** How long a sweep lets it last, ms; undefined for what happens at once. */
+  /** The range of durations in a sweep; undefined for an instantaneous fault. */
   readonly lastsMs?: readonly [min: number, max: number];
-  /** No real machine does that when it is asked to. */
+  /** The fault cannot be injected into a live cluster. */
   readonly isSimulatedOnly?: boolean;
-  /** Left out of sweeps: it is there to be asked for. */
+  /** Default sweeps leave the fault out; it must be requested by name. */
   readonly isRare?: boolean;
-  /** Drawn while that fault is at work it hits the same target: what one of them hides the other brings to light. */
+  /**
+   * While the named fault is active, this one is given the same target, because it exposes what the
+   * other hides.
+   */
   readonly follows?: string;
   /**
-   * Who has never met a peer gives it up after LIMITS.peerConnectMs, with what was to be said to it and without dead letters: a sweep
-   * lets such a fault begin when all have met.
+   * The fault disconnects nodes. A sweep delays it until all nodes have connected: a node gives up
+   * on a peer it has never reached after `LIMITS.peerConnectMs`, and drops the queued messages
+   * without dead letters.
    */
   readonly cutsOff?: boolean;
-  /** For `forMs`. @returns what undoes it, or undefined when nothing is left to undo */
+  /**
+   * Injects the fault for `forMs`. Returns a function that reverts it, or undefined if there is
+   * nothing to revert.
+   */
   readonly inject: (
     world: FaultWorld,
     target: Target,
@@ -108,14 +121,14 @@ export interface Fault {
   ) => (() => void) | undefined;
 }
 
-/** A target taken apart. What a fault does not aim at is empty. */
+/** A parsed target. Fields that do not apply to its kind are empty. */
 export interface Target {
   readonly node: NodeId;
   readonly thread: ThreadName;
   readonly to: NodeId;
-  /** Undefined: all. */
+  /** The host that a service fault affects. Undefined means all hosts. */
   readonly service?: string | undefined;
-  /** The system actor that `kill-actor` kills. Undefined: a random one. */
+  /** The system actor that `kill-actor` kills. Undefined means a random one. */
   readonly actor?: string | undefined;
 }
 
@@ -124,7 +137,7 @@ export const between = (random: Random, min: number, max: number): number =>
 export const share = (random: Random, min: number, max: number): number =>
   Math.round((min + random.next() * (max - min)) * 1_000) / 1_000;
 
-/** @returns undefined for a text that is no target of the kind */
+/** Parses a target. Returns undefined if the text is not a target of this kind. */
 export function targetOf(kind: TargetKind, text: string): Target | undefined {
   const [first = '', rest = ''] = text.split(/[/>]/, 2);
   const node = first as NodeId;
@@ -145,7 +158,7 @@ export function targetOf(kind: TargetKind, text: string): Target | undefined {
   }
 }
 
-/** Of a fault that has none. */
+/** Spread into a fault that has no attributes. */
 export const NO_ATTRIBUTES = {
   attributes: Type.Object({}, { additionalProperties: false }),
   draw: () => ({}),

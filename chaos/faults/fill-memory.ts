@@ -1,10 +1,10 @@
-/** Something takes memory in the process of a node. A simulated node has enough. */
+/** Has no effect in a simulation, where memory is unlimited. */
 import Type from 'typebox';
 import { between, type Fault } from './fault.ts';
 
 export const fillMemory: Fault = {
   name: 'fill-memory',
-  title: 'Something takes memory in the process of a node',
+  title: 'Allocates memory in the process of a node',
   target: 'node',
   attributes: Type.Object(
     { mebibytes: Type.Integer({ minimum: 1, maximum: 16_384 }) },

@@ -1,10 +1,10 @@
-/** Somebody on the bus sends a node packets that look like those of others and are signed by nobody who could. */
+/** Models a bus client that imitates other nodes' packets but has no valid key. */
 import Type from 'typebox';
 import { between, type Fault } from './fault.ts';
 
 export const forgedPackets: Fault = {
   name: 'forged-packets',
-  title: 'Beside each packet for a node come so many forged ones',
+  title: 'Sends a node forged copies of each packet that it receives',
   target: 'node',
   attributes: Type.Object(
     { copies: Type.Integer({ minimum: 1, maximum: 1_000 }) },

@@ -1,9 +1,8 @@
-/** A thread does nothing for a while. */
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const hangThread: Fault = {
   name: 'hang-thread',
-  title: 'A thread does nothing for a while',
+  title: 'Blocks a thread',
   target: 'thread',
   ...NO_ATTRIBUTES,
   lastsMs: [100, 8_000],

@@ -1,10 +1,9 @@
-/** A node hears nobody and is heard by nobody. */
 import Type from 'typebox';
 import type { Fault } from './fault.ts';
 
 export const isolate: Fault = {
   name: 'isolate',
-  title: 'A node hears nobody and is heard by nobody',
+  title: 'Partitions a node from all other nodes and the shared state',
   target: 'node',
   attributes: Type.Object({}, { additionalProperties: false }),
   cutsOff: true,

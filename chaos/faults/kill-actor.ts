@@ -1,9 +1,9 @@
-/** One of a node's own actors fails, and its supervisor restarts it. */
+/** The actor's supervisor is expected to restart it. */
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const killActor: Fault = {
   name: 'kill-actor',
-  title: 'A system actor fails: the one that `actor` names, or a random one',
+  title: 'Kills the system actor that `actor` names, or a random one',
   target: 'node',
   ...NO_ATTRIBUTES,
   // Adding it to the default sweep would change which faults every existing seed draws.

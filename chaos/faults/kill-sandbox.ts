@@ -1,9 +1,8 @@
-/** A sandbox host process is killed. */
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const killSandbox: Fault = {
   name: 'kill-sandbox',
-  title: 'A sandbox host process is killed',
+  title: 'Kills a sandbox host process',
   target: 'thread',
   ...NO_ATTRIBUTES,
   inject: ({ node, random }, { node: id, thread }) => {

@@ -1,10 +1,9 @@
-/** A worker thread ends in the middle of its work. */
 import { MAIN_THREAD } from '../../contracts/index.ts';
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const killThread: Fault = {
   name: 'kill-thread',
-  title: 'A worker thread ends in the middle of its work',
+  title: 'Kills a worker thread',
   target: 'thread',
   ...NO_ATTRIBUTES,
   inject: ({ node, loss }, { node: id, thread }) => {

@@ -1,10 +1,9 @@
-/** Packets of a direction are late. */
 import Type from 'typebox';
 import { between, type Fault } from './fault.ts';
 
 export const latency: Fault = {
   name: 'latency',
-  title: 'Packets of a direction are late',
+  title: 'Delays packets in one link direction',
   target: 'link',
   attributes: Type.Object(
     {

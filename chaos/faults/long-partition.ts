@@ -1,11 +1,10 @@
-/** Two nodes do not hear each other for longer than a peer may be silent. */
 import Type from 'typebox';
 import type { Fault } from './fault.ts';
 import { partition } from './partition.ts';
 
 export const longPartition: Fault = {
   name: 'long-partition',
-  title: 'Two nodes do not hear each other for longer than a peer may be silent',
+  title: 'Partitions two nodes for longer than the peer timeout',
   target: 'link',
   attributes: Type.Object({}, { additionalProperties: false }),
   cutsOff: true,

@@ -1,10 +1,9 @@
-/** The machine of a node loses its power, and what was never flushed. */
 import Type from 'typebox';
 import type { Fault } from './fault.ts';
 
 export const losePower: Fault = {
   name: 'lose-power',
-  title: 'The machine of a node loses its power, and what was never flushed',
+  title: 'Cuts the power of a node, which loses its unflushed writes',
   target: 'node',
   attributes: Type.Object({}, { additionalProperties: false }),
   follows: 'disk-lie',

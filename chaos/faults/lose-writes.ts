@@ -1,6 +1,5 @@
 /**
- * The server of the shared state crashes and forgets the last writes that it had acknowledged; a node may stand still from before the
- * crash until after it, and know then what is no longer so.
+ * A node can be paused across the crash, so that it resumes knowing of writes that no longer exist.
  */
 import Type from 'typebox';
 import { between, type Fault } from './fault.ts';
@@ -9,7 +8,7 @@ const WAKES_MS = 200;
 
 export const loseWrites: Fault = {
   name: 'lose-writes',
-  title: 'The shared state crashes and forgets the last writes that it had acknowledged',
+  title: 'Crashes the shared state, which loses its latest acknowledged writes',
   target: 'cluster',
   attributes: Type.Object(
     {
@@ -38,7 +37,7 @@ export const loseWrites: Fault = {
     let isOver = false;
     later(afterMs, () => {
       if (isOver) return;
-      // It is one server: the bus is away for as long.
+      // One server provides the state and the bus, so both go down.
       network.setServerDown(true);
       const lost = simulated.state.crash(simulated.isStateForgetful ? writes : 0);
       if (lost > 0) simulated.rolledBack(lost);

@@ -1,10 +1,9 @@
-/** Packets are lost. */
 import Type from 'typebox';
 import { type Fault, share } from './fault.ts';
 
 export const loss: Fault = {
   name: 'loss',
-  title: 'Packets are lost',
+  title: 'Drops a fraction of packets',
   target: 'cluster',
   attributes: Type.Object(
     { share: Type.Number({ minimum: 0, maximum: 1 }) },

@@ -1,10 +1,10 @@
-/** Services that the skills of a node call do what they are asked for, and answer with nonsense. */
+/** The service still performs the request. */
 import Type from 'typebox';
 import { type Fault, share } from './fault.ts';
 
 export const lyingServices: Fault = {
   name: 'lying-services',
-  title: 'Services that the skills of a node call answer with nonsense',
+  title: 'Replaces the responses that skills get from services with garbage',
   target: 'node',
   attributes: Type.Object(
     { share: Type.Optional(Type.Number({ minimum: 0, maximum: 1 })) },

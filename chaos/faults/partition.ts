@@ -1,10 +1,9 @@
-/** Two nodes do not hear each other. */
 import Type from 'typebox';
 import type { Fault } from './fault.ts';
 
 export const partition: Fault = {
   name: 'partition',
-  title: 'Two nodes do not hear each other',
+  title: 'Partitions two nodes from each other',
   target: 'link',
   attributes: Type.Object({}, { additionalProperties: false }),
   cutsOff: true,

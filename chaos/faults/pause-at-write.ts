@@ -1,10 +1,8 @@
-/** A node stands still at the moment in which a write of its own to the shared state is done, before it hears of that. */
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const pauseAtWrite: Fault = {
   name: 'pause-at-write',
-  title:
-    'A node stands still when a write of its own to the shared state is done, before the answer',
+  title: 'Pauses a node after its write to the shared state is applied, before the reply',
   target: 'node',
   ...NO_ATTRIBUTES,
   lastsMs: [2_000, 9_000],

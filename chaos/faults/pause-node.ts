@@ -1,9 +1,9 @@
-/** The whole process of a node stands still: a machine that was suspended, or swaps. */
+/** Models a machine that is suspended or swapping. */
 import { type Fault, NO_ATTRIBUTES } from './fault.ts';
 
 export const pauseNode: Fault = {
   name: 'pause-node',
-  title: 'The whole process of a node stands still',
+  title: 'Pauses the whole process of a node',
   target: 'node',
   ...NO_ATTRIBUTES,
   lastsMs: [50, 10_000],

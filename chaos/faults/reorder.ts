@@ -1,10 +1,9 @@
-/** Packets take different times and change places. */
 import Type from 'typebox';
 import { between, type Fault } from './fault.ts';
 
 export const reorder: Fault = {
   name: 'reorder',
-  title: 'Packets take different times and change places',
+  title: 'Reorders packets by adding jitter',
   target: 'cluster',
   attributes: Type.Object(
     { jitterMs: Type.Number({ minimum: 0, maximum: 60_000 }) },

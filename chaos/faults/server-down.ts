@@ -1,10 +1,9 @@
-/** The NATS server is away. */
 import Type from 'typebox';
 import type { Fault } from './fault.ts';
 
 export const serverDown: Fault = {
   name: 'server-down',
-  title: 'The NATS server is away',
+  title: 'Makes the NATS server unavailable',
   target: 'cluster',
   attributes: Type.Object({}, { additionalProperties: false }),
   cutsOff: true,

@@ -1,10 +1,9 @@
-/** Services that the skills of a node call answer late. */
 import Type from 'typebox';
 import { between, type Fault, share } from './fault.ts';
 
 export const slowServices: Fault = {
   name: 'slow-services',
-  title: 'Services that the skills of a node call answer late',
+  title: 'Delays the responses that skills get from services',
   target: 'node',
   attributes: Type.Object(
     {

@@ -1,4 +1,3 @@
-/** The shared state answers late or not at all, and tells its watchers late. */
 import Type from 'typebox';
 import { between, type Fault, share } from './fault.ts';
 
@@ -6,7 +5,7 @@ const QUICK = { jitterMs: 0.5, watchLagMs: 0, requestLoss: 0, answerLoss: 0 };
 
 export const slowState: Fault = {
   name: 'slow-state',
-  title: 'The shared state answers late or not at all, and tells its watchers late',
+  title: 'Delays or drops requests to the shared state, and delays its watches',
   target: 'cluster',
   attributes: Type.Object(
     {

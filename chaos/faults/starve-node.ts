@@ -1,10 +1,10 @@
-/** A node gets a share of the processor time that it wants: others keep the machine busy. */
+/** Models other processes competing for the CPU. */
 import Type from 'typebox';
 import { type Fault, share } from './fault.ts';
 
 export const starveNode: Fault = {
   name: 'starve-node',
-  title: 'A node gets a share of the processor time that it wants',
+  title: 'Limits a node to a fraction of the CPU time',
   target: 'node',
   attributes: Type.Object(
     { share: Type.Number({ minimum: 0.05, maximum: 0.95 }) },

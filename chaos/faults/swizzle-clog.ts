@@ -1,11 +1,11 @@
-/** Some nodes are cut off one after the other, and come back in another order. After FoundationDB's simulator. */
+/** Follows the swizzle-clogging of FoundationDB's simulator. */
 import Type from 'typebox';
 import type { Random } from '../../contracts/index.ts';
 import { between, type Fault } from './fault.ts';
 
 export const swizzleClog: Fault = {
   name: 'swizzle-clog',
-  title: 'Some nodes are cut off one after the other, and come back in another order',
+  title: 'Disconnects several nodes one by one, then reconnects them in a different order',
   target: 'cluster',
   attributes: Type.Object(
     {

@@ -1,6 +1,7 @@
 /**
- * An experiment on a cluster that runs: is it well, faults by a plan under a load, all undone, is it well again. The schedule is the one that
- * the simulator has for the same plan and seed.
+ * A chaos experiment on a live cluster: verify the steady state, inject a plan's faults under load,
+ * revert them, and verify recovery. The schedule is the same as in a simulation with that plan and
+ * seed.
  */
 import {
   MAIN_THREAD,
@@ -21,43 +22,43 @@ import { type FaultEvent, scheduleWith } from '../plans/fault-schedule.ts';
 import { figuresOf, targetIn } from './report.ts';
 import { type LiveNode, LiveWorld, type LiveWorldParts, plannedId } from './world.ts';
 
-/** How a question or a run ended, as whoever asked saw it. */
+/** The outcome of an ask or a run, as its caller saw it. */
 export type Answer = 'answered' | 'failed' | 'unknown';
 
-/** One question to another node, or one run. */
+/** One ask between nodes, or one run. */
 export interface Sample {
   readonly atMs: number;
   readonly what: 'ask' | 'run';
   readonly answer: Answer;
   readonly elapsedMs: number;
-  /** Of a run. */
+  /** Set for a run. */
   readonly runId?: RunId;
-  /** Why it failed, or is not known. */
+  /** The error code of a failed or unknown outcome. */
   readonly code?: string;
   readonly isRefused?: boolean;
 }
 
-/** How a run ended, for whoever began it. */
+/** The outcome of a run, as its caller saw it. */
 export interface RunEnd {
   readonly answer: Answer;
   readonly code?: string;
-  /** For people. */
+  /** A human-readable reason. */
   readonly why?: string;
-  /** There is no record of it. */
+  /** The run was rejected before it started, so it has no event history. */
   readonly isRefused?: boolean;
 }
 
 export interface ExperimentParts
   extends Omit<LiveWorldParts, 'random' | 'onRefused' | 'experiment' | 'intent'> {
-  /** For the IDs of runs: no seed decides these. */
+  /** Generates run IDs, which must not depend on the seed. */
   readonly random: Random;
-  /** Begins a run and waits for its end, or until it is no longer known. */
+  /** Starts a run and waits until it finishes or its outcome becomes unknown. */
   readonly run: (runId: RunId) => Promise<RunEnd>;
-  /** What became of one whose end is not known. */
+  /** Looks up a run whose outcome was unknown. */
   readonly find: (runId: RunId) => Promise<RunEnd>;
-  /** What people are told to be wrong. */
+  /** Returns the alerts that are firing. */
   readonly alerts: () => Promise<readonly string[]>;
-  /** Somebody wants it to end now. */
+  /** Stops the experiment early. */
   readonly stop: AbortSignal;
   readonly tell: (what: string) => void;
 }
@@ -65,63 +66,72 @@ export interface ExperimentParts
 export interface ExperimentWish {
   readonly plan: FaultPlan;
   readonly seed: number;
-  /** How long faults happen. */
+  /** The length of the fault phase. */
   readonly forMs: number;
-  /** Runs begun each second; 0: whoever experiments has a load, and the faults begin at once. */
+  /**
+   * Runs started per second. With 0 the operator supplies the load, and the faults start
+   * immediately.
+   */
   readonly rate: number;
 }
 
-/** `not started`: the cluster was not well before anything was done. `no effect`: the faults have met nothing that they could break. */
+/**
+ * `not started` means that the cluster was unhealthy beforehand. `no effect` means that the faults
+ * hit nothing.
+ */
 export type Verdict = 'passed' | 'failed' | 'stopped' | 'no effect' | 'not started' | 'under way';
 
 export interface FaultRecord extends FaultEvent {
-  /** When it ended, by the clock of the experiment. */
+  /** When the fault ended, in milliseconds since the experiment started. */
   readonly untilMs: number;
 }
 
-/** All that an experiment has shown. */
+/** The results of an experiment. */
 export interface ExperimentReport {
   readonly title: string;
   readonly seed: number;
   readonly startedAtMs: number;
   readonly forMs: number;
   readonly verdict: Verdict;
-  /** Why it has not passed, in sentences. */
+  /** Why the experiment did not pass. */
   readonly reasons: readonly string[];
-  /** `n-1` in the schedule, as the cluster calls it. */
+  /** Maps the schedule's node names, such as `n-1`, to the cluster's. */
   readonly nodes: Readonly<Record<string, string>>;
   readonly faults: readonly FaultRecord[];
-  /** Faults were at work between the two, by the clock of the experiment. */
+  /** The fault phase lasted from `begunMs` to `healedMs`. */
   readonly begunMs: number;
   readonly healedMs: number;
-  /** From the end of the last fault until everything worked again; null: it did not in time. */
+  /**
+   * The time from the end of the last fault to the steady state, or null if the cluster did not
+   * recover in time.
+   */
   readonly recoveredAfterMs: number | null;
-  /** What faults have done, of each node. */
+  /** Counts of what the faults hit, by node. */
   readonly hits: Readonly<Record<string, Readonly<Record<string, number>>>>;
-  /** Nodes that have confirmed that nothing is wrong with them any more. */
+  /** The nodes that confirmed that all their faults are reverted. */
   readonly confirmed: readonly string[];
-  /** What people were told in addition, and when first. */
+  /** The alerts that started firing during the experiment, with the time of each. */
   readonly alerts: readonly { readonly atMs: number; readonly what: string }[];
-  /** Who has begun it. */
+  /** Who started the experiment. */
   readonly by: string;
-  /** What has happened, in sentences. */
+  /** The progress messages. */
   readonly said: readonly { readonly atMs: number; readonly what: string }[];
-  /** Of which nobody knows how they ended. */
+  /** The runs whose outcome could not be determined. */
   readonly lost: readonly RunId[];
   readonly samples: readonly Sample[];
 }
 
 const STEADY_MS = 5_000;
 const HEAL_MS = 40_000;
-/** For threads and hosts that nobody has asked for anything yet. */
+/** Warm-up time for threads and sandbox hosts that have not been used yet. */
 const WARM_MS = 3_000;
-/** Before the faults, to compare with. */
+/** How long the baseline is measured before the faults. */
 const BASELINE_MS = 5_000;
 const ASK_EVERY_MS = 250;
 const ASK_MS = 2_000;
 const LOOK_MS = 500;
 const ALERTS_MS = 1_000;
-/** Rounds in a row in which all worked. */
+/** Consecutive healthy checks that establish the steady state. */
 const STEADY_ROUNDS = 3;
 const STOP_SPAN_MS = 5_000;
 const STOP_RUNS_MIN = 10;
@@ -129,17 +139,20 @@ const TAKE_MS = 1_000;
 const TAKE_TRIES = 7;
 const SAMPLES_MAX = 200_000;
 const SAID_MAX = 1_000;
-/** Runs that are open at once: as many as begin in so many seconds. */
+/** In-flight runs are capped at this many seconds of load. */
 const IN_FLIGHT_S = 10;
 const FOUND_MS = 30_000;
 
-/** The faults of the plan that only a simulated machine can have. */
+/** Returns the plan's faults that cannot be injected into a live cluster. */
 export const simulatedOnly = ({ faults = [], draw }: FaultPlan): readonly string[] =>
   [...new Set([...faults.map(({ fault }) => fault), ...(draw?.faults ?? [])])].filter(
     (name) => FAULTS[name]?.isSimulatedOnly,
   );
 
-/** What the plan does to these nodes: the same in the simulator, with as many nodes and threads. */
+/**
+ * Returns the plan's schedule for these nodes. A simulation with as many nodes and threads gets the
+ * same one.
+ */
 export function liveSchedule(
   { plan, seed, forMs }: Pick<ExperimentWish, 'plan' | 'seed' | 'forMs'>,
   nodes: readonly Pick<LiveNode, 'threads'>[],
@@ -156,7 +169,7 @@ export function liveSchedule(
   return scheduleWith(plan, layout, seed);
 }
 
-const WORDS = { failed: 'failed', unknown: 'has an end that nobody knows' } as const;
+const WORDS = { failed: 'failed', unknown: 'has an unknown outcome' } as const;
 const percent = (share: number): string => `${Math.round(share * 1_000) / 10} %`;
 
 function describeFailures(codes: readonly string[], report: ExperimentReport): string {
@@ -172,7 +185,7 @@ function describeFailures(codes: readonly string[], report: ExperimentReport): s
   return `${runs} failed (${counts.join(', ')}) and the plan allows none; ${advice}`;
 }
 
-/** One experiment, from the first look to the report. */
+/** One experiment, from the initial health check to the report. */
 export class Experiment {
   readonly #parts: ExperimentParts;
   readonly #wish: ExperimentWish;
@@ -185,18 +198,18 @@ export class Experiment {
   readonly #said: { readonly atMs: number; readonly what: string }[] = [];
   readonly #startedMs: number;
   readonly #open = new Set<Promise<void>>();
-  /** Why it is to end before its time. */
+  /** The reason for stopping early. */
   #stopped: string | undefined;
   #isQuiet = false;
-  /** What is asked first takes longer, and counts for nothing. */
+  /** False during warm-up, when requests are slower and are not sampled. */
   #isWarm = true;
   #runsOpen = 0;
   #refusal: SkeinError | undefined;
-  /** The nodes take faults from this experiment alone. */
+  /** This experiment has exclusive use of the nodes' fault injection. */
   #isTaken = false;
-  /** The last that was. */
+  /** The most recent problem that a health check found. */
   #lastWrong = '';
-  /** Since when faults are at work, and until when. */
+  /** The start and end of the fault phase. */
   #broken: { readonly begunMs: number; healedMs?: number } | undefined;
   readonly #startedAtMs: number;
 
@@ -207,16 +220,16 @@ export class Experiment {
     this.#startedAtMs = parts.clock.wallMs();
     parts.stop.addEventListener('abort', () => {
       const { reason } = parts.stop;
-      this.#stop(`${typeof reason === 'string' ? reason : 'somebody'} stopped it`);
+      this.#stop(`stopped by ${typeof reason === 'string' ? reason : 'the operator'}`);
     });
   }
 
   async run(): Promise<ExperimentReport> {
     const { random } = this.#parts;
     const tell = this.#tell;
-    tell('looking whether the cluster is well');
+    tell('checking that the cluster is healthy');
     let ill = await this.#whatIsWrong(this.#healMs);
-    // One question that was lost is no illness.
+    // Checks again, because one lost ask does not make the cluster unhealthy.
     if (ill !== undefined) ill = await this.#whatIsWrong(this.#healMs);
     const notStarted = (reason: string) =>
       this.#report({ verdict: 'not started', reasons: [reason] });
@@ -240,14 +253,14 @@ export class Experiment {
     const { count, answered } = figuresOf(this.soFar(), 'run', 'before');
     if (count > 0 && 2 * answered < count) {
       await world.end();
-      return notStarted(`${count - answered} of ${count} runs failed before there was any fault`);
+      return notStarted(`${count - answered} of ${count} runs failed before the first fault`);
     }
     const broken = await this.#break(world);
-    tell('all faults are undone; waiting until everything works');
+    tell('all faults reverted; waiting for recovery');
     const recoveredAfterMs = await this.#recovery(broken.healedMs);
     this.#isQuiet = true;
     await within(this.#parts.timers, FOUND_MS, Promise.all(this.#open));
-    // By now those are back that were down.
+    // Nodes that were down have restarted by now, so they can confirm too.
     const confirmed = (await world.tell()).map((id) => this.#nameOf(id));
     const hits = Object.fromEntries([...world.hits()].map(([id, of]) => [this.#nameOf(id), of]));
     const lost = await this.#lost();
@@ -262,7 +275,7 @@ export class Experiment {
     });
     const { verdict, reasons } = this.#judge(report);
     const lapsed = Math.round(world.lapsedMs() / 1_000);
-    const gap = `this command stood still for ${lapsed} s: faults ended by themselves meanwhile`;
+    const gap = `this command was paused for ${lapsed} s, so its faults expired during that time`;
     return { ...report, verdict, reasons: lapsed > 0 ? [...reasons, gap] : reasons };
   }
 
@@ -271,7 +284,7 @@ export class Experiment {
     this.#parts.tell(what);
   };
 
-  /** What there is to see while it is under way. */
+  /** Returns the interim report of a running experiment. */
   soFar(): ExperimentReport {
     const nowMs = this.#nowMs();
     const { begunMs = nowMs, healedMs = nowMs } = this.#broken ?? {};
@@ -279,7 +292,7 @@ export class Experiment {
     return this.#report({ verdict: 'under way', reasons: [], begunMs, healedMs, faults });
   }
 
-  /** All that is going to happen, for the policies of the nodes. */
+  /** Summarizes the whole experiment for the nodes' policy check. */
   #intent(): FaultIntent {
     const { nodes } = this.#parts;
     const schedule = liveSchedule(this.#wish, nodes);
@@ -292,7 +305,10 @@ export class Experiment {
     };
   }
 
-  /** Others may experiment on the nodes, or have barred all faults. One that was killed is forgotten after five seconds. */
+  /**
+   * Acquires the nodes, which may be in another experiment or have faults disabled. A killed
+   * experiment's lease expires after five seconds.
+   */
   async #take(world: LiveWorld): Promise<SkeinError | undefined> {
     for (let tries = TAKE_TRIES; ; tries--) {
       this.#refusal = undefined;
@@ -300,12 +316,12 @@ export class Experiment {
       const refusal = this.#refusal as SkeinError | undefined;
       this.#isTaken = refusal === undefined;
       if (refusal?.code !== 'FAULTS_UNDER_WAY' || tries === 0) return refusal;
-      if (tries === TAKE_TRIES) this.#tell(`${refusal.message}: waiting whether it goes on`);
+      if (tries === TAKE_TRIES) this.#tell(`${refusal.message}: waiting for its lease to expire`);
       await this.#wait(TAKE_MS);
     }
   }
 
-  /** Does what the plan says, and undoes it. */
+  /** Injects the plan's faults and then reverts them. */
   async #break(
     world: LiveWorld,
   ): Promise<Pick<ExperimentReport, 'begunMs' | 'healedMs' | 'faults'>> {
@@ -313,7 +329,7 @@ export class Experiment {
     const tell = this.#tell;
     const { forMs } = this.#wish;
     const schedule = liveSchedule(this.#wish, nodes);
-    // Those that count something say it again and again.
+    // Ignores numbers, so that an alert with a changing count is recorded once.
     const nameOf = (what: string): string => what.replace(/\b\d+\b/g, '0');
     const known = new Set((await alerts()).map(nameOf));
     this.#each(ALERTS_MS, async () => {
@@ -353,15 +369,17 @@ export class Experiment {
     const bad = [
       ...(recoveredAfterMs === null
         ? [
-            `it did not work again within ${this.#healMs / 1_000} s: ${this.#lastWrong} (skein status says how the nodes are)`,
+            `the cluster did not recover within ${this.#healMs / 1_000} s: ${this.#lastWrong} (run skein status to check the nodes)`,
           ]
         : []),
-      ...(lost.length > 0 ? [`nobody knows how ${lost.length} runs ended`] : []),
+      ...(lost.length > 0 ? [`the outcome of ${lost.length} runs is unknown`] : []),
       ...(failed > failedShare
-        ? [`${percent(failed)} of the runs did not succeed; the plan bears ${percent(failedShare)}`]
+        ? [
+            `${percent(failed)} of the runs did not succeed; the plan allows ${percent(failedShare)}`,
+          ]
         : []),
       ...((slowestMs ?? 0) > p99Ms
-        ? [`one run in a hundred took ${slowestMs?.toFixed(0)} ms or more; the plan bears ${p99Ms}`]
+        ? [`the p99 latency of runs was ${slowestMs?.toFixed(0)} ms; the plan allows ${p99Ms}`]
         : []),
     ];
     if (bad.length > 0) return { verdict: 'failed', reasons: [...this.#whyStopped(), ...bad] };
@@ -376,7 +394,7 @@ export class Experiment {
     if (isIdle && faults.some(({ fault }) => fault !== 'noop'))
       return {
         verdict: 'no effect',
-        reasons: ['the faults have met nothing: do the runs (--run) do what they aim at?'],
+        reasons: ['the faults hit nothing; check that the runs (--run) use what the faults target'],
       };
     return { verdict: 'passed', reasons: [] };
   }
@@ -414,9 +432,9 @@ export class Experiment {
     };
   }
 
-  // --- the load ---------------------------------------------------------------------------------------------------
+  // Load
 
-  /** Settles when there is something to compare with. */
+  /** Starts the load. Resolves when the baseline has been measured. */
   async #beginLoad(): Promise<void> {
     const { rate } = this.#wish;
     for (const node of this.#parts.nodes) this.#each(ASK_EVERY_MS, () => this.#askFrom(node));
@@ -437,7 +455,7 @@ export class Experiment {
   }
 
   async #oneRun(): Promise<void> {
-    // Who asks on and on what does not answer keeps it from coming back.
+    // Unbounded load on an unresponsive cluster would keep it from recovering.
     if (this.#runsOpen >= IN_FLIGHT_S * this.#wish.rate) return;
     const runId = newRunId(this.#parts.random);
     const atMs = this.#nowMs();
@@ -455,7 +473,7 @@ export class Experiment {
     const others = this.#parts.nodes.flatMap(({ id }) => (id === node.id ? [] : id));
     const atMs = this.#nowMs();
     const reached = await node.reach(others, ASK_MS);
-    // One that is down asks nobody.
+    // A node that is down yields no samples.
     if (!reached.ok) return;
     for (const { answer, elapsedMs } of reached.value) {
       const seen = ({ answered: 'answered', unknown: 'unknown' } as const)[answer as 'unknown'];
@@ -467,7 +485,7 @@ export class Experiment {
     if (this.#isWarm && this.#samples.length < SAMPLES_MAX) this.#samples.push(sample);
   }
 
-  /** Ends the experiment when more runs fail than the plan bears. */
+  /** Stops the experiment when more runs fail than the plan's `stopWhen` allows. */
   #judgeRuns(): void {
     const share = this.#wish.plan.stopWhen?.failedShare;
     if (share === undefined) return;
@@ -478,12 +496,16 @@ export class Experiment {
       this.#stop(`${bad.length} of the last ${lately.length} runs did not succeed`);
   }
 
-  // --- the steady state -------------------------------------------------------------------------------------------
+  // Steady state
 
-  /** Undefined: every node answers every other, and a run succeeds. */
+  /**
+   * Returns the first problem found, or undefined if every node answers every other and a run
+   * succeeds.
+   */
   async #whatIsWrong(limitMs: number): Promise<string | undefined> {
     const found = await within(this.#parts.timers, limitMs, this.#look());
-    const wrong = found === 'late' ? `nothing answered for ${Math.round(limitMs)} ms` : found;
+    const wrong =
+      found === 'late' ? `the health check timed out after ${Math.round(limitMs)} ms` : found;
     if (wrong !== undefined) this.#lastWrong = wrong;
     return wrong;
   }
@@ -492,7 +514,7 @@ export class Experiment {
     const { nodes, run, random } = this.#parts;
     const timeoutMs = this.#wish.plan.steadyState?.answersWithinMs ?? STEADY_MS;
     const asked = nodes.map(async (node): Promise<string | undefined> => {
-      if (node.pid() === undefined) return `${node.name} does not run`;
+      if (node.pid() === undefined) return `${node.name} is not running`;
       const others = nodes.flatMap(({ id }) => (id === node.id ? [] : id));
       const reached = await node.reach(others, timeoutMs);
       if (!reached.ok) return `${node.name} does not answer: ${reached.error.message}`;
@@ -511,7 +533,8 @@ export class Experiment {
     for (let rounds = 0; ; ) {
       const beganMs = this.#nowMs();
       const leftMs = healedMs + this.#healMs - beganMs;
-      // One that is well by then may take a moment more to show that it stays so.
+      // A cluster that is healthy at the deadline gets extra time to complete the consecutive
+      // checks.
       if (leftMs <= 0 && rounds === 0) return null;
       const isGood = (await this.#whatIsWrong(Math.max(leftMs, STEADY_MS))) === undefined;
       goodSinceMs = isGood ? (goodSinceMs ?? beganMs) : undefined;
@@ -534,7 +557,7 @@ export class Experiment {
     if (answer === 'failed') this.#failures.set(runId, code);
   }
 
-  // --- time -------------------------------------------------------------------------------------------------------
+  // Time
 
   #nowMs(): number {
     return this.#parts.clock.monotonicMs() - this.#startedMs;
@@ -546,7 +569,7 @@ export class Experiment {
 
   #wake: (() => void) | undefined;
 
-  /** So long, or until it is stopped. */
+  /** Waits for `ms` or until the experiment is stopped. */
   async #rest(ms: number): Promise<void> {
     if (this.#stopped !== undefined) return;
     const { promise: stopped, resolve } = Promise.withResolvers<void>();
@@ -555,7 +578,7 @@ export class Experiment {
   }
 
   #stop(why: string): void {
-    // All that was to be done is done: it only looks whether everything works.
+    // After the fault phase only the recovery check remains, so there is nothing to stop.
     if (this.#broken?.healedMs !== undefined) return;
     this.#stopped ??= why;
     this.#wake?.();

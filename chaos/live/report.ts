@@ -1,7 +1,10 @@
-/** What an experiment has shown: figures, a page for people, and a picture of how long answers took while what was wrong. */
+/**
+ * Formats the results of an experiment: statistics, a Markdown report, and a chart of latency
+ * against faults.
+ */
 import type { Answer, ExperimentReport, FaultRecord, Sample } from './experiment.ts';
 
-/** Of the questions or the runs of one part of an experiment. */
+/** Statistics of the asks or runs in one phase of an experiment. */
 export interface Figures {
   readonly count: number;
   readonly answered: number;
@@ -12,10 +15,10 @@ export interface Figures {
 }
 
 export type Phase = 'before' | 'during' | 'after';
-/** The parts of an experiment, by its faults. */
+/** The phases of an experiment, relative to its faults. */
 export const PHASES: readonly Phase[] = ['before', 'during', 'after'];
 
-/** How often and how soon answers came in one part of an experiment. */
+/** Returns the outcome counts and latency percentiles of one phase. */
 export function figuresOf(
   { samples, begunMs, healedMs }: Pick<ExperimentReport, 'samples' | 'begunMs' | 'healedMs'>,
   what: Sample['what'],
@@ -40,7 +43,7 @@ export function figuresOf(
   };
 }
 
-/** The runs that went worst: without a good end first, then by the time that they took. */
+/** Returns the three worst runs: unsuccessful ones first, then the slowest. */
 export const worstRuns = ({ samples }: Pick<ExperimentReport, 'samples'>): readonly Sample[] =>
   samples
     .filter(({ what }) => what === 'run')
@@ -57,21 +60,21 @@ const ms = (value: number | null): string =>
     : value >= 1_000
       ? `${(value / 1_000).toFixed(1)} s`
       : `${value.toFixed(0)} ms`;
-/** Nothing had to recover when the first look found all well. */
+/** Formats a recovery time. It reads "immediately after" if the first check already passed. */
 export const soon = (value: number): string =>
-  value < AT_ONCE_MS ? 'at once after' : `${ms(value)} after`;
+  value < AT_ONCE_MS ? 'immediately after' : `${ms(value)} after`;
 const AT_ONCE_MS = 50;
 const seconds = (value: number): string => (value / 1_000).toFixed(1);
 
-/** With the names that the cluster has for its nodes. */
+/** Replaces the schedule's node names in `target` with the cluster's. */
 export const targetIn = ({ nodes }: Pick<ExperimentReport, 'nodes'>, target: string): string =>
   target.replace(/n-\d+/g, (planned) => nodes[planned] ?? planned);
 
-/** Of all that was asked, what was answered. */
+/** Formats the success rate as a percentage. */
 export const shareOf = ({ answered, count }: Figures): string =>
   count === 0 ? '-' : `${((100 * answered) / count).toFixed(answered === count ? 0 : 2)} %`;
 
-/** `again`: the commands that repeat it. */
+/** Renders the report as Markdown. `again` lists the commands that reproduce the experiment. */
 export function markdownOf(report: ExperimentReport, again: readonly string[]): string {
   const { title, seed, verdict, reasons, faults, hits, recoveredAfterMs, confirmed } = report;
   const { begunMs } = report;
@@ -79,7 +82,7 @@ export function markdownOf(report: ExperimentReport, again: readonly string[]): 
     PHASES.map((phase) => {
       const found = figuresOf(report, what, phase);
       const { count, failed, unknown, p50Ms, p99Ms } = found;
-      const name = what === 'run' ? 'runs' : 'questions between nodes';
+      const name = what === 'run' ? 'runs' : 'asks between nodes';
       return `| ${name} | ${phase} | ${count} | ${shareOf(found)} | ${failed} | ${unknown} | ${ms(p50Ms)} | ${ms(p99Ms)} |`;
     }),
   );
@@ -89,24 +92,24 @@ export function markdownOf(report: ExperimentReport, again: readonly string[]): 
   return [
     `# ${title}: ${verdict}`,
     '',
-    `Seed ${seed}, began ${new Date(report.startedAtMs).toISOString()}.`,
+    `Seed ${seed}, started ${new Date(report.startedAtMs).toISOString()}.`,
     ...reasons.map((reason) => `- ${reason}`),
     '',
     recoveredAfterMs === null
-      ? 'Nothing shows that it works again.'
-      : `Everything worked again ${soon(recoveredAfterMs)} the last fault. Undone and confirmed by: ${confirmed.join(', ') || 'nobody'}.`,
+      ? 'Recovery was not confirmed.'
+      : `The cluster recovered ${soon(recoveredAfterMs)} the last fault. Rollback confirmed by: ${confirmed.join(', ') || 'no node'}.`,
     '',
     ...alertsIn(report).map((line) => `- ${line}`),
     '',
-    '![how long answers took](report.svg)',
+    '![latency over time](report.svg)',
     '',
-    '| what | when | count | answered | failed | unknown | p50 | p99 |',
+    '| operation | phase | count | answered | failed | unknown | p50 | p99 |',
     '| --- | --- | --: | --: | --: | --: | --: | --: |',
     ...rows,
     '',
     '## Faults',
     '',
-    '| from, s | to, s | fault | target | with |',
+    '| from, s | to, s | fault | target | attributes |',
     '| --: | --: | --- | --- | --- |',
     ...faults.map(
       (fault) =>
@@ -114,37 +117,37 @@ export function markdownOf(report: ExperimentReport, again: readonly string[]): 
     ),
     '',
     ...(struck.length === 0
-      ? ['No node has counted anything that they hit.']
-      : ['| node | what they did | times |', '| --- | --- | --: |', ...struck]),
+      ? ['No node recorded a fault hit.']
+      : ['| node | fault effect | count |', '| --- | --- | --: |', ...struck]),
     '',
-    '## The runs that went worst',
+    '## Worst runs',
     '',
     ...worstRuns(report).map(
       ({ runId, answer, elapsedMs, code, isRefused }) =>
-        `- ${answer}${code ? ` (${code})` : ''} after ${ms(elapsedMs)}: ${isRefused ? 'it never began' : `\`npx skein trace ${runId}\``}`,
+        `- ${answer}${code ? ` (${code})` : ''} after ${ms(elapsedMs)}: ${isRefused ? 'never started' : `\`npx skein trace ${runId}\``}`,
     ),
     '',
-    '## Again',
+    '## To reproduce',
     '',
     ...again.map((command) => `    ${command}`),
     '',
   ].join('\n');
 }
 
-/** When people would have heard of it, after the first fault. */
+/** Lists the alerts, each with its delay after the start of the faults. */
 export const alertsIn = ({
   alerts,
   begunMs,
 }: Pick<ExperimentReport, 'alerts' | 'begunMs'>): readonly string[] =>
   alerts.map(({ atMs, what }) => `alert after ${seconds(atMs - begunMs)} s: ${what}`);
 
-/** Its figures, for people. */
+/** Formats the attributes of a fault. */
 export const attributesOf = ({ attributes }: Pick<FaultRecord, 'attributes'>): string =>
   Object.entries(attributes)
     .map(([name, value]) => `${name} ${value}`)
     .join(', ');
 
-// --- the picture ----------------------------------------------------------------------------------------------------
+// Chart
 
 const WIDTH = 960;
 const LEFT = 56;
@@ -153,7 +156,7 @@ const TOP = 28;
 const PLOT = 260;
 const LANE = 16;
 const LETTER = 7;
-/** Words to the right of it would not fit. */
+/** A label within this distance of the right edge is placed to the left of its line. */
 const LATE = 90;
 const LANES_MAX = 12;
 const COLOURS: Readonly<Record<Answer, string>> = {
@@ -161,13 +164,16 @@ const COLOURS: Readonly<Record<Answer, string>> = {
   failed: '#c8372d',
   unknown: '#d98a00',
 };
-/** For those who have all else dark as well. */
+/** Colours for dark mode. */
 const DARK =
   '<style>@media (prefers-color-scheme: dark) { text { fill: #c3cdda } rect[fill="#fff"] { fill: #191f28 } line { stroke: #3a4453 } circle { fill-opacity: 1 } [fill="#2a7f62"] { fill: #68cf95 } [fill="#c8372d"] { fill: #ff8b80 } }</style>';
 const MARKS_MS = [1, 10, 100, 1_000, 10_000, 60_000];
 const DOTS_MAX = 4_000;
 
-/** Time from left to right, how long answers took upwards, and below a bar for each fault; the same bars shade what was above them. */
+/**
+ * Renders an SVG chart of latency over time. Each fault is a bar below the plot and a shaded band
+ * in it.
+ */
 export function pictureOf(report: ExperimentReport): string {
   const { samples, faults, begunMs, healedMs, recoveredAfterMs } = report;
   const endMs = samples.reduce((last, { atMs }) => Math.max(last, atMs), Math.max(1, healedMs));
@@ -179,7 +185,7 @@ export function pictureOf(report: ExperimentReport): string {
     TOP + PLOT - (Math.log10(Math.min(60_000, Math.max(1, elapsedMs))) / highest) * PLOT;
   const lanes = lanesOf(faults).slice(0, LANES_MAX);
   const height = TOP + PLOT + 30 + lanes.length * LANE + 24;
-  // Whatever did not go well is always there.
+  // Only successful samples are thinned out.
   const every = Math.ceil(samples.length / DOTS_MAX);
   const shown = samples.filter(({ answer }, at) => answer !== 'answered' || at % every === 0);
   const text = (atX: number, atY: number, words: string, more = ''): string =>
@@ -191,7 +197,7 @@ export function pictureOf(report: ExperimentReport): string {
   };
   const bar = ({ atMs, untilMs }: FaultRecord, top: number, tall: number, fill: string): string =>
     `<rect x="${x(atMs).toFixed(1)}" y="${top}" width="${Math.max(1.5, x(untilMs) - x(atMs)).toFixed(1)}" height="${tall}" fill="${fill}"/>`;
-  /** Whom it is done to, where there is room. */
+  /** Labels a bar with its target if the text fits. */
   const named = (fault: FaultRecord, atY: number): readonly string[] => {
     const words = targetIn(report, fault.target);
     const room = x(fault.untilMs) - x(fault.atMs);
@@ -217,9 +223,9 @@ export function pictureOf(report: ExperimentReport): string {
       ({ atMs, elapsedMs, answer, what }) =>
         `<circle cx="${x(atMs).toFixed(1)}" cy="${y(elapsedMs).toFixed(1)}" r="${answer === 'answered' ? (what === 'run' ? 2 : 1.2) : 3}" fill="${COLOURS[answer]}" fill-opacity="${answer === 'answered' ? 0.5 : 0.9}"/>`,
     ),
-    ...(faults.length === 0 ? [] : [line(begunMs, 'faults begin')]),
-    ...(report.verdict === 'under way' ? [] : [line(healedMs, 'all undone')]),
-    ...(recoveredAfterMs === null ? [] : [line(healedMs + recoveredAfterMs + 1, 'all works', 2)]),
+    ...(faults.length === 0 ? [] : [line(begunMs, 'faults start')]),
+    ...(report.verdict === 'under way' ? [] : [line(healedMs, 'faults end')]),
+    ...(recoveredAfterMs === null ? [] : [line(healedMs + recoveredAfterMs + 1, 'recovered', 2)]),
     ...lanes.flatMap(([name, of], at) => {
       const top = TOP + PLOT + 24 + at * LANE;
       return [
@@ -234,7 +240,7 @@ export function pictureOf(report: ExperimentReport): string {
     text(
       WIDTH - RIGHT,
       height - 8,
-      'large dots: runs, small: questions',
+      'large dots: runs, small dots: asks',
       'text-anchor="end" fill="#777"',
     ),
     '</svg>',
@@ -250,7 +256,7 @@ function ticksTo(endMs: number): readonly number[] {
   return Array.from({ length: Math.floor((0.8 * endMs) / step) + 1 }, (_, at) => at * step);
 }
 
-/** Those that begin and end at the same time, as one with all of their targets. */
+/** Merges faults that have the same start and end into one record with all their targets. */
 function together(faults: readonly FaultRecord[]): readonly FaultRecord[] {
   const spans = new Map<string, FaultRecord>();
   for (const fault of faults) {
@@ -261,7 +267,7 @@ function together(faults: readonly FaultRecord[]): readonly FaultRecord[] {
   return [...spans.values()];
 }
 
-/** One for each fault that there was, in the order of their beginnings. */
+/** Returns one lane per fault name, in order of first injection. */
 function lanesOf(faults: readonly FaultRecord[]): readonly (readonly [string, FaultRecord[]])[] {
   const lanes = new Map<string, FaultRecord[]>();
   for (const fault of faults) lanes.set(fault.fault, [...(lanes.get(fault.fault) ?? []), fault]);

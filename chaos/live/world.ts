@@ -1,6 +1,7 @@
 /**
- * A cluster that runs, as something that faults can be done to. What is wrong with each node stands here and is told to it each second: a
- * node that hears nothing any more is well again by itself.
+ * The fault environment of a live cluster. It holds each node's active faults and sends them to the
+ * node every second. Faults are leased, so a node that stops receiving renewals reverts them by
+ * itself.
  */
 import {
   type Blow,
@@ -28,44 +29,44 @@ import {
 } from '../../runtime/index.ts';
 import type { BreakableNode, FaultWorld } from '../faults/fault.ts';
 
-/** A node of the cluster, and what can be done with it from here. */
+/** A node of a live cluster and the operations that an experiment can perform on it. */
 export interface LiveNode {
-  /** In its group. */
+  /** The node's name in its group. */
   readonly name: string;
   readonly id: NodeId;
   readonly threads: readonly ThreadName[];
-  /** Of its process now; undefined: it has none. */
+  /** Returns the current process ID, or undefined if the node is not running. */
   readonly pid: () => number | undefined;
   readonly inject: (wish: FaultWish) => Promise<Result<FaultHits>>;
   readonly reach: (
     nodes: readonly NodeId[],
     timeoutMs: number,
   ) => Promise<Result<readonly Reached[]>>;
-  /** Keeps it down once it is gone, for so long from now. */
+  /** Keeps the node from being restarted for the next `forMs`. */
   readonly hold: (forMs: number) => Promise<Result<unknown>>;
 }
 
 export interface LiveWorldParts {
-  /** `n-1` in a plan is the first. */
+  /** The first node is `n-1` in a plan. */
   readonly nodes: readonly LiveNode[];
-  /** Of the nats-server, when the cluster runs it itself. */
+  /** Returns the process ID of nats-server if the cluster manages it. */
   readonly natsPid: () => number | undefined;
   readonly by: string;
-  /** Tells it from others, who are refused meanwhile. */
+  /** The experiment's ID. Nodes refuse other experiments while this one is active. */
   readonly experiment: string;
   readonly random: Random;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Default: what is wrong with each node. */
+  /** What the nodes' policies check. Default: each node's active faults. */
   readonly intent?: FaultIntent;
-  /** A node takes no faults. */
+  /** Called when a node refuses the faults. */
   readonly onRefused: (why: SkeinError) => void;
 }
 
-/** Whoever does not renew in time lets its faults end; a node gives them five of these. */
+/** The renewal interval. A fault lease lasts five intervals. */
 const RENEW_MS = 1_000;
 const GONE_MS = 50;
-/** A node that is busy is not waited for. */
+/** How long to wait for a busy node to acknowledge an announcement. */
 const ANNOUNCED_MS = 500;
 const REFUSALS: ReadonlySet<string> = new Set([
   'FAULTS_BARRED',
@@ -75,19 +76,19 @@ const REFUSALS: ReadonlySet<string> = new Set([
 
 interface Broken {
   readonly services: Set<ServiceFault>;
-  /** Threads, and until when. */
+  /** Hung threads and when each hang ends. */
   readonly hung: Map<string, number>;
-  /** Its main thread stands still, and would hear of what is old when it goes on. */
+  /** The main thread is hung. Updates are withheld because they would be stale when it resumes. */
   isDeaf: boolean;
   readonly clock: { skewMs: number; rate: number };
   readonly disk: { isFull: boolean; stallMs: number };
   readonly cuts: Set<object>;
-  /** Mebibytes; equal ones count once. */
+  /** Allocations in mebibytes. Equal sizes count once. */
   readonly filled: Set<number>;
   blows: Blow[];
 }
 
-/** The name that plans have for a node: `n-1` is the first. */
+/** Returns the name that plans use for the node at an index: `n-1` for 0. */
 export const plannedId = (at: number): NodeId => `n-${at + 1}` as NodeId;
 
 export class LiveWorld implements FaultWorld {
@@ -150,14 +151,14 @@ export class LiveWorld implements FaultWorld {
       crash: () => {
         this.#strike(id, 'processes killed');
         void this.#hold(id)
-          .then(() => this.#announce(id, 'its process is killed'))
-          // Nothing is done to a node once all is undone.
+          .then(() => this.#announce(id, 'its process is being killed'))
+          // No fault may be applied after the rollback.
           .then(() => this.#isOver || signalProcess(pid, 'SIGKILL'));
       },
       stop: async () => {
         this.#strike(id, 'nodes stopped');
         await this.#hold(id);
-        await this.#announce(id, 'it is told to end');
+        await this.#announce(id, 'it is being shut down');
         if (this.#isOver) return;
         signalProcess(pid, 'SIGTERM');
         while (signalProcess(pid, 0)) await this.#wait(GONE_MS);
@@ -172,7 +173,7 @@ export class LiveWorld implements FaultWorld {
         hang: (forMs) => void hung.set(thread, this.#nowMs() + forMs),
         wake: () => void hung.delete(thread),
       }),
-      // Which of them is decided there.
+      // The node chooses which host to kill.
       sandboxHosts: (thread) => [{ kill: () => void blows.push({ kind: 'kill-sandbox', thread }) }],
     };
   };
@@ -194,7 +195,7 @@ export class LiveWorld implements FaultWorld {
   readonly breakServices: FaultWorld['breakServices'] = (id, fault) =>
     added(this.#of(id).services, fault);
 
-  /** Each change is told at once. */
+  /** Schedules a change and sends it to the nodes as soon as it is made. */
   readonly later = (delayMs: number, what: () => void): void => {
     this.#parts.timers.after(delayMs, () => {
       what();
@@ -207,27 +208,29 @@ export class LiveWorld implements FaultWorld {
     void this.#nodes.get(id)?.hold(0);
   };
 
-  /** Nobody checks messages or clocks here. */
+  /** Live experiments have no checkers of messages or clocks. */
   readonly drift = (): void => undefined;
   readonly loss = (): void => undefined;
 
-  /** For how long nothing was renewed: whoever stands still for longer than a lease lets faults end. */
+  /**
+   * Returns the longest gap between renewals if it let the fault leases expire, and otherwise 0.
+   */
   lapsedMs(): number {
     return this.#longestGapMs > FAULT_LEASE_MS ? this.#longestGapMs : 0;
   }
 
-  /** What faults have done, by the names that nodes have in plans, as far as it is known. */
+  /** Returns the known fault hits, by the nodes' names in plans. */
   hits(): ReadonlyMap<NodeId | 'nats-server', FaultHits> {
     return this.#hits;
   }
 
-  /** Tells every node that runs what is wrong with it from now on. @returns those that have confirmed it */
+  /** Sends every running node its active faults. Returns the nodes that confirmed. */
   async tell(): Promise<readonly NodeId[]> {
     const told = await Promise.all([...this.#nodes].map((node) => this.#tellOne(...node)));
     return told.flat();
   }
 
-  /** All that is left ends. @returns the nodes that have confirmed it */
+  /** Reverts all faults. Returns the nodes that confirmed. */
   async end(): Promise<readonly NodeId[]> {
     this.#isOver = true;
     for (const paused of this.#paused) paused.goOn();
@@ -259,21 +262,22 @@ export class LiveWorld implements FaultWorld {
       this.#count(id, told.value);
       return [id];
     }
-    // An experiment whose blow the node cannot deal must not pass as if it had been survived.
+    // If the node cannot inject a one-shot fault, the experiment must not pass as if it had
+    // survived it.
     const isBadBlow = blows.length > 0 && told.error.code === 'ARGUMENT_INVALID';
     if (!this.#isOver && (isBadBlow || REFUSALS.has(told.error.code)))
       this.#parts.onRefused(told.error);
     return [];
   }
 
-  /** What a node says is since it began. */
+  /** Adds the increase in a node's counters, which are cumulative since its start. */
   #count(id: NodeId, said: FaultHits): void {
     const before = this.#said.get(id);
     this.#said.set(id, said);
     const sums = { ...this.#hits.get(id) };
     for (const [what, count] of Object.entries(said)) {
       const last = before?.[what] ?? (before ? 0 : count);
-      // One that has less to tell has begun anew.
+      // A counter that decreased means that the node restarted.
       const more = count >= last ? count - last : count;
       if (more > 0) sums[what] = (sums[what] ?? 0) + more;
     }
@@ -327,7 +331,8 @@ export class LiveWorld implements FaultWorld {
 
   #pause(pid: number, id: NodeId | 'nats-server', share = 0): () => void {
     this.#strike(id, share > 0 ? 'processes starved' : 'processes paused');
-    const what = share > 0 ? 'its process gets little time' : 'its process stands still';
+    const what =
+      share > 0 ? 'its process is being starved of CPU time' : 'its process is being paused';
     const announced = id === 'nats-server' ? Promise.resolve() : this.#announce(id, what);
     let paused: PausedProcess | undefined;
     let isOver = false;
@@ -342,7 +347,10 @@ export class LiveWorld implements FaultWorld {
     };
   }
 
-  /** Its log and its audit are to say so: afterwards it cannot. */
+  /**
+   * Lets the node record a fault in its log and audit log beforehand, because it cannot do so
+   * afterwards.
+   */
   async #announce(id: NodeId, announces: string): Promise<void> {
     if (this.#of(id).isDeaf) return;
     const told = this.#nodes.get(id)?.inject({ ...this.#wishFor(id), announces });
@@ -356,7 +364,7 @@ export class LiveWorld implements FaultWorld {
     return { ...told, sequence, faults: this.#standingOn(id), isOver: this.#isOver };
   }
 
-  /** What is done from here no node could count. */
+  /** Counts a fault that is applied from outside the node, which the node cannot count itself. */
   #strike(id: NodeId | 'nats-server', what: string): void {
     const sums = this.#hits.get(id);
     this.#hits.set(id, { ...sums, [what]: (sums?.[what] ?? 0) + 1 });

@@ -1,6 +1,6 @@
 /**
- * Fault plans: what is done to a cluster, as data. The file says what has to hold before and after, what may be touched at once,
- * and the faults with their targets; names and numbers are checked before anything runs.
+ * Fault plans describe an experiment as data: the steady state, the blast radius, and the faults
+ * with their targets. Names and numbers are validated before anything runs.
  */
 
 import { readdirSync, statSync } from 'node:fs';
@@ -36,7 +36,8 @@ export const TargetSchema = Type.Union([
       names: Type.Array(Type.String({ maxLength: 100 }), {
         minItems: 1,
         maxItems: 1_000,
-        description: 'As `n-1`, `n-1/t1`, `n-1>n-2` or `cluster`, whatever the fault aims at.',
+        description:
+          'Targets of the kind that the fault takes: `n-1`, `n-1/t1`, `n-1>n-2` or `cluster`.',
       }),
     },
     closed,
@@ -46,7 +47,7 @@ export const TargetSchema = Type.Union([
       any: Type.Integer({
         minimum: 1,
         maximum: 1_000,
-        description: 'So many of them, as the seed decides.',
+        description: 'The number of targets, chosen from the seed.',
       }),
     },
     closed,
@@ -55,28 +56,39 @@ export const TargetSchema = Type.Union([
 
 export const PlannedFaultSchema = Type.Object(
   {
-    fault: Type.String({ maxLength: 100, description: 'Its name; `skein sim --list` shows all.' }),
-    atMs: ms('From the beginning; default 0.'),
+    fault: Type.String({
+      maxLength: 100,
+      description: 'The name of the fault. `skein sim --list` lists them.',
+    }),
+    atMs: ms('When the fault is first injected, from the start. Default: 0.'),
     everyMs: Type.Optional(
-      Type.Integer({ minimum: 100, maximum: 86_400_000, description: 'Again and again.' }),
+      Type.Integer({
+        minimum: 100,
+        maximum: 86_400_000,
+        description: 'Repeats the fault at this interval.',
+      }),
     ),
-    forMs: ms('Until it is undone; default 0: at once.'),
+    forMs: ms('How long the fault lasts. Default: 0, which reverts it immediately.'),
     probability: Type.Optional(
-      Type.Number({ minimum: 0, maximum: 1, description: 'Of each time; default 1.' }),
+      Type.Number({
+        minimum: 0,
+        maximum: 1,
+        description: 'The probability of each injection. Default: 1.',
+      }),
     ),
     target: Type.Optional(TargetSchema),
     service: Type.Optional(
       Type.String({
         pattern: '^[A-Za-z0-9._-]{1,90}(:[0-9]{1,5})?$',
         description:
-          'Of faults of services: this one alone, as `api.example.com` or `localhost:8080`; default: all.',
+          'Limits a service fault to one host, such as `api.example.com` or `localhost:8080`. Default: all hosts.',
       }),
     ),
     actor: Type.Optional(
       Type.String({
         maxLength: 100,
         description:
-          'The system actor that `kill-actor` kills, such as `gossip`; default: a random one.',
+          'The system actor that `kill-actor` kills, such as `gossip`. Default: a random one.',
       }),
     ),
     attributes: Type.Optional(Type.Record(Type.String(), Type.Number())),
@@ -86,7 +98,7 @@ export const PlannedFaultSchema = Type.Object(
 
 export const WorkloadSchema = Type.Unsafe<Workload>({
   enum: [...WORKLOADS],
-  description: 'Which parts of the workload run; default `actors`.',
+  description: 'The workload to run. Default: `actors`.',
 });
 
 const least = (minimum: number) => Type.Integer({ minimum, maximum: 1_000 });
@@ -95,11 +107,15 @@ export const WorldSchema = Type.Object(
     nodes: Type.Optional(
       Type.Object(
         { min: least(1), max: least(1) },
-        { ...closed, description: 'How many, as the seed decides.' },
+        { ...closed, description: 'The range from which the seed picks the number of nodes.' },
       ),
     ),
     threads: Type.Optional(
-      Type.Integer({ minimum: 0, maximum: 16, description: 'Worker threads of each node.' }),
+      Type.Integer({
+        minimum: 0,
+        maximum: 16,
+        description: 'The number of worker threads per node.',
+      }),
     ),
   },
   closed,
@@ -110,16 +126,20 @@ export const DrawSchema = Type.Object(
     faults: Type.Array(Type.String({ maxLength: 100 }), {
       minItems: 1,
       maxItems: 100,
-      description: 'Those that a seed may have; what they do to whom is drawn.',
+      description: 'The faults that a seed can draw. Their targets and attributes are random.',
     }),
     share: Type.Optional(
-      Type.Number({ minimum: 0, maximum: 1, description: 'Of them that a seed has; default 1.' }),
+      Type.Number({
+        minimum: 0,
+        maximum: 1,
+        description: 'The fraction of these faults that each seed enables. Default: 1.',
+      }),
     ),
     everyMs: Type.Optional(
       Type.Integer({
         minimum: 100,
         maximum: 86_400_000,
-        description: 'Mean time from the beginning of one to the next; default 2,500.',
+        description: 'The mean interval between injections. Default: 2,500.',
       }),
     ),
   },
@@ -131,7 +151,11 @@ export const FaultPlanSchema = Type.Object(
     version: Type.Literal(1),
     title: Type.String({ minLength: 1, maxLength: 200 }),
     seed: Type.Optional(
-      Type.Integer({ minimum: 0, maximum: 2 ** 32, description: 'Default: the one of the run.' }),
+      Type.Integer({
+        minimum: 0,
+        maximum: 2 ** 32,
+        description: 'Fixes the fault schedule. Default: the seed of the simulation or experiment.',
+      }),
     ),
     steadyState: Type.Optional(
       Type.Object(
@@ -139,7 +163,8 @@ export const FaultPlanSchema = Type.Object(
           answersWithinMs: Type.Integer({
             minimum: 100,
             maximum: 600_000,
-            description: 'Every thread answers every node, before the faults and after them.',
+            description:
+              'Every thread must answer every node within this time, before and after the faults.',
           }),
         },
         closed,
@@ -151,7 +176,7 @@ export const FaultPlanSchema = Type.Object(
           nodes: Type.Integer({
             minimum: 0,
             maximum: 1_000,
-            description: 'So many nodes are touched at the same time, at most.',
+            description: 'The maximum number of nodes affected at the same time.',
           }),
         },
         closed,
@@ -164,13 +189,13 @@ export const FaultPlanSchema = Type.Object(
     sometimes: Type.Optional(
       Type.Array(Type.String({ maxLength: 100 }), {
         maxItems: 200,
-        description: 'What a sweep of 150 seeds or more has to meet; default: nothing.',
+        description: 'Coverage marks that a sweep of 150 seeds or more must reach. Default: none.',
       }),
     ),
     verify: Type.Optional(
       Type.Array(Type.String({ maxLength: 100 }), {
         maxItems: 50,
-        description: 'Invariants that count; default: all.',
+        description: 'The invariants to check. Default: all.',
       }),
     ),
     expect: Type.Optional(
@@ -180,16 +205,20 @@ export const FaultPlanSchema = Type.Object(
             Type.Number({
               minimum: 0,
               maximum: 1,
-              description: 'Of the runs, at most; default: no run may fail.',
+              description: 'The maximum fraction of runs that may fail. Default: no run may fail.',
             }),
           ),
           p99Ms: Type.Optional(
-            Type.Integer({ minimum: 1, maximum: 600_000, description: 'Of the runs, at most.' }),
+            Type.Integer({
+              minimum: 1,
+              maximum: 600_000,
+              description: 'The maximum p99 latency of runs.',
+            }),
           ),
         },
         {
           ...closed,
-          description: 'What has to hold on a live cluster while the faults are at work.',
+          description: 'What a live cluster must sustain while the faults are active.',
         },
       ),
     ),
@@ -199,7 +228,8 @@ export const FaultPlanSchema = Type.Object(
           failedShare: Type.Number({
             minimum: 0,
             maximum: 1,
-            description: 'Of the runs of the last 5 s. Then an experiment on a live cluster ends.',
+            description:
+              'Stops a live experiment when more than this fraction of the runs in the last 5 s fail.',
           }),
         },
         closed,
@@ -211,7 +241,8 @@ export const FaultPlanSchema = Type.Object(
           withinMs: Type.Integer({
             minimum: 4_000,
             maximum: 600_000,
-            description: 'After the last fault is undone, until the steady state; default 40,000.',
+            description:
+              'The time allowed to regain the steady state after the last fault ends. Default: 40,000.',
           }),
         },
         closed,
@@ -220,13 +251,13 @@ export const FaultPlanSchema = Type.Object(
   },
   { ...closed, $id: 'https://skein.dev/schemas/fault-plan.json', title: 'Skein fault plan' },
 );
-/** Which faults come when, as a file says it. */
+/** A validated fault plan: which faults are injected, where and when. */
 export type FaultPlan = Static<typeof FaultPlanSchema>;
 export type PlannedFault = Static<typeof PlannedFaultSchema>;
 
 const check = checker(FaultPlanSchema);
 
-/** Failures: FILE_UNREADABLE, FAULT_PLAN_INVALID with the place and what is expected there. */
+/** Reads a plan from a file. Fails with FILE_UNREADABLE or FAULT_PLAN_INVALID. */
 export async function loadFaultPlan(file: string): Promise<Result<FaultPlan>> {
   try {
     return readFaultPlan(await readFile(file, 'utf8'), file);
@@ -235,10 +266,10 @@ export async function loadFaultPlan(file: string): Promise<Result<FaultPlan>> {
   }
 }
 
-/** For a fault that is over at once. */
+/** The repeat interval of an instantaneous fault. */
 const AGAIN_MS = 5_000;
 
-/** One fault for all of the time; one that is over at once comes again and again. */
+/** Returns a plan that keeps one fault active throughout, or repeats it if it is instantaneous. */
 const planOf = ({ name, title, lastsMs }: Fault, forMs: number): FaultPlan => ({
   version: 1,
   title,
@@ -248,7 +279,11 @@ const planOf = ({ name, title, lastsMs }: Fault, forMs: number): FaultPlan => ({
 const NO_THROW = { throwIfNoEntry: false } as const;
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_-]*$/;
 
-/** As `loadFaultPlan`; a word that is no file here is the name of a plan that comes with Skein, or of a fault, which lasts for `forMs` then. */
+/**
+ * Loads a fault profile from a file, by the name of a bundled profile, or by the name of a fault,
+ * which then lasts `forMs`. Fails like `loadFaultPlan`, or with ARGUMENT_INVALID for an unknown
+ * name.
+ */
 export async function loadProfile(fileOrName: string, forMs = 30_000): Promise<Result<FaultPlan>> {
   const isName = NAME.test(fileOrName) && !statSync(fileOrName, NO_THROW)?.isFile();
   if (!isName) return loadFaultPlan(fileOrName);
@@ -260,11 +295,11 @@ export async function loadProfile(fileOrName: string, forMs = 30_000): Promise<R
   return failure('ARGUMENT_INVALID', { argument: 'profile', found: fileOrName, expected });
 }
 
-/** Reads a plan of faults from YAML. */
+/** Parses and validates a fault plan in YAML. Fails with FAULT_PLAN_INVALID. */
 export function readFaultPlan(text: string, file: string): Result<FaultPlan> {
   if (text.length > LIMITS.manifestBytes) {
     const expected = `at most ${LIMITS.manifestBytes} characters`;
-    return failure('FAULT_PLAN_INVALID', { file, pointer: '', found: 'more', expected });
+    return failure('FAULT_PLAN_INVALID', { file, pointer: '', found: 'a longer file', expected });
   }
   const read = readDocument(text, check);
   if (!read.ok) return failure('FAULT_PLAN_INVALID', { file, ...read.error });
@@ -328,9 +363,17 @@ function mistakeIn({
     return { pointer: '/fault', found: JSON.stringify(name), expected };
   }
   if (service !== undefined && !name.endsWith('-services'))
-    return { pointer: '/service', found: service, expected: `none: ${name} is about no service` };
+    return {
+      pointer: '/service',
+      found: service,
+      expected: `no service, because ${name} is not a service fault`,
+    };
   if (actor !== undefined && name !== 'kill-actor')
-    return { pointer: '/actor', found: actor, expected: 'none: only kill-actor takes an actor' };
+    return {
+      pointer: '/actor',
+      found: actor,
+      expected: 'no actor, because only kill-actor takes one',
+    };
   if (actor !== undefined && !isSystemActor(actor))
     return { pointer: '/actor', found: actor, expected: `one of ${SYSTEM_ACTOR_NAMES}` };
   if (target && 'names' in target) {
@@ -345,9 +388,9 @@ function mistakeIn({
 
 const SHAPES = {
   cluster: '`cluster`',
-  node: 'a node, as `n-1`',
-  thread: 'a thread, as `n-1/t1`',
-  link: 'a direction, as `n-1>n-2`',
+  node: 'a node, such as `n-1`',
+  thread: 'a thread, such as `n-1/t1`',
+  link: 'a link direction, such as `n-1>n-2`',
 } as const;
 
 function mistakeInAttributes(
@@ -359,7 +402,11 @@ function mistakeInAttributes(
   for (const [name, value] of Object.entries(attributes)) {
     const pointer = `/attributes/${name}`;
     if (!known.includes(name)) {
-      return { pointer, found: 'it', expected: `one of ${known.join(', ') || 'none'}` };
+      return {
+        pointer,
+        found: 'an unknown attribute',
+        expected: `one of ${known.join(', ') || 'none'}`,
+      };
     }
     const schema = (properties as Record<string, { minimum?: number; maximum?: number }>)[name];
     if (schema && Value.Check(schema as never, value)) continue;

@@ -1,15 +1,18 @@
-/** Does to a world what a schedule says, when it says so, and undoes whatever is left at the end. */
+/**
+ * Injects the faults of a schedule at their times, and reverts any that are still active at the
+ * end.
+ */
 import { LIMITS } from '../../contracts/index.ts';
 import { type FaultWorld, targetOf } from '../faults/fault.ts';
 import { FAULTS } from '../faults/fault-table.ts';
 import { describeEvent, type FaultEvent } from './fault-schedule.ts';
 
 export interface FaultRunner {
-  /** Undoes what is still done, and begins nothing more. */
+  /** Reverts all active faults and injects no more. */
   readonly heal: () => void;
 }
 
-/** `note` hears of each beginning and end. */
+/** Starts the schedule. `note` is called when a fault starts and when it ends. */
 export function runSchedule(
   events: readonly FaultEvent[],
   world: FaultWorld,

@@ -1,6 +1,7 @@
 /**
- * When which fault hits whom, decided from the seed before anything runs: so it can be printed, run again, and taken apart. A sweep
- * draws it (swarm testing: each seed has a random subset of the faults); a fault plan says it.
+ * A fault schedule is computed from the seed before anything runs, so it can be printed, replayed
+ * and shrunk. It comes from a fault plan or from swarm testing, where each seed enables a random
+ * subset of the faults.
  */
 import type { NodeId, Random, ThreadName } from '../../contracts/index.ts';
 import { seededRandom } from '../environment/index.ts';
@@ -14,29 +15,29 @@ export interface FaultEvent {
   /** `cluster`, `n-1`, `n-1/t1` or `n-1>n-2`. */
   readonly target: string;
   readonly attributes: Attributes;
-  /** Of faults of services: this one alone. */
+  /** Limits a service fault to this host. */
   readonly service?: string;
   /** The system actor that `kill-actor` kills. */
   readonly actor?: string;
-  /** Until it is undone; 0 for what happens at once. */
+  /** How long the fault lasts; 0 for an instantaneous fault. */
   readonly forMs: number;
 }
 
 export interface Layout {
   readonly nodeIds: readonly NodeId[];
-  /** Of each node. */
+  /** The threads of each node. */
   readonly threads: readonly ThreadName[];
-  /** Virtual time in which faults happen. */
+  /** The length of the fault phase. */
   readonly forMs: number;
 }
 
 const MEAN_MS = 2_500;
 const SWARM_SHARE = 0.35;
 const EVENTS_MAX = 10_000;
-/** In a small cluster all have met by then. */
+/** All nodes of a small cluster have connected by this time. */
 const MET_MS = 1_000;
 
-/** A fault with its time and target, in words. */
+/** Describes a scheduled fault in one line. */
 export const describeEvent = (event: FaultEvent): string => {
   const { atMs, fault, target, attributes, service, actor, forMs } = event;
   const details = Object.entries(attributes).map(([name, value]) => `${name} ${value}`);
@@ -46,7 +47,10 @@ export const describeEvent = (event: FaultEvent): string => {
   return [`${fault} at ${atMs} ms: ${target}`, ...details, ...lasts].join(', ');
 };
 
-/** The faults of a seed: each of `names`, or by default each common one with a chance of about a third. */
+/**
+ * Returns the faults in `names`. By default, picks each fault that is not rare with a probability
+ * of about one third.
+ */
 export function drawFaults(random: Random, names?: readonly string[]): readonly Fault[] {
   if (names) return names.flatMap((name) => FAULTS[name] ?? []);
   return Object.values(FAULTS).filter(({ isRare }) => !isRare && random.next() < SWARM_SHARE);
@@ -77,7 +81,7 @@ export function drawSchedule(
   return events;
 }
 
-/** The target of the fault that this one follows, while that is at work. */
+/** Returns the target of the active fault that this one `follows`, if there is one. */
 const followed = (
   { follows }: Fault,
   nowMs: number,
@@ -87,7 +91,9 @@ const followed = (
     ({ fault, atMs, forMs }) => fault === follows && atMs <= nowMs && nowMs < atMs + forMs,
   )?.target;
 
-/** What a plan does with a seed, the same in a simulated cluster and in one that runs. */
+/**
+ * Returns the schedule for a plan and a seed. Simulations and live experiments get the same one.
+ */
 export const scheduleWith = (
   plan: FaultPlan,
   layout: Layout,
@@ -99,7 +105,7 @@ export const scheduleWith = (
     plan.seed === undefined ? seededRandom(seed).fork('swarm') : seededRandom(plan.seed),
   );
 
-/** The plan's selectors become names, and what would touch more nodes at once than its blast radius allows is left out. */
+/** Resolves the plan's target selectors and drops the events that would exceed its blast radius. */
 export function scheduleOf(plan: FaultPlan, layout: Layout, random: Random): readonly FaultEvent[] {
   const planned = plan.faults ?? [];
   const events = planned.flatMap((each) => eventsOf(each, layout, random));
@@ -134,13 +140,15 @@ function eventsOf(planned: PlannedFault, layout: Layout, random: Random): readon
   return events;
 }
 
-/** What a plan does not give is drawn, but for what means everything when it is not there. */
+/**
+ * Keeps only the required attributes of a draw, because an omitted optional attribute means "all".
+ */
 function needed(fault: Fault, drawn: Attributes): Attributes {
   const { required = [] } = fault.attributes as { readonly required?: readonly string[] };
   return Object.fromEntries(Object.entries(drawn).filter(([name]) => required.includes(name)));
 }
 
-/** Named ones as they are; `any` so many of all there are, by chance. */
+/** Returns the named targets, or `any` random ones. The default is one random target. */
 function chosen(
   { target }: PlannedFault,
   kind: TargetKind,

@@ -1,4 +1,4 @@
-/** Every activation of every key, by true time: who holds what at this moment. No node knows this much. */
+/** Tracks every activation of every key in true simulated time. No node has this global view. */
 
 import type { Hold } from '../../cluster/index.ts';
 import type { Fact } from '../checkers/checker.ts';
@@ -20,7 +20,7 @@ export class Copies {
     this.#hear = hear;
   }
 
-  /** @returns what ends it */
+  /** Registers an activation and returns a function that ends it. */
   begin(copy: Copy): () => void {
     const { key, hold, life } = copy;
     const copies = this.#copies.get(key) ?? new Set();
@@ -35,7 +35,7 @@ export class Copies {
     };
   }
 
-  /** Tells who holds the key, if that has changed. */
+  /** Emits the key's current holders if they have changed. */
   look(key: string): void {
     const holding = [...(this.#copies.get(key) ?? [])].filter(
       ({ life, hold }) => life.isAlive && hold.remainingMs() > 0,

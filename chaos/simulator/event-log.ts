@@ -1,4 +1,7 @@
-/** Everything that happened in a simulation, as lines: hashed as a whole, the newest kept for reading. */
+/**
+ * The event log of a simulation. Every line is hashed into the digest, and the newest lines are
+ * kept for display.
+ */
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../contracts/index.ts';
 
@@ -30,7 +33,7 @@ export class EventLog {
     return this.#lines;
   }
 
-  /** Ends the log. */
+  /** Returns the hash of all lines. No line can be added afterwards. */
   digest(): string {
     return this.#hash.digest('hex');
   }

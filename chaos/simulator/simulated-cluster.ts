@@ -1,6 +1,6 @@
 /**
- * The cluster of one simulation: the shared state and the resource behind all nodes, what a seed decides about them, and what has to
- * be true when the faults are over. Parts that build on members and owned keys are put beside `SimulatedNode`, on the same terms.
+ * The cluster workload of one simulation: the shared state and external resources, their seeded
+ * settings, and the checks that run after the faults end.
  */
 
 import { type LeaseRecord, place } from '../../cluster/index.ts';
@@ -24,7 +24,7 @@ export interface ClusterWorld {
   readonly hear: (fact: Fact) => void;
   readonly isTroubled: () => boolean;
   readonly violate: (invariant: string, what: string) => void;
-  /** Those that live. */
+  /** Returns the running nodes. */
   readonly nodes: () => readonly SimulatedNode[];
   readonly restart: (node: SimulatedNode) => void;
 }
@@ -32,18 +32,26 @@ export interface ClusterWorld {
 const STATE_TIMEOUT_MS = 400;
 const LEASE = { ttlMs: 3_000, driftRatio: 0.1, stopMs: 300 };
 const LOOK_MS = 100;
-/** A hello comes every 15 s at the latest; a lease runs out, its watch begins again, failed starts rest. */
+/**
+ * Covers a hello interval (at most 15 s), a lease expiry, a watch restart and the backoff after
+ * failed activations.
+ */
 const HEALED_MS = 25_000;
-/** Five nodes know of a death within 3 s, nearly always; a lease runs out in 3.3 s, and those before the last are waited for. */
+/**
+ * Five nodes almost always detect a failure within 3 s. A lease expires in 3.3 s, and earlier
+ * leases must be waited out too.
+ */
 const NOTICED_MS = 12_000;
-/** Who comes back waits until leases that it has not seen given back would have run out. */
+/** A restarted node waits out any lease whose release it did not see. */
 const REJOINED_MS = 10_000;
-/** What was sent to the life before is lost by then; keys are handed over later. */
+/**
+ * By then, messages to the previous incarnation have been lost and hand-over has not yet started.
+ */
 const MET_AGAIN_MS = 1_500;
 const CROWD_EVERY_MS = 170;
 const CROWD_TURN_MS = 130;
 const ASKED_MS = 8_000;
-/** Until those that work for others are in the middle of it. */
+/** Time for delegated steps to be in progress. */
 const BURDENED_MS = 700;
 
 export class SimulatedCluster {
@@ -74,7 +82,10 @@ export class SimulatedCluster {
     this.#look();
   }
 
-  /** Everything has healed: all know each other and every key is owned; a death is noticed; who comes back is taken back. */
+  /**
+   * Checks that the healed cluster converges and owns every key, detects the failure of a node, and
+   * readmits that node.
+   */
   async verify(): Promise<void> {
     const { time, random, hear, nodes, restart } = this.#world;
     await time.advance(HEALED_MS);
@@ -105,14 +116,15 @@ export class SimulatedCluster {
     }
   }
 
-  /** After every node has left in order. */
+  /** Checks that no lease remains after every node has shut down. */
   async finish(): Promise<void> {
     const { state, time, violate } = this.#world;
     const joined = state.join('checker', new SimulatedLife());
     void joined.keys('').then((keys) => {
-      if (!keys.ok) return violate('shutdown', `the state is away: ${keys.error.message}`);
+      if (!keys.ok)
+        return violate('shutdown', `the shared state is unavailable: ${keys.error.message}`);
       const left = keys.value.filter((key) => /^(actors\.)?own\./.test(key));
-      if (left.length > 0) violate('nothing left', `leases on ${left.join(', ')}`);
+      if (left.length > 0) violate('nothing left', `leases remain on ${left.join(', ')}`);
     });
     await time.advance(STATE_TIMEOUT_MS);
     await joined.close();
@@ -128,13 +140,14 @@ export class SimulatedCluster {
       this.#world.hear({ kind: 'view', by: node.name, members: node.view() });
   }
 
-  /** Every node has something done for every key. */
+  /** Checks that every node can complete a request for every key. */
   async #askAll(): Promise<void> {
     const { time, nodes, violate, hear } = this.#world;
     for (const { name, owner } of nodes()) {
       for (const key of this.terms.keys) {
         void owner?.client.request(key).then((isDone) => {
-          if (!isDone) violate('liveness', `nobody does what ${name} asks of ${key}`);
+          if (!isDone)
+            violate('liveness', `the request of ${name} for ${key} was not acknowledged`);
         });
       }
     }
@@ -144,7 +157,7 @@ export class SimulatedCluster {
     hear({ kind: 'tasks due', since: 'though nothing is in its way' });
   }
 
-  /** While keys are handed over one virtual actor is never idle, and has mail in its box. */
+  /** Keeps one virtual actor's mailbox non-empty while keys are handed over. */
   async #crowdActor(forMs: number): Promise<void> {
     const { time, nodes, random } = this.#world;
     const living = nodes();
@@ -156,7 +169,7 @@ export class SimulatedCluster {
     }
   }
 
-  /** Every node asks for every virtual actor, and each is to be reminded of something. */
+  /** Sets a reminder on every virtual actor and reads each one from every node. */
   #askActors(): void {
     const living = this.#world.nodes();
     for (const key of [...VIRTUAL_KEYS, QUIET_KEY]) {
@@ -165,13 +178,17 @@ export class SimulatedCluster {
     }
   }
 
-  /** Every node has a step done by another, and one node by another more of them than that has room for at once. */
+  /**
+   * Makes every node delegate a step, and one node delegate more steps to another than that node's
+   * concurrency limit.
+   */
   #haveStepsDone(): void {
     const { nodes, violate, random } = this.#world;
     const living = nodes();
     if (living.length < 2) return;
     const tell = (name: string) => (reason: string | undefined) => {
-      if (reason !== undefined) violate('liveness', `no step is done for ${name}: ${reason}`);
+      if (reason !== undefined)
+        violate('liveness', `a step delegated by ${name} failed: ${reason}`);
     };
     for (const { name, delegation } of living) void delegation?.probe().then(tell(name));
     const first = Math.floor(random.fork('crowd').next() * living.length);
@@ -179,7 +196,10 @@ export class SimulatedCluster {
     if (from && to) void from.delegation?.crowd(to.id).then(tell(from.name));
   }
 
-  /** Who gives what back, by the nonce of the lease that was there. */
+  /**
+   * Emits lease writes and releases. A release is attributed by the nonce of the lease that it
+   * deletes.
+   */
   #hearState(): void {
     const { state, hear } = this.#world;
     const nonces = new Map<string, string>();
@@ -187,7 +207,7 @@ export class SimulatedCluster {
     const prefix = `own.${KIND}.`;
     state.onWrite(({ key, text }) => {
       if (!key.startsWith(prefix)) return;
-      // What is there now may be older than what was written last.
+      // After lost writes the stored lease may be older than the last one written.
       if (state.counts.writesLost > writesLost) nonces.clear();
       ({ writesLost } = state.counts);
       const nonce = nonces.get(key);

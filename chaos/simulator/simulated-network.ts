@@ -1,18 +1,18 @@
 /**
- * The network between the nodes of a simulated cluster: the bus, and the streams of direct links. A cut is a cut of both. The server
- * of the bus keeps the shared state too: both are away at the same time.
+ * The network of a simulated cluster: the bus and the streams of direct links. A cut affects both.
+ * The bus server also hosts the shared state, so they go down together.
  */
 
 import type { NodeId, Toxic } from '../../contracts/index.ts';
 import type { SimulatedBus, SimulatedState, SimulatedStreams } from '../environment/index.ts';
 
 export interface SimulatedNetwork {
-  /** @returns what takes it away again */
+  /** Adds a toxic. Returns a function that removes it. */
   readonly add: (toxic: Toxic) => () => void;
   readonly setServerDown: (isDown: boolean) => void;
-  /** The shared state, as what can go wrong with it. */
+  /** The fault controls of the shared state. */
   readonly state: Pick<SimulatedState, 'faults' | 'cut' | 'crash' | 'onWrite'>;
-  /** Whether it may lose what it acknowledged: it is not replicated. */
+  /** Whether the shared state is unreplicated and can therefore lose acknowledged writes. */
   readonly isStateForgetful: boolean;
   readonly heal: () => void;
 }

@@ -1,4 +1,4 @@
-/** What a simulation is told, what it makes of that, and what it says in the end. */
+/** The options of a simulation, their defaults, and its result. */
 import type { Random } from '../../contracts/index.ts';
 import type { MakeChecker, Violation } from '../checkers/checker.ts';
 import type { Sometimes } from '../coverage/sometimes.ts';
@@ -6,24 +6,24 @@ import type { FaultPlan } from '../plans/fault-plan.ts';
 import type { FaultEvent } from '../plans/fault-schedule.ts';
 import type { Workload } from '../workloads/names.ts';
 
-/** What a simulation is made of. */
+/** The options of one simulation. */
 export interface SimulationOptions {
   readonly seed: number;
-  /** 1 to 1,000; default: what the plan says, or 3. */
+  /** The number of nodes, from 1 to 1,000. Default: the plan's, or 3. */
   readonly nodes?: number;
-  /** Worker threads of each node; default: what the plan says, or 1. */
+  /** Worker threads per node. Default: the plan's, or 1. */
   readonly threads?: number;
-  /** Default: what the plan says, or `actors`. */
+  /** Default: the plan's, or `actors`. */
   readonly workload?: Workload;
-  /** Virtual time with faults; default 30 s. */
+  /** The length of the fault phase in virtual time. Default: 30 s. */
   readonly forMs?: number;
-  /** Names of faults; default: a subset that the seed chooses. */
+  /** The names of the faults to draw from. Default: a subset chosen by the seed. */
   readonly faults?: readonly string[];
-  /** Says what happens, instead of chance. */
+  /** A fault plan, which replaces the random schedule. */
   readonly plan?: FaultPlan;
-  /** Exactly these, whatever seed and plan say. */
+  /** An exact schedule, which overrides the faults of the seed and the plan. */
   readonly schedule?: readonly FaultEvent[];
-  /** Beside those that are always on. */
+  /** Checkers to run in addition to the built-in ones. */
   readonly checkers?: readonly MakeChecker[];
 }
 
@@ -36,16 +36,16 @@ export interface SimulationResult {
   readonly hash: string;
   readonly events: number;
   readonly virtualMs: number;
-  /** What was to happen, in order. */
+  /** The scheduled faults, in order. */
   readonly schedule: readonly FaultEvent[];
-  /** Transitions of the lifecycle table that were taken, as `running failed`. */
+  /** The actor lifecycle transitions that were covered, such as `running failed`. */
   readonly transitions: ReadonlySet<string>;
   readonly violations: readonly Violation[];
   readonly seen: ReadonlySet<Sometimes>;
   readonly lines: readonly string[];
 }
 
-/** What was left open is as the plan has it, or by default. */
+/** Options with the plan's values and the defaults filled in. */
 export type SettledOptions = SimulationOptions &
   Required<Pick<SimulationOptions, 'nodes' | 'threads' | 'forMs' | 'workload'>>;
 

@@ -1,8 +1,10 @@
 /**
- * One seed: a cluster on virtual time, a workload, a random subset of faults, and checkers that listen. First the faults (safety),
- * then all is healed and everything has to work again (liveness), then everything ends in order and nothing may be left.
+ * Simulates one seed: a cluster on virtual time with a workload, faults and checkers. It injects
+ * the faults (safety), heals them and checks that the cluster recovers (liveness), then shuts down
+ * and checks for leaks.
  *
- * After FoundationDB's simulation (Zhou et al., SIGMOD 2021) and swarm testing (Groce et al., ISSTA 2012).
+ * Follows FoundationDB's simulation (Zhou et al., SIGMOD 2021) and swarm testing (Groce et al.,
+ * ISSTA 2012).
  */
 
 import {
@@ -58,11 +60,11 @@ import {
 
 const STARTED_MS = 1_000;
 const QUIET_MS = 3_000;
-/** A shared state with one replica. */
+/** The fraction of seeds whose shared state has a single replica. */
 const FORGETFUL_SHARE = 0.75;
-/** A peer that was silent has to be given up, and found again. */
+/** Long enough for a silent peer to time out and be rediscovered. */
 const HEAL_MS = 40_000;
-/** While everything heals there has to be some traffic, not much. */
+/** The fraction of normal traffic that continues during healing. */
 const HEALING_TRAFFIC = 0.15;
 const ASK_MS = 5_000;
 const VIOLATIONS_MAX = 20;
@@ -74,10 +76,10 @@ const BURDENED_MS = 300;
 const LAST_OFFERS = 600;
 const OFFER_EVERY_MS = 50;
 const SAYS_SO_MS = 900;
-/** Whoever cannot start says so at once; a machine may stand still meanwhile. */
+/** A node that cannot start must fail promptly. The limit allows for a paused machine. */
 const START_FAILS_MS = 30_000;
 
-/** Runs a cluster under faults on virtual time; equal options give equal runs. */
+/** Runs a cluster under faults on virtual time. The same options give the same execution. */
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const simulation = new Simulation(options);
   observeTransitions((state, event) => simulation.transitions.add(`${state} ${event}`));
@@ -99,7 +101,7 @@ class Simulation {
   readonly #bus;
   readonly #streams;
   readonly #network: SimulatedNetwork;
-  /** A knob of the seed: whether nodes have direct links. */
+  /** Whether nodes have direct links. The seed decides. */
   readonly #isDirect: boolean;
   readonly #schedule: readonly FaultEvent[];
   readonly #nodeIds: readonly NodeId[];
@@ -249,12 +251,15 @@ class Simulation {
     system.spawn(supervisor, { strategy: STRATEGY, children }, { name: 'launcher' });
   }
 
-  /** As the supervisor of a group does. */
+  /** Restarts a node that has exited, as a group's supervisor does. */
   #startAgain(node: SimulatedNode, reason: string): void {
     this.#log.add(node.id, `ends: ${reason}`);
     const afterMs = this.#time.clock.monotonicMs() - node.bornMs;
     if (!node.system && afterMs > START_FAILS_MS)
-      this.violate('start', `${node.name} says after ${afterMs} ms that it cannot: ${reason}`);
+      this.violate(
+        'start',
+        `${node.name} took ${afterMs} ms to report that it cannot start: ${reason}`,
+      );
     this.#hear({ kind: 'loss', what: `${node.id} ends` });
     node.crash();
     this.#time.timers.after(START_AGAIN_MS, () => {
@@ -286,7 +291,7 @@ class Simulation {
     for (const checker of this.#checkers) checker.hear(fact, nowMs);
   }
 
-  /** What is bounded stays within its bounds, at every moment that is looked at. */
+  /** Periodically checks resource bounds and unexpected failures of system actors. */
   #watchBounds(): void {
     for (const node of this.#nodes.values()) {
       for (const what of node.isAlive ? node.exceeded() : []) this.violate('bounds', what);
@@ -350,9 +355,9 @@ class Simulation {
     };
   }
 
-  // --- the end ----------------------------------------------------------------------------------------------------
+  // Recovery and shutdown
 
-  /** Everything is made whole; after a while everything has to work. */
+  /** Heals all faults, waits for recovery and checks liveness. */
   async #heal(faults: FaultRunner, places: readonly Place[]): Promise<void> {
     this.#log.add('HEAL', 'all faults end');
     this.#isHealing = true;
@@ -372,7 +377,10 @@ class Simulation {
     await this.#checkLiveness(places);
   }
 
-  /** Every thread (in a large world some) answers every node, by a child of its hub: both have to be there. Every node carries out a run. */
+  /**
+   * Checks that every node can execute a run and reach every thread, or a sample in a large
+   * cluster. A child of the hub replies, so both must be running.
+   */
   async #checkLiveness(places: readonly Place[]): Promise<void> {
     const withinMs = this.#options.plan?.steadyState?.answersWithinMs ?? ASK_MS;
     const chance = this.#random.fork('liveness');
@@ -389,7 +397,7 @@ class Simulation {
         });
       }
       void node.runs?.probe().then((reason) => {
-        if (reason !== undefined) this.violate('liveness', `${id} carries out no run: ${reason}`);
+        if (reason !== undefined) this.violate('liveness', `${id} cannot execute a run: ${reason}`);
       });
     }
     await this.#time.advance(withinMs + 1_000);
@@ -401,7 +409,10 @@ class Simulation {
     return ask;
   }
 
-  /** A node does what it does in an order: nothing for others before it knows the halt orders, and without a bus it says so at once. */
+  /**
+   * Checks start-up and shutdown order. A node must not accept delegated work before it has read
+   * the halt orders or while it shuts down, and must fail promptly without a bus.
+   */
   async #checkStarts(): Promise<void> {
     const [victim, other] = this.#nodes.values();
     if (!victim || !other) return;
@@ -413,7 +424,7 @@ class Simulation {
     for (let offeredMs = 0; offeredMs < CUT_MS; offeredMs += OFFER_EVERY_MS) {
       void other.delegation?.give(victim.id).then((reason) => {
         if (reason?.startsWith('HALTED'))
-          this.violate('start', `${victim.id} takes work: ${reason}`);
+          this.violate('start', `${victim.id} accepted work before it was ready: ${reason}`);
       });
       await this.#time.advance(OFFER_EVERY_MS);
     }
@@ -425,7 +436,7 @@ class Simulation {
     await this.#time.advance(SAYS_SO_MS);
     const now = this.#nodes.get(victim.id);
     if (now?.isAlive && now.name === name)
-      this.violate('start', `${name} does not say that the bus is away`);
+      this.violate('start', `${name} did not report that the bus is unavailable`);
     this.#network.setServerDown(false);
     await this.#time.advance(STARTED_MS * 5);
     this.#hear({ kind: 'loss', what: `${victim.id} is stopped` });
@@ -436,7 +447,7 @@ class Simulation {
     for (let offer = 0; offer < LAST_OFFERS; offer++) {
       void other.delegation?.give(victim.id).then((reason) => {
         if (reason?.startsWith('ACTOR_FAILED'))
-          this.violate('end', `${victim.id} takes work: ${reason}`);
+          this.violate('end', `${victim.id} accepted work during shutdown: ${reason}`);
       });
       await this.#time.advance(5);
     }
@@ -458,7 +469,7 @@ class Simulation {
     await this.#time.advance(30_000);
     await this.#cluster.finish();
     if (stopped !== this.#nodes.size) {
-      this.violate('shutdown', `${this.#nodes.size - stopped} nodes did not end`);
+      this.violate('shutdown', `${this.#nodes.size - stopped} nodes did not shut down`);
     }
     for (const node of this.#nodes.values()) node.crash();
     const left = this.#nodes.size === stopped ? leftIn(this.#nodes.values()) : [];
@@ -471,7 +482,7 @@ class Simulation {
   }
 }
 
-/** All of them, or in a large world as many as can be asked. */
+/** Returns all places, or a random sample in a large cluster. */
 function some(places: readonly Place[], { next }: Random): readonly Place[] {
   if (places.length <= ASKED_MAX) return places;
   const chosen = Array.from({ length: ASKED_MAX }, () => Math.floor(next() * places.length));
@@ -485,8 +496,8 @@ function leftIn(nodes: Iterable<SimulatedNode>): readonly string[] {
   return [...nodes].flatMap(({ id, system }) => {
     const { actorCount, pendingAsks } = system ?? { actorCount: 0, pendingAsks: 0 };
     const what = [];
-    if (actorCount > 0) what.push(`${actorCount} actors on ${id}`);
-    if (pendingAsks > 0) what.push(`${pendingAsks} asks on ${id}`);
+    if (actorCount > 0) what.push(`${actorCount} actors remain on ${id}`);
+    if (pendingAsks > 0) what.push(`${pendingAsks} asks remain on ${id}`);
     return what;
   });
 }

@@ -1,13 +1,14 @@
 /**
- * From a schedule that breaks an invariant to a small one that breaks it too: first fewer faults (delta debugging, Zeller and
- * Hildebrandt 2002), then a shorter time, fewer nodes and threads. Each step runs the seed again.
+ * Shrinks a failing simulation to a small one that violates the same invariant. It first removes
+ * faults (delta debugging, Zeller and Hildebrandt 2002), then reduces the duration, nodes and
+ * threads. Each step reruns the seed.
  */
 import type { FaultEvent } from '../plans/fault-schedule.ts';
 import { simulate } from '../simulator/simulation.ts';
 import type { SimulationOptions } from '../simulator/simulation-options.ts';
 import type { Workload } from '../workloads/names.ts';
 
-/** The fewest faults that still show a violation. */
+/** The smallest simulation found that still violates the invariant. */
 export interface Shrunk {
   readonly seed: number;
   readonly invariant: string;
@@ -17,9 +18,9 @@ export interface Shrunk {
   readonly threads: number;
   readonly forMs: number;
   readonly workload: Workload;
-  /** Simulations that it took. */
+  /** The number of simulations run. */
   readonly runs: number;
-  /** Faults before. */
+  /** The number of faults before shrinking. */
   readonly from: number;
 }
 
@@ -31,7 +32,7 @@ type World = Pick<SimulationOptions, 'checkers' | 'plan'> &
 const RUNS_MAX = 400;
 const MARGIN_MS = 500;
 
-/** @returns undefined when the seed breaks nothing */
+/** Shrinks the first violation of a seed. Returns undefined if the seed passes. */
 export async function shrink(
   options: SimulationOptions,
   onStep: (sofar: Pick<Shrunk, 'schedule' | 'forMs' | 'runs'>) => void = () => undefined,
@@ -40,7 +41,8 @@ export async function shrink(
   const [first] = whole.violations;
   if (!first) return undefined;
   const { seed, nodes, threads, forMs, workload, schedule } = whole;
-  // Its faults give way to the schedule; when they begin, and what counts, it still says.
+  // The schedule replaces the plan's faults, but the plan still sets when they start and which
+  // invariants are checked.
   const { checkers = [], plan } = options;
   let world: World = {
     seed,

@@ -1,2 +1,2 @@
-/** What a thread of a sweep runs: one seed a call. */
+/** The entry point of a sweep's worker thread. Each call runs one seed. */
 export { runSeed as default } from './sweep.ts';

@@ -1,4 +1,4 @@
-/** Many seeds, one after the other or several at once: what they found, what they never met, and what they never tried. */
+/** Runs a range of seeds and reports their violations and coverage. */
 import { createHash } from 'node:crypto';
 import { realTimers } from '../../host/index.ts';
 import { LIFECYCLE } from '../../kernel/index.ts';
@@ -7,24 +7,24 @@ import { describeEvent } from '../plans/fault-schedule.ts';
 import { simulate } from '../simulator/simulation.ts';
 import type { SimulationOptions, SimulationResult } from '../simulator/simulation-options.ts';
 
-/** How one seed of a sweep is run. */
+/** The options for one seed of a sweep. */
 export interface SeedOptions extends SimulationOptions {
-  /** It is run twice, and both must do the same in the same order. */
+  /** Runs the seed twice and checks that both executions are identical. */
   readonly isTwice?: boolean;
 }
 
-/** A seed that showed a violation. */
+/** A seed that violated an invariant. */
 export interface FailedSeed {
   readonly seed: number;
   readonly invariant: string;
   readonly what: string;
-  /** The faults of the seed. */
+  /** The seed's fault schedule. */
   readonly schedule: readonly string[];
-  /** The last events before it. */
+  /** The last events before the violation. */
   readonly lines: readonly string[];
 }
 
-/** What is left of a seed: plain data, small. */
+/** A small summary of a seed, as plain data that can cross threads. */
 export interface SeedOutcome {
   readonly seed: number;
   readonly hash: string;
@@ -39,34 +39,37 @@ export interface SeedOutcome {
 export interface SweepOptions extends Omit<SeedOptions, 'seed'> {
   readonly first: number;
   readonly last: number;
-  /** Ends after the first seed that fails. */
+  /** Stops after the first failing seed. */
   readonly isToFirst?: boolean;
-  /** Seeds that are run at once; default 1, on this thread. */
+  /** The number of seeds run concurrently. Default: 1. */
   readonly jobs?: number;
-  /** Where a seed is run; default here. */
+  /** Runs one seed. Default: on this thread. */
   readonly run?: (options: SeedOptions) => Promise<SeedOutcome>;
 }
 
-/** How far a sweep has come. */
+/** The progress of a sweep. */
 export interface SweepProgress {
   readonly seeds: number;
   readonly failed: readonly FailedSeed[];
   readonly virtualHours: number;
 }
 
-/** What a sweep has found. */
+/** The results of a sweep. */
 export interface SweepReport extends SweepProgress {
   readonly equalHashes: number;
   readonly events: number;
-  /** Only when enough seeds were run for their absence to mean something. */
+  /**
+   * Required coverage marks that were not reached. Empty if the sweep was too short for that to be
+   * significant.
+   */
   readonly neverSeen: readonly Sometimes[];
-  /** Of the actors' lifecycle table: how many transitions were taken, and which never. */
+  /** Coverage of the actor lifecycle table. */
   readonly transitions: {
     readonly taken: number;
     readonly all: number;
     readonly never: readonly string[];
   };
-  /** Over the hashes of all seeds, in their order. */
+  /** A hash over the digests of all seeds, in seed order. */
   readonly hash: string;
 }
 
@@ -77,7 +80,7 @@ const TRANSITIONS = Object.entries(LIFECYCLE).flatMap(([state, events]) =>
   Object.keys(events).map((event) => `${state} ${event}`),
 );
 
-/** Runs many seeds and gathers what they find. */
+/** Runs a range of seeds and aggregates their results. */
 export async function sweep(
   options: SweepOptions,
   onSeed: (progress: SweepProgress) => void = () => undefined,
@@ -125,14 +128,16 @@ export async function sweep(
 const digest = (hashes: readonly string[]): string =>
   createHash('sha256').update(hashes.join('\n')).digest('hex');
 
-/** Never rejects for what the cluster does: that is a failure of the seed. */
+/**
+ * Runs one seed. A failure of the cluster is reported in the outcome and never rejects the promise.
+ */
 export async function runSeed({ isTwice = false, ...options }: SeedOptions): Promise<SeedOutcome> {
   const unheard: unknown[] = [];
   const hear = (reason: unknown) => unheard.push(reason);
   process.on('unhandledRejection', hear);
   const result = await simulate(options);
   const again = isTwice ? await simulate(options) : undefined;
-  // Node tells of rejections that nobody handles when its promise queue is empty.
+  // Node reports unhandled rejections only once the microtask queue is empty.
   await new Promise<void>((resolve) => realTimers.immediate(resolve));
   process.off('unhandledRejection', hear);
   const { seed, hash, events, virtualMs, seen, transitions } = result;
@@ -148,7 +153,7 @@ export async function runSeed({ isTwice = false, ...options }: SeedOptions): Pro
   };
 }
 
-/** In a real process it would be the end of the node. */
+/** An unhandled rejection fails the seed, because it would crash a real node. */
 function unheardFailure(
   { seed, schedule, lines }: SimulationResult,
   [first]: readonly unknown[],

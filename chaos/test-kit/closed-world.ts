@@ -1,16 +1,16 @@
 import { type AmbientCall, forbidAmbient } from '../environment/index.ts';
 
 /**
- * While a test body runs, nothing may ask the real world for time, chance or a timer. What prints is let through: a test runner's
- * console stamps its lines with the real time, which decides nothing.
+ * Forbids real time, randomness and timers while a test body runs. Console output is exempt: a test
+ * runner timestamps its lines with real time, which cannot affect the test.
  */
 
 const PRINTING = ['debug', 'info', 'log', 'warn', 'error', 'dir', 'table', 'trace'] as const;
 
 /**
- * `told` hears of each call, since whoever made it may swallow the error. `furnish` puts something in the place of what was taken
- * away and gives back what removes it.
- * @returns what opens the world again
+ * Starts the ban and returns a function that lifts it. `onCall` is notified of each forbidden call,
+ * because the caller may swallow the error. `installFakes` installs replacements and returns a
+ * function that removes them.
  */
 export function closeWorld(
   told: (call: AmbientCall) => void,

@@ -1,6 +1,7 @@
 /**
- * A cluster for tests: real actor systems with real links and sessions between them, on virtual time and a simulated bus, in one
- * thread. A seed decides how long each packet takes and which are lost; actors of other nodes are reached by ref or address.
+ * A test cluster runs real actor systems, links and sessions in one thread, on virtual time and a
+ * simulated bus. The seed determines packet delays and losses. Actors on other nodes are reached by
+ * ref or address.
  */
 
 import { assertKnownOptions, isSafeName, type Log, type Random } from '../../contracts/index.ts';
@@ -18,14 +19,18 @@ import { TestNode } from './test-node.ts';
 import { SILENT } from './test-system.ts';
 import { settled } from './waiting.ts';
 
+/** Options of `testCluster`. */
 export interface TestClusterOptions {
-  /** Names of the nodes, or how many: then they are `n-1`, `n-2` and so on. 1 to 100; default 3. */
+  /**
+   * The node names, or a count, which names them `n-1`, `n-2` and so on. 1 to 100 nodes. Default:
+   * 3.
+   */
   readonly nodes?: number | readonly string[];
-  /** Default 1. */
+  /** Determines all randomness in the cluster. Default: 1. */
   readonly seed?: number | string;
-  /** From the start on; default none. */
+  /** Link faults that apply from the start. Default: none. */
   readonly faults?: LinkFaults;
-  /** The log of each node; default: nothing is logged. */
+  /** Returns the log for a node. By default nothing is logged. */
   readonly log?: (node: string) => Log;
 }
 
@@ -33,9 +38,14 @@ const NODES_MAX = 100;
 const NODES = 3;
 const STOP_MS = 60_000;
 
+/**
+ * A cluster of actor systems on virtual time, with methods that inject faults. Create one with
+ * `testCluster`.
+ */
 export class TestCluster {
+  /** The virtual time that all nodes share. */
   readonly time: SimulatedTime = simulatedTime();
-  /** For choices of the test itself; forks leave the cluster's own draws as they are. */
+  /** Seeded randomness for the test's own choices. Drawing from it does not affect the cluster. */
   readonly random: Random;
   readonly #random: Random;
   readonly #bus: SimulatedBus;
@@ -43,7 +53,7 @@ export class TestCluster {
   readonly #log: (node: string) => Log;
   readonly #nodes = new Map<string, TestNode>();
 
-  /** @throws ARGUMENT_INVALID as a `SkeinException` */
+  /** @throws SkeinException with ARGUMENT_INVALID if an option is invalid. */
   constructor(options: TestClusterOptions = {}) {
     assertKnownOptions('testCluster', CLUSTER_OPTIONS, options);
     const { nodes = NODES, seed = 1, faults = {}, log } = options;
@@ -56,11 +66,15 @@ export class TestCluster {
     for (const name of namesOf(nodes)) this.#start(name, 1);
   }
 
+  /** The names of all nodes, including crashed ones. */
   get names(): readonly string[] {
     return [...this.#nodes.keys()];
   }
 
-  /** The node in its present life. @throws ARGUMENT_INVALID as a `SkeinException` */
+  /**
+   * Returns the current incarnation of a node.
+   * @throws SkeinException with ARGUMENT_INVALID if the name is unknown.
+   */
   node(name: string): TestNode {
     const node = this.#nodes.get(name);
     const expected = `one of ${this.names.join(', ')}`;
@@ -68,74 +82,95 @@ export class TestCluster {
     return node as TestNode;
   }
 
-  /** Moves the time of all nodes on. */
+  /** Advances virtual time for all nodes. */
   async advance(byMs: number): Promise<void> {
     await this.time.advance(byMs);
   }
 
-  // --- links
+  // Link faults
 
-  /** Nothing gets from one to the other, either way, until `heal`. After 30 s of it the peer is taken to be gone. */
+  /** Drops all traffic between two nodes until `heal`. After 30 s each considers the other lost. */
   partition(left: string, right: string): void {
     this.partitionOneWay(left, right);
     this.partitionOneWay(right, left);
   }
 
-  /** What `from` sends does not reach `to`; the other direction works. */
+  /** Drops traffic from `from` to `to` until `heal`. The other direction still works. */
   partitionOneWay(from: string, to: string): void {
     this.#links.cut(this.node(from).name, this.node(to).name);
   }
 
-  /** Ends partitions, losses, repetitions and delays. Nodes that crashed or hang stay as they are. */
+  /**
+   * Ends all partitions, packet loss, duplication and delay. Crashed and paused nodes are not
+   * affected.
+   */
   heal(): void {
     this.#links.heal();
   }
 
-  /** @param share of packets, 0 to 1  @throws ARGUMENT_INVALID as a `SkeinException` */
+  /**
+   * Drops a fraction of all packets.
+   * @throws SkeinException with ARGUMENT_INVALID unless `share` is from 0 to 1.
+   */
   lose(share: number): void {
     this.#links.apply({ lose: share });
   }
 
-  /** @param share of packets, 0 to 1  @throws ARGUMENT_INVALID as a `SkeinException` */
+  /**
+   * Duplicates a fraction of all packets.
+   * @throws SkeinException with ARGUMENT_INVALID unless `share` is from 0 to 1.
+   */
   repeat(share: number): void {
     this.#links.apply({ repeat: share });
   }
 
-  /** Each packet takes from `minMs` to `maxMs`, at most 60,000. @throws ARGUMENT_INVALID as a `SkeinException` */
+  /**
+   * Delays each packet by `minMs` to `maxMs`, at most 60,000.
+   * @throws SkeinException with ARGUMENT_INVALID if the range is invalid.
+   */
   delay(delay: DelayRange): void {
     this.#links.apply({ delay });
   }
 
-  /** Packets so far. */
+  /** The packet counters of the bus. */
   get packets(): Readonly<SimulatedBus['counts']> {
     return this.#bus.counts;
   }
 
-  // --- nodes
+  // Node faults
 
-  /** The process is gone in the middle of whatever it did. Others learn of it when it is silent, or back. */
+  /** Kills a node immediately. Other nodes notice when it times out or restarts. */
   crash(name: string): void {
     this.node(name).crash();
   }
 
-  /** Begins the node anew, without an actor; ends the life that still was. Refs to actors of earlier lives are stale. */
+  /**
+   * Starts a new incarnation of a node, without actors, and crashes the old one if it is running.
+   * Refs to the old incarnation's actors become stale.
+   */
   restart(name: string): TestNode {
     const { lifeNumber } = this.node(name);
     this.crash(name);
     return this.#start(name, lifeNumber + 1);
   }
 
-  /** The node does nothing until `wake`: a long collection of garbage, a laptop that was closed. */
+  /** Pauses a node until `wake`, like a long garbage collection or a suspended machine. */
   hang(name: string): void {
     this.node(name).hang();
   }
 
-  /** What fell due while it hung happens at once. */
+  /**
+   * Resumes a paused node. Timers and messages that became due during the pause are handled
+   * immediately.
+   */
   wake(name: string): void {
     this.node(name).wake();
   }
 
-  /** Ends all nodes in order. @throws ExpectationFailed when they do not end: an actor that hangs, a node that hangs */
+  /**
+   * Shuts all nodes down gracefully.
+   * @throws ExpectationFailed if a stuck actor or a paused node prevents that.
+   */
   async stop(): Promise<void> {
     const stopped = Promise.all(Array.from(this.#nodes.values(), (node) => node.stop()));
     await settled(this, stopped, { withinMs: STOP_MS });
@@ -149,7 +184,19 @@ export class TestCluster {
   }
 }
 
-/** @throws ARGUMENT_INVALID as a `SkeinException` */
+/**
+ * Starts a cluster of actor systems on virtual time. The same seed gives the same execution.
+ * @throws SkeinException with ARGUMENT_INVALID if an option is invalid.
+ * @example
+ * const cluster = testCluster({ nodes: ['a', 'b'], seed: 7 });
+ * const inbox = probe(cluster.node('b'), ['ping']);
+ * cluster.partition('a', 'b');
+ * probe(cluster.node('a'), []).tell(inbox.ref, 'ping');
+ * await inbox.expectNone(1_000);
+ * cluster.heal();
+ * await inbox.next('ping', { withinMs: 10_000 });
+ * await cluster.stop();
+ */
 export const testCluster = (options: TestClusterOptions = {}): TestCluster =>
   new TestCluster(options);
 
@@ -160,7 +207,7 @@ function namesOf(nodes: number | readonly string[]): readonly string[] {
       : nodes;
   const isBounded = names.length >= 1 && names.length <= NODES_MAX;
   const isSound = names.every(isSafeName) && new Set(names).size === names.length;
-  const expected = `1 to ${NODES_MAX} nodes, each with a name of its own`;
+  const expected = `1 to ${NODES_MAX} nodes with valid, unique names`;
   requireArgument(isBounded && isSound, 'nodes', { found: nodes, expected });
   return names;
 }

@@ -1,8 +1,12 @@
-/** What a helper of the kit throws when something else came than was expected, or nothing did. */
+/** The test kit's assertion error and argument checks. */
 import { SkeinException, skeinError } from '../../contracts/index.ts';
 
 const SHOWN_CHARACTERS = 300;
 
+/**
+ * Thrown when an expectation of the test kit is not met: something else happened, or nothing
+ * happened in time.
+ */
 export class ExpectationFailed extends Error {
   readonly expected: string;
   readonly found: string;
@@ -15,17 +19,20 @@ export class ExpectationFailed extends Error {
   }
 }
 
-/** A value in one bounded line. Never throws: what JSON cannot write is named by its type. */
+/**
+ * Formats a value as one line of bounded length. Never throws: a value that is not JSON is
+ * described by its type.
+ */
 export function shown(value: unknown): string {
   if (value === undefined) return 'nothing';
   try {
     return (JSON.stringify(value) ?? `a ${typeof value}`).slice(0, SHOWN_CHARACTERS);
   } catch {
-    return `a ${typeof value} that JSON cannot write`;
+    return `a ${typeof value} that is not serializable as JSON`;
   }
 }
 
-/** @throws ARGUMENT_INVALID as a `SkeinException` */
+/** @throws SkeinException with ARGUMENT_INVALID unless `isValid`. */
 export function requireArgument(
   isValid: boolean,
   argument: string,

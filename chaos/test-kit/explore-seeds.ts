@@ -1,28 +1,34 @@
-/** A test body run for one seed after the other, until one fails: how races are found that a single run does not meet. */
+/** Runs a test with many seeds, to find races that a single execution misses. */
 import { assertKnownOptions, reasonOf } from '../../contracts/index.ts';
 import { closeWorld } from './closed-world.ts';
 import { requireArgument } from './expectation.ts';
 import { SEED_OPTIONS } from './option-names.ts';
 
+/** The seeds that `exploreSeeds` runs. */
 export interface SeedRange {
+  /** The first seed. */
   readonly from: number;
-  /** Inclusive; at most 100,000 seeds. */
+  /** The last seed, inclusive. A range holds at most 100,000 seeds. */
   readonly to: number;
   /**
-   * `refuse` (default): while the body runs, whoever asks the real world for time, chance or a timer gets an error, since the
-   * seed would no longer decide everything; printing is let through. `allow`: nobody looks.
+   * With `refuse` (the default), any use of real time, randomness or timers fails the seed, because
+   * the seed could not reproduce it. Console output is allowed. `allow` turns the check off.
    */
   readonly ambient?: 'refuse' | 'allow';
 }
 
+/** The result of `exploreSeeds`: the number of seeds that passed. */
 export interface SeedReport {
   readonly seeds: number;
 }
 
-/** The body failed with a seed, or asked the real world. `cause` is what it threw. */
+/**
+ * Thrown by `exploreSeeds` when the body throws or uses real time or randomness. `cause` is the
+ * original error.
+ */
 export class SeedFailed extends Error {
   readonly seed: number;
-  /** Seeds that passed before. */
+  /** The number of seeds that passed before this one. */
   readonly passed: number;
 
   constructor(
@@ -30,7 +36,7 @@ export class SeedFailed extends Error {
     cause: unknown,
   ) {
     const again = `exploreSeeds({ from: ${seed}, to: ${seed} }, ...)`;
-    super(`seed ${seed} failed: ${reasonOf(cause)}\nrun it again: ${again}`, { cause });
+    super(`seed ${seed} failed: ${reasonOf(cause)}\nto reproduce: ${again}`, { cause });
     this.name = 'SeedFailed';
     this.seed = seed;
     this.passed = passed;
@@ -40,8 +46,17 @@ export class SeedFailed extends Error {
 const SEEDS_MAX = 100_000;
 
 /**
- * Runs `body` for each seed, in order; it makes its systems or clusters from the seed and throws when something is wrong.
- * @throws SeedFailed at the first seed that fails, with the call that runs it again; ARGUMENT_INVALID as a `SkeinException`
+ * Runs `body` once for each seed, in order. The body creates its systems or clusters from the seed
+ * and throws if a check fails.
+ * @throws SeedFailed at the first failing seed. Its message shows the call that reproduces the
+ * failure.
+ * @throws SkeinException with ARGUMENT_INVALID if the range is invalid.
+ * @example
+ * await exploreSeeds({ from: 1, to: 200 }, async (seed) => {
+ *   const cluster = testCluster({ seed, faults: { lose: 0.1 } });
+ *   // Spawn actors, advance time and check the outcome.
+ *   await cluster.stop();
+ * });
  */
 export async function exploreSeeds(
   range: SeedRange,
@@ -52,7 +67,7 @@ export async function exploreSeeds(
   const isRange = Number.isInteger(from) && Number.isInteger(to) && from <= to;
   requireArgument(isRange && to - from < SEEDS_MAX, 'from, to', {
     found: { from, to },
-    expected: `whole numbers, from <= to, at most ${SEEDS_MAX} seeds`,
+    expected: `integers with from <= to that span at most ${SEEDS_MAX} seeds`,
   });
   for (let seed = from; seed <= to; seed++) {
     const failed = await (ambient === 'refuse' ? closedOff(seed, body) : attempt(seed, body));
@@ -75,7 +90,7 @@ async function attempt(
   }
 }
 
-/** An ambient call fails the seed even when somebody swallows its error. */
+/** An ambient call fails the seed even if its error is swallowed. */
 async function closedOff(
   seed: number,
   body: (seed: number) => Promise<void> | void,

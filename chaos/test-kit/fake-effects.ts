@@ -1,4 +1,4 @@
-/** The world behind a skill's capabilities, as a test tells it: answers of services and a key-value store in memory. */
+/** Fake implementations of a skill's capabilities, configured by the test. */
 
 import { type Clock, type Json, type KeyValue, sleep } from '../../contracts/index.ts';
 import type { HttpClient } from '../../host/index.ts';
@@ -11,42 +11,51 @@ import { type FakeServices, fakeServices } from './fake-services.ts';
 import { type MemoryFiles, memoryFiles } from './memory-files.ts';
 import type { SteppedTime } from './stepped-time.ts';
 
+/** An HTTP request from the skill, as the `http` fake receives it. */
 export interface FakeRequest {
   readonly method: string;
   readonly url: string;
-  /** Names in lower case. */
+  /** Header names are in lower case. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string;
 }
 
+/** The response of the `http` fake. */
 export interface FakeResponse {
-  /** Default 200. */
+  /** Default: 200. */
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
-  /** Instead of `body`: sent as JSON, with its content type. */
+  /** A JSON body, sent with its content type. Takes the place of `body`. */
   readonly json?: Json;
-  /** Instead of an answer: the connection fails for this reason. */
+  /** Makes the connection fail with this reason instead of responding. */
   readonly failed?: string;
-  /** Virtual time that the answer takes; default 0. From the request's `timeoutMs` on the request times out. */
+  /**
+   * The latency in virtual time. The request times out if this reaches its `timeoutMs`. Default: 0.
+   */
   readonly afterMs?: number;
 }
 
+/** The fakes behind the capabilities of a skill under test. */
 export interface SkillFakes extends FakeServices {
   /**
-   * Answers what passed the grants. What it throws is thrown by the test. It may wait for nothing but promises: an answer that
-   * takes time says so by `afterMs`. Left out: there is no network, whatever is granted.
+   * Responds to the HTTP requests that the grants allow. If it throws, the test throws. It must not
+   * wait for timers or I/O; use `afterMs` for latency. Without this fake the skill has no network,
+   * whatever is granted.
    */
   readonly http?: (request: FakeRequest) => FakeResponse | Promise<FakeResponse>;
-  /** What a host name resolves to; default a public address. Private ones show what egress refuses. */
+  /**
+   * Resolves a host name. Return a private address to test egress refusals. Default: a public
+   * address.
+   */
   readonly addresses?: (host: string) => readonly string[];
-  /** What the store holds before the run, or a store of the test's own. Default: an empty one. */
+  /** The initial entries of the key-value store, or a store to use. Default: an empty store. */
   readonly kv?: Readonly<Record<string, Json>> | KeyValue;
-  /** What the workspace of the run holds before it, by path. Default: nothing. */
+  /** The initial files of the run's workspace, by path. Default: none. */
   readonly files?: Readonly<Record<string, string>>;
-  /** What agents remember before the run, by their names. Default: nothing. */
+  /** The initial memories of agents, by agent name. Default: none. */
   readonly memory?: Readonly<Record<string, readonly string[]>>;
-  /** The seed of what `ctx.random` gives; default `skein`. */
+  /** The seed of `ctx.random`. Default: `skein`. */
   readonly random?: string;
 }
 
@@ -55,7 +64,7 @@ export interface FakeEffects {
   readonly store: KeyValue;
   readonly lines: LogLine[];
   readonly files: MemoryFiles;
-  /** What fakes threw. */
+  /** The errors that fakes have thrown. */
   readonly faults: unknown[];
 }
 
@@ -76,7 +85,7 @@ export async function fakeEffects(
       return (await http?.(request)) ?? {};
     } catch (thrown) {
       faults.push(thrown);
-      return { failed: 'the fake threw' };
+      return { failed: 'the fake threw an error' };
     }
   };
   const client: HttpClient = {
@@ -96,7 +105,10 @@ export async function fakeEffects(
   return { effects, store, lines, files, faults };
 }
 
-/** The store itself, or one in memory that holds the entries. @throws ARGUMENT_INVALID as a `SkeinException` */
+/**
+ * Returns the given store, or an in-memory store with the given entries.
+ * @throws SkeinException with ARGUMENT_INVALID if an entry is rejected.
+ */
 export async function keyValueOf(
   kv: SkillFakes['kv'] = {},
   space: string,

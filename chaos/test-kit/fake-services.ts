@@ -1,32 +1,42 @@
-/** Secrets, channels, models and virtual actors as a test tells them. */
+/** Fake secrets, notification channels, models and virtual actors. */
 import { failure, type Json, type Result, success } from '../../contracts/index.ts';
 import type { ActorCall, Completion, Embedding, HostEffects, Note } from '../../sandbox/index.ts';
 import type { CompletionResponse } from '../../skill.ts';
 import { requireArgument } from './expectation.ts';
 
-/** As on a node: a shorter one would be found, and taken out, in any answer. */
+/**
+ * The same minimum as on a node: a shorter secret would match, and be redacted from, unrelated
+ * text.
+ */
 const SECRET_LENGTH_MIN = 8;
 
+/** A secret for a skill under test. Its value needs at least 8 characters. */
 export interface FakeSecret {
   readonly value: string;
-  /** Exact `host` or `host:port` names that it may be sent to. */
+  /** The exact `host` or `host:port` names that the secret may be sent to. */
   readonly hosts?: readonly string[];
-  /** By http too. */
+  /** Allows sending the secret over plain HTTP. */
   readonly plain?: boolean;
 }
 
-/** What a model answers. */
+/** A model's response. */
 type Said = string | { readonly text?: string; readonly calls?: CompletionResponse['calls'] };
 
+/** Fakes of the services that a skill can call. */
 export interface FakeServices {
   readonly secrets?: Readonly<Record<string, FakeSecret>>;
-  /** Takes notes, of every channel. Left out: no channel was set up. */
+  /** Receives the notifications of all channels. Without it, no channel is configured. */
   readonly notify?: (note: Note) => void;
-  /** Gives the text of a completion, or the calls that the model wants, by every model. Left out: no model was set up. */
+  /**
+   * Returns the completion text or the tool calls, for all models. Without it, no model is
+   * configured.
+   */
   readonly llm?: (asked: Completion) => Said | Promise<Said>;
-  /** Vectors, one for each text. */
+  /** Returns one embedding vector per text. */
   readonly embed?: (asked: Embedding) => number[][];
-  /** Gives the reply of a virtual actor, of every kind. Left out: nobody knows the kind. */
+  /**
+   * Returns the reply of a virtual actor, for all actor types. Without it, every type is unknown.
+   */
   readonly actor?: (call: ActorCall) => unknown;
 }
 
@@ -39,7 +49,7 @@ export function fakeServices(
       return success(((await act()) ?? null) as Json);
     } catch (thrown) {
       faults.push(thrown);
-      return failure('SERVICE_FAILED', { service, reason: 'the fake threw' });
+      return failure('SERVICE_FAILED', { service, reason: 'the fake threw an error' });
     }
   };
   const unknown = (service: string, section: string) =>
@@ -55,12 +65,12 @@ export function fakeServices(
         const isLong = found === undefined || String(found.value).length >= SECRET_LENGTH_MIN;
         requireArgument(isLong, `fakes.secrets.${name}`, {
           found: JSON.stringify(found),
-          expected: `{ value, hosts, plain }, the value with at least ${SECRET_LENGTH_MIN} characters`,
+          expected: `{ value, hosts, plain } with a value of at least ${SECRET_LENGTH_MIN} characters`,
         });
         if (found) return success({ ...found, hosts: found.hosts ?? [] });
         return failure('SECRET_UNAVAILABLE', {
           name,
-          reason: 'the test has set none of that name',
+          reason: 'the test defines no secret with that name',
         });
       },
       values: () => Object.values(secrets).map(({ value }) => value),

@@ -1,17 +1,30 @@
-/** What can go wrong on the way between the nodes of a test, in plain verbs. It is so until it is healed or told otherwise. */
+/**
+ * Faults on the links between the nodes of a test cluster. Each lasts until it is changed or
+ * healed.
+ */
 import type { Toxic } from '../../contracts/index.ts';
 import type { SimulatedBus } from '../environment/index.ts';
 import { requireArgument } from './expectation.ts';
 
 export interface LinkFaults {
-  /** Share of packets that are lost, 0 to 1. Links repeat them: nothing is lost for actors, it comes later. */
+  /**
+   * The fraction of packets dropped, from 0 to 1. Links retransmit them, so actors see delay rather
+   * than loss.
+   */
   readonly lose?: number;
-  /** Share of packets that arrive twice, 0 to 1. Links drop the second: actors do not see it. */
+  /**
+   * The fraction of packets duplicated, from 0 to 1. Links discard duplicates, so actors never see
+   * them.
+   */
   readonly repeat?: number;
-  /** How long a packet takes; beside the 0.2 to 0.4 ms of the bus; default none. Packets change places; links put those of one sender in order again. */
+  /**
+   * Packet delay in addition to the bus's 0.2 to 0.4 ms. Packets can be reordered, but links
+   * restore each sender's order. Default: none.
+   */
   readonly delay?: DelayRange;
 }
 
+/** The range from which each packet's delay is drawn. `maxMs` is at most 60,000. */
 export interface DelayRange {
   readonly minMs: number;
   readonly maxMs: number;
@@ -19,7 +32,7 @@ export interface DelayRange {
 
 const DELAY_MS_MAX = 60_000;
 
-/** What is wrong with the links of a cluster now. */
+/** The active link faults of a test cluster. */
 export class FaultLinks {
   readonly #bus: SimulatedBus;
   readonly #ends = new Map<string, () => void>();
@@ -28,7 +41,10 @@ export class FaultLinks {
     this.#bus = bus;
   }
 
-  /** Leaves as it is what the faults do not name. @throws ARGUMENT_INVALID as a `SkeinException` */
+  /**
+   * Sets the given faults and leaves the others unchanged.
+   * @throws SkeinException with ARGUMENT_INVALID if a value is out of range.
+   */
   apply({ lose, repeat, delay }: LinkFaults): void {
     if (lose !== undefined) this.#be('lose', { loss: shareOf('lose', lose) });
     if (repeat !== undefined) this.#be('repeat', { repeat: shareOf('repeat', repeat) });
@@ -45,7 +61,7 @@ export class FaultLinks {
     this.#be(`${from}>${to}`, { from, to, isCut: true });
   }
 
-  /** No fault, no cut. */
+  /** Removes all faults and partitions. */
   heal(): void {
     this.#ends.clear();
     this.#bus.heal();
@@ -58,7 +74,7 @@ export class FaultLinks {
 }
 
 function shareOf(argument: string, share: number): number {
-  const expected = 'a share, 0 to 1';
+  const expected = 'a fraction from 0 to 1';
   requireArgument(share >= 0 && share <= 1, argument, { found: share, expected });
   return share;
 }

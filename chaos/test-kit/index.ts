@@ -1,4 +1,6 @@
-/** The author's kit: what users of Skein test their own actors and skills with, on virtual time and from a seed. */
+/**
+ * The test kit, with which users test their actors and skills deterministically on virtual time.
+ */
 export { TestCluster, type TestClusterOptions, testCluster } from './cluster.ts';
 export { ExpectationFailed } from './expectation.ts';
 export { exploreSeeds, SeedFailed, type SeedRange, type SeedReport } from './explore-seeds.ts';

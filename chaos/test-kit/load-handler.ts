@@ -1,11 +1,14 @@
-/** What a skill's module exports, given as it is or as the text of the module. */
+/** Loads the exports of a skill under test. */
 import { stripTypeScriptTypes } from 'node:module';
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import type { SkillHandler } from './skill-host.ts';
 
 let loads = 0;
 
-/** A text is loaded anew each time, so that nothing of an earlier run is left in it. Failure: SKILL_REFUSED. */
+/**
+ * Returns the handler. Source text is loaded afresh each time, so no module state survives between
+ * runs. Fails with SKILL_REFUSED.
+ */
 export async function loadHandler(
   skill: SkillHandler | string,
   name: string,
@@ -18,7 +21,7 @@ export async function loadHandler(
   return failure('SKILL_REFUSED', { skill: name, reason: 'the default export is not a function' });
 }
 
-/** The exports of a module's text. Failure: SKILL_REFUSED. */
+/** Imports a module from its source text. Fails with SKILL_REFUSED. */
 export async function loadModule(
   text: string,
   name: string,

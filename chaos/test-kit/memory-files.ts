@@ -1,11 +1,14 @@
-/** The workspace of a run in memory, with the names and refusals of the real one; it has no links, and no bound on all its files together. */
+/**
+ * An in-memory workspace with the path rules and errors of the real one. It has no symbolic links
+ * and no limit on total size.
+ */
 
 import { posix } from 'node:path';
 import { failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import { type FileRequest, type Files, fileText, parsePath } from '../../sandbox/index.ts';
 
 export interface MemoryFiles extends Files {
-  /** Every file with its content, by path. */
+  /** Returns the content of every file, by path. */
   readonly list: () => Readonly<Record<string, string>>;
 }
 

@@ -1,6 +1,7 @@
 /**
- * A language model for tests and for trying things out: a server that speaks as real ones do, chat completions or Anthropic's messages, whole or as a stream, and
- * says what a test tells it. Whoever asks it asks the real one in the same way.
+ * A scripted language model server for tests and demos. It implements OpenAI chat completions,
+ * Anthropic messages and the Open Inference Protocol, so clients call it exactly as they call a
+ * real provider.
  */
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -8,45 +9,58 @@ import type { AddressInfo } from 'node:net';
 import { assertKnownOptions } from '../../contracts/index.ts';
 import { MODEL_SERVER_OPTIONS } from './option-names.ts';
 
-/** What a model is asked, whatever the protocol. */
+/** A request to the model server, independent of the protocol. */
 export interface ModelAsked {
   readonly model: string;
-  /** All that was said, one text after the other. */
+  /** The text of all messages, concatenated. */
   readonly text: string;
-  /** What its tools gave it so far, in order; JSON is read. */
+  /** The tool results so far, in order. JSON results are parsed. */
   readonly results: readonly unknown[];
-  /** That it may use now. */
+  /** The names of the tools that the model may call. */
   readonly tools: readonly string[];
-  /** Requests before this one. */
+  /** The number of earlier requests. */
   readonly before: number;
 }
 
-/** What it says, or how it fails. */
+/** A scripted response: text, tool calls, an HTTP error or a fault. */
 export type ModelSays =
   | string
   | {
       readonly text?: string;
-      /** `input`: a text is sent as it is, JSON or not. */
+      /** Tool calls. A string `input` is sent verbatim, even if it is not valid JSON. */
       readonly calls?: readonly { readonly tool: string; readonly input: unknown }[];
-      /** Default: the answer is whole. */
+      /** Marks the response as truncated. By default it is complete. */
       readonly finishReason?: 'length';
     }
   | { readonly status: number; readonly retryAfterS?: number }
-  /** `silent`: it never answers. `cut`: it ends in the middle. `garbage`: what it sends is no answer. */
+  /**
+   * `silent` never responds, `cut` drops the connection halfway, and `garbage` sends a malformed
+   * body.
+   */
   | { readonly fault: 'silent' | 'cut' | 'garbage' };
 
+/** A running model server. `asked` lists the requests that it has received. */
 export interface ModelServer {
-  /** Of chat completions. */
+  /** The OpenAI chat completions endpoint. */
   readonly url: string;
-  /** Of Anthropic's messages. */
+  /** The Anthropic messages endpoint. */
   readonly messagesUrl: string;
-  /** Of `generate` of the Open Inference Protocol. */
+  /** The `generate` endpoint of the Open Inference Protocol. */
   readonly generateUrl: string;
   readonly asked: readonly ModelAsked[];
   readonly close: () => Promise<void>;
 }
 
-/** Starts one on this machine. `port`: default any that is free. */
+/**
+ * Starts a scripted model server on 127.0.0.1, on `options.port` or a free port. `says` returns the
+ * response to each request, which is streamed if the client asks for that.
+ * @example
+ * const server = await startModelServer(({ before }) =>
+ *   before === 0 ? { status: 429, retryAfterS: 1 } : 'Hello.',
+ * );
+ * // Point the model's configuration at server.url and run the skill.
+ * await server.close();
+ */
 export async function startModelServer(
   says: (asked: ModelAsked) => ModelSays | Promise<ModelSays>,
   options: { readonly port?: number } = {},
@@ -135,7 +149,7 @@ interface Answer {
   readonly isCut: boolean;
   readonly model: string;
 }
-/** An answer whole, and as the events of a stream. */
+/** Encodes a response for one protocol, as a single body or as stream events. */
 interface Wire {
   readonly whole: (answer: Answer) => object;
   readonly events: (answer: Answer) => readonly object[];
@@ -150,7 +164,7 @@ function answer(
   if ('fault' in said && said.fault === 'silent') return;
   if ('status' in said) {
     const rest = said.retryAfterS === undefined ? {} : { 'retry-after': String(said.retryAfterS) };
-    response.writeHead(said.status, rest).end('{"error":{"message":"the model is unwell"}}');
+    response.writeHead(said.status, rest).end('{"error":{"message":"the model is unavailable"}}');
     return;
   }
   const {
@@ -179,7 +193,7 @@ function answer(
   else response.end(sent);
 }
 
-/** A token has some four characters. */
+/** Estimates four characters per token. */
 const tokens = (text: string): number => Math.ceil(text.length / 4);
 const tokensOf = ({ text, calls }: Answer): number =>
   tokens(text) + calls.reduce((sum, { json }) => sum + tokens(json), 0);

@@ -1,6 +1,6 @@
 /**
- * A probe: an actor that keeps what it is sent, and helpers that move virtual time on until the next message is there. After
- * Akka's TestProbe.
+ * A probe is an actor that records its messages, with assertions that advance virtual time. It
+ * follows Akka's TestProbe.
  */
 import { assertKnownOptions, type ExitReason } from '../../contracts/index.ts';
 import {
@@ -15,28 +15,35 @@ import { PROBE_OPTIONS } from './option-names.ts';
 import type { TestSystem } from './test-system.ts';
 import { advanceUntil, type WaitOptions, withinMsOf } from './waiting.ts';
 
+/** A message that a probe has received. */
 export interface ProbedMessage {
   readonly type: string;
-  // biome-ignore lint/suspicious/noExplicitAny: a probe takes what it is sent
+  // biome-ignore lint/suspicious/noExplicitAny: a probe accepts any payload
   readonly payload: any;
   readonly sender: ActorRef | undefined;
-  /** Virtual time since the start. */
+  /** The virtual time of arrival, since the start. */
   readonly atMs: number;
-  /** Answers the ask that brought the message; of no effect after a tell or a second time. */
+  /**
+   * Replies to the ask that delivered the message. Has no effect for a tell or when called again.
+   */
   readonly reply: (value?: unknown) => void;
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: a probe takes and answers anything
+// biome-ignore lint/suspicious/noExplicitAny: a probe accepts any payload and reply
 type ProbeProtocol<T extends string> = { [K in T]: { payload: any; reply: any } };
 
+/** Options of `probe`. */
 export interface ProbeOptions {
-  /** The probe's name among the top-level actors; made up when left out. */
+  /** The probe's name among the top-level actors. Default: a generated name. */
   readonly name?: string;
 }
 
 const NONE_FOR_MS = 100;
 const SHOWN_MESSAGES = 5;
 
+/**
+ * An actor that records its messages so that a test can assert on them. Create one with `probe`.
+ */
 export class Probe<T extends string = string> {
   readonly ref: ActorRef<ProbeProtocol<T>>;
   readonly #kit: TestSystem;
@@ -68,12 +75,12 @@ export class Probe<T extends string = string> {
     this.ref = kit.system.spawn(definition, undefined, options) as ActorRef;
   }
 
-  /** Everything it was sent, in order, what was taken by `next` included. */
+  /** All messages received, in order, including those that `next` has consumed. */
   get received(): readonly ProbedMessage[] {
     return this.#received;
   }
 
-  /** Sends as the probe: it is the sender that the other actor sees. */
+  /** Sends a message with the probe as its sender. */
   tell(ref: ActorRef, type: string, payload?: unknown): SendResult {
     const sent = this.#ctx.tell(ref, type, payload);
     this.#kit.system.remote.flushSoon();
@@ -81,8 +88,9 @@ export class Probe<T extends string = string> {
   }
 
   /**
-   * The next message that was not taken yet. Moves time on until there is one.
-   * @throws ExpectationFailed when none comes `withinMs`, or one of another type comes first; that one is not taken
+   * Consumes and returns the next message, advancing virtual time until one arrives.
+   * @throws ExpectationFailed if none arrives within `withinMs`, or if the next one is not of
+   * `type`. That message is not consumed.
    */
   async next(type?: T, options: WaitOptions = {}): Promise<ProbedMessage> {
     const withinMs = withinMsOf(options);
@@ -99,8 +107,8 @@ export class Probe<T extends string = string> {
   }
 
   /**
-   * Moves time on by `forMs` (default 100) in which nothing may come.
-   * @throws ExpectationFailed as soon as there is a message that was not taken
+   * Advances virtual time by `forMs` (default 100) and expects no message.
+   * @throws ExpectationFailed as soon as there is an unconsumed message.
    */
   async expectNone(forMs = NONE_FOR_MS): Promise<void> {
     const { time } = this.#kit;
@@ -110,7 +118,10 @@ export class Probe<T extends string = string> {
     throw new ExpectationFailed({ expected: `no message for ${forMs} ms`, found });
   }
 
-  /** From now on its end is noticed, with the reason. An actor that ended before is known to be gone, but not why. */
+  /**
+   * Watches an actor, so that its exit reason is recorded. The reason of an actor that has already
+   * terminated is not available.
+   */
   watch(ref: ActorRef): void {
     this.#watched.add(keyOf(ref));
     this.#ctx.watch(ref);
@@ -118,8 +129,9 @@ export class Probe<T extends string = string> {
   }
 
   /**
-   * Moves time on until `ref` has ended. Watches it when nobody did.
-   * @throws ExpectationFailed when it lives on
+   * Advances virtual time until the actor terminates, and returns its exit reason. Watches the
+   * actor if necessary.
+   * @throws ExpectationFailed if it is still running after `withinMs`.
    */
   async expectTerminated(ref: ActorRef, options: WaitOptions = {}): Promise<ExitReason> {
     const withinMs = withinMsOf(options);
@@ -127,13 +139,16 @@ export class Probe<T extends string = string> {
     await advanceUntil(this.#kit.time, () => this.#ends.has(keyOf(ref)), withinMs);
     const reason = this.#ends.get(keyOf(ref));
     if (reason) return reason;
-    const expected = `the end of ${ref.address} within ${withinMs} ms`;
-    throw new ExpectationFailed({ expected, found: 'it has not ended' });
+    const expected = `${ref.address} to terminate within ${withinMs} ms`;
+    throw new ExpectationFailed({ expected, found: 'it still running' });
   }
 
   get #ctx(): ActorContext {
     if (this.#context) return this.#context;
-    throw new ExpectationFailed({ expected: 'a probe that runs', found: 'its system has ended' });
+    throw new ExpectationFailed({
+      expected: 'a running probe',
+      found: 'that its actor system has stopped',
+    });
   }
 
   #take(type: T, payload: unknown, ctx: ActorContext): DeferredReply<unknown> {
@@ -143,7 +158,10 @@ export class Probe<T extends string = string> {
     return ctx.replyLater(promise);
   }
 
-  /** What came before, and what was sent here and refused: mostly a type that the probe was not told to take. */
+  /**
+   * Describes recent messages and dead letters for an error. A dead letter usually means that the
+   * probe was not given that type.
+   */
   #story(): string {
     const before = this.#received.slice(0, this.#taken).slice(-SHOWN_MESSAGES).map(textOf);
     const refused = this.#kit.system.deadLetters
@@ -152,15 +170,21 @@ export class Probe<T extends string = string> {
       .slice(-SHOWN_MESSAGES)
       .map(({ type, reason }) => `${type} (${reason.code})`);
     return [
-      before.length > 0 ? `; before it: ${before.join(', ')}` : '',
+      before.length > 0 ? `; earlier messages: ${before.join(', ')}` : '',
       refused.length > 0 ? `; refused: ${refused.join(', ')}` : '',
     ].join('');
   }
 }
 
 /**
- * Starts a probe that takes messages of these types; others become dead letters, as with any actor, and failures name them.
- * @throws NAME_TAKEN, ARGUMENT_INVALID, SYSTEM_STOPPING as a `SkeinException`
+ * Starts a probe that accepts the given message types. Other types become dead letters, which
+ * failed expectations list.
+ * @throws SkeinException with NAME_TAKEN, ARGUMENT_INVALID or SYSTEM_STOPPING.
+ * @example
+ * const kit = testSystem();
+ * const inbox = probe(kit, ['greeted']);
+ * kit.system.tell(inbox.ref, 'greeted', 'Ada');
+ * const { payload } = await inbox.next('greeted');
  */
 export function probe<const T extends string>(
   kit: TestSystem,

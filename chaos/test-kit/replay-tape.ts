@@ -1,22 +1,24 @@
-/** A recording played again: the skill, given the same input and tape, has to give the same bytes. */
+/**
+ * Replays a recorded skill run. The same input and effect log must produce the same output bytes.
+ */
 import { canonicalJson } from '../../contracts/index.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRecording, type SkillRun } from './skill-run.ts';
 
-/** The skill did something else than it did when it was recorded: another call, another output, another failure. */
+/** Thrown by `replayTape` when the skill's calls, output or error differ from the recording. */
 export class ReplayDiffered extends Error {
   readonly recorded: string;
   readonly replayed: string;
-  /** The replay, with what the skill threw. */
+  /** The replayed run, including anything that the skill threw. */
   readonly run: SkillRun;
 
   constructor(recorded: string, replayed: string, run: SkillRun);
-  /** The earlier form, which leaves `run` undefined. */
+  /** Kept for compatibility. This form leaves `run` undefined. */
   constructor(texts: Texts);
   constructor(first: string | Texts, second = '', run?: SkillRun) {
     const { recorded, replayed } =
       typeof first === 'string' ? { recorded: first, replayed: second } : first;
-    super(`the replay gave ${replayed}; recorded was ${recorded}`);
+    super(`the replay produced ${replayed}, but the recording has ${recorded}`);
     this.name = 'ReplayDiffered';
     this.recorded = recorded;
     this.replayed = replayed;
@@ -27,8 +29,13 @@ export class ReplayDiffered extends Error {
 const SHOWN_CHARACTERS = 1_000;
 
 /**
- * Runs the skill again, its host calls answered from the tape: no fake is asked, no line is logged.
- * @throws ReplayDiffered when calls, output or failure differ: the skill looks at something that is not on its tape, or was changed
+ * Re-executes a skill and answers its host calls from the recorded effect log. No fake is called
+ * and nothing is logged.
+ * @throws ReplayDiffered if the calls, output or error differ, because the skill has changed or
+ * depends on something unrecorded.
+ * @example
+ * const { recording } = await testSkill({ skill, input: { city: 'Oslo' }, grants, fakes });
+ * await replayTape(skill, recording);
  */
 export async function replayTape(
   skill: SkillHandler | string,

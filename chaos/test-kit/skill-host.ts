@@ -1,7 +1,7 @@
 /**
- * Plays the host process of a sandbox in the test's own realm: the run on the node's side is the real one (grants, limits on calls
- * and logs, effect tape, watchdog), the wall is not there. Answers are delivered one by one, each when the skill has nothing left
- * to do, since a replay relies on that order.
+ * Emulates a sandbox host in the test's own realm, without isolation. The node's side of the run is
+ * real: grants, call and log limits, the effect log and the watchdog. Host call results are
+ * delivered one at a time, each when the skill is idle, because replay depends on that order.
  */
 import type { SandboxExit } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
@@ -27,12 +27,15 @@ export type SkillHandler = (input: any, ctx: SkillContext) => unknown;
 
 export interface HostedSkill {
   readonly report: RunReport;
-  /** What the skill threw, as it threw it. */
+  /** The original value that the skill threw. */
   readonly thrown: unknown;
 }
 
 const RUN = 1;
-/** Turns of the promise queue after which an answer may be delivered, and after which nothing more is expected. */
+/**
+ * Microtask turns before a result may be delivered (QUIET_TURNS), and before the skill counts as
+ * blocked (SILENT_TURNS).
+ */
 const QUIET_TURNS = 500;
 const SILENT_TURNS = 20_000;
 
@@ -45,7 +48,9 @@ export async function playHost(
   return new SkillHost(handler, request, time).run();
 }
 
-/** A skill without the sandbox is in the real world in a test too, and waits for what nobody here sees. */
+/**
+ * Runs an unsandboxed skill on real time, because it may wait for I/O that the test kit cannot see.
+ */
 async function playPlain(
   handler: SkillHandler,
   request: RunRequest,
@@ -128,7 +133,10 @@ class SkillHost {
     const run = { ctx: calls.ctx, wait: calls.wait, startMs: frame.startWallMs };
     const enter = skillWorld({ nowMs: () => this.#nowMs, seed: frame.seed, run });
     let leave = enter();
-    /** In the real world: Node tells of unhandled rejections when its promise queue is empty. */
+    /**
+     * Yields to the real event loop, because Node reports unhandled rejections only once the
+     * microtask queue is empty.
+     */
     const look = async (): Promise<void> => {
       leave();
       await new Promise<void>((resolve) => realTimers.immediate(resolve));
@@ -170,7 +178,7 @@ class SkillHost {
     for (;;) {
       await this.#drain();
       await look();
-      // Calls that the skill did not wait for are its calls too.
+      // The run also waits for calls that the skill did not await.
       if (ended && calls.owed === 0) settle(ended);
       if (ending || this.#isOver) break;
       const answer = this.#answers.shift();
@@ -191,12 +199,15 @@ class SkillHost {
     calls.deliver(answer);
   }
 
-  /** Lets the skill go on with what it has. */
+  /** Lets the skill's pending microtasks run. */
   async #drain(): Promise<void> {
     for (let turn = 0; turn < QUIET_TURNS; turn++) await Promise.resolve();
   }
 
-  /** Nothing comes of it when it goes on for long: it waits for something, or for nothing at all. */
+  /**
+   * Returns true if many more microtask turns produce no event: the skill is waiting for a call, or
+   * will never settle.
+   */
   async #isSilent(): Promise<boolean> {
     const before = this.#events;
     for (let turn = 0; turn < SILENT_TURNS; turn++) {
@@ -223,7 +234,10 @@ class SkillHost {
   }
 }
 
-/** What a skill leaves unhandled is its own failure, and nobody else's meanwhile. */
+/**
+ * Captures unhandled rejections as the skill's failures, and hides them from other listeners until
+ * `end`.
+ */
 function unhandledRejections(hear: (reason: unknown) => void = () => undefined) {
   const others = process.listeners('unhandledRejection');
   const left: { readonly reason: unknown }[] = [];

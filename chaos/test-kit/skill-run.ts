@@ -1,4 +1,4 @@
-/** One run of a skill under test, from its fakes to what it gave: shared by the first run and by its replays. */
+/** Executes a skill under test. Both the first run and its replays use this. */
 import { resourcesOf } from '../../actors/index.ts';
 import {
   type CapabilityGrants,
@@ -28,31 +28,35 @@ import { loadHandler } from './load-handler.ts';
 import { type HostedSkill, playHost, type SkillHandler } from './skill-host.ts';
 import { type SteppedTime, steppedTime } from './stepped-time.ts';
 
-/** All that a replay needs, and what it has to come to. Plain JSON: it may be kept in a file. */
+/**
+ * Everything that a replay needs, with the expected result. It is plain JSON, so it can be saved to
+ * a file.
+ */
 export interface SkillRecording {
   readonly manifest: SkillManifest;
   readonly input: Json;
   readonly grants: CapabilityGrants;
   readonly tape: EffectTape;
   readonly result: Result<Json>;
-  /** SHA-256, hex, over the canonical bytes of the output; set when the result is ok. */
+  /** The hex SHA-256 of the output's canonical JSON. Set if the run succeeded. */
   readonly outputHash?: string;
 }
 
+/** The result of a skill under test, with everything that it did. */
 export interface SkillRun {
   readonly result: Result<Json>;
-  /** Host calls in the order of the calls, with arguments and answers. */
+  /** The host calls in call order, with their arguments and results. */
   readonly calls: readonly TapedEffect[];
   readonly lines: readonly LogLine[];
-  /** What the store holds after the run, at most 1,000 keys. */
+  /** The contents of the key-value store after the run, up to 1,000 keys. */
   readonly kv: Readonly<Record<string, Json>>;
-  /** What the workspace holds after the run, by path. */
+  /** The files in the workspace after the run, by path. */
   readonly files: Readonly<Record<string, string>>;
   readonly tape: EffectTape;
   readonly outputHash?: string;
-  /** `wallMs` is virtual; `cpuMs` and `heapPeakBytes` are 0: nobody measures them here. */
+  /** `wallMs` is virtual time. `cpuMs` and `heapPeakBytes` are not measured and are 0. */
   readonly usage: Usage;
-  /** What the skill threw, as it threw it, with its stack. */
+  /** The original value that the skill threw, with its stack. */
   readonly thrown: unknown;
   readonly recording: SkillRecording;
 }
@@ -75,21 +79,21 @@ const UNGRANTED = 'the test does not grant it: testSkill({ grants })';
 const KEYS_MAX = 1_000;
 const CORRELATION_ID = '0123456789abcdef0123456789abcdef' as CorrelationId;
 
-/** A skill without the sandbox waits for more than the fakes. */
+/** An unsandboxed skill can wait for real I/O, so it runs on real time. */
 const REAL_TIME: SteppedTime = { ...realPorts, step: async () => true };
-/** As a node names them: `run/step/index`. */
+/** Uses a node's format: `run/step/index`. */
 const newCallId = (): string => `${newRunId(realPorts.random)}/test/0`;
 
 let last: Promise<unknown> = Promise.resolve();
 
-/** Runs wait for each other, since `Date` and `Math.random` of the process are the skill's meanwhile. */
+/** Runs skills one at a time, because a run replaces the process's `Date` and `Math.random`. */
 export function runSkill(execution: SkillExecution): Promise<SkillRun> {
   const run = last.then(() => execute(execution));
   last = run.catch(() => undefined);
   return run;
 }
 
-/** @throws what a fake threw */
+/** Rethrows the first error that a fake threw. */
 async function execute(execution: SkillExecution): Promise<SkillRun> {
   const { manifest, startWallMs, fakes, input, grants } = execution;
   const time = manifest.sandbox === false ? REAL_TIME : steppedTime(startWallMs);

@@ -1,7 +1,7 @@
 /**
- * What a skill under test sees of time and chance while it runs in the test's own realm: `Date` stands still between answers,
- * `Math.random` gives the numbers that the sandbox gives for the same seed, the time zone is UTC, timers go by the clock of the run, and `fetch` is
- * served by the fakes.
+ * The globals that a skill under test sees. `Date` advances only when a host call returns,
+ * `Math.random` gives the same sequence as the sandbox for the seed, the time zone is UTC, timers
+ * use the run's clock, and the fakes serve `fetch`.
  */
 import { PLATFORM, type Run, TEST_GLOBALS } from '../../skills/platform/for-tests.ts';
 import { uniformOf, xoshiro128 } from '../environment/index.ts';
@@ -9,12 +9,15 @@ import { closeWorld } from './closed-world.ts';
 
 export interface SkillWorld {
   readonly nowMs: () => number;
-  /** Four words of 32 bits. */
+  /** Four 32-bit words. */
   readonly seed: readonly number[];
   readonly run: Run;
 }
 
-/** @returns what enters it, as often as it is called; that gives back what brings the real world back */
+/**
+ * Returns a reusable function that installs the globals. That function returns one that restores
+ * the real ones.
+ */
 export function skillWorld(world: SkillWorld): () => () => void {
   const random = seededMath(world.seed);
   const date = virtualDate(world.nowMs);
@@ -42,7 +45,9 @@ export function skillWorld(world: SkillWorld): () => () => void {
 
 type Assembly = Record<'Module' | 'Instance', new (...given: unknown[]) => object>;
 const { WebAssembly: assembly } = globalThis as unknown as { readonly WebAssembly: Assembly };
-/** As in the sandbox: what is compiled is there at once, so that a skill that waits for nothing else is done. */
+/**
+ * Compiles synchronously, as in the sandbox, so that a skill never waits for real background work.
+ */
 const AT_ONCE = Object.assign(Object.create(assembly), {
   compile: async (bytes: unknown) => new assembly.Module(bytes),
   instantiate: async (source: unknown, imports: unknown) => {
@@ -52,7 +57,7 @@ const AT_ONCE = Object.assign(Object.create(assembly), {
   },
 });
 
-/** @returns what puts back what was there */
+/** Installs globals and returns a function that restores the previous ones. */
 function furnish(globals: Readonly<Record<string | symbol, unknown>>): () => void {
   const before = Reflect.ownKeys(globals).map((name) => {
     const descriptor = Object.getOwnPropertyDescriptor(globalThis, name);
@@ -76,7 +81,7 @@ function virtualDate(nowMs: () => number): DateConstructor {
   });
 }
 
-/** Step for step as in the sandbox. */
+/** Must match the sandbox's generator exactly. */
 function seededMath([
   first = 0,
   second = 0,

@@ -1,4 +1,4 @@
-/** Virtual time that goes from one timer to the next, for a run that knows when it has nothing else to do. */
+/** Virtual time that jumps from one timer to the next, for a run that can tell when it is idle. */
 
 import type { Clock, Timers } from '../../contracts/index.ts';
 import { simulatedTime } from '../environment/index.ts';
@@ -6,7 +6,7 @@ import { simulatedTime } from '../environment/index.ts';
 export interface SteppedTime {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Goes on to the next timer. @returns whether there was one */
+  /** Advances to the next timer. Returns false if there is none. */
   readonly step: () => Promise<boolean>;
 }
 

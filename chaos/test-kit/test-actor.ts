@@ -1,6 +1,7 @@
 /**
- * The actor of a skill package, run by a test turn by turn in the test's own process, as `testSkill` runs a skill: the schemas, limits and
- * rules of a node, its state and reminders in memory, time that moves only when the test says so. There is no wall.
+ * Runs the actor of a skill package turn by turn in the test's own process, without a sandbox. A
+ * node's schemas, limits and rules apply. State and reminders are kept in memory, and time moves
+ * only when the test advances it.
  */
 import {
   earliest,
@@ -32,39 +33,53 @@ import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRun } from './skill-run.ts';
 import { manifestOf, type SkillTest, START_WALL_MS } from './test-skill.ts';
 
+/** Options of `testActor`. */
 export interface ActorTestOptions extends Pick<SkillTest, 'grants' | 'fakes' | 'seed'> {
-  /** The export `actor`, or the text of the module, TypeScript or JavaScript. */
+  /** The module's `actor` export, or its TypeScript or JavaScript source text. */
   readonly actor: object | string;
-  /** `skill.json`, with `actor`. */
+  /** The contents of `skill.json`, which must have an `actor` section. */
   readonly manifest: object;
-  /** Default `key`. */
+  /** The actor's key. Default: `key`. */
   readonly key?: string;
-  /** What it kept before, and the version of the package that made it, to test `migrate`. */
+  /** Previously persisted state and the package version that wrote it, for testing `migrate`. */
   readonly kept?: { readonly state: Json; readonly version: string };
-  /** Where time begins, Unix epoch, ms; default 2026-01-01. */
+  /** The start time in Unix epoch milliseconds. Default: 2026-01-01. */
   readonly startWallMs?: number;
 }
 
-/** One turn; `result` is the reply. A failed turn has changed nothing but what it did outside. */
+/**
+ * The outcome of one actor turn; `result` is the reply. A failed turn changes no state, but its
+ * external effects remain.
+ */
 export type ActorTurn = Pick<SkillRun, 'result' | 'calls' | 'lines' | 'thrown'>;
 
+/** A turn that a reminder caused, with the reminder's name and firing number. */
 export interface FiredTurn extends ActorTurn {
   readonly name: string;
   readonly sequence: number;
 }
 
 const TURNS_MAX = 10_000;
-/** As a node waits before a reminder that failed comes again, the first time. */
+/** A node's initial backoff before it retries a failed reminder. */
 const RETRY_MS = 1_000;
 
-/** @throws MANIFEST_INVALID, ARGUMENT_INVALID as a `SkeinException` */
+/**
+ * Creates a packaged actor for a test, in this process and without a sandbox. A node's schemas and
+ * limits apply.
+ * @throws SkeinException with MANIFEST_INVALID or ARGUMENT_INVALID.
+ * @example
+ * const counter = await testActor({ actor, manifest });
+ * const { result } = await counter.ask('add', 2);
+ * const fired = await counter.advance(60_000); // Fires the reminders that are due.
+ * console.log(result, fired.length, counter.state);
+ */
 export async function testActor(options: ActorTestOptions): Promise<ActorTest> {
   assertKnownOptions('testActor', ACTOR_OPTIONS, options);
   const manifest = manifestOf(options.manifest);
   const isActor = manifest.actor !== undefined;
   requireArgument(isActor, 'manifest', {
     found: 'no `actor`',
-    expected: 'the messages of an actor',
+    expected: 'an `actor` section that declares its messages',
   });
   const { fakes: { kv } = {}, startWallMs = START_WALL_MS } = options;
   const wallMs = (): number => test?.nowMs ?? startWallMs;
@@ -75,6 +90,7 @@ export async function testActor(options: ActorTestOptions): Promise<ActorTest> {
   return test;
 }
 
+/** An actor under test. Create one with `testActor`. */
 export class ActorTest {
   readonly #options: ActorTestOptions;
   readonly #manifest: SkillManifest;
@@ -99,7 +115,9 @@ export class ActorTest {
     this.#nowMs = options.startWallMs ?? START_WALL_MS;
   }
 
-  /** A copy; null before the first turn that ended well, and after `ctx.erase`. */
+  /**
+   * A copy of the actor's state. It is null before the first successful turn and after `ctx.erase`.
+   */
   get state(): Json {
     return structuredClone(this.#state);
   }
@@ -108,22 +126,25 @@ export class ActorTest {
     return this.#reminders;
   }
 
-  /** Whether the last turn asked to leave memory. */
+  /** Whether the last turn requested passivation. */
   get wantsPassivation(): boolean {
     return this.#wantsPassivation;
   }
 
-  /** What the skill's store held after the last turn, at most 1,000 keys. */
+  /** The contents of the key-value store after the last turn, up to 1,000 keys. */
   get kv(): Readonly<Record<string, Json>> {
     return this.#kv;
   }
 
-  /** Unix epoch, ms. */
+  /** The current virtual time in Unix epoch milliseconds. */
   get nowMs(): number {
     return this.#nowMs;
   }
 
-  /** Sends a message. Failures are in `result`: those of a skill's run, MESSAGE_UNHANDLED, VIRTUAL_STATE_INVALID. */
+  /**
+   * Sends a message and runs its turn. `result` carries any failure: a skill error,
+   * MESSAGE_UNHANDLED or VIRTUAL_STATE_INVALID.
+   */
   async ask(type: string, payload: Json = null): Promise<ActorTurn> {
     const { actor, name, version } = this.#manifest;
     if (actor && Object.hasOwn(actor.messages, type)) {
@@ -135,17 +156,19 @@ export class ActorTest {
   }
 
   /**
-   * Lets time pass and fires what is due, in order. One that fails is still there, a second later.
-   * @throws ARGUMENT_INVALID as a `SkeinException`: a negative time, or more than 10,000 turns within it
+   * Advances time and fires the reminders that become due, in order. A failed reminder is retried
+   * after one second.
+   * @throws SkeinException with ARGUMENT_INVALID if `ms` is negative or would fire more than 10,000
+   * reminders.
    */
   async advance(ms: number): Promise<readonly FiredTurn[]> {
-    requireArgument(ms >= 0, 'ms', { found: String(ms), expected: 'milliseconds from 0' });
+    requireArgument(ms >= 0, 'ms', { found: String(ms), expected: 'a duration of 0 ms or more' });
     const untilMs = this.#nowMs + ms;
     const fired: FiredTurn[] = [];
     for (;;) {
       const due = earliest(this.#reminders);
       if (!due || due.dueAtMs > untilMs) break;
-      const facts = { found: `${TURNS_MAX} reminders fired`, expected: 'less time' };
+      const facts = { found: `${TURNS_MAX} reminders fired`, expected: 'a shorter duration' };
       requireArgument(fired.length < TURNS_MAX, 'ms', facts);
       this.#nowMs = Math.max(this.#nowMs, due.dueAtMs);
       fired.push(await this.#fire(due));
@@ -193,7 +216,7 @@ export class ActorTest {
     return { result: kept, calls, lines, thrown };
   }
 
-  /** The module is loaded anew each turn when it is given as a text, as inside the wall. */
+  /** Source text is loaded afresh for each turn, as in the sandbox. */
   readonly #handle: SkillHandler = async (input, ctx) => {
     const { actor: given } = this.#options;
     const module =
@@ -206,7 +229,7 @@ export class ActorTest {
     return turn(input, ctx);
   };
 
-  /** All of it or nothing. */
+  /** Commits the turn's state and reminders atomically. */
   #keep(output: TurnOutput, before: readonly Reminder[]): Result<Json> {
     let reminders = before;
     for (const wanted of output.reminders) {
@@ -235,7 +258,7 @@ export class ActorTest {
   }
 }
 
-/** The text that stands around the module inside the wall. */
+/** The same wrapper that the sandbox puts around an actor module. */
 const turnOf = new Function(`'use strict';${ACTOR_TURN} return turnOf;`)() as (
   actor: unknown,
 ) => SkillHandler | undefined;

@@ -1,4 +1,4 @@
-/** One life of a node of a test cluster: a real actor system that a crash ends in the middle of whatever it did. */
+/** A node of a test cluster. */
 
 import type { Log, NodeId, Random } from '../../contracts/index.ts';
 import { ActorSystem, joinBus } from '../../kernel/index.ts';
@@ -22,9 +22,13 @@ export interface TestNodeWorld {
 const CLUSTER = 'test';
 const DRAIN_MS = 500;
 
+/**
+ * One incarnation of a test cluster's node: a real actor system that can crash or pause at any
+ * point.
+ */
 export class TestNode implements TestSystem {
   readonly name: string;
-  /** Counts the lives of the name, from 1. */
+  /** The incarnation number, starting at 1. */
   readonly lifeNumber: number;
   readonly system: ActorSystem;
   readonly time: SimulatedTime;
@@ -44,23 +48,27 @@ export class TestNode implements TestSystem {
     });
   }
 
+  /** False once the node has crashed. */
   get isAlive(): boolean {
     return this.#life.isAlive;
   }
 
+  /** Kills the node immediately. */
   crash(): void {
     this.#life.die();
   }
 
+  /** Pauses the node until `wake`. */
   hang(): void {
     this.#life.hang();
   }
 
+  /** Resumes a paused node. */
   wake(): void {
     this.#life.wake();
   }
 
-  /** Settles when everything of the node has ended in order. */
+  /** Shuts the node down gracefully. Virtual time must advance for the promise to settle. */
   async stop(): Promise<void> {
     if (!this.isAlive) return;
     await this.system.shutdown({ drainMs: DRAIN_MS });

@@ -1,7 +1,4 @@
-/**
- * A skill run by a test, as code of the test's own process: same grants, schemas, limits on calls, logs and output, and effect tape as
- * in a sandbox. There is no wall: no isolate keeps the skill from the process, and nothing bounds its processor time or memory.
- */
+/** Runs a skill in the test's own process. */
 import {
   assertKnownOptions,
   type Ceiling,
@@ -19,24 +16,32 @@ import { SKILL_OPTIONS } from './option-names.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRun } from './skill-run.ts';
 
+/** Options of `testSkill`. */
 export interface SkillTest {
-  /** The default export, or the text of the module, TypeScript or JavaScript. */
+  /** The module's default export, or its TypeScript or JavaScript source text. */
   readonly skill: SkillHandler | string;
-  /** `skill.json`. Left out: any input and output, and every capability is asked for. */
+  /**
+   * The contents of `skill.json`. The default accepts any input and output and requests every
+   * capability.
+   */
   readonly manifest?: object;
-  /** JSON data; default null. */
+  /** The input, as JSON data. Default: null. */
   readonly input?: unknown;
-  /** What whoever runs the skill lets it have; default: log lines alone. */
+  /** The capabilities that the caller grants. Default: logging only. */
   readonly grants?: WrittenGrants;
   readonly fakes?: SkillFakes;
-  /** Of `Math.random` inside; default `skein`. */
+  /** The seed of the skill's `Math.random`. Default: `skein`. */
   readonly seed?: string | number;
-  /** Where `Date` begins, Unix epoch, ms; default 2026-01-01. */
+  /** The initial value of `Date`, in Unix epoch milliseconds. Default: 2026-01-01. */
   readonly startWallMs?: number;
-  /** `ctx.callId` of a skill without the sandbox; the same twice is a call that is tried again. Default: a new one. */
+  /**
+   * `ctx.callId` of an unsandboxed skill. Pass the same ID twice to simulate a retry. Default: a
+   * new ID.
+   */
   readonly callId?: string;
 }
 
+/** Capability grants, in the form that plans and configuration files use. */
 export type WrittenGrants = NonNullable<Ceiling['grants']>;
 
 export const START_WALL_MS = 1_767_225_600_000;
@@ -57,8 +62,19 @@ const ANY_MANIFEST = {
 };
 
 /**
- * Runs a skill once. Whatever the skill does is the result; nothing of it is thrown.
- * @throws what a fake threw; MANIFEST_INVALID and ARGUMENT_INVALID (an input that is no JSON) as a `SkeinException`
+ * Runs a skill once on virtual time. Grants, schemas, the effect log and the limits on calls, logs
+ * and output work as in a sandbox. The skill is not isolated from the test's process, and its CPU
+ * time and memory are not limited. A failure of the skill is returned in `result`.
+ * @throws The first error that a fake threw.
+ * @throws SkeinException with MANIFEST_INVALID, or with ARGUMENT_INVALID if the input is not JSON.
+ * @example
+ * const run = await testSkill({
+ *   skill: weather,
+ *   input: { city: 'Oslo' },
+ *   grants: { http: { hosts: ['api.example.com'], methods: ['GET'] } },
+ *   fakes: { http: () => ({ json: { celsius: 4 } }) },
+ * });
+ * assert.deepEqual(run.result, { ok: true, value: { celsius: 4 } });
  */
 export async function testSkill(test: SkillTest): Promise<SkillRun> {
   assertKnownOptions('testSkill', SKILL_OPTIONS, test);
@@ -76,7 +92,10 @@ export async function testSkill(test: SkillTest): Promise<SkillRun> {
   });
 }
 
-/** Asks for all that there is; of what goes by names, for those that are granted. */
+/**
+ * Returns a manifest that requests every capability. Capabilities that list names request the
+ * granted names.
+ */
 function anyManifest({ secret, actor, notify, llm, memory }: WrittenGrants = {}): object {
   const named = { secret, actor, notify, llm, memory };
   const asked = Object.entries(named).filter(([, grant]) => grant !== undefined);
@@ -84,7 +103,7 @@ function anyManifest({ secret, actor, notify, llm, memory }: WrittenGrants = {})
   return { ...ANY_MANIFEST, capabilities };
 }
 
-/** @throws MANIFEST_INVALID as a `SkeinException` */
+/** @throws SkeinException with MANIFEST_INVALID. */
 export function manifestOf(written: object): SkillManifest {
   const checked = checkManifest(written);
   if (checked.ok) return checked.value;

@@ -1,4 +1,4 @@
-/** One actor system on virtual time: what a test of timeouts, restarts and backoff runs on. */
+/** A single actor system on virtual time, for testing timeouts, restarts and backoff. */
 
 import {
   assertKnownOptions,
@@ -10,16 +10,17 @@ import { ActorSystem } from '../../kernel/index.ts';
 import { type SimulatedTime, seededRandom, simulatedTime } from '../environment/index.ts';
 import { SYSTEM_OPTIONS } from './option-names.ts';
 
-/** A system and the time that it runs on. `TestNode` of a cluster is one too. */
+/** An actor system and its virtual time. A cluster's `TestNode` also implements this. */
 export interface TestSystem {
   readonly system: ActorSystem;
   readonly time: SimulatedTime;
 }
 
+/** Options of `testSystem`. */
 export interface TestSystemOptions {
-  /** Default `skein`. */
+  /** Determines all randomness in the system. Default: `skein`. */
   readonly seed?: string | number;
-  /** Default: nothing is logged. */
+  /** By default nothing is logged. */
   readonly log?: Log;
 }
 
@@ -30,7 +31,15 @@ export const SILENT: Log = {
   error: () => undefined,
 };
 
-/** Nothing happens until `time.advance(ms)` or `time.settle()`. The same seed gives the same run. */
+/**
+ * Creates an actor system on virtual time. Nothing runs until `time.advance(ms)` or
+ * `time.settle()`. The same seed gives the same execution.
+ * @example
+ * const { system, time } = testSystem({ seed: 1 });
+ * const ref = system.spawn(session, undefined);
+ * system.tell(ref, 'touch');
+ * await time.advance(30_000); // Fires the actor's timers without waiting.
+ */
 export function testSystem(options: TestSystemOptions = {}): TestSystem {
   assertKnownOptions('testSystem', SYSTEM_OPTIONS, options);
   const time = simulatedTime();

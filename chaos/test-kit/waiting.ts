@@ -1,11 +1,12 @@
-/** Waiting on virtual time: time moves on in steps until something has happened, and no further than a bound. */
+/** Advances virtual time in steps until a condition holds or a timeout passes. */
 import { assertKnownOptions } from '../../contracts/index.ts';
 import type { SimulatedTime } from '../environment/index.ts';
 import { ExpectationFailed, requireArgument } from './expectation.ts';
 import { WAIT_OPTIONS } from './option-names.ts';
 
+/** Options of the functions that wait on virtual time. */
 export interface WaitOptions {
-  /** Virtual time; default 3,000, at most 600,000. */
+  /** The timeout in virtual time, at most 600,000. Default: 3,000. */
   readonly withinMs?: number;
 }
 
@@ -20,8 +21,9 @@ export function withinMsOf(options: WaitOptions): number {
 }
 
 /**
- * Moves time on, a millisecond a step, until `hasHappened` or `withinMs` have passed.
- * @returns whether it has happened  @throws ARGUMENT_INVALID as a `SkeinException`
+ * Advances time in 1 ms steps until `hasHappened` returns true or `withinMs` have passed. Returns
+ * whether the condition held.
+ * @throws SkeinException with ARGUMENT_INVALID if `withinMs` is out of range.
  */
 export async function advanceUntil(
   time: SimulatedTime,
@@ -43,8 +45,10 @@ export async function advanceUntil(
 }
 
 /**
- * Moves time on until `promise` settles, and gives what it gives: `await settled(kit, system.ask(ref, 'get', 'a'))`.
- * @throws ExpectationFailed when it has not settled `withinMs`, and whatever the promise is rejected with
+ * Advances virtual time until `promise` settles, and returns its value or throws its rejection.
+ * @throws ExpectationFailed if it is still pending after `withinMs`.
+ * @example
+ * const answer = await settled(kit, kit.system.ask(ref, 'get', 'a'));
  */
 export async function settled<T>(
   { time }: { readonly time: SimulatedTime },
@@ -60,6 +64,6 @@ export async function settled<T>(
   if (await advanceUntil(time, () => isSettled, withinMs)) return promise;
   throw new ExpectationFailed({
     expected: `the promise to settle within ${withinMs} ms`,
-    found: 'it is still pending',
+    found: 'it still pending',
   });
 }

@@ -1,6 +1,7 @@
 /**
- * Skills that nodes do for each other in a simulated cluster, one for each way of changing the world outside; and the ledger out
- * there, which does one thing a key, or for those who say so everything that it is told.
+ * The skills of the delegation workload, one for each effect class, and the external ledger that
+ * they post to. The ledger deduplicates by idempotency key on `/keyed` and applies every request on
+ * `/blind`.
  */
 
 import type { Json, NodeId, Random, SkillManifest, SkillPackage } from '../../contracts/index.ts';
@@ -12,7 +13,7 @@ import type { Effects } from '../facts/delegation-facts.ts';
 
 export interface FarInput {
   readonly task: string;
-  /** What has to come back. */
+  /** The expected result. */
   readonly value: number;
   readonly workMs: number;
 }
@@ -26,7 +27,7 @@ const ASK_MS = 400;
 export const FAR_WALL_MS = 5_000;
 export const FAR_GRANTS = { http: HTTP, kv: true } as const;
 
-/** On the ledger. */
+/** Each skill's effect on the ledger. */
 export const EFFECTS: Readonly<Record<FarSkill, Effects>> = {
   'far-sum': 'none',
   'far-book': 'idempotent',
@@ -51,7 +52,10 @@ function packageNamed(name: FarSkill) {
   return packageOf(manifest, sourceOf(name));
 }
 
-/** What stands where the sources would, for the sandbox hosts of one life of a node. */
+/**
+ * Returns the skill implementations, keyed by source text, for the sandbox hosts of one
+ * incarnation.
+ */
 export function farBodies(
   by: string,
   hear: (fact: Fact) => void,
@@ -61,7 +65,7 @@ export function farBodies(
     hear({ kind: 'task performed', task: given.task, by });
     return given;
   };
-  /** In the middle of its work, so that a node may be lost before it and after it. */
+  /** Posts halfway through the work, so that the node can fail before or after the effect. */
   const booking =
     (account: 'keyed' | 'blind'): SimulatedSkill =>
     async (input, { work, call }) => {
@@ -84,7 +88,7 @@ export function farBodies(
     },
     'far-book': booking('keyed'),
     'far-pay': booking('blind'),
-    /** Tells what was kept before under this name, whichever node kept it. */
+    /** Returns the value previously stored for the task, by any node. */
     'far-keep': async (input, { work, call }) => {
       const { task, value, workMs } = begun(input);
       const before = await call('kv.get', task);
@@ -98,7 +102,10 @@ export function farBodies(
 
 const LACKING_SHARE = 0.25;
 
-/** Every node holds the sum; of the others some nodes lack some, and somebody has each. */
+/**
+ * Distributes the skills. Every node has `far-sum`; each other skill is on at least one node and
+ * missing from some.
+ */
 export function farSkills(
   nodes: readonly NodeId[],
   { next }: Random,
@@ -125,7 +132,9 @@ export interface LedgerOptions {
   readonly isTroubled: () => boolean;
 }
 
-/** It outlives every node. What it was asked to do it does, whether whoever asked still lives or not. */
+/**
+ * An external service that outlives every node. It applies a request even if the caller has died.
+ */
 export class Ledger {
   readonly #options: LedgerOptions;
   readonly #keys = new Set<string>();
@@ -134,7 +143,7 @@ export class Ledger {
     this.#options = options;
   }
 
-  /** Reaches it for one life; every other host by `others`. */
+  /** Returns an HTTP client for one incarnation. Requests to other hosts go to `others`. */
   client(by: string, life: SimulatedLife, others: HttpClient): HttpClient {
     const { time, random, isTroubled } = this.#options;
     const { timers } = time;

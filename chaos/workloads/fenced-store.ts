@@ -1,6 +1,7 @@
 /**
- * The resource that owners of keys write to: a counter a key behind a fence. It outlives every node, and takes what it is told from
- * whoever holds the highest token; what comes late it judges when it comes.
+ * The resource that key owners write to: one counter per key, protected by a fencing token. It
+ * outlives every node. Tokens are checked when a request arrives, so a delayed write from a former
+ * owner is rejected.
  */
 
 import { Fence, type FencingToken } from '../../cluster/index.ts';
@@ -10,11 +11,11 @@ import type { SimulatedLife, SimulatedTime } from '../environment/index.ts';
 
 export interface Stored {
   readonly count: number;
-  /** Of the newest requests of clients that were carried out, so that none is carried out twice. */
+  /** The most recent client requests that were applied, for deduplication. */
   readonly requests: readonly string[];
 }
 
-/** Who asks. */
+/** The activation that makes a request. */
 export interface StoreUser {
   readonly copy: string;
   readonly key: string;
@@ -32,7 +33,7 @@ export interface FencedStoreOptions {
   readonly time: SimulatedTime;
   readonly random: Random;
   readonly hear: (fact: Fact) => void;
-  /** While it is, a packet may take longer than a lease lasts. */
+  /** While this returns true, a request can be delayed for longer than a lease lasts. */
   readonly isTroubled: () => boolean;
 }
 
@@ -51,7 +52,7 @@ export class FencedStore {
     this.#isTroubled = isTroubled;
   }
 
-  /** Shows the token, and reads. Failure: TOKEN_STALE. */
+  /** Presents the token and reads the key. Fails with TOKEN_STALE. */
   read(user: StoreUser): Promise<Result<Stored>> {
     const { copy, key, token } = user;
     return this.#call(user, () => {
@@ -63,7 +64,7 @@ export class FencedStore {
     });
   }
 
-  /** Sets the counter. Failure: TOKEN_STALE. */
+  /** Sets the counter. Fails with TOKEN_STALE. */
   write(user: StoreUser, count: number, request: string): Promise<Result<void>> {
     const { copy, key, token } = user;
     const sentAtMs = this.#time.clock.monotonicMs();

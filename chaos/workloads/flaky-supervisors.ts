@@ -1,4 +1,7 @@
-/** Supervisors with a low restart intensity over children that fail by chance, so that what they do about it can be checked. */
+/**
+ * Supervisors with a low restart intensity over children that fail at random, for the restarts
+ * checker.
+ */
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import { type RestartScope, type Strategy, supervisor } from '../../supervisor/index.ts';
 import type { Fact } from '../checkers/checker.ts';
@@ -10,7 +13,7 @@ export interface BrittleTerms {
 }
 
 interface ChildArgs {
-  /** The group that it belongs to, and its place in it from 0. */
+  /** The supervision group of the child. `place` is its index in that group. */
   readonly group: string;
   readonly place: number;
   readonly terms: BrittleTerms;
@@ -37,7 +40,7 @@ const brittleChild = defineActor({
   },
 });
 
-/** `resume`: nobody is started again, however often one fails. */
+/** With `resume` no child is restarted, however often it fails. */
 const SCOPES = ['one-for-one', 'one-for-all', 'rest-for-one', 'resume'] as const;
 
 function strategyOf(scope: RestartScope | 'resume'): Strategy {
@@ -46,7 +49,7 @@ function strategyOf(scope: RestartScope | 'resume'): Strategy {
   return { scope: 'one-for-one', intensity, decide: () => 'resume' };
 }
 
-/** A group begins anew with a name of its own each time its supervisor does. */
+/** Each restart of the group gets a new name, so the checker tracks every supervisor separately. */
 const brittleGroup = defineActor({
   kind: 'brittle-group',
   initial: (args: { readonly name: string; readonly terms: BrittleTerms }, ctx: ActorContext) => {
@@ -73,7 +76,7 @@ const brittleGroup = defineActor({
 
 let groups = 0;
 
-/** As a child of a supervisor that bears every failure. */
+/** Returns the child spec of a flaky group. Its parent must tolerate any number of failures. */
 export function brittleSpec(name: string, terms: BrittleTerms) {
   return { name: 'brittle', actor: { definition: brittleGroup, args: { name, terms } } };
 }

@@ -1,6 +1,7 @@
 /**
- * A client of owned keys on one node: it asks the node that it asked last, or that its directory names, and when that one does not own
- * the key any more, or says nothing, looks again and asks once more for the same work, under the same name.
+ * A client of owned keys on one node. It sends a request to the cached owner or to the one that its
+ * directory names. If that node no longer owns the key or does not reply, it looks the owner up
+ * again and retries with the same request ID.
  */
 import type { Ports } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
@@ -8,14 +9,14 @@ import type { Fact } from '../checkers/checker.ts';
 import { type AddReply, ownerAt } from './owned-key.ts';
 
 export interface KeyClientOptions {
-  /** Of the life of its node. */
+  /** The incarnation of the client's node. */
   readonly name: string;
   readonly keys: readonly string[];
   readonly system: ActorSystem;
   readonly ports: Ports;
   readonly hear: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
-  /** The directory; it may be behind. */
+  /** Looks up the owner in the directory, which may be stale. */
   readonly ownerOf: (key: string) => string | undefined;
 }
 
@@ -41,7 +42,7 @@ export class KeyClient {
     this.#isClosed = true;
   }
 
-  /** Has something done for the key. @returns whether it is known to be done */
+  /** Requests an increment of the key. Returns whether it was acknowledged. */
   async request(key: string): Promise<boolean> {
     const { name, ownerOf, system, hear } = this.#options;
     const request = `${name} request ${++this.#requests}`;

@@ -1,5 +1,6 @@
 /**
- * The part of a simulated node that owns keys: claims on every key, and what is active here. Who the others are it learns from the node.
+ * The key ownership workload of one node. It claims every key and activates those that it wins. The
+ * node supplies the member list.
  */
 import { type Candidate, type Hold, type LeaseTerms, Ownership } from '../../cluster/index.ts';
 import type { Log, NodeId, Ports, SkillPackage } from '../../contracts/index.ts';
@@ -14,7 +15,7 @@ import { KeyClient } from './key-client.ts';
 import { nameOf, ownedKey } from './owned-key.ts';
 import type { VirtualTerms } from './virtual-actors.ts';
 
-/** What the members of one simulation share. */
+/** The settings and resources that all nodes of a simulation share. */
 export interface ClusterTerms {
   readonly keys: readonly string[];
   readonly lease: LeaseTerms;
@@ -27,17 +28,17 @@ export interface ClusterTerms {
   readonly copies: Copies;
   readonly virtual: VirtualTerms;
   readonly ledger: Ledger;
-  /** What each node holds, through all its lives. */
+  /** The skills installed on each node, in all its incarnations. */
   readonly skills: ReadonlyMap<NodeId, readonly SkillPackage[]>;
 }
 
 export interface OwnerWorld {
   readonly id: NodeId;
-  /** `n-1#2`: the node and which of its lives. */
+  /** The node's incarnation, such as `n-1#2`. */
   readonly name: string;
   readonly terms: ClusterTerms;
   readonly system: ActorSystem;
-  /** Of the main thread. */
+  /** The lifecycle of the main thread. */
   readonly life: SimulatedLife;
   readonly ports: Ports;
   readonly log: Log;
@@ -85,18 +86,20 @@ export class SimulatedOwner {
     });
   }
 
-  /** The members are others now. */
+  /** Re-evaluates placement after a membership change. */
   reconsider(): void {
     this.#ownership.reconsider();
   }
 
-  /** Gives all keys back. */
+  /** Releases all keys. */
   async stop(): Promise<void> {
     this.client.close();
     await this.#ownership.close();
   }
 
-  /** A resource is shown the token before anything is read; what was read is what the actor begins with. */
+  /**
+   * Presents the fencing token to the resource, and starts the actor from the state that it reads.
+   */
   async #activate(key: string, hold: Hold) {
     const { name, life, terms, ports, system, hear, isQuiet } = this.#world;
     const { token } = hold;

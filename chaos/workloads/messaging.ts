@@ -1,6 +1,6 @@
 /**
- * What the actors of a simulation do, so that the checkers have something to check: streams of numbered messages, asks that add
- * one, and watches, between all threads of all nodes. The facts go to the checkers past all links.
+ * The messaging workload: numbered messages, asks and watches between all threads of all nodes.
+ * Facts go directly to the checkers and bypass the simulated network.
  */
 import type { NodeId, ThreadName } from '../../contracts/index.ts';
 import {
@@ -22,19 +22,22 @@ export interface Place {
 
 export interface WorkloadTerms {
   readonly hear: (fact: Fact) => void;
-  /** Every thread of the cluster, whether it is alive or not. */
+  /** Every thread of the cluster, running or not. */
   readonly places: readonly Place[];
   readonly uniform: () => number;
-  /** Virtual time. */
+  /** Sleeps in virtual time. */
   readonly sleep: (ms: number) => Promise<void>;
-  /** Share of the usual traffic, 0 to 1. */
+  /** Returns the fraction of normal traffic to generate, from 0 to 1. */
   readonly traffic: () => number;
 }
 
 let terms: WorkloadTerms;
 let lives = 0;
 
-/** One simulation at a time: what the actors of the next one report goes to its checkers. */
+/**
+ * Binds the workload to a simulation. This is module state, so a thread runs one simulation at a
+ * time.
+ */
 export function beginWorkload(next: WorkloadTerms): void {
   terms = next;
   lives = 0;
@@ -44,12 +47,12 @@ const ASK_MS = 2_000;
 const TICK_MS = 40;
 const BURST_MAX = 6;
 const NAP_MS_MAX = 3_000;
-/** Long enough for others to come meanwhile. */
+/** Long enough for other asks to arrive meanwhile. */
 const REST_MS = 5;
 
 interface HubState {
   readonly self: string;
-  /** Whom it knows: everybody, or in a large world some. */
+  /** The threads that this hub talks to: all of them, or a sample in a large cluster. */
   readonly others: readonly Place[];
   readonly streams: Map<string, number>;
   readonly watches: Map<string, string>;
@@ -58,13 +61,13 @@ interface HubState {
   guest: ActorRef;
   readonly sleeper: ActorRef;
   readonly gate: ActorRef;
-  /** A guest of another hub, alive or not. */
+  /** The `guest` child of another hub, which may have stopped. */
   met: ActorRef | undefined;
 }
 
 const keyOf = ({ address, incarnation }: ActorRef): string => `${address}#${incarnation}`;
 
-/** A child that lives for a while, so that there is something to watch, and to send to too late. */
+/** A short-lived child, which gives hubs something to watch and to send late messages to. */
 const guest = defineActor({
   kind: 'guest',
   initial: (_none: undefined, ctx: ActorContext) => ({ self: keyOf(ctx.self) }),
@@ -78,7 +81,7 @@ const guest = defineActor({
   signals: { stopped: (state) => terms.hear({ kind: 'ended', actor: state?.self ?? '' }) },
 });
 
-/** A child that takes its time, so that what it is asked waits in its mailbox for too long. */
+/** A slow child, so that asks expire in its mailbox. */
 const sleeper = defineActor({
   kind: 'sleeper',
   initial: () => undefined,
@@ -93,7 +96,7 @@ const sleeper = defineActor({
 
 const GATE_MS = 150;
 
-/** A child that puts aside what comes while it is closed: it has to come in order all the same. */
+/** A child that stashes messages while it is closed. They must still be handled in order. */
 const gate = defineActor({
   kind: 'gate',
   initial: (_none: undefined, ctx: ActorContext) => {
@@ -117,13 +120,13 @@ interface Numbered {
   readonly id: number;
 }
 
-/** One on each thread: it sends, asks and watches, and is the receiver of all others. */
+/** Each thread has one hub, which sends to, asks and watches the other hubs. */
 export const hub = defineActor({
   kind: 'hub',
   initial: (_none: undefined, ctx: ActorContext): HubState => {
     ctx.every('tick', TICK_MS, 'tick');
     return {
-      // A restart keeps the ref; what is counted from the beginning needs a name of its own.
+      // A restart keeps the ref but resets the counters, so each incarnation needs its own name.
       self: `${keyOf(ctx.self)}/${++lives}`,
       others: acquaintances(),
       streams: new Map(),
@@ -170,7 +173,10 @@ export const hub = defineActor({
 });
 provideModule(WORKLOAD_URL, { hub });
 
-/** In a large cluster too an actor talks to few others; all pairs would be what is measured. */
+/**
+ * Even in a large cluster an actor talks to few others. With all pairs, the workload would dominate
+ * the simulation.
+ */
 const ACQUAINTANCES_MAX = 40;
 
 function acquaintances(): readonly Place[] {
@@ -182,7 +188,7 @@ function acquaintances(): readonly Place[] {
   );
 }
 
-/** Chance decides what comes next; nothing is begun once the end is near. */
+/** Performs one random action, unless traffic has been turned down. */
 function act(state: HubState, ctx: ActorContext): void {
   const traffic = terms.traffic();
   if (traffic === 0 || (traffic < 1 && terms.uniform() >= traffic)) return;
@@ -198,7 +204,7 @@ function act(state: HubState, ctx: ActorContext): void {
   if (chance < 0.97) {
     return ctx.pipeToSelf(ctx.ask(to, 'guest', undefined, { timeoutMs: ASK_MS }), 'met');
   }
-  // What comes right after waits in the mailbox of one who is going.
+  // The notes that follow wait in the mailbox of an actor that is about to stop or fail.
   ctx.tell(state.guest, chance < 0.98 ? 'fuss' : 'leave');
   send(state, ctx, state.guest, 'note');
 }
@@ -222,7 +228,7 @@ function ask(state: HubState, ctx: ActorContext, to: ActorRef): void {
   void asked.then((result) => settled(name, result, value + 1));
 }
 
-/** Of the own child; several wait for each other, and some for too long. */
+/** Asks the hub's own slow child. The asks queue up, and some time out. */
 function nap(state: HubState, ctx: ActorContext): void {
   const name = `${state.self} nap ${++state.asked}`;
   const napMs = Math.floor(terms.uniform() * NAP_MS_MAX);
@@ -237,11 +243,11 @@ function settled(ask: string, result: AskResult<unknown>, wanted: unknown): void
   terms.hear({ kind: 'settled', ask, result: result.kind, code, isRight });
 }
 
-/** Whichever hub lives there when the message arrives. */
+/** Returns a ref to whichever hub runs on that thread when a message arrives. */
 export const hubAt = (node: NodeId, thread: ThreadName): ActorRef =>
   new ActorRef(node, thread, `root/launcher/hub-${thread}`, 0);
 
-/** A hub for every thread, started again when it is lost. */
+/** Returns the child specs of one supervised hub per thread. */
 export const hubSpecs = (threads: readonly ThreadName[]): readonly ChildSpec[] =>
   threads.map((thread) => ({
     name: `hub-${thread}`,

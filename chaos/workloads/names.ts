@@ -1,9 +1,9 @@
-/** Which parts of the workload run. Default `actors`. */
+/** The names of the workloads. The default is `actors`. */
 export const WORKLOADS = ['actors', 'cluster', 'all'] as const;
 
 /**
- * `actors`: actors, supervisors and runs. `cluster`: membership, and keys that are owned by one node at a time. The latter alone is
- * several times as fast.
+ * `actors` exercises actors, supervisors and runs. `cluster` exercises membership and key
+ * ownership, and is several times faster. `all` runs both.
  */
 export type Workload = (typeof WORKLOADS)[number];
 

@@ -1,4 +1,7 @@
-/** What lives once for a key: an actor that counts, for itself and for clients, and keeps its count in a fenced store. */
+/**
+ * The singleton actor of a key. It increments a counter, on a timer and for clients, and persists
+ * it in the fenced store.
+ */
 import type { Hold } from '../../cluster/index.ts';
 import { MAIN_THREAD, type NodeId } from '../../contracts/index.ts';
 import { type ActorContext, ActorRef, defineActor } from '../../kernel/index.ts';
@@ -35,7 +38,7 @@ export const ownedKey = defineActor({
     tick: async (state) => {
       if (!state.owned.isQuiet()) await add(state, '');
     },
-    /** Once a request, however often it comes. */
+    /** Applies each request once, however often it is retried. */
     add: async (state, request: string): Promise<AddReply> =>
       state.requests.has(request) ? 'done' : await add(state, request),
     leave: (_state, _none: undefined, ctx: ActorContext) => ctx.stop(),
@@ -43,7 +46,10 @@ export const ownedKey = defineActor({
   signals: { stopped: (state) => state?.owned.ended() },
 });
 
-/** It looks at its lease in the turn in which it writes; what is slow on its way is for the fence. */
+/**
+ * Checks the lease in the same turn as the write. The fence rejects a write that is delayed in
+ * transit.
+ */
 async function add(state: State, request: string): Promise<AddReply> {
   const { hold, store, user, hear } = state.owned;
   if (!hold.isHeld()) {
@@ -59,6 +65,6 @@ async function add(state: State, request: string): Promise<AddReply> {
 
 export const nameOf = (key: string): string => `owned-${key}`;
 
-/** Whoever owns the key there when a message arrives, if anybody does. */
+/** Returns a ref to whichever actor owns the key on that node when a message arrives, if any. */
 export const ownerAt = (node: string, key: string): ActorRef =>
   new ActorRef(node as NodeId, MAIN_THREAD, `root/${nameOf(key)}`, 0);

@@ -1,4 +1,7 @@
-/** A client that asks one simulated node for one run after the other; and what its journal holds, as facts. */
+/**
+ * A client that keeps starting runs on one simulated node, and helpers that report the node's
+ * journal as facts.
+ */
 import { createHash } from 'node:crypto';
 import {
   canonicalJson,
@@ -15,7 +18,7 @@ import type { SimulatedLife } from '../environment/index.ts';
 import { GRANTS, type SimulatedSkillName } from './skills.ts';
 
 export interface RunsWorld {
-  /** `n-1#2`: the node and which of its lives. */
+  /** The node's incarnation, such as `n-1#2`. */
   readonly name: string;
   readonly node: SkeinNode;
   readonly journal: Journal;
@@ -32,7 +35,7 @@ const RUN_WALL_MS = 20_000;
 const NAP = '4s';
 const NO_RETRY = { attempts: 1, minMs: 50, maxMs: 500 };
 const BATCH_SHARE = 0.3;
-/** A stream that grows by so many events at once, or not. */
+/** A stream that is only appended to in batches, to check that appends are atomic. */
 export const BATCH_STREAM = 'batches';
 export const BATCH_EVENTS = 3;
 
@@ -46,7 +49,7 @@ export class SimulatedRuns {
     this.#next();
   }
 
-  /** A run that has to succeed now. @returns why it did not */
+  /** Executes a run that must succeed. Returns the error message if it fails. */
   async probe(): Promise<string | undefined> {
     const outcome = await this.#execute({ skill: 'sum', input: { left: 1, right: 2 }, wanted: 3 });
     return outcome.ok ? undefined : outcome.error.message;
@@ -61,7 +64,7 @@ export class SimulatedRuns {
     });
   }
 
-  /** Several events at once: all of them are kept, or none. */
+  /** Appends a batch, which must be stored entirely or not at all. */
   async #appendBatch(): Promise<void> {
     const events = Array.from({ length: BATCH_EVENTS }, (_, at) => ({ type: 'batched', body: at }));
     await this.#world.journal.append(BATCH_STREAM, events);
@@ -78,7 +81,7 @@ export class SimulatedRuns {
       ...(verify ? { verify: { replicas: 2, quorum: 2 } } : {}),
       retry: { attempts: 3, minMs: 50, maxMs: 500 },
     }));
-    // It has no process meanwhile, and may be another node's when it is over.
+    // A sleeping run is suspended, and may resume on another node.
     if (naps && times > 1)
       steps.push({
         id: 'nap',
@@ -128,7 +131,7 @@ interface Wish {
   readonly wanted?: Json;
   readonly times?: number;
   readonly verify?: boolean;
-  /** Sleeps after its first step. */
+  /** The run sleeps after its first step. */
   readonly naps?: boolean;
 }
 
@@ -144,7 +147,7 @@ const foundFact = (node: string, event: RecordedEvent): Fact => {
   return { kind: 'journal found', node, sequence, stream, streamSequence, type, digest };
 };
 
-/** Tells what a journal holds. */
+/** Reads the whole journal and emits its events as facts. */
 export async function readBack(
   node: string,
   journal: Journal,
@@ -171,7 +174,7 @@ export async function readBack(
   hear({ kind: 'journal read', node });
 }
 
-/** Tells of every event that was confirmed. */
+/** Wraps a journal so that every confirmed event is emitted as a fact. */
 export function heardJournal(
   journal: Journal,
   { name, hear, life }: Pick<RunsWorld, 'name' | 'hear' | 'life'>,

@@ -1,4 +1,7 @@
-/** The skills of a simulated cluster, each a way of behaving; and the bank that one of them pays at, which can be slow or absent. */
+/**
+ * The skills of the run workload, each with a different behaviour, and the unreliable bank service
+ * that `pay` calls.
+ */
 
 import type { Json, SkillManifest, SkillPackage } from '../../contracts/index.ts';
 import type { HttpClient } from '../../host/index.ts';
@@ -20,13 +23,13 @@ const bodies: Readonly<Record<string, SimulatedSkill>> = {
     const { left, right } = input as unknown as Sum;
     return left + right;
   },
-  /** Long enough that its node may end meanwhile. */
+  /** Runs long enough for its node to fail meanwhile. */
   toil: async (input, { work }) => {
     for (let part = 0; part < 4; part++) await work(50);
     const { left, right } = input as unknown as Sum;
     return left + right;
   },
-  /** Its answer depends on chance, and is the same when it is done again. */
+  /** Returns random numbers, which must be the same when it is re-executed. */
   draw: async (_input, { random }) => [random(), random()],
   count: async (input, { call }) => {
     const found = (await call('kv.get', input)) as number | null;
@@ -90,12 +93,12 @@ function packageNamed(name: SimulatedSkillName): SkillPackage {
 
 const sourceOf = (name: string): string => `simulated skill ${name}`;
 
-/** For the simulated host, by what stands where the source would. */
+/** The implementations for the simulated host, keyed by placeholder source text. */
 export const SIMULATED_SKILLS: ReadonlyMap<string, SimulatedSkill> = new Map(
   Object.entries(bodies).map(([name, body]) => [sourceOf(name), body]),
 );
 
-/** As the built-in one: the run itself waits. */
+/** Like the built-in `sleep`, this has no code: the run itself waits. */
 const sleep = { name: 'sleep', version: '1.0.0', description: 'waits', input: true, output: true };
 
 export const SIMULATED_PACKAGES = [
@@ -106,11 +109,14 @@ export const SIMULATED_PACKAGES = [
 export interface Bank {
   readonly uniform: () => number;
   readonly sleep: (ms: number) => Promise<void>;
-  /** Hears of each payment that was made. */
+  /** Called for each payment that is made. */
   readonly paid: (payment: string) => void;
 }
 
-/** Pays, and then now and then does not say so in time. */
+/**
+ * Returns a client of the bank, which sometimes refuses the connection and sometimes times out
+ * after paying.
+ */
 export function bankClient({ uniform, sleep, paid }: Bank): HttpClient {
   return {
     resolve: async () => [ADDRESS],

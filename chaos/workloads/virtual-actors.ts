@@ -1,4 +1,7 @@
-/** A kind of virtual actors on a simulated node, and a client that asks for them, wherever they are. */
+/**
+ * The virtual actor workload of one node. It registers the counter type and sends asks to counters
+ * on any node.
+ */
 import type { VirtualActors, VirtualContext } from '../../cluster/index.ts';
 import { type Ports, sleep } from '../../contracts/index.ts';
 import type { Fact } from '../checkers/checker.ts';
@@ -7,7 +10,7 @@ import type { CounterAsk } from '../facts/virtual-actor-facts.ts';
 import { Copies } from '../simulator/activation-tracker.ts';
 import { type Counter, type CounterState, counterActor } from './virtual-counter.ts';
 
-/** What the virtual actors of one simulation share. */
+/** The state that this workload shares across the nodes of a simulation. */
 export class VirtualTerms {
   readonly copies: Copies;
   #asked = 0;
@@ -22,7 +25,7 @@ export class VirtualTerms {
 }
 
 export interface VirtualWorld {
-  /** `n-1#2`: the node and which of its lives. */
+  /** The node's incarnation, such as `n-1#2`. */
   readonly name: string;
   readonly actors: VirtualActors;
   readonly ports: Ports;
@@ -33,7 +36,7 @@ export interface VirtualWorld {
 }
 
 export const VIRTUAL_KEYS = ['a', 'account/7', 'räuber'] as const;
-/** Nobody asks for it between two looks: only its reminders wake it. */
+/** No client uses this key between two checks, so only its reminders activate it. */
 export const QUIET_KEY = 'quiet';
 const EVERY_MS = 1_500;
 const ASK_MS = 4_000;
@@ -47,7 +50,7 @@ export class SimulatedVirtual {
   readonly #world: VirtualWorld;
   readonly #actors: VirtualActors;
   readonly #counter: Counter;
-  /** Activations of this life, by nonce: what tells that each has ended. */
+  /** This incarnation's activations by nonce, each with a function that reports its end. */
   readonly #ends = new Map<string, { readonly isHeld: () => boolean; readonly end: () => void }>();
   #isRegistered = false;
   #isClosed = false;
@@ -65,7 +68,10 @@ export class SimulatedVirtual {
     this.#next();
   }
 
-  /** Asks for one key, and says what came of it. `turnMs`: of an increment; default: as chance has it. */
+  /**
+   * Sends one ask and emits its outcome. `turnMs` is the duration of an increment, and is random by
+   * default.
+   */
   async ask(key: string, what: CounterAsk, turnMs?: number): Promise<void> {
     if (!this.#isRegistered) return;
     const { name, terms, ports, life, hear } = this.#world;
@@ -109,7 +115,7 @@ export class SimulatedVirtual {
     });
   }
 
-  /** The state may be away when a node begins: it tries until it is there. */
+  /** Retries, because the shared state may be unavailable when the node starts. */
   async #register(): Promise<void> {
     const { ports, life } = this.#world;
     while (!this.#isClosed && life.isAlive) {
@@ -120,7 +126,10 @@ export class SimulatedVirtual {
     }
   }
 
-  /** An activation is known by its turns: each may be its first, and tells that those before it on this node are over. */
+  /**
+   * Detects a new activation at its first turn, and then ends this node's activations that no
+   * longer hold a lease.
+   */
   #acts({ key, token, isHeld }: VirtualContext): void {
     const { name, life, terms } = this.#world;
     const known = this.#ends.get(token.nonce);
@@ -136,7 +145,7 @@ export class SimulatedVirtual {
   }
 }
 
-/** What a node says of its virtual actors in its log. */
+/** Converts a node's log message about a virtual actor to a fact. */
 export function virtualFactOf(
   by: string,
   message: string,
@@ -162,7 +171,7 @@ function drawAsk(draw: number): CounterAsk {
   return draw < 0.35 ? 'read' : 'increment';
 }
 
-/** What `Copies` tells, of virtual actors. */
+/** Converts a fact from `ActivationTracker` to its virtual actor form. */
 function asActivation(fact: Fact): Fact {
   switch (fact.kind) {
     case 'copy began':

@@ -1,15 +1,18 @@
-/** A virtual actor that keeps what was asked of it, in order: what is lost, done twice or done out of turn shows in its state. */
+/**
+ * A virtual actor that records its requests in order, so that lost, duplicated and reordered ones
+ * show in its state.
+ */
 import { defineVirtualActor, type VirtualContext } from '../../cluster/index.ts';
 
 export interface CounterState {
-  /** IDs of increments, in the order in which they were done. */
+  /** The IDs of the applied increments, in order. */
   done: number[];
-  /** Reminders that fired, by sequence. */
+  /** The sequence numbers of the reminders that fired. */
   fired: number[];
 }
 
 export interface CounterWorld {
-  /** In every turn, before anything else. */
+  /** Called at the start of every turn. */
   readonly acts: (ctx: VirtualContext) => void;
   readonly reminded: (ctx: VirtualContext, sequence: number) => void;
   readonly sleep: (ms: number) => Promise<void>;
@@ -17,11 +20,11 @@ export interface CounterWorld {
 
 export interface Increment {
   readonly id: number;
-  /** It changes the state only after this. */
+  /** The delay before the state changes. */
   readonly slowMs: number;
 }
 
-/** Stands in `done` when a turn that failed was kept. */
+/** Appears in `done` if the changes of a failed turn were persisted. */
 export const FAILED_ID = -1;
 const IDLE_MS = 1_000;
 
