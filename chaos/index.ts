@@ -14,12 +14,12 @@ export {
 export {
   alertsIn,
   attributesOf,
-  figuresOf,
+  chartOf,
+  describeRecovery,
   markdownOf,
   PHASES,
-  pictureOf,
-  shareOf,
-  soon,
+  statsOf,
+  successRateOf,
   targetIn,
   worstRuns,
 } from './live/report.ts';

@@ -4,12 +4,12 @@ import { rename, rm, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { stringify } from 'yaml';
 import {
+  chartOf,
   Experiment,
   type ExperimentReport,
   type FaultPlan,
   type LiveNode,
   markdownOf,
-  pictureOf,
   type RunEnd,
 } from '../../chaos/index.ts';
 import {
@@ -195,7 +195,7 @@ export async function keepReport(
   const folder = join(all, name);
   try {
     makeFolder(folder);
-    await writeFile(join(folder, 'report.svg'), pictureOf(report));
+    await writeFile(join(folder, 'report.svg'), chartOf(report));
     const planFile = join(folder, 'plan.yaml');
     await writeFile(planFile, stringify(plan));
     await writeFile(join(folder, 'report.md'), markdownOf(report, again(planFile)));

@@ -180,7 +180,7 @@ async function viewOf(
   report: ExperimentReport,
   isOwn: boolean,
 ): Promise<ExperimentView> {
-  const { figuresOf, PHASES, targetIn, attributesOf, pictureOf, worstRuns } = await load();
+  const { statsOf, PHASES, targetIn, attributesOf, chartOf, worstRuns } = await load();
   return {
     ...summaryOf(id, report),
     isOwn,
@@ -195,7 +195,7 @@ async function viewOf(
     })),
     figures: (['run', 'ask'] as const).flatMap((what) =>
       PHASES.map((when) => {
-        const { p50Ms, p99Ms, ...found } = figuresOf(report, what, when);
+        const { p50Ms, p99Ms, ...found } = statsOf(report, what, when);
         const name = what === 'run' ? 'runs' : 'questions';
         return { what: name, when, ...found, p50Ms: rounded(p50Ms), p99Ms: rounded(p99Ms) };
       }),
@@ -212,7 +212,7 @@ async function viewOf(
       elapsedMs: Math.round(elapsedMs),
       code,
     })),
-    picture: pictureOf(report),
+    picture: chartOf(report),
   };
 }
 

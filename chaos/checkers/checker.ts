@@ -138,7 +138,7 @@ export const INVARIANTS = [
 
 /** For `n-1#2/t1`, `nodeOf` returns `n-1` and `incarnationOf` returns `n-1#2`. */
 export const nodeOf = (name: string): string => name.split('#', 1)[0] as string;
-export const lifeOf = (name: string): string => name.split('/', 1)[0] as string;
+export const incarnationOf = (name: string): string => name.split('/', 1)[0] as string;
 
 /** Reports a violation of an invariant. */
 export type Report = (invariant: (typeof INVARIANTS)[number], what: string) => void;

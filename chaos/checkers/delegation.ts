@@ -34,7 +34,7 @@ export function delegationChecker(report: Report): Checker {
   let isCalm = false;
   /** Skills store their data in the shared state, so lost writes can change their results. */
   let lostWritesMs = -1;
-  const wrong = (what: string): void => report('delegation', what);
+  const violate = (what: string): void => report('delegation', what);
   const end = (
     name: string,
     task: Task,
@@ -44,18 +44,18 @@ export function delegationChecker(report: Report): Checker {
       lost,
     }: { code: string | undefined; isRight: boolean; lost: string | undefined },
   ): void => {
-    if (--task.open < 0) wrong(`${name} finished more often than it was requested`);
-    if (code === 'INTERNAL') wrong(`${name} failed with an internal error`);
+    if (--task.open < 0) violate(`${name} finished more often than it was requested`);
+    if (code === 'INTERNAL') violate(`${name} failed with an internal error`);
     const mayHaveLost = task.effects === 'none' && lostWritesMs >= task.beganMs;
-    if (code === undefined && !isRight && !mayHaveLost) wrong(`${name} returned a wrong result`);
+    if (code === undefined && !isRight && !mayHaveLost) violate(`${name} returned a wrong result`);
     if (code === undefined && task.begun.size === 0)
-      wrong(`${name} succeeded but no node executed it`);
+      violate(`${name} succeeded but no node executed it`);
     const isDone = task.effects === 'none' || task.done > 0;
-    if (code === undefined && !isDone) wrong(`${name} succeeded without performing its effect`);
+    if (code === undefined && !isDone) violate(`${name} succeeded without performing its effect`);
     if (lost === undefined) return;
-    if (task.effects !== 'once') wrong(`${name} is safe to retry but was not retried`);
+    if (task.effects !== 'once') violate(`${name} is safe to retry but was not retried`);
     if (isCalm && (endedMs.get(lost) ?? -1) < task.beganMs)
-      wrong(`${name} has an unknown outcome although ${lost} was not lost`);
+      violate(`${name} has an unknown outcome although ${lost} was not lost`);
   };
   return {
     hear: (fact, nowMs) => {
@@ -70,7 +70,7 @@ export function delegationChecker(report: Report): Checker {
         }
         case 'task performed': {
           const task = tasks.get(fact.task);
-          if (!task) return wrong(`${fact.by} executed ${fact.task}, which was never requested`);
+          if (!task) return violate(`${fact.by} executed ${fact.task}, which was never requested`);
           return void task.begun.set(fact.by, task.begun.get(fact.by) ?? 0);
         }
         case 'state lost writes':
@@ -78,20 +78,20 @@ export function delegationChecker(report: Report): Checker {
           return;
         case 'task effect': {
           const task = tasks.get(fact.task);
-          if (!task) return wrong(`${fact.task} had an effect but was never requested`);
-          return book(task, fact, report);
+          if (!task) return violate(`${fact.task} had an effect but was never requested`);
+          return recordEffect(task, fact, report);
         }
         case 'task ended': {
           const task = tasks.get(fact.task);
-          if (!task) return wrong(`${fact.task} finished without starting`);
+          if (!task) return violate(`${fact.task} finished without starting`);
           // A node that cannot execute a task must refuse it, so that another node takes it. Its
           // actors must not fail.
-          if (fact.code === 'ACTOR_FAILED') wrong(`${fact.task} failed because an actor failed`);
+          if (fact.code === 'ACTOR_FAILED') violate(`${fact.task} failed because an actor failed`);
           return end(fact.task, task, fact);
         }
         case 'tasks due':
           for (const [name, task] of tasks)
-            if (task.open > 0) wrong(`${name} has not finished ${fact.since}`);
+            if (task.open > 0) violate(`${name} has not finished ${fact.since}`);
           return;
         case 'node ended': {
           const [node = ''] = fact.node.split('#', 1);
@@ -102,21 +102,25 @@ export function delegationChecker(report: Report): Checker {
     },
     finish: (nowMs) => {
       for (const [name, { open, beganMs }] of tasks)
-        if (open > 0 && nowMs - beganMs > RUN_MS_MAX) wrong(`${name} never finished`);
+        if (open > 0 && nowMs - beganMs > RUN_MS_MAX) violate(`${name} never finished`);
     },
   };
 }
 
-function book(task: Task, fact: Extract<Fact, { kind: 'task effect' }>, report: Report): void {
-  const wrong = (what: string): void => report('delegation', what);
+function recordEffect(
+  task: Task,
+  fact: Extract<Fact, { kind: 'task effect' }>,
+  report: Report,
+): void {
+  const violate = (what: string): void => report('delegation', what);
   const times = (task.begun.get(fact.by) ?? 0) + 1;
   task.begun.set(fact.by, times);
   if (times > task.attempts)
-    wrong(`${fact.by} performed the effect of ${fact.task} ${times} times`);
+    violate(`${fact.by} performed the effect of ${fact.task} ${times} times`);
   task.keys.add(fact.key);
   if (!fact.isRepeat) task.done++;
-  if (fact.key === '') wrong(`${fact.task} had an effect without an idempotency key`);
+  if (fact.key === '') violate(`${fact.task} had an effect without an idempotency key`);
   if (task.keys.size > 1)
-    wrong(`${fact.task} used several idempotency keys: ${[...task.keys].join(', ')}`);
+    violate(`${fact.task} used several idempotency keys: ${[...task.keys].join(', ')}`);
   if (task.done > 1) report('effects', `${fact.task} took effect ${task.done} times`);
 }

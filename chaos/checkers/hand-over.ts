@@ -2,7 +2,7 @@
  * Checks that a key is released only after its activation has ended, and that activations of a key
  * on one node never overlap.
  */
-import { type Checker, lifeOf, type Report } from './checker.ts';
+import { type Checker, incarnationOf, type Report } from './checker.ts';
 
 interface Active {
   readonly copy: string;
@@ -18,7 +18,7 @@ export function handOverChecker(report: Report): Checker {
         case 'copy began': {
           const { copy, key, nonce } = fact;
           for (const other of active.values()) {
-            if (other.key === key && lifeOf(other.copy) === lifeOf(copy))
+            if (other.key === key && incarnationOf(other.copy) === incarnationOf(copy))
               report('hand-over', `${copy} of ${key} started before ${other.copy} had ended`);
           }
           return void active.set(copy, { copy, key, nonce });
@@ -26,7 +26,8 @@ export function handOverChecker(report: Report): Checker {
         case 'copy ended':
           return void active.delete(fact.copy);
         case 'node ended':
-          for (const copy of active.keys()) if (lifeOf(copy) === fact.node) active.delete(copy);
+          for (const copy of active.keys())
+            if (incarnationOf(copy) === fact.node) active.delete(copy);
           return;
         case 'given back':
           for (const { copy, key, nonce } of active.values()) {

@@ -77,7 +77,7 @@ export function journalChecker(report: Report): Checker {
           if (damagedAt !== undefined && !disk.isDamaged) {
             report('journal', `${fact.node}: damage at event ${damagedAt} without a disk fault`);
           }
-          if (damagedAt !== undefined) forgetFrom(disk.confirmed, damagedAt);
+          if (damagedAt !== undefined) deleteFrom(disk.confirmed, damagedAt);
           return;
         }
         case 'journal reading':
@@ -113,7 +113,7 @@ export function journalChecker(report: Report): Checker {
         }
         case 'journal read': {
           const disk = at(fact.node);
-          if (disk.isLossy) forgetFrom(disk.confirmed, Math.max(0, ...disk.found.keys()) + 1);
+          if (disk.isLossy) deleteFrom(disk.confirmed, Math.max(0, ...disk.found.keys()) + 1);
           disk.isLossy = false;
           check(fact.node, disk);
           return;
@@ -124,6 +124,6 @@ export function journalChecker(report: Report): Checker {
   };
 }
 
-function forgetFrom(confirmed: Map<number, unknown>, sequence: number): void {
+function deleteFrom(confirmed: Map<number, unknown>, sequence: number): void {
   for (const each of confirmed.keys()) if (each >= sequence) confirmed.delete(each);
 }

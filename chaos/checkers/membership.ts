@@ -15,7 +15,7 @@ interface Seen {
  * An observer expires a departed member after a minute on its own clock. It may then accept an
  * older incarnation.
  */
-const FORGOTTEN_MS = 50_000;
+const EXPIRED_MS = 50_000;
 
 export function membershipChecker(report: Report): Checker {
   const living = new Set<string>();
@@ -35,11 +35,11 @@ export function membershipChecker(report: Report): Checker {
           isCalm = fact.phase === 'calm' || fact.phase === 'failing';
           return;
         case 'view': {
-          const right = [...living].map((life) => `${nodeOf(life)} alive`).sort();
-          if (fact.members === right.join(', ')) return;
+          const expected = [...living].map((life) => `${nodeOf(life)} alive`).sort();
+          if (fact.members === expected.join(', ')) return;
           return report(
             'membership',
-            `${fact.by} sees ${fact.members}, expected ${right.join(', ')}`,
+            `${fact.by} sees ${fact.members}, expected ${expected.join(', ')}`,
           );
         }
         case 'member seen': {
@@ -48,7 +48,7 @@ export function membershipChecker(report: Report): Checker {
           const pair = `${by} ${node}`;
           const before = seen.get(pair);
           seen.set(pair, { incarnation, isGone, atMs: nowMs });
-          const isKnown = before && !(before.isGone && nowMs - before.atMs > FORGOTTEN_MS);
+          const isKnown = before && !(before.isGone && nowMs - before.atMs > EXPIRED_MS);
           if (isKnown && incarnation < before.incarnation)
             report('membership', `${by}: ${node} regressed to incarnation ${incarnation}`);
           const highest = own.get(node) ?? -1;

@@ -2,7 +2,7 @@
  * Checks that a supervisor restarts exactly the children in its scope, and gives up exactly when
  * the restart intensity is exceeded.
  */
-import { BRITTLE_INTENSITY } from '../workloads/flaky-supervisors.ts';
+import { FLAKY_INTENSITY } from '../workloads/flaky-supervisors.ts';
 import type { Checker, Report } from './checker.ts';
 
 interface Group {
@@ -73,7 +73,7 @@ function fail(group: Group, place: number, nowMs: number): void {
   // The child is already being restarted for a sibling's failure, so its own failure does not
   // count.
   if (group.scope === 'resume' || group.due.has(place)) return;
-  const { maxRestarts, windowMs } = BRITTLE_INTENSITY;
+  const { maxRestarts, windowMs } = FLAKY_INTENSITY;
   group.failuresMs = [...group.failuresMs.filter((atMs) => nowMs - atMs < windowMs), nowMs];
   if (group.failuresMs.length > maxRestarts) {
     group.isExhausted = true;

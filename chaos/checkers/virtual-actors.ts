@@ -28,9 +28,9 @@ interface Fired {
  * Time for all peers to connect to a node's new incarnation. Messages to the old one are lost with
  * its session.
  */
-const MET_MS = 10_000;
+const RECONNECT_MS = 10_000;
 /** The kernel's reason for a message that was still in the mailbox when its actor stopped. */
-const NOT_WORKED_OFF = 'stopped before it received the message';
+const LEFT_IN_MAILBOX = 'stopped before it received the message';
 
 export function virtualActorsChecker(report: Report): Checker {
   const tokens = new Map<string, number>();
@@ -45,11 +45,15 @@ export function virtualActorsChecker(report: Report): Checker {
   const drained = new Set<string>();
   let hasLostWrites = false;
   let isCalm = false;
-  let newLifeMs = Number.NEGATIVE_INFINITY;
+  let lastStartMs = Number.NEGATIVE_INFINITY;
   let lastId = 0;
   /** Increments up to this ID may be among the writes that the shared state lost. */
   let excusedId = 0;
-  const judge = (key: string, done: readonly number[], wanted: readonly number[]): void => {
+  const checkIncrements = (
+    key: string,
+    done: readonly number[],
+    wanted: readonly number[],
+  ): void => {
     const times = new Set<number>();
     for (const id of done) {
       if (id === FAILED_ID)
@@ -70,7 +74,7 @@ export function virtualActorsChecker(report: Report): Checker {
     hear: (fact, nowMs) => {
       switch (fact.kind) {
         case 'node began':
-          newLifeMs = nowMs;
+          lastStartMs = nowMs;
           return;
         case 'phase':
           isCalm = fact.phase === 'calm';
@@ -80,7 +84,7 @@ export function virtualActorsChecker(report: Report): Checker {
           excusedId = lastId;
           return;
         case 'stale route':
-          if (isCalm && fact.reason.includes(NOT_WORKED_OFF))
+          if (isCalm && fact.reason.includes(LEFT_IN_MAILBOX))
             report('hand-over', `${fact.actor} did not drain its mailbox: ${fact.reason}`);
           return;
         case 'activations':
@@ -114,7 +118,7 @@ export function virtualActorsChecker(report: Report): Checker {
         }
         case 'counter found': {
           const { id, key, done, fired: times } = fact;
-          judge(key, done, open.get(id)?.acknowledged ?? []);
+          checkIncrements(key, done, open.get(id)?.acknowledged ?? []);
           const at = times.findIndex((sequence, place) => sequence !== place + 1);
           if (at >= 0)
             report('reminders', `reminder ${times[at]} of ${key} fired at position ${at + 1}`);
@@ -134,7 +138,7 @@ export function virtualActorsChecker(report: Report): Checker {
           if (what === 'increment' && outcome === 'answered')
             acknowledged.set(key, [...(acknowledged.get(key) ?? []), id]);
           if (asked.isCalm && what === 'remindMe' && !fired.has(key)) fired.set(key, undefined);
-          const isExcused = code === 'PEER_LOST' && nowMs - newLifeMs < MET_MS;
+          const isExcused = code === 'PEER_LOST' && nowMs - lastStartMs < RECONNECT_MS;
           if (asked.isCalm && isCalm && what !== 'fail' && outcome !== 'answered' && !isExcused)
             report('liveness', `${what} ${id} of ${key} settled as ${outcome} (${code})`);
         }

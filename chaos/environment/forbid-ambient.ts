@@ -34,12 +34,12 @@ export class AmbientCall extends Error {}
  * Starts the ban and returns a function that lifts it. `onCall` is notified of each call, because
  * the caller may swallow the error.
  */
-export function forbidAmbient(told: (call: AmbientCall) => void): () => void {
+export function forbidAmbient(onCall: (call: AmbientCall) => void): () => void {
   const before = AMBIENT.map(([owner, name]) => [owner, name, Reflect.get(owner, name)] as const);
   for (const [owner, name] of AMBIENT) {
     Reflect.set(owner, name, () => {
       const call = new AmbientCall(`${name} was called in a simulation`);
-      told(call);
+      onCall(call);
       throw call;
     });
   }

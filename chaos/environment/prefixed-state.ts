@@ -6,7 +6,7 @@ export function prefixedState(state: SharedState, prefix: string): SharedState {
     ...entry,
     key: entry.key.slice(prefix.length),
   });
-  const told = (change: StateChange): StateChange => ('key' in change ? own(change) : change);
+  const unprefixed = (change: StateChange): StateChange => ('key' in change ? own(change) : change);
   return {
     get: async (key) => {
       const found = await state.get(prefix + key);
@@ -21,7 +21,8 @@ export function prefixedState(state: SharedState, prefix: string): SharedState {
       if (!found.ok) return found;
       return { ok: true, value: found.value.map((key) => key.slice(prefix.length)) };
     },
-    watch: (within, onChange) => state.watch(prefix + within, (change) => onChange(told(change))),
+    watch: (within, onChange) =>
+      state.watch(prefix + within, (change) => onChange(unprefixed(change))),
     room: state.room,
     close: state.close,
   };

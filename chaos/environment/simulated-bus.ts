@@ -47,7 +47,7 @@ const HOP_JITTER_MS = 0.2;
 
 export function simulatedBus(time: SimulatedTime, random: Random): SimulatedBus {
   const listeners = new Map<string, Set<Listener>>();
-  const returned: (readonly [SimulatedLife, () => void])[] = [];
+  const reconnectListeners: (readonly [SimulatedLife, () => void])[] = [];
   const toxics = new Set<Toxic>();
   const counts = {
     carried: 0,
@@ -84,15 +84,16 @@ export function simulatedBus(time: SimulatedTime, random: Random): SimulatedBus 
     time.timers.after(sent.afterMs, () => deliver(from, subject, listener, sent.packet));
   };
   const listen = (subject: string, listener: Listener): (() => void) => {
-    const heard = listeners.get(subject) ?? new Set();
-    listeners.set(subject, heard.add(listener));
+    const subscribers = listeners.get(subject) ?? new Set();
+    listeners.set(subject, subscribers.add(listener));
     return () => {
-      heard.delete(listener);
-      if (heard.size === 0 && listeners.get(subject) === heard) listeners.delete(subject);
+      subscribers.delete(listener);
+      if (subscribers.size === 0 && listeners.get(subject) === subscribers)
+        listeners.delete(subject);
     };
   };
-  const isBack = (): void => {
-    for (const [life, tell] of returned) life.act(tell);
+  const notifyReconnected = (): void => {
+    for (const [life, notify] of reconnectListeners) life.act(notify);
   };
 
   return {
@@ -105,14 +106,14 @@ export function simulatedBus(time: SimulatedTime, random: Random): SimulatedBus 
     setDown: (down) => {
       const wasDown = isDown;
       isDown = down;
-      if (wasDown && !down) isBack();
+      if (wasDown && !down) notifyReconnected();
     },
     heal: () => {
       toxics.clear();
       way = newWay();
       const wasDown = isDown;
       isDown = false;
-      if (wasDown) isBack();
+      if (wasDown) notifyReconnected();
     },
     join: (member, life) => {
       const connection = { member, life };
@@ -133,8 +134,8 @@ export function simulatedBus(time: SimulatedTime, random: Random): SimulatedBus 
           life.onDeath(end);
           return end;
         },
-        onReturn: (tell) => {
-          returned.push([life, tell]);
+        onReturn: (notify) => {
+          reconnectListeners.push([life, notify]);
         },
         isConnected: () => !isDown,
       };

@@ -32,7 +32,7 @@ const QUIET_ROUNDS = 10;
  */
 const DELAY_MS_MIN = 0.001;
 
-async function quiet(): Promise<void> {
+async function drainMicrotasks(): Promise<void> {
   for (let round = 0; round < QUIET_ROUNDS; round++) await Promise.resolve();
 }
 
@@ -50,11 +50,11 @@ export function simulatedTime(startWallMs = 1_767_225_600_000): SimulatedTime {
   const immediates: (() => void)[] = [];
 
   const settle = async (): Promise<void> => {
-    await quiet();
+    await drainMicrotasks();
     while (immediates.length > 0) {
       for (const fire of immediates.splice(0)) {
         fire();
-        await quiet();
+        await drainMicrotasks();
       }
     }
   };

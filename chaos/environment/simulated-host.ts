@@ -66,9 +66,9 @@ export function simulatedHost(
           skill = skills.get(frame.source);
           return;
         }
-        run?.setAside();
+        run?.suspend();
         run = new SimulatedRun(frame, process, send);
-        void run.carryOut(skill);
+        void run.execute(skill);
       },
     });
     process.onData((bytes) => {
@@ -99,19 +99,19 @@ class SimulatedRun {
   answer(frame: AnswerFrame): void {
     if (frame.run !== this.#frame.run) return;
     this.#answered++;
-    this.#mayWait();
+    this.#scheduleWaitReport();
     this.#open.get(frame.seq)?.(frame);
     this.#open.delete(frame.seq);
   }
 
   /** Suspends the run. Anything that it does afterwards is ignored. */
-  setAside(): void {
+  suspend(): void {
     this.#isOver = true;
     this.#waits?.cancel();
   }
 
   /** Reports that the run is waiting, unless it does something first. */
-  #mayWait(): void {
+  #scheduleWaitReport(): void {
     const { run } = this.#frame;
     this.#waits?.cancel();
     this.#waits = this.#process.ports.timers.after(WAITS_MS, () => {
@@ -120,7 +120,7 @@ class SimulatedRun {
     });
   }
 
-  async carryOut(skill: SimulatedSkill | undefined): Promise<void> {
+  async execute(skill: SimulatedSkill | undefined): Promise<void> {
     const { wallMs } = { ...DEFAULT_RESOURCES, ...this.#frame.resources };
     this.#process.ports.timers.after(wallMs, () => this.#end({ kind: 'limit', limit: 'wall' }));
     if (!skill) return this.#end({ kind: 'refused', reason: 'the simulation has no such skill' });
@@ -144,7 +144,7 @@ class SimulatedRun {
     const seq = ++this.#calls;
     const { run } = this.#frame;
     if (!this.#isOver) this.#send({ kind: 'call', run, seq, name, args });
-    this.#mayWait();
+    this.#scheduleWaitReport();
     return new Promise((resolve, reject) => {
       this.#open.set(seq, (frame) => {
         if (frame.ok) resolve(frame.value);
@@ -160,7 +160,7 @@ class SimulatedRun {
     return new Promise((resolve) => {
       this.#process.ports.timers.after(Math.min(cpuMs, leftMs), () => {
         this.#isWorking = false;
-        this.#mayWait();
+        this.#scheduleWaitReport();
         if (cpuMs <= leftMs) resolve();
         else this.#end({ kind: 'limit', limit: 'cpu' });
       });

@@ -7,14 +7,14 @@ import type { NodeId } from '../../contracts/index.ts';
 import { type Identity, type NodeKey, nodeKeyOf } from '../../transport/index.ts';
 
 const KEYS_MAX = 2_000;
-const made = new Map<string, NodeKey>();
+const cache = new Map<string, NodeKey>();
 
 export function simulatedKey(name: string): NodeKey {
-  const known = made.get(name);
+  const known = cache.get(name);
   if (known) return known;
   const key = nodeKeyOf(createHash('sha256').update(`skein simulated node ${name}`).digest());
-  if (made.size >= KEYS_MAX) made.clear();
-  made.set(name, key);
+  if (cache.size >= KEYS_MAX) cache.clear();
+  cache.set(name, key);
   return key;
 }
 

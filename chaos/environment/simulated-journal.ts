@@ -47,14 +47,14 @@ export async function openSimulatedJournal(
 ): Promise<Result<{ readonly journal: Journal; readonly damage: Damage | undefined }>> {
   const { disk, clock, timers, onDamage = 'fail' } = options;
   try {
-    if (disk.head === undefined && disk.note === undefined) keep([], GENESIS, disk);
+    if (disk.head === undefined && disk.note === undefined) rewrite([], GENESIS, disk);
     const store = eventStore(disk, timers);
-    let judgement = await judgeDisk(store, disk, timers);
+    let judgement = await verifyDisk(store, disk, timers);
     const damage = judgement.kind === 'damaged' ? judgement.damage : undefined;
     if (damage && onDamage === 'keep-prefix') {
       const rows = sorted(disk.rowsAfter(0)).filter(({ sequence }) => sequence < damage.sequence);
-      keep(rows, { count: rows.length, hash: rows.at(-1)?.hash ?? GENESIS.hash }, disk);
-      judgement = await judgeDisk(store, disk, timers);
+      rewrite(rows, { count: rows.length, hash: rows.at(-1)?.hash ?? GENESIS.hash }, disk);
+      judgement = await verifyDisk(store, disk, timers);
       invariant(judgement.kind === 'sound', 'the prefix before the damage is valid');
     }
     if (judgement.kind === 'damaged') {
@@ -66,7 +66,7 @@ export async function openSimulatedJournal(
   }
 }
 
-const keep = (rows: readonly DiskRow[], head: ChainHead, disk: SimulatedDisk): void =>
+const rewrite = (rows: readonly DiskRow[], head: ChainHead, disk: SimulatedDisk): void =>
   disk.replace(rows, headRecord(head), headRecord(head));
 
 const sorted = (rows: readonly DiskRow[]): readonly DiskRow[] =>
@@ -75,7 +75,7 @@ const sorted = (rows: readonly DiskRow[]): readonly DiskRow[] =>
 const headOf = (record: string | undefined): ChainHead | 'damaged' =>
   parseHeadRecord(record ?? '') ?? 'damaged';
 
-const judgeDisk = (
+const verifyDisk = (
   { rowsAfter, headRow }: EventStore,
   disk: SimulatedDisk,
   timers: Timers,
@@ -96,7 +96,7 @@ function eventStore(disk: SimulatedDisk, timers: Timers): EventStore {
   let staged: DiskRow[] = [];
   let head = disk.head;
   let isOpen = true;
-  const own = (): void => {
+  const assertCurrentHandle = (): void => {
     if (disk.generation !== generation) throw new DiskError('the files are in other hands');
   };
   const undo = (): void => {
@@ -119,7 +119,7 @@ function eventStore(disk: SimulatedDisk, timers: Timers): EventStore {
       head = headRecord(next);
     },
     commit: () => {
-      own();
+      assertCurrentHandle();
       disk.commit(staged, head);
       staged = [];
     },
@@ -127,7 +127,7 @@ function eventStore(disk: SimulatedDisk, timers: Timers): EventStore {
       new Promise((flushed, failed) => {
         timers.after(FLUSH_MS + disk.faults.stallMs, () => {
           try {
-            own();
+            assertCurrentHandle();
             disk.flush();
             flushed();
           } catch (thrown) {
@@ -140,12 +140,12 @@ function eventStore(disk: SimulatedDisk, timers: Timers): EventStore {
       return thrown instanceof DiskError;
     },
     rowAt: (sequence) => {
-      own();
+      assertCurrentHandle();
       const row = disk.rowAt(sequence);
       return row && { ...row, previousHash: disk.rowAt(sequence - 1)?.hash };
     },
     rowsAfter: (count) => {
-      own();
+      assertCurrentHandle();
       return sorted(disk.rowsAfter(count));
     },
     headRow: () => headOf(disk.head),

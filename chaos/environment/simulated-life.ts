@@ -8,7 +8,7 @@ import type { SimulatedTime } from './simulated-clock.ts';
 
 export class SimulatedLife {
   isAlive = true;
-  readonly #held: (() => void)[] = [];
+  readonly #deferred: (() => void)[] = [];
   readonly #onDeath: (() => void)[] = [];
   #isHung = false;
 
@@ -17,22 +17,22 @@ export class SimulatedLife {
   }
 
   /** Runs the action now, defers it while hung, or drops it if dead. */
-  act(what: () => void): void {
+  act(action: () => void): void {
     if (!this.isAlive) return;
-    if (this.#isHung) this.#held.push(what);
-    else what();
+    if (this.#isHung) this.#deferred.push(action);
+    else action();
   }
 
   die(): void {
     if (!this.isAlive) return;
     this.isAlive = false;
-    this.#held.length = 0;
-    for (const tell of this.#onDeath.splice(0)) tell();
+    this.#deferred.length = 0;
+    for (const listener of this.#onDeath.splice(0)) listener();
   }
 
-  onDeath(tell: () => void): void {
-    if (this.isAlive) this.#onDeath.push(tell);
-    else tell();
+  onDeath(listener: () => void): void {
+    if (this.isAlive) this.#onDeath.push(listener);
+    else listener();
   }
 
   hang(): void {
@@ -42,7 +42,7 @@ export class SimulatedLife {
   /** Resumes and runs the deferred actions in order, as after a long garbage collection. */
   wake(): void {
     this.#isHung = false;
-    for (const what of this.#held.splice(0)) this.act(what);
+    for (const action of this.#deferred.splice(0)) this.act(action);
   }
 }
 

@@ -48,7 +48,7 @@ export function simulatedProcesses(options: SimulatedProcessesOptions): Simulate
     const pid = isThere ? ++pids : undefined;
     const life = new SimulatedLife();
     const [toParent, toChild, errors] = [pipe(owner, time), pipe(life, time), pipe(owner, time)];
-    const tellers: ((exit: ProcessExit) => void)[] = [];
+    const exitListeners: ((exit: ProcessExit) => void)[] = [];
     let exited: ProcessExit | undefined;
     const end = (exit: ProcessExit, afterMs: number): void => {
       if (!life.isAlive) return;
@@ -57,7 +57,7 @@ export function simulatedProcesses(options: SimulatedProcessesOptions): Simulate
       time.timers.after(afterMs, () =>
         owner.act(() => {
           exited = exit;
-          for (const tell of tellers.splice(0)) tell(exit);
+          for (const listener of exitListeners.splice(0)) listener(exit);
         }),
       );
     };
@@ -92,9 +92,9 @@ export function simulatedProcesses(options: SimulatedProcessesOptions): Simulate
       backlogBytes: toChild.backlogBytes,
       onData: toParent.listen,
       onStderr: errors.listen,
-      onExit: (tell) => {
-        if (exited) tell(exited);
-        else tellers.push(tell);
+      onExit: (listener) => {
+        if (exited) listener(exited);
+        else exitListeners.push(listener);
       },
       kill,
     };
@@ -108,7 +108,7 @@ function pipe(reader: SimulatedLife, time: SimulatedTime) {
   type Written = readonly [bytes: Uint8Array, sent?: () => void];
   let unread: Written[] = [];
   let backlog = 0;
-  const give = ([bytes, sent]: Written): void => {
+  const deliver = ([bytes, sent]: Written): void => {
     backlog -= bytes.byteLength;
     if (sent) time.timers.after(PIPE_MS, sent);
     for (const receive of readers) receive(bytes);
@@ -119,7 +119,7 @@ function pipe(reader: SimulatedLife, time: SimulatedTime) {
       backlog += copy.byteLength;
       time.timers.after(PIPE_MS, () =>
         reader.act(() => {
-          if (readers.length > 0) give([copy, sent]);
+          if (readers.length > 0) deliver([copy, sent]);
           else unread.push([copy, sent]);
         }),
       );
@@ -128,7 +128,7 @@ function pipe(reader: SimulatedLife, time: SimulatedTime) {
       readers.push(receive);
       const early = unread;
       unread = [];
-      for (const written of early) give(written);
+      for (const written of early) deliver(written);
     },
     backlogBytes: (): number => backlog,
   };

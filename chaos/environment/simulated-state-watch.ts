@@ -26,18 +26,18 @@ export function simulatedWatch(
   const lag = emptyLane();
   let attempt = 0;
   let isOver = false;
-  let isTaken = false;
+  let isAccepted = false;
   let hasBegun = false;
   let endAtServer = (): void => undefined;
 
-  const later = (delayMs: number, mine: number, then: () => void): void => {
+  const later = (delayMs: number, ownAttempt: number, then: () => void): void => {
     timers.after(delayMs, () =>
       member.life.act(() => {
-        if (!isOver && mine === attempt) then();
+        if (!isOver && ownAttempt === attempt) then();
       }),
     );
   };
-  const again = (reason: string): void => {
+  const resubscribe = (reason: string): void => {
     endAtServer();
     if (hasBegun) onChange({ kind: 'lost', reason });
     hasBegun = false;
@@ -46,43 +46,43 @@ export function simulatedWatch(
   };
   const broken = (noticeMs: number, reason: string): void => {
     endAtServer();
-    later(noticeMs, attempt, () => again(reason));
+    later(noticeMs, attempt, () => resubscribe(reason));
   };
   const subscribe = (): void => {
-    const mine = attempt;
-    isTaken = false;
-    if (server.isDown) return again('the server is away');
+    const ownAttempt = attempt;
+    isAccepted = false;
+    if (server.isDown) return resubscribe('the server is away');
     server.toServer(member, (start) => {
-      if (isOver || mine !== attempt) return;
-      isTaken = true;
-      begin(mine, start);
+      if (isOver || ownAttempt !== attempt) return;
+      isAccepted = true;
+      begin(ownAttempt, start);
     });
-    later(server.faults.timeoutMs, mine, () => {
-      if (!isTaken) again('the server did not answer');
+    later(server.faults.timeoutMs, ownAttempt, () => {
+      if (!isAccepted) resubscribe('the server did not answer');
     });
   };
-  const begin = (mine: number, start: number): void => {
+  const begin = (ownAttempt: number, start: number): void => {
     let hasGap = false;
-    const tell = (change: StateChange): void => {
+    const deliver = (change: StateChange): void => {
       const arrive = (): void => {
-        if (isOver || mine !== attempt || hasGap) return;
+        if (isOver || ownAttempt !== attempt || hasGap) return;
         hasBegun = true;
         onChange(change);
       };
       server.toMember(member, { start, lane }, arrive, () => {
         hasGap = true;
-        if (mine === attempt) broken(NOTICE_MS, 'something was missed');
+        if (ownAttempt === attempt) broken(NOTICE_MS, 'something was missed');
       });
     };
     endAtServer = server.bucket.onWrite((write) => {
       if (!write.key.startsWith(prefix)) return;
       server.afterLag(lag, () => {
-        if (mine === attempt && server.bucket.isLast(write)) tell(changeOf(write));
+        if (ownAttempt === attempt && server.bucket.isLast(write)) deliver(changeOf(write));
       });
     });
-    tell({ kind: 'begin' });
-    for (const entry of server.bucket.entries(prefix)) tell({ kind: 'entry', ...entry });
-    tell({ kind: 'caught-up' });
+    deliver({ kind: 'begin' });
+    for (const entry of server.bucket.entries(prefix)) deliver({ kind: 'entry', ...entry });
+    deliver({ kind: 'caught-up' });
   };
 
   const listener: ConnectionListener = {

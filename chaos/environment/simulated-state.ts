@@ -45,7 +45,7 @@ export interface SimulatedState {
   /** Heals all partitions and brings the server back. */
   readonly heal: () => void;
   /** Reports every write when it is applied, in order, for checkers. */
-  readonly onWrite: (tell: (write: BucketWrite) => void) => () => void;
+  readonly onWrite: (listener: (write: BucketWrite) => void) => () => void;
   readonly counts: {
     requests: number;
     requestsLost: number;
@@ -73,7 +73,7 @@ export function simulatedState(time: SimulatedTime, random: Random): SimulatedSt
     setDown: (isDown) => server.setDown(isDown),
     crash: (lostWrites) => server.crash(lostWrites),
     heal: () => server.heal(),
-    onWrite: (tell) => server.bucket.onWrite(tell),
+    onWrite: (listener) => server.bucket.onWrite(listener),
     join: (name, life) =>
       connection(server, { name, life, requests: emptyLane(), answers: emptyLane() }),
   };

@@ -6,7 +6,7 @@ import type { ByteStream, Random } from '../../contracts/index.ts';
 import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
 
-export interface Way {
+export interface StreamNetwork {
   readonly time: SimulatedTime;
   readonly random: Random;
   readonly delayMs: () => number;
@@ -25,15 +25,15 @@ export interface StreamPair {
   /** Closes both ends and loses the data in transit. */
   readonly break: () => void;
   /** Delivers the data that was held back by a cut that has healed. */
-  readonly goOn: () => void;
-  readonly onEnd: (tell: () => void) => void;
+  readonly releaseHeld: () => void;
+  readonly onEnd: (listener: () => void) => void;
 }
 
 /** The fraction of writes that arrive in two chunks. */
 const SPLIT_RATIO = 0.2;
 
-export function streamPair(way: Way, parties: readonly [Party, Party]): StreamPair {
-  const { time, random, isCut, delayMs, tookMs } = way;
+export function streamPair(network: StreamNetwork, parties: readonly [Party, Party]): StreamPair {
+  const { time, random, isCut, delayMs, tookMs } = network;
   const onEnd: (() => void)[] = [];
   let isBroken = false;
   const sides = [new Side(parties[0].life), new Side(parties[1].life)] as const;
@@ -58,7 +58,7 @@ export function streamPair(way: Way, parties: readonly [Party, Party]): StreamPa
   };
   const ended = (): void => {
     if (sides.some(({ isOpen }) => isOpen)) return;
-    for (const tell of onEnd.splice(0)) tell();
+    for (const listener of onEnd.splice(0)) listener();
   };
   const breakBoth = (): void => {
     isBroken = true;
@@ -98,14 +98,14 @@ export function streamPair(way: Way, parties: readonly [Party, Party]): StreamPa
   return {
     ends: [end(0), end(1)],
     break: breakBoth,
-    goOn: () => {
+    releaseHeld: () => {
       for (const to of [0, 1] as const) {
         if (isCut(parties[to === 0 ? 1 : 0].member, parties[to].member)) continue;
         for (const what of held[to].splice(0)) what();
       }
     },
-    onEnd: (tell) => {
-      onEnd.push(tell);
+    onEnd: (listener) => {
+      onEnd.push(listener);
     },
   };
 }
@@ -144,7 +144,7 @@ class Side {
     this.isOpen = false;
     time.timers.immediate(() =>
       this.life.act(() => {
-        for (const tell of this.closed.splice(0)) tell();
+        for (const listener of this.closed.splice(0)) listener();
       }),
     );
   }

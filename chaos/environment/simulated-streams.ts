@@ -13,7 +13,7 @@ import {
 } from '../../contracts/index.ts';
 import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
-import { type StreamPair, streamPair, type Way } from './simulated-stream-pair.ts';
+import { type StreamNetwork, type StreamPair, streamPair } from './simulated-stream-pair.ts';
 
 export interface SimulatedStreams {
   /**
@@ -57,7 +57,7 @@ export function simulatedStreams(time: SimulatedTime, random: Random): Simulated
   let [opened, ports, folderCount, longestMs] = [0, FIRST_PORT, 0, 0];
 
   const isCut = (from: string, to: string): boolean => cuts.has(`${from}>${to}`);
-  const way: Way = {
+  const network: StreamNetwork = {
     time,
     random,
     isCut,
@@ -77,7 +77,7 @@ export function simulatedStreams(time: SimulatedTime, random: Random): Simulated
   };
 
   /** Handles the listener's side of the handshake, for which the dialler is waiting. */
-  const greet = (
+  const handshake = (
     dialler: { readonly member: string; readonly life: SimulatedLife },
     place: string,
     { kind, name, key }: { kind: StreamAddress['kind']; name: string; key: Uint8Array },
@@ -91,7 +91,7 @@ export function simulatedStreams(time: SimulatedTime, random: Random): Simulated
       if (listeners.get(place) !== listener || !dialler.life.isAlive) return answer(undefined);
       const wanted = kind === 'tls' ? keyOf(name) : key;
       if (!wanted || Buffer.compare(wanted, key) !== 0) return answer(undefined);
-      const pair = streamPair(way, [dialler, { member, life }]);
+      const pair = streamPair(network, [dialler, { member, life }]);
       opened++;
       for (const set of [pairs, listener.pairs]) {
         set.add(pair);
@@ -143,17 +143,19 @@ export function simulatedStreams(time: SimulatedTime, random: Random): Simulated
           if (isOver) return pair?.break();
           isOver = true;
           timeout.cancel();
-          const endpoint = shown(address);
+          const endpoint = formatAddress(address);
           const found = pair
             ? success(pair.ends[0])
             : failure('NODE_UNREACHABLE', { endpoint, reason });
-          timers.after(way.delayMs(), () => life.act(() => resolve(found)));
+          timers.after(network.delayMs(), () => life.act(() => resolve(found)));
         };
         const timeout = timers.after(DIAL_TIMEOUT_MS, () =>
           end(undefined, `no answer in ${DIAL_TIMEOUT_MS} ms`),
         );
-        const greeting = { kind: address.kind, name, key };
-        timers.after(way.delayMs(), () => greet({ member, life }, placeOf(address), greeting, end));
+        const hello = { kind: address.kind, name, key };
+        timers.after(network.delayMs(), () =>
+          handshake({ member, life }, placeOf(address), hello, end),
+        );
         return promise;
       },
     };
@@ -172,12 +174,12 @@ export function simulatedStreams(time: SimulatedTime, random: Random): Simulated
         isOver = true;
         if (count > 1) cuts.set(path, count - 1);
         else cuts.delete(path);
-        for (const pair of [...pairs]) pair.goOn();
+        for (const pair of [...pairs]) pair.releaseHeld();
       };
     },
     heal: () => {
       cuts.clear();
-      for (const pair of [...pairs]) pair.goOn();
+      for (const pair of [...pairs]) pair.releaseHeld();
     },
     breakAll: () => {
       for (const pair of [...pairs]) pair.break();
@@ -187,10 +189,11 @@ export function simulatedStreams(time: SimulatedTime, random: Random): Simulated
   };
 }
 
-const shown = (address: StreamAddress): string =>
+const formatAddress = (address: StreamAddress): string =>
   address.kind === 'unix' ? `unix:${address.path}` : `${address.host}:${address.port}`;
 
 function unavailable(address: StreamAddress, reason: string): Result<never> {
-  const [host, port] = address.kind === 'unix' ? [shown(address), 0] : [address.host, address.port];
+  const [host, port] =
+    address.kind === 'unix' ? [formatAddress(address), 0] : [address.host, address.port];
   return failure('PORT_UNAVAILABLE', { host, port, reason });
 }

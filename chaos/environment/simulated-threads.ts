@@ -172,7 +172,7 @@ function channelEnds(
         const close = (): void => {
           if (!side.isOpen) return;
           hangUp();
-          time.timers.immediate(() => side.tellClosed('this end closed'));
+          time.timers.immediate(() => side.notifyClosed('this end closed'));
         };
         owner.onDeath(hangUp);
         return {
@@ -219,10 +219,10 @@ class Side {
   hangUp(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
-    this.tellClosed('the other end closed');
+    this.notifyClosed('the other end closed');
   }
 
-  tellClosed(reason: string): void {
+  notifyClosed(reason: string): void {
     this.#owner?.act(() => this.closed?.(reason));
   }
 }

@@ -43,7 +43,7 @@ export interface BreakableNode {
 }
 
 /** The environment that faults act on, in a live or a simulated cluster. */
-export interface FaultWorld {
+export interface FaultEnvironment {
   readonly network: {
     /** Adds a network toxic. Returns a function that removes it. */
     readonly add: (toxic: Toxic) => () => void;
@@ -69,10 +69,10 @@ export interface FaultWorld {
   /** Tells the checkers that messages may be lost from now on. */
   readonly loss: (what: string) => void;
   /** Controls that exist only in a simulation. */
-  readonly simulated?: SimulatedParts;
+  readonly simulated?: SimulatedControls;
 }
 
-export interface SimulatedParts {
+export interface SimulatedControls {
   readonly state: SimulatedNetwork['state'];
   /** Whether the shared state is unreplicated and can therefore lose acknowledged writes. */
   readonly isStateForgetful: boolean;
@@ -114,7 +114,7 @@ export interface Fault {
    * nothing to revert.
    */
   readonly inject: (
-    world: FaultWorld,
+    world: FaultEnvironment,
     target: Target,
     attributes: Attributes,
     forMs: number,

@@ -4,7 +4,7 @@
 import Type from 'typebox';
 import { between, type Fault } from './fault.ts';
 
-const WAKES_MS = 200;
+const RESUME_MS = 200;
 
 export const loseWrites: Fault = {
   name: 'lose-writes',
@@ -45,7 +45,7 @@ export const loseWrites: Fault = {
     return () => {
       isOver = true;
       network.setServerDown(false);
-      if (wake) later(random.next() * WAKES_MS, wake);
+      if (wake) later(random.next() * RESUME_MS, wake);
     };
   },
 };

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { between, type Fault, share } from './fault.ts';
 
-const QUICK = { jitterMs: 0.5, watchLagMs: 0, requestLoss: 0, answerLoss: 0 };
+const HEALTHY = { jitterMs: 0.5, watchLagMs: 0, requestLoss: 0, answerLoss: 0 };
 
 export const slowState: Fault = {
   name: 'slow-state',
@@ -28,6 +28,6 @@ export const slowState: Fault = {
   inject: ({ simulated }, _target, attributes) => {
     if (!simulated) return undefined;
     Object.assign(simulated.state.faults, attributes);
-    return () => void Object.assign(simulated.state.faults, QUICK);
+    return () => void Object.assign(simulated.state.faults, HEALTHY);
   },
 };

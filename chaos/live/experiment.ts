@@ -19,8 +19,8 @@ import { FAULTS } from '../faults/fault-table.ts';
 import type { FaultPlan } from '../plans/fault-plan.ts';
 import { runSchedule } from '../plans/fault-runner.ts';
 import { type FaultEvent, scheduleWith } from '../plans/fault-schedule.ts';
-import { figuresOf, targetIn } from './report.ts';
-import { type LiveNode, LiveWorld, type LiveWorldParts, plannedId } from './world.ts';
+import { statsOf, targetIn } from './report.ts';
+import { LiveEnvironment, type LiveEnvironmentParts, type LiveNode, plannedId } from './world.ts';
 
 /** The outcome of an ask or a run, as its caller saw it. */
 export type Answer = 'answered' | 'failed' | 'unknown';
@@ -49,7 +49,7 @@ export interface RunEnd {
 }
 
 export interface ExperimentParts
-  extends Omit<LiveWorldParts, 'random' | 'onRefused' | 'experiment' | 'intent'> {
+  extends Omit<LiveEnvironmentParts, 'random' | 'onRefused' | 'experiment' | 'intent'> {
   /** Generates run IDs, which must not depend on the seed. */
   readonly random: Random;
   /** Starts a run and waits until it finishes or its outcome becomes unknown. */
@@ -63,7 +63,7 @@ export interface ExperimentParts
   readonly tell: (what: string) => void;
 }
 
-export interface ExperimentWish {
+export interface ExperimentOptions {
   readonly plan: FaultPlan;
   readonly seed: number;
   /** The length of the fault phase. */
@@ -129,16 +129,16 @@ const WARM_MS = 3_000;
 const BASELINE_MS = 5_000;
 const ASK_EVERY_MS = 250;
 const ASK_MS = 2_000;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 const ALERTS_MS = 1_000;
 /** Consecutive healthy checks that establish the steady state. */
 const STEADY_ROUNDS = 3;
 const STOP_SPAN_MS = 5_000;
 const STOP_RUNS_MIN = 10;
-const TAKE_MS = 1_000;
-const TAKE_TRIES = 7;
+const ACQUIRE_RETRY_MS = 1_000;
+const ACQUIRE_RETRIES = 7;
 const SAMPLES_MAX = 200_000;
-const SAID_MAX = 1_000;
+const MESSAGES_MAX = 1_000;
 /** In-flight runs are capped at this many seconds of load. */
 const IN_FLIGHT_S = 10;
 const FOUND_MS = 30_000;
@@ -154,7 +154,7 @@ export const simulatedOnly = ({ faults = [], draw }: FaultPlan): readonly string
  * same one.
  */
 export function liveSchedule(
-  { plan, seed, forMs }: Pick<ExperimentWish, 'plan' | 'seed' | 'forMs'>,
+  { plan, seed, forMs }: Pick<ExperimentOptions, 'plan' | 'seed' | 'forMs'>,
   nodes: readonly Pick<LiveNode, 'threads'>[],
 ): readonly FaultEvent[] {
   const threads = [
@@ -169,7 +169,7 @@ export function liveSchedule(
   return scheduleWith(plan, layout, seed);
 }
 
-const WORDS = { failed: 'failed', unknown: 'has an unknown outcome' } as const;
+const OUTCOME_TEXT = { failed: 'failed', unknown: 'has an unknown outcome' } as const;
 const percent = (share: number): string => `${Math.round(share * 1_000) / 10} %`;
 
 function describeFailures(codes: readonly string[], report: ExperimentReport): string {
@@ -177,7 +177,7 @@ function describeFailures(codes: readonly string[], report: ExperimentReport): s
     ([code, all]) => `${all.length} ${code}`,
   );
   const runs = codes.length === 1 ? '1 run' : `${codes.length} runs`;
-  const { count, answered } = figuresOf(report, 'run', 'before');
+  const { count, answered } = statsOf(report, 'run', 'before');
   const advice =
     count > answered
       ? `${count - answered} did not succeed before the first fault, so the cluster was already unhealthy`
@@ -188,14 +188,14 @@ function describeFailures(codes: readonly string[], report: ExperimentReport): s
 /** One experiment, from the initial health check to the report. */
 export class Experiment {
   readonly #parts: ExperimentParts;
-  readonly #wish: ExperimentWish;
+  readonly #options: ExperimentOptions;
   readonly #samples: Sample[] = [];
   /** Runs whose end the load has not seen: they are still open, or their connection was lost. */
   readonly #unknown = new Set<RunId>();
   /** The code of each run that failed. Samples are capped, so the verdict cannot rely on them. */
   readonly #failures = new Map<RunId, string>();
   readonly #alerts = new Map<string, number>();
-  readonly #said: { readonly atMs: number; readonly what: string }[] = [];
+  readonly #messages: { readonly atMs: number; readonly what: string }[] = [];
   readonly #startedMs: number;
   readonly #open = new Set<Promise<void>>();
   /** The reason for stopping early. */
@@ -206,15 +206,15 @@ export class Experiment {
   #runsOpen = 0;
   #refusal: SkeinError | undefined;
   /** This experiment has exclusive use of the nodes' fault injection. */
-  #isTaken = false;
+  #isAcquired = false;
   /** The most recent problem that a health check found. */
-  #lastWrong = '';
+  #lastProblem = '';
   /** The start and end of the fault phase. */
-  #broken: { readonly begunMs: number; healedMs?: number } | undefined;
+  #faultPhase: { readonly begunMs: number; healedMs?: number } | undefined;
   readonly #startedAtMs: number;
 
-  constructor(wish: ExperimentWish, parts: ExperimentParts) {
-    this.#wish = wish;
+  constructor(options: ExperimentOptions, parts: ExperimentParts) {
+    this.#options = options;
     this.#parts = parts;
     this.#startedMs = parts.clock.monotonicMs();
     this.#startedAtMs = parts.clock.wallMs();
@@ -226,46 +226,48 @@ export class Experiment {
 
   async run(): Promise<ExperimentReport> {
     const { random } = this.#parts;
-    const tell = this.#tell;
-    tell('checking that the cluster is healthy');
-    let ill = await this.#whatIsWrong(this.#healMs);
+    const progress = this.#progress;
+    progress('checking that the cluster is healthy');
+    let problem = await this.#findProblem(this.#healMs);
     // Checks again, because one lost ask does not make the cluster unhealthy.
-    if (ill !== undefined) ill = await this.#whatIsWrong(this.#healMs);
+    if (problem !== undefined) problem = await this.#findProblem(this.#healMs);
     const notStarted = (reason: string) =>
       this.#report({ verdict: 'not started', reasons: [reason] });
-    if (ill !== undefined) return notStarted(ill);
-    const world = new LiveWorld({
+    if (problem !== undefined) return notStarted(problem);
+    const environment = new LiveEnvironment({
       ...this.#parts,
-      random: seededRandom(this.#wish.seed).fork('faults'),
+      random: seededRandom(this.#options.seed).fork('faults'),
       experiment: newRunId(random),
       intent: this.#intent(),
       onRefused: (why) => {
         this.#refusal = why;
-        if (this.#isTaken) this.#stop(why.message);
+        if (this.#isAcquired) this.#stop(why.message);
       },
     });
-    const refusal = await this.#take(world);
+    const refusal = await this.#acquire(environment);
     if (refusal) {
-      await world.end();
+      await environment.end();
       return notStarted(refusal.message);
     }
     await this.#beginLoad();
-    const { count, answered } = figuresOf(this.soFar(), 'run', 'before');
+    const { count, answered } = statsOf(this.soFar(), 'run', 'before');
     if (count > 0 && 2 * answered < count) {
-      await world.end();
+      await environment.end();
       return notStarted(`${count - answered} of ${count} runs failed before the first fault`);
     }
-    const broken = await this.#break(world);
-    tell('all faults reverted; waiting for recovery');
-    const recoveredAfterMs = await this.#recovery(broken.healedMs);
+    const faultPhase = await this.#injectFaults(environment);
+    progress('all faults reverted; waiting for recovery');
+    const recoveredAfterMs = await this.#recovery(faultPhase.healedMs);
     this.#isQuiet = true;
     await within(this.#parts.timers, FOUND_MS, Promise.all(this.#open));
     // Nodes that were down have restarted by now, so they can confirm too.
-    const confirmed = (await world.tell()).map((id) => this.#nameOf(id));
-    const hits = Object.fromEntries([...world.hits()].map(([id, of]) => [this.#nameOf(id), of]));
+    const confirmed = (await environment.sync()).map((id) => this.#nameOf(id));
+    const hits = Object.fromEntries(
+      [...environment.hits()].map(([id, of]) => [this.#nameOf(id), of]),
+    );
     const lost = await this.#lost();
     const report = this.#report({
-      ...broken,
+      ...faultPhase,
       recoveredAfterMs,
       confirmed,
       hits,
@@ -273,35 +275,35 @@ export class Experiment {
       verdict: 'passed',
       reasons: [],
     });
-    const { verdict, reasons } = this.#judge(report);
-    const lapsed = Math.round(world.lapsedMs() / 1_000);
+    const { verdict, reasons } = this.#verdictOf(report);
+    const lapsed = Math.round(environment.lapsedMs() / 1_000);
     const gap = `this command was paused for ${lapsed} s, so its faults expired during that time`;
     return { ...report, verdict, reasons: lapsed > 0 ? [...reasons, gap] : reasons };
   }
 
-  readonly #tell = (what: string): void => {
-    if (this.#said.length < SAID_MAX) this.#said.push({ atMs: this.#nowMs(), what });
+  readonly #progress = (what: string): void => {
+    if (this.#messages.length < MESSAGES_MAX) this.#messages.push({ atMs: this.#nowMs(), what });
     this.#parts.tell(what);
   };
 
   /** Returns the interim report of a running experiment. */
   soFar(): ExperimentReport {
     const nowMs = this.#nowMs();
-    const { begunMs = nowMs, healedMs = nowMs } = this.#broken ?? {};
-    const faults = this.#broken ? this.#faultsUntil(begunMs, healedMs) : [];
+    const { begunMs = nowMs, healedMs = nowMs } = this.#faultPhase ?? {};
+    const faults = this.#faultPhase ? this.#faultsUntil(begunMs, healedMs) : [];
     return this.#report({ verdict: 'under way', reasons: [], begunMs, healedMs, faults });
   }
 
   /** Summarizes the whole experiment for the nodes' policy check. */
   #intent(): FaultIntent {
     const { nodes } = this.#parts;
-    const schedule = liveSchedule(this.#wish, nodes);
+    const schedule = liveSchedule(this.#options, nodes);
     const touched = new Set(schedule.flatMap(({ target }) => target.match(/n-\d+/g) ?? []));
     const isAll = schedule.some(({ target }) => target === 'cluster');
     return {
       faults: [...new Set(schedule.map(({ fault }) => fault))],
       nodes: isAll ? nodes.length : touched.size,
-      forMs: Math.round(this.#wish.forMs),
+      forMs: Math.round(this.#options.forMs),
     };
   }
 
@@ -309,67 +311,70 @@ export class Experiment {
    * Acquires the nodes, which may be in another experiment or have faults disabled. A killed
    * experiment's lease expires after five seconds.
    */
-  async #take(world: LiveWorld): Promise<SkeinError | undefined> {
-    for (let tries = TAKE_TRIES; ; tries--) {
+  async #acquire(environment: LiveEnvironment): Promise<SkeinError | undefined> {
+    for (let tries = ACQUIRE_RETRIES; ; tries--) {
       this.#refusal = undefined;
-      await world.tell();
+      await environment.sync();
       const refusal = this.#refusal as SkeinError | undefined;
-      this.#isTaken = refusal === undefined;
+      this.#isAcquired = refusal === undefined;
       if (refusal?.code !== 'FAULTS_UNDER_WAY' || tries === 0) return refusal;
-      if (tries === TAKE_TRIES) this.#tell(`${refusal.message}: waiting for its lease to expire`);
-      await this.#wait(TAKE_MS);
+      if (tries === ACQUIRE_RETRIES)
+        this.#progress(`${refusal.message}: waiting for its lease to expire`);
+      await this.#wait(ACQUIRE_RETRY_MS);
     }
   }
 
   /** Injects the plan's faults and then reverts them. */
-  async #break(
-    world: LiveWorld,
+  async #injectFaults(
+    environment: LiveEnvironment,
   ): Promise<Pick<ExperimentReport, 'begunMs' | 'healedMs' | 'faults'>> {
     const { nodes, alerts } = this.#parts;
-    const tell = this.#tell;
-    const { forMs } = this.#wish;
-    const schedule = liveSchedule(this.#wish, nodes);
+    const progress = this.#progress;
+    const { forMs } = this.#options;
+    const schedule = liveSchedule(this.#options, nodes);
     // Ignores numbers, so that an alert with a changing count is recorded once.
     const nameOf = (what: string): string => what.replace(/\b\d+\b/g, '0');
     const known = new Set((await alerts()).map(nameOf));
-    this.#each(ALERTS_MS, async () => {
+    this.#every(ALERTS_MS, async () => {
       for (const what of await alerts()) {
         if (!known.has(nameOf(what))) this.#alerts.set(what, this.#nowMs());
         known.add(nameOf(what));
       }
     });
     const begunMs = this.#nowMs();
-    this.#broken = { begunMs };
+    this.#faultPhase = { begunMs };
     const count = schedule.length === 1 ? '1 fault' : `${schedule.length} faults`;
-    tell(`${count} in ${Math.round(forMs / 1_000)} s`);
-    const faults = runSchedule(schedule, world, (what) =>
-      tell(targetIn({ nodes: this.#names() }, what)),
+    progress(`${count} in ${Math.round(forMs / 1_000)} s`);
+    const faults = runSchedule(schedule, environment, (what) =>
+      progress(targetIn({ nodes: this.#names() }, what)),
     );
-    await this.#rest(forMs);
+    await this.#waitUnlessStopped(forMs);
     faults.heal();
-    await world.end();
+    await environment.end();
     const healedMs = this.#nowMs();
-    this.#broken = { begunMs, healedMs };
+    this.#faultPhase = { begunMs, healedMs };
     return { begunMs, healedMs, faults: this.#faultsUntil(begunMs, healedMs) };
   }
 
   #faultsUntil(begunMs: number, healedMs: number): readonly FaultRecord[] {
-    return liveSchedule(this.#wish, this.#parts.nodes).flatMap((event): readonly FaultRecord[] => {
-      const atMs = begunMs + event.atMs;
-      const untilMs = Math.min(atMs + event.forMs, healedMs);
-      return atMs < healedMs ? [{ ...event, atMs, untilMs }] : [];
-    });
+    return liveSchedule(this.#options, this.#parts.nodes).flatMap(
+      (event): readonly FaultRecord[] => {
+        const atMs = begunMs + event.atMs;
+        const untilMs = Math.min(atMs + event.forMs, healedMs);
+        return atMs < healedMs ? [{ ...event, atMs, untilMs }] : [];
+      },
+    );
   }
 
-  #judge(report: ExperimentReport): Pick<ExperimentReport, 'verdict' | 'reasons'> {
+  #verdictOf(report: ExperimentReport): Pick<ExperimentReport, 'verdict' | 'reasons'> {
     const { recoveredAfterMs, lost, hits, faults } = report;
-    const { failedShare = 1, p99Ms = Number.POSITIVE_INFINITY } = this.#wish.plan.expect ?? {};
-    const { count, answered, p99Ms: slowestMs } = figuresOf(report, 'run', 'during');
+    const { failedShare = 1, p99Ms = Number.POSITIVE_INFINITY } = this.#options.plan.expect ?? {};
+    const { count, answered, p99Ms: slowestMs } = statsOf(report, 'run', 'during');
     const failed = count === 0 ? 0 : 1 - answered / count;
     const bad = [
       ...(recoveredAfterMs === null
         ? [
-            `the cluster did not recover within ${this.#healMs / 1_000} s: ${this.#lastWrong} (run skein status to check the nodes)`,
+            `the cluster did not recover within ${this.#healMs / 1_000} s: ${this.#lastProblem} (run skein status to check the nodes)`,
           ]
         : []),
       ...(lost.length > 0 ? [`the outcome of ${lost.length} runs is unknown`] : []),
@@ -385,7 +390,7 @@ export class Experiment {
     if (bad.length > 0) return { verdict: 'failed', reasons: [...this.#whyStopped(), ...bad] };
     if (this.#stopped !== undefined) return { verdict: 'stopped', reasons: this.#whyStopped() };
     // A plan that states no share of failed runs allows none.
-    if (this.#wish.plan.expect?.failedShare === undefined && this.#failures.size > 0)
+    if (this.#options.plan.expect?.failedShare === undefined && this.#failures.size > 0)
       return {
         verdict: 'failed',
         reasons: [describeFailures([...this.#failures.values()], report)],
@@ -404,13 +409,13 @@ export class Experiment {
   }
 
   get #healMs(): number {
-    return this.#wish.plan.rollback?.withinMs ?? HEAL_MS;
+    return this.#options.plan.rollback?.withinMs ?? HEAL_MS;
   }
 
   #report(
     found: Pick<ExperimentReport, 'verdict' | 'reasons'> & Partial<ExperimentReport>,
   ): ExperimentReport {
-    const { plan, seed, forMs } = this.#wish;
+    const { plan, seed, forMs } = this.#options;
     return {
       title: plan.title,
       seed,
@@ -426,7 +431,7 @@ export class Experiment {
       lost: [],
       alerts: [...this.#alerts].map(([what, atMs]) => ({ what, atMs })),
       by: this.#parts.by,
-      said: [...this.#said],
+      said: [...this.#messages],
       samples: this.#samples,
       ...found,
     };
@@ -436,27 +441,27 @@ export class Experiment {
 
   /** Starts the load. Resolves when the baseline has been measured. */
   async #beginLoad(): Promise<void> {
-    const { rate } = this.#wish;
-    for (const node of this.#parts.nodes) this.#each(ASK_EVERY_MS, () => this.#askFrom(node));
+    const { rate } = this.#options;
+    for (const node of this.#parts.nodes) this.#every(ASK_EVERY_MS, () => this.#askFrom(node));
     if (rate === 0) return;
-    this.#each(1_000 / rate, () => this.#oneRun());
+    this.#every(1_000 / rate, () => this.#oneRun());
     this.#isWarm = false;
-    await this.#rest(WARM_MS);
+    await this.#waitUnlessStopped(WARM_MS);
     this.#isWarm = true;
-    await this.#rest(BASELINE_MS);
+    await this.#waitUnlessStopped(BASELINE_MS);
   }
 
-  #each(everyMs: number, what: () => Promise<void>): void {
+  #every(everyMs: number, what: () => Promise<void>): void {
     if (this.#isQuiet) return;
     const doing = what();
     this.#open.add(doing);
     void doing.finally(() => this.#open.delete(doing));
-    this.#parts.timers.after(everyMs, () => this.#each(everyMs, what));
+    this.#parts.timers.after(everyMs, () => this.#every(everyMs, what));
   }
 
   async #oneRun(): Promise<void> {
     // Unbounded load on an unresponsive cluster would keep it from recovering.
-    if (this.#runsOpen >= IN_FLIGHT_S * this.#wish.rate) return;
+    if (this.#runsOpen >= IN_FLIGHT_S * this.#options.rate) return;
     const runId = newRunId(this.#parts.random);
     const atMs = this.#nowMs();
     this.#runsOpen++;
@@ -466,7 +471,7 @@ export class Experiment {
     if (end.answer !== 'unknown') this.#unknown.delete(runId);
     if (this.#isWarm) this.#noteFailure(runId, end);
     this.#add({ atMs, what: 'run', elapsedMs: this.#nowMs() - atMs, runId, ...end });
-    this.#judgeRuns();
+    this.#checkStopCondition();
   }
 
   async #askFrom(node: LiveNode): Promise<void> {
@@ -486,14 +491,14 @@ export class Experiment {
   }
 
   /** Stops the experiment when more runs fail than the plan's `stopWhen` allows. */
-  #judgeRuns(): void {
-    const share = this.#wish.plan.stopWhen?.failedShare;
+  #checkStopCondition(): void {
+    const share = this.#options.plan.stopWhen?.failedShare;
     if (share === undefined) return;
     const sinceMs = this.#nowMs() - STOP_SPAN_MS;
-    const lately = this.#samples.filter(({ what, atMs }) => what === 'run' && atMs >= sinceMs);
-    const bad = lately.filter(({ answer }) => answer !== 'answered');
-    if (lately.length >= STOP_RUNS_MIN && bad.length > share * lately.length)
-      this.#stop(`${bad.length} of the last ${lately.length} runs did not succeed`);
+    const recent = this.#samples.filter(({ what, atMs }) => what === 'run' && atMs >= sinceMs);
+    const bad = recent.filter(({ answer }) => answer !== 'answered');
+    if (recent.length >= STOP_RUNS_MIN && bad.length > share * recent.length)
+      this.#stop(`${bad.length} of the last ${recent.length} runs did not succeed`);
   }
 
   // Steady state
@@ -502,17 +507,17 @@ export class Experiment {
    * Returns the first problem found, or undefined if every node answers every other and a run
    * succeeds.
    */
-  async #whatIsWrong(limitMs: number): Promise<string | undefined> {
-    const found = await within(this.#parts.timers, limitMs, this.#look());
-    const wrong =
+  async #findProblem(limitMs: number): Promise<string | undefined> {
+    const found = await within(this.#parts.timers, limitMs, this.#checkHealth());
+    const problem =
       found === 'late' ? `the health check timed out after ${Math.round(limitMs)} ms` : found;
-    if (wrong !== undefined) this.#lastWrong = wrong;
-    return wrong;
+    if (problem !== undefined) this.#lastProblem = problem;
+    return problem;
   }
 
-  async #look(): Promise<string | undefined> {
+  async #checkHealth(): Promise<string | undefined> {
     const { nodes, run, random } = this.#parts;
-    const timeoutMs = this.#wish.plan.steadyState?.answersWithinMs ?? STEADY_MS;
+    const timeoutMs = this.#options.plan.steadyState?.answersWithinMs ?? STEADY_MS;
     const asked = nodes.map(async (node): Promise<string | undefined> => {
       if (node.pid() === undefined) return `${node.name} is not running`;
       const others = nodes.flatMap(({ id }) => (id === node.id ? [] : id));
@@ -522,10 +527,12 @@ export class Experiment {
       const name = nodes.find(({ id }) => id === silent?.node)?.name;
       return silent && `${name} does not answer ${node.name} within ${timeoutMs} ms`;
     });
-    const wrong = (await Promise.all(asked)).find((each) => each !== undefined);
-    if (wrong !== undefined) return wrong;
+    const problem = (await Promise.all(asked)).find((each) => each !== undefined);
+    if (problem !== undefined) return problem;
     const end = await run(newRunId(random));
-    return end.answer === 'answered' ? undefined : `a run ${WORDS[end.answer]}: ${end.why ?? ''}`;
+    return end.answer === 'answered'
+      ? undefined
+      : `a run ${OUTCOME_TEXT[end.answer]}: ${end.why ?? ''}`;
   }
 
   async #recovery(healedMs: number): Promise<number | null> {
@@ -536,11 +543,11 @@ export class Experiment {
       // A cluster that is healthy at the deadline gets extra time to complete the consecutive
       // checks.
       if (leftMs <= 0 && rounds === 0) return null;
-      const isGood = (await this.#whatIsWrong(Math.max(leftMs, STEADY_MS))) === undefined;
+      const isGood = (await this.#findProblem(Math.max(leftMs, STEADY_MS))) === undefined;
       goodSinceMs = isGood ? (goodSinceMs ?? beganMs) : undefined;
       rounds = isGood ? rounds + 1 : 0;
       if (goodSinceMs !== undefined && rounds >= STEADY_ROUNDS) return goodSinceMs - healedMs;
-      await this.#wait(LOOK_MS);
+      await this.#wait(POLL_MS);
     }
   }
 
@@ -570,7 +577,7 @@ export class Experiment {
   #wake: (() => void) | undefined;
 
   /** Waits for `ms` or until the experiment is stopped. */
-  async #rest(ms: number): Promise<void> {
+  async #waitUnlessStopped(ms: number): Promise<void> {
     if (this.#stopped !== undefined) return;
     const { promise: stopped, resolve } = Promise.withResolvers<void>();
     this.#wake = resolve;
@@ -579,7 +586,7 @@ export class Experiment {
 
   #stop(why: string): void {
     // After the fault phase only the recovery check remains, so there is nothing to stop.
-    if (this.#broken?.healedMs !== undefined) return;
+    if (this.#faultPhase?.healedMs !== undefined) return;
     this.#stopped ??= why;
     this.#wake?.();
   }

@@ -5,7 +5,7 @@
 import type { Answer, ExperimentReport, FaultRecord, Sample } from './experiment.ts';
 
 /** Statistics of the asks or runs in one phase of an experiment. */
-export interface Figures {
+export interface PhaseStats {
   readonly count: number;
   readonly answered: number;
   readonly failed: number;
@@ -19,11 +19,11 @@ export type Phase = 'before' | 'during' | 'after';
 export const PHASES: readonly Phase[] = ['before', 'during', 'after'];
 
 /** Returns the outcome counts and latency percentiles of one phase. */
-export function figuresOf(
+export function statsOf(
   { samples, begunMs, healedMs }: Pick<ExperimentReport, 'samples' | 'begunMs' | 'healedMs'>,
   what: Sample['what'],
   phase: Phase,
-): Figures {
+): PhaseStats {
   const phaseOf = ({ atMs }: Sample): Phase =>
     atMs < begunMs ? 'before' : atMs < healedMs ? 'during' : 'after';
   const own = samples.filter((sample) => sample.what === what && phaseOf(sample) === phase);
@@ -61,9 +61,9 @@ const ms = (value: number | null): string =>
       ? `${(value / 1_000).toFixed(1)} s`
       : `${value.toFixed(0)} ms`;
 /** Formats a recovery time. It reads "immediately after" if the first check already passed. */
-export const soon = (value: number): string =>
-  value < AT_ONCE_MS ? 'immediately after' : `${ms(value)} after`;
-const AT_ONCE_MS = 50;
+export const describeRecovery = (value: number): string =>
+  value < IMMEDIATE_MS ? 'immediately after' : `${ms(value)} after`;
+const IMMEDIATE_MS = 50;
 const seconds = (value: number): string => (value / 1_000).toFixed(1);
 
 /** Replaces the schedule's node names in `target` with the cluster's. */
@@ -71,7 +71,7 @@ export const targetIn = ({ nodes }: Pick<ExperimentReport, 'nodes'>, target: str
   target.replace(/n-\d+/g, (planned) => nodes[planned] ?? planned);
 
 /** Formats the success rate as a percentage. */
-export const shareOf = ({ answered, count }: Figures): string =>
+export const successRateOf = ({ answered, count }: PhaseStats): string =>
   count === 0 ? '-' : `${((100 * answered) / count).toFixed(answered === count ? 0 : 2)} %`;
 
 /** Renders the report as Markdown. `again` lists the commands that reproduce the experiment. */
@@ -80,13 +80,13 @@ export function markdownOf(report: ExperimentReport, again: readonly string[]): 
   const { begunMs } = report;
   const rows = (['run', 'ask'] as const).flatMap((what) =>
     PHASES.map((phase) => {
-      const found = figuresOf(report, what, phase);
+      const found = statsOf(report, what, phase);
       const { count, failed, unknown, p50Ms, p99Ms } = found;
       const name = what === 'run' ? 'runs' : 'asks between nodes';
-      return `| ${name} | ${phase} | ${count} | ${shareOf(found)} | ${failed} | ${unknown} | ${ms(p50Ms)} | ${ms(p99Ms)} |`;
+      return `| ${name} | ${phase} | ${count} | ${successRateOf(found)} | ${failed} | ${unknown} | ${ms(p50Ms)} | ${ms(p99Ms)} |`;
     }),
   );
-  const struck = Object.entries(hits).flatMap(([node, found]) =>
+  const hitRows = Object.entries(hits).flatMap(([node, found]) =>
     Object.entries(found).map(([what, count]) => `| ${node} | ${what} | ${count} |`),
   );
   return [
@@ -97,7 +97,7 @@ export function markdownOf(report: ExperimentReport, again: readonly string[]): 
     '',
     recoveredAfterMs === null
       ? 'Recovery was not confirmed.'
-      : `The cluster recovered ${soon(recoveredAfterMs)} the last fault. Rollback confirmed by: ${confirmed.join(', ') || 'no node'}.`,
+      : `The cluster recovered ${describeRecovery(recoveredAfterMs)} the last fault. Rollback confirmed by: ${confirmed.join(', ') || 'no node'}.`,
     '',
     ...alertsIn(report).map((line) => `- ${line}`),
     '',
@@ -116,9 +116,9 @@ export function markdownOf(report: ExperimentReport, again: readonly string[]): 
         `| ${seconds(fault.atMs - begunMs)} | ${seconds(fault.untilMs - begunMs)} | ${fault.fault} | ${targetIn(report, fault.target)} | ${attributesOf(fault)} |`,
     ),
     '',
-    ...(struck.length === 0
+    ...(hitRows.length === 0
       ? ['No node recorded a fault hit.']
-      : ['| node | fault effect | count |', '| --- | --- | --: |', ...struck]),
+      : ['| node | fault effect | count |', '| --- | --- | --: |', ...hitRows]),
     '',
     '## Worst runs',
     '',
@@ -155,9 +155,9 @@ const RIGHT = 12;
 const TOP = 28;
 const PLOT = 260;
 const LANE = 16;
-const LETTER = 7;
+const CHARACTER_WIDTH = 7;
 /** A label within this distance of the right edge is placed to the left of its line. */
-const LATE = 90;
+const LABEL_MARGIN = 90;
 const LANES_MAX = 12;
 const COLOURS: Readonly<Record<Answer, string>> = {
   answered: '#2a7f62',
@@ -174,7 +174,7 @@ const DOTS_MAX = 4_000;
  * Renders an SVG chart of latency over time. Each fault is a bar below the plot and a shaded band
  * in it.
  */
-export function pictureOf(report: ExperimentReport): string {
+export function chartOf(report: ExperimentReport): string {
   const { samples, faults, begunMs, healedMs, recoveredAfterMs } = report;
   const endMs = samples.reduce((last, { atMs }) => Math.max(last, atMs), Math.max(1, healedMs));
   const fromMs = samples.reduce((first, { atMs }) => Math.min(first, atMs), begunMs);
@@ -191,7 +191,7 @@ export function pictureOf(report: ExperimentReport): string {
   const text = (atX: number, atY: number, words: string, more = ''): string =>
     `<text x="${atX.toFixed(1)}" y="${atY.toFixed(1)}" ${more}>${escaped(words)}</text>`;
   const line = (atMs: number, words: string, row = 1): string => {
-    const isLate = x(atMs) > WIDTH - LATE;
+    const isLate = x(atMs) > WIDTH - LABEL_MARGIN;
     const place = isLate ? 'text-anchor="end" fill="#555"' : 'fill="#555"';
     return `<line x1="${x(atMs).toFixed(1)}" x2="${x(atMs).toFixed(1)}" y1="${TOP}" y2="${TOP + PLOT}" stroke="#555" stroke-dasharray="3 3"/>${text(x(atMs) + (isLate ? -3 : 3), TOP + 12 * row, words, place)}`;
   };
@@ -200,8 +200,8 @@ export function pictureOf(report: ExperimentReport): string {
   /** Labels a bar with its target if the text fits. */
   const named = (fault: FaultRecord, atY: number): readonly string[] => {
     const words = targetIn(report, fault.target);
-    const room = x(fault.untilMs) - x(fault.atMs);
-    return room < words.length * LETTER
+    const barWidth = x(fault.untilMs) - x(fault.atMs);
+    return barWidth < words.length * CHARACTER_WIDTH
       ? []
       : [text(x(fault.atMs) + 4, atY, words, 'fill="#fff" font-size="9"')];
   };
@@ -230,7 +230,7 @@ export function pictureOf(report: ExperimentReport): string {
       const top = TOP + PLOT + 24 + at * LANE;
       return [
         ...of.map((fault) => bar(fault, top, LANE - 5, '#5a5aa0')),
-        ...together(of).flatMap((fault) => named(fault, top + 9)),
+        ...mergeSimultaneous(of).flatMap((fault) => named(fault, top + 9)),
         text(x(of[0]?.atMs ?? 0) - 4, top + 9, name, 'text-anchor="end" fill="#333"'),
       ];
     }),
@@ -257,7 +257,7 @@ function ticksTo(endMs: number): readonly number[] {
 }
 
 /** Merges faults that have the same start and end into one record with all their targets. */
-function together(faults: readonly FaultRecord[]): readonly FaultRecord[] {
+function mergeSimultaneous(faults: readonly FaultRecord[]): readonly FaultRecord[] {
   const spans = new Map<string, FaultRecord>();
   for (const fault of faults) {
     const span = `${fault.atMs} ${fault.untilMs}`;

@@ -27,7 +27,7 @@ import {
   type FaultWish,
   type Reached,
 } from '../../runtime/index.ts';
-import type { BreakableNode, FaultWorld } from '../faults/fault.ts';
+import type { BreakableNode, FaultEnvironment } from '../faults/fault.ts';
 
 /** A node of a live cluster and the operations that an experiment can perform on it. */
 export interface LiveNode {
@@ -37,7 +37,7 @@ export interface LiveNode {
   readonly threads: readonly ThreadName[];
   /** Returns the current process ID, or undefined if the node is not running. */
   readonly pid: () => number | undefined;
-  readonly inject: (wish: FaultWish) => Promise<Result<FaultHits>>;
+  readonly inject: (request: FaultWish) => Promise<Result<FaultHits>>;
   readonly reach: (
     nodes: readonly NodeId[],
     timeoutMs: number,
@@ -46,7 +46,7 @@ export interface LiveNode {
   readonly hold: (forMs: number) => Promise<Result<unknown>>;
 }
 
-export interface LiveWorldParts {
+export interface LiveEnvironmentParts {
   /** The first node is `n-1` in a plan. */
   readonly nodes: readonly LiveNode[];
   /** Returns the process ID of nats-server if the cluster manages it. */
@@ -65,7 +65,7 @@ export interface LiveWorldParts {
 
 /** The renewal interval. A fault lease lasts five intervals. */
 const RENEW_MS = 1_000;
-const GONE_MS = 50;
+const EXIT_POLL_MS = 50;
 /** How long to wait for a busy node to acknowledge an announcement. */
 const ANNOUNCED_MS = 500;
 const REFUSALS: ReadonlySet<string> = new Set([
@@ -74,7 +74,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
   'POLICY_DENIED',
 ]);
 
-interface Broken {
+interface NodeFaults {
   readonly services: Set<ServiceFault>;
   /** Hung threads and when each hang ends. */
   readonly hung: Map<string, number>;
@@ -91,30 +91,30 @@ interface Broken {
 /** Returns the name that plans use for the node at an index: `n-1` for 0. */
 export const plannedId = (at: number): NodeId => `n-${at + 1}` as NodeId;
 
-export class LiveWorld implements FaultWorld {
+export class LiveEnvironment implements FaultEnvironment {
   readonly nodeIds: readonly NodeId[];
   readonly random: Random;
-  readonly network: FaultWorld['network'];
-  readonly #parts: LiveWorldParts;
+  readonly network: FaultEnvironment['network'];
+  readonly #parts: LiveEnvironmentParts;
   readonly #nodes: ReadonlyMap<NodeId, LiveNode>;
-  readonly #broken: ReadonlyMap<NodeId, Broken>;
+  readonly #faults: ReadonlyMap<NodeId, NodeFaults>;
   readonly #toxics = new Set<Toxic>();
   readonly #held = new Set<NodeId>();
   readonly #hits = new Map<NodeId | 'nats-server', FaultHits>();
-  readonly #said = new Map<NodeId, FaultHits>();
+  readonly #lastCounters = new Map<NodeId, FaultHits>();
   readonly #paused = new Set<PausedProcess>();
   #isOver = false;
   #sequence = 0;
   #renewedMs: number;
   #longestGapMs = 0;
 
-  constructor(parts: LiveWorldParts) {
+  constructor(parts: LiveEnvironmentParts) {
     this.#parts = parts;
     this.random = parts.random;
     this.#renewedMs = parts.clock.monotonicMs();
     this.#nodes = new Map(parts.nodes.map((node, at) => [plannedId(at), node]));
     this.nodeIds = [...this.#nodes.keys()];
-    this.#broken = new Map(
+    this.#faults = new Map(
       this.nodeIds.map((id) => [
         id,
         {
@@ -149,19 +149,19 @@ export class LiveWorld implements FaultWorld {
     const { hung, blows, filled } = this.#of(id);
     return {
       crash: () => {
-        this.#strike(id, 'processes killed');
+        this.#countHit(id, 'processes killed');
         void this.#hold(id)
           .then(() => this.#announce(id, 'its process is being killed'))
           // No fault may be applied after the rollback.
           .then(() => this.#isOver || signalProcess(pid, 'SIGKILL'));
       },
       stop: async () => {
-        this.#strike(id, 'nodes stopped');
+        this.#countHit(id, 'nodes stopped');
         await this.#hold(id);
         await this.#announce(id, 'it is being shut down');
         if (this.#isOver) return;
         signalProcess(pid, 'SIGTERM');
-        while (signalProcess(pid, 0)) await this.#wait(GONE_MS);
+        while (signalProcess(pid, 0)) await this.#wait(EXIT_POLL_MS);
       },
       pause: () => this.#pause(pid, id),
       starve: (share) => this.#pause(pid, id, share),
@@ -178,7 +178,7 @@ export class LiveWorld implements FaultWorld {
     };
   };
 
-  readonly clock: FaultWorld['clock'] = (id) => {
+  readonly clock: FaultEnvironment['clock'] = (id) => {
     const { clock } = this.#of(id);
     return {
       jump: (skewMs) => {
@@ -190,16 +190,16 @@ export class LiveWorld implements FaultWorld {
     };
   };
 
-  readonly disk: FaultWorld['disk'] = (id) => ({ faults: this.#of(id).disk });
+  readonly disk: FaultEnvironment['disk'] = (id) => ({ faults: this.#of(id).disk });
 
-  readonly breakServices: FaultWorld['breakServices'] = (id, fault) =>
+  readonly breakServices: FaultEnvironment['breakServices'] = (id, fault) =>
     added(this.#of(id).services, fault);
 
   /** Schedules a change and sends it to the nodes as soon as it is made. */
   readonly later = (delayMs: number, what: () => void): void => {
     this.#parts.timers.after(delayMs, () => {
       what();
-      void this.tell();
+      void this.sync();
     });
   };
 
@@ -225,8 +225,8 @@ export class LiveWorld implements FaultWorld {
   }
 
   /** Sends every running node its active faults. Returns the nodes that confirmed. */
-  async tell(): Promise<readonly NodeId[]> {
-    const told = await Promise.all([...this.#nodes].map((node) => this.#tellOne(...node)));
+  async sync(): Promise<readonly NodeId[]> {
+    const told = await Promise.all([...this.#nodes].map((node) => this.#syncNode(...node)));
     return told.flat();
   }
 
@@ -237,25 +237,25 @@ export class LiveWorld implements FaultWorld {
     this.#paused.clear();
     for (const id of this.#held) this.restart(id);
     this.#toxics.clear();
-    for (const broken of this.#broken.values()) {
+    for (const broken of this.#faults.values()) {
       Object.assign(broken.clock, NO_FAULTS.clock);
       Object.assign(broken.disk, NO_FAULTS.disk);
       broken.blows = [];
       for (const left of [broken.services, broken.hung, broken.cuts, broken.filled]) left.clear();
     }
-    return this.tell();
+    return this.sync();
   }
 
-  async #tellOne(id: NodeId, live: LiveNode): Promise<readonly NodeId[]> {
+  async #syncNode(id: NodeId, live: LiveNode): Promise<readonly NodeId[]> {
     if (live.pid() === undefined) return [];
     const broken = this.#of(id);
-    const isStill = broken.hung.has(MAIN_THREAD);
-    if (isStill && broken.isDeaf) return [];
-    broken.isDeaf = isStill;
+    const isMainHung = broken.hung.has(MAIN_THREAD);
+    if (isMainHung && broken.isDeaf) return [];
+    broken.isDeaf = isMainHung;
     const { blows } = broken;
     broken.blows = [];
     const told = await live.inject({
-      ...this.#wishFor(id),
+      ...this.#requestFor(id),
       ...(blows.length > 0 ? { blows } : {}),
     });
     if (told.ok) {
@@ -271,11 +271,11 @@ export class LiveWorld implements FaultWorld {
   }
 
   /** Adds the increase in a node's counters, which are cumulative since its start. */
-  #count(id: NodeId, said: FaultHits): void {
-    const before = this.#said.get(id);
-    this.#said.set(id, said);
+  #count(id: NodeId, counters: FaultHits): void {
+    const before = this.#lastCounters.get(id);
+    this.#lastCounters.set(id, counters);
     const sums = { ...this.#hits.get(id) };
-    for (const [what, count] of Object.entries(said)) {
+    for (const [what, count] of Object.entries(counters)) {
       const last = before?.[what] ?? (before ? 0 : count);
       // A counter that decreased means that the node restarted.
       const more = count >= last ? count - last : count;
@@ -288,7 +288,7 @@ export class LiveWorld implements FaultWorld {
     return this.#parts.clock.monotonicMs();
   }
 
-  #standingOn(id: NodeId): StandingFaults {
+  #activeFaultsOf(id: NodeId): StandingFaults {
     const { services, hung, clock, disk, cuts, filled } = this.#of(id);
     const real = (planned: string | undefined): string | undefined =>
       planned === undefined ? undefined : this.#nodes.get(planned as NodeId)?.id;
@@ -320,7 +320,7 @@ export class LiveWorld implements FaultWorld {
     this.#renewedMs = nowMs;
     for (const paused of this.#paused) paused.renew();
     for (const id of this.#held) void this.#nodes.get(id)?.hold(FAULT_LEASE_MS);
-    void this.tell();
+    void this.sync();
     this.#parts.timers.after(RENEW_MS, () => this.#renew());
   }
 
@@ -330,7 +330,7 @@ export class LiveWorld implements FaultWorld {
   }
 
   #pause(pid: number, id: NodeId | 'nats-server', share = 0): () => void {
-    this.#strike(id, share > 0 ? 'processes starved' : 'processes paused');
+    this.#countHit(id, share > 0 ? 'processes starved' : 'processes paused');
     const what =
       share > 0 ? 'its process is being starved of CPU time' : 'its process is being paused';
     const announced = id === 'nats-server' ? Promise.resolve() : this.#announce(id, what);
@@ -353,25 +353,25 @@ export class LiveWorld implements FaultWorld {
    */
   async #announce(id: NodeId, announces: string): Promise<void> {
     if (this.#of(id).isDeaf) return;
-    const told = this.#nodes.get(id)?.inject({ ...this.#wishFor(id), announces });
+    const told = this.#nodes.get(id)?.inject({ ...this.#requestFor(id), announces });
     if (told) await within(this.#parts.timers, ANNOUNCED_MS, told);
   }
 
-  #wishFor(id: NodeId): FaultWish {
+  #requestFor(id: NodeId): FaultWish {
     const { by, experiment, intent } = this.#parts;
     const sequence = ++this.#sequence;
     const told = { by, experiment, ...(intent ? { intent } : {}) };
-    return { ...told, sequence, faults: this.#standingOn(id), isOver: this.#isOver };
+    return { ...told, sequence, faults: this.#activeFaultsOf(id), isOver: this.#isOver };
   }
 
   /** Counts a fault that is applied from outside the node, which the node cannot count itself. */
-  #strike(id: NodeId | 'nats-server', what: string): void {
+  #countHit(id: NodeId | 'nats-server', what: string): void {
     const sums = this.#hits.get(id);
     this.#hits.set(id, { ...sums, [what]: (sums?.[what] ?? 0) + 1 });
   }
 
-  #of(id: NodeId): Broken {
-    return this.#broken.get(id) as Broken;
+  #of(id: NodeId): NodeFaults {
+    return this.#faults.get(id) as NodeFaults;
   }
 
   #wait(ms: number): Promise<void> {

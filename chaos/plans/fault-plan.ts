@@ -101,12 +101,12 @@ export const WorkloadSchema = Type.Unsafe<Workload>({
   description: 'The workload to run. Default: `actors`.',
 });
 
-const least = (minimum: number) => Type.Integer({ minimum, maximum: 1_000 });
+const countFrom = (minimum: number) => Type.Integer({ minimum, maximum: 1_000 });
 export const WorldSchema = Type.Object(
   {
     nodes: Type.Optional(
       Type.Object(
-        { min: least(1), max: least(1) },
+        { min: countFrom(1), max: countFrom(1) },
         { ...closed, description: 'The range from which the seed picks the number of nodes.' },
       ),
     ),
@@ -267,13 +267,13 @@ export async function loadFaultPlan(file: string): Promise<Result<FaultPlan>> {
 }
 
 /** The repeat interval of an instantaneous fault. */
-const AGAIN_MS = 5_000;
+const REPEAT_MS = 5_000;
 
 /** Returns a plan that keeps one fault active throughout, or repeats it if it is instantaneous. */
 const planOf = ({ name, title, lastsMs }: Fault, forMs: number): FaultPlan => ({
   version: 1,
   title,
-  faults: [lastsMs ? { fault: name, forMs } : { fault: name, everyMs: AGAIN_MS }],
+  faults: [lastsMs ? { fault: name, forMs } : { fault: name, everyMs: REPEAT_MS }],
 });
 
 const NO_THROW = { throwIfNoEntry: false } as const;
@@ -303,40 +303,41 @@ export function readFaultPlan(text: string, file: string): Result<FaultPlan> {
   }
   const read = readDocument(text, check);
   if (!read.ok) return failure('FAULT_PLAN_INVALID', { file, ...read.error });
-  const wrong = mistakeInPlan(read.value);
-  return wrong ? failure('FAULT_PLAN_INVALID', { ...wrong, file }) : success(read.value);
+  const problem = problemInPlan(read.value);
+  return problem ? failure('FAULT_PLAN_INVALID', { ...problem, file }) : success(read.value);
 }
 
-function mistakeInPlan({
+function problemInPlan({
   faults,
   draw,
   world,
   sometimes = [],
   verify = [],
-}: FaultPlan): Mistake | undefined {
+}: FaultPlan): Problem | undefined {
   if (!faults && !draw) return { pointer: '', found: 'neither', expected: 'faults, draw or both' };
   for (const [at, planned] of (faults ?? []).entries()) {
-    const wrong = mistakeIn(planned);
-    if (wrong) return { ...wrong, pointer: `/faults/${at}${wrong.pointer}` };
+    const problem = problemInFault(planned);
+    if (problem) return { ...problem, pointer: `/faults/${at}${problem.pointer}` };
   }
   for (const [at, name] of (draw?.faults ?? []).entries()) {
-    const wrong = mistakeIn({ fault: name });
-    if (wrong) return { ...wrong, pointer: `/draw/faults/${at}` };
+    const problem = problemInFault({ fault: name });
+    if (problem) return { ...problem, pointer: `/draw/faults/${at}` };
   }
   const { min = 1, max = 1 } = world?.nodes ?? {};
   if (min > max) {
     return { pointer: '/world/nodes/min', found: `${min}`, expected: `at most max, ${max}` };
   }
   return (
-    strangerIn('sometimes', sometimes, ALL_SOMETIMES) ?? strangerIn('verify', verify, INVARIANTS)
+    unknownNameIn('sometimes', sometimes, ALL_SOMETIMES) ??
+    unknownNameIn('verify', verify, INVARIANTS)
   );
 }
 
-function strangerIn(
+function unknownNameIn(
   field: string,
   names: readonly string[],
   known: readonly string[],
-): Mistake | undefined {
+): Problem | undefined {
   const at = names.findIndex((name) => !known.includes(name));
   const expected = `one of ${known.join(', ')}`;
   return at < 0
@@ -344,19 +345,19 @@ function strangerIn(
     : { pointer: `/${field}/${at}`, found: JSON.stringify(names[at]), expected };
 }
 
-interface Mistake {
+interface Problem {
   readonly pointer: string;
   readonly found: string;
   readonly expected: string;
 }
 
-function mistakeIn({
+function problemInFault({
   fault: name,
   target,
   attributes,
   service,
   actor,
-}: PlannedFault): Mistake | undefined {
+}: PlannedFault): Problem | undefined {
   const fault = Object.hasOwn(FAULTS, name) ? FAULTS[name] : undefined;
   if (!fault) {
     const expected = `one of ${Object.keys(FAULTS).join(', ')}`;
@@ -383,7 +384,7 @@ function mistakeIn({
       return { pointer: `/target/names/${at}`, found: JSON.stringify(each), expected };
     }
   }
-  return attributes && mistakeInAttributes(fault, attributes);
+  return attributes && problemInAttributes(fault, attributes);
 }
 
 const SHAPES = {
@@ -393,10 +394,10 @@ const SHAPES = {
   link: 'a link direction, such as `n-1>n-2`',
 } as const;
 
-function mistakeInAttributes(
+function problemInAttributes(
   fault: Fault,
   attributes: Readonly<Record<string, number>>,
-): Mistake | undefined {
+): Problem | undefined {
   const { properties = {} } = fault.attributes as { readonly properties?: object };
   const known = Object.keys(properties);
   for (const [name, value] of Object.entries(attributes)) {

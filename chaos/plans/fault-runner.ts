@@ -3,7 +3,7 @@
  * end.
  */
 import { LIMITS } from '../../contracts/index.ts';
-import { type FaultWorld, targetOf } from '../faults/fault.ts';
+import { type FaultEnvironment, targetOf } from '../faults/fault.ts';
 import { FAULTS } from '../faults/fault-table.ts';
 import { describeEvent, type FaultEvent } from './fault-schedule.ts';
 
@@ -15,7 +15,7 @@ export interface FaultRunner {
 /** Starts the schedule. `note` is called when a fault starts and when it ends. */
 export function runSchedule(
   events: readonly FaultEvent[],
-  world: FaultWorld,
+  world: FaultEnvironment,
   note: (what: string) => void,
 ): FaultRunner {
   const active = new Set<() => void>();

@@ -35,7 +35,7 @@ const MEAN_MS = 2_500;
 const SWARM_SHARE = 0.35;
 const EVENTS_MAX = 10_000;
 /** All nodes of a small cluster have connected by this time. */
-const MET_MS = 1_000;
+const CONNECTED_MS = 1_000;
 
 /** Describes a scheduled fault in one line. */
 export const describeEvent = (event: FaultEvent): string => {
@@ -67,12 +67,12 @@ export function drawSchedule(
   for (let atMs = random.next() * meanMs; atMs < layout.forMs; ) {
     const fault = pick(faults, random) as Fault;
     const drawn = pick(targetsOf(fault.target, layout), random);
-    const target = followed(fault, atMs, events) ?? drawn;
+    const target = followedTarget(fault, atMs, events) ?? drawn;
     const [min, max] = fault.lastsMs ?? [0, 0];
     const forMs = Math.round(min + random.next() * (max - min));
     const attributes = fault.draw(random);
     if (target !== undefined) {
-      const earliestMs = fault.cutsOff ? MET_MS : 0;
+      const earliestMs = fault.cutsOff ? CONNECTED_MS : 0;
       const at = Math.round(Math.max(atMs, earliestMs));
       events.push({ atMs: at, fault: fault.name, target, attributes, forMs });
     }
@@ -82,7 +82,7 @@ export function drawSchedule(
 }
 
 /** Returns the target of the active fault that this one `follows`, if there is one. */
-const followed = (
+const followedTarget = (
   { follows }: Fault,
   nowMs: number,
   events: readonly FaultEvent[],
@@ -124,8 +124,8 @@ function eventsOf(planned: PlannedFault, layout: Layout, random: Random): readon
   const events: FaultEvent[] = [];
   for (let at = atMs; at < layout.forMs; at += everyMs ?? Number.POSITIVE_INFINITY) {
     if (random.next() >= probability) continue;
-    const attributes = { ...needed(fault, fault.draw(random)), ...planned.attributes };
-    for (const target of chosen(planned, fault.target, layout, random)) {
+    const attributes = { ...requiredAttributes(fault, fault.draw(random)), ...planned.attributes };
+    for (const target of selectTargets(planned, fault.target, layout, random)) {
       events.push({
         atMs: at,
         fault: name,
@@ -143,13 +143,13 @@ function eventsOf(planned: PlannedFault, layout: Layout, random: Random): readon
 /**
  * Keeps only the required attributes of a draw, because an omitted optional attribute means "all".
  */
-function needed(fault: Fault, drawn: Attributes): Attributes {
+function requiredAttributes(fault: Fault, drawn: Attributes): Attributes {
   const { required = [] } = fault.attributes as { readonly required?: readonly string[] };
   return Object.fromEntries(Object.entries(drawn).filter(([name]) => required.includes(name)));
 }
 
 /** Returns the named targets, or `any` random ones. The default is one random target. */
-function chosen(
+function selectTargets(
   { target }: PlannedFault,
   kind: TargetKind,
   layout: Layout,

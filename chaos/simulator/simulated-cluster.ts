@@ -8,14 +8,14 @@ import type { NodeId, Random } from '../../contracts/index.ts';
 import { memoryObjects } from '../../store/index.ts';
 import type { Fact } from '../checkers/checker.ts';
 import { SimulatedLife, type SimulatedState, type SimulatedTime } from '../environment/index.ts';
-import { farSkills, Ledger } from '../workloads/delegated-skills.ts';
+import { distributeSkills, Ledger } from '../workloads/delegated-skills.ts';
 import { FencedStore } from '../workloads/fenced-store.ts';
-import { type ClusterTerms, KIND } from '../workloads/key-owner.ts';
-import { QUIET_KEY, VIRTUAL_KEYS, VirtualTerms } from '../workloads/virtual-actors.ts';
-import { Copies } from './activation-tracker.ts';
+import { type ClusterContext, KIND } from '../workloads/key-owner.ts';
+import { QUIET_KEY, VIRTUAL_KEYS, VirtualActorShared } from '../workloads/virtual-actors.ts';
+import { ActivationTracker } from './activation-tracker.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 
-export interface ClusterWorld {
+export interface SimulatedClusterOptions {
   readonly nodeIds: readonly NodeId[];
   readonly time: SimulatedTime;
   readonly random: Random;
@@ -31,7 +31,7 @@ export interface ClusterWorld {
 
 const STATE_TIMEOUT_MS = 400;
 const LEASE = { ttlMs: 3_000, driftRatio: 0.1, stopMs: 300 };
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /**
  * Covers a hello interval (at most 15 s), a lease expiry, a watch restart and the backoff after
  * failed activations.
@@ -41,45 +41,45 @@ const HEALED_MS = 25_000;
  * Five nodes almost always detect a failure within 3 s. A lease expires in 3.3 s, and earlier
  * leases must be waited out too.
  */
-const NOTICED_MS = 12_000;
+const DETECTION_MS = 12_000;
 /** A restarted node waits out any lease whose release it did not see. */
 const REJOINED_MS = 10_000;
 /**
  * By then, messages to the previous incarnation have been lost and hand-over has not yet started.
  */
-const MET_AGAIN_MS = 1_500;
-const CROWD_EVERY_MS = 170;
-const CROWD_TURN_MS = 130;
+const RECONNECTED_MS = 1_500;
+const BUSY_EVERY_MS = 170;
+const BUSY_TURN_MS = 130;
 const ASKED_MS = 8_000;
 /** Time for delegated steps to be in progress. */
-const BURDENED_MS = 700;
+const IN_PROGRESS_MS = 700;
 
 export class SimulatedCluster {
-  readonly terms: ClusterTerms;
-  readonly #world: ClusterWorld;
+  readonly terms: ClusterContext;
+  readonly #options: SimulatedClusterOptions;
 
-  constructor(world: ClusterWorld) {
-    this.#world = world;
-    const { time, random, state, isStateForgetful, hear, isTroubled, nodeIds } = world;
-    const chance = random.fork('terms');
+  constructor(options: SimulatedClusterOptions) {
+    this.#options = options;
+    const { time, random, state, isStateForgetful, hear, isTroubled, nodeIds } = options;
+    const draws = random.fork('terms');
     state.faults.timeoutMs = STATE_TIMEOUT_MS;
-    const keys = 4 + Math.floor(chance.next() * 9);
+    const keys = 4 + Math.floor(draws.next() * 9);
     this.terms = {
       keys: Array.from({ length: keys }, (_, at) => `k-${at + 1}`),
       lease: { ...LEASE, isStateForgetful },
-      patienceMs: chance.next() < 0.5 ? 20 : 400,
+      patienceMs: draws.next() < 0.5 ? 20 : 400,
       handOverAfterMs: 1_000,
       state,
       isTroubled,
       store: new FencedStore({ time, random: random.fork('store'), hear, isTroubled }),
-      copies: new Copies(hear),
-      virtual: new VirtualTerms(hear),
+      copies: new ActivationTracker(hear),
+      virtual: new VirtualActorShared(hear),
       ledger: new Ledger({ time, random: random.fork('ledger'), hear, isTroubled }),
       objects: memoryObjects(),
-      skills: farSkills(nodeIds, random.fork('skills')),
+      skills: distributeSkills(nodeIds, random.fork('skills')),
     };
-    this.#hearState();
-    this.#look();
+    this.#watchLeases();
+    this.#pollActivations();
   }
 
   /**
@@ -87,27 +87,27 @@ export class SimulatedCluster {
    * readmits that node.
    */
   async verify(): Promise<void> {
-    const { time, random, hear, nodes, restart } = this.#world;
+    const { time, random, hear, nodes, restart } = this.#options;
     await time.advance(HEALED_MS);
     hear({ kind: 'phase', phase: 'calm' });
-    this.#tellAll();
+    this.#expectConverged();
     await this.#askAll();
     const living = nodes();
     const victim = living[Math.floor(random.fork('victim').next() * living.length)];
     if (!victim) return;
     hear({ kind: 'phase', phase: 'failing' });
     for (const node of living) if (node !== victim) void node.delegation?.burden(victim.id);
-    await time.advance(BURDENED_MS);
+    await time.advance(IN_PROGRESS_MS);
     hear({ kind: 'loss', what: `${victim.name} is killed` });
     victim.crash();
-    await time.advance(NOTICED_MS);
+    await time.advance(DETECTION_MS);
     hear({ kind: 'tasks due', since: `though ${victim.name} was lost` });
-    if (living.length > 1) this.#tellAll();
+    if (living.length > 1) this.#expectConverged();
     restart(victim);
-    await time.advance(MET_AGAIN_MS);
+    await time.advance(RECONNECTED_MS);
     hear({ kind: 'phase', phase: 'calm' });
-    await this.#crowdActor(REJOINED_MS - MET_AGAIN_MS);
-    this.#tellViews();
+    await this.#keepActorBusy(REJOINED_MS - RECONNECTED_MS);
+    this.#emitViews();
     await this.#askAll();
     const candidates = nodes().map(({ id }) => ({ node: id, labels: {}, weight: 1 }));
     for (const key of this.terms.keys) {
@@ -118,7 +118,7 @@ export class SimulatedCluster {
 
   /** Checks that no lease remains after every node has shut down. */
   async finish(): Promise<void> {
-    const { state, time, violate } = this.#world;
+    const { state, time, violate } = this.#options;
     const joined = state.join('checker', new SimulatedLife());
     void joined.keys('').then((keys) => {
       if (!keys.ok)
@@ -130,19 +130,19 @@ export class SimulatedCluster {
     await joined.close();
   }
 
-  #tellAll(): void {
-    this.#tellViews();
-    for (const key of this.terms.keys) this.#world.hear({ kind: 'owner due', key });
+  #expectConverged(): void {
+    this.#emitViews();
+    for (const key of this.terms.keys) this.#options.hear({ kind: 'owner due', key });
   }
 
-  #tellViews(): void {
-    for (const node of this.#world.nodes())
-      this.#world.hear({ kind: 'view', by: node.name, members: node.view() });
+  #emitViews(): void {
+    for (const node of this.#options.nodes())
+      this.#options.hear({ kind: 'view', by: node.name, members: node.view() });
   }
 
   /** Checks that every node can complete a request for every key. */
   async #askAll(): Promise<void> {
-    const { time, nodes, violate, hear } = this.#world;
+    const { time, nodes, violate, hear } = this.#options;
     for (const { name, owner } of nodes()) {
       for (const key of this.terms.keys) {
         void owner?.client.request(key).then((isDone) => {
@@ -151,27 +151,27 @@ export class SimulatedCluster {
         });
       }
     }
-    this.#haveStepsDone();
+    this.#delegateSteps();
     this.#askActors();
     await time.advance(ASKED_MS);
     hear({ kind: 'tasks due', since: 'though nothing is in its way' });
   }
 
   /** Keeps one virtual actor's mailbox non-empty while keys are handed over. */
-  async #crowdActor(forMs: number): Promise<void> {
-    const { time, nodes, random } = this.#world;
+  async #keepActorBusy(forMs: number): Promise<void> {
+    const { time, nodes, random } = this.#options;
     const living = nodes();
     const key = VIRTUAL_KEYS[Math.floor(random.fork('actor').next() * VIRTUAL_KEYS.length)];
-    for (let at = 0; at * CROWD_EVERY_MS < forMs; at++) {
+    for (let at = 0; at * BUSY_EVERY_MS < forMs; at++) {
       const asking = living[at % living.length];
-      if (key !== undefined) void asking?.virtual?.ask(key, 'increment', CROWD_TURN_MS);
-      await time.advance(CROWD_EVERY_MS);
+      if (key !== undefined) void asking?.virtual?.ask(key, 'increment', BUSY_TURN_MS);
+      await time.advance(BUSY_EVERY_MS);
     }
   }
 
   /** Sets a reminder on every virtual actor and reads each one from every node. */
   #askActors(): void {
-    const living = this.#world.nodes();
+    const living = this.#options.nodes();
     for (const key of [...VIRTUAL_KEYS, QUIET_KEY]) {
       void living[0]?.virtual?.ask(key, 'remindMe');
       for (const { virtual } of living) void virtual?.ask(key, 'read');
@@ -182,26 +182,26 @@ export class SimulatedCluster {
    * Makes every node delegate a step, and one node delegate more steps to another than that node's
    * concurrency limit.
    */
-  #haveStepsDone(): void {
-    const { nodes, violate, random } = this.#world;
+  #delegateSteps(): void {
+    const { nodes, violate, random } = this.#options;
     const living = nodes();
     if (living.length < 2) return;
-    const tell = (name: string) => (reason: string | undefined) => {
+    const checkResult = (name: string) => (reason: string | undefined) => {
       if (reason !== undefined)
         violate('liveness', `a step delegated by ${name} failed: ${reason}`);
     };
-    for (const { name, delegation } of living) void delegation?.probe().then(tell(name));
+    for (const { name, delegation } of living) void delegation?.probe().then(checkResult(name));
     const first = Math.floor(random.fork('crowd').next() * living.length);
     const [from, to] = [living[first], living[(first + 1) % living.length]];
-    if (from && to) void from.delegation?.crowd(to.id).then(tell(from.name));
+    if (from && to) void from.delegation?.crowd(to.id).then(checkResult(from.name));
   }
 
   /**
    * Emits lease writes and releases. A release is attributed by the nonce of the lease that it
    * deletes.
    */
-  #hearState(): void {
-    const { state, hear } = this.#world;
+  #watchLeases(): void {
+    const { state, hear } = this.#options;
     const nonces = new Map<string, string>();
     let { writesLost } = state.counts;
     const prefix = `own.${KIND}.`;
@@ -221,9 +221,9 @@ export class SimulatedCluster {
     });
   }
 
-  #look(): void {
-    this.terms.copies.lookAtAll();
-    this.terms.virtual.copies.lookAtAll();
-    this.#world.time.timers.after(LOOK_MS, () => this.#look());
+  #pollActivations(): void {
+    this.terms.copies.checkAll();
+    this.terms.virtual.copies.checkAll();
+    this.#options.time.timers.after(POLL_MS, () => this.#pollActivations());
   }
 }

@@ -39,8 +39,8 @@ export function simulatedNetwork({
       const ends = [bus.add(toxic)];
       for (const from of toxic.isCut ? nodeIds : []) {
         for (const to of nodeIds) {
-          const isMeant = (toxic.from ?? from) === from && (toxic.to ?? to) === to;
-          if (from !== to && isMeant) ends.push(streams.cut(from, to));
+          const isAffected = (toxic.from ?? from) === from && (toxic.to ?? to) === to;
+          if (from !== to && isAffected) ends.push(streams.cut(from, to));
         }
       }
       return () => {

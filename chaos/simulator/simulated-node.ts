@@ -58,12 +58,12 @@ import {
   simulatedProcesses,
   simulatedThreads,
 } from '../environment/index.ts';
-import { farBodies } from '../workloads/delegated-skills.ts';
+import { delegatedImplementations } from '../workloads/delegated-skills.ts';
 import { SimulatedDelegation } from '../workloads/delegation.ts';
-import { type ClusterTerms, SimulatedOwner } from '../workloads/key-owner.ts';
-import { heardJournal, readBack, SimulatedRuns } from '../workloads/runs.ts';
+import { type ClusterContext, KeyOwnerWorkload } from '../workloads/key-owner.ts';
+import { observedJournal, RunWorkload, readBack } from '../workloads/runs.ts';
 import { bankClient, SIMULATED_PACKAGES, SIMULATED_SKILLS } from '../workloads/skills.ts';
-import { SimulatedVirtual, virtualFactOf } from '../workloads/virtual-actors.ts';
+import { VirtualActorWorkload, virtualFactOf } from '../workloads/virtual-actors.ts';
 
 export interface NodeWorld {
   readonly time: SimulatedTime;
@@ -82,7 +82,7 @@ export interface NodeWorld {
   readonly mayNap: boolean;
   /** Whether somebody owns keys, asks for virtual actors and has steps done elsewhere. */
   readonly hasCluster: boolean;
-  readonly cluster: ClusterTerms;
+  readonly cluster: ClusterContext;
   readonly hear: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
   /** Nothing more is begun. */
@@ -130,10 +130,10 @@ export class SimulatedNode {
   readonly life = new SimulatedLife();
   readonly bornMs: number;
   readonly threadNames: readonly ThreadName[];
-  runs: SimulatedRuns | undefined;
-  owner: SimulatedOwner | undefined;
+  runs: RunWorkload | undefined;
+  owner: KeyOwnerWorkload | undefined;
   delegation: SimulatedDelegation | undefined;
-  virtual: SimulatedVirtual | undefined;
+  virtual: VirtualActorWorkload | undefined;
   readonly #world: NodeWorld;
   readonly #ports: Ports;
   readonly #lifeNumber: number;
@@ -347,7 +347,7 @@ export class SimulatedNode {
     const shared = { id, name, life, node, hear };
     const journal = this.#journal;
     if (hasRuns && journal)
-      this.runs = new SimulatedRuns({
+      this.runs = new RunWorkload({
         ...shared,
         journal,
         ports: portsFor('runs'),
@@ -361,14 +361,14 @@ export class SimulatedNode {
       ports: portsFor('delegation'),
       isTroubled,
     });
-    this.virtual = new SimulatedVirtual({
+    this.virtual = new VirtualActorWorkload({
       ...shared,
       actors: node.virtual,
       terms: terms.virtual,
       ports: portsFor('virtual'),
       isQuiet: isEnding,
     });
-    this.owner = new SimulatedOwner({
+    this.owner = new KeyOwnerWorkload({
       ...shared,
       system: node.system,
       terms,
@@ -425,7 +425,7 @@ export class SimulatedNode {
     if (life.isAlive) hear({ kind: 'journal opened', node: name, damagedAt: damage?.sequence });
     this.#journal = journal;
     if (life.isAlive) await this.readBack();
-    const heard = heardJournal(journal, { name, hear, life });
+    const heard = observedJournal(journal, { name, hear, life });
     const { journal: watched, problem } = watchJournal(heard, { clock, timers });
     this.#journal = watched;
     const stores: Stores = {
@@ -520,7 +520,9 @@ export class SimulatedNode {
       time,
       random: random.fork('hosts'),
       owner: life,
-      main: simulatedHost(new Map([...SIMULATED_SKILLS, ...farBodies(this.name, hear)])),
+      main: simulatedHost(
+        new Map([...SIMULATED_SKILLS, ...delegatedImplementations(this.name, hear)]),
+      ),
     });
     this.#hosts.set(system.thread, hosts);
     processesOf(system, hosts);

@@ -46,10 +46,10 @@ export interface SimulationResult {
 }
 
 /** Options with the plan's values and the defaults filled in. */
-export type SettledOptions = SimulationOptions &
+export type ResolvedOptions = SimulationOptions &
   Required<Pick<SimulationOptions, 'nodes' | 'threads' | 'forMs' | 'workload'>>;
 
-export function settleOptions(given: SimulationOptions, random: Random): SettledOptions {
+export function resolveOptions(given: SimulationOptions, random: Random): ResolvedOptions {
   const { plan, forMs = 30_000, workload = plan?.workload ?? 'actors' } = given;
   const nodes = given.nodes ?? nodesOf(plan, random.fork('nodes'));
   const threads = given.threads ?? plan?.world?.threads ?? 1;

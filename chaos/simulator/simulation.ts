@@ -35,7 +35,7 @@ import {
   simulatedStreams,
   simulatedTime,
 } from '../environment/index.ts';
-import type { FaultWorld } from '../faults/fault.ts';
+import type { FaultEnvironment } from '../faults/fault.ts';
 import { type FaultRunner, runSchedule } from '../plans/fault-runner.ts';
 import {
   describeEvent,
@@ -44,24 +44,24 @@ import {
   type FaultEvent,
   scheduleWith,
 } from '../plans/fault-schedule.ts';
-import { beginBrittle, brittleSpec } from '../workloads/flaky-supervisors.ts';
-import { beginWorkload, hubAt, hubSpecs, type Place } from '../workloads/messaging.ts';
+import { flakySpec, resetFlakyGroups } from '../workloads/flaky-supervisors.ts';
+import { bindMessagingWorkload, hubAt, hubSpecs, type Place } from '../workloads/messaging.ts';
 import { hasActors, hasCluster } from '../workloads/names.ts';
 import { EventLog } from './event-log.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
 import { type SimulatedNetwork, simulatedNetwork } from './simulated-network.ts';
 import { SimulatedNode, STRATEGY } from './simulated-node.ts';
 import {
-  type SettledOptions,
+  type ResolvedOptions,
+  resolveOptions,
   type SimulationOptions,
   type SimulationResult,
-  settleOptions,
 } from './simulation-options.ts';
 
 const STARTED_MS = 1_000;
 const QUIET_MS = 3_000;
 /** The fraction of seeds whose shared state has a single replica. */
-const FORGETFUL_SHARE = 0.75;
+const UNREPLICATED_SHARE = 0.75;
 /** Long enough for a silent peer to time out and be rediscovered. */
 const HEAL_MS = 40_000;
 /** The fraction of normal traffic that continues during healing. */
@@ -70,12 +70,12 @@ const ASK_MS = 5_000;
 const VIOLATIONS_MAX = 20;
 const BOUNDS_MS = 500;
 const ASKED_MAX = 100;
-const START_AGAIN_MS = 1_000;
+const RESTART_MS = 1_000;
 const CUT_MS = 1_500;
-const BURDENED_MS = 300;
+const IN_PROGRESS_MS = 300;
 const LAST_OFFERS = 600;
 const OFFER_EVERY_MS = 50;
-const SAYS_SO_MS = 900;
+const FAIL_FAST_MS = 900;
 /** A node that cannot start must fail promptly. The limit allows for a paused machine. */
 const START_FAILS_MS = 30_000;
 
@@ -94,7 +94,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
 
 class Simulation {
   readonly transitions = new Set<string>();
-  readonly #options: SettledOptions;
+  readonly #options: ResolvedOptions;
   readonly #random: Random;
   readonly #time = simulatedTime();
   readonly #log: EventLog;
@@ -107,7 +107,7 @@ class Simulation {
   readonly #nodeIds: readonly NodeId[];
   readonly #nodes = new Map<NodeId, SimulatedNode>();
   readonly #cluster: SimulatedCluster;
-  readonly #lives = new Map<NodeId, number>();
+  readonly #incarnations = new Map<NodeId, number>();
   readonly #clocks: ReadonlyMap<NodeId, DriftingClock>;
   readonly #disks: ReadonlyMap<NodeId, SimulatedDisk>;
   readonly #services = new Map<NodeId, Set<ServiceFault>>();
@@ -121,7 +121,7 @@ class Simulation {
 
   constructor(given: SimulationOptions) {
     this.#random = seededRandom(given.seed);
-    this.#options = settleOptions(given, this.#random);
+    this.#options = resolveOptions(given, this.#random);
     const { plan, faults, nodes, threads, forMs } = this.#options;
     this.#log = new EventLog(this.#time.clock);
     this.#bus = simulatedBus(this.#time, this.#random.fork('bus'));
@@ -129,7 +129,7 @@ class Simulation {
     this.#isDirect = this.#random.fork('knobs').next() < 0.5;
     this.#nodeIds = Array.from({ length: nodes }, (_, at) => `n-${at + 1}` as NodeId);
     const state = simulatedState(this.#time, this.#random.fork('state'));
-    const isStateForgetful = this.#random.fork('state/knob').next() < FORGETFUL_SHARE;
+    const isStateForgetful = this.#random.fork('state/knob').next() < UNREPLICATED_SHARE;
     const { bus, streams, nodeIds } = {
       bus: this.#bus,
       streams: this.#streams,
@@ -139,12 +139,12 @@ class Simulation {
     this.#clocks = new Map(this.#nodeIds.map((id) => [id, new DriftingClock(this.#time.clock)]));
     this.#disks = new Map(this.#nodeIds.map((id) => [id, new SimulatedDisk()]));
     const layout = { nodeIds: this.#nodeIds, threads: threadNames(threads), forMs };
-    const chance = this.#random.fork('swarm');
+    const draws = this.#random.fork('swarm');
     this.#schedule =
       given.schedule ??
       (plan
         ? scheduleWith(plan, layout, given.seed)
-        : drawSchedule(drawFaults(chance, faults), layout, chance));
+        : drawSchedule(drawFaults(draws, faults), layout, draws));
     const isChecked = (invariant: string): boolean => plan?.verify?.includes(invariant) ?? true;
     const report = (invariant: string, what: string): void => {
       if (isChecked(invariant)) this.violate(invariant, what);
@@ -170,8 +170,8 @@ class Simulation {
     const places = this.#nodeIds.flatMap((node) =>
       threadNames(threads).map((thread) => ({ node, thread })),
     );
-    beginBrittle();
-    beginWorkload({
+    resetFlakyGroups();
+    bindMessagingWorkload({
       hear: (fact) => this.#hear(fact),
       places,
       uniform,
@@ -184,7 +184,7 @@ class Simulation {
       await this.#checkLiveness(places);
     }
     for (const event of this.#schedule) this.#log.add('PLAN', describeEvent(event));
-    const faults = runSchedule(this.#schedule, this.#world(), (what) =>
+    const faults = runSchedule(this.#schedule, this.#faultEnvironment(), (what) =>
       this.#log.add('FAULT', what),
     );
     this.#watchBounds();
@@ -213,8 +213,8 @@ class Simulation {
   }
 
   #start(id: NodeId): void {
-    const life = (this.#lives.get(id) ?? 0) + 1;
-    this.#lives.set(id, life);
+    const life = (this.#incarnations.get(id) ?? 0) + 1;
+    this.#incarnations.set(id, life);
     this.#log.add(id, `begins its life ${life}`);
     this.#hear({ kind: 'node began', node: `${id}#${life}` });
     const node = new SimulatedNode(id, life, {
@@ -235,7 +235,7 @@ class Simulation {
       isEnding: () => this.#isQuiet,
       log: (place) => this.#logOf(place),
       onReady: (ready, system) => this.#launch(ready, system),
-      onEnd: (ended, reason) => this.#startAgain(ended, reason),
+      onEnd: (ended, reason) => this.#restartLater(ended, reason),
     });
     this.#nodes.set(id, node);
   }
@@ -247,12 +247,12 @@ class Simulation {
       uniform: this.#random.fork(`brittle/${node.name}`).next,
       isQuiet: () => this.#isQuiet,
     };
-    const children = [...hubSpecs(node.places()), brittleSpec(node.name, terms)];
+    const children = [...hubSpecs(node.places()), flakySpec(node.name, terms)];
     system.spawn(supervisor, { strategy: STRATEGY, children }, { name: 'launcher' });
   }
 
   /** Restarts a node that has exited, as a group's supervisor does. */
-  #startAgain(node: SimulatedNode, reason: string): void {
+  #restartLater(node: SimulatedNode, reason: string): void {
     this.#log.add(node.id, `ends: ${reason}`);
     const afterMs = this.#time.clock.monotonicMs() - node.bornMs;
     if (!node.system && afterMs > START_FAILS_MS)
@@ -262,7 +262,7 @@ class Simulation {
       );
     this.#hear({ kind: 'loss', what: `${node.id} ends` });
     node.crash();
-    this.#time.timers.after(START_AGAIN_MS, () => {
+    this.#time.timers.after(RESTART_MS, () => {
       if (!this.#nodes.get(node.id)?.isAlive) this.#start(node.id);
     });
   }
@@ -314,7 +314,7 @@ class Simulation {
     return broken;
   }
 
-  #world(): FaultWorld {
+  #faultEnvironment(): FaultEnvironment {
     return {
       network: {
         add: this.#network.add,
@@ -383,10 +383,10 @@ class Simulation {
    */
   async #checkLiveness(places: readonly Place[]): Promise<void> {
     const withinMs = this.#options.plan?.steadyState?.answersWithinMs ?? ASK_MS;
-    const chance = this.#random.fork('liveness');
+    const draws = this.#random.fork('liveness');
     for (const [id, node] of this.#nodes) {
       if (!node.system) this.violate('liveness', `${id} is not ready`);
-      for (const place of some(places, chance)) {
+      for (const place of sample(places, draws)) {
         const ask = this.#expected(`${id} to ${place.node}/${place.thread}`, withinMs);
         const hub = hubAt(place.node, place.thread);
         const asked = node.system?.ask(hub, 'rest', ask, { timeoutMs: withinMs });
@@ -419,7 +419,7 @@ class Simulation {
     const { state } = this.#network;
     this.#hear({ kind: 'phase', phase: 'troubled' });
     victim.crash();
-    const mend = state.cut(victim.id);
+    const reconnect = state.cut(victim.id);
     this.#start(victim.id);
     for (let offeredMs = 0; offeredMs < CUT_MS; offeredMs += OFFER_EVERY_MS) {
       void other.delegation?.give(victim.id).then((reason) => {
@@ -428,12 +428,12 @@ class Simulation {
       });
       await this.#time.advance(OFFER_EVERY_MS);
     }
-    mend();
+    reconnect();
     this.#nodes.get(victim.id)?.crash();
     this.#network.setServerDown(true);
     this.#start(victim.id);
     const { name } = this.#nodes.get(victim.id) as SimulatedNode;
-    await this.#time.advance(SAYS_SO_MS);
+    await this.#time.advance(FAIL_FAST_MS);
     const now = this.#nodes.get(victim.id);
     if (now?.isAlive && now.name === name)
       this.violate('start', `${name} did not report that the bus is unavailable`);
@@ -441,7 +441,7 @@ class Simulation {
     await this.#time.advance(STARTED_MS * 5);
     this.#hear({ kind: 'loss', what: `${victim.id} is stopped` });
     void other.delegation?.burden(victim.id);
-    await this.#time.advance(BURDENED_MS);
+    await this.#time.advance(IN_PROGRESS_MS);
     const last = this.#nodes.get(victim.id);
     void last?.stop();
     for (let offer = 0; offer < LAST_OFFERS; offer++) {
@@ -472,7 +472,7 @@ class Simulation {
       this.violate('shutdown', `${this.#nodes.size - stopped} nodes did not shut down`);
     }
     for (const node of this.#nodes.values()) node.crash();
-    const left = this.#nodes.size === stopped ? leftIn(this.#nodes.values()) : [];
+    const left = this.#nodes.size === stopped ? leaksIn(this.#nodes.values()) : [];
     for (const what of left) this.violate('nothing left', what);
   }
 
@@ -483,7 +483,7 @@ class Simulation {
 }
 
 /** Returns all places, or a random sample in a large cluster. */
-function some(places: readonly Place[], { next }: Random): readonly Place[] {
+function sample(places: readonly Place[], { next }: Random): readonly Place[] {
   if (places.length <= ASKED_MAX) return places;
   const chosen = Array.from({ length: ASKED_MAX }, () => Math.floor(next() * places.length));
   return [...new Set(chosen)].map((at) => places[at] as Place);
@@ -492,7 +492,7 @@ function some(places: readonly Place[], { next }: Random): readonly Place[] {
 const threadNames = (count: number): readonly ThreadName[] =>
   [MAIN_THREAD, ...Array.from({ length: count }, (_, at) => `t${at + 1}`)] as ThreadName[];
 
-function leftIn(nodes: Iterable<SimulatedNode>): readonly string[] {
+function leaksIn(nodes: Iterable<SimulatedNode>): readonly string[] {
   return [...nodes].flatMap(({ id, system }) => {
     const { actorCount, pendingAsks } = system ?? { actorCount: 0, pendingAsks: 0 };
     const what = [];

@@ -24,7 +24,7 @@ export interface Shrunk {
   readonly from: number;
 }
 
-type World = Pick<SimulationOptions, 'checkers' | 'plan'> &
+type Scenario = Pick<SimulationOptions, 'checkers' | 'plan'> &
   Required<
     Pick<SimulationOptions, 'seed' | 'nodes' | 'threads' | 'forMs' | 'workload' | 'schedule'>
   >;
@@ -44,7 +44,7 @@ export async function shrink(
   // The schedule replaces the plan's faults, but the plan still sets when they start and which
   // invariants are checked.
   const { checkers = [], plan } = options;
-  let world: World = {
+  let scenario: Scenario = {
     seed,
     nodes,
     threads,
@@ -56,30 +56,30 @@ export async function shrink(
   };
   let { what } = first;
   let runs = 1;
-  const stillFails = async (candidate: World): Promise<boolean> => {
+  const stillFails = async (candidate: Scenario): Promise<boolean> => {
     if (runs >= RUNS_MAX) return false;
     runs++;
     const { violations } = await simulate(candidate);
     const same = violations.find(({ invariant }) => invariant === first.invariant);
     if (!same) return false;
-    world = candidate;
+    scenario = candidate;
     what = same.what;
-    onStep({ schedule: world.schedule, forMs: world.forMs, runs });
+    onStep({ schedule: scenario.schedule, forMs: scenario.forMs, runs });
     return true;
   };
 
-  await fewerFaults(() => world, stillFails);
+  await removeFaults(() => scenario, stillFails);
   for (let smaller = true; smaller; ) {
     smaller = false;
-    for (const candidate of smallerWorlds(world)) smaller ||= await stillFails(candidate);
+    for (const candidate of smallerScenarios(scenario)) smaller ||= await stillFails(candidate);
   }
-  await fewerFaults(() => world, stillFails);
+  await removeFaults(() => scenario, stillFails);
   return {
     seed,
-    schedule: world.schedule,
-    nodes: world.nodes,
-    threads: world.threads,
-    forMs: world.forMs,
+    schedule: scenario.schedule,
+    nodes: scenario.nodes,
+    threads: scenario.threads,
+    forMs: scenario.forMs,
     workload,
     invariant: first.invariant,
     what,
@@ -88,17 +88,17 @@ export async function shrink(
   };
 }
 
-async function fewerFaults(
-  world: () => World,
-  stillFails: (candidate: World) => Promise<boolean>,
+async function removeFaults(
+  scenario: () => Scenario,
+  stillFails: (candidate: Scenario) => Promise<boolean>,
 ): Promise<void> {
-  for (let parts = 2; world().schedule.length > 0; ) {
-    const { schedule } = world();
+  for (let parts = 2; scenario().schedule.length > 0; ) {
+    const { schedule } = scenario();
     const size = Math.ceil(schedule.length / parts);
     let found = false;
     for (let at = 0; at < schedule.length && !found; at += size) {
       const rest = [...schedule.slice(0, at), ...schedule.slice(at + size)];
-      found = await stillFails({ ...world(), schedule: rest });
+      found = await stillFails({ ...scenario(), schedule: rest });
     }
     if (found) parts = Math.max(2, parts - 1);
     else if (size === 1) return;
@@ -106,17 +106,17 @@ async function fewerFaults(
   }
 }
 
-function smallerWorlds(world: World): readonly World[] {
-  const { forMs, nodes, threads, schedule } = world;
+function smallerScenarios(scenario: Scenario): readonly Scenario[] {
+  const { forMs, nodes, threads, schedule } = scenario;
   const lastMs = Math.max(0, ...schedule.map(({ atMs }) => atMs)) + MARGIN_MS;
   const named = schedule.flatMap(({ target }) => [...target.matchAll(/n-(\d+)/g)]);
   const nodesMin = Math.max(1, ...named.map(([, number]) => Number(number)));
   return [
-    ...(lastMs < forMs ? [{ ...world, forMs: lastMs }] : []),
+    ...(lastMs < forMs ? [{ ...scenario, forMs: lastMs }] : []),
     ...(forMs > 2 * MARGIN_MS && forMs / 2 > lastMs
-      ? [{ ...world, forMs: Math.round(forMs / 2) }]
+      ? [{ ...scenario, forMs: Math.round(forMs / 2) }]
       : []),
-    ...(nodes > nodesMin ? [{ ...world, nodes: nodes - 1 }] : []),
-    ...(threads > 1 ? [{ ...world, threads: threads - 1 }] : []),
+    ...(nodes > nodesMin ? [{ ...scenario, nodes: nodes - 1 }] : []),
+    ...(threads > 1 ? [{ ...scenario, threads: threads - 1 }] : []),
   ];
 }

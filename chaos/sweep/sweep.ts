@@ -85,18 +85,24 @@ export async function sweep(
   options: SweepOptions,
   onSeed: (progress: SweepProgress) => void = () => undefined,
 ): Promise<SweepReport> {
-  const { first, last, isToFirst = false, jobs = 1, run = runSeed, ...how } = options;
+  const { first, last, isToFirst = false, jobs = 1, run = runSeed, ...seedOptions } = options;
   const failed: FailedSeed[] = [];
   const seen = new Set<Sometimes>();
   const taken = new Set<string>();
   const hashes = new Map<number, string>();
   let [seeds, equalHashes, events, virtualMs] = [0, 0, 0, 0];
-  const isSwarm = how.faults === undefined && !how.plan && !how.schedule && !how.workload;
-  const wanted = isSwarm ? SOMETIMES : ((how.plan?.sometimes ?? []) as readonly Sometimes[]);
+  const isSwarm =
+    seedOptions.faults === undefined &&
+    !seedOptions.plan &&
+    !seedOptions.schedule &&
+    !seedOptions.workload;
+  const wanted = isSwarm
+    ? SOMETIMES
+    : ((seedOptions.plan?.sometimes ?? []) as readonly Sometimes[]);
   let next = first;
   const work = async (): Promise<void> => {
     while (next <= last && !(isToFirst && failed.length > 0)) {
-      const outcome = await run({ ...how, seed: next++ });
+      const outcome = await run({ ...seedOptions, seed: next++ });
       seeds++;
       events += outcome.events;
       virtualMs += outcome.virtualMs;
@@ -132,14 +138,14 @@ const digest = (hashes: readonly string[]): string =>
  * Runs one seed. A failure of the cluster is reported in the outcome and never rejects the promise.
  */
 export async function runSeed({ isTwice = false, ...options }: SeedOptions): Promise<SeedOutcome> {
-  const unheard: unknown[] = [];
-  const hear = (reason: unknown) => unheard.push(reason);
-  process.on('unhandledRejection', hear);
+  const rejections: unknown[] = [];
+  const onRejection = (reason: unknown) => rejections.push(reason);
+  process.on('unhandledRejection', onRejection);
   const result = await simulate(options);
   const again = isTwice ? await simulate(options) : undefined;
   // Node reports unhandled rejections only once the microtask queue is empty.
   await new Promise<void>((resolve) => realTimers.immediate(resolve));
-  process.off('unhandledRejection', hear);
+  process.off('unhandledRejection', onRejection);
   const { seed, hash, events, virtualMs, seen, transitions } = result;
   return {
     seed,
@@ -149,12 +155,12 @@ export async function runSeed({ isTwice = false, ...options }: SeedOptions): Pro
     virtualMs: virtualMs + (again?.virtualMs ?? 0),
     seen: [...seen],
     transitions: [...transitions],
-    failure: failureOf(result, again) ?? unheardFailure(result, unheard),
+    failure: failureOf(result, again) ?? rejectionFailure(result, rejections),
   };
 }
 
 /** An unhandled rejection fails the seed, because it would crash a real node. */
-function unheardFailure(
+function rejectionFailure(
   { seed, schedule, lines }: SimulationResult,
   [first]: readonly unknown[],
 ): FailedSeed | undefined {

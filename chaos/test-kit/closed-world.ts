@@ -12,32 +12,32 @@ const PRINTING = ['debug', 'info', 'log', 'warn', 'error', 'dir', 'table', 'trac
  * because the caller may swallow the error. `installFakes` installs replacements and returns a
  * function that removes them.
  */
-export function closeWorld(
-  told: (call: AmbientCall) => void,
-  furnish: () => () => void = () => () => undefined,
+export function guardAmbient(
+  onCall: (call: AmbientCall) => void,
+  installFakes: () => () => void = () => () => undefined,
 ): () => void {
-  const close = (): (() => void) => {
-    const allow = forbidAmbient(told);
-    const remove = furnish();
+  const ban = (): (() => void) => {
+    const allow = forbidAmbient(onCall);
+    const remove = installFakes();
     return () => {
       remove();
       allow();
     };
   };
-  let open = close();
+  let lift = ban();
   const before = PRINTING.map((name) => [name, console[name]] as const);
   for (const [name, print] of before) {
     console[name] = (...values: unknown[]): void => {
-      open();
+      lift();
       try {
         Reflect.apply(print, console, values);
       } finally {
-        open = close();
+        lift = ban();
       }
     };
   }
   return () => {
     for (const [name, print] of before) console[name] = print;
-    open();
+    lift();
   };
 }

@@ -206,8 +206,8 @@ function namesOf(nodes: number | readonly string[]): readonly string[] {
       ? Array.from({ length: Math.min(nodes, NODES_MAX + 1) }, (_, at) => `n-${at + 1}`)
       : nodes;
   const isBounded = names.length >= 1 && names.length <= NODES_MAX;
-  const isSound = names.every(isSafeName) && new Set(names).size === names.length;
+  const isValid = names.every(isSafeName) && new Set(names).size === names.length;
   const expected = `1 to ${NODES_MAX} nodes with valid, unique names`;
-  requireArgument(isBounded && isSound, 'nodes', { found: nodes, expected });
+  requireArgument(isBounded && isValid, 'nodes', { found: nodes, expected });
   return names;
 }

@@ -23,7 +23,7 @@ export class ExpectationFailed extends Error {
  * Formats a value as one line of bounded length. Never throws: a value that is not JSON is
  * described by its type.
  */
-export function shown(value: unknown): string {
+export function formatValue(value: unknown): string {
   if (value === undefined) return 'nothing';
   try {
     return (JSON.stringify(value) ?? `a ${typeof value}`).slice(0, SHOWN_CHARACTERS);
@@ -39,6 +39,6 @@ export function requireArgument(
   facts: { readonly found: unknown; readonly expected: string },
 ): void {
   if (isValid) return;
-  const details = { argument, found: shown(facts.found), expected: facts.expected };
+  const details = { argument, found: formatValue(facts.found), expected: facts.expected };
   throw new SkeinException(skeinError('ARGUMENT_INVALID', details));
 }

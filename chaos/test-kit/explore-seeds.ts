@@ -1,6 +1,6 @@
 /** Runs a test with many seeds, to find races that a single execution misses. */
 import { assertKnownOptions, reasonOf } from '../../contracts/index.ts';
-import { closeWorld } from './closed-world.ts';
+import { guardAmbient } from './closed-world.ts';
 import { requireArgument } from './expectation.ts';
 import { SEED_OPTIONS } from './option-names.ts';
 
@@ -70,7 +70,7 @@ export async function exploreSeeds(
     expected: `integers with from <= to that span at most ${SEEDS_MAX} seeds`,
   });
   for (let seed = from; seed <= to; seed++) {
-    const failed = await (ambient === 'refuse' ? closedOff(seed, body) : attempt(seed, body));
+    const failed = await (ambient === 'refuse' ? attemptGuarded(seed, body) : attempt(seed, body));
     if (failed) throw new SeedFailed({ seed, passed: seed - from }, failed.thrown);
   }
   return { seeds: to - from + 1 };
@@ -91,17 +91,17 @@ async function attempt(
 }
 
 /** An ambient call fails the seed even if its error is swallowed. */
-async function closedOff(
+async function attemptGuarded(
   seed: number,
   body: (seed: number) => Promise<void> | void,
 ): Promise<Attempt> {
   let ambient: Attempt;
-  const open = closeWorld((call) => {
+  const lift = guardAmbient((call) => {
     ambient ??= { thrown: call };
   });
   try {
     return (await attempt(seed, body)) ?? ambient;
   } finally {
-    open();
+    lift();
   }
 }

@@ -20,7 +20,9 @@ export interface FakeSecret {
 }
 
 /** A model's response. */
-type Said = string | { readonly text?: string; readonly calls?: CompletionResponse['calls'] };
+type FakeCompletion =
+  | string
+  | { readonly text?: string; readonly calls?: CompletionResponse['calls'] };
 
 /** Fakes of the services that a skill can call. */
 export interface FakeServices {
@@ -31,7 +33,7 @@ export interface FakeServices {
    * Returns the completion text or the tool calls, for all models. Without it, no model is
    * configured.
    */
-  readonly llm?: (asked: Completion) => Said | Promise<Said>;
+  readonly llm?: (asked: Completion) => FakeCompletion | Promise<FakeCompletion>;
   /** Returns one embedding vector per text. */
   readonly embed?: (asked: Embedding) => number[][];
   /**
@@ -90,9 +92,9 @@ export function fakeServices(
         const answer = await guarded(service, () => llm(asked));
         if (!answer.ok) return answer;
         const usage = { inputTokens: 0, outputTokens: 0 };
-        const said = typeof answer.value === 'string' ? { text: answer.value } : answer.value;
+        const completion = typeof answer.value === 'string' ? { text: answer.value } : answer.value;
         const about = { model: asked.model, text: '', finishReason: 'stop', usage };
-        return success({ ...about, ...Object(said) });
+        return success({ ...about, ...Object(completion) });
       },
       embed: async (asked) => {
         const service = `model ${asked.model}`;
@@ -107,8 +109,8 @@ export function fakeServices(
     actor: {
       ask: askActor,
       tell: async (call) => {
-        const told = await askActor(call);
-        return told.ok ? success(null) : told;
+        const delivered = await askActor(call);
+        return delivered.ok ? success(null) : delivered;
       },
     },
   };

@@ -35,7 +35,7 @@ const DELAY_MS_MAX = 60_000;
 /** The active link faults of a test cluster. */
 export class FaultLinks {
   readonly #bus: SimulatedBus;
-  readonly #ends = new Map<string, () => void>();
+  readonly #removers = new Map<string, () => void>();
 
   constructor(bus: SimulatedBus) {
     this.#bus = bus;
@@ -46,30 +46,30 @@ export class FaultLinks {
    * @throws SkeinException with ARGUMENT_INVALID if a value is out of range.
    */
   apply({ lose, repeat, delay }: LinkFaults): void {
-    if (lose !== undefined) this.#be('lose', { loss: shareOf('lose', lose) });
-    if (repeat !== undefined) this.#be('repeat', { repeat: shareOf('repeat', repeat) });
+    if (lose !== undefined) this.#setToxic('lose', { loss: shareOf('lose', lose) });
+    if (repeat !== undefined) this.#setToxic('repeat', { repeat: shareOf('repeat', repeat) });
     if (delay === undefined) return;
     const { minMs, maxMs } = delay;
     requireArgument(minMs >= 0 && minMs <= maxMs && maxMs <= DELAY_MS_MAX, 'delay', {
       found: delay,
       expected: `0 <= minMs <= maxMs <= ${DELAY_MS_MAX}`,
     });
-    this.#be('delay', { latencyMs: minMs, jitterMs: maxMs - minMs });
+    this.#setToxic('delay', { latencyMs: minMs, jitterMs: maxMs - minMs });
   }
 
   cut(from: string, to: string): void {
-    this.#be(`${from}>${to}`, { from, to, isCut: true });
+    this.#setToxic(`${from}>${to}`, { from, to, isCut: true });
   }
 
   /** Removes all faults and partitions. */
   heal(): void {
-    this.#ends.clear();
+    this.#removers.clear();
     this.#bus.heal();
   }
 
-  #be(what: string, toxic: Toxic): void {
-    this.#ends.get(what)?.();
-    this.#ends.set(what, this.#bus.add(toxic));
+  #setToxic(what: string, toxic: Toxic): void {
+    this.#removers.get(what)?.();
+    this.#removers.set(what, this.#bus.add(toxic));
   }
 }
 

@@ -27,8 +27,8 @@ export async function loadModule(
   name: string,
 ): Promise<Result<Readonly<Record<string, unknown>>>> {
   try {
-    const unlike = `${stripTypeScriptTypes(text)}\n// ${++loads}`;
-    return success(await import(`data:text/javascript,${encodeURIComponent(unlike)}`));
+    const uniqueSource = `${stripTypeScriptTypes(text)}\n// ${++loads}`;
+    return success(await import(`data:text/javascript,${encodeURIComponent(uniqueSource)}`));
   } catch (thrown) {
     return failure('SKILL_REFUSED', { skill: name, reason: reasonOf(thrown) });
   }

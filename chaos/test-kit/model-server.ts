@@ -74,11 +74,11 @@ export async function startModelServer(
     const body = name
       ? { model: name, messages: [{ role: 'user', content: given.text_input }] }
       : given;
-    const wire = name ? generated : request.url?.endsWith('/messages') ? messages : completions;
+    const protocol = name ? generated : request.url?.endsWith('/messages') ? messages : completions;
     const one = { ...readAsked(body), before: asked.length };
     asked.push(one);
-    const said = await says(one);
-    answer(response, body, typeof said === 'string' ? { text: said } : said, wire);
+    const reply = await says(one);
+    answer(response, body, typeof reply === 'string' ? { text: reply } : reply, protocol);
   });
   await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;
@@ -142,7 +142,7 @@ function read(content: unknown): unknown {
   }
 }
 
-type Said = Extract<ModelSays, { readonly text?: string }>;
+type ScriptedResponse = Extract<ModelSays, { readonly text?: string }>;
 interface Answer {
   readonly text: string;
   readonly calls: readonly { readonly id: string; readonly name: string; readonly json: string }[];
@@ -150,7 +150,7 @@ interface Answer {
   readonly model: string;
 }
 /** Encodes a response for one protocol, as a single body or as stream events. */
-interface Wire {
+interface Protocol {
   readonly whole: (answer: Answer) => object;
   readonly events: (answer: Answer) => readonly object[];
 }
@@ -158,20 +158,21 @@ interface Wire {
 function answer(
   response: ServerResponse,
   { model, stream = false }: Body,
-  said: Exclude<ModelSays, string>,
-  wire: Wire,
+  reply: Exclude<ModelSays, string>,
+  protocol: Protocol,
 ): void {
-  if ('fault' in said && said.fault === 'silent') return;
-  if ('status' in said) {
-    const rest = said.retryAfterS === undefined ? {} : { 'retry-after': String(said.retryAfterS) };
-    response.writeHead(said.status, rest).end('{"error":{"message":"the model is unavailable"}}');
+  if ('fault' in reply && reply.fault === 'silent') return;
+  if ('status' in reply) {
+    const rest =
+      reply.retryAfterS === undefined ? {} : { 'retry-after': String(reply.retryAfterS) };
+    response.writeHead(reply.status, rest).end('{"error":{"message":"the model is unavailable"}}');
     return;
   }
   const {
     text = '',
     calls = [],
     finishReason,
-  } = 'fault' in said ? ({ text: 'I would' } as Said) : said;
+  } = 'fault' in reply ? ({ text: 'I would' } as ScriptedResponse) : reply;
   const made = {
     text,
     model,
@@ -182,12 +183,12 @@ function answer(
       json: typeof input === 'string' ? input : JSON.stringify(input),
     })),
   };
-  const fault = 'fault' in said ? said.fault : undefined;
+  const fault = 'fault' in reply ? reply.fault : undefined;
   response.setHeader('content-type', stream ? 'text/event-stream' : 'application/json');
   if (fault === 'garbage') return void response.end(stream ? 'data: {{\n\n' : '{"choices":42}');
   const texts = stream
-    ? wire.events(made).map((event) => `data: ${JSON.stringify(event)}\n\n`)
-    : [JSON.stringify(wire.whole(made))];
+    ? protocol.events(made).map((event) => `data: ${JSON.stringify(event)}\n\n`)
+    : [JSON.stringify(protocol.whole(made))];
   const sent = texts.join('');
   if (fault === 'cut') response.write(sent.slice(0, sent.length / 2), () => response.destroy());
   else response.end(sent);
@@ -203,32 +204,32 @@ const halves = (text: string): readonly string[] => {
 };
 
 /** https://github.com/kserve/open-inference-protocol */
-const generated: Wire = {
+const generated: Protocol = {
   whole: ({ model, text }) => ({ model_name: model, model_version: '1', text_output: text }),
   events: () => [],
 };
 
 /** https://platform.openai.com/docs/api-reference/chat */
-const completions: Wire = {
-  whole: (said) => ({
+const completions: Protocol = {
+  whole: (reply) => ({
     id: 'chatcmpl-1',
     object: 'chat.completion',
-    model: said.model,
+    model: reply.model,
     choices: [
       {
         index: 0,
-        finish_reason: finishOf(said),
+        finish_reason: finishOf(reply),
         message: {
           role: 'assistant',
-          content: said.text || null,
-          ...(said.calls.length > 0 ? { tool_calls: said.calls.map(toolCall) } : {}),
+          content: reply.text || null,
+          ...(reply.calls.length > 0 ? { tool_calls: reply.calls.map(toolCall) } : {}),
         },
       },
     ],
-    usage: { prompt_tokens: 100, completion_tokens: tokensOf(said) },
+    usage: { prompt_tokens: 100, completion_tokens: tokensOf(reply) },
   }),
-  events: (said) => {
-    const { model, text, calls } = said;
+  events: (reply) => {
+    const { model, text, calls } = reply;
     const piece = (delta: object, finish_reason: string | null = null): object => ({
       object: 'chat.completion.chunk',
       model,
@@ -243,8 +244,8 @@ const completions: Wire = {
           piece({ tool_calls: [{ index, function: { arguments: json } }] }),
         ),
       ]),
-      piece({}, finishOf(said)),
-      { model, choices: [], usage: { prompt_tokens: 100, completion_tokens: tokensOf(said) } },
+      piece({}, finishOf(reply)),
+      { model, choices: [], usage: { prompt_tokens: 100, completion_tokens: tokensOf(reply) } },
     ];
   },
 };
@@ -257,26 +258,26 @@ const toolCall = ({ id, name, json }: Answer['calls'][number]): object => ({
 });
 
 /** https://docs.anthropic.com/en/api/messages */
-const messages: Wire = {
-  whole: (said) => ({
+const messages: Protocol = {
+  whole: (reply) => ({
     id: 'msg_1',
     type: 'message',
     role: 'assistant',
-    model: said.model,
+    model: reply.model,
     content: [
-      ...(said.text ? [{ type: 'text', text: said.text }] : []),
-      ...said.calls.map(({ id, name, json }) => ({
+      ...(reply.text ? [{ type: 'text', text: reply.text }] : []),
+      ...reply.calls.map(({ id, name, json }) => ({
         type: 'tool_use',
         id,
         name,
         input: read(json),
       })),
     ],
-    stop_reason: stopOf(said),
-    usage: { input_tokens: 100, output_tokens: tokensOf(said) },
+    stop_reason: stopOf(reply),
+    usage: { input_tokens: 100, output_tokens: tokensOf(reply) },
   }),
-  events: (said) => {
-    const { model, text, calls } = said;
+  events: (reply) => {
+    const { model, text, calls } = reply;
     const block = (index: number, content_block: object, deltas: readonly object[]): object[] => [
       { type: 'content_block_start', index, content_block },
       ...deltas.map((delta) => ({ type: 'content_block_delta', index, delta })),
@@ -295,8 +296,8 @@ const messages: Wire = {
       ),
       {
         type: 'message_delta',
-        delta: { stop_reason: stopOf(said) },
-        usage: { output_tokens: tokensOf(said) },
+        delta: { stop_reason: stopOf(reply) },
+        usage: { output_tokens: tokensOf(reply) },
       },
       { type: 'message_stop' },
     ];

@@ -10,7 +10,7 @@ import {
   defineActor,
   type SendResult,
 } from '../../kernel/index.ts';
-import { ExpectationFailed, shown } from './expectation.ts';
+import { ExpectationFailed, formatValue } from './expectation.ts';
 import { PROBE_OPTIONS } from './option-names.ts';
 import type { TestSystem } from './test-system.ts';
 import { advanceUntil, type WaitOptions, withinMsOf } from './waiting.ts';
@@ -48,7 +48,7 @@ export class Probe<T extends string = string> {
   readonly ref: ActorRef<ProbeProtocol<T>>;
   readonly #kit: TestSystem;
   readonly #received: ProbedMessage[] = [];
-  readonly #ends = new Map<string, ExitReason>();
+  readonly #exitReasons = new Map<string, ExitReason>();
   readonly #watched = new Set<string>();
   #context: ActorContext | undefined;
   #taken = 0;
@@ -69,7 +69,7 @@ export class Probe<T extends string = string> {
         ]),
       ),
       signals: {
-        terminated: (_state, { ref, reason }) => void this.#ends.set(keyOf(ref), reason),
+        terminated: (_state, { ref, reason }) => void this.#exitReasons.set(keyOf(ref), reason),
       },
     });
     this.ref = kit.system.spawn(definition, undefined, options) as ActorRef;
@@ -98,9 +98,9 @@ export class Probe<T extends string = string> {
     await advanceUntil(time, () => this.#received.length > this.#taken, withinMs);
     const message = this.#received[this.#taken];
     const expected = `${type ? `a message ${type}` : 'a message'} within ${withinMs} ms`;
-    if (!message) throw new ExpectationFailed({ expected, found: `none${this.#story()}` });
+    if (!message) throw new ExpectationFailed({ expected, found: `none${this.#history()}` });
     if (type && message.type !== type) {
-      throw new ExpectationFailed({ expected, found: `${textOf(message)}${this.#story()}` });
+      throw new ExpectationFailed({ expected, found: `${textOf(message)}${this.#history()}` });
     }
     this.#taken++;
     return message;
@@ -112,8 +112,8 @@ export class Probe<T extends string = string> {
    */
   async expectNone(forMs = NONE_FOR_MS): Promise<void> {
     const { time } = this.#kit;
-    const hasCome = (): boolean => this.#received.length > this.#taken;
-    if (!(await advanceUntil(time, hasCome, forMs))) return;
+    const hasMessage = (): boolean => this.#received.length > this.#taken;
+    if (!(await advanceUntil(time, hasMessage, forMs))) return;
     const found = textOf(this.#received[this.#taken] as ProbedMessage);
     throw new ExpectationFailed({ expected: `no message for ${forMs} ms`, found });
   }
@@ -136,8 +136,8 @@ export class Probe<T extends string = string> {
   async expectTerminated(ref: ActorRef, options: WaitOptions = {}): Promise<ExitReason> {
     const withinMs = withinMsOf(options);
     if (!this.#watched.has(keyOf(ref))) this.watch(ref);
-    await advanceUntil(this.#kit.time, () => this.#ends.has(keyOf(ref)), withinMs);
-    const reason = this.#ends.get(keyOf(ref));
+    await advanceUntil(this.#kit.time, () => this.#exitReasons.has(keyOf(ref)), withinMs);
+    const reason = this.#exitReasons.get(keyOf(ref));
     if (reason) return reason;
     const expected = `${ref.address} to terminate within ${withinMs} ms`;
     throw new ExpectationFailed({ expected, found: 'it still running' });
@@ -162,7 +162,7 @@ export class Probe<T extends string = string> {
    * Describes recent messages and dead letters for an error. A dead letter usually means that the
    * probe was not given that type.
    */
-  #story(): string {
+  #history(): string {
     const before = this.#received.slice(0, this.#taken).slice(-SHOWN_MESSAGES).map(textOf);
     const refused = this.#kit.system.deadLetters
       .list()
@@ -197,4 +197,4 @@ export function probe<const T extends string>(
 const keyOf = ({ address, incarnation }: ActorRef): string => `${address}#${incarnation}`;
 
 const textOf = ({ type, payload, atMs }: ProbedMessage): string =>
-  `${type} ${shown(payload)} at ${Math.round(atMs)} ms`;
+  `${type} ${formatValue(payload)} at ${Math.round(atMs)} ms`;

@@ -18,7 +18,7 @@ import {
   SkillCalls,
 } from '../../sandbox/index.ts';
 import type { PlainHandler, SkillContext } from '../../skill.ts';
-import { skillWorld } from './skill-world.ts';
+import { skillGlobals } from './skill-world.ts';
 import type { SteppedTime } from './stepped-time.ts';
 
 /** The default export of a skill. */
@@ -39,19 +39,19 @@ const RUN = 1;
 const QUIET_TURNS = 500;
 const SILENT_TURNS = 20_000;
 
-export async function playHost(
+export async function runInFakeHost(
   handler: SkillHandler,
   request: RunRequest,
   time: SteppedTime,
 ): Promise<HostedSkill> {
-  if (request.skill.manifest.sandbox === false) return playPlain(handler, request, time);
+  if (request.skill.manifest.sandbox === false) return runUnsandboxed(handler, request, time);
   return new SkillHost(handler, request, time).run();
 }
 
 /**
  * Runs an unsandboxed skill on real time, because it may wait for I/O that the test kit cannot see.
  */
-async function playPlain(
+async function runUnsandboxed(
   handler: SkillHandler,
   request: RunRequest,
   { clock, timers }: SteppedTime,
@@ -67,7 +67,7 @@ async function playPlain(
       if (frame.kind === 'answer') return run?.deliver(frame);
       run = new PlainRun(frame, async () => handler as PlainHandler, {
         timers,
-        send: (said) => void hosted.receive(said, 0),
+        send: (message) => void hosted.receive(message, 0),
       });
       void run.end.then(({ ending, limitTouched, thrown: last }) => {
         thrown = last;
@@ -117,11 +117,11 @@ class SkillHost {
     this.#nowMs = frame.startWallMs;
     const refusal = judgeInput(frame);
     if (refusal) this.#done(refusal, false);
-    else await this.#inWorld(frame);
+    else await this.#runWithGlobals(frame);
     return { report: await this.#hosted.report, thrown: this.#thrown };
   }
 
-  async #inWorld(frame: RunFrame): Promise<void> {
+  async #runWithGlobals(frame: RunFrame): Promise<void> {
     const calls = new SkillCalls(frame, {
       call: (call, bytes) => this.#receive({ kind: 'call', run: RUN, ...call }, bytes),
       log: (line, bytes) => this.#receive({ kind: 'log', run: RUN, ...line }, bytes),
@@ -131,18 +131,18 @@ class SkillHost {
     });
     const rejections = unhandledRejections();
     const run = { ctx: calls.ctx, wait: calls.wait, startMs: frame.startWallMs };
-    const enter = skillWorld({ nowMs: () => this.#nowMs, seed: frame.seed, run });
+    const enter = skillGlobals({ nowMs: () => this.#nowMs, seed: frame.seed, run });
     let leave = enter();
     /**
      * Yields to the real event loop, because Node reports unhandled rejections only once the
      * microtask queue is empty.
      */
-    const look = async (): Promise<void> => {
+    const flushRejections = async (): Promise<void> => {
       leave();
       await new Promise<void>((resolve) => realTimers.immediate(resolve));
       leave = enter();
     };
-    const ending = await this.#drive(frame, calls, look).finally(() => {
+    const ending = await this.#drive(frame, calls, flushRejections).finally(() => {
       leave();
       wall.cancel();
       rejections.end();
@@ -152,7 +152,11 @@ class SkillHost {
     if (!this.#isOver) this.#done(left ? calls.endingOf(left.reason) : ending, calls.limitTouched);
   }
 
-  async #drive(frame: RunFrame, calls: SkillCalls, look: () => Promise<void>): Promise<Ending> {
+  async #drive(
+    frame: RunFrame,
+    calls: SkillCalls,
+    flushRejections: () => Promise<void>,
+  ): Promise<Ending> {
     let ending: Ending | undefined;
     const settle = (made: () => Ending): void => {
       if (calls.isSettled) return;
@@ -161,7 +165,7 @@ class SkillHost {
       this.#events++;
     };
     let ended: (() => Ending) | undefined;
-    void this.#called(frame, calls).then(
+    void this.#callHandler(frame, calls).then(
       (value) => {
         ended = () => {
           const output = calls.outputOf(value);
@@ -177,20 +181,20 @@ class SkillHost {
     );
     for (;;) {
       await this.#drain();
-      await look();
+      await flushRejections();
       // The run also waits for calls that the skill did not await.
       if (ended && calls.owed === 0) settle(ended);
       if (ending || this.#isOver) break;
       const answer = this.#answers.shift();
       if (answer) this.#deliver(answer, calls);
-      else if (!(await this.#isSilent())) continue;
+      else if (!(await this.#isBlocked())) continue;
       else if (calls.inFlight === 0) return { kind: 'never-settled' };
       else if (this.#limit || !(await this.#time.step())) break;
     }
     return ending ?? this.#limit ?? { kind: 'never-settled' };
   }
 
-  async #called(frame: RunFrame, calls: SkillCalls): Promise<unknown> {
+  async #callHandler(frame: RunFrame, calls: SkillCalls): Promise<unknown> {
     return this.#handler(structuredClone(frame.input), calls.ctx);
   }
 
@@ -208,7 +212,7 @@ class SkillHost {
    * Returns true if many more microtask turns produce no event: the skill is waiting for a call, or
    * will never settle.
    */
-  async #isSilent(): Promise<boolean> {
+  async #isBlocked(): Promise<boolean> {
     const before = this.#events;
     for (let turn = 0; turn < SILENT_TURNS; turn++) {
       await Promise.resolve();
@@ -238,13 +242,13 @@ class SkillHost {
  * Captures unhandled rejections as the skill's failures, and hides them from other listeners until
  * `end`.
  */
-function unhandledRejections(hear: (reason: unknown) => void = () => undefined) {
+function unhandledRejections(onRejection: (reason: unknown) => void = () => undefined) {
   const others = process.listeners('unhandledRejection');
   const left: { readonly reason: unknown }[] = [];
   process.removeAllListeners('unhandledRejection');
   process.on('unhandledRejection', (reason) => {
     left.push({ reason });
-    hear(reason);
+    onRejection(reason);
   });
   const end = (): void => {
     process.removeAllListeners('unhandledRejection');

@@ -25,7 +25,7 @@ import {
 import { packageOf } from '../../skills/index.ts';
 import { fakeEffects, type SkillFakes } from './fake-effects.ts';
 import { loadHandler } from './load-handler.ts';
-import { type HostedSkill, playHost, type SkillHandler } from './skill-host.ts';
+import { type HostedSkill, runInFakeHost, type SkillHandler } from './skill-host.ts';
 import { type SteppedTime, steppedTime } from './stepped-time.ts';
 
 /**
@@ -152,7 +152,7 @@ async function host(
     ...(execution.tape ? { tape: execution.tape } : {}),
     ...(execution.entry ? { entry: execution.entry } : {}),
   };
-  return playHost(handler.value, request, time);
+  return runInFakeHost(handler.value, request, time);
 }
 
 const unstarted = ({ seed, startWallMs }: SkillExecution, result: Result<never>): RunReport => ({

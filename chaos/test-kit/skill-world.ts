@@ -5,9 +5,9 @@
  */
 import { PLATFORM, type Run, TEST_GLOBALS } from '../../skills/platform/for-tests.ts';
 import { uniformOf, xoshiro128 } from '../environment/index.ts';
-import { closeWorld } from './closed-world.ts';
+import { guardAmbient } from './closed-world.ts';
 
-export interface SkillWorld {
+export interface SkillGlobalsOptions {
   readonly nowMs: () => number;
   /** Four 32-bit words. */
   readonly seed: readonly number[];
@@ -18,14 +18,18 @@ export interface SkillWorld {
  * Returns a reusable function that installs the globals. That function returns one that restores
  * the real ones.
  */
-export function skillWorld(world: SkillWorld): () => () => void {
-  const random = seededMath(world.seed);
-  const date = virtualDate(world.nowMs);
+export function skillGlobals(options: SkillGlobalsOptions): () => () => void {
+  const random = seededMath(options.seed);
+  const date = virtualDate(options.nowMs);
   return () =>
-    closeWorld(
+    guardAmbient(
       () => undefined,
       () => {
-        const restore = furnish({ ...TEST_GLOBALS, WebAssembly: AT_ONCE, [PLATFORM]: world.run });
+        const restore = installGlobals({
+          ...TEST_GLOBALS,
+          WebAssembly: SYNCHRONOUS_WASM,
+          [PLATFORM]: options.run,
+        });
         const { Date: realDate } = globalThis;
         const { TZ } = process.env;
         const refused = Reflect.get(Math, 'random');
@@ -48,7 +52,7 @@ const { WebAssembly: assembly } = globalThis as unknown as { readonly WebAssembl
 /**
  * Compiles synchronously, as in the sandbox, so that a skill never waits for real background work.
  */
-const AT_ONCE = Object.assign(Object.create(assembly), {
+const SYNCHRONOUS_WASM = Object.assign(Object.create(assembly), {
   compile: async (bytes: unknown) => new assembly.Module(bytes),
   instantiate: async (source: unknown, imports: unknown) => {
     if (source instanceof assembly.Module) return new assembly.Instance(source, imports);
@@ -58,7 +62,7 @@ const AT_ONCE = Object.assign(Object.create(assembly), {
 });
 
 /** Installs globals and returns a function that restores the previous ones. */
-function furnish(globals: Readonly<Record<string | symbol, unknown>>): () => void {
+function installGlobals(globals: Readonly<Record<string | symbol, unknown>>): () => void {
   const before = Reflect.ownKeys(globals).map((name) => {
     const descriptor = Object.getOwnPropertyDescriptor(globalThis, name);
     const value = globals[name];

@@ -212,7 +212,9 @@ export class ActorTest {
       startWallMs: this.#nowMs,
     });
     this.#kv = kv;
-    const kept = result.ok ? this.#keep(result.value as unknown as TurnOutput, reminders) : result;
+    const kept = result.ok
+      ? this.#commit(result.value as unknown as TurnOutput, reminders)
+      : result;
     return { result: kept, calls, lines, thrown };
   }
 
@@ -230,7 +232,7 @@ export class ActorTest {
   };
 
   /** Commits the turn's state and reminders atomically. */
-  #keep(output: TurnOutput, before: readonly Reminder[]): Result<Json> {
+  #commit(output: TurnOutput, before: readonly Reminder[]): Result<Json> {
     let reminders = before;
     for (const wanted of output.reminders) {
       if ('cancel' in wanted) {

@@ -37,9 +37,9 @@ export async function advanceUntil(
   const untilMs = time.clock.monotonicMs() + withinMs;
   await time.settle();
   while (!hasHappened()) {
-    const restMs = untilMs - time.clock.monotonicMs();
-    if (restMs <= 0) return false;
-    await time.advance(Math.min(STEP_MS, restMs));
+    const remainingMs = untilMs - time.clock.monotonicMs();
+    if (remainingMs <= 0) return false;
+    await time.advance(Math.min(STEP_MS, remainingMs));
   }
   return true;
 }

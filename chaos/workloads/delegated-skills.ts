@@ -11,24 +11,29 @@ import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife, SimulatedSkill, SimulatedTime } from '../environment/index.ts';
 import type { Effects } from '../facts/delegation-facts.ts';
 
-export interface FarInput {
+export interface DelegatedInput {
   readonly task: string;
   /** The expected result. */
   readonly value: number;
   readonly workMs: number;
 }
 
-export type FarSkill = 'far-sum' | 'far-book' | 'far-pay' | 'far-keep';
-export const FAR_SKILLS: readonly FarSkill[] = ['far-sum', 'far-book', 'far-pay', 'far-keep'];
+export type DelegatedSkill = 'far-sum' | 'far-book' | 'far-pay' | 'far-keep';
+export const DELEGATED_SKILLS: readonly DelegatedSkill[] = [
+  'far-sum',
+  'far-book',
+  'far-pay',
+  'far-keep',
+];
 
 const HOST = 'ledger.test';
 const HTTP = { hosts: [HOST], methods: ['POST'] } as const;
 const ASK_MS = 400;
-export const FAR_WALL_MS = 5_000;
-export const FAR_GRANTS = { http: HTTP, kv: true } as const;
+export const DELEGATED_WALL_MS = 5_000;
+export const DELEGATED_GRANTS = { http: HTTP, kv: true } as const;
 
 /** Each skill's effect on the ledger. */
-export const EFFECTS: Readonly<Record<FarSkill, Effects>> = {
+export const EFFECTS: Readonly<Record<DelegatedSkill, Effects>> = {
   'far-sum': 'none',
   'far-book': 'idempotent',
   'far-pay': 'once',
@@ -36,16 +41,16 @@ export const EFFECTS: Readonly<Record<FarSkill, Effects>> = {
 };
 
 const sourceOf = (name: string): string => `simulated skill ${name}`;
-const PACKAGES = new Map(FAR_SKILLS.map((name) => [name, packageNamed(name)]));
+const PACKAGES = new Map(DELEGATED_SKILLS.map((name) => [name, packageNamed(name)]));
 
-function packageNamed(name: FarSkill) {
+function packageNamed(name: DelegatedSkill) {
   const manifest: SkillManifest = {
     name,
     version: '1.0.0',
     description: `simulated: ${name}`,
     input: true,
     output: true,
-    resources: { wallMs: FAR_WALL_MS, cpuMs: FAR_WALL_MS },
+    resources: { wallMs: DELEGATED_WALL_MS, cpuMs: DELEGATED_WALL_MS },
     capabilities: { http: { hosts: [HOST], methods: ['POST'] }, kv: true },
     effects: name === 'far-keep' ? 'idempotent' : EFFECTS[name],
   };
@@ -56,17 +61,17 @@ function packageNamed(name: FarSkill) {
  * Returns the skill implementations, keyed by source text, for the sandbox hosts of one
  * incarnation.
  */
-export function farBodies(
+export function delegatedImplementations(
   by: string,
   hear: (fact: Fact) => void,
 ): readonly (readonly [string, SimulatedSkill])[] {
-  const begun = (input: Json): FarInput => {
-    const given = input as unknown as FarInput;
+  const begun = (input: Json): DelegatedInput => {
+    const given = input as unknown as DelegatedInput;
     hear({ kind: 'task performed', task: given.task, by });
     return given;
   };
   /** Posts halfway through the work, so that the node can fail before or after the effect. */
-  const booking =
+  const posting =
     (account: 'keyed' | 'blind'): SimulatedSkill =>
     async (input, { work, call }) => {
       const { task, value, workMs } = begun(input);
@@ -80,14 +85,14 @@ export function farBodies(
       await work(1 + workMs / 2);
       return value;
     };
-  const bodies: Readonly<Record<FarSkill, SimulatedSkill>> = {
+  const implementations: Readonly<Record<DelegatedSkill, SimulatedSkill>> = {
     'far-sum': async (input, { work }) => {
       const { value, workMs } = begun(input);
       await work(1 + workMs);
       return value - 1 + 1;
     },
-    'far-book': booking('keyed'),
-    'far-pay': booking('blind'),
+    'far-book': posting('keyed'),
+    'far-pay': posting('blind'),
     /** Returns the value previously stored for the task, by any node. */
     'far-keep': async (input, { work, call }) => {
       const { task, value, workMs } = begun(input);
@@ -97,7 +102,7 @@ export function farBodies(
       return before;
     },
   };
-  return FAR_SKILLS.map((name) => [sourceOf(name), bodies[name]] as const);
+  return DELEGATED_SKILLS.map((name) => [sourceOf(name), implementations[name]] as const);
 }
 
 const LACKING_SHARE = 0.25;
@@ -106,15 +111,15 @@ const LACKING_SHARE = 0.25;
  * Distributes the skills. Every node has `far-sum`; each other skill is on at least one node and
  * missing from some.
  */
-export function farSkills(
+export function distributeSkills(
   nodes: readonly NodeId[],
   { next }: Random,
 ): ReadonlyMap<NodeId, readonly SkillPackage[]> {
   const skills = new Map<NodeId, SkillPackage[]>(nodes.map((node) => [node, []]));
   for (const [name, skill] of PACKAGES) {
-    const keeper = nodes[Math.floor(next() * nodes.length)];
+    const holder = nodes[Math.floor(next() * nodes.length)];
     for (const [node, held] of skills) {
-      const isLacking = next() < LACKING_SHARE && node !== keeper && name !== 'far-sum';
+      const isLacking = next() < LACKING_SHARE && node !== holder && name !== 'far-sum';
       if (!isLacking) held.push(skill);
     }
   }
@@ -123,7 +128,7 @@ export function farSkills(
 
 const REFUSED_SHARE = 0.05;
 const LATE_SHARE = 0.1;
-const WAY_MS = 20;
+const TRANSIT_MS = 20;
 
 export interface LedgerOptions {
   readonly time: SimulatedTime;
@@ -153,15 +158,15 @@ export class Ledger {
         if (request.hostname !== HOST) return others.send(request);
         const { body: task = '', path, headers, timeoutMs } = request;
         const bytes = task.length;
-        const fate = isTroubled() ? random.next() : 1;
+        const roll = isTroubled() ? random.next() : 1;
         const { promise, resolve } =
           Promise.withResolvers<Awaited<ReturnType<typeof others.send>>>();
-        if (fate < REFUSED_SHARE)
+        if (roll < REFUSED_SHARE)
           return Promise.resolve({ kind: 'failed', reason: 'connection refused', bytes });
-        timers.after(random.next() * WAY_MS, () => {
-          this.#book({ task, by }, headers['idempotency-key'] ?? '', path === '/keyed');
-          const isLate = fate < REFUSED_SHARE + LATE_SHARE;
-          timers.after(isLate ? timeoutMs : random.next() * WAY_MS, () =>
+        timers.after(random.next() * TRANSIT_MS, () => {
+          this.#post({ task, by }, headers['idempotency-key'] ?? '', path === '/keyed');
+          const isLate = roll < REFUSED_SHARE + LATE_SHARE;
+          timers.after(isLate ? timeoutMs : random.next() * TRANSIT_MS, () =>
             life.act(() =>
               resolve(
                 isLate
@@ -176,7 +181,7 @@ export class Ledger {
     };
   }
 
-  #book(of: { readonly task: string; readonly by: string }, key: string, isKeyed: boolean): void {
+  #post(of: { readonly task: string; readonly by: string }, key: string, isKeyed: boolean): void {
     const isRepeat = isKeyed && this.#keys.has(key);
     this.#keys.add(key);
     this.#options.hear({ kind: 'task effect', ...of, key, isRepeat });

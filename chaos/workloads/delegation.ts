@@ -14,7 +14,12 @@ import type { RefOf } from '../../kernel/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife } from '../environment/index.ts';
-import { EFFECTS, FAR_GRANTS, type FarInput, type FarSkill } from './delegated-skills.ts';
+import {
+  DELEGATED_GRANTS,
+  type DelegatedInput,
+  type DelegatedSkill,
+  EFFECTS,
+} from './delegated-skills.ts';
 
 export interface DelegationWorld {
   /** `n-1#2`: the node and which of its lives. */
@@ -28,7 +33,7 @@ export interface DelegationWorld {
 }
 
 interface Wish {
-  readonly skill: FarSkill;
+  readonly skill: DelegatedSkill;
   readonly place: StepPlace;
   readonly workMs: number;
   readonly attempts: number;
@@ -124,7 +129,7 @@ export class SimulatedDelegation {
     const chance = random.next();
     const skill = (['far-sum', 'far-book', 'far-pay', 'far-keep'] as const)[
       Math.floor(random.next() * 4)
-    ] as FarSkill;
+    ] as DelegatedSkill;
     const workMs = random.next() < 0.3 ? 500 + random.next() * 2_500 : random.next() * 60;
     const zone = chance < 0.6 ? 'odd' : 'even';
     const place = chance < 0.45 ? { elsewhere: true } : chance < 0.75 ? { labels: { zone } } : {};
@@ -135,7 +140,7 @@ export class SimulatedDelegation {
   async #run({ skill, place, workMs, attempts }: Wish): Promise<string | undefined> {
     const length = skill === 'far-keep' ? 2 : 1;
     const task = this.#begin(skill, length * (attempts + FREE_ATTEMPTS));
-    const input: FarInput = { task, value: this.#count, workMs };
+    const input: DelegatedInput = { task, value: this.#count, workMs };
     // What the first step kept the second finds, wherever each is done.
     const steps = Array.from({ length }, (_, at) => ({
       id: `s${at}`,
@@ -145,7 +150,7 @@ export class SimulatedDelegation {
       retry: { attempts, ...RETRY },
       ...(at > 0 ? { needs: [`s${at - 1}`] } : {}),
     }));
-    const plan = { plan: task, steps, grants: FAR_GRANTS, budget: { wallMs: RUN_WALL_MS } };
+    const plan = { plan: task, steps, grants: DELEGATED_GRANTS, budget: { wallMs: RUN_WALL_MS } };
     const outcome = await this.#world.node.execute({ target: { kind: 'plan', plan } });
     if (outcome.ok) this.#end(task, undefined, outcome.value === input.value);
     else this.#end(task, outcome.error, false);
@@ -162,7 +167,7 @@ export class SimulatedDelegation {
     const delegator = self.system.refAt(`skein://${self.id}/main/root/delegator`);
     if (node === undefined || !found.ok || !delegator.ok) return;
     const { value: skill } = found;
-    const contract = contractOf(skill.manifest, { grants: FAR_GRANTS, ceilings: [] });
+    const contract = contractOf(skill.manifest, { grants: DELEGATED_GRANTS, ceilings: [] });
     if (!contract.ok) return;
     const task = this.#begin('far-book', 1, 2);
     const value = this.#count;
@@ -190,7 +195,7 @@ export class SimulatedDelegation {
     timers.after(random.next() * AGAIN_MS, () => void call());
   }
 
-  #begin(skill: FarSkill, attempts: number, calls = 1): string {
+  #begin(skill: DelegatedSkill, attempts: number, calls = 1): string {
     const { name, hear } = this.#world;
     const task = `${name} task ${++this.#count}`;
     this.#active += calls;

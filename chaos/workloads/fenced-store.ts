@@ -24,9 +24,9 @@ export interface StoreUser {
 }
 
 const REQUESTS_KEPT = 200;
-const WAY_MS = 5;
+const TRANSIT_MS = 5;
 const LONG_SHARE = 0.02;
-const LONG_WAY_MS = 6_000;
+const LONG_TRANSIT_MS = 6_000;
 const NOTHING: Stored = { count: 0, requests: [] };
 
 export interface FencedStoreOptions {
@@ -85,16 +85,16 @@ export class FencedStore {
   #call<T>({ life }: StoreUser, serve: () => Result<T>): Promise<Result<T>> {
     const { promise, resolve } = Promise.withResolvers<Result<T>>();
     const { timers } = this.#time;
-    timers.after(this.#wayMs(), () => {
+    timers.after(this.#transitMs(), () => {
       const result = serve();
-      timers.after(this.#wayMs(), () => life.act(() => resolve(result)));
+      timers.after(this.#transitMs(), () => life.act(() => resolve(result)));
     });
     return promise;
   }
 
-  #wayMs(): number {
+  #transitMs(): number {
     const isLong = this.#random.next() < LONG_SHARE && this.#isTroubled();
-    return this.#random.next() * (isLong ? LONG_WAY_MS : WAY_MS);
+    return this.#random.next() * (isLong ? LONG_TRANSIT_MS : TRANSIT_MS);
   }
 
   #fence(key: string): Fence {

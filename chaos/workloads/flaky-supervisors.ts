@@ -6,7 +6,7 @@ import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import { type RestartScope, type Strategy, supervisor } from '../../supervisor/index.ts';
 import type { Fact } from '../checkers/checker.ts';
 
-export interface BrittleTerms {
+export interface FlakyOptions {
   readonly hear: (fact: Fact) => void;
   readonly uniform: () => number;
   readonly isQuiet: () => boolean;
@@ -16,15 +16,15 @@ interface ChildArgs {
   /** The supervision group of the child. `place` is its index in that group. */
   readonly group: string;
   readonly place: number;
-  readonly terms: BrittleTerms;
+  readonly terms: FlakyOptions;
 }
 
-export const BRITTLE_INTENSITY = { maxRestarts: 3, windowMs: 5_000 } as const;
+export const FLAKY_INTENSITY = { maxRestarts: 3, windowMs: 5_000 } as const;
 const CHILDREN = 3;
 const TICK_MS = 400;
 const FAILURE_SHARE = 0.05;
 
-const brittleChild = defineActor({
+const flakyChild = defineActor({
   kind: 'brittle',
   initial: (args: ChildArgs, ctx: ActorContext) => {
     ctx.every('tick', TICK_MS, 'tick');
@@ -44,15 +44,15 @@ const brittleChild = defineActor({
 const SCOPES = ['one-for-one', 'one-for-all', 'rest-for-one', 'resume'] as const;
 
 function strategyOf(scope: RestartScope | 'resume'): Strategy {
-  const intensity = BRITTLE_INTENSITY;
+  const intensity = FLAKY_INTENSITY;
   if (scope !== 'resume') return { scope, intensity };
   return { scope: 'one-for-one', intensity, decide: () => 'resume' };
 }
 
 /** Each restart of the group gets a new name, so the checker tracks every supervisor separately. */
-const brittleGroup = defineActor({
+const flakyGroup = defineActor({
   kind: 'brittle-group',
-  initial: (args: { readonly name: string; readonly terms: BrittleTerms }, ctx: ActorContext) => {
+  initial: (args: { readonly name: string; readonly terms: FlakyOptions }, ctx: ActorContext) => {
     const { terms } = args;
     const scope = SCOPES[Math.floor(terms.uniform() * SCOPES.length)] as (typeof SCOPES)[number];
     const group = `${args.name} ${++groups}`;
@@ -60,7 +60,7 @@ const brittleGroup = defineActor({
     const strategy = strategyOf(scope);
     const children = Array.from({ length: CHILDREN }, (_, place) => ({
       name: `child-${place}`,
-      actor: { definition: brittleChild, args: { group, place, terms } },
+      actor: { definition: flakyChild, args: { group, place, terms } },
     }));
     ctx.spawn(supervisor, { strategy, children }, { name: 'supervisor' });
     return { group, terms };
@@ -77,10 +77,10 @@ const brittleGroup = defineActor({
 let groups = 0;
 
 /** Returns the child spec of a flaky group. Its parent must tolerate any number of failures. */
-export function brittleSpec(name: string, terms: BrittleTerms) {
-  return { name: 'brittle', actor: { definition: brittleGroup, args: { name, terms } } };
+export function flakySpec(name: string, terms: FlakyOptions) {
+  return { name: 'brittle', actor: { definition: flakyGroup, args: { name, terms } } };
 }
 
-export function beginBrittle(): void {
+export function resetFlakyGroups(): void {
   groups = 0;
 }

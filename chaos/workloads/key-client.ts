@@ -24,7 +24,7 @@ const EVERY_MS = 700;
 const ASK_MS = 1_500;
 const PAUSE_MS = 300;
 const ATTEMPTS = 4;
-const AT_ONCE_MAX = 4;
+const CONCURRENT_MAX = 4;
 
 export class KeyClient {
   readonly #options: KeyClientOptions;
@@ -77,7 +77,7 @@ export class KeyClient {
     timers.after(-Math.log(1 - random.next()) * EVERY_MS, () => {
       if (this.#isClosed) return;
       const key = keys[Math.floor(random.next() * keys.length)];
-      if (key !== undefined && !isQuiet() && this.#active < AT_ONCE_MAX) void this.#one(key);
+      if (key !== undefined && !isQuiet() && this.#active < CONCURRENT_MAX) void this.#one(key);
       this.#next();
     });
   }

@@ -8,15 +8,15 @@ import type { ActorSystem } from '../../kernel/index.ts';
 import type { Objects } from '../../store/index.ts';
 import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife, SimulatedState } from '../environment/index.ts';
-import type { Copies } from '../simulator/activation-tracker.ts';
+import type { ActivationTracker } from '../simulator/activation-tracker.ts';
 import type { Ledger } from './delegated-skills.ts';
 import type { FencedStore } from './fenced-store.ts';
 import { KeyClient } from './key-client.ts';
 import { nameOf, ownedKey } from './owned-key.ts';
-import type { VirtualTerms } from './virtual-actors.ts';
+import type { VirtualActorShared } from './virtual-actors.ts';
 
 /** The settings and resources that all nodes of a simulation share. */
-export interface ClusterTerms {
+export interface ClusterContext {
   readonly keys: readonly string[];
   readonly lease: LeaseTerms;
   readonly patienceMs: number;
@@ -25,18 +25,18 @@ export interface ClusterTerms {
   readonly objects: Objects;
   readonly isTroubled: () => boolean;
   readonly store: FencedStore;
-  readonly copies: Copies;
-  readonly virtual: VirtualTerms;
+  readonly copies: ActivationTracker;
+  readonly virtual: VirtualActorShared;
   readonly ledger: Ledger;
   /** The skills installed on each node, in all its incarnations. */
   readonly skills: ReadonlyMap<NodeId, readonly SkillPackage[]>;
 }
 
-export interface OwnerWorld {
+export interface KeyOwnerOptions {
   readonly id: NodeId;
   /** The node's incarnation, such as `n-1#2`. */
   readonly name: string;
-  readonly terms: ClusterTerms;
+  readonly terms: ClusterContext;
   readonly system: ActorSystem;
   /** The lifecycle of the main thread. */
   readonly life: SimulatedLife;
@@ -50,15 +50,15 @@ export interface OwnerWorld {
 export const KIND = 'sim';
 const FAILED_START_SHARE = 0.03;
 
-export class SimulatedOwner {
+export class KeyOwnerWorkload {
   readonly client: KeyClient;
-  readonly #world: OwnerWorld;
+  readonly #options: KeyOwnerOptions;
   readonly #ownership: Ownership;
   #activations = 0;
 
-  constructor(world: OwnerWorld) {
-    this.#world = world;
-    const { id, terms, life, ports, log, system, candidates } = world;
+  constructor(options: KeyOwnerOptions) {
+    this.#options = options;
+    const { id, terms, life, ports, log, system, candidates } = options;
     const ownership = Ownership.open({
       state: terms.state.join(id, life),
       ports,
@@ -74,9 +74,9 @@ export class SimulatedOwner {
     if (!ownership.ok) throw new Error(ownership.error.message);
     this.#ownership = ownership.value;
     for (const key of terms.keys) this.#ownership.claim(key);
-    const { hear, isQuiet } = world;
+    const { hear, isQuiet } = options;
     this.client = new KeyClient({
-      name: world.name,
+      name: options.name,
       keys: terms.keys,
       system,
       ports,
@@ -101,7 +101,7 @@ export class SimulatedOwner {
    * Presents the fencing token to the resource, and starts the actor from the state that it reads.
    */
   async #activate(key: string, hold: Hold) {
-    const { name, life, terms, ports, system, hear, isQuiet } = this.#world;
+    const { name, life, terms, ports, system, hear, isQuiet } = this.#options;
     const { token } = hold;
     const copy = `${name}/${++this.#activations}`;
     const user = { copy, key, token, life };

@@ -20,7 +20,7 @@ export interface Place {
   readonly thread: ThreadName;
 }
 
-export interface WorkloadTerms {
+export interface MessagingOptions {
   readonly hear: (fact: Fact) => void;
   /** Every thread of the cluster, running or not. */
   readonly places: readonly Place[];
@@ -31,16 +31,16 @@ export interface WorkloadTerms {
   readonly traffic: () => number;
 }
 
-let terms: WorkloadTerms;
-let lives = 0;
+let terms: MessagingOptions;
+let incarnations = 0;
 
 /**
  * Binds the workload to a simulation. This is module state, so a thread runs one simulation at a
  * time.
  */
-export function beginWorkload(next: WorkloadTerms): void {
+export function bindMessagingWorkload(next: MessagingOptions): void {
   terms = next;
-  lives = 0;
+  incarnations = 0;
 }
 
 const ASK_MS = 2_000;
@@ -127,8 +127,8 @@ export const hub = defineActor({
     ctx.every('tick', TICK_MS, 'tick');
     return {
       // A restart keeps the ref but resets the counters, so each incarnation needs its own name.
-      self: `${keyOf(ctx.self)}/${++lives}`,
-      others: acquaintances(),
+      self: `${keyOf(ctx.self)}/${++incarnations}`,
+      others: choosePeers(),
       streams: new Map(),
       watches: new Map(),
       asked: 0,
@@ -177,13 +177,13 @@ provideModule(WORKLOAD_URL, { hub });
  * Even in a large cluster an actor talks to few others. With all pairs, the workload would dominate
  * the simulation.
  */
-const ACQUAINTANCES_MAX = 40;
+const PEERS_MAX = 40;
 
-function acquaintances(): readonly Place[] {
+function choosePeers(): readonly Place[] {
   const { places, uniform } = terms;
-  if (places.length <= ACQUAINTANCES_MAX) return places;
+  if (places.length <= PEERS_MAX) return places;
   return Array.from(
-    { length: ACQUAINTANCES_MAX },
+    { length: PEERS_MAX },
     () => places[Math.floor(uniform() * places.length)] as Place,
   );
 }
@@ -195,17 +195,17 @@ function act(state: HubState, ctx: ActorContext): void {
   const place = state.others[Math.floor(terms.uniform() * state.others.length)];
   if (!place) return;
   const to = hubAt(place.node, place.thread);
-  const chance = terms.uniform();
-  if (chance < 0.5) return send(state, ctx, to, 'item');
-  if (chance < 0.8) return ask(state, ctx, to);
-  if (chance < 0.84) return nap(state, ctx);
-  if (chance < 0.86) return send(state, ctx, state.gate, 'note');
-  if (chance < 0.9 && state.met) return send(state, ctx, state.met, 'note');
-  if (chance < 0.97) {
+  const roll = terms.uniform();
+  if (roll < 0.5) return send(state, ctx, to, 'item');
+  if (roll < 0.8) return ask(state, ctx, to);
+  if (roll < 0.84) return nap(state, ctx);
+  if (roll < 0.86) return send(state, ctx, state.gate, 'note');
+  if (roll < 0.9 && state.met) return send(state, ctx, state.met, 'note');
+  if (roll < 0.97) {
     return ctx.pipeToSelf(ctx.ask(to, 'guest', undefined, { timeoutMs: ASK_MS }), 'met');
   }
   // The notes that follow wait in the mailbox of an actor that is about to stop or fail.
-  ctx.tell(state.guest, chance < 0.98 ? 'fuss' : 'leave');
+  ctx.tell(state.guest, roll < 0.98 ? 'fuss' : 'leave');
   send(state, ctx, state.guest, 'note');
 }
 

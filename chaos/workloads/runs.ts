@@ -17,7 +17,7 @@ import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife } from '../environment/index.ts';
 import { GRANTS, type SimulatedSkillName } from './skills.ts';
 
-export interface RunsWorld {
+export interface RunWorkloadOptions {
   /** The node's incarnation, such as `n-1#2`. */
   readonly name: string;
   readonly node: SkeinNode;
@@ -30,7 +30,7 @@ export interface RunsWorld {
 }
 
 const EVERY_MS = 1_200;
-const AT_ONCE_MAX = 6;
+const CONCURRENT_MAX = 6;
 const RUN_WALL_MS = 20_000;
 const NAP = '4s';
 const NO_RETRY = { attempts: 1, minMs: 50, maxMs: 500 };
@@ -39,13 +39,13 @@ const BATCH_SHARE = 0.3;
 export const BATCH_STREAM = 'batches';
 export const BATCH_EVENTS = 3;
 
-export class SimulatedRuns {
-  readonly #world: RunsWorld;
+export class RunWorkload {
+  readonly #options: RunWorkloadOptions;
   #count = 0;
   #active = 0;
 
-  constructor(world: RunsWorld) {
-    this.#world = world;
+  constructor(options: RunWorkloadOptions) {
+    this.#options = options;
     this.#next();
   }
 
@@ -56,9 +56,9 @@ export class SimulatedRuns {
   }
 
   #next(): void {
-    const { ports, isQuiet } = this.#world;
+    const { ports, isQuiet } = this.#options;
     ports.timers.after(-Math.log(1 - ports.random.next()) * EVERY_MS, () => {
-      if (!isQuiet() && this.#active < AT_ONCE_MAX) void this.#execute(this.#draw());
+      if (!isQuiet() && this.#active < CONCURRENT_MAX) void this.#execute(this.#draw());
       if (!isQuiet() && ports.random.next() < BATCH_SHARE) void this.#appendBatch();
       this.#next();
     });
@@ -67,11 +67,11 @@ export class SimulatedRuns {
   /** Appends a batch, which must be stored entirely or not at all. */
   async #appendBatch(): Promise<void> {
     const events = Array.from({ length: BATCH_EVENTS }, (_, at) => ({ type: 'batched', body: at }));
-    await this.#world.journal.append(BATCH_STREAM, events);
+    await this.#options.journal.append(BATCH_STREAM, events);
   }
 
-  async #execute({ skill, input, wanted, times = 1, verify = false, naps = false }: Wish) {
-    const { name, hear, life, node } = this.#world;
+  async #execute({ skill, input, wanted, times = 1, verify = false, naps = false }: RunSpec) {
+    const { name, hear, life, node } = this.#options;
     const run = `${name} run ${++this.#count}`;
     const steps: Plan['steps'] = Array.from({ length: times }, (_, at) => ({
       id: `s${at}`,
@@ -104,28 +104,27 @@ export class SimulatedRuns {
     return outcome;
   }
 
-  #draw(): Wish {
-    const { random } = this.#world.ports;
-    const chance = random.next();
+  #draw(): RunSpec {
+    const { random } = this.#options.ports;
+    const roll = random.next();
     const verify = random.next() < 0.3;
-    if (chance < 0.4) {
+    if (roll < 0.4) {
       const [left, right] = [random.next(), random.next()];
       const sum = { input: { left, right }, wanted: left + right, verify };
-      if (chance < 0.1) return { skill: 'toil', times: 4 + Math.floor(random.next() * 12), ...sum };
+      if (roll < 0.1) return { skill: 'toil', times: 4 + Math.floor(random.next() * 12), ...sum };
       return { skill: 'sum', times: 1 + Math.floor(random.next() * 3), ...sum };
     }
-    if (chance < 0.55) return { skill: 'draw', input: null, verify };
-    if (chance < 0.65)
-      return { skill: 'count', input: `counter-${Math.floor(chance * 1_000) % 3}` };
-    const times = 1 + (Math.floor(chance * 100) % 8);
-    const naps = random.next() < 0.4 && this.#world.mayNap;
-    if (chance < 0.85) return { skill: 'pay', input: null, wanted: 200, verify, times, naps };
+    if (roll < 0.55) return { skill: 'draw', input: null, verify };
+    if (roll < 0.65) return { skill: 'count', input: `counter-${Math.floor(roll * 1_000) % 3}` };
+    const times = 1 + (Math.floor(roll * 100) % 8);
+    const naps = random.next() < 0.4 && this.#options.mayNap;
+    if (roll < 0.85) return { skill: 'pay', input: null, wanted: 200, verify, times, naps };
     const [skill] = (['tire', 'wait', 'fault'] as const).slice(Math.floor(random.next() * 3));
     return { skill: skill ?? 'wait', input: null };
   }
 }
 
-interface Wish {
+interface RunSpec {
   readonly skill: SimulatedSkillName;
   readonly input: Json;
   readonly wanted?: Json;
@@ -175,9 +174,9 @@ export async function readBack(
 }
 
 /** Wraps a journal so that every confirmed event is emitted as a fact. */
-export function heardJournal(
+export function observedJournal(
   journal: Journal,
-  { name, hear, life }: Pick<RunsWorld, 'name' | 'hear' | 'life'>,
+  { name, hear, life }: Pick<RunWorkloadOptions, 'name' | 'hear' | 'life'>,
 ): Journal {
   return {
     ...journal,

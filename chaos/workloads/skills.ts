@@ -17,7 +17,7 @@ interface Sum {
   readonly right: number;
 }
 
-const bodies: Readonly<Record<string, SimulatedSkill>> = {
+const implementations: Readonly<Record<string, SimulatedSkill>> = {
   sum: async (input, { work }) => {
     await work(2);
     const { left, right } = input as unknown as Sum;
@@ -95,7 +95,7 @@ const sourceOf = (name: string): string => `simulated skill ${name}`;
 
 /** The implementations for the simulated host, keyed by placeholder source text. */
 export const SIMULATED_SKILLS: ReadonlyMap<string, SimulatedSkill> = new Map(
-  Object.entries(bodies).map(([name, body]) => [sourceOf(name), body]),
+  Object.entries(implementations).map(([name, body]) => [sourceOf(name), body]),
 );
 
 /** Like the built-in `sleep`, this has no code: the run itself waits. */
@@ -122,11 +122,11 @@ export function bankClient({ uniform, sleep, paid }: Bank): HttpClient {
     resolve: async () => [ADDRESS],
     send: async ({ body = '', timeoutMs }) => {
       const bytes = body.length;
-      const fate = uniform();
-      if (fate < 0.1) return { kind: 'failed', reason: 'connection refused', bytes };
+      const roll = uniform();
+      if (roll < 0.1) return { kind: 'failed', reason: 'connection refused', bytes };
       await sleep(1 + uniform() * 20);
       paid(String(JSON.parse(body)));
-      if (fate < 0.2) {
+      if (roll < 0.2) {
         await sleep(timeoutMs);
         return { kind: 'timeout', bytes };
       }

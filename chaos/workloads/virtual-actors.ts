@@ -7,16 +7,16 @@ import { type Ports, sleep } from '../../contracts/index.ts';
 import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife } from '../environment/index.ts';
 import type { CounterAsk } from '../facts/virtual-actor-facts.ts';
-import { Copies } from '../simulator/activation-tracker.ts';
+import { ActivationTracker } from '../simulator/activation-tracker.ts';
 import { type Counter, type CounterState, counterActor } from './virtual-counter.ts';
 
 /** The state that this workload shares across the nodes of a simulation. */
-export class VirtualTerms {
-  readonly copies: Copies;
+export class VirtualActorShared {
+  readonly copies: ActivationTracker;
   #asked = 0;
 
   constructor(hear: (fact: Fact) => void) {
-    this.copies = new Copies((fact) => hear(asActivation(fact)));
+    this.copies = new ActivationTracker((fact) => hear(asActivation(fact)));
   }
 
   nextId(): number {
@@ -24,13 +24,13 @@ export class VirtualTerms {
   }
 }
 
-export interface VirtualWorld {
+export interface VirtualActorWorkloadOptions {
   /** The node's incarnation, such as `n-1#2`. */
   readonly name: string;
   readonly actors: VirtualActors;
   readonly ports: Ports;
   readonly life: SimulatedLife;
-  readonly terms: VirtualTerms;
+  readonly terms: VirtualActorShared;
   readonly hear: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
 }
@@ -40,14 +40,14 @@ export const VIRTUAL_KEYS = ['a', 'account/7', 'räuber'] as const;
 export const QUIET_KEY = 'quiet';
 const EVERY_MS = 1_500;
 const ASK_MS = 4_000;
-const AGAIN_MS = 200;
+const RETRY_MS = 200;
 const SLOW_SHARE = 0.1;
 const SLOW_MS = 800;
 const REMINDER_MS_MIN = 1_500;
 const REMINDER_MS_SPAN = 2_000;
 
-export class SimulatedVirtual {
-  readonly #world: VirtualWorld;
+export class VirtualActorWorkload {
+  readonly #options: VirtualActorWorkloadOptions;
   readonly #actors: VirtualActors;
   readonly #counter: Counter;
   /** This incarnation's activations by nonce, each with a function that reports its end. */
@@ -55,12 +55,12 @@ export class SimulatedVirtual {
   #isRegistered = false;
   #isClosed = false;
 
-  constructor(world: VirtualWorld) {
-    this.#world = world;
-    const { name, actors, ports, hear } = world;
+  constructor(options: VirtualActorWorkloadOptions) {
+    this.#options = options;
+    const { name, actors, ports, hear } = options;
     this.#actors = actors;
     this.#counter = counterActor({
-      acts: (ctx) => this.#acts(ctx),
+      onTurn: (ctx) => this.#onTurn(ctx),
       reminded: ({ key }) => hear({ kind: 'reminder fired', key, by: name }),
       sleep: (ms) => sleep(ports.timers, ms),
     });
@@ -74,7 +74,7 @@ export class SimulatedVirtual {
    */
   async ask(key: string, what: CounterAsk, turnMs?: number): Promise<void> {
     if (!this.#isRegistered) return;
-    const { name, terms, ports, life, hear } = this.#world;
+    const { name, terms, ports, life, hear } = this.#options;
     const { random } = ports;
     const handle = this.#actors.get(this.#counter, key);
     const id = terms.nextId();
@@ -105,7 +105,7 @@ export class SimulatedVirtual {
   }
 
   #next(): void {
-    const { ports, isQuiet } = this.#world;
+    const { ports, isQuiet } = this.#options;
     const { random, timers } = ports;
     timers.after(-Math.log(1 - random.next()) * EVERY_MS, () => {
       if (this.#isClosed || isQuiet()) return;
@@ -117,12 +117,12 @@ export class SimulatedVirtual {
 
   /** Retries, because the shared state may be unavailable when the node starts. */
   async #register(): Promise<void> {
-    const { ports, life } = this.#world;
+    const { ports, life } = this.#options;
     while (!this.#isClosed && life.isAlive) {
       const registered = await this.#actors.register(this.#counter);
       this.#isRegistered = registered.ok;
       if (registered.ok) return;
-      await sleep(ports.timers, AGAIN_MS);
+      await sleep(ports.timers, RETRY_MS);
     }
   }
 
@@ -130,8 +130,8 @@ export class SimulatedVirtual {
    * Detects a new activation at its first turn, and then ends this node's activations that no
    * longer hold a lease.
    */
-  #acts({ key, token, isHeld }: VirtualContext): void {
-    const { name, life, terms } = this.#world;
+  #onTurn({ key, token, isHeld }: VirtualContext): void {
+    const { name, life, terms } = this.#options;
     const known = this.#ends.get(token.nonce);
     if (known) return;
     for (const [nonce, earlier] of this.#ends) {

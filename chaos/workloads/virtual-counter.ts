@@ -11,9 +11,9 @@ export interface CounterState {
   fired: number[];
 }
 
-export interface CounterWorld {
+export interface CounterHooks {
   /** Called at the start of every turn. */
-  readonly acts: (ctx: VirtualContext) => void;
+  readonly onTurn: (ctx: VirtualContext) => void;
   readonly reminded: (ctx: VirtualContext, sequence: number) => void;
   readonly sleep: (ms: number) => Promise<void>;
 }
@@ -28,7 +28,7 @@ export interface Increment {
 export const FAILED_ID = -1;
 const IDLE_MS = 1_000;
 
-export const counterActor = ({ acts, reminded, sleep }: CounterWorld) =>
+export const counterActor = ({ onTurn: acts, reminded, sleep }: CounterHooks) =>
   defineVirtualActor({
     kind: 'counter',
     initial: (): CounterState => ({ done: [], fired: [] }),

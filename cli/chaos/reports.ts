@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { readReport, reportsIn } from '../../api/experiments/index.ts';
 import {
   alertsIn,
+  describeRecovery,
   type ExperimentReport,
-  figuresOf,
   PHASES,
-  shareOf,
-  soon,
+  statsOf,
+  successRateOf,
 } from '../../chaos/index.ts';
 import { failure } from '../../contracts/index.ts';
 import {
@@ -30,19 +30,20 @@ export interface ChaosReportOptions extends GlobalOptions {
 
 /** Returns the statistics of each phase, for `--json`. */
 export const phaseStatistics = (report: ExperimentReport, what: 'run' | 'ask') =>
-  Object.fromEntries(PHASES.map((phase) => [phase, figuresOf(report, what, phase)]));
+  Object.fromEntries(PHASES.map((phase) => [phase, statsOf(report, what, phase)]));
 
 export function showReport(report: ExperimentReport): void {
   const { verdict, reasons, recoveredAfterMs, hits, confirmed } = report;
   printLine(verdict === 'passed' ? green(bold(verdict)) : red(bold(verdict)));
   for (const reason of reasons) printLine(`  ${wrap(reason, 2)}`);
-  const during = figuresOf(report, 'run', 'during');
+  const during = statsOf(report, 'run', 'during');
   if (verdict === 'passed' && during.answered < during.count) {
     const share = `${during.count - during.answered} of ${during.count} runs did not succeed during the faults`;
     printLine(`  ${wrap(`${share}; set \`expect\` in the fault plan to limit this`, 2)}`);
   }
   if (verdict === 'not started') return;
-  if (recoveredAfterMs !== null) printLine(`  recovered ${soon(recoveredAfterMs)} the last fault`);
+  if (recoveredAfterMs !== null)
+    printLine(`  recovered ${describeRecovery(recoveredAfterMs)} the last fault`);
   if (confirmed.length > 0) printLine(`  fault removal confirmed by ${confirmed.join(', ')}`);
   for (const line of alertsIn(report)) printLine(`  ${wrap(line, 2)}`);
   const counts = Object.values(hits).flatMap((found) => Object.entries(found));
@@ -58,11 +59,11 @@ export function showReport(report: ExperimentReport): void {
   );
   for (const what of ['run', 'ask'] as const)
     for (const phase of PHASES) {
-      const found = figuresOf(report, what, phase);
+      const found = statsOf(report, what, phase);
       const { count, failed, unknown, p50Ms, p99Ms } = found;
       const cells = [
         String(count),
-        shareOf(found),
+        successRateOf(found),
         String(failed),
         String(unknown),
         ...[p50Ms, p99Ms].map((ms) => (ms === null ? '-' : formatDuration(ms))),
@@ -111,12 +112,12 @@ function compare(
   const cells = (of: readonly string[]): string => of.map((each) => each.padStart(9)).join('');
   printLine(dim(`${'runs during the faults'.padEnd(44)}${cells(['answered', 'p50', 'p99'])}`));
   for (const { name, report } of reports) {
-    const found = figuresOf(report, 'run', 'during');
+    const found = statsOf(report, 'run', 'during');
     const times = [found.p50Ms, found.p99Ms].map((ms) => (ms === null ? '-' : formatDuration(ms)));
     const { verdict } = report;
     const shown = (verdict === 'passed' ? green : red)(verdict.padEnd(10));
     printLine(
-      `${name.slice(5).padEnd(34).slice(0, 34)}${shown}${cells([shareOf(found), ...times])}`,
+      `${name.slice(5).padEnd(34).slice(0, 34)}${shown}${cells([successRateOf(found), ...times])}`,
     );
   }
 }

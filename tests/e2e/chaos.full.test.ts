@@ -62,7 +62,7 @@ withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
   it('is named in the status of its node, and in the trace of a run that met it', async () => {
     const world = worldOf('status');
     world.disk('n-1' as NodeId).faults.stallMs = 100;
-    await world.tell();
+    await world.sync();
     const { correlationId } = await run('hello', { name: 'you' });
     expect((await skein(['status'], data.path)).stdout).toContain(
       'n1: faults are injected into its disk',

@@ -8,7 +8,7 @@ import type { ControlClient } from '../../api/index.ts';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { targetOf } from '../../chaos/faults/fault.ts';
 import { FAULTS, type LiveNode } from '../../chaos/index.ts';
-import { LiveWorld } from '../../chaos/live/world.ts';
+import { LiveEnvironment } from '../../chaos/live/world.ts';
 import { type Json, type StructuredOutcome, valueIn, within } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { RunReport } from '../../runs/history/run-report.ts';
@@ -246,8 +246,8 @@ export function liveFaults(cluster: LiveCluster) {
     },
   };
 
-  const worldOf = (experiment: string): LiveWorld =>
-    new LiveWorld({
+  const worldOf = (experiment: string): LiveEnvironment =>
+    new LiveEnvironment({
       nodes: cluster.nodes,
       natsPid: cluster.natsPid,
       by: 'a test',
@@ -275,10 +275,10 @@ export function liveFaults(cluster: LiveCluster) {
     const world = worldOf(name);
     try {
       const undo = fault.inject(world, target, given.attributes ?? {}, 3_000);
-      await world.tell();
+      await world.sync();
       await until(`${name} is seen`, look, 20_000);
       undo?.();
-      await world.tell();
+      await world.sync();
       if (!given.isAtOnce)
         await until(`the end of ${name} is seen`, async () => !(await look()), 60_000);
     } finally {

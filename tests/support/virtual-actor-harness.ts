@@ -208,7 +208,7 @@ export class VirtualWorld {
 
   definitionFor(machine: VirtualMachine, life: SimulatedLife): Counter {
     return counterActor({
-      acts: (ctx) => this.#acts(ctx, machine, life),
+      onTurn: (ctx) => this.#acts(ctx, machine, life),
       reminded: () => this.counts.reminders++,
       sleep: (ms) => this.#sleep(machine, life, ms),
     });

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import { Experiment, type LiveNode, type RunEnd, readFaultPlan } from '../../../chaos/index.ts';
-import { markdownOf, pictureOf } from '../../../chaos/live/report.ts';
+import { chartOf, markdownOf } from '../../../chaos/live/report.ts';
 import {
   type NodeId,
   type StandingFaults,
@@ -173,7 +173,7 @@ it('shows on one page and in one picture what was wrong and what came of it', as
   expect(page).toContain('| alpha | packets cut | 5 |');
   expect(page).toMatch(/- alert after 3\.\d s: beta is gone/);
   expect(page).toContain('    npx skein chaos run plan.yaml --seed 1');
-  const picture = pictureOf({ ...report, title: 'a < b & c' });
+  const picture = chartOf({ ...report, title: 'a < b & c' });
   expect(picture).toContain('a &lt; b &amp; c');
   expect(picture.match(/<rect/g)?.length).toBe(5);
 });
