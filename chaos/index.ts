@@ -4,6 +4,7 @@
  */
 export type { Checker, Fact, MakeChecker, Report } from './checkers/checker.ts';
 export { FAULTS } from './faults/fault-table.ts';
+export { type LiveNode, plannedId } from './live/environment.ts';
 export {
   Experiment,
   type ExperimentReport,
@@ -23,7 +24,6 @@ export {
   targetIn,
   worstRuns,
 } from './live/report.ts';
-export { type LiveNode, plannedId } from './live/world.ts';
 export { type FaultPlan, loadProfile, readFaultPlan } from './plans/fault-plan.ts';
 export { describeEvent } from './plans/fault-schedule.ts';
 export { simulate } from './simulator/simulation.ts';

@@ -19,8 +19,13 @@ import { FAULTS } from '../faults/fault-table.ts';
 import type { FaultPlan } from '../plans/fault-plan.ts';
 import { runSchedule } from '../plans/fault-runner.ts';
 import { type FaultEvent, scheduleWith } from '../plans/fault-schedule.ts';
+import {
+  LiveEnvironment,
+  type LiveEnvironmentParts,
+  type LiveNode,
+  plannedId,
+} from './environment.ts';
 import { statsOf, targetIn } from './report.ts';
-import { LiveEnvironment, type LiveEnvironmentParts, type LiveNode, plannedId } from './world.ts';
 
 /** The outcome of an ask or a run, as its caller saw it. */
 export type Answer = 'answered' | 'failed' | 'unknown';

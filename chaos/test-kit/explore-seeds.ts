@@ -1,6 +1,6 @@
 /** Runs a test with many seeds, to find races that a single execution misses. */
 import { assertKnownOptions, reasonOf } from '../../contracts/index.ts';
-import { guardAmbient } from './closed-world.ts';
+import { guardAmbient } from './ambient-guard.ts';
 import { requireArgument } from './expectation.ts';
 import { SEED_OPTIONS } from './option-names.ts';
 

@@ -18,7 +18,7 @@ import {
   SkillCalls,
 } from '../../sandbox/index.ts';
 import type { PlainHandler, SkillContext } from '../../skill.ts';
-import { skillGlobals } from './skill-world.ts';
+import { skillGlobals } from './skill-globals.ts';
 import type { SteppedTime } from './stepped-time.ts';
 
 /** The default export of a skill. */

@@ -54,7 +54,7 @@ const RUNS_TEXT: readonly Rule[] = [
     what: 'WebAssembly',
     pattern: /\bWebAssembly\b/,
     allowed: {
-      'chaos/test-kit/skill-world.ts': 'the realm of an author’s own tests; no node loads it',
+      'chaos/test-kit/skill-globals.ts': 'the realm of an author’s own tests; no node loads it',
       'cli/authoring/pack.ts': 'a name among those that a skill may use',
       'cli/authoring/type-check.ts': 'its types, as text',
       'contracts/skill.ts': 'a description',

@@ -8,7 +8,7 @@ import type { ControlClient } from '../../api/index.ts';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { targetOf } from '../../chaos/faults/fault.ts';
 import { FAULTS, type LiveNode } from '../../chaos/index.ts';
-import { LiveEnvironment } from '../../chaos/live/world.ts';
+import { LiveEnvironment } from '../../chaos/live/environment.ts';
 import { type Json, type StructuredOutcome, valueIn, within } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { RunReport } from '../../runs/history/run-report.ts';

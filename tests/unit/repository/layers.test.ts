@@ -12,7 +12,7 @@ const SIDE_DOORS = new Set([
   'cli/authoring/testing/sandbox-runner.ts > chaos/test-kit/fake-effects.ts',
   'cli/authoring/testing/sandbox-runner.ts > chaos/test-kit/stepped-time.ts',
   // Its other files run inside the wall alone.
-  'chaos/test-kit/skill-world.ts > skills/platform/for-tests.ts',
+  'chaos/test-kit/skill-globals.ts > skills/platform/for-tests.ts',
 ]);
 /** Commands name the file of what they need, so that each loads only its own; the names are those of the room's index all the same. */
 const isQuickWay = (file: string, target: string): boolean => {

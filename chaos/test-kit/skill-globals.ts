@@ -5,7 +5,7 @@
  */
 import { PLATFORM, type Run, TEST_GLOBALS } from '../../skills/platform/for-tests.ts';
 import { uniformOf, xoshiro128 } from '../environment/index.ts';
-import { guardAmbient } from './closed-world.ts';
+import { guardAmbient } from './ambient-guard.ts';
 
 export interface SkillGlobalsOptions {
   readonly nowMs: () => number;
