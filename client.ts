@@ -1,5 +1,6 @@
 /** `skein/client`: runs skills and plans on a node by HTTP, from any program that has `fetch`. See docs/http.md. */
 
+import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import type { AlertView, NodeView } from './api/http/cluster.ts';
 import type {
   ExperimentCheckView,
@@ -447,19 +448,14 @@ async function signed(bytes: Uint8Array<ArrayBuffer>, keyFile: string): Promise<
 
 /** Of a stream that may be cut anywhere. */
 async function* eventsIn(response: Response | undefined): AsyncGenerator<RunEventView> {
-  let text = '';
+  const parsed: EventSourceMessage[] = [];
+  const parser = createParser({ onEvent: (event) => parsed.push(event) });
   const decoder = new TextDecoder();
   try {
     for await (const chunk of response?.body ?? []) {
-      text += decoder.decode(chunk, { stream: true });
-      const blocks = text.split('\n\n');
-      text = blocks.pop() ?? '';
-      for (const block of blocks) {
-        const [, data] = /^data: (.*)$/m.exec(block) ?? [];
-        const [, id] = /^id: (\d+)$/m.exec(block) ?? [];
-        if (data !== undefined)
-          yield { ...JSON.parse(data), number: id === undefined ? null : Number(id) };
-      }
+      parser.feed(decoder.decode(chunk, { stream: true }));
+      for (const { id, data } of parsed.splice(0))
+        yield { ...JSON.parse(data), number: id === undefined ? null : Number(id) };
     }
   } catch (thrown) {
     // Whoever reads takes it up again; what they throw is theirs.

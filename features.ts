@@ -3,8 +3,12 @@
  * This is the only file that refers to `features/`, and it loads a module only when it is needed.
  */
 
+import type { HttpExtension } from './api/http/index.ts';
+
 export interface Feature {
   readonly name: string;
+  /** The feature's routes. Only the HTTP API server loads them. */
+  readonly http?: () => Promise<{ readonly http: HttpExtension }>;
 }
 
 export const FEATURES: readonly Feature[] = [
@@ -16,17 +20,26 @@ export const FEATURES: readonly Feature[] = [
   },
   {
     name: 'ai',
+    http: () => import('./features/ai/http/index.ts'),
   },
   {
     name: 'receipts',
   },
   {
     name: 'accounts',
+    http: () => import('./features/accounts/http/index.ts'),
   },
   {
     name: 'federation',
+    http: () => import('./features/federation/http/index.ts'),
   },
   {
     name: 'releases',
   },
 ];
+
+/** Loads the routes of all features, for `startHttpServer`. */
+export async function loadHttpExtensions(): Promise<readonly HttpExtension[]> {
+  const modules = await Promise.all(FEATURES.flatMap((feature) => feature.http?.() ?? []));
+  return modules.map(({ http }) => http);
+}

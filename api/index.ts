@@ -6,7 +6,3 @@ export { askAll, stoppedNode } from './control/group-queries.ts';
 export { ALIVE_PATH, controlSocket, RELEASE_GRACE_MS } from './control/protocol.ts';
 export { askHere } from './control/routes.ts';
 export { startControlServer, startGroupServer } from './control/server.ts';
-export { permit, refuseMany } from './http/auth.ts';
-export type { Asked } from './http/operation.ts';
-export { detailOf, eventOf, viewOf } from './http/run-views.ts';
-export { beginRun, nameOf, ownRun, runIdFor, runToEnd, skillsOf } from './http/tenant-runs.ts';

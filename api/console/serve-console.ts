@@ -42,11 +42,11 @@ let script: Promise<string> | undefined;
 const page = (name: string): string =>
   readFileSync(join(HERE, existsSync(BUILT) ? '' : 'app', name), 'utf8');
 
-/** By its path in the address. Undefined: there is no such file. */
-export async function consoleFile(path: string): Promise<ConsoleFile | undefined> {
+export const CONSOLE_PATHS = ['/', '/console.css', '/console.js'] as const;
+
+export async function consoleFile(path: (typeof CONSOLE_PATHS)[number]): Promise<ConsoleFile> {
   if (path === '/') return { type: 'text/html', text: page('index.html') };
   if (path === '/console.css') return { type: 'text/css', text: page('console.css') };
-  if (path !== '/console.js') return undefined;
   script ??= existsSync(BUILT) ? Promise.resolve(readFileSync(BUILT, 'utf8')) : buildConsole();
   try {
     return { type: 'text/javascript', text: await script };

@@ -34,12 +34,12 @@ export class EventStreams {
     run: string,
     {
       version,
-      told,
-      isWelcome,
+      lastEventId,
+      isAuthorized,
     }: {
       readonly version: number | null;
-      readonly told: number;
-      readonly isWelcome: () => boolean;
+      readonly lastEventId: number;
+      readonly isAuthorized: () => boolean;
     },
   ): Promise<void> {
     const name = version === null ? run : `${run} ${version}`;
@@ -72,7 +72,7 @@ export class EventStreams {
       wake();
     });
     const heartbeat = (): void => {
-      if (!isWelcome()) return leave();
+      if (!isAuthorized()) return leave();
       // Who has read nothing since the last one is not waited for.
       if (response.writableNeedDrain && hasStuck) return void response.destroy();
       hasStuck = response.writableNeedDrain;
@@ -80,7 +80,7 @@ export class EventStreams {
       beat = this.#timers.after(HEARTBEAT_MS, heartbeat);
     };
     let beat = this.#timers.after(HEARTBEAT_MS, heartbeat);
-    for (let next = told; !isLeft; ) {
+    for (let next = lastEventId; !isLeft; ) {
       const event = response.writableNeedDrain ? undefined : followed.events[next];
       if (event !== undefined) {
         write(event);

@@ -1,3 +1,17 @@
-/** The front door: HTTP for programs of others, and the keys that open it. */
+/** The HTTP API: its server, its API keys, and what features need to add routes to it. */
 export { API_KEYS_FILE, type ApiKey, ApiKeys, ROLES } from './api-keys.ts';
+export { permit } from './auth.ts';
+export type { HttpContext, HttpExtension, PublicExchange, RawExchange } from './extension.ts';
+export { refuseMany } from './limits.ts';
+export {
+  type Asked,
+  EventData,
+  INPUT_BYTES,
+  type Operation,
+  operation,
+  type Session,
+} from './operation.ts';
+export { operationsWith } from './operations.ts';
+export { detailOf, eventOf, viewOf } from './run-views.ts';
 export { type HttpServer, type HttpTls, startHttpServer } from './server.ts';
+export { beginRun, nameOf, ownRun, runIdFor, runToEnd, skillsOf } from './tenant-runs.ts';

@@ -2,7 +2,6 @@
 import Type from 'typebox';
 import { exampleOf } from './examples.ts';
 import type { Operation } from './operation.ts';
-import { OPERATIONS } from './operations.ts';
 
 const PROBLEM = Type.Object({
   type: Type.String({ format: 'uri' }),
@@ -29,8 +28,8 @@ const json = (schema: unknown) => ({
 });
 
 /** The document for one release. */
-export function openApi(version: string): object {
-  const byPath = Map.groupBy(OPERATIONS, ({ path }) => path);
+export function openApi(version: string, all: readonly Operation[]): object {
+  const byPath = Map.groupBy(all, ({ path }) => path);
   const paths = [...byPath].map(([path, operations]) => [
     path,
     Object.fromEntries(operations.map((each) => [each.method.toLowerCase(), describe(each)])),
@@ -48,7 +47,17 @@ export function openApi(version: string): object {
   };
 }
 
-function describe({ id, summary, role, path, query, body, status, answer }: Operation): object {
+function describe({
+  id,
+  summary,
+  role,
+  path,
+  query,
+  body,
+  status,
+  answer,
+  mayStream,
+}: Operation): object {
   const { properties = {}, required = [] } = (query ?? {}) as {
     readonly properties?: object;
     readonly required?: readonly string[];
@@ -80,7 +89,7 @@ function describe({ id, summary, role, path, query, body, status, answer }: Oper
     responses: {
       [status]: {
         description: 'Done.',
-        content: { ...(answer ? json(answer) : EVENTS), ...(id === 'completeChat' ? EVENTS : {}) },
+        content: { ...(answer ? json(answer) : EVENTS), ...(mayStream ? EVENTS : {}) },
       },
       ...(answer ? {} : { 204: { description: 'All was told before.' } }),
       default: {

@@ -1,64 +1,78 @@
-/** One thing that can be asked by HTTP: its path, what it takes and answers, and who may ask it. */
+/** Defines an operation of the HTTP API: its route, schemas, required role and handler. */
 import type { Static, TObject, TSchema } from 'typebox';
 import type { Result } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { Caller, Role } from './api-keys.ts';
 import type { Quotas } from './quotas.ts';
 
-/** A request that was checked. */
-export interface Asked<Query = unknown, Body = unknown> {
+/** The body limit of a request that carries a run's input. */
+export const INPUT_BYTES = 16 * 1024 * 1024;
+
+/** The authenticated caller of one request, and the services that its handler can use. */
+export interface Session {
   readonly caller: Caller;
   readonly node: ControlClient;
   readonly quotas: Quotas;
   readonly dataDir: string;
-  /** What stands in the path. */
+  /** Aborts when the client disconnects. */
+  readonly left: AbortSignal;
+}
+
+/** A validated request. */
+export interface Asked<Query = unknown, Body = unknown> extends Session {
+  /** The value of `{id}` in the path. */
   readonly name: string;
   readonly query: Query;
   readonly body: Body;
   readonly idempotencyKey: string | undefined;
   /**
-   * Asks the policy whether it may be done to that run, approval or actor, which is on the audit log from then on: before anything changes, and for nothing that is
-   * not there. Failure: POLICY_DENIED.
+   * Checks the policy for this operation on a run, approval or actor, and records the decision in
+   * the audit log. Call it after finding the target and before changing anything. Fails with
+   * POLICY_DENIED.
    */
   readonly permit: (on?: string) => Promise<Result<unknown>>;
-  /** Whoever asked is gone. */
-  readonly left: AbortSignal;
 }
 
-/** One thing that can be asked. */
+/** One operation of the HTTP API. */
 export interface Operation {
   readonly id: string;
   readonly method: 'GET' | 'POST';
-  /** `{id}` takes anything. */
+  /** `{id}` matches one path segment. */
   readonly path: string;
   readonly summary: string;
-  /** The least that a key has to be. */
+  /** The lowest role that may call it. */
   readonly role: Role;
   readonly query?: TObject;
   readonly body?: TSchema;
-  /** Of the body; default: what an order takes. */
+  /** The body limit. Defaults to 64 KiB. */
   readonly mostBytes?: number;
   readonly status: 200 | 201 | 202;
-  /** Null: a stream of events. */
+  /** The response schema, or null for the event stream of a run. */
   readonly answer: TSchema | null;
-  /** It keeps the node busy for a while. */
+  /** The handler may return `EventData` instead of JSON. */
+  readonly mayStream?: true;
+  /** The operation is expensive for the node, so each tenant runs one such operation at a time. */
   readonly isCostly?: true;
-  /** A POST that changes nothing. */
+  /** Marks a POST that changes nothing and so needs no policy check. */
   readonly isQuestion?: true;
-  readonly does: (asked: Asked<never, never>) => Promise<Result<unknown>>;
+  readonly does: (request: Asked<never, never>) => Promise<Result<unknown>>;
 }
 
-/** Of objects that have nothing else. */
+/** A handler's result that is sent as server-sent events, one for each string. */
+export class EventData {
+  readonly lines: AsyncIterable<string>;
 
-/** Checks that what is done fits what is said of it. */
+  constructor(lines: AsyncIterable<string>) {
+    this.lines = lines;
+  }
+}
+
+/** Defines an operation whose handler is typed by its query and body schemas. */
 export const operation = <Q extends TObject, B extends TSchema>(
   id: string,
-  {
-    does,
-    ...rest
-  }: Omit<Operation, 'id' | 'does' | 'query' | 'body'> & {
+  definition: Omit<Operation, 'id' | 'does' | 'query' | 'body'> & {
     readonly query?: Q;
     readonly body?: B;
-    readonly does: (asked: Asked<Static<Q>, Static<B>>) => Promise<Result<unknown>>;
+    readonly does: (request: Asked<Static<Q>, Static<B>>) => Promise<Result<unknown>>;
   },
-): Operation => ({ id, ...rest, does: does as Operation['does'] });
+): Operation => ({ id, ...definition, does: definition.does as Operation['does'] });

@@ -11,32 +11,20 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { PlanSchema } from '../../contracts/schemas.ts';
-import { ACCOUNT } from '../../features/accounts/http/index.ts';
-import {
-  ChatSchema,
-  CompletionSchema,
-  completeChat,
-  EmbedSchema,
-  embedTexts,
-  listModels,
-  ModelSchema,
-  VectorsSchema,
-} from '../../features/ai/http/openai-routes.ts';
 import { realPorts } from '../../host/index.ts';
 import { type Forked, type RunReport, type RunSummary, readPlan } from '../../runs/index.ts';
 import type { Forecast, RegistryReport } from '../../runtime/index.ts';
 import { CLUSTER } from './cluster.ts';
 import { EXPERIMENTS } from './experiments.ts';
+import type { HttpExtension } from './extension.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
 import { GOVERNANCE } from './governance.ts';
 import { NODES } from './nodes.ts';
-import { type Asked, type Operation, operation } from './operation.ts';
+import { type Asked, INPUT_BYTES, type Operation, operation } from './operation.ts';
 import { RUN_DETAILS } from './run-details.ts';
 import { RunSchema, RunSummarySchema, type RunView, summaryOf, viewOf } from './run-views.ts';
 import { beginRun, nameOf, overIn, ownRun, skillsOf, targetFor } from './tenant-runs.ts';
 
-/** Of a request that brings an input. */
-export const INPUT_BYTES = 16 * 1024 * 1024;
 const SIGNAL_BYTES = 1024 * 1024;
 const LOOK_AGAIN_MS = 20;
 const LOOKS_MAX = 50;
@@ -215,7 +203,7 @@ const steering = <B extends TSchema>(
 
 const nothing = Type.Object({}, closed);
 
-export const OPERATIONS: readonly Operation[] = [
+const OPERATIONS: readonly Operation[] = [
   operation('createRun', {
     method: 'POST',
     path: '/v1/runs',
@@ -364,7 +352,6 @@ export const OPERATIONS: readonly Operation[] = [
     (signal) => signal,
   ),
   ...RUN_DETAILS,
-  ACCOUNT,
   ...GOVERNANCE,
   ...CLUSTER,
   ...NODES,
@@ -413,51 +400,10 @@ export const OPERATIONS: readonly Operation[] = [
       return success({ skills });
     },
   }),
-  operation('listModels', {
-    method: 'GET',
-    path: '/v1/models',
-    role: 'reader',
-    status: 200,
-    summary: 'Lists the language models of the node, as OpenAI has it, with their prices.',
-    answer: Type.Object({ object: Type.Literal('list'), data: Type.Array(ModelSchema) }, closed),
-    does: listModels,
-  }),
-  operation('getModel', {
-    method: 'GET',
-    path: '/v1/models/{id}',
-    role: 'reader',
-    status: 200,
-    answer: ModelSchema,
-    summary: 'Shows one language model.',
-    does: async (asked) => {
-      const all = await listModels(asked);
-      if (!all.ok) return all;
-      const found = all.value.data.find(({ id }) => id === asked.name);
-      return found
-        ? success(found)
-        : failure('PATH_UNKNOWN', { found: `model ${asked.name}`, expected: 'one of /v1/models' });
-    },
-  }),
-  operation('completeChat', {
-    method: 'POST',
-    path: '/v1/chat/completions',
-    role: 'runner',
-    status: 200,
-    summary: 'Asks a language model, as OpenAI has it.',
-    body: ChatSchema,
-    answer: CompletionSchema,
-    mostBytes: INPUT_BYTES,
-    does: completeChat,
-  }),
-  operation('embedTexts', {
-    method: 'POST',
-    path: '/v1/embeddings',
-    role: 'runner',
-    status: 200,
-    summary: 'Gives vectors of texts by a model, as OpenAI has it.',
-    body: EmbedSchema,
-    answer: VectorsSchema,
-    mostBytes: INPUT_BYTES,
-    does: embedTexts,
-  }),
+];
+
+/** Returns the built-in operations, followed by those of the extensions. */
+export const operationsWith = (extensions: readonly HttpExtension[]): readonly Operation[] => [
+  ...OPERATIONS,
+  ...extensions.flatMap((extension) => extension.operations ?? []),
 ];

@@ -1,31 +1,16 @@
 /** `skein serve` runs the HTTP gateway. `skein keys` and `skein tenants` manage access to it. */
+
 import { existsSync, readFileSync, watchFile } from 'node:fs';
 import { ControlClient } from '../../api/control/client.ts';
-import {
-  API_KEYS_FILE,
-  type ApiKey,
-  ApiKeys,
-  type HttpServer,
-  type HttpTls,
-  startHttpServer,
-} from '../../api/http/index.ts';
+import { API_KEYS_FILE, type ApiKey, ApiKeys, type HttpServer, type HttpTls, startHttpServer } from '../../api/http/index.ts';
 import { failure, printable, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { openParentPipe, realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
 import { type QueryAnswers, readTenants, type Tenant } from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
-import {
-  bold,
-  dim,
-  type GlobalOptions,
-  printJson,
-  printLine,
-  printNote,
-  reportError,
-  shortTime,
-  wrap,
-} from '../shared/output.ts';
+import { bold, dim, type GlobalOptions, printJson, printLine, printNote, reportError, shortTime, wrap } from '../shared/output.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
+import { loadHttpExtensions } from '../../features.ts';
 
 const RUNS_MAX = 1_000;
 const RENEWAL_MS = 2_000;
@@ -68,6 +53,7 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
     ports: realPorts,
     ...(tls.value ? { tls: tls.value } : {}),
     version: VERSION,
+    extensions: await loadHttpExtensions(),
     onTrouble: ({ message }) =>
       printNote(
         `warning: ${message}; the last valid configuration applies, and without one no runs are started`,

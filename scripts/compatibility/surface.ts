@@ -92,8 +92,14 @@ export async function readSurface(root: string): Promise<Surface> {
   const buildProgram = await checkout.definitionOf<() => Promise<Command>>('buildProgram');
   const table = await checkout.definitionOf<Record<string, ErrorFacts>>('ERROR_TABLE');
   if (!buildProgram || !table) throw new Error(`${root} is not a checkout of Skein.`);
-  const openApi = await checkout.definitionOf<(version: string) => Contract>('openApi');
-  const { paths = {}, components = {} } = openApi?.('0.0.0') ?? {};
+  const openApi =
+    await checkout.definitionOf<(version: string, all: unknown) => Contract>('openApi');
+  // Older checkouts have no extensions, and their `openApi` ignores the second argument.
+  const loadExtensions = await checkout.definitionOf<() => Promise<unknown>>('loadHttpExtensions');
+  const operationsWith =
+    await checkout.definitionOf<(extensions: unknown) => unknown>('operationsWith');
+  const operations = operationsWith?.(await loadExtensions?.());
+  const { paths = {}, components = {} } = openApi?.('0.0.0', operations) ?? {};
   const files: Record<string, unknown> = {};
   for (const name of FILE_SCHEMAS) files[name] = await checkout.definitionOf(name);
   const errors = Object.entries(table).map(([code, { exitCode, retryable, httpStatus }]) => [

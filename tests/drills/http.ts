@@ -3,17 +3,21 @@
  * IDs of each other's runs; then thousands of clients that send slowly, or never read, beside honest ones. Ends with 1 when an answer is of class 500 or other than
  * the document says, when one tenant sees or changes anything of the other, when honest clients wait more than twice as long, or when memory grows by 100 MiB.
  */
+
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { parseArgs } from 'node:util';
 import Type from 'typebox';
 import type { Operation } from '../../api/http/operation.ts';
-import { OPERATIONS } from '../../api/http/operations.ts';
+import { operationsWith } from '../../api/http/operations.ts';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { freePort } from '../../cli/gateway/gateway-process.ts';
 import { checker } from '../../contracts/index.ts';
+import { loadHttpExtensions } from '../../features.ts';
 import { dataDir, root, skein, startSkeinUp } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
+
+const OPERATIONS = operationsWith(await loadHttpExtensions());
 
 const { values } = parseArgs({
   options: {

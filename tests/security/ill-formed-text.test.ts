@@ -1,4 +1,5 @@
 /** Half of an emoji, sent by one tenant or made by shortening its text, breaks nothing that tenants share. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ApiKeys, type HttpServer, startHttpServer } from '../../api/http/index.ts';
 import { startControlServer } from '../../api/index.ts';
 import { valueIn } from '../../contracts/index.ts';
+import { loadHttpExtensions } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
 import { type SkeinNode, startNode } from '../../runtime/index.ts';
 import { PolicyEngine } from '../../sandbox/policy/engine.ts';
@@ -34,6 +36,7 @@ beforeAll(async () => {
       port: 0,
       keys,
       ports: realPorts,
+      extensions: await loadHttpExtensions(),
       version: '1.0.0',
     }),
   );

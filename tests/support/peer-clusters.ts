@@ -1,4 +1,5 @@
 /** Clusters of one node each, with their doors, that are peers of each other; and a gateway between them that may do anything. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,6 +10,7 @@ import { ApiKeys, type HttpTls, startHttpServer } from '../../api/http/index.ts'
 import { startControlServer } from '../../api/index.ts';
 import { type Json, valueIn } from '../../contracts/index.ts';
 import { PEER_KEY_FILE, PEERS_FILE } from '../../features/federation/peers-file.ts';
+import { loadHttpExtensions } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
 import type { ExecuteRequest } from '../../runs/engine/prepare-run.ts';
 import type { RunEvent } from '../../runs/history/events.ts';
@@ -40,7 +42,13 @@ export async function startPeerCluster(name: string, { skillFolders, files, tls 
   const keys = new ApiKeys(dataDir, realPorts);
   const place = { dataDir, host: '127.0.0.1', port: 0, ...(tls ? { tls } : {}) };
   const door = valueIn(
-    await startHttpServer({ ...place, keys, ports: realPorts, version: '1.0.0' }),
+    await startHttpServer({
+      ...place,
+      keys,
+      ports: realPorts,
+      version: '1.0.0',
+      extensions: await loadHttpExtensions(),
+    }),
   );
   const stop = async (): Promise<void> => {
     await life?.node.close();

@@ -1,14 +1,14 @@
 /** What a tenant has left to pay other nodes with. No request names an account, so none can guess at another's. */
 
 import Type from 'typebox';
-import { type Operation, operation } from '../../../api/http/operation.ts';
+import { type HttpExtension, type Operation, operation } from '../../../api/http/index.ts';
 import { closed, success } from '../../../contracts/index.ts';
 import type { GroupStatus } from '../../../ops/index.ts';
 import type { AccountStatement } from '../ledger/ledger.ts';
 
 const units = Type.String({ description: 'Whole units, in digits.', examples: ['1000'] });
 
-export const ACCOUNT: Operation = operation('getAccount', {
+const ACCOUNT: Operation = operation('getAccount', {
   method: 'GET',
   path: '/v1/account',
   role: 'reader',
@@ -29,3 +29,5 @@ export const ACCOUNT: Operation = operation('getAccount', {
     return success({ balance: `${balance}` });
   },
 });
+
+export const http: HttpExtension = { operations: [ACCOUNT] };

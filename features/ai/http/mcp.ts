@@ -2,38 +2,30 @@
  * Skills as tools of agents that are already there: the Model Context Protocol at `/mcp` (https://modelcontextprotocol.io). A tool call is a run like any other,
  * behind the same wall, quotas and policy.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { CallToolResult, Tool } from '@modelcontextprotocol/server';
-import type { Asked } from '../../../api/index.ts';
-import { detailOf, permit, runToEnd, skillsOf, viewOf } from '../../../api/index.ts';
+import type { RawExchange, Session } from '../../../api/http/index.ts';
+import { detailOf, permit, runToEnd, skillsOf, viewOf } from '../../../api/http/index.ts';
 import type { Json, SkillManifest } from '../../../contracts/index.ts';
 
 /** An agent that waits longer has given up itself. */
 const WAIT_MS = 600_000;
 
-type Door = Omit<Asked, 'name' | 'query' | 'body' | 'idempotencyKey' | 'permit'>;
-
 /** Answers one message of an agent. */
 export async function answerAgent(
-  request: IncomingMessage,
-  response: ServerResponse,
-  {
-    door,
-    version,
-    body,
-  }: { readonly door: Door; readonly version: string; readonly body: unknown },
+  { request, response, session, body }: RawExchange,
+  version: string,
 ): Promise<void> {
   const { createMcpHandler, Server } = await import('@modelcontextprotocol/server');
   const handler = createMcpHandler(() => {
     const server = new Server({ name: 'skein', version }, { capabilities: { tools: {} } });
     server.setRequestHandler('tools/list', async () => ({
-      tools: (await toolsOf(door)).map(asTool),
+      tools: (await toolsOf(session)).map(asTool),
     }));
     server.setRequestHandler('tools/call', async ({ params: { name, arguments: input = {} } }) => {
-      const tool = (await toolsOf(door)).find((each) => each.name === name);
-      const result = await call(door, name, input as Json);
+      const tool = (await toolsOf(session)).find((each) => each.name === name);
+      const result = await call(session, name, input as Json);
       return server.projectCallToolResult(result, tool && asTool(tool).outputSchema);
     });
     return server;
@@ -46,7 +38,7 @@ export async function answerAgent(
   const asked = new Request(`http://skein${request.url}`, {
     method: request.method ?? 'POST',
     headers,
-    signal: door.left,
+    signal: session.left,
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
   const answer = await handler.fetch(asked, { parsedBody: body });
@@ -56,8 +48,8 @@ export async function answerAgent(
 }
 
 /** Skills with a function, of each the newest; those that only wait are steps of plans. */
-async function toolsOf(door: Door): Promise<readonly SkillManifest[]> {
-  const found = await skillsOf(door);
+async function toolsOf(session: Session): Promise<readonly SkillManifest[]> {
+  const found = await skillsOf(session);
   const newest = new Map<string, SkillManifest>();
   for (const skill of found.ok ? found.value : [])
     if (skill.input !== false && !WAITING.has(skill.name)) newest.set(skill.name, skill);
@@ -74,14 +66,14 @@ function asTool({ name, description, input, output }: SkillManifest): Tool {
   return { name, description, inputSchema, ...told };
 }
 
-async function call(door: Door, skill: string, input: Json): Promise<CallToolResult> {
+async function call(session: Session, skill: string, input: Json): Promise<CallToolResult> {
   const failed = (text: string): CallToolResult => ({
     isError: true,
     content: [{ type: 'text', text }],
   });
-  const permitted = await permit(door, 'callTool', skill);
+  const permitted = await permit(session, 'callTool', skill);
   const found = permitted.ok
-    ? await runToEnd({ ...door, waitMs: WAIT_MS, body: { skill, input } })
+    ? await runToEnd({ ...session, waitMs: WAIT_MS, body: { skill, input } })
     : permitted;
   if (!found.ok) return failed(`${found.error.code}: ${detailOf(found.error)}`);
   const { state, error, output } = viewOf(found.value);

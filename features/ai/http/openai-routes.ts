@@ -3,8 +3,8 @@
  * skill `ask_model`: in the record, under budgets, quotas and policy.
  */
 import Type, { type Static } from 'typebox';
-import type { Asked } from '../../../api/index.ts';
-import { detailOf, runToEnd } from '../../../api/index.ts';
+import type { Asked } from '../../../api/http/index.ts';
+import { detailOf, EventData, runToEnd } from '../../../api/http/index.ts';
 import {
   ERROR_TABLE,
   type ErrorCode,
@@ -274,14 +274,6 @@ class Heard {
         this.#tell = more;
       });
     return this.text.length > told;
-  }
-}
-
-/** The data of server-sent events, as they come. */
-export class EventData {
-  readonly lines: AsyncIterable<string>;
-  constructor(lines: AsyncIterable<string>) {
-    this.lines = lines;
   }
 }
 

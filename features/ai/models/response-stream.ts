@@ -2,6 +2,7 @@
  * What a language model answers piece by piece, as server-sent events. Whoever listens hears whole words, so that no secret comes through in halves. A provider
  * may send anything in any pieces: each is looked at once.
  */
+import { createParser } from 'eventsource-parser';
 import { redactor } from '../../../sandbox/index.ts';
 import type { AnswerPiece, CallPiece, Wire } from './providers.ts';
 
@@ -29,8 +30,7 @@ export class AnswerStream {
   readonly #isSilent: boolean;
   readonly #onText: (text: string, at: number) => void;
   readonly #options: Required<Options>;
-  /** Of a line that is not over. All such pieces are put together once. */
-  #line: string[] = [];
+  readonly #parser = createParser({ onEvent: ({ data }) => this.#read(data) });
   readonly #text: string[] = [];
   /** Whole words that were not told, and the beginning of one. */
   #words: string[] = [];
@@ -65,18 +65,15 @@ export class AnswerStream {
 
   take(chunk: Uint8Array): void {
     if (this.isTooLong) return;
-    const [first = '', ...others] = this.#decoder.decode(chunk, { stream: true }).split('\n');
-    this.#line.push(first);
-    for (const next of others) {
-      this.#read(this.#line.join(''));
-      this.#line = [next];
-    }
+    // Some servers omit the blank line between events, so every line is made to end its event.
+    this.#parser.feed(this.#decoder.decode(chunk, { stream: true }).replaceAll('\n', '\n\n'));
     this.#tell(false);
   }
 
   /** As an answer in one piece has it; undefined: it broke off. */
   end(): string | undefined {
-    this.#read(this.#line.join(''));
+    // The last event counts even if the server did not terminate it.
+    this.#parser.feed('\n\n');
     if (this.#finishReason === undefined || this.#isFailed || this.isTooLong) return undefined;
     this.#tell(true);
     const tool_calls = [...this.#calls.values()].map(({ id, name, arguments: parts }) => ({
@@ -96,9 +93,7 @@ export class AnswerStream {
     this.#options.onTooLong();
   }
 
-  #read(line: string): void {
-    const [, data] = /^data: ?(.*?)\r?$/.exec(line) ?? [];
-    if (data === undefined) return;
+  #read(data: string): void {
     this.isBegun = true;
     if (data === '[DONE]') {
       this.#finishReason ??= 'stop';

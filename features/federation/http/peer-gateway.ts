@@ -1,7 +1,7 @@
 /** Where peers come in: by the door itself, or through a NATS that both reach. Each question is sealed, so the way there decides nothing. */
 
-import type { Asked } from '../../../api/index.ts';
-import { refuseMany, skillsOf } from '../../../api/index.ts';
+import type { HttpContext } from '../../../api/http/index.ts';
+import { refuseMany, skillsOf } from '../../../api/http/index.ts';
 import {
   checkedCanonicalJson,
   errorOf,
@@ -29,11 +29,6 @@ import { type FederationNow, tenantOf, watchFederation } from '../peers-file.ts'
 import { cardOf } from './agent-card.ts';
 import { cancelRun, forwardRun, toldOf, type Visit } from './peer-runs.ts';
 
-interface PeerDoorParts extends Pick<Asked, 'node' | 'quotas' | 'dataDir'> {
-  readonly version: string;
-  readonly onTrouble: (error: SkeinError) => void;
-}
-
 /** A peer whose question has not been read yet. */
 export type Knock = Omit<Visit, 'left'> & { readonly envelope: Envelope };
 
@@ -47,7 +42,7 @@ const OPEN_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Answers the peers of a data directory. */
 export class PeerDoor {
-  readonly #parts: PeerDoorParts;
+  readonly #parts: HttpContext;
   readonly #federation: FederationNow;
   readonly #closed = new AbortController();
   #gateway: { readonly place: string; readonly nats: Nats } | undefined;
@@ -57,7 +52,7 @@ export class PeerDoor {
   readonly #seen = new Map<string, number>();
   readonly #open = new Map<string, { count: number; bytes: number }>();
 
-  constructor(parts: PeerDoorParts) {
+  constructor(parts: HttpContext) {
     this.#parts = parts;
     this.#federation = watchFederation(parts.dataDir, parts.onTrouble);
   }
@@ -94,7 +89,8 @@ export class PeerDoor {
     if (stale) return stale;
     const tenant = tenantOf(peer) as TenantId;
     const caller = { id: peer.key.slice(0, 8), name: tenant, role: 'runner', tenant } as const;
-    return success({ ...this.#parts, federation, peer, envelope, caller });
+    const { node, quotas } = this.#parts;
+    return success({ node, quotas, federation, peer, envelope, caller });
   }
 
   /** The sealed answer to a sealed question. `bytesMax`: what the way back takes. Never rejects. */

@@ -1,7 +1,7 @@
 /** The runs that a cluster does for a peer. It is a tenant like any who comes in by the door, with no more skills than are offered. */
 
 import { hashOf } from '../../../actors/index.ts';
-import type { Asked } from '../../../api/index.ts';
+import type { Asked } from '../../../api/http/index.ts';
 import {
   beginRun,
   detailOf,
@@ -10,7 +10,7 @@ import {
   ownRun,
   permit,
   runIdFor,
-} from '../../../api/index.ts';
+} from '../../../api/http/index.ts';
 import {
   type Budget,
   failure,

@@ -1,4 +1,5 @@
 /** People at the console, in a real browser: who finds out why something failed, who approves, who only looks; and texts of skills that would rather be code. */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -8,6 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ApiKeys, type HttpServer, startHttpServer } from '../../../api/http/index.ts';
 import { startControlServer } from '../../../api/index.ts';
 import { SkeinClient } from '../../../client.ts';
+import { loadHttpExtensions } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
 import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { loadSkillPackage, makeSignerKey } from '../../../skills/index.ts';
@@ -42,7 +44,15 @@ withChromium('the console', () => {
     node = valueIn(await startNode({ dataDir, policyFile, threads: 1, effects }));
     control = await startControlServer(node, dataDir);
     const place = { dataDir, host: '127.0.0.1', port: 0 };
-    server = valueIn(await startHttpServer({ ...place, keys, ports: realPorts, version: '1' }));
+    server = valueIn(
+      await startHttpServer({
+        ...place,
+        keys,
+        ports: realPorts,
+        version: '1',
+        extensions: await loadHttpExtensions(),
+      }),
+    );
     client = new SkeinClient({ url: server.url, key });
     browser = await openBrowser();
   });

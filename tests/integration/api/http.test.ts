@@ -1,4 +1,5 @@
 /** Programs of others run skills by HTTP: each sees its own tenant alone, what is asked for twice is done once, and what happens is heard over a cut line. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { request as secureRequest } from 'node:https';
@@ -8,11 +9,12 @@ import { join } from 'node:path';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ApiKeys, type HttpServer, startHttpServer } from '../../../api/http/index.ts';
-import { OPERATIONS } from '../../../api/http/operations.ts';
+import { operationsWith } from '../../../api/http/operations.ts';
 import { startControlServer } from '../../../api/index.ts';
 import { type Certificates, makeAuthority } from '../../../cli/gateway/certificates.ts';
 import { SkeinClient, SkeinHttpError, type TraceView } from '../../../client.ts';
 import { checker, type RunId } from '../../../contracts/index.ts';
+import { loadHttpExtensions } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
 import { type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
@@ -20,6 +22,9 @@ import { valueIn } from '../../conformance/journal-suite.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
+
+const extensions = await loadHttpExtensions();
+const OPERATIONS = operationsWith(extensions);
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-http-'));
 const keys = new ApiKeys(dataDir, realPorts);
@@ -35,7 +40,9 @@ beforeAll(async () => {
   node = valueIn(await startNode({ dataDir, threads: 1 }));
   control = await startControlServer(node, dataDir);
   const place = { dataDir, host: '127.0.0.1', port: 0 };
-  server = valueIn(await startHttpServer({ ...place, keys, ports: realPorts, version: '1.2.3' }));
+  server = valueIn(
+    await startHttpServer({ ...place, keys, ports: realPorts, version: '1.2.3', extensions }),
+  );
 });
 afterAll(async () => {
   await server.close();

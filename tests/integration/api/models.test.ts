@@ -1,4 +1,5 @@
 /** The official client of OpenAI, unchanged, speaks to the models that an operator has set up; each completion is a run. */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,6 +10,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ApiKeys, type HttpServer, startHttpServer } from '../../../api/http/index.ts';
 import { startControlServer } from '../../../api/index.ts';
 import { SkeinClient } from '../../../client.ts';
+import { loadHttpExtensions } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
 import { keepLastStart, readEffects, type SkeinNode, startNode } from '../../../runtime/index.ts';
 import { makeSignerKey } from '../../../skills/index.ts';
@@ -88,7 +90,15 @@ beforeAll(async () => {
   keepLastStart(dataDir, { effects });
   control = await startControlServer(node, dataDir);
   const place = { dataDir, host: '127.0.0.1', port: 0 };
-  server = valueIn(await startHttpServer({ ...place, keys, ports: realPorts, version: '1' }));
+  server = valueIn(
+    await startHttpServer({
+      ...place,
+      keys,
+      ports: realPorts,
+      version: '1',
+      extensions: await loadHttpExtensions(),
+    }),
+  );
   client = new OpenAI({ apiKey, baseURL: `${server.url}/v1`, maxRetries: 0 });
 });
 afterAll(async () => {

@@ -1,12 +1,16 @@
 /** The comparison of OpenAPI documents finds planted breaks. tests/unit/compatibility/released-surface.test.ts applies it to each release. */
+
 import { expect, it } from 'vitest';
 import { exampleOf } from '../../../api/http/examples.ts';
 import { openApi } from '../../../api/http/openapi.ts';
-import { OPERATIONS } from '../../../api/http/operations.ts';
+import { operationsWith } from '../../../api/http/operations.ts';
 import { checker } from '../../../contracts/index.ts';
+import { loadHttpExtensions } from '../../../features.ts';
 import { breaksIn, type Contract } from '../../../scripts/contract-breaks.ts';
 
-const now = JSON.parse(JSON.stringify(openApi('0.0.0'))) as Contract;
+const OPERATIONS = operationsWith(await loadHttpExtensions());
+
+const now = JSON.parse(JSON.stringify(openApi('0.0.0', OPERATIONS))) as Contract;
 
 it.each(OPERATIONS)('$id has an example of what it takes and answers', ({ body, answer }) => {
   for (const schema of [body, answer]) {

@@ -1,0 +1,99 @@
+/** Writes the responses of the HTTP API: JSON, problem documents, console files and event data. */
+import type { ServerResponse } from 'node:http';
+import { pipeline } from 'node:stream/promises';
+import { ERROR_TABLE, type SkeinError } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { CONSOLE_HEADERS, type ConsoleFile, packedFile } from '../console/serve-console.ts';
+import { detailOf } from './run-views.ts';
+
+/** An error response, as defined by RFC 9457. */
+export interface Problem {
+  readonly type: string;
+  readonly title: string;
+  readonly status: number;
+  readonly code: string;
+  readonly detail: string;
+  readonly retryable: boolean;
+}
+
+const TITLES: Readonly<Record<number, string>> = {
+  400: 'Bad request',
+  401: 'Unauthorized',
+  403: 'Forbidden',
+  404: 'Not found',
+  405: 'Method not allowed',
+  409: 'Conflict',
+  422: 'Unprocessable content',
+  429: 'Too many requests',
+  500: 'Internal server error',
+  502: 'Bad gateway',
+  503: 'Service unavailable',
+  504: 'Gateway timeout',
+};
+
+export function sendJson(
+  response: ServerResponse,
+  status: number,
+  body: unknown,
+  type = 'application/json',
+): void {
+  const text = JSON.stringify(body);
+  response.writeHead(status, {
+    'content-type': type,
+    'cache-control': 'no-store',
+    'content-length': Buffer.byteLength(text),
+  });
+  response.end(text);
+}
+
+/** Sends an error as a problem document. For an internal error the client gets only the advice. */
+export function sendProblem(
+  response: ServerResponse,
+  error: SkeinError,
+  extraFields: (problem: Problem) => object,
+): void {
+  if (response.headersSent) return void response.destroy();
+  const { code, retryable } = error;
+  const { httpStatus: status } = ERROR_TABLE[code];
+  if (status === 401) response.setHeader('www-authenticate', 'Bearer');
+  const { untilMs = 0 } = error.details as { readonly untilMs?: number };
+  const waitS = Math.ceil((untilMs - realPorts.clock.wallMs()) / 1_000);
+  if (retryable) response.setHeader('retry-after', String(Math.max(1, waitS)));
+  // Closing the connection avoids reading the rest of a rejected body.
+  if (response.req.method === 'POST' && !response.req.complete)
+    response.setHeader('connection', 'close');
+  const problem = {
+    type: `https://skein.dev/errors/${code}`,
+    title: TITLES[status] ?? 'Failed',
+    status,
+    code,
+    detail: detailOf(error),
+    retryable,
+  };
+  sendJson(response, status, { ...problem, ...extraFields(problem) }, 'application/problem+json');
+}
+
+/** Sends each string as one server-sent event, with backpressure. */
+export async function sendEventData(
+  response: ServerResponse,
+  lines: AsyncIterable<string>,
+): Promise<void> {
+  response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
+  const events = async function* () {
+    for await (const data of lines) yield `data: ${data}\n\n`;
+  };
+  await pipeline(events, response);
+}
+
+export function sendConsoleFile(response: ServerResponse, file: ConsoleFile): void {
+  const acceptsGzip = /\bgzip\b/.test(`${response.req.headers['accept-encoding']}`);
+  const body = acceptsGzip ? packedFile(file) : Buffer.from(file.text);
+  response.writeHead(200, {
+    ...CONSOLE_HEADERS,
+    vary: 'accept-encoding',
+    'content-type': `${file.type}; charset=utf-8`,
+    'content-length': body.length,
+    ...(acceptsGzip ? { 'content-encoding': 'gzip' } : {}),
+  });
+  response.end(body);
+}

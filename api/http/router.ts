@@ -1,0 +1,232 @@
+/**
+ * Routes the requests of the HTTP API. Each passes the `Host` and `Origin` checks, the public
+ * routes, authentication, the per-tenant request limit and the role check, in that order.
+ *
+ * Handlers write to Node's response instead of returning a `Response`. The limits and event streams
+ * depend on its `close` and `drain` events, and a standard `Response` is slow to send unless the
+ * adapter replaces the global class, which a library must not do.
+ */
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { getRequestListener, type HttpBindings } from '@hono/node-server';
+import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
+import { type Context, Hono } from 'hono';
+import {
+  errorOf,
+  type Failure,
+  failure,
+  invariant,
+  KeyedMutex,
+  type Result,
+  type SkeinError,
+  type Timers,
+} from '../../contracts/index.ts';
+import { CONSOLE_PATHS, consoleFile } from '../console/serve-console.ts';
+import { readChecked } from '../control/socket.ts';
+import { ROLES } from './api-keys.ts';
+import { callerIn, type Entrance, permit, strangerIn } from './auth.ts';
+import { EventStreams } from './event-stream.ts';
+import type { HttpContext, HttpExtension, MountedExtension, RawRoute } from './extension.ts';
+import { healthOf } from './health.ts';
+import { Crowd } from './limits.ts';
+import { openApi } from './openapi.ts';
+import { type Asked, EventData, type Operation, type Session } from './operation.ts';
+import { operationsWith } from './operations.ts';
+import { sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
+import { acceptAny, readBoundedBody, validatorFor } from './validation.ts';
+
+/** The body limit of an operation that sets none. */
+const DEFAULT_BODY_BYTES = 64 * 1024;
+/** The limit on `{id}` in a path, in characters before decoding. */
+const ID_MAX = 200;
+/** Shared, because `abort()` without a reason captures a stack trace each time. */
+const DISCONNECTED = new Error('the client disconnected');
+
+interface Env {
+  Bindings: HttpBindings;
+  Variables: {
+    session: Session;
+    /** The methods of the routes that matched the path but not the method. */
+    allowed: string[];
+  };
+}
+
+/** Writes the response, or returns a failure to be sent as a problem document. */
+type Handler = (context: Context<Env>) => Promise<Failure | void> | Failure | void;
+
+interface RouterOptions {
+  readonly context: HttpContext;
+  readonly auth: Entrance;
+  readonly timers: Timers;
+  readonly extensions: readonly HttpExtension[];
+  readonly mounted: readonly MountedExtension[];
+}
+
+export function createRouter(options: RouterOptions): RequestListener {
+  const { context, auth, timers, extensions, mounted } = options;
+  const { node, quotas, dataDir, version } = context;
+  const operations = operationsWith(extensions);
+  const events = new EventStreams(node, timers);
+  const limits = new Crowd();
+  // Each tenant runs one costly operation at a time.
+  const costly = new KeyedMutex();
+  // The default decodes the path, which would give every route several spellings.
+  const app = new Hono<Env>({ getPath: (_, given) => pathOf(given?.env?.incoming) });
+
+  function reject(response: ServerResponse, error: SkeinError): Response {
+    const path = pathOf(response.req);
+    sendProblem(response, error, (problem) =>
+      Object.assign({}, ...extensions.map((each) => each.problemFields?.(problem, path))),
+    );
+    return RESPONSE_ALREADY_SENT;
+  }
+
+  async function respond(c: Context<Env>, handler: Handler): Promise<Response> {
+    const failed = await handler(c);
+    return failed ? reject(c.env.outgoing, failed.error) : RESPONSE_ALREADY_SENT;
+  }
+
+  /** Compares the method itself, because Hono would run a GET handler for HEAD. */
+  function route(method: string, path: string, handler: Handler): void {
+    app.all(path, (c, next) => (c.req.method === method ? respond(c, handler) : next()));
+  }
+
+  function guardedRoute(
+    { method, path, role }: Pick<RawRoute, 'method' | 'path' | 'role'>,
+    handler: Handler,
+  ): void {
+    const idIndex = path.split('/').indexOf('{id}');
+    app.all(path.replace('{id}', ':id'), async (c, next) => {
+      if ((c.req.path.split('/')[idIndex]?.length ?? 0) > ID_MAX) return next();
+      if (c.req.method !== method) {
+        c.get('allowed').push(method);
+        return next();
+      }
+      const has = c.get('session').caller.role;
+      if (ROLES.indexOf(has) >= ROLES.indexOf(role)) return respond(c, handler);
+      return reject(c.env.outgoing, failure('ROLE_MISSING', { role, has }).error);
+    });
+  }
+
+  function operationHandler(operation: Operation): Handler {
+    const validate = validatorFor(operation);
+    return async (c) => {
+      const { incoming, outgoing } = c.env;
+      const session = c.get('session');
+      const { caller } = session;
+      const bound = limits.bound(caller, outgoing, operation.mostBytes ?? DEFAULT_BODY_BYTES);
+      const validated = await validate(incoming, bound);
+      if (!validated.ok) return validated;
+      let isPolicyChecked = operation.method !== 'POST' || operation.isQuestion === true;
+      const request: Asked = {
+        ...session,
+        ...validated.value,
+        name: c.req.param('id') ?? '',
+        permit: (on = ''): Promise<Result<unknown>> => {
+          isPolicyChecked = true;
+          return permit(session, operation.id, on);
+        },
+      };
+      const run = () => operation.does(request as Asked<never, never>);
+      const result = await (operation.isCostly ? costly.take(caller.tenant, run) : run());
+      if (!result.ok) return result;
+      invariant(isPolicyChecked, `${operation.id} checks the policy before it changes anything`);
+      if (result.value instanceof EventData) return sendEventData(outgoing, result.value.lines);
+      if (operation.answer !== null) return sendJson(outgoing, operation.status, result.value);
+      const followed = result.value as { run: string; version: number | null };
+      return events.send(outgoing, followed.run, {
+        version: followed.version,
+        lastEventId: Number.parseInt(String(incoming.headers['last-event-id'] ?? 0), 10) || 0,
+        isAuthorized: () => callerIn(incoming.headers, auth).ok,
+      });
+    };
+  }
+
+  for (const method of ['GET', 'HEAD'])
+    route(method, '/v1/health', async ({ env }) => {
+      const health = await healthOf(node);
+      sendJson(env.outgoing, health.ready ? 200 : 503, { ...health, version });
+    });
+  for (const { method, path, handle } of mounted.flatMap((each) => each.publicRoutes ?? []))
+    route(method, path, async ({ env: { incoming, outgoing } }) => {
+      const result = await handle({
+        request: incoming,
+        signal: disconnectSignal(outgoing),
+        readBody: async (caller, maxBytes) =>
+          limits.enter(caller, outgoing) ??
+          readChecked(
+            incoming,
+            { method, check: acceptAny },
+            limits.bound(caller, outgoing, maxBytes),
+          ),
+      });
+      return result.ok ? sendJson(outgoing, 200, result.value) : result;
+    });
+  // The console's files contain no data. The page asks its user for an API key.
+  for (const path of CONSOLE_PATHS)
+    route('GET', path, async ({ env }) => sendConsoleFile(env.outgoing, await consoleFile(path)));
+
+  app.use(async (c, next) => {
+    const caller = callerIn(c.env.incoming.headers, auth);
+    if (!caller.ok) return reject(c.env.outgoing, caller.error);
+    const left = disconnectSignal(c.env.outgoing);
+    c.set('session', { caller: caller.value, node, quotas, dataDir, left });
+    c.set('allowed', []);
+    return next();
+  });
+  route('GET', '/v1/openapi.json', ({ env }) =>
+    sendJson(env.outgoing, 200, openApi(version, operations)),
+  );
+
+  app.use(async (c, next) => {
+    const full = limits.enter(c.get('session').caller, c.env.outgoing);
+    return full ? reject(c.env.outgoing, full.error) : next();
+  });
+  for (const raw of mounted.flatMap((each) => each.routes ?? []))
+    guardedRoute(raw, async (c) => {
+      const { incoming: request, outgoing: response } = c.env;
+      const session = c.get('session');
+      const bound = limits.bound(session.caller, response, raw.maxBodyBytes);
+      const body = await readBoundedBody(request, raw.method, acceptAny, bound);
+      return body.ok ? raw.handle({ request, response, session, body: body.value }) : body;
+    });
+  for (const operation of operations) guardedRoute(operation, operationHandler(operation));
+
+  app.notFound((c) => {
+    const found = `${c.req.method} ${c.req.path.slice(0, 100)}`;
+    const allowed = c.get('allowed');
+    if (allowed.length === 0) {
+      const expected = 'a path listed in /v1/openapi.json';
+      return reject(c.env.outgoing, failure('PATH_UNKNOWN', { found, expected }).error);
+    }
+    c.env.outgoing.setHeader('allow', allowed.join(', '));
+    const expected = allowed.join(' or ');
+    return reject(c.env.outgoing, failure('METHOD_REFUSED', { found, expected }).error);
+  });
+  app.onError((thrown, c) => reject(c.env.outgoing, errorOf(thrown)));
+
+  const listener = getRequestListener(app.fetch, {
+    overrideGlobalObjects: false,
+    autoCleanupIncoming: false,
+  });
+  // These steps come first because the adapter rejects an odd host or target with a bare 400.
+  return (request, response) => {
+    try {
+      const foreign = strangerIn(request.headers, auth);
+      if (foreign) return void reject(response, foreign);
+      const url = URL.parse(request.url ?? '/', 'http://skein');
+      if (url) request.url = `${url.pathname}${url.search}`;
+      void listener(request, response);
+    } catch (thrown) {
+      reject(response, errorOf(thrown));
+    }
+  };
+}
+
+const pathOf = (request: IncomingMessage | undefined): string =>
+  request?.url?.split('?', 1)[0] ?? '/';
+
+function disconnectSignal(response: ServerResponse): AbortSignal {
+  const controller = new AbortController();
+  response.once('close', () => controller.abort(DISCONNECTED));
+  return controller.signal;
+}

@@ -1,0 +1,66 @@
+/** Reads the query, headers and body of a request, and validates them against an operation's schemas. */
+import type { IncomingMessage } from 'node:http';
+import Type from 'typebox';
+import { checker, type Failure, failure, type Result, success } from '../../contracts/index.ts';
+import { type BodyBound, readChecked } from '../control/socket.ts';
+import { refuseMany } from './limits.ts';
+import type { Asked, Operation } from './operation.ts';
+
+const IDEMPOTENCY_KEY = /^[\x21-\x7e]{1,255}$/;
+
+type Validated = Pick<Asked, 'query' | 'body' | 'idempotencyKey'>;
+type Check = ReturnType<typeof checker>;
+
+export const acceptAny: Check = (value) => ({ ok: true, value });
+
+const invalid = (argument: string, mismatch: { found: string; expected: string }): Failure =>
+  failure('ARGUMENT_INVALID', { argument, ...mismatch });
+
+/** Returns a function that reads a request for this operation. It fails with ARGUMENT_INVALID or OVERLOADED. */
+export function validatorFor(
+  operation: Operation,
+): (request: IncomingMessage, bound: BodyBound) => Promise<Result<Validated>> {
+  const checkQuery = checker(operation.query ?? Type.Object({}, { additionalProperties: false }));
+  const checkBody: Check = operation.body
+    ? checker(operation.body)
+    : () => ({ ok: true, value: undefined });
+  const properties = operation.query?.properties ?? {};
+  return async (request, bound) => {
+    const idempotencyKey = request.headers['idempotency-key']?.toString();
+    if (idempotencyKey !== undefined && !IDEMPOTENCY_KEY.test(idempotencyKey))
+      return invalid('Idempotency-Key', {
+        found: `${idempotencyKey.length} characters`,
+        expected: '1 to 255 printable ASCII characters without spaces',
+      });
+    const parameters = new URLSearchParams(/\?.*/.exec(request.url ?? '')?.[0]);
+    const repeated = [...parameters.keys()].find((name, at, all) => all.indexOf(name) < at);
+    if (repeated !== undefined)
+      return invalid(`query/${repeated}`, { found: 'more than one value', expected: 'one value' });
+    const query = Object.fromEntries(
+      [...parameters].map(([name, text]) => {
+        const isNumber = Object(properties[name]).type === 'integer' && /^\d+$/.test(text);
+        return [name, isNumber ? Number(text) : text];
+      }),
+    );
+    const checked = checkQuery(query);
+    if (!checked.ok) return invalid(`query${checked.mismatch.pointer}`, checked.mismatch);
+    const body = await readBoundedBody(request, operation.method, checkBody, bound);
+    return body.ok ? success({ query, body: body.value, idempotencyKey }) : body;
+  };
+}
+
+/** Reads a JSON body. Its size and depth are limited before `check` runs, because schema validation recurses. */
+export async function readBoundedBody(
+  request: IncomingMessage,
+  method: string,
+  check: Check,
+  bound: BodyBound,
+): Promise<Result<unknown>> {
+  let tooComplex: Failure | undefined;
+  const guarded: Check = (value) => {
+    tooComplex = refuseMany(value);
+    return tooComplex ? acceptAny(value) : check(value);
+  };
+  const body = await readChecked(request, { method, check: guarded }, bound);
+  return tooComplex ?? body;
+}

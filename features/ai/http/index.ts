@@ -1,0 +1,94 @@
+/** The HTTP routes of the AI feature: the OpenAI-compatible API and the MCP endpoint. */
+import Type from 'typebox';
+import {
+  type HttpExtension,
+  INPUT_BYTES,
+  type Operation,
+  operation,
+} from '../../../api/http/index.ts';
+import { closed, failure, success } from '../../../contracts/index.ts';
+import { answerAgent } from './mcp.ts';
+import {
+  ChatSchema,
+  CompletionSchema,
+  completeChat,
+  EmbedSchema,
+  embedTexts,
+  listModels,
+  ModelSchema,
+  openAiError,
+  VectorsSchema,
+} from './openai-routes.ts';
+
+const OPENAI_PATHS = /^\/v1\/(chat|models|embeddings)\b/;
+
+const OPERATIONS: readonly Operation[] = [
+  operation('listModels', {
+    method: 'GET',
+    path: '/v1/models',
+    role: 'reader',
+    status: 200,
+    summary: 'Lists the configured language models and their prices (OpenAI-compatible).',
+    answer: Type.Object({ object: Type.Literal('list'), data: Type.Array(ModelSchema) }, closed),
+    does: listModels,
+  }),
+  operation('getModel', {
+    method: 'GET',
+    path: '/v1/models/{id}',
+    role: 'reader',
+    status: 200,
+    answer: ModelSchema,
+    summary: 'Returns one language model.',
+    does: async (request) => {
+      const all = await listModels(request);
+      if (!all.ok) return all;
+      const found = all.value.data.find(({ id }) => id === request.name);
+      return found
+        ? success(found)
+        : failure('PATH_UNKNOWN', {
+            found: `model ${request.name}`,
+            expected: 'a model listed by /v1/models',
+          });
+    },
+  }),
+  operation('completeChat', {
+    method: 'POST',
+    path: '/v1/chat/completions',
+    role: 'runner',
+    status: 200,
+    summary: 'Creates a chat completion (OpenAI-compatible).',
+    body: ChatSchema,
+    answer: CompletionSchema,
+    mayStream: true,
+    mostBytes: INPUT_BYTES,
+    does: completeChat,
+  }),
+  operation('embedTexts', {
+    method: 'POST',
+    path: '/v1/embeddings',
+    role: 'runner',
+    status: 200,
+    summary: 'Creates text embeddings (OpenAI-compatible).',
+    body: EmbedSchema,
+    answer: VectorsSchema,
+    mostBytes: INPUT_BYTES,
+    does: embedTexts,
+  }),
+];
+
+export const http: HttpExtension = {
+  operations: OPERATIONS,
+  problemFields: (problem, path) => (OPENAI_PATHS.test(path) ? openAiError(problem) : undefined),
+  mount: ({ version }) => ({
+    // MCP clients also try GET, for a stream of notifications. The 405 tells them that there is none.
+    routes: [
+      {
+        method: 'POST',
+        path: '/mcp',
+        role: 'runner',
+        maxBodyBytes: INPUT_BYTES,
+        handle: (exchange) => answerAgent(exchange, version),
+      },
+    ],
+  }),
+};

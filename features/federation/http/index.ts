@@ -1,0 +1,47 @@
+/** The HTTP routes of federation: the gateway for peer clusters, and the agent card. */
+import { TLSSocket } from 'node:tls';
+import type { HttpExtension, PublicExchange } from '../../../api/http/index.ts';
+import { KeyedMutex, type Result, success } from '../../../contracts/index.ts';
+import { PEER_BODY_BYTES, PEER_PATH } from '../messages.ts';
+import { CARD_PATH } from './agent-card.ts';
+import { PeerDoor } from './peer-gateway.ts';
+
+export const http: HttpExtension = {
+  mount: (context) => {
+    const gateway = new PeerDoor(context);
+    const cardRequests = new KeyedMutex();
+
+    /** The body is read only after the `Authorization` header has identified the peer. */
+    async function answerPeer({
+      request,
+      signal,
+      readBody,
+    }: PublicExchange): Promise<Result<string>> {
+      const admitted = gateway.admit(
+        (request.headers.authorization ?? '').replace(/^Skein-Peer /, ''),
+      );
+      if (!admitted.ok) return admitted;
+      // A sealed message travels as a JSON string, whose quotes take two bytes.
+      const body = await readBody(admitted.value.caller, PEER_BODY_BYTES + 2);
+      if (!body.ok) return body;
+      const reply = { left: signal, bytesMax: PEER_BODY_BYTES - 2 };
+      return success(await gateway.answer(admitted.value, body.value, reply));
+    }
+
+    /** The card is public, so requests for it reach the node one at a time. */
+    function answerCard({ request }: PublicExchange): Promise<Result<unknown>> {
+      const scheme = request.socket instanceof TLSSocket ? 'https' : 'http';
+      const url = `${scheme}://${request.headers.host}${PEER_PATH}`;
+      return cardRequests.take(CARD_PATH, () => gateway.card(url));
+    }
+
+    return {
+      publicRoutes: [
+        { method: 'POST', path: PEER_PATH, handle: answerPeer },
+        { method: 'GET', path: CARD_PATH, handle: answerCard },
+      ],
+      start: () => gateway.open(),
+      close: () => gateway.close(),
+    };
+  },
+};
