@@ -22,9 +22,9 @@ import {
 import { readDocument } from '../../contracts/schemas.ts';
 import { packageFile } from '../../host/index.ts';
 import { INVARIANTS } from '../checkers/checker.ts';
-import { ALL_SOMETIMES } from '../coverage/sometimes.ts';
 import { type Fault, targetOf } from '../faults/fault.ts';
 import { FAULTS } from '../faults/fault-table.ts';
+import { ALL_SOMETIMES } from '../marks/sometimes.ts';
 import { WORKLOADS, type Workload } from '../workloads/names.ts';
 
 const ms = (description: string) =>

@@ -1,7 +1,7 @@
 /** The options of a simulation, their defaults, and its result. */
 import type { Random } from '../../contracts/index.ts';
 import type { MakeChecker, Violation } from '../checkers/checker.ts';
-import type { Sometimes } from '../coverage/sometimes.ts';
+import type { Sometimes } from '../marks/sometimes.ts';
 import type { FaultPlan } from '../plans/fault-plan.ts';
 import type { FaultEvent } from '../plans/fault-schedule.ts';
 import type { Workload } from '../workloads/names.ts';

@@ -22,10 +22,6 @@ import { type ActorSystem, observeTransitions } from '../../kernel/index.ts';
 import { supervisor } from '../../supervisor/index.ts';
 import type { Checker, Fact, Violation } from '../checkers/checker.ts';
 import { CHECKERS } from '../checkers/checker-table.ts';
-import { ClusterMarks } from '../coverage/cluster-marks.ts';
-import { DelegationMarks } from '../coverage/delegation-marks.ts';
-import { type Sometimes, seenBy, seenIn } from '../coverage/sometimes.ts';
-import { VirtualMarks } from '../coverage/virtual-actor-marks.ts';
 import {
   forbidAmbient,
   SimulatedDisk,
@@ -36,6 +32,10 @@ import {
   simulatedTime,
 } from '../environment/index.ts';
 import type { FaultEnvironment } from '../faults/fault.ts';
+import { ClusterMarks } from '../marks/cluster-marks.ts';
+import { DelegationMarks } from '../marks/delegation-marks.ts';
+import { marksOfCounters, marksOfFact, type Sometimes } from '../marks/sometimes.ts';
+import { VirtualMarks } from '../marks/virtual-actor-marks.ts';
 import { type FaultRunner, runSchedule } from '../plans/fault-runner.ts';
 import {
   describeEvent,
@@ -193,7 +193,11 @@ class Simulation {
     for (const checker of this.#checkers) checker.finish(this.#time.clock.monotonicMs());
     if (hasCluster(workload)) await this.#checkStarts();
     await this.#end();
-    for (const what of seenIn(this.#bus.counts, [...this.#disks.values()], this.#streams.opened()))
+    for (const what of marksOfCounters(
+      this.#bus.counts,
+      [...this.#disks.values()],
+      this.#streams.opened(),
+    ))
       this.#seen.add(what);
     return {
       seed,
@@ -285,7 +289,7 @@ class Simulation {
     }
     const { kind, ...facts } = fact;
     this.#log.add('', `${kind} ${Object.values(facts).join(' ')}`);
-    for (const what of seenBy(fact)) if (what) this.#seen.add(what);
+    for (const what of marksOfFact(fact)) if (what) this.#seen.add(what);
     for (const marks of this.#marks) for (const what of marks.hear(fact)) this.#seen.add(what);
     const nowMs = this.#time.clock.monotonicMs();
     for (const checker of this.#checkers) checker.hear(fact, nowMs);

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { realTimers } from '../../host/index.ts';
 import { LIFECYCLE } from '../../kernel/index.ts';
-import { SOMETIMES, type Sometimes } from '../coverage/sometimes.ts';
+import { SOMETIMES, type Sometimes } from '../marks/sometimes.ts';
 import { describeEvent } from '../plans/fault-schedule.ts';
 import { simulate } from '../simulator/simulation.ts';
 import type { SimulationOptions, SimulationResult } from '../simulator/simulation-options.ts';

@@ -5,7 +5,7 @@ import type { Fact, MakeChecker } from '../../../chaos/checkers/checker.ts';
 import { handOverChecker } from '../../../chaos/checkers/hand-over.ts';
 import { membershipChecker } from '../../../chaos/checkers/membership.ts';
 import { ownershipChecker } from '../../../chaos/checkers/ownership.ts';
-import { ClusterMarks, type ClusterSometimes } from '../../../chaos/coverage/cluster-marks.ts';
+import { ClusterMarks, type ClusterSometimes } from '../../../chaos/marks/cluster-marks.ts';
 
 type At = readonly [atMs: number, fact: Fact];
 

@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Fact } from '../../../chaos/checkers/checker.ts';
 import { delegationChecker } from '../../../chaos/checkers/delegation.ts';
+import type { Effects } from '../../../chaos/facts/delegation-facts.ts';
 import {
   DelegationMarks,
   type DelegationSometimes,
-} from '../../../chaos/coverage/delegation-marks.ts';
-import type { Effects } from '../../../chaos/facts/delegation-facts.ts';
+} from '../../../chaos/marks/delegation-marks.ts';
 
 const TASK = 'n-1#1 task 1';
 const [N2, N3] = ['n-2#1', 'n-3#1'] as const;

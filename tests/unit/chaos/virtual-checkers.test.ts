@@ -2,11 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Fact } from '../../../chaos/checkers/checker.ts';
 import { virtualActorsChecker } from '../../../chaos/checkers/virtual-actors.ts';
-import {
-  VirtualMarks,
-  type VirtualSometimes,
-} from '../../../chaos/coverage/virtual-actor-marks.ts';
 import type { CounterAsk } from '../../../chaos/facts/virtual-actor-facts.ts';
+import { VirtualMarks, type VirtualSometimes } from '../../../chaos/marks/virtual-actor-marks.ts';
 
 const began = (copy: string, revision: number): Fact => ({
   kind: 'activation began',
