@@ -1,6 +1,6 @@
 /**
- * The module of a skill that comes with Skein and is made of packages. To build it takes seconds, so a checkout keeps it until something of it changes; what is
- * installed has it ready.
+ * Bundles the built-in skills that depend on npm packages. A build takes seconds, so a checkout
+ * caches the result until an input changes. The published package ships them prebuilt.
  */
 import { hash } from 'node:crypto';
 import {
@@ -27,10 +27,13 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const KEPT = join(ROOT, 'node_modules/.cache/skein-skills');
 const KEPT_MAX = 5;
 
-/** Those that import more than types. */
+/** The built-in skills that import more than types. */
 export const MADE_OF_PACKAGES: readonly string[] = ['file_parse', 'media_probe'];
 
-/** A folder with the module, its `hash` as a package, and `packages`: the folders of those that are in it. */
+/**
+ * Returns a cache directory with the bundled `index.js`, its content `hash`, and `packages`, the
+ * list of bundled npm packages.
+ */
 export async function builtIn(name: string): Promise<string> {
   const own = ['package.json', 'skills/built-in-module.ts', 'skills/platform.ts'];
   const files = [...own, ...globSync(`skills/{${name},platform}/*`, { cwd: ROOT }).sort()];
@@ -47,13 +50,13 @@ export async function builtIn(name: string): Promise<string> {
   writeFileSync(join(work, 'packages'), packages.join('\n'));
   try {
     renameSync(work, folder);
-    // Older ones stay a while, for nodes that run them.
+    // A few older builds are kept for nodes that still run them.
     const kept = readdirSync(KEPT).filter((each) => each.startsWith(`${name}-`));
     const ageOf = (each: string): number => statSync(join(KEPT, each)).mtimeMs;
     for (const old of kept.sort((a, b) => ageOf(b) - ageOf(a)).slice(KEPT_MAX))
       rmSync(join(KEPT, old), { recursive: true, force: true });
   } catch {
-    // Another process was as quick.
+    // Another process finished the same build first.
     rmSync(work, { recursive: true });
   }
   return folder;
@@ -74,25 +77,30 @@ async function build(name: string) {
     target: 'es2024',
     logLevel: 'silent',
     ...PLATFORM,
-    // Of modules alone, and nothing here needs it; nor is this Node, whatever the platform says for others.
+    // `import.meta` exists only in modules and is not needed. These packages must not detect Node,
+    // which the platform otherwise claims to be.
     define: { ...PLATFORM.define, 'import.meta': '{}', 'process.versions.node': 'undefined' },
     plugins: [packed, platform],
   });
   const folders = Object.keys(metafile.inputs).flatMap(
     (file) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [],
   );
-  // As esbuild ends a module that is not minified: one that ends like that is compiled once for all calls.
+  // Format the export list as unminified esbuild does, because the sandbox compiles such a module
+  // once for all calls.
   const source = (outputFiles[0]?.text ?? '')
     .replace(
       /export\{([^}]*)\};\s*$/,
       (_, names: string) => `\nexport {\n  ${names.split(',').join(',\n  ')}\n};\n`,
     )
-    // One other letter doubles what all of them take, and the time until it runs.
+    // A single non-ASCII character doubles the memory of the source and its load time.
     .replace(/[^\0-\x7f]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`);
   return { source, packages: [...new Set(folders)].sort() };
 }
 
-/** Programs and data of packages go in as base64, which takes the least where they are compressed. Nobody here needs the decoders of browsers without WebAssembly. */
+/**
+ * Embeds WebAssembly and data files gzipped and as base64, which is the smallest form. Drops the
+ * fallback decoders for browsers without WebAssembly.
+ */
 const packed: Plugin = {
   name: 'packed',
   setup: ({ onLoad }) => {

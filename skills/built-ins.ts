@@ -1,4 +1,10 @@
-/** The skills that come with Skein: each a package like any author's. */
+/**
+ * Loads the built-in skills. Each is an ordinary package whose content hash covers its manifest and
+ * its source text, comments included.
+ *
+ * Editing a built-in skill changes its hash. Nodes of different releases then cannot delegate it to
+ * each other, and a node that requires signatures refuses the old package in a run that it resumes.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -27,7 +33,7 @@ const NAMES = [
   'vector_search',
 ];
 
-/** Each of them, or why it cannot be used. */
+/** Returns each built-in skill, or the error that prevented loading it. */
 export async function loadBuiltIns(): Promise<readonly Result<SkillPackage>[]> {
   const here = fileURLToPath(new URL('.', import.meta.url));
   return Promise.all(NAMES.map((name) => loadBuiltIn(here, name)));
@@ -41,7 +47,7 @@ async function loadBuiltIn(here: string, name: string): Promise<Result<SkillPack
   const entry = await findEntry(folder, manifest.value);
   if (!entry.ok) return entry;
   const text = await readFile(entry.value, 'utf8');
-  // What is installed has no types any more.
+  // The published package ships JavaScript with the types already stripped.
   if (!entry.value.endsWith('.ts')) return success(packageOf(manifest.value, text));
   const { builtIn, MADE_OF_PACKAGES } = await import('./built-in-module.ts');
   return success(
@@ -51,7 +57,7 @@ async function loadBuiltIn(here: string, name: string): Promise<Result<SkillPack
   );
 }
 
-/** One that is made of packages is large, and most nodes never run it. */
+/** Reads the source on first use, because a bundled skill is large and most nodes never run it. */
 function readLater(manifest: SkillManifest, folder: string): SkillPackage {
   let source: string | undefined;
   return {

@@ -1,4 +1,4 @@
-/** Skill packages: how they are loaded, which of them a node holds, and the built-in ones. */
+/** Skill packages: loading, bundling, signing, the registry, and the built-in skills. */
 
 export { loadBuiltIns } from './built-ins.ts';
 export { declaredExports, globalsIn } from './packages/bundle.ts';

@@ -1,7 +1,11 @@
 /**
- * What the modules of skills may use beside the language: the globals that server runtimes have in common (WinterTC), and the modules of Node that
- * only compute. The bundler puts in what a skill names, so that what nobody uses costs nothing, and nothing of it is within reach of other code.
- * Of a module of Node that reaches outside a package gets one whose functions say so when they are called.
+ * Provides the APIs that skills can use beyond the language: the globals common to server runtimes
+ * (WinterTC) and the Node modules that do no I/O. The bundler injects only what a skill references,
+ * so unused APIs cost nothing and other code cannot reach them. An npm package that imports a Node
+ * I/O module gets a stub whose functions throw.
+ *
+ * The injected code is part of each skill's bundle, so changing it, even in an error message,
+ * changes the content hash of the skills that use it.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
@@ -9,7 +13,7 @@ import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { BuildOptions, Plugin } from 'esbuild';
 
-/** By the file of `platform/` that has them. */
+/** The globals, grouped by the file in `platform/` that defines them. */
 const GLOBALS: Readonly<Record<string, readonly string[]>> = {
   crypto: ['crypto'],
   encoding: ['TextDecoder', 'TextEncoder', 'atob', 'btoa'],
@@ -45,7 +49,7 @@ const fileOf = new Map(
   Object.entries(GLOBALS).flatMap(([file, names]) => names.map((name) => [name, file] as const)),
 );
 
-/** Modules of Node that only compute, as `@jspm/core` has them. */
+/** The Node modules without I/O, taken from `@jspm/core`. */
 const PURE: readonly string[] = [
   'assert',
   'constants',
@@ -57,7 +61,7 @@ const PURE: readonly string[] = [
   'string_decoder',
   'util',
 ];
-/** Those and what is made here: by name, the file that has it. */
+/** Maps each supported module to the file that implements it. */
 const INSTEAD: Readonly<Record<string, string>> = {
   ...Object.fromEntries(PURE.map((name) => [name, `node-${name}.js`])),
   url: 'node-url.js',
@@ -65,17 +69,17 @@ const INSTEAD: Readonly<Record<string, string>> = {
   timers: 'timers.js',
   'stream/web': 'streams.js',
   process: 'node-process.js',
-  // It takes its parts from `self`, which is not there.
+  // This package takes its classes from `self`, which the sandbox lacks.
   'abort-controller': 'events.js',
 };
-/** Other names of theirs. */
+/** Aliases of supported modules. */
 const SAME: Readonly<Record<string, string>> = {
   'assert/strict': 'assert',
   'path/posix': 'path',
   sys: 'util',
 };
 
-/** In the place of what is much larger than what is used of it. */
+/** Small replacements for large dependencies of which little is used. */
 const SMALLER: Readonly<Record<string, string>> = {
   '@exodus/bytes/encoding.js': '@exodus/bytes/encoding-lite.js',
   '@exodus/bytes/whatwg.js': 'percent-encoding.ts',
@@ -88,10 +92,16 @@ const OUTSIDE = 'skein-outside';
 const REQUIRED = 'required/';
 const OF_REALM = '$skein_';
 const PACKAGES = `${sep}node_modules${sep}`;
-/** What encodings ask the realm for because it would be faster. A sandbox has none of it, and where tests run it is not to be another thing. */
+/**
+ * The encoding library probes these globals for faster native implementations. The sandbox has
+ * none, and tests must behave the same way.
+ */
 const FASTER = /\bglobalThis\.(?=(?:Buffer|TransformStream|TextDecoder|TextEncoder|atob)\b)/g;
 
-/** How the files of the platform are made, each by itself and without what two of them share. `scripts/bundle.js` does it for the package. */
+/**
+ * The build options for the platform files: one output per API, with shared code in chunks.
+ * `scripts/bundle.js` prebuilds them for the published package.
+ */
 export const platformBuild = (): BuildOptions => ({
   entryPoints: {
     ...Object.fromEntries(
@@ -115,7 +125,7 @@ export const platformBuild = (): BuildOptions => ({
   mainFields: ['browser', 'module', 'main'],
   conditions: ['browser', 'import', 'default'],
   inject: [join(FOLDER, 'shared-memory.ts')],
-  // A class that nobody is given would bring all streams along.
+  // An unused class refers to TransformStream and would pull in the whole streams polyfill.
   define: { TransformStream: 'undefined', IN_SANDBOX: 'true' },
   plugins: [smaller],
 });
@@ -123,7 +133,7 @@ export const platformBuild = (): BuildOptions => ({
 const smaller: Plugin = {
   name: 'smaller',
   setup: ({ onResolve, resolve }) => {
-    // In browsers it would leave UTF-16 to a TextDecoder that is there already.
+    // The browser build would delegate UTF-16 to a native TextDecoder.
     onResolve({ filter: /^@exodus\/bytes\/utf16\.js$/ }, async ({ resolveDir, kind }) => {
       const found = await resolve('@exodus/bytes/utf8.js', { resolveDir, kind });
       return { path: join(dirname(found.path), 'utf16.native.js') };
@@ -137,13 +147,15 @@ const smaller: Plugin = {
   },
 };
 
-/** Whether a place is in what the bundler put in. */
+/** Whether a bundled file is platform code that the bundler injected. */
 export const isPlatform = (file: string | undefined): boolean =>
   file?.startsWith(`${INSIDE}:`) === true;
 
 let files: Promise<ReadonlyMap<string, string>> | undefined;
 
-/** By name: as they came with the package, or made of their sources. */
+/**
+ * Returns the platform files by name: prebuilt in the published package, or else built from source.
+ */
 async function platformFiles(): Promise<ReadonlyMap<string, string>> {
   if (existsSync(join(FOLDER, 'url.js')))
     return new Map(
@@ -156,13 +168,14 @@ async function platformFiles(): Promise<ReadonlyMap<string, string>> {
   );
 }
 
-/** What a skill is built with, beside what says of whom it is made. */
+/** The build options shared by all sandboxed skills. */
 export const PLATFORM: Pick<BuildOptions, 'define' | 'inject' | 'mainFields' | 'conditions'> = {
   define: {
     'process.env.NODE_ENV': '"production"',
     global: 'globalThis',
     self: 'globalThis',
-    // `globalThis.URL` is the same as `URL`, also where a variable of that name hides it.
+    // `globalThis.URL` must resolve to the injected `URL`, even where a local variable shadows that
+    // name.
     ...Object.fromEntries(
       [...fileOf.keys()].flatMap((name) => [
         [`globalThis.${name}`, `${OF_REALM}${name}`],
@@ -187,13 +200,14 @@ export const platform: Plugin = {
       if (instead !== undefined)
         return inside(kind === 'require-call' ? `${REQUIRED}${instead}` : instead);
       if (!isBuiltin(path)) return undefined;
-      // Authors are told at once; packages often import more than they use.
+      // A skill's own import fails the build. Packages get a stub, because they often import more
+      // than they use.
       return importer.includes(PACKAGES)
         ? { path: name, namespace: OUTSIDE, sideEffects: false }
         : undefined;
     });
     onLoad({ filter: /.*/, namespace: INSIDE }, async ({ path }) => {
-      // What `require` gives is the default export, as of Node's own.
+      // `require` returns the default export, as it does for Node's own modules.
       if (path.startsWith(REQUIRED)) {
         const file = `./${path.slice(REQUIRED.length)}`;
         return { contents: `const it = require('${file}'); module.exports = it.default ?? it;` };

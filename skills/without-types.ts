@@ -1,7 +1,13 @@
-/** TypeScript without its types, for modules that need no bundler. In a package that is done when it is built. */
+/**
+ * Strips the types from TypeScript modules that need no bundling. The published package does this
+ * at build time.
+ */
 import { stripTypeScriptTypes } from 'node:module';
 
-/** Node calls it experimental, in every program that starts a node: nobody who reads that can do anything about it. */
+/**
+ * Strips types without Node's ExperimentalWarning, which every program that starts a node would
+ * print and no user can act on.
+ */
 export function withoutTypes(text: string): string {
   const { emitWarning } = process;
   process.emitWarning = () => undefined;

@@ -1,4 +1,7 @@
-/** What outlives a process: journal, key-value, shared state, values by their hash, memories, books. */
+/**
+ * Persistent storage: the journal, the key-value store, shared state, objects and content-addressed
+ * values.
+ */
 
 export type { BlobStore, Content } from './content/blob-store.ts';
 export {

@@ -1,4 +1,7 @@
-/** Judges a journal, a key-value store or the state of actors where it lies, without opening it for writing: nothing is made, moved or locked. */
+/**
+ * Checks the integrity of a journal, key-value store or state file in place. Nothing is created,
+ * moved or locked.
+ */
 import fs from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { failure, type Result, success, type Timers } from '../contracts/index.ts';
@@ -10,13 +13,16 @@ import { openUntouched, refuseLater } from './sqlite/database-file.ts';
 import { isBusy, notOpened, speaksOfContent } from './sqlite/errors.ts';
 import { readStateFile } from './state/state-file.ts';
 
-/** `missing`: there is none yet. `in use`: a process writes it. */
+/**
+ * The result of an inspection: the file does not exist yet, a process is writing it, or it is valid
+ * (`sound`).
+ */
 export type Inspection =
   | { readonly kind: 'missing' }
   | { readonly kind: 'in use' }
   | { readonly kind: 'sound'; readonly events?: number };
 
-/** Verifies every hash and sequence. Failures: JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE. */
+/** Verifies every hash and sequence. Fails with JOURNAL_CORRUPT or JOURNAL_UNAVAILABLE. */
 export function inspectJournal(file: string, timers: Timers): Promise<Result<Inspection>> {
   return inspect(file, async () => {
     if (!fs.existsSync(file)) {
@@ -30,7 +36,7 @@ export function inspectJournal(file: string, timers: Timers): Promise<Result<Ins
   });
 }
 
-/** Verifies every entry. Failures: JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE. */
+/** Verifies every entry of a key-value store. Fails with JOURNAL_CORRUPT or JOURNAL_UNAVAILABLE. */
 export function inspectKeyValue(file: string): Promise<Result<Inspection>> {
   return inspect(file, async () => {
     if (!fs.existsSync(file)) return fs.existsSync(`${file}-wal`) ? GONE : { kind: 'missing' };
@@ -38,7 +44,7 @@ export function inspectKeyValue(file: string): Promise<Result<Inspection>> {
   });
 }
 
-/** Verifies every entry. Failures: JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE. */
+/** Verifies every entry of a state file. Fails with JOURNAL_CORRUPT or JOURNAL_UNAVAILABLE. */
 export function inspectState(file: string): Promise<Result<Inspection>> {
   return inspect(file, async () => {
     if (!fs.existsSync(file)) return fs.existsSync(`${file}-wal`) ? GONE : { kind: 'missing' };
@@ -47,7 +53,9 @@ export function inspectState(file: string): Promise<Result<Inspection>> {
   });
 }
 
-/** Does a process write this database now? Of a file that cannot be read: no. */
+/**
+ * Whether a process has this database open for writing. An unreadable file counts as not in use.
+ */
 export async function isInUse(file: string): Promise<boolean> {
   const seen = await inspect(file, async () => {
     if (!fs.existsSync(file)) return { kind: 'missing' };
@@ -88,7 +96,10 @@ function isFirstRunWithoutTenant(database: DatabaseSync): boolean {
 
 const GONE: Damage = { sequence: 1, reason: 'the database file is missing' };
 
-/** What is read through a write-ahead log leaves an index beside it (`-shm`): it goes again when it was not there before. */
+/**
+ * Reading through a write-ahead log creates an index file (`-shm`), which is removed afterwards
+ * unless it already existed.
+ */
 async function inspect(
   file: string,
   look: () => Promise<Inspection | Damage>,

@@ -2,31 +2,34 @@ import type { Markup } from 'turndown/lib/turndown.browser.es.js';
 import type { Reader } from './pictures.ts';
 
 interface Input {
-  /** Its ending says what a text is. */
+  /** The file name. Its extension determines the format of a text file. */
   name: string;
-  /** The bytes of the file as base64. */
+  /** The content of the file, as base64. */
   data?: string;
   text?: string;
-  /** Of a PDF: where to begin. */
+  /** The first PDF page to read. */
   page?: number;
 }
 
 interface Parsed {
   name: string;
   kind: 'pdf' | 'docx' | 'html' | 'csv' | 'md' | 'txt' | 'picture';
-  /** Markdown, where the file has headings, lists and tables. */
+  /** The text, as Markdown if the file has headings, lists or tables. */
   text: string;
-  /** Of a PDF. */
+  /** The text of each PDF page. */
   pages?: string[];
-  /** How sure it is of words that it has read from pictures, of 100. */
+  /** The OCR confidence, from 0 to 100. */
   confidence?: number;
-  /** Of a table: by the names in its first line. */
+  /** The rows of a CSV file, keyed by the names in its header line. */
   rows?: { [column: string]: string | number }[];
-  /** What was left out, and why. */
+  /** What is missing from the result, and why. */
   lacks?: string;
 }
 
-/** What a document says. Its parser runs here, behind the wall, as all code that eats what strangers send should. */
+/**
+ * Extracts the text of a document. The parsers run in the sandbox because documents are untrusted
+ * input.
+ */
 export default async function parseFile({ name, data = '', text, page }: Input): Promise<Parsed> {
   const bytes = text === undefined ? bytesOf(data) : undefined;
   const kind = kindOf(name, bytes);
@@ -41,7 +44,7 @@ export default async function parseFile({ name, data = '', text, page }: Input):
     if (kind === 'docx') return { name, kind, text: await docx(bytes ?? noBytes(kind)) };
   } catch (thrown) {
     const { message = 'nobody knows why' } = Object(thrown) as { message?: string };
-    // That is a limit of the call, and no fault of the file.
+    // The call hit its memory limit, which is not an error in the file.
     if (message.includes('allocation failed'))
       throw new RangeError('Array buffer allocation failed');
     throw new Error(`${name} cannot be read as ${kind}: ${message}`);
@@ -52,7 +55,7 @@ export default async function parseFile({ name, data = '', text, page }: Input):
   return { name, kind, text: said, ...(await tableOf(said)) };
 }
 
-/** More than a skill gives. */
+/** A table with more values would exceed the output limit of a skill. */
 const VALUES_MAX = 90_000;
 
 async function tableOf(text: string): Promise<Pick<Parsed, 'rows' | 'lacks'>> {
@@ -60,7 +63,7 @@ async function tableOf(text: string): Promise<Pick<Parsed, 'rows' | 'lacks'>> {
   const lacks = (why: string) => ({ lacks: `rows: ${why}; the text is all there` });
   try {
     const delimiter = delimiterOf(text);
-    // Where 2,5 is a number, 1.234 is more than a thousand, or is it?
+    // In a file with decimal commas, 1.234 is ambiguous: the dot may separate thousands.
     const isDoubtful = delimiter !== ',' && /(?:^|[;\t])-?\d[\d.]*,\d+(?:[;\t\r]|$)/m.test(text);
     const rows: { [column: string]: string | number }[] = parse(text, {
       bom: true,
@@ -77,7 +80,10 @@ async function tableOf(text: string): Promise<Pick<Parsed, 'rows' | 'lacks'>> {
   }
 }
 
-/** Of money 412.50 is a number, beside 18.75; where 1.9 stands beside 1.10 none is, nor is what begins with a zero or is too long for one. */
+/**
+ * Converts a column's values to numbers. Amounts such as 412.50 and 18.75 convert, but versions
+ * such as 1.9 and 1.10 do not. Values with a leading zero or too many digits also stay strings.
+ */
 function countIn(
   rows: { [column: string]: string | number }[],
   column: string,
@@ -97,7 +103,7 @@ function countIn(
   }
 }
 
-/** What its first line has most of, texts in quotes left out. */
+/** Returns the most frequent delimiter of the first line, ignoring quoted text. */
 function delimiterOf(text: string): string {
   const [line = ''] = text
     .slice(0, 10_000)
@@ -107,7 +113,7 @@ function delimiterOf(text: string): string {
   return [',', ';', '\t'].reduce((best, mark) => (count(mark) > count(best) ? mark : best));
 }
 
-/** Each column has one of its own, which no object has already. */
+/** Makes the column names unique and safe to use as object keys. */
 function namesOf(line: string[]): string[] {
   const names = new Set<string>();
   const seen = new Map<string, number>();
@@ -121,7 +127,7 @@ function namesOf(line: string[]): string[] {
   return [...names];
 }
 
-/** Newer engines do it a hundred times faster. */
+/** `Uint8Array.fromBase64` is a hundred times faster where the engine has it. */
 const bytesOf = (data: string): Uint8Array => {
   const { fromBase64 } = Uint8Array as { fromBase64?: (text: string) => Uint8Array };
   return fromBase64?.(data) ?? Uint8Array.from(Buffer.from(data, 'base64'));
@@ -131,10 +137,13 @@ const noBytes = (kind: string): never => {
   throw new TypeError(`a ${kind} is no text: it comes as base64 in data`);
 };
 
-/** As they begin: png, jpg, gif, webp, tiff of either order, bmp. Texts may begin so too, but hold no zeros. */
+/**
+ * The magic bytes of PNG, JPEG, GIF, WebP, TIFF (both byte orders) and BMP. Text may start the same
+ * way, but has no zero bytes.
+ */
 const PICTURES = ['\x89PNG', '\xff\xd8\xff', 'GIF8', 'RIFF', 'II*\0', 'MM\0*', 'BM'];
 
-/** What it begins with counts more than its name. */
+/** Detects the format. Magic bytes take precedence over the extension. */
 function kindOf(name: string, bytes?: Uint8Array): Parsed['kind'] {
   const begins = (text: string): boolean =>
     [...text].every((letter, at) => bytes?.[at] === letter.charCodeAt(0));
@@ -160,12 +169,12 @@ function kindOf(name: string, bytes?: Uint8Array): Parsed['kind'] {
   return 'txt';
 }
 
-/** The names in a zip stand there as they are. */
+/** A zip archive stores its file names uncompressed. */
 const isWord = (bytes: Uint8Array): boolean => Buffer.from(bytes).includes('word/document.xml');
 const isWide = ([first, second]: Uint8Array): boolean =>
   (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
 
-/** UTF-8, or what Windows wrote before that. */
+/** Decodes UTF-16 with a byte order mark, UTF-8, or else Windows-1252. */
 function textOf(bytes: Uint8Array): string {
   if (isWide(bytes))
     return new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-16be').decode(bytes);
@@ -176,7 +185,7 @@ function textOf(bytes: Uint8Array): string {
   }
 }
 
-/** That are read from pictures in one call: a full one takes seconds. */
+/** The most pages to OCR in one call, because a full page takes seconds. */
 const SCANNED_MAX = 10;
 
 async function pdf(bytes: Uint8Array, first = 1): Promise<Omit<Parsed, 'name' | 'kind'>> {
@@ -225,12 +234,12 @@ async function docx(bytes: Uint8Array): Promise<string> {
   return markdown(value);
 }
 
-/** Whoever reads the page does not see it, so nobody reads it here: it may be meant for a model. */
+/** Content that a human reader cannot see is dropped, because it may be a prompt injection. */
 const UNSEEN = 'script, style, noscript, template, [hidden], [aria-hidden="true"]';
 const HIDDEN =
   /display\s*:\s*none|visibility\s*:\s*hidden|font-size\s*:\s*0|opacity\s*:\s*0(?![.\d])/i;
 
-/** Of a page with an article that alone: nobody reads its menus. */
+/** Converts HTML to Markdown. If the page has an article, only the article is kept. */
 async function markdown(html: string): Promise<string> {
   const { parseHTML } = await import('linkedom');
   const { Readability, isProbablyReaderable } = await import('@mozilla/readability');

@@ -1,4 +1,4 @@
-/** Files of packages, as base64 of what gzip makes of them. */
+/** Binary files of npm packages, imported as gzipped base64. */
 declare module '*.wasm' {
   const packed: string;
   export default packed;
@@ -8,11 +8,11 @@ declare module '*.gz' {
   export default packed;
 }
 
-/** As much of Tesseract as is used. */
+/** The part of the Tesseract API that this skill uses. */
 declare module 'tesseract.js-core/tesseract-core-simd-lstm.js' {
   interface Api {
     Init(folder: string, language: string, engine: number, config: string): number;
-    /** @returns 1 when it is no picture that it knows. `orientation`: as EXIF has it. */
+    /** Returns 1 for an unrecognised image. `orientation` is an EXIF value. */
     SetImageFile(orientation: number, angle: number): number;
     Recognize(monitor: null): number;
     GetUTF8Text(): string;
@@ -39,9 +39,9 @@ declare const WebAssembly: {
     imports: WebAssembly.Imports,
   ) => WebAssembly.Instance;
 };
-/** The build that brings no DOM of its own. */
+/** The Turndown build that does not include a DOM. */
 declare module 'turndown/lib/turndown.browser.es.js' {
-  /** As much of an element as is looked at. */
+  /** The part of a DOM element that this skill uses. */
   export interface Markup {
     readonly textContent: string | null;
     querySelectorAll(selector: string): Iterable<Markup>;

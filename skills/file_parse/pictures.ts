@@ -1,4 +1,4 @@
-/** The words on pictures, read by Tesseract. It runs here, behind the wall: what it decodes may come from anybody. */
+/** OCR with Tesseract. It runs in the sandbox because images are untrusted input. */
 import letters from '@tesseract.js-data/eng/4.0.0_best_int/eng.traineddata.gz';
 import { gunzipSync } from 'fflate';
 import startTesseract from 'tesseract.js-core/tesseract-core-simd-lstm.js';
@@ -7,7 +7,7 @@ import { extractImages } from 'unpdf';
 
 export interface Words {
   readonly text: string;
-  /** How sure it is of them, of 100. */
+  /** The OCR confidence, from 0 to 100. */
   readonly confidence: number;
 }
 
@@ -17,15 +17,15 @@ type Pdf = Parameters<typeof extractImages>[0] & {
 
 export interface Reader {
   readonly picture: (bytes: Uint8Array) => Words;
-  /** What the pictures of a page say, from top to bottom. */
+  /** Reads the images of a PDF page from top to bottom. */
   readonly page: (pdf: Pdf, at: number) => Promise<readonly Words[]>;
 }
 
-/** Pixels of a picture with words on it: smaller ones are logos and lines. */
+/** Images with fewer pixels are logos or rules, and are skipped. */
 const PIXELS_MIN = 20_000;
-/** More take more memory than there is. */
+/** Larger images exceed the memory limit. */
 const MEGAPIXELS_MAX = 60;
-/** Quarters of a turn, as EXIF has them. */
+/** The EXIF orientation for each quarter turn. */
 const TURNED = [1, 6, 3, 8];
 
 const unpacked = (packed: string): Uint8Array =>
@@ -67,14 +67,14 @@ export async function openReader(): Promise<Reader> {
   };
 }
 
-/** Of a png or jpg, as its head says it; 0 of others. */
+/** Reads the size from a PNG or JPEG header. Returns 0 for other formats. */
 function megapixelsOf(bytes: Uint8Array): number {
   const data = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const area = (at: number, read: (at: number) => number, size: number): number =>
     (read(at) * read(at + size)) / 1e6;
   if (data.length > 24 && data[0] === 0x89) return area(16, (at) => data.readUInt32BE(at), 4);
   if (data[0] !== 0xff) return 0;
-  // Each part says how long it is; one of some kinds begins with the size of the picture.
+  // Each JPEG segment states its length, and a start-of-frame segment holds the image size.
   for (let at = 2; at + 9 < data.length; at += 2 + data.readUInt16BE(at + 2)) {
     const kind = data[at + 1] ?? 0;
     const isFrame = kind >= 0xc0 && kind <= 0xcf && ![0xc4, 0xc8, 0xcc].includes(kind);
@@ -83,7 +83,7 @@ function megapixelsOf(bytes: Uint8Array): number {
   return 0;
 }
 
-/** How a camera was held: EXIF says it in 12 bytes, of either order. */
+/** Finds the 12-byte EXIF orientation tag, in either byte order. */
 function orientationOf(bytes: Uint8Array): number {
   const head = Buffer.from(bytes.subarray(0, 4_096));
   const big = head.indexOf(Buffer.from([1, 0x12, 0, 3, 0, 0, 0, 1, 0]));
@@ -92,7 +92,7 @@ function orientationOf(bytes: Uint8Array): number {
   return found && found <= 8 ? found : 1;
 }
 
-/** As a PGM. What is transparent is paper. */
+/** Converts an image to greyscale PGM. Transparent pixels become white. */
 function greyOf({ data, width, height }: Awaited<ReturnType<typeof extractImages>>[number]) {
   const head = Buffer.from(`P5 ${width} ${height} 255\n`);
   const made = new Uint8Array(head.length + width * height);

@@ -2,9 +2,9 @@ import { ALL_FORMATS, BufferSource, Input } from 'mediabunny';
 
 interface Track {
   kind: 'video' | 'audio' | 'subtitle';
-  /** As WebCodecs names it; null: nobody here knows it. */
+  /** The WebCodecs name, or null if the codec is unknown. */
   codec: string | null;
-  /** Of three letters, where the file says it. */
+  /** The three-letter language code, if the file has one. */
   language?: string;
   width?: number;
   height?: number;
@@ -19,7 +19,10 @@ interface Probed {
   tracks: Track[];
 }
 
-/** What a recording is: its container is read here, behind the wall, and nothing of it is decoded. */
+/**
+ * Reads the container metadata of an audio or video file in the sandbox, without decoding any
+ * media.
+ */
 export default async function probe(asked: { name: string; data: string }): Promise<Probed> {
   const { name, data } = asked;
   const source = new BufferSource(Buffer.from(data, 'base64'));

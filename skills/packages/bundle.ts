@@ -1,22 +1,15 @@
 /**
- * A skill's sources, TypeScript or JavaScript with what they import, as one ES module without imports, by esbuild. Whatever loads a
- * folder does it here, so that a skill is the same when it is tested, run, added and packed. The same sources give the same bytes in
- * whatever folder they are. What cannot be had inside the wall is refused with file and line.
+ * Bundles a skill's TypeScript or JavaScript and its imports into one self-contained ES module,
+ * with esbuild. Every folder is loaded through here, so a skill is identical when it is tested,
+ * run, added and packed. The output does not depend on the folder's location. Imports that the
+ * sandbox cannot provide are rejected with file and line.
  *
- * A folder may be untrusted, so the files that it can import are limited by `import-boundary.ts`.
+ * A folder may be untrusted, so `import-boundary.ts` limits the files that it can import.
  */
 import { isBuiltin, SourceMap, type SourceMapping } from 'node:module';
 import { relative } from 'node:path';
 import type { BuildFailure, BuildOptions, BuildResult, Message, Metafile, Plugin } from 'esbuild';
-import {
-  failure,
-  LIMITS,
-  limitConcurrency,
-  type Result,
-  reasonOf,
-  type SkillManifest,
-  success,
-} from '../../contracts/index.ts';
+import { failure, LIMITS, limitConcurrency, type Result, reasonOf, type SkillManifest, success } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
 import { isPlatform, PLATFORM, platform } from '../platform.ts';
 import { confinedFiles, confinedMessages } from './confined-files.ts';
@@ -24,32 +17,32 @@ import type { ImportBoundary } from './import-boundary.ts';
 
 export interface Bundle {
   readonly source: string;
-  /** Files that are in it, relative to the folder of the skill. */
+  /** The bundled files, relative to the skill folder. */
   readonly inputs: readonly string[];
-  /** What esbuild warns of, as `file:line:column: text`. */
+  /** The warnings of esbuild, as `file:line:column: text`. */
   readonly notes: readonly string[];
 }
 
 const WALLED: BuildOptions = { platform: 'neutral', ...PLATFORM };
-/** Packages in CommonJS ask for modules of Node by `require`, which a module has not. */
+/** CommonJS packages load Node modules with `require`, which an ES module lacks. */
 const PLAIN: BuildOptions = {
   platform: 'node',
   banner: {
-    // Written so that a bundler of this file leaves it alone.
+    // The interpolation keeps the bundler of this file from rewriting the expression.
     js: `import { createRequire as requireOf } from 'node:module';const require = requireOf(import.${'meta'}.url);`,
   },
 };
 const FAULTS_SHOWN = 10;
 const BUILD_MS_MAX = 30_000;
 
-/** What the module of a skill has to export. */
+/** Returns the exports that a skill's manifest requires of its module. */
 export const declaredExports = ({ input, actor }: SkillManifest): readonly string[] => [
-  // Without an input there is nothing to call but the actor.
+  // A skill without an input has only its actor.
   ...(actor && input === false ? [] : ['default']),
   ...(actor ? ['actor'] : []),
 ];
 
-/** Failure: SKILL_BUILD_FAILED. */
+/** Fails with SKILL_BUILD_FAILED. */
 export async function bundleSkill(
   folder: string,
   entry: string,
@@ -73,7 +66,7 @@ export async function bundleSkill(
         target: 'es2024',
         charset: 'utf8',
         logLevel: 'silent',
-        // A tsconfig beside the skill is for its editor.
+        // A tsconfig in the skill folder is only for the editor.
         tsconfigRaw: {},
         ...(manifest.sandbox === false
           ? { ...PLAIN, plugins: [skeinImports, confinedFiles(boundary)] }
@@ -86,7 +79,9 @@ export async function bundleSkill(
     const source = moduleIn(built);
     const sizeBytes = Buffer.byteLength(source);
     if (sizeBytes > LIMITS.skillSourceBytes)
-      return fault(`the module has ${sizeBytes} bytes; ${LIMITS.skillSourceBytes} are the most`);
+      return fault(
+        `the bundle is ${sizeBytes} bytes, over the limit of ${LIMITS.skillSourceBytes} bytes`,
+      );
     const unfit = unfitOutput(built.metafile, manifest);
     if (unfit !== undefined) return fault(unfit);
     const inputs = Object.keys(built.metafile.inputs).filter((path) => !path.includes(':'));
@@ -104,12 +99,16 @@ export async function bundleSkill(
 type Built = BuildResult<{ readonly write: false; readonly metafile: true }>;
 
 /**
- * Builds that run now, each with what gives it up. esbuild is one process for all of them, which ends with the last; a text that it never
- * comes to the end of, or that breaks it, takes the process along, and the other builds are made again.
+ * The abort function of each running build. All builds share one esbuild process, which stops after
+ * the last. A source that hangs or crashes esbuild takes the process down, and the other builds are
+ * retried.
  */
 const running = new Set<(reason: Error) => void>();
 const AGAIN_MAX = 3;
-/** More would take no less time together, and each of them so much longer that it might be taken for one without end. */
+/**
+ * More concurrent builds would gain no throughput, and each could become slow enough to hit the
+ * timeout.
+ */
 const inTurn = limitConcurrency(4);
 
 async function buildOnce(options: BuildOptions, again = AGAIN_MAX): Promise<Built> {
@@ -123,14 +122,14 @@ async function buildOnce(options: BuildOptions, again = AGAIN_MAX): Promise<Buil
   let isLate = false;
   const deadline = realTimers.after(BUILD_MS_MAX, () => {
     isLate = true;
-    endAll('a text takes too long');
+    endAll('a build timed out');
   });
   try {
     return (await Promise.race([build(options), given.promise])) as Built;
   } catch (thrown) {
     if (isLate)
       throw new Error(
-        `it was not read in ${BUILD_MS_MAX} ms: the machine is too busy, or a text has no end`,
+        `the build timed out after ${BUILD_MS_MAX} ms: the machine is overloaded, or a source file makes the bundler hang`,
       );
     if ('errors' in (thrown as object) || again === 0) throw thrown;
     if (!(thrown instanceof ServiceEnded)) endAll(reasonOf(thrown));
@@ -144,10 +143,13 @@ async function buildOnce(options: BuildOptions, again = AGAIN_MAX): Promise<Buil
 
 class ServiceEnded extends Error {}
 
-/** How a bundle names a file that does not lie in the folder of the skill. */
+/** Matches the comment that esbuild writes for a file outside the skill folder. */
 const ABOVE = /^\/\/ (\.\.\/.+)$/gm;
 
-/** The module with its source map, from which errors get their file and line. Where packages lie above the folder is nobody's business. */
+/**
+ * Returns the module with an inline source map, which gives errors their file and line. Leading
+ * `../` is removed from paths, so the output does not reveal where packages are installed.
+ */
 function moduleIn({ outputFiles, metafile }: Built): string {
   const textWith = (ending: string): string =>
     outputFiles.find(({ path }) => path.endsWith(ending))?.text ?? '';
@@ -165,7 +167,7 @@ function moduleIn({ outputFiles, metafile }: Built): string {
 
 const placeOf = (path: string): string => path.replace(/^(?:\.\.\/)+/, '');
 
-/** Instead of modules of Node. */
+/** What a skill uses instead of each Node module. */
 const HAS: Readonly<Record<string, string>> = {
   fs: 'ctx.fs',
   http: 'fetch',
@@ -183,7 +185,11 @@ const skeinImports: Plugin = {
     onResolve({ filter: /^skein(\/|$)/ }, ({ path }) =>
       path === 'skein/skill'
         ? { path, namespace: TYPES_ALONE }
-        : { errors: [{ text: `${path} is for nodes and tests, not for skills` }] },
+        : {
+            errors: [
+              { text: `${path} is for nodes and tests; a skill can import only skein/skill` },
+            ],
+          },
     );
     onLoad({ filter: /.*/, namespace: TYPES_ALONE }, () => ({ contents: '' }));
   },
@@ -195,7 +201,7 @@ const insideTheWall: Plugin = {
     onResolve({ filter: /.*/ }, ({ path }) => {
       if (!isBuiltin(path)) return undefined;
       const name = path.replace(/^node:/, '').split('/', 1)[0] ?? '';
-      const text = `${path} is a module of Node that reaches outside: a skill has ${HAS[name] ?? 'ctx'} instead`;
+      const text = `the Node module ${path} is not available in the sandbox: use ${HAS[name] ?? 'ctx'} instead`;
       return { errors: [{ text }] };
     });
   },
@@ -203,16 +209,16 @@ const insideTheWall: Plugin = {
 
 function unfitOutput({ outputs }: Metafile, manifest: SkillManifest): string | undefined {
   const names = declaredExports(manifest);
-  // A package may ask for another that is not there, and do without.
+  // A package may require an optional dependency that is not installed.
   const isFit = ({ path, kind }: { readonly path: string; readonly kind: string }) =>
     kind === 'require-call' || (manifest.sandbox === false && isBuiltin(path));
   for (const { exports, imports, entryPoint } of Object.values(outputs)) {
     const left = imports.find((each) => each.external && !isFit(each));
-    if (left) return `it imports ${left.path}, which could not be bundled`;
+    if (left) return `the import ${left.path} could not be bundled`;
     const missing = entryPoint && names.find((name) => !exports.includes(name));
     if (missing === 'default')
-      return 'it has no default export: the function of the skill (with an actor alone, skill.json says "input": false, "output": false)';
-    if (missing) return `it has no export \`${missing}\`, which skill.json declares`;
+      return 'the module has no default export. Export the skill\'s function or, for an actor-only skill, set "input": false and "output": false in skill.json';
+    if (missing) return `the module does not export \`${missing}\`, which skill.json declares`;
   }
   return undefined;
 }
@@ -228,10 +234,12 @@ function failedBuild(errors: readonly Message[]): Result<never> {
   });
 }
 
-/** esbuild says of a package only that it is not there. */
+/** Adds the next step to esbuild's message about a missing package. */
 const withRemedy = (text: string): string => {
   const [, name] = /^Could not resolve "([^."/][^"]*)"$/.exec(text) ?? [];
-  return name === undefined ? text : `${text}: npm install ${name}, or correct its name`;
+  return name === undefined
+    ? text
+    : `${text}: run npm install ${name}, or correct the package name`;
 };
 
 const textOf = ({ location, text }: Message): string =>
@@ -240,7 +248,10 @@ const textOf = ({ location, text }: Message): string =>
 const MARK = '__skein_global_';
 const USES = new RegExp(`(typeof )?${MARK}(\\w+)`, 'g');
 
-/** Which of these globals a module uses, with the first file that does. To ask for the type of one is no use. */
+/**
+ * Returns which of these globals a module uses, each with the first file that uses it. A `typeof`
+ * check does not count as a use.
+ */
 export async function globalsIn(
   source: string,
   names: readonly string[],

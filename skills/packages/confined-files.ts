@@ -1,4 +1,7 @@
-/** Holds esbuild to a skill's import boundary: the files that it bundles, the source maps that it follows and the files that it quotes. */
+/**
+ * Enforces a skill's import boundary in esbuild, for the files that it bundles, the source maps
+ * that it follows and the files that it quotes in errors.
+ */
 import { basename, dirname, extname, resolve } from 'node:path';
 import type { Loader, Message, OnLoadResult, Plugin } from 'esbuild';
 import { LIMITS } from '../../contracts/index.ts';
@@ -35,11 +38,12 @@ export function confinedFiles(boundary: ImportBoundary): Plugin {
     const refused = await boundary.whyNotImportable(file);
     if (refused !== undefined) return refuse(refused);
     const loader = LOADERS[extname(file)];
-    if (!loader) return refuse('a skill is made of code and JSON: this is neither');
+    if (!loader) return refuse('a skill can import only JavaScript, TypeScript and JSON files');
     const text = await readBounded(file, LIMITS.skillSourceBytes);
     if (!text.ok) return refuse(text.error.message);
     readBytes += text.value.length;
-    if (readBytes > READ_BYTES_MAX) return refuse(`it imports more than ${READ_BYTES_MAX} bytes`);
+    if (readBytes > READ_BYTES_MAX)
+      return refuse(`the skill's imports exceed the limit of ${READ_BYTES_MAX} bytes`);
     const resolveDir = dirname(path);
     const contents =
       loader === 'json' ? text.value : await withConfinedMap(text.value, resolveDir, boundary);

@@ -61,7 +61,10 @@ export class ImportBoundary {
     return this.#scope.kind === 'project';
   }
 
-  /** Why nothing at `path` may be imported, whether or not it exists. Undefined: it is inside the boundary. */
+  /**
+   * Returns why nothing at `path` may be imported, whether or not it exists, or undefined if it is
+   * inside the boundary.
+   */
   async whyOutside(path: string): Promise<string | undefined> {
     const real = await nearestRealPath(path);
     if (isWithin(real, this.#scope.root) || (await this.#packageOf(real))) return undefined;
@@ -77,7 +80,10 @@ export class ImportBoundary {
     return `${real} is outside the skill folder ${root}. ${where}, so the skill is confined to its folder. Move the file into the folder or, if you trust the skill, run the command from the root of its project`;
   }
 
-  /** Why the file at `path` may not be read for this skill, with the next step. Undefined: it may. */
+  /**
+   * Returns why this skill may not read the file at `path`, with the next step, or undefined if it
+   * may.
+   */
   async whyRefused(path: string): Promise<string | undefined> {
     const file = await nearestRealPath(path);
     const outside = await this.whyOutside(file);
@@ -90,7 +96,10 @@ export class ImportBoundary {
     );
   }
 
-  /** As `whyRefused`, for a file whose content goes into the skill. A project's JSON files often hold credentials, so they stay out. */
+  /**
+   * Like `whyRefused`, for a file whose content is bundled. A project's JSON files often hold
+   * credentials, so they are excluded.
+   */
   async whyNotImportable(path: string): Promise<string | undefined> {
     const file = await nearestRealPath(path);
     const refused = await this.whyRefused(file);

@@ -1,6 +1,7 @@
 /**
- * The package file, `<name>-<version>.skein.json`: one DSSE envelope around the canonical JSON (RFC 8785) of manifest, bundled module,
- * bill of materials and content hash. No archive, so no paths. The same package has the same bytes wherever it is written.
+ * The package file, `<name>-<version>.skein.json`: a DSSE envelope around the canonical JSON (RFC
+ * 8785) of the manifest, bundled module, bill of materials and content hash. It is not an archive,
+ * so it contains no paths. A package always encodes to the same bytes.
  */
 import { createHash } from 'node:crypto';
 import Type, { type Static } from 'typebox';
@@ -35,7 +36,7 @@ const SbomSchema = Type.Object(
   { description: 'CycloneDX 1.6' },
 );
 
-/** What a registry keeps of a package beside manifest and source. */
+/** What a registry stores for a published package in addition to its manifest and source. */
 export const PublicationSchema = Type.Object(
   {
     sbom: SbomSchema,
@@ -55,55 +56,60 @@ const PayloadSchema = Type.Object(
   { additionalProperties: false },
 );
 
-/** A bill of materials: what was bundled into the module. */
+/** A software bill of materials, which lists the bundled dependencies. */
 export type Sbom = Static<typeof SbomSchema>;
 
-/** A package with what proves where it comes from. Never changed in place. */
+/** An immutable package with its bill of materials and signatures. */
 export interface SignedPackage {
   readonly skill: SkillPackage;
   readonly sbom: Sbom;
-  /** Empty: nobody signed it yet. */
+  /** This is empty for an unsigned package. */
   readonly signatures: readonly PackageSignature[];
 }
 
 const checkEnvelope = checker(EnvelopeSchema);
 const checkPayload = checker(PayloadSchema);
 
-/** What a package file is called unless somebody names it. */
+/** Returns the default file name of a package. */
 export const packageFileName = ({ skill }: Pick<SignedPackage, 'skill'>): string =>
   `${skill.manifest.name}-${skill.manifest.version}.skein.json`;
 
-/** The bytes that are signed. */
+/** Returns the bytes that signatures cover. */
 export function payloadOf({ skill, sbom }: SignedPackage): Uint8Array {
   const { manifest, source, contentHash } = skill;
   return Buffer.from(canonicalJson({ manifest, source, sbom, contentHash }));
 }
 
-/** The bytes of a package file. */
+/** Encodes a package file. */
 export function encodePackage(signed: SignedPackage): Uint8Array {
   const payload = Buffer.from(payloadOf(signed)).toString('base64');
   const { signatures } = signed;
   return Buffer.from(`${canonicalJson({ payload, payloadType: PAYLOAD_TYPE, signatures })}\n`);
 }
 
-/** SHA-256, hex, of the file: content and signatures. */
+/** Returns the hex SHA-256 of a package file, which covers both content and signatures. */
 export const fileHashOf = (bytes: Uint8Array): string =>
   createHash('sha256').update(bytes).digest('hex');
 
-/** Adds a signature; one by the same key goes. */
+/** Adds a signature, replacing any earlier one by the same key. */
 export function signPackage(signed: SignedPackage, key: SignerKey): SignedPackage {
   const added = signatureBy(key, payloadOf(signed));
   const others = signed.signatures.filter(({ keyid }) => keyid !== added.keyid);
   return { ...signed, signatures: [...others, added] };
 }
 
-/** Failures: FILE_UNREADABLE, PACKAGE_INVALID, PACKAGE_TAMPERED. */
+/**
+ * Reads and parses a package file. Fails with FILE_UNREADABLE, PACKAGE_INVALID or PACKAGE_TAMPERED.
+ */
 export async function readPackageFile(file: string): Promise<Result<SignedPackage>> {
   const text = await readBounded(file, LIMITS.packageBytes);
   return text.ok ? parsePackage(text.value, file) : text;
 }
 
-/** Who signed it is not looked at: see `judgeSignatures`. Failures: PACKAGE_INVALID, PACKAGE_TAMPERED. */
+/**
+ * Parses a package file without verifying its signatures (see `verifySignatures`). Fails with
+ * PACKAGE_INVALID or PACKAGE_TAMPERED.
+ */
 export function parsePackage(text: string, file: string): Result<SignedPackage> {
   const invalid = (mismatch: Mismatch) => failure('PACKAGE_INVALID', { file, ...mismatch });
   if (text.length > LIMITS.packageBytes) {
@@ -116,10 +122,14 @@ export function parsePackage(text: string, file: string): Result<SignedPackage> 
   if (!opened.ok) return invalid(opened.mismatch);
   const { payload, signatures } = opened.value;
   if (new Set(signatures.map(({ keyid }) => keyid)).size < signatures.length)
-    return invalid({ pointer: '/signatures', found: 'two of one key', expected: 'one of each' });
+    return invalid({
+      pointer: '/signatures',
+      found: 'two signatures by one key',
+      expected: 'one signature per key',
+    });
   const bytes = Buffer.from(payload, 'base64');
   if (bytes.toString('base64') !== payload)
-    return invalid({ pointer: '/payload', found: 'other characters', expected: 'base64' });
+    return invalid({ pointer: '/payload', found: 'non-canonical text', expected: 'base64' });
   const content = readCanonical(bytes);
   if ('pointer' in content) return invalid(content);
   const unsound = invalidJson(content.value);
@@ -132,7 +142,7 @@ export function parsePackage(text: string, file: string): Result<SignedPackage> 
   const { manifest, source, sbom, contentHash } = checked.value;
   const skill = packageOf(manifest, source);
   if (skill.contentHash === contentHash) return success({ skill, sbom, signatures });
-  const reason = `its content has the hash ${skill.contentHash.slice(0, 12)}, and it says ${contentHash.slice(0, 12)}`;
+  const reason = `the content hashes to ${skill.contentHash.slice(0, 12)}, but the package declares ${contentHash.slice(0, 12)}`;
   return failure('PACKAGE_TAMPERED', { package: file, reason });
 }
 
@@ -148,14 +158,17 @@ function readJson(text: string): ReadJson {
   }
 }
 
-/** One content has one text: no other order, no key twice, no bytes that are no UTF-8. */
+/**
+ * Accepts only the one canonical encoding of a value: sorted keys, no duplicate keys, and valid
+ * UTF-8.
+ */
 function readCanonical(bytes: Uint8Array): { readonly value: unknown } | Mismatch {
   const expected = 'canonical JSON (RFC 8785)';
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
     const value: unknown = JSON.parse(text);
     if (canonicalJson(value) === text) return { value };
-    return { pointer: '/payload', found: 'JSON that is written in another way', expected };
+    return { pointer: '/payload', found: 'non-canonical JSON', expected };
   } catch (thrown) {
     return { pointer: '/payload', found: reasonOf(thrown), expected };
   }

@@ -1,4 +1,7 @@
-/** Loads a skill package from its folder: `skill.json` and an ES module, TypeScript or JavaScript, with what it imports. Nothing of it is run. */
+/**
+ * Loads a skill package from its folder: `skill.json` and a TypeScript or JavaScript module with
+ * its imports. No skill code is run.
+ */
 
 import { createHash, hash as hashOf } from 'node:crypto';
 import { realpathSync } from 'node:fs';
@@ -24,22 +27,31 @@ import { isWithin, realPathOf } from './npm-project.ts';
 
 const ENTRIES = ['index.ts', 'index.js'];
 
-/** Packages that were made of folders, the last used last: most plans name the same ones again, and a build takes longer than a run. */
+/**
+ * An LRU cache of packages built from folders. Plans name the same folders repeatedly, and a build
+ * takes longer than a run.
+ */
 const made = new Map<
   string,
   { readonly skill: SkillPackage; readonly seen: ReadonlyMap<string, string> }
 >();
 const MADE_MAX = 50;
-/** What has changed so lately may change again within the same tick of the file system's clock. */
+/**
+ * A file changed more recently than this could change again within one tick of the file system
+ * clock, so it is not cached.
+ */
 const SETTLED_MS = 2_000;
 
-/** Built anew when one of its files, or a folder that they are in, has changed. Failures: FILE_UNREADABLE, MANIFEST_INVALID, SKILL_BUILD_FAILED with file and line. */
+/**
+ * Loads a folder, and rebuilds it only if one of its files or their directories has changed. Fails
+ * with FILE_UNREADABLE, MANIFEST_INVALID or SKILL_BUILD_FAILED.
+ */
 export async function loadSkillPackage(
   path: string,
   clock: Pick<Clock, 'wallMs'> = realClock,
 ): Promise<Result<SkillPackage>> {
   const folder = resolve(path);
-  // What one project may import, another may not.
+  // The key includes the working directory, because the import boundary depends on the project.
   const key = `${currentWorkingDir()}\0${folder}`;
   const known = made.get(key);
   made.delete(key);
@@ -57,7 +69,7 @@ export async function loadSkillPackage(
   return success(skill);
 }
 
-/** Undefined: one of them is gone, or has just changed. */
+/** Returns a fingerprint for each path, or undefined if one is missing or has just changed. */
 async function lookAt(
   paths: readonly string[],
   clock: Pick<Clock, 'wallMs'>,
@@ -80,11 +92,11 @@ const isAsSeen = (
 
 export interface BundledFolder extends Bundle {
   readonly manifest: SkillManifest;
-  /** The file of the module. */
+  /** The path of the entry file. */
   readonly entry: string;
 }
 
-/** The one way from a folder to what is run. Failures: as of `loadSkillPackage`. */
+/** Bundles a skill folder, without caching. Fails as `loadSkillPackage` does. */
 export async function bundleFolder(path: string): Promise<Result<BundledFolder>> {
   const folder = resolve(path);
   const manifest = await readManifest(folder);
@@ -95,7 +107,8 @@ export async function bundleFolder(path: string): Promise<Result<BundledFolder>>
   const refused = await boundary.whyNotImportable(entry.value);
   if (refused !== undefined)
     return failure('FILE_UNREADABLE', { file: entry.value, reason: refused });
-  // A link may lead to what is no file: that is said of it before it is said to be no code.
+  // A link may point to something other than a regular file. That gives a clearer error here than
+  // in the bundler.
   const text = await readBounded(entry.value, LIMITS.skillSourceBytes);
   if (!text.ok) return text;
   const bundle = await bundleSkill(folder, entry.value, manifest.value, boundary);
@@ -103,7 +116,10 @@ export async function bundleFolder(path: string): Promise<Result<BundledFolder>>
   return success({ ...bundle.value, manifest: manifest.value, entry: entry.value });
 }
 
-/** The `skill.json` of a folder. Failures: FILE_UNREADABLE, MANIFEST_INVALID with line and pointer. */
+/**
+ * Reads a folder's `skill.json`. Fails with FILE_UNREADABLE, or with MANIFEST_INVALID and the line
+ * and pointer.
+ */
 export async function readManifest(folder: string): Promise<Result<SkillManifest>> {
   const file = join(folder, 'skill.json');
   const refused = await whyLinkIsRefused(file);
@@ -127,10 +143,10 @@ async function whyLinkIsRefused(file: string): Promise<string | undefined> {
   const refused = await boundary.whyRefused(target);
   if (refused !== undefined || basename(target) === 'skill.json') return refused;
   if (isWithin(target, boundary.folder) && target.endsWith('.json')) return undefined;
-  return `it links to ${target}. Link to a JSON file in the skill folder or to another skill.json of the project`;
+  return `the file links to ${target}. Link to a JSON file in the skill folder or to another skill.json of the project`;
 }
 
-/** The reader of documents takes YAML too; other tools that read the file do not. */
+/** `readDocument` also accepts YAML, but other tools that read the manifest need strict JSON. */
 function brokenJson(text: string) {
   try {
     JSON.parse(text);
@@ -138,33 +154,36 @@ function brokenJson(text: string) {
   } catch (thrown) {
     const found = reasonOf(thrown);
     const line = Number(/\(line (\d+) column/.exec(found)?.[1] ?? 1);
-    return { line, pointer: '/', found, expected: 'JSON, which has no comments' };
+    return { line, pointer: '/', found, expected: 'valid JSON without comments' };
   }
 }
 
-/** The package of a manifest and its module as JavaScript. The hash names both. */
+/** Creates a package from a manifest and its JavaScript module. The content hash covers both. */
 export function packageOf(manifest: SkillManifest, source: string): SkillPackage {
   const hash = createHash('sha256').update(canonicalJson(manifest)).update('\0').update(source);
   return { manifest, source, contentHash: hash.digest('hex') };
 }
 
-/** What stands for a folder in the packages that are run from it: wherever a link leads, it is one place. */
+/**
+ * Returns the ID of a skill folder: a hash of its real path, so that all links to a folder share
+ * one ID.
+ */
 export function placeOf(folder: string): string {
   try {
     return hashOf('sha256', realpathSync(folder)).slice(0, 16);
   } catch {
-    // It is not there, and no package comes from it.
+    // The folder does not exist, so no package comes from it.
     return '';
   }
 }
 
-/** The file of the skill's module. Failures: MANIFEST_INVALID, FILE_UNREADABLE. */
+/** Returns the path of the skill's entry file. Fails with MANIFEST_INVALID or FILE_UNREADABLE. */
 export async function findEntry(folder: string, manifest: SkillManifest): Promise<Result<string>> {
   const names = manifest.entry === undefined ? ENTRIES : [manifest.entry];
   for (const name of names) {
     if (name.includes('/') || name.includes('\\')) {
       const place = { file: join(folder, 'skill.json'), pointer: '/entry' };
-      const expected = 'the name of a file beside skill.json';
+      const expected = 'the name of a file in the same directory as skill.json';
       return failure('MANIFEST_INVALID', { ...place, found: JSON.stringify(name), expected });
     }
     const file = join(folder, name);

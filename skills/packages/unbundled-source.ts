@@ -1,6 +1,7 @@
 /**
- * The first release stored a skill's entry file with its types stripped, and later ones store a bundle. The same folder therefore has two
- * content hashes, and adding it again unchanged would look like other content under the same version.
+ * The first release stored a skill's entry file with its types stripped, whereas later releases
+ * store a bundle. One folder can therefore have two content hashes, and adding it again unchanged
+ * would look like a version conflict.
  */
 import { stripTypeScriptTypes } from 'node:module';
 import { resolve } from 'node:path';
@@ -14,7 +15,10 @@ import {
 import { readBounded } from '../../host/index.ts';
 import { findEntry, loadSkillPackage } from './skill-package.ts';
 
-/** The package of a folder: the one in `held` if the first release made it from these files. Failures: those of `loadSkillPackage`. */
+/**
+ * Loads a folder, but returns the `registered` package if the first release built that from the
+ * same files. Fails as `loadSkillPackage` does.
+ */
 export async function packageToHold(
   folder: string,
   held: readonly SkillPackage[],
@@ -38,7 +42,8 @@ export async function packageToHold(
 
 function isSourceOf(stored: string, file: string, text: string): boolean {
   if (!file.endsWith('.ts')) return stored === text;
-  // Stripping keeps the length, so the parser sees only a text that is as long as one it has already stripped.
+  // Stripping preserves the length, so the parser only runs on a text as long as one that it has
+  // stripped before.
   if (stored.length !== text.length) return false;
   try {
     return stored === stripTypeScriptTypes(text);

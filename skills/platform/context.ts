@@ -1,19 +1,22 @@
-/** The run that this realm is for, as the wall shows it to what is a global elsewhere. */
+/** The current run, which the sandbox exposes to the platform globals. */
 import type { SkillContext } from '../../skill.ts';
 
 export interface Run {
   readonly ctx: SkillContext;
-  /** Settles when so many milliseconds are over. */
+  /** Settles after `ms` milliseconds. */
   readonly wait: (ms: number) => Promise<unknown>;
   readonly startMs: number;
 }
 
 export const PLATFORM = Symbol.for('skein.platform');
 
-/** Undefined while the module is loaded. */
+/** Returns undefined while the module is loading. */
 export const runNow = (): Run | undefined => (globalThis as { [PLATFORM]?: Run })[PLATFORM];
 
-/** `wanted`: what for. Throws before the skill is called: nothing outside answers yet. */
+/**
+ * Returns the current run. Throws, naming the `wanted` API, if the skill has not been called yet
+ * and host calls are unavailable.
+ */
 export function runOf(wanted: string): Run {
   const run = runNow();
   if (run) return run;

@@ -1,4 +1,7 @@
-/** Hashes, and chance from the seed of the step: the same in a replay. For entropy that nobody can know there is `ctx.random`. */
+/**
+ * Hashes, HMAC and random values. The random values come from the step's seed, so a replay repeats
+ * them. Use `ctx.random` for unpredictable entropy.
+ */
 
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha1 } from '@noble/hashes/legacy.js';
@@ -29,7 +32,7 @@ function hashOf(algorithm: Algorithm | undefined) {
   return found;
 }
 
-/** A key for HMAC. */
+/** An HMAC key. */
 class CryptoKey {
   readonly type = 'secret';
   readonly extractable: boolean;

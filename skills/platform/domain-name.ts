@@ -1,6 +1,6 @@
 /**
- * In the place of `tr46`, whose tables are larger than all else of a URL: names in other scripts by the language's own normal forms. The node, which
- * dials, reads each URL anew by the whole standard.
+ * Replaces `tr46`, whose tables are larger than the rest of the URL parser, with Unicode
+ * normalisation. The node parses each URL again by the full standard before it connects.
  */
 import punycode from '@jspm/core/nodelibs/punycode';
 

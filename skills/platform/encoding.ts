@@ -1,10 +1,10 @@
-/** Text and bytes. */
+/** Text encoding and base64. */
 import { fromBase64, toBase64 } from '@exodus/bytes/base64.js';
 import { DOMException } from './language.ts';
 
 export { TextDecoder, TextEncoder } from '@exodus/bytes/encoding-lite.js';
 
-/** Characters up to U+00FF as base64. */
+/** Encodes a string of characters up to U+00FF as base64. */
 export function btoa(data: unknown): string {
   const text = String(data);
   const bytes = new Uint8Array(text.length);

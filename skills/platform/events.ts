@@ -1,4 +1,4 @@
-/** Events, and what gives up work that is under way. */
+/** Events and abort signals. */
 import { Event, EventTarget } from 'event-target-shim';
 import { DOMException } from './language.ts';
 import { setTimeout } from './timers.ts';
@@ -20,7 +20,7 @@ export class AbortSignal extends EventTarget {
   aborted = false;
   reason: unknown;
   onabort: Listener = null;
-  /** When it aborts by itself: what it is given to need not last longer. */
+  /** When a timeout signal will abort, so that operations can use it as their own deadline. */
   endsMs: number | undefined;
 
   static abort(reason?: unknown): AbortSignal {

@@ -1,26 +1,41 @@
-/** `fetch` over `ctx.http`: what a skill may reach is decided there, whatever it calls. Bodies are text or bytes, whole; a stream of one has one piece. */
+/**
+ * Implements `fetch` over `ctx.http`, so the same policy applies to both. Bodies are buffered
+ * whole, and a body stream has one chunk.
+ */
 
 import { utf8fromStringLoose, utf8toString, utf8toStringLoose } from '@exodus/bytes/utf8.js';
 import { runOf } from './context.ts';
 import type { AbortSignal } from './events.ts';
 import { DOMException } from './language.ts';
 
-/** Set where this is built for a sandbox. Elsewhere it is tried in the realm of Node, which has URLs of its own. */
+/**
+ * Defined in sandbox builds. In tests this file runs in Node's realm, which has its own URL
+ * classes.
+ */
 declare const IN_SANDBOX: true;
 declare const require: (name: 'whatwg-url') => typeof import('whatwg-url');
 type URL = InstanceType<typeof import('whatwg-url').URL>;
 
-/** To make what URLs are made of takes as long as the rest of a small call, and most calls can do without. */
+/**
+ * Loads the URL parser lazily. It takes as long as the rest of a small call, and most calls do not
+ * need it.
+ */
 const urls = () => (typeof IN_SANDBOX === 'undefined' ? globalThis : require('whatwg-url'));
 
 const HOST = String.raw`(?:(?!xn--)[a-z][a-z0-9-]*\.)*(?!xn--)[a-z][a-z0-9]*|127\.0\.0\.1`;
-/** What the standard leaves as it is: a plain name or the machine itself, no port that goes without saying, no path that goes back, nothing to be encoded. */
+/**
+ * Matches URLs that are already normalised: a plain host name or loopback, no default port, no dot
+ * segments, and nothing to percent-encode.
+ */
 const PLAIN_URL = new RegExp(
   `^(?:http:\\/\\/(?:${HOST})(?::(?!80\\/)[1-9]\\d{0,3})?|https:\\/\\/(?:${HOST})(?::(?!443\\/)[1-9]\\d{0,3})?)` +
     `(?:\\/(?!\\.)[\\w.~!$&()*+,;=:@-]*)+(?:\\?[\\w.~!$&()*+,;=:@\\/?-]*)?$`,
 );
 
-/** As the URL standard writes it. @throws a TypeError when it is none */
+/**
+ * Normalises a URL by the WHATWG standard.
+ * @throws TypeError for an invalid URL
+ */
 export const hrefOf = (url: string): string =>
   PLAIN_URL.test(url) ? url : new (urls().URL)(url).href;
 
@@ -28,7 +43,7 @@ type HeadersInit = Headers | Iterable<readonly [string, string]> | Readonly<Reco
 
 const NAME = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 
-/** A value that the node fills in, and the skill never sees. */
+/** A reference to a secret. The node substitutes the value, so the skill never sees it. */
 interface SecretValue {
   readonly secret: string;
   readonly prefix?: string;
@@ -63,7 +78,7 @@ export class Headers {
     this.#values.set(key, isSecret(value) ? '[secret]' : String(value).trim());
   }
 
-  /** @internal As `ctx.http` takes them. */
+  /** @internal The headers in the form that `ctx.http` accepts. */
   get sent(): Readonly<Record<string, string | SecretValue>> {
     return Object.fromEntries([...this.#values, ...this.#secrets]);
   }
@@ -83,7 +98,7 @@ export class Headers {
   [Symbol.iterator] = this.entries;
 }
 
-/** Bytes with a type. */
+/** Bytes with a media type. */
 export class Blob {
   readonly type: string;
   readonly size: number;
@@ -120,7 +135,7 @@ function bytesOf(part: unknown): Uint8Array {
   return utf8fromStringLoose(String(part));
 }
 
-/** Fields of a form, as texts. */
+/** Form fields. Only text values are supported. */
 export class FormData {
   readonly #fields: [string, string][] = [];
 
@@ -156,7 +171,7 @@ interface Piece {
   readonly value: Uint8Array | undefined;
 }
 
-/** A body for whoever reads it as a stream: it comes in one piece. */
+/** A readable stream that yields the whole body as one chunk. */
 class WholeBody {
   locked = false;
   readonly #read: () => Promise<Uint8Array>;
@@ -191,7 +206,7 @@ class WholeBody {
   };
 }
 
-/** What a request and an answer have in common. */
+/** The body handling shared by Request and Response. */
 class Body {
   readonly headers: Headers;
   bodyUsed = false;
@@ -212,7 +227,7 @@ class Body {
     return this.#whole;
   }
 
-  /** For a copy, and for who sends it. */
+  /** Returns the body without consuming it, for cloning and sending. */
   protected get kept(): string | null {
     return this.#text;
   }
@@ -225,7 +240,7 @@ class Body {
   json = async (): Promise<unknown> => JSON.parse(await this.text());
   bytes = async (): Promise<Uint8Array> => {
     const text = await this.text();
-    // Bytes that are no text were lost on the way here.
+    // Invalid UTF-8 was replaced in transit, so the original bytes are lost.
     if (text.includes('\ufffd'))
       throw new TypeError('the body is no UTF-8 text, and ctx.http gives text alone');
     return utf8fromStringLoose(text);
@@ -340,7 +355,7 @@ export async function fetch(
     headers: request.headers.sent,
     ...(request.sent === null ? {} : { body: request.sent }),
     redirect: redirect === 'follow' ? 'follow' : 'manual',
-    // Whoever gives up by then need not pay for the rest.
+    // Pass the signal's deadline on, so that the node does not continue an abandoned request.
     ...(signal?.endsMs === undefined ? {} : { timeoutMs: Math.max(1, signal.endsMs - Date.now()) }),
   });
   const left = Promise.withResolvers<never>();

@@ -1,4 +1,7 @@
-/** What the test kit puts in the place of Node's own while a skill runs in the test's realm: time, chance and the network are those of the run. */
+/**
+ * The globals that the test kit substitutes for Node's while a skill runs in the test's realm, so
+ * that time, randomness and network come from the run.
+ */
 import { crypto } from './crypto.ts';
 import { FormData, fetch, Headers, Request, Response } from './fetch.ts';
 import { performance } from './language.ts';

@@ -1,4 +1,4 @@
-/** Small things that programs take for a part of the language. */
+/** Small globals that most programs assume to exist. */
 
 import { runNow } from './context.ts';
 
@@ -22,7 +22,7 @@ export class DOMException extends Error {
 
 export const queueMicrotask = (task: () => void): void => void Promise.resolve().then(task);
 
-/** By the clock of the run, which moves with the answers from outside. */
+/** Uses the run's clock, which advances only when a host call returns. */
 export const performance = {
   get timeOrigin(): number {
     return runNow()?.startMs ?? Date.now();
@@ -39,7 +39,7 @@ const hrtime = (since: readonly [number, number] = [0, 0]): [number, number] => 
   return nanos < 0 ? [seconds - 1, nanos + 1e9] : [seconds, nanos];
 };
 
-/** What is written goes to the log, a line at a time. */
+/** Each write becomes one log entry. */
 const output = {
   isTTY: false,
   columns: 80,
@@ -51,7 +51,7 @@ const output = {
   on: () => output,
 };
 
-/** What packages ask a process for. There is none: this one knows nothing of the machine. */
+/** A stand-in for `process`, for packages that expect one. It reveals nothing about the host. */
 export const process = {
   env: { NODE_ENV: 'production' } as Record<string, string | undefined>,
   stdout: output,
@@ -83,14 +83,14 @@ export const process = {
   memoryUsage: () => ({ rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 }),
 };
 
-/** Packages ask it what they run in. */
+/** Packages use this to detect their runtime. */
 export const navigator = { userAgent: 'Skein', language: 'en', languages: ['en'], onLine: true };
 
 const refuse = (what: string): never => {
   throw new DOMException(`${what} could not be cloned.`, 'DataCloneError');
 };
 
-/** As HTML has it, for what there is here. */
+/** The HTML structured clone algorithm, for the types that exist in the sandbox. */
 export function structuredClone<T>(
   value: T,
   options?: { transfer?: readonly unknown[] } | null,
@@ -99,7 +99,7 @@ export function structuredClone<T>(
   const buffers = transfer.filter((each) => each instanceof ArrayBuffer && !each.detached);
   if (buffers.length < transfer.length) return refuse('A transferred object') as never;
   const made = copy(value, new Map()) as T;
-  // Whoever gave them away has them no more. A view of one that is gone has no length that could be copied, so that comes last.
+  // Detach the transferred buffers last, because a view of a detached buffer has no length to copy.
   for (const buffer of buffers as readonly ArrayBuffer[]) buffer.transfer(0);
   return made;
 }
@@ -122,7 +122,7 @@ function copy(value: unknown, seen: Map<unknown, unknown>): unknown {
   return made;
 }
 
-/** A new object of its kind; what has parts gets them later. */
+/** Creates an object of the same type. The caller fills in the contents of containers. */
 function emptyLike(value: object, seen: Map<unknown, unknown>): object {
   if (Array.isArray(value)) return new Array(value.length);
   if (value instanceof Date) return new Date(value.getTime());

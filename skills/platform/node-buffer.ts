@@ -1,4 +1,4 @@
-/** `node:buffer`, with `base64url`, which tokens and signatures are written in. */
+/** `node:buffer`, extended with the `base64url` encoding that tokens and signatures use. */
 import { Buffer } from '@jspm/core/nodelibs/buffer';
 
 export * from '@jspm/core/nodelibs/buffer';

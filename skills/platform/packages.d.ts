@@ -1,4 +1,4 @@
-/** Packages of the platform that come without types, as far as they are used. */
+/** Types for the parts of untyped packages that the platform uses. */
 declare module '@jspm/core/nodelibs/punycode' {
   const punycode: { toASCII(text: string): string; toUnicode(text: string): string };
   export default punycode;

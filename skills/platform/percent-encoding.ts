@@ -1,4 +1,7 @@
-/** In the place of `@exodus/bytes/whatwg.js`, which brings the encodings of half a century: a query here is UTF-8. */
+/**
+ * Replaces `@exodus/bytes/whatwg.js`, which includes every legacy encoding. Queries here are always
+ * UTF-8.
+ */
 import { TextEncoder } from './encoding.ts';
 
 export const percentEncodeAfterEncoding = (

@@ -1,4 +1,7 @@
-/** There is no shared memory inside the wall. Packages ask whether a value is some, and are told no. */
+/**
+ * The sandbox has no shared memory. This stub makes a package's SharedArrayBuffer checks return
+ * false.
+ */
 class NoSharedMemory {
   get byteLength(): number {
     throw new TypeError('it is no SharedArrayBuffer');

@@ -1,6 +1,7 @@
 /**
- * Timers on the clock of the run. Whatever waits shares one host call, `timer.wait`, for the first that is due; so a replay fires them in the same order
- * without waiting. What is left when the skill has returned never fires.
+ * Timers on the run's clock. All pending timers share one `timer.wait` host call for the earliest
+ * deadline, so a replay fires them in the same order without waiting. Timers still pending when the
+ * skill returns never fire.
  */
 import { type Run, runOf } from './context.ts';
 
@@ -15,12 +16,12 @@ interface Timer {
 
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
-/** Those of one run. */
+/** The timers of one run. */
 class Timers {
   readonly #wait: Run['wait'];
   readonly #all = new Map<number, Timer>();
   #last = 0;
-  /** When the earliest host call under way comes back. */
+  /** When the earliest pending host call returns. */
   #wakesMs = Number.POSITIVE_INFINITY;
 
   constructor({ wait }: Run) {
@@ -50,7 +51,7 @@ class Timers {
   #wake(atMs: number): void {
     if (atMs >= this.#wakesMs) return;
     this.#wakesMs = atMs;
-    // One that is refused fails the run, which says why.
+    // If the host call is rejected, the run fails with its error.
     void this.#wait(Math.max(0, atMs - Date.now())).then(() => {
       if (this.#wakesMs === atMs) this.#wakesMs = Number.POSITIVE_INFINITY;
       this.#fire();
@@ -65,7 +66,7 @@ class Timers {
     for (const timer of due) {
       const { id, delayMs, isRepeated, run } = timer;
       if (isRepeated) this.#all.set(id, { ...timer, atMs: nowMs + delayMs });
-      // One that throws fails the run, and not the timers after it.
+      // A callback that throws fails the run, but does not stop the later timers.
       void Promise.resolve().then(() => {
         if (this.#all.get(id) === timer) this.#all.delete(id);
         else if (!isRepeated || !this.#all.has(id)) return;
@@ -77,7 +78,7 @@ class Timers {
   }
 }
 
-/** As Node's: it may be compared, and told not to hold the process. */
+/** Mimics Node's Timeout, which converts to a number and has `ref` and `unref`. */
 class Timeout {
   readonly #id: number;
   readonly #timers: Timers;
@@ -112,7 +113,7 @@ export const setInterval = (task: Task, ms?: unknown, ...args: unknown[]): Timeo
 export const clearTimeout = (timer?: unknown): void => timers().clear(Number(timer));
 export const clearInterval = clearTimeout;
 
-/** After what is ready now; no time passes. */
+/** Runs the task after the microtasks that are already queued, without advancing the clock. */
 export function setImmediate(task: Task, ...args: unknown[]): { readonly clear: () => void } {
   let isWanted = true;
   const run = (): void => {

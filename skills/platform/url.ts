@@ -1,2 +1,2 @@
-/** URLs as the URL standard has them. */
+/** WHATWG URLs. */
 export { URL, URLSearchParams } from 'whatwg-url';

@@ -1,4 +1,7 @@
-/** The skills a node holds: by name and semantic version range, the highest matching version first. In memory. */
+/**
+ * The in-memory index of a node's skills. A lookup by name and semver range returns the highest
+ * matching version.
+ */
 import { compare, maxSatisfying, valid, validRange } from 'semver';
 import {
   type Failure,
@@ -9,17 +12,19 @@ import {
   success,
 } from '../../contracts/index.ts';
 
-/** Versions of skills, found by name and range. */
+/** Finds skill versions by name and range. */
 export class SkillCatalog {
   readonly #versions = new Map<string, Map<string, SkillPackage>>();
   readonly #isYanked: (skill: SkillPackage) => boolean;
 
-  /** `isYanked`: what a range passes over; who names the very version still gets it. */
+  /** Ranges skip the versions for which `isYanked` is true. An exact version still resolves. */
   constructor(isYanked: (skill: SkillPackage) => boolean = () => false) {
     this.#isYanked = isYanked;
   }
 
-  /** Adds a package. The same version with other content is refused: a version names one content for ever. */
+  /**
+   * Adds a package. Versions are immutable, so the same version with different content is rejected.
+   */
   add(skill: SkillPackage): Result<SkillPackage> {
     const conflict = this.conflict(skill);
     if (conflict) return conflict;
@@ -30,24 +35,24 @@ export class SkillCatalog {
     return success(skill);
   }
 
-  /** Its version may then name other content. */
+  /** Removes a package, after which its version may be reused for different content. */
   remove({ manifest: { name, version } }: SkillPackage): void {
     const versions = this.#versions.get(name);
     versions?.delete(version);
     if (versions?.size === 0) this.#versions.delete(name);
   }
 
-  /** Why `add` would refuse it. */
+  /** Returns the failure that `add` would return, if any. */
   conflict({ manifest, contentHash }: SkillPackage): Failure<'VERSION_REFUSED'> | undefined {
     const { name, version } = manifest;
     const known = this.#versions.get(name)?.get(version);
     if (!known || known.contentHash === contentHash) return undefined;
     const [held, found] = [known.contentHash.slice(0, 12), contentHash.slice(0, 12)];
-    const reason = `it is held with content ${held}, and this is ${found}; it takes a new version`;
+    const reason = `this version is already registered with content hash ${held}, but the package has ${found}; use a new version number`;
     return failure('VERSION_REFUSED', { skill: name, version, reason });
   }
 
-  /** `name`, `name@1.2.3` or `name@^1.2`. */
+  /** Resolves `name`, `name@1.2.3` or `name@^1.2`. */
   find(wanted: string): Result<SkillPackage> {
     const at = wanted.lastIndexOf('@');
     const name = at > 0 ? wanted.slice(0, at) : wanted;

@@ -1,6 +1,7 @@
 /**
- * What all nodes of a cluster agree on about published skills: one entry of the shared state for each name, so that one compare-and-set
- * decides conflict, downgrade and yank between publishers. The packages themselves are objects, named by the hash of their file.
+ * The cluster-wide index of published skills. Each name is one shared state entry, so a single
+ * compare-and-set resolves conflicts, downgrades and yanks between publishers. The packages are
+ * stored as objects named by their file hash.
  */
 
 import Type, { type Static } from 'typebox';
@@ -21,7 +22,7 @@ const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
 const IndexedSchema = Type.Object(
   {
     contentHash: hash,
-    /** SHA-256 of the package file: content and signatures. */
+    /** The SHA-256 of the package file, which covers content and signatures. */
     file: hash,
     yanked: Type.Optional(Type.String({ minLength: 1, maxLength: 200 })),
   },
@@ -42,7 +43,10 @@ export const EMPTY_ENTRY: IndexEntry = { versions: {} };
 
 const check = checker(EntrySchema);
 
-/** Undefined: what is there was written by another kind of registry. Null was written by no member at all, and counts as nothing. */
+/**
+ * Parses an index entry, or returns undefined if its format is unknown. A null value failed
+ * authentication and counts as empty.
+ */
 export function readIndexEntry(value: Json | undefined): IndexEntry | undefined {
   if (value === undefined || value === null) return EMPTY_ENTRY;
   const checked = check(value);
@@ -56,7 +60,7 @@ export interface Offered {
   readonly file: string;
 }
 
-/** The entry with the version in it. Failure: VERSION_REFUSED. */
+/** Returns the entry with the version added. Fails with VERSION_REFUSED. */
 export function withVersion(
   entry: IndexEntry,
   { name, version, contentHash, file }: Offered,
@@ -73,7 +77,10 @@ export function withVersion(
   return bounded(name, version, { versions: { ...entry.versions, [version]: indexed } });
 }
 
-/** The entry with the version yanked, or with undefined offered again. Failures: SKILL_NOT_FOUND, VERSION_REFUSED. */
+/**
+ * Returns the entry with the version yanked, or restored if `reason` is undefined. Fails with
+ * SKILL_NOT_FOUND or VERSION_REFUSED.
+ */
 export function withYanked(
   entry: IndexEntry,
   { name, version }: { readonly name: string; readonly version: string },
@@ -89,6 +96,6 @@ export function withYanked(
 function bounded(skill: string, version: string, entry: IndexEntry): Result<IndexEntry> {
   if (Buffer.byteLength(JSON.stringify(entry)) <= LIMITS.stateValueBytes) return success(entry);
   const count = Object.keys(entry.versions).length;
-  const reason = `${count} versions of it take more than the ${LIMITS.stateValueBytes} bytes of an index entry`;
+  const reason = `the skill's ${count} versions exceed the limit of ${LIMITS.stateValueBytes} bytes for an index entry`;
   return failure('VERSION_REFUSED', { skill, version, reason });
 }

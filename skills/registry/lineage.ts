@@ -1,4 +1,7 @@
-/** Which version a skill's name stands for, and how it came to: generations, each with the hash of the one before, in one file for each skill. */
+/**
+ * Records which version each skill name resolves to. A skill's lineage is one file of hash-chained
+ * promotions, called generations.
+ */
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +19,7 @@ import { fileStamp, makeFolder } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 
 const text = Type.String({ maxLength: 300 });
-/** What somebody has decided about a skill. */
+/** The schema of a decision to promote a skill version. */
 export const PromotionSchema = Type.Object(
   {
     name: text,
@@ -24,27 +27,33 @@ export const PromotionSchema = Type.Object(
     contentHash: text,
     by: text,
     why: text,
-    /** The hash of the generation in use when it was decided. */
+    /** The hash of the generation that was current when the decision was made. */
     parent: Type.Union([text, Type.Null()]),
-    /** What it was decided by: the hash of each receipt, by its run. */
+    /** The evidence for the decision: the hash of each run receipt, by run ID. */
     receipts: Type.Record(text, text, { maxProperties: 1_000 }),
   },
   { additionalProperties: false },
 );
 const GenerationSchema = Type.Object({
   said: Type.Object({ ...PromotionSchema.properties, atMs: Type.Number() }),
-  /** Of `said`, as canonical JSON: the entry in the log of `node`, which `proof` is for. */
+  /**
+   * The hash of the canonical JSON of `said`. It is the entry in the transparency log of `node`
+   * that `proof` covers.
+   */
   hash: text,
   node: Type.Object({ id: text, publicKey: text }),
   proof: Type.String(),
 });
-/** That a name is to stand for a version. */
+/** A decision that a skill name resolves to a particular version. */
 export type Promotion = Static<typeof PromotionSchema>;
-/** A promotion that was logged. */
+/** A promotion that was recorded in a transparency log. */
 export type Generation = Static<typeof GenerationSchema>;
 const isLineage = fits(Type.Array(GenerationSchema));
 
-/** The lineages in a folder, which the nodes of a group have together. A file counts as soon as it has changed. */
+/**
+ * The lineage files in a directory that the nodes of a group share. A changed file takes effect
+ * immediately.
+ */
 export class Lineages {
   readonly #folder: string;
   readonly #read = new Map<string, { stamp: string; all: readonly Generation[] }>();
@@ -53,7 +62,9 @@ export class Lineages {
     this.#folder = folder;
   }
 
-  /** Oldest first; the last is in use. Failure: LINEAGE_BROKEN. */
+  /**
+   * Returns a skill's generations, oldest first. The last is current. Fails with LINEAGE_BROKEN.
+   */
   of(name: string): Result<readonly Generation[]> {
     const file = join(this.#folder, `${name}.lineage`);
     try {
@@ -65,7 +76,7 @@ export class Lineages {
       if (!isLineage(all) || !all.every(followsFrom))
         return failure('LINEAGE_BROKEN', {
           skill: name,
-          reason: `the hashes in ${file} do not fit`,
+          reason: `the hash chain in ${file} is broken`,
         });
       this.#read.set(name, { stamp, all });
       return success(all);
@@ -74,13 +85,16 @@ export class Lineages {
     }
   }
 
-  /** Failures: VERSION_REFUSED when its parent is not in use any more, FILE_UNWRITABLE, and that of `of`. */
+  /**
+   * Appends a generation. Fails with VERSION_REFUSED if its parent is no longer current, with
+   * FILE_UNWRITABLE or with LINEAGE_BROKEN.
+   */
   add(generation: Generation): Result<Generation> {
     const { name: skill, version } = generation.said;
     const before = this.of(skill);
     if (!before.ok) return before;
     const [all, file] = [[...before.value, generation], join(this.#folder, `${skill}.lineage`)];
-    const reason = 'another generation has come meanwhile: look at the lineage, and try again';
+    const reason = 'the lineage changed concurrently; review it and retry';
     if (!all.every(followsFrom)) return failure('VERSION_REFUSED', { skill, version, reason });
     try {
       makeFolder(this.#folder);

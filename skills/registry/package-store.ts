@@ -1,6 +1,6 @@
 /**
- * Where registered packages are kept: in memory, or one file a version in a folder. A file appears whole or not at all, is on
- * the disk before `save` settles, and is checked against its content hash when it is loaded.
+ * Stores registered packages in memory, or as one file per version. Files are written atomically,
+ * are durable before `save` settles, and are checked against their content hash on load.
  */
 
 import { existsSync } from 'node:fs';
@@ -22,27 +22,31 @@ import { packageOf } from '../packages/skill-package.ts';
 import { Lineages } from './lineage.ts';
 import type { HeldSkill } from './stored-skill.ts';
 
-/** Where a registry keeps its packages. */
+/** The storage behind a registry. */
 export interface PackageStore {
-  /** Of a store that lasts. */
+  /** Only a persistent store has lineages. */
   readonly lineages?: Lineages;
-  /** Failures: FILE_UNREADABLE, REGISTRY_DAMAGED. */
+  /** Fails with FILE_UNREADABLE or REGISTRY_DAMAGED. */
   readonly load: () => Promise<Result<readonly HeldSkill[]>>;
-  /** Durable when it settles with success. A version that is there already is replaced. */
+  /**
+   * The package is durable once this succeeds. It replaces a stored package of the same version.
+   */
   readonly save: (held: HeldSkill) => Promise<Result<void>>;
-  /** Failure: FILE_UNWRITABLE. */
+  /** Fails with FILE_UNWRITABLE. */
   readonly remove: (held: HeldSkill) => Promise<Result<void>>;
-  /** What other nodes have done there since it was loaded, or since this was asked last. Failures: as of `load`. */
+  /**
+   * Returns what other nodes have changed since the last `load` or `changes`. Fails as `load` does.
+   */
   readonly changes: () => Promise<Result<StoreChanges>>;
 }
 
 export interface StoreChanges {
   readonly added: readonly HeldSkill[];
-  /** As `name@version`. */
+  /** Each is a `name@version`. */
   readonly removed: readonly string[];
 }
 
-/** Packages that end with their process. */
+/** Creates a package store that is lost when the process exits. */
 export function memoryPackageStore(): PackageStore {
   const packages = new Map<string, HeldSkill>();
   return {
@@ -69,16 +73,17 @@ const checkPublication = checker(PublicationSchema);
  */
 const checkStoredManifest = checker(Type.Object({ name: Type.String(), version: VersionSchema }));
 
-/** Packages as files in a folder, which the nodes of a group have together. */
+/** Creates a package store over a directory that the nodes of a group share. */
 export function folderPackageStore(folder: string): PackageStore {
-  /** By the names of the files: as they were when this node read or wrote them. */
+  /** The stamp of each file when this node last read or wrote it, by file name. */
   const known = new Map<string, string>();
   const changes = async (): Promise<Result<StoreChanges>> => {
     try {
-      // Who only looks makes nothing.
+      // Reading must not create the directory.
       const names = existsSync(folder) ? await readdir(folder) : [];
       const added: HeldSkill[] = [];
-      // What is not told of, since a later file fails, is not known either.
+      // Files count as known only once all have loaded, so a failure does not hide them from the
+      // next call.
       const seen = new Map<string, string>();
       for (const name of names.filter((each) => each.endsWith('.json')).sort()) {
         const stamp = await stampOf(join(folder, name));
@@ -137,7 +142,7 @@ const stampOf = async (file: string): Promise<string> => {
   return `${ino} ${mtimeMs}`;
 };
 
-/** One that was added by folder has no more than the package itself: the form of the first version. */
+/** A package added from a folder is stored bare, as the first release did. */
 const recordOf = ({ skill, isAdded, published }: HeldSkill): object =>
   published ? { ...skill, isAdded, published } : skill;
 
@@ -150,10 +155,11 @@ async function loadFile(file: string): Promise<Result<HeldSkill>> {
     return damaged(reasonOf(thrown));
   }
   const manifest = checkStoredManifest(stored?.manifest);
-  if (!manifest.ok || typeof stored?.source !== 'string') return damaged('it holds no package');
+  if (!manifest.ok || typeof stored?.source !== 'string')
+    return damaged('the file does not contain a package');
   const skill = packageOf(manifest.value as SkillManifest, stored.source);
   if (skill.contentHash !== stored.contentHash)
-    return damaged('its content does not have the hash that was stored with it');
+    return damaged('the content does not match its stored hash');
   if (stored.published === undefined) return success({ skill, isBuiltIn: false, isAdded: true });
   const published = checkPublication(stored.published);
   if (!published.ok) return damaged(`${published.mismatch.pointer}: ${published.mismatch.found}`);
@@ -161,7 +167,7 @@ async function loadFile(file: string): Promise<Result<HeldSkill>> {
   return success({ skill, isBuiltIn: false, isAdded, published: published.value });
 }
 
-/** A rename is on the disk once its folder is. */
+/** A rename is durable only after its directory is fsynced. */
 async function syncFolder(folder: string): Promise<void> {
   const handle = await open(folder, 'r');
   await handle.sync().finally(() => handle.close());

@@ -1,4 +1,4 @@
-/** Which packages may be published beside those that are: the rules of versions, the same for every registry. */
+/** The version rules for publishing, shared by the local registry and the cluster index. */
 import { compare } from 'semver';
 import { type Failure, failure } from '../../contracts/index.ts';
 
@@ -7,15 +7,15 @@ export interface PublishedVersion {
   readonly contentHash: string;
 }
 
-/** What a publication may do that none does by itself. */
+/** Overrides of the default publishing rules. */
 export interface PublishOptions {
-  /** Lets a version below the highest be published. Default: no. */
+  /** Allows publishing a version below the highest one. Default: false. */
   readonly allowOlder?: boolean;
 }
 
 /**
- * A version names one content for ever, yanked or not. A new version is above all that there are: who publishes a lower one may be
- * bringing back what was mended since.
+ * Checks a new version against the published ones. A version's content is immutable, even when
+ * yanked. A new version must be the highest, because an older one could reintroduce a fixed bug.
  */
 export function judgePublication(
   skill: string,
@@ -29,9 +29,11 @@ export function judgePublication(
   if (same) {
     if (same.contentHash === contentHash) return undefined;
     const [held, found] = [same.contentHash.slice(0, 12), contentHash.slice(0, 12)];
-    return refuse(`it is held with content ${held}, and this is ${found}; it takes a new version`);
+    return refuse(
+      `this version is already registered with content hash ${held}, but the package has ${found}; use a new version number`,
+    );
   }
   const [highest] = [...published].sort((a, b) => compare(b.version, a.version));
   if (!highest || allowOlder || compare(version, highest.version) > 0) return undefined;
-  return refuse(`${highest.version} is published, and this is older`);
+  return refuse(`the newer version ${highest.version} is already published`);
 }

@@ -1,18 +1,12 @@
 /**
- * The registry of one node: a catalog whose registered and published packages outlive the node, and the judge of what may run.
- * What it accepted once it has after every start; whether that still runs is asked anew each time, since keys come and go.
+ * A node's skill registry. It persists registered and published packages and decides which may run.
+ * A stored package survives restarts, but its signatures are checked on every use, because keys are
+ * rotated and revoked.
  */
 
 import { hash } from 'node:crypto';
 import { compare, satisfies, valid } from 'semver';
-import {
-  type Failure,
-  failure,
-  limitConcurrency,
-  type Result,
-  type SkillPackage,
-  success,
-} from '../../contracts/index.ts';
+import { type Failure, failure, limitConcurrency, type Result, type SkillPackage, success } from '../../contracts/index.ts';
 import type { SignedPackage } from '../packages/package-file.ts';
 import { loadSkillPackage, packageOf, placeOf } from '../packages/skill-package.ts';
 import { judgeSignatures, type TrustedSigner, vouchersOf } from '../signing/index.ts';
@@ -22,43 +16,49 @@ import type { PackageStore } from './package-store.ts';
 import { judgePublication, type PublishOptions } from './publication.ts';
 import { type HeldSkill, merged, signedOf } from './stored-skill.ts';
 
-/** Whose signatures a registry believes. */
+/** The trust configuration of a registry. */
 export interface RegistryTrust {
   readonly signers: () => readonly TrustedSigner[];
-  /** Whose skills run without the sandbox, signed or not. Default: none. */
+  /** The folders whose skills may run without the sandbox, signed or not. Default: none. */
   readonly folders?: () => readonly string[];
-  /** Where an operator writes that down. */
+  /** The trusted signers file, for error messages. */
   readonly file?: string | undefined;
   readonly wallMs: () => number;
-  /** Folders that an operator added run only if they are signed, too. Default: they run. */
+  /** Whether skills added from folders also need a signature to run. Default: false. */
   readonly requireSigned?: boolean;
 }
 
-/** A line of `skein skills ls`. */
+/** One row of `skein skills ls`. */
 export interface RegistryEntry {
   readonly name: string;
   readonly version: string;
   readonly description: string;
-  /** SHA-256; null: it was offered, and is not held. */
+  /**
+   * The SHA-256 content hash, or null if the cluster published the version but this node rejected
+   * it.
+   */
   readonly contentHash: string | null;
   readonly origin: 'built-in' | 'added' | 'published';
-  /** Who vouches for it now. */
+  /** The trusted signer whose signature is currently valid. */
   readonly signer: string | null;
   readonly yanked: string | null;
-  /** Why it would not run now. */
+  /** Why the skill may not run at present. */
   readonly refused: string | null;
-  /** Whether it runs behind the wall, as all do but those that an operator has named. */
+  /** Whether the skill runs in the sandbox, as all do unless an operator has exempted them. */
   readonly isSandboxed: boolean;
-  /** Its name stands for it. */
+  /** Set if the skill's bare name resolves to this version by promotion. */
   readonly isPromoted?: true;
 }
 
 const NOBODY: RegistryTrust = { signers: () => [], wallMs: () => 0 };
 const DIGEST_LENGTH = 12;
-/** Runs that are under way keep what their folder held when they began. */
+/**
+ * Older content is remembered too, because a run keeps the package that its folder had when it
+ * started.
+ */
 const READ_MAX = 1_000;
 
-/** The skills of a node: what may run here, under which name and version. */
+/** Resolves skill names and versions on a node, and decides which packages may run. */
 export class SkillRegistry {
   readonly #held = new Map<string, HeldSkill>();
   readonly #catalog = new SkillCatalog((skill) => this.#yanked(skill) !== undefined);
@@ -66,9 +66,12 @@ export class SkillRegistry {
   readonly #trust: RegistryTrust;
   readonly #onTaken = new Set<() => void>();
   #onChange: (change: 'added' | 'removed', skill: string) => void = () => undefined;
-  /** Content that this node has read from a folder itself, with the place of the folder. */
+  /**
+   * The folder ID and content hash of each unsandboxed package that this node loaded from disk
+   * itself.
+   */
   readonly #read = new Set<string>();
-  /** One write after the other: two of one version would meet in its file. */
+  /** Writes are serialised, because two writes of one version would share a file. */
   readonly #inTurn = limitConcurrency(1);
 
   private constructor(store: PackageStore, trust: RegistryTrust) {
@@ -76,7 +79,10 @@ export class SkillRegistry {
     this.#trust = trust;
   }
 
-  /** Failures: those of the store, and of a package that contradicts another. Default: signatures of nobody are believed. */
+  /**
+   * Loads the stored packages. By default no signer is trusted. Fails with a store error, or with
+   * VERSION_REFUSED if two packages conflict.
+   */
   static async open(
     store: PackageStore,
     trust: RegistryTrust = NOBODY,
@@ -91,7 +97,10 @@ export class SkillRegistry {
     return success(registry);
   }
 
-  /** Holds a package for this life of the node only: the built-in ones, and folders named at the start. */
+  /**
+   * Adds a package without persisting it. This is for built-in skills and folders named at
+   * start-up.
+   */
   hold(
     skill: SkillPackage,
     origin: 'built-in' | { readonly folder?: string } = {},
@@ -102,8 +111,8 @@ export class SkillRegistry {
   }
 
   /**
-   * The package of a folder, as it is there now. What says that it comes from a folder may be another node's record of a run: without the
-   * sandbox runs only what was read here.
+   * Loads the current content of a folder. A run history from another node can claim any folder as
+   * a package's origin, so only content loaded here may run without the sandbox.
    */
   async read(folder: string): Promise<Result<SkillPackage>> {
     const loaded = await loadSkillPackage(folder);
@@ -117,14 +126,17 @@ export class SkillRegistry {
     return success(skill);
   }
 
-  /** Holds a folder's package for ever. Same version and content again: success. Failures: VERSION_REFUSED, FILE_UNWRITABLE. */
+  /**
+   * Persists a package built from a folder. Registering the same content again succeeds. Fails with
+   * VERSION_REFUSED or FILE_UNWRITABLE.
+   */
   register(skill: SkillPackage): Promise<Result<SkillPackage>> {
     return this.#keep({ skill, isBuiltIn: false, isAdded: true });
   }
 
   /**
-   * Holds a signed package for ever. The same content again brings its new signatures. Failures: SIGNATURE_REFUSED,
-   * VERSION_REFUSED, FILE_UNWRITABLE.
+   * Persists a signed package. Publishing the same content again updates its signatures. Fails with
+   * SIGNATURE_REFUSED, VERSION_REFUSED or FILE_UNWRITABLE.
    */
   async publish(
     signed: SignedPackage,
@@ -142,7 +154,7 @@ export class SkillRegistry {
     return refusal ?? this.take(signed, this.publishedVersion(name, version)?.yanked);
   }
 
-  /** Like `publish`, but which versions there may be was decided elsewhere. */
+  /** Like `publish`, for a package whose version the cluster index has already accepted. */
   async take(signed: SignedPackage, yanked?: string): Promise<Result<SkillPackage>> {
     const judged = this.admits(signed);
     if (!judged.ok) return judged;
@@ -153,22 +165,29 @@ export class SkillRegistry {
     return kept;
   }
 
-  /** Told of each version, as `name@version`, that is kept or forgotten from now on. */
+  /** Sets the listener that receives the `name@version` of each added or removed package. */
   onChange(tell: (change: 'added' | 'removed', skill: string) => void): void {
     this.#onChange = tell;
   }
 
-  /** Told of each published package that is held from now on. */
+  /**
+   * Adds a listener that is called when a published package is stored, or a refresh finds new
+   * packages.
+   */
   onTaken(tell: () => void): void {
     this.#onTaken.add(tell);
   }
 
-  /** Takes a published version out of what ranges find, or with undefined puts it back. Failures: SKILL_NOT_FOUND, VERSION_REFUSED, FILE_UNWRITABLE. */
+  /**
+   * Hides a published version from ranges, or restores it if `reason` is undefined. Fails with
+   * SKILL_NOT_FOUND, VERSION_REFUSED or FILE_UNWRITABLE.
+   */
   async yank(name: string, version: string, reason: string | undefined): Promise<Result<void>> {
     const held = this.#published(name).find(({ skill }) => skill.manifest.version === version);
     const isKnown = this.list().some((skill) => idOf(skill) === `${name}@${version}`);
     if (!held?.published && isKnown) {
-      const reason = 'it is not published: `skein skills remove` forgets one that was added';
+      const reason =
+        'this version is not published; use `skein skills remove` for a skill that was added from a folder';
       return failure('VERSION_REFUSED', { skill: name, version, reason });
     }
     if (!held?.published) return failure('SKILL_NOT_FOUND', { skill: `${name}@${version}` });
@@ -179,8 +198,9 @@ export class SkillRegistry {
   }
 
   /**
-   * Forgets a version whose folder was added, so that it may be added anew. What was published stays: others count on it. Failures:
-   * SKILL_NOT_FOUND, VERSION_REFUSED, FILE_UNWRITABLE.
+   * Removes a version that was added from a folder, so that it can be added again. Published
+   * versions cannot be removed, because others depend on them. Fails with SKILL_NOT_FOUND,
+   * VERSION_REFUSED or FILE_UNWRITABLE.
    */
   remove(name: string, version: string): Promise<Result<void>> {
     return this.#inTurn(async () => {
@@ -190,8 +210,8 @@ export class SkillRegistry {
       if (!held) return failure('SKILL_NOT_FOUND', { skill: `${name}@${version}` });
       if (held.isBuiltIn || held.published) {
         const reason = held.published
-          ? 'it is published: `skein skills yank` takes it out of what ranges find'
-          : 'it comes with Skein';
+          ? 'a published version cannot be removed; use `skein skills yank` to hide it from version ranges'
+          : 'a built-in skill cannot be removed';
         return failure('VERSION_REFUSED', { skill: name, version, reason });
       }
       const removed = await this.#store.remove(held);
@@ -201,7 +221,9 @@ export class SkillRegistry {
     });
   }
 
-  /** Learns what other nodes of its group have registered and removed. Failures: those of the store. */
+  /**
+   * Picks up what other nodes of the group have registered and removed. Fails with a store error.
+   */
   refresh(): Promise<Result<void>> {
     return this.#inTurn(async () => {
       const changes = await this.#store.changes();
@@ -219,14 +241,15 @@ export class SkillRegistry {
     });
   }
 
-  /** Who vouches for the package now. Failure: SIGNATURE_REFUSED. */
+  /** Returns a currently trusted signer of the package. Fails with SIGNATURE_REFUSED. */
   judge(signed: SignedPackage): Result<TrustedSigner> {
     return judgeSignatures(signed, this.#trust.signers(), this.#trust.wallMs());
   }
 
   /**
-   * Who vouches for a package that is new here. The names of what comes with Skein are nobody else's: a higher version would stand in for
-   * it in every plan, and one that Skein itself comes to later would keep the node from starting. Failures: SIGNATURE_REFUSED, VERSION_REFUSED.
+   * Checks the signature and the name of a new package, and returns its signer. Built-in names are
+   * reserved: a higher version would replace the built-in skill in every plan, and could collide
+   * with a later release of it. Fails with SIGNATURE_REFUSED or VERSION_REFUSED.
    */
   admits(signed: SignedPackage): Result<TrustedSigner> {
     const { manifest, contentHash } = signed.skill;
@@ -238,15 +261,20 @@ export class SkillRegistry {
         held.skill.contentHash !== contentHash,
     );
     if (isTaken)
-      return failure('VERSION_REFUSED', { skill, version, reason: `${skill} comes with Skein` });
+      return failure('VERSION_REFUSED', {
+        skill,
+        version,
+        reason: `${skill} is the name of a built-in skill`,
+      });
     const judged = this.judge(signed);
     const reason = judged.ok ? this.#whoseNameItIs(signed) : undefined;
     return reason === undefined ? judged : failure('VERSION_REFUSED', { skill, version, reason });
   }
 
   /**
-   * A name belongs to whoever signed its highest version: plans, stored data and policies go by it. It is handed on by a version that both
-   * sign, and is free when no signature of that version counts any more.
+   * A name belongs to the signers of its highest version, because plans, stored data and policies
+   * refer to it. A version signed by both parties transfers it. The name is free once no signature
+   * of that version is valid.
    */
   #whoseNameItIs(signed: SignedPackage): string | undefined {
     const { manifest, contentHash } = signed.skill;
@@ -263,13 +291,13 @@ export class SkillRegistry {
     if (owners.length === 0 || namesOf(signed).some((name) => owners.includes(name)))
       return undefined;
     const { version } = before.skill.manifest;
-    return `the name belongs to ${owners.join(', ')}, who signed ${version}: a version that they sign too hands it on`;
+    return `the name belongs to ${owners.join(', ')}, who signed ${version}; to transfer it, publish a version that they also sign`;
   }
 
-  /** Why a host process must not get this skill now. */
+  /** Returns why this skill must not be sent to a sandbox host at present, if there is a reason. */
   refusal(skill: SkillPackage): Failure | undefined {
     if (!isWhole(skill)) {
-      const reason = 'its content does not have the hash that it says';
+      const reason = 'the content does not match its declared hash';
       return failure('PACKAGE_TAMPERED', { package: skill.manifest.name, reason });
     }
     const held = this.#held.get(skill.contentHash);
@@ -285,44 +313,50 @@ export class SkillRegistry {
     return failure('SIGNATURE_REFUSED', {
       package: `${skill.manifest.name}@${skill.manifest.version}`,
       why: 'unsigned',
-      reason: 'nobody signed it, and this node runs signed skills alone',
+      reason: 'the package is unsigned, and this node runs only signed skills',
     });
   }
 
-  /** A plain module of Node can do all that the node can: an operator has named it and whoever signed it, or its folder. */
+  /**
+   * An unsandboxed skill has all the privileges of the node. An operator must have allowed either
+   * its folder, or its name for one of its signers.
+   */
   #withoutSandbox(
     skill: SkillPackage,
     signed: SignedPackage | undefined,
     heldFrom: string | undefined,
   ): Failure | undefined {
     const { name } = skill.manifest;
-    const { signers, folders = () => [], wallMs, file = 'the trusted signers' } = this.#trust;
+    const { signers, folders = () => [], wallMs, file = 'the trusted signers file' } = this.#trust;
     const { folder: place = heldFrom } = skill;
     const isNamed = place && folders().some((folder) => placeOf(folder) === place);
     const isAsRead = place === heldFrom || this.#read.has(`${place} ${skill.contentHash}`);
     if (isNamed && isAsRead) return undefined;
-    if (isNamed)
-      return withoutSandbox(skill, 'what its folder holds on this node now is something else');
+    if (isNamed) return withoutSandbox(skill, 'its folder on this node now has different content');
     const judged = signed && this.judge(signed);
     if (judged?.ok === false) return judged;
     const vouchers = signed ? vouchersOf(signed, signers(), wallMs()) : [];
     if (vouchers.some(({ withoutSandbox }) => withoutSandbox.includes(name))) return undefined;
     const [first] = vouchers;
-    // Paths there begin at the file, which people forget.
-    const named = first || folders().length === 0 ? '' : `, which has ${folders().join(', ')}`;
+    // List the resolved folders, because it is easy to forget that paths are relative to the file.
+    const named =
+      first || folders().length === 0 ? '' : `, which currently lists ${folders().join(', ')}`;
     const line = first
-      ? `\`withoutSandbox: [${name}]\` at ${first.name}`
+      ? `\`withoutSandbox: [${name}]\` to the signer ${first.name}`
       : place
         ? 'its folder under `withoutSandbox:`'
-        : 'the key of whoever signs it, with `withoutSandbox`';
-    return withoutSandbox(skill, `that takes ${line} in ${file}${named}`);
+        : "its signer's key with `withoutSandbox`";
+    return withoutSandbox(skill, `that is not allowed yet: add ${line} in ${file}${named}`);
   }
 
   get lineages(): PackageStore['lineages'] {
     return this.#store.lineages;
   }
 
-  /** A name, or a range that has it, stands for the version that was promoted; else for the highest. */
+  /**
+   * Resolves a name or range to the promoted version if that matches, and otherwise to the highest
+   * matching version.
+   */
   find(wanted: string): Result<SkillPackage> {
     const [name = '', range] = wanted.split('@');
     const lineage = valid(range) ? undefined : this.lineages?.of(name);
@@ -331,11 +365,11 @@ export class SkillRegistry {
     if (!promoted || (range && !satisfies(promoted.version, range)))
       return this.#catalog.find(wanted);
     const skill = this.offered(promoted);
-    const reason = `${promoted.version} is promoted, and is yanked or gone`;
+    const reason = `the promoted version ${promoted.version} was yanked or removed`;
     return skill ? success(skill) : failure('LINEAGE_BROKEN', { skill: name, reason });
   }
 
-  /** That very package, unless it is yanked. */
+  /** Returns exactly the promoted package, unless it is missing or yanked. */
   offered({ name, version, contentHash }: Promotion): SkillPackage | undefined {
     const { skill } = this.#held.get(contentHash) ?? {};
     return skill && idOf(skill) === `${name}@${version}` && !this.#yanked(skill)
@@ -371,7 +405,7 @@ export class SkillRegistry {
     });
   }
 
-  /** The published package of this very version. */
+  /** Returns the published package of exactly this version. */
   publishedVersion(
     name: string,
     version: string,
@@ -381,7 +415,7 @@ export class SkillRegistry {
     return signed && { signed, yanked: held.published?.yanked };
   }
 
-  /** All published packages that are held. */
+  /** Returns all published packages. */
   published(): readonly { readonly signed: SignedPackage; readonly yanked: string | undefined }[] {
     return [...this.#held.values()].flatMap((held) => {
       const signed = signedOf(held);
@@ -389,7 +423,7 @@ export class SkillRegistry {
     });
   }
 
-  /** Short; the same for registries that hold the same skills. */
+  /** Returns a short hash that is equal for registries with the same skills. */
   digest(): string {
     const held = this.list().map(({ manifest, contentHash }) => `${manifest.name} ${contentHash}`);
     return hash('sha256', held.sort().join('\n'), 'hex').slice(0, DIGEST_LENGTH);
@@ -399,7 +433,7 @@ export class SkillRegistry {
     return this.#inTurn(() => this.#write(held));
   }
 
-  /** On the disk first, then in the catalog. */
+  /** Writes to the store first, then updates the catalog. */
   async #write(held: HeldSkill): Promise<Result<SkillPackage>> {
     const conflict = this.#catalog.conflict(held.skill);
     if (conflict) return conflict;
@@ -444,10 +478,10 @@ const withoutSandbox = ({ manifest }: SkillPackage, reason: string): Failure =>
   failure('SIGNATURE_REFUSED', {
     package: `${manifest.name}@${manifest.version}`,
     why: 'no-sandbox',
-    reason: `it is to run without the sandbox, and ${reason}`,
+    reason: `the skill asks to run without the sandbox, but ${reason}`,
   });
 
-/** Packages as they lie in memory whose content has been compared with its hash. */
+/** The package objects whose content hash has been verified. */
 const whole = new WeakSet<SkillPackage>();
 
 function isWhole(skill: SkillPackage): boolean {

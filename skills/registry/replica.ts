@@ -1,7 +1,8 @@
 /**
- * A node's part in the registry of its cluster: what one node publishes, all have. It follows the index, fetches what is new, checks
- * hash and signature, and keeps a copy of its own, so that skills run on while NATS is away. What it refuses it says why, and tries
- * again when the trusted signers change. What it holds and the index has lost it enters again.
+ * Replicates the cluster's published skills to this node. It watches the index, fetches new
+ * packages, verifies their hashes and signatures, and stores a local copy, so that skills keep
+ * running while NATS is unavailable. Rejected packages are reported, and retried when the trusted
+ * signers change. Packages that the index has lost are restored from the local copy.
  */
 import {
   failure,
@@ -39,13 +40,13 @@ import type { SkillRegistry } from './registry.ts';
 export interface ReplicaOptions {
   readonly state: SharedState;
   readonly objects: Objects;
-  /** This node's own copy. */
+  /** The local registry. */
   readonly registry: SkillRegistry;
   readonly timers: Timers;
   readonly log: Log;
 }
 
-/** A published version that this node does not take, and why. */
+/** A published version that this node has rejected, with the reason. */
 export interface RefusedVersion {
   readonly name: string;
   readonly version: string;
@@ -54,10 +55,10 @@ export interface RefusedVersion {
 
 const RETRY_MS = 2_000;
 const WRITES_MAX = 16;
-/** What may be otherwise in a moment. */
+/** The error codes that are worth retrying. */
 const PASSING = new Set(['STATE_UNAVAILABLE', 'STORE_UNAVAILABLE', 'CONTENT_DAMAGED']);
 
-/** A package is never changed in place, so its file has one hash. */
+/** Packages are immutable, so their file hashes can be cached. */
 const files = new WeakMap<SignedPackage, string>();
 
 function fileOf(signed: SignedPackage): string {
@@ -66,10 +67,13 @@ function fileOf(signed: SignedPackage): string {
   return known;
 }
 
-/** Brings what was published in the cluster to this node. */
+/** Keeps the local registry in sync with the cluster's published skills. */
 export class RegistryReplica {
   readonly #options: ReplicaOptions;
-  /** The newest known, by revision: a watch tells what was written before what this node wrote itself, but later. */
+  /**
+   * The newest known entry of each name. Revisions are compared because the watch can deliver an
+   * older write after this node's own.
+   */
   readonly #entries = new Map<string, { readonly entry: IndexEntry; readonly revision: number }>();
   readonly #refused = new Map<string, RefusedVersion>();
   #stopWatch: () => void = () => undefined;
@@ -82,7 +86,7 @@ export class RegistryReplica {
     this.#options = options;
   }
 
-  /** Failure: STATE_UNAVAILABLE, when the state is closed. */
+  /** Starts watching the index. Fails with STATE_UNAVAILABLE if the state is closed. */
   static start(options: ReplicaOptions): Result<RegistryReplica> {
     const replica = new RegistryReplica(options);
     const watched = options.state.watch(INDEX_PREFIX, (change) => replica.#hear(change));
@@ -91,7 +95,7 @@ export class RegistryReplica {
     return success(replica);
   }
 
-  /** Whether all that was published when it last began to follow has been looked at. */
+  /** Whether everything that was published before the watch last started has been processed. */
   get isCaughtUp(): boolean {
     return this.#isCaughtUp;
   }
@@ -101,8 +105,9 @@ export class RegistryReplica {
   }
 
   /**
-   * For all nodes: the object first, then the entry that names it, so that who sees the entry finds the object. Failures:
-   * SIGNATURE_REFUSED, VERSION_REFUSED, FILE_UNWRITABLE, and those of the objects.
+   * Publishes to the whole cluster. The object is written before the index entry, so any node that
+   * sees the entry can fetch it. Fails with SIGNATURE_REFUSED, VERSION_REFUSED, FILE_UNWRITABLE or
+   * an object store error.
    */
   async publish(
     signed: SignedPackage,
@@ -125,7 +130,10 @@ export class RegistryReplica {
     return this.#inOrder(() => registry.take(signed, written.value.versions[version]?.yanked));
   }
 
-  /** For all nodes; undefined undoes it. Failures: SKILL_NOT_FOUND, STATE_UNAVAILABLE, FILE_UNWRITABLE. */
+  /**
+   * Yanks a version on all nodes, or restores it if `reason` is undefined. Fails with
+   * SKILL_NOT_FOUND, STATE_UNAVAILABLE or FILE_UNWRITABLE.
+   */
   async yank(name: string, version: string, reason: string | undefined): Promise<Result<void>> {
     const { registry } = this.#options;
     const written = await this.#write(name, (entry) =>
@@ -133,16 +141,16 @@ export class RegistryReplica {
     );
     if (!written.ok) return written;
     const held = await this.#inOrder(() => registry.yank(name, version, reason));
-    // A node that never took the version has nothing to yank.
+    // A node that rejected the version has nothing to yank.
     return held.ok || held.error.code !== 'SKILL_NOT_FOUND' ? held : success(undefined);
   }
 
-  /** Looks again at everything: signers have changed. */
+  /** Reconciles every skill again. Call this when the trusted signers change. */
   reconsider(): void {
     for (const name of this.#entries.keys()) this.#later(name);
   }
 
-  /** Settles when what is known has been worked off. */
+  /** Settles when the queued work is done. */
   async settled(): Promise<void> {
     await this.#work;
   }
@@ -165,10 +173,11 @@ export class RegistryReplica {
     } else {
       const name = change.key.slice(INDEX_PREFIX.length);
       const entry = readIndexEntry(change.kind === 'entry' ? change.value : undefined);
-      if (!entry) return this.#options.log.error('an entry of the skill index is none', { name });
+      if (!entry) return this.#options.log.error('invalid skill index entry', { name });
       this.#know(name, entry, change.revision);
       this.#later(name);
-      // Published versions only come: somebody who is no member was there.
+      // Members never remove published versions, so a missing one means that an outsider changed
+      // the index.
       if (this.#isCaughtUp && this.#lacks(name)) this.#enqueue(() => this.#restore());
     }
   }
@@ -181,7 +190,10 @@ export class RegistryReplica {
     });
   }
 
-  /** A server that lost its disk, or its last writes with its power, learns from the nodes what it had. */
+  /**
+   * Restores the versions that the index lacks, for example after the server lost its disk or its
+   * latest writes.
+   */
   async #restore(): Promise<void> {
     const { registry, objects, log } = this.#options;
     for (const { signed, yanked } of registry.published()) {
@@ -200,7 +212,7 @@ export class RegistryReplica {
           })
         : put;
       const skill = `${name}@${version}`;
-      if (written.ok) log.warn('a skill that the index had lost is entered again', { skill });
+      if (written.ok) log.warn('skill restored to the cluster index', { skill });
       else this.#note({ name, version }, written);
     }
   }
@@ -210,7 +222,7 @@ export class RegistryReplica {
     if (!known || known.revision <= revision) this.#entries.set(name, { entry, revision });
   }
 
-  /** After what is being worked off. */
+  /** Runs `work` after the queued work. */
   #inOrder<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#work.then(work);
     this.#work = done.then(
@@ -230,7 +242,7 @@ export class RegistryReplica {
       try {
         await work();
       } catch (thrown) {
-        this.#options.log.error('the registry could not follow', { reason: reasonOf(thrown) });
+        this.#options.log.error('registry replication failed', { reason: reasonOf(thrown) });
       }
     });
   }
@@ -251,7 +263,7 @@ export class RegistryReplica {
     if (PASSING.has(code)) this.#retryLater();
     if (this.#refused.get(key)?.reason === reason) return;
     this.#refused.set(key, { ...place, reason });
-    this.#options.log.warn('a published skill is not taken', { skill: key, code, reason });
+    this.#options.log.warn('published skill rejected', { skill: key, code, reason });
   }
 
   #retryLater(): void {
@@ -263,7 +275,7 @@ export class RegistryReplica {
     });
   }
 
-  /** Makes this node's copy what the index says. */
+  /** Brings the local copy of one version in line with the index. */
   async #take(name: string, version: string, indexed: IndexedVersion): Promise<Result<unknown>> {
     const { registry, objects } = this.#options;
     const held = registry.publishedVersion(name, version);
@@ -277,7 +289,8 @@ export class RegistryReplica {
       failure('PACKAGE_TAMPERED', { package: `${name}@${version}`, reason });
     if (got.value === undefined) {
       const key = `${name}@${version}`;
-      const reason = 'its object is not there yet, or is in a --store that this node was not given';
+      const reason =
+        'the package object is not available yet, or is in a --store that this node was not started with';
       return failure('STATE_UNAVAILABLE', {
         operation: 'get',
         key,
@@ -286,14 +299,14 @@ export class RegistryReplica {
       });
     }
     if (fileHashOf(got.value) !== indexed.file)
-      return tampered('the object does not have the hash that the index says');
+      return tampered('the object does not match the file hash in the index');
     const parsed = parsePackage(Buffer.from(got.value).toString(), `${name}@${version}`);
     if (!parsed.ok) return parsed;
     const { manifest, contentHash } = parsed.value.skill;
     if (manifest.name !== name || manifest.version !== version)
-      return tampered(`the object is ${manifest.name}@${manifest.version}`);
+      return tampered(`the object contains ${manifest.name}@${manifest.version}`);
     if (contentHash !== indexed.contentHash)
-      return tampered('its content is not the one that the index says');
+      return tampered('the content does not match the content hash in the index');
     return registry.take(parsed.value, indexed.yanked);
   }
 
@@ -304,11 +317,14 @@ export class RegistryReplica {
     if (!found.ok) return found;
     const entry = readIndexEntry(found.value?.value);
     if (entry) return success({ entry, revision: found.value?.revision ?? 0 });
-    const reason = 'the entry of the index was not written by a registry';
+    const reason = 'the index entry was not written by a Skein registry';
     return failure('VERSION_REFUSED', { skill: name, version: '*', reason });
   }
 
-  /** Compare-and-set until nobody was in between. A write that may have happened is looked for before it is done again. */
+  /**
+   * Updates an entry by compare-and-set, retrying on conflict. After a write with an unknown
+   * outcome, it reads the entry again before it retries.
+   */
   async #write(
     name: string,
     change: (entry: IndexEntry) => Result<IndexEntry>,
@@ -334,7 +350,7 @@ export class RegistryReplica {
       if (code !== 'JOURNAL_CONFLICT' && !isUnknown) return written;
       if (isUnknown && tries > 0) return written;
     }
-    const reason = `others wrote it ${WRITES_MAX} times in between`;
+    const reason = `the update conflicted with other writers ${WRITES_MAX} times`;
     return failure('STATE_UNAVAILABLE', {
       operation: 'update',
       key,

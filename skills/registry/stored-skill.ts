@@ -1,26 +1,26 @@
-/** A skill as a registry holds it: where it came from, who signed it, and whether it is still offered. Plain data. */
+/** A registry's record of a skill: its origin, its signatures and whether it is yanked. */
 import type { SkillPackage } from '../../contracts/index.ts';
 import type { SignedPackage } from '../packages/package-file.ts';
 
 export interface Publication extends Pick<SignedPackage, 'sbom' | 'signatures'> {
-  /** Why it is no longer offered; undefined: it is. */
+  /** The reason for the yank, or undefined if the version is not yanked. */
   readonly yanked?: string;
 }
 
 /** A package in a registry, with its origin. */
 export interface HeldSkill {
   readonly skill: SkillPackage;
-  /** It comes with Skein. */
+  /** Whether the skill ships with Skein. */
   readonly isBuiltIn: boolean;
-  /** The operator of this node added its folder. */
+  /** Whether the operator of this node added it from a folder. */
   readonly isAdded: boolean;
-  /** Stands for the folder that the operator named at the start. */
+  /** The ID of the folder, if the operator named it at start-up. */
   readonly place?: string;
-  /** Set when it came as a signed package. */
+  /** Set if the skill was published as a signed package. */
   readonly published?: Publication;
 }
 
-/** What both say of the same content. */
+/** Merges two records of the same content. */
 export const merged = (before: HeldSkill | undefined, now: HeldSkill): HeldSkill => {
   const published = now.published ?? before?.published;
   const place = now.place ?? before?.place;
@@ -35,7 +35,7 @@ export const merged = (before: HeldSkill | undefined, now: HeldSkill): HeldSkill
 
 const packages = new WeakMap<Publication, SignedPackage>();
 
-/** One object for one publication, so that what was verified of it is remembered. */
+/** Returns the same object for the same publication, so that its signature checks stay cached. */
 export function signedOf({ skill, published }: HeldSkill): SignedPackage | undefined {
   if (!published) return undefined;
   const known = packages.get(published);

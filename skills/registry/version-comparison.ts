@@ -1,30 +1,37 @@
 /**
- * What two versions of a skill are worth, by what receipts say of their calls. Pure. Each input counts once, however often it was run, and only inputs
- * that both were given are compared. Hashes cannot tell which of two answers is right: where the versions differ, the one in use is believed.
+ * Compares two versions of a skill by the run receipts of their calls. Each input counts once,
+ * however often it ran, and only inputs given to both versions are compared. Hashes cannot show
+ * which of two outputs is right, so the version in use is assumed to be correct.
  */
 import { hash } from 'node:crypto';
 
-/** One call, as a receipt has it. */
+/** One call, as its run receipt records it. */
 export interface Sample {
-  /** Hashes. A call that failed has no output. */
+  /** `input`, `output` and `tape` (the effect log) are hashes. A failed call has no output. */
   readonly input: string;
   readonly output?: string | undefined;
   readonly tape?: string | undefined;
-  /** Of the grants and ceilings of its run: under tighter ones any version fails. */
+  /**
+   * The hash of the run's grants and limits. Calls are comparable only if it is equal, since any
+   * version fails under tight enough limits.
+   */
   readonly policy?: string;
   readonly cpuMs: number;
-  /** A replica came to something else. */
+  /** Whether a verifier got a different result. */
   readonly isContradicted: boolean;
 }
 
-/** Each from 0 to 1, as the mean over the inputs. */
+/** Scores from 0 to 1, each averaged over the inputs. */
 export interface Fitness {
   readonly finished: number;
   readonly reproducible: number;
   readonly agreed: number;
-  /** A half: as much processor time as the other version. */
+  /** CPU efficiency, where 0.5 means the same CPU time as the other version. */
   readonly lean: number;
-  /** finished * reproducible * agreed * (0.8 + 0.2 * lean); a hundredth of it for hollow answers. */
+  /**
+   * `finished * reproducible * agreed * (0.8 + 0.2 * lean)`, divided by 100 for trivial (`hollow`)
+   * outputs.
+   */
   readonly score: number;
   readonly hollow?: 'echoed' | 'empty' | 'constant' | 'copied' | undefined;
 }
@@ -34,7 +41,7 @@ export interface Comparison {
   readonly verdict: 'better' | 'worse' | 'not enough evidence';
   readonly why: string;
   readonly inputs: number;
-  /** Inputs on which replicas of the candidate disagreed. */
+  /** The number of inputs on which replicas of the candidate disagreed. */
   readonly contradictions: number;
   readonly inUse: Fitness;
   readonly candidate: Fitness;
@@ -44,17 +51,21 @@ type Calls = readonly Sample[];
 type Pair = readonly [own: Calls, other: Calls];
 
 const EMPTY = new Set(['null', '""', '[]', '{}'].map((text) => hash('sha256', text)));
-/** Smaller differences in processor time are the noise of a machine. */
+/** Smaller differences in CPU time are measurement noise. */
 const LEANER = { ratio: 1.25, ms: 2 };
 /**
- * Wald's sequential test of "wins three times in four" against "wins half the time". Between equals the odds ever reach this with a chance of 1 in 40 at
- * most, however often somebody looks (Ville's inequality). There are two such tests, so 5 %. Ten wins in a row reach it.
+ * The threshold of Wald's sequential test of "wins 75% of the time" against "wins 50%". For equal
+ * versions, the odds reach it with probability at most 1/40, however often they are checked
+ * (Ville's inequality). Two such tests give a 5% error rate. Ten consecutive wins reach it.
  */
 const ODDS = 40;
 const isShown = (wins: number, losses: number): boolean =>
   wins * Math.log(1.5) + losses * Math.log(0.5) >= Math.log(ODDS);
 
-/** No candidate is better that loses on one input. Then answers count, and last processor time, where both gave the same. */
+/**
+ * Compares a candidate with the version in use. A candidate that loses on any input is never
+ * better. Output quality decides first, and then CPU time on inputs with equal outputs.
+ */
 export function compareVersions(inUse: Calls, candidate: Calls): Comparison {
   const [before, after] = [byInput(inUse), byInput(candidate)];
   const pairs = [...after].flatMap(([input, own]): Pair[] => {
@@ -79,17 +90,18 @@ export function compareVersions(inUse: Calls, candidate: Calls): Comparison {
   };
   const say = (verdict: Comparison['verdict'], why: string) => ({ verdict, why, ...facts });
   const of = `of ${pairs.length} inputs`;
-  const answers = `its answers are better on ${wins} ${of}, and worse on ${losses}`;
-  const time = `it is leaner on ${leaner} ${of}, and heavier on ${heavier}`;
-  const otherwise = `it answers ${different} ${of} otherwise`;
+  const answers = `the candidate's outputs are better on ${wins} ${of} and worse on ${losses}`;
+  const time = `the candidate uses less CPU time on ${leaner} ${of} and more on ${heavier}`;
+  const otherwise = `the candidate returns a different output on ${different} ${of}`;
   if (pairs.length === 0)
     return say(
       'not enough evidence',
-      'no input was given to both under the same grants and ceilings',
+      'no input was given to both versions under the same grants and limits',
     );
   if (isShown(losses, wins)) return say('worse', different > 0 ? otherwise : answers);
   if (different > 0) return say('not enough evidence', otherwise);
-  if (contradictions > 0) return say('not enough evidence', 'its replicas contradict each other');
+  if (contradictions > 0)
+    return say('not enough evidence', 'replicas of the candidate returned conflicting outputs');
   const unmatched = count(
     [...after],
     ([input, own]) => !before.has(input) && answered(own).length === 0,
@@ -97,13 +109,16 @@ export function compareVersions(inUse: Calls, candidate: Calls): Comparison {
   if (unmatched > 0)
     return say(
       'not enough evidence',
-      `it fails on ${unmatched} inputs that the other was not given`,
+      `the candidate fails on ${unmatched} inputs that the version in use was not given`,
     );
   if (losses > 0) return say('not enough evidence', answers);
   if (fresh.fitness.hollow)
-    return say('not enough evidence', `its answers are ${fresh.fitness.hollow}`);
+    return say(
+      'not enough evidence',
+      `the candidate's outputs are trivial (${fresh.fitness.hollow})`,
+    );
   if (old.fitness.finished === 0)
-    return say('not enough evidence', 'the version in use gave no answer to compare with');
+    return say('not enough evidence', 'the version in use returned no output to compare with');
   if (isShown(wins, losses)) return say('better', answers);
   if (isShown(leaner, heavier)) return say('better', time);
   if (wins === 0 && isShown(heavier, leaner)) return say('worse', time);
@@ -112,7 +127,7 @@ export function compareVersions(inUse: Calls, candidate: Calls): Comparison {
 
 function rate(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean) {
   const hollow = hollowOf(pairs, isWrong);
-  // One wrong answer, and speed earns nothing.
+  // After any wrong output, speed earns no credit.
   const leanWeight = pairs.some(isWrong) ? 0 : 0.2;
   const rows = pairs.map((pair) => {
     const [own, other] = pair;
@@ -120,7 +135,7 @@ function rate(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean) {
     const reproducible = isReproducible(own) ? 1 : 0.5;
     const agreed = isWrong(pair) || isContradicted(own) ? 0 : 1;
     const lean = (cpuMsOf(other) + 1) / (cpuMsOf(own) + cpuMsOf(other) + 2);
-    // To answer nothing where the other fails is no gain.
+    // An empty or echoed output where the other version fails is not an improvement.
     const isEvasive =
       answered(other).length === 0 && own.some((call) => isEcho(call) || isEmpty(call));
     const quality = finished * reproducible * agreed * (hollow || isEvasive ? 0.01 : 1);
@@ -146,7 +161,10 @@ function rate(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean) {
   return { fitness, qualities: rows.map(({ quality }) => quality) };
 }
 
-/** What nearly all answers of a version are, if they say nothing. `copied`: the other version gave them to other inputs. */
+/**
+ * Detects a version whose outputs are nearly all trivial. `copied` means that the other version
+ * returned them for different inputs.
+ */
 function hollowOf(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean): Fitness['hollow'] {
   const answers = pairs.flatMap(([own]) => answered(own).slice(0, 1));
   const isMost = (so: number): boolean => answers.length >= 3 && so >= answers.length * 0.9;
@@ -158,7 +176,7 @@ function hollowOf(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean): Fit
   return isMost(count(pairs, isCopy)) ? 'copied' : undefined;
 }
 
-/** Whatever each was told from outside: else a version would excuse any answer by asking for something. */
+/** Ignores the effect log. Otherwise a version could justify any output by making a host call. */
 function differs([own, other]: Pair): boolean {
   const theirs = outputsOf(other);
   return theirs.size > 0 && answered(own).some(({ output }) => !theirs.has(output));
@@ -180,6 +198,6 @@ const isContradicted = (calls: Calls): boolean => calls.some((call) => call.isCo
 const isEcho = ({ input, output }: Sample): boolean => input === output;
 const isEmpty = ({ output = '' }: Sample): boolean => EMPTY.has(output);
 const count = <T>(all: readonly T[], is: (each: T) => boolean): number => all.filter(is).length;
-/** The median. */
+/** Returns the median CPU time. */
 const cpuMsOf = (calls: Calls): number =>
   calls.map(({ cpuMs }) => cpuMs).sort((a, b) => a - b)[calls.length >> 1] ?? 0;

@@ -1,6 +1,7 @@
 /**
- * The envelope of a signed package: DSSE, version 1. What is signed is the payload's bytes with their type, as they are in the file,
- * so that nothing has to be read before it is known whose it is. https://github.com/secure-systems-lab/dsse/blob/master/protocol.md
+ * The envelope of a signed package, DSSE version 1. Signatures cover the payload's type and its
+ * exact bytes, so nothing needs to be parsed before it is authenticated.
+ * https://github.com/secure-systems-lab/dsse/blob/master/protocol.md
  */
 
 import { createHash } from 'node:crypto';
@@ -29,7 +30,7 @@ export const EnvelopeSchema = Type.Object(
 );
 export type Envelope = Static<typeof EnvelopeSchema>;
 
-/** DSSE's pre-authentication encoding: the bytes that are signed. */
+/** Returns DSSE's pre-authentication encoding, which is what gets signed. */
 export function preAuthentication(payloadType: string, payload: Uint8Array): Uint8Array {
   const type = Buffer.from(payloadType);
   const head = `DSSEv1 ${type.byteLength} ${payloadType} ${payload.byteLength} `;

@@ -1,4 +1,4 @@
-/** Who signed a package, with which key, and who is believed. */
+/** Package signatures, signing keys and trusted signers. */
 export { keyIdOf, PAYLOAD_TYPE, type PackageSignature, preAuthentication } from './dsse.ts';
 export { makeSignerKey, readSignerKey, type SignerKey } from './signer-key.ts';
 export { TrustFile, type TrustFileOptions } from './trust-file.ts';

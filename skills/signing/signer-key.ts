@@ -1,4 +1,7 @@
-/** An author's signing key: ed25519, in a file that its owner alone can read. It is made once and never overwritten. */
+/**
+ * An author's ed25519 signing key, stored in a file that only its owner can read. The file is never
+ * overwritten.
+ */
 import { hash as digest } from 'node:crypto';
 import { open, readFile, stat } from 'node:fs/promises';
 import { failure, type Random, type Result, reasonOf, success } from '../../contracts/index.ts';
@@ -10,7 +13,10 @@ const OWNER_ONLY = 0o600;
 const OTHERS = 0o077;
 const RECORD = /^skein-signer-key 1 ([0-9a-f]{64}) [0-9a-f]{16}\n$/;
 
-/** Failure: FILE_UNWRITABLE, also for a file that is there already. */
+/**
+ * Generates a key and writes it to a new file. Fails with FILE_UNWRITABLE, including when the file
+ * exists.
+ */
 export async function makeSignerKey(file: string, random: Random): Promise<Result<SignerKey>> {
   const seed = newSeed(random);
   try {
@@ -24,22 +30,24 @@ export async function makeSignerKey(file: string, random: Random): Promise<Resul
     return success(nodeKeyOf(seed));
   } catch (thrown) {
     const isThere = (thrown as { readonly code?: string }).code === 'EEXIST';
-    const reason = isThere ? 'it is there already, and a key is not overwritten' : reasonOf(thrown);
+    const reason = isThere
+      ? 'the file already exists, and a signing key is never overwritten'
+      : reasonOf(thrown);
     return failure('FILE_UNWRITABLE', { file, reason });
   }
 }
 
-/** Failure: SIGNER_KEY_UNUSABLE. */
+/** Reads a key file. Fails with SIGNER_KEY_UNUSABLE. */
 export async function readSignerKey(file: string): Promise<Result<SignerKey>> {
   const unusable = (reason: string) => failure('SIGNER_KEY_UNUSABLE', { file, reason });
   try {
     const { mode } = await stat(file);
     if ((mode & OTHERS) !== 0)
-      return unusable(`others may read or write it: its mode is ${(mode & 0o777).toString(8)}`);
+      return unusable(`the file is accessible to other users (mode ${(mode & 0o777).toString(8)})`);
     const text = await readFile(file, 'latin1');
     const [, hex = ''] = RECORD.exec(text) ?? [];
     const seed = Buffer.from(hex, 'hex');
-    return recordOf(seed) === text ? success(nodeKeyOf(seed)) : unusable('it is damaged');
+    return recordOf(seed) === text ? success(nodeKeyOf(seed)) : unusable('the file is damaged');
   } catch (thrown) {
     return unusable(reasonOf(thrown));
   }

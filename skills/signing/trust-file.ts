@@ -1,6 +1,6 @@
 /**
- * The operator's `trusted-signers.yaml`, read again whenever it has changed: keys rotate while the node runs. An edit that is broken
- * changes nothing: what was read last counts, and the log says what is wrong.
+ * Watches the operator's `trusted-signers.yaml` and reloads it on change, so that keys can rotate
+ * while the node runs. An invalid edit is logged, and the last valid content stays in effect.
  */
 
 import {
@@ -36,7 +36,10 @@ export class TrustFile {
     this.#options = options;
   }
 
-  /** A file that is missing trusts nobody until it is there. Failures: CONFIG_INVALID, FILE_UNREADABLE. */
+  /**
+   * Opens the file. While it is missing, no signer is trusted. Fails with CONFIG_INVALID or
+   * FILE_UNREADABLE.
+   */
   static async open(options: TrustFileOptions): Promise<Result<TrustFile>> {
     const trust = new TrustFile(options);
     const read = await trust.refresh();
@@ -53,18 +56,18 @@ export class TrustFile {
     return this.#trust;
   }
 
-  /** What is wrong with the file as it is now, while an older one counts. */
+  /** Returns the error in the current file, if older content is still in effect. */
   problem(): SkeinError | undefined {
     return this.#problem;
   }
 
-  /** @returns a function that ends the telling */
+  /** Adds a listener and returns a function that removes it. */
   onChange(tell: () => void): () => void {
     this.#listeners.add(tell);
     return () => void this.#listeners.delete(tell);
   }
 
-  /** Reads the file if it has changed. */
+  /** Reloads the file if it has changed. */
   async refresh(): Promise<Result<void>> {
     const { file, log } = this.#options;
     const seen = markOf(file);
@@ -73,13 +76,13 @@ export class TrustFile {
     this.#seen = seen;
     this.#problem = read.ok ? undefined : read.error;
     if (!read.ok) {
-      log.error('the trusted signers cannot be read; those of before count on', {
+      log.error('trusted signers reload failed; keeping the previous signers', {
         reason: read.error.message,
       });
       return read;
     }
     this.#trust = read.value;
-    log.info('the trusted signers were read', { file, signers: read.value.signers.length });
+    log.info('trusted signers loaded', { file, signers: read.value.signers.length });
     for (const tell of [...this.#listeners]) tell();
     return success(undefined);
   }

@@ -1,6 +1,7 @@
 /**
- * Whose signatures an operator believes, and for what: `trusted-signers.yaml`. One good signature is enough. A key counts now, not
- * when it signed: what a revoked or expired key signed runs no longer, until another key has signed it too.
+ * Parses `trusted-signers.yaml` and verifies signatures against it. One valid signature is enough.
+ * A key must be valid now, not at signing time, so a package signed by a revoked or expired key
+ * stops running until another key signs it.
  */
 
 import { dirname, resolve } from 'node:path';
@@ -29,23 +30,30 @@ export const TrustedSignersSchema = Type.Object(
       Type.Array(
         Type.Object(
           {
-            name: Type.String({ minLength: 1, maxLength: 100, description: 'For people.' }),
-            publicKey: Type.String({ description: 'As `skein skills keygen` prints it.' }),
+            name: Type.String({
+              minLength: 1,
+              maxLength: 100,
+              description: 'A display name for the signer.',
+            }),
+            publicKey: Type.String({
+              description: 'The public key, as `skein skills keygen` prints it.',
+            }),
             skills: Type.Optional(
               Type.Array(Type.String({ pattern: '^[a-z0-9_*-]{1,64}$' }), {
                 minItems: 1,
                 maxItems: 100,
-                description: 'Names it may sign; `*` stands for any characters. Default: all.',
+                description:
+                  'The skill names that this key may sign. `*` matches any characters. Default: all names.',
               }),
             ),
-            notBefore: time('RFC 3339 time or date from which the key counts.'),
-            notAfter: time('RFC 3339 time or date until which the key counts.'),
-            revoked: Type.Optional(Type.Boolean({ description: 'The key is believed no more.' })),
+            notBefore: time('The RFC 3339 time or date from which the key is valid.'),
+            notAfter: time('The RFC 3339 time or date until which the key is valid.'),
+            revoked: Type.Optional(Type.Boolean({ description: 'Whether the key is revoked.' })),
             withoutSandbox: Type.Optional(
               Type.Array(Type.String({ pattern: '^[a-z0-9_-]{1,64}$' }), {
                 maxItems: 100,
                 description:
-                  'Names of skills that run as plain modules of Node when this key has signed them: they can do all that the node can.',
+                  'Names of skills that may run without the sandbox when signed by this key. They have all the privileges of the node.',
               }),
             ),
           },
@@ -58,7 +66,7 @@ export const TrustedSignersSchema = Type.Object(
       Type.Array(Type.String({ minLength: 1, maxLength: 4_096 }), {
         maxItems: 100,
         description:
-          'Folders of skills of your own, from this file on, that may run as plain modules of Node without being signed.',
+          'Skill folders, relative to this file, that may run without the sandbox and without a signature.',
       }),
     ),
   },
@@ -72,18 +80,18 @@ export interface TrustedSigner {
   readonly keyid: string;
   readonly publicKey: Uint8Array;
   readonly skills: readonly RegExp[] | undefined;
-  /** Unix epoch. */
+  /** Milliseconds since the Unix epoch. */
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
   readonly isRevoked: boolean;
-  /** Names of skills that run without the sandbox when it has signed them. */
+  /** The names of the skills that may run without the sandbox when signed by this key. */
   readonly withoutSandbox: readonly string[];
 }
 
-/** What an operator's file says. */
+/** The content of a trusted signers file. */
 export interface Trust {
   readonly signers: readonly TrustedSigner[];
-  /** Folders whose skills run without the sandbox. */
+  /** The folders whose skills may run without the sandbox. */
   readonly folders: readonly string[];
 }
 
@@ -91,7 +99,7 @@ export const NOBODY: Trust = { signers: [], folders: [] };
 
 const check = checker(TrustedSignersSchema);
 
-/** Failure: CONFIG_INVALID with line and pointer. */
+/** Parses a trusted signers file. Fails with CONFIG_INVALID and the line and pointer. */
 export function readTrustedSigners(text: string, file: string): Result<Trust> {
   const read = readDocument(text, check);
   if (!read.ok) return failure('CONFIG_INVALID', { file, ...read.error });
@@ -113,7 +121,7 @@ function signerOf(written: Written): TrustedSigner | Mismatch {
   const { withoutSandbox = [] } = written;
   const publicKey = parseKeyText(text);
   if (!publicKey) {
-    const expected = 'a public key, 43 characters of base64url';
+    const expected = 'a public key of 43 base64url characters';
     return { pointer: '/publicKey', found: text.slice(0, 80), expected };
   }
   const times = { notBefore: Number.NEGATIVE_INFINITY, notAfter: Number.POSITIVE_INFINITY };
@@ -140,7 +148,10 @@ const patternOf = (glob: string): RegExp => new RegExp(`^${glob.replaceAll('*', 
 
 type Refusal = Pick<ErrorDetails['SIGNATURE_REFUSED'], 'why' | 'reason'>;
 
-/** Who vouches for the package now. Failure: SIGNATURE_REFUSED, with the reason for each of its signatures. */
+/**
+ * Returns a currently trusted signer of the package. Fails with SIGNATURE_REFUSED and a reason for
+ * each signature.
+ */
 export function judgeSignatures(
   signed: SignedPackage,
   signers: readonly TrustedSigner[],
@@ -159,7 +170,7 @@ export function judgeSignatures(
     refusals.push(judged);
   }
   const why = refusals.find((each) => each.why !== 'unknown-key')?.why ?? refusals[0]?.why;
-  const reason = refusals.map((each) => each.reason).join('; ') || 'nobody signed it';
+  const reason = refusals.map((each) => each.reason).join('; ') || 'the package is unsigned';
   return failure('SIGNATURE_REFUSED', {
     package: `${manifest.name}@${manifest.version}`,
     why: why ?? 'unsigned',
@@ -167,7 +178,7 @@ export function judgeSignatures(
   });
 }
 
-/** All whose signatures of the package count now. */
+/** Returns every signer whose signature on the package is currently valid. */
 export function vouchersOf(
   signed: SignedPackage,
   signers: readonly TrustedSigner[],
@@ -190,10 +201,14 @@ function judgeOne(
   const [first, ...others] = own;
   const key = signature.keyid.slice(0, 12);
   if (!first) {
-    const among = signers.length === 0 ? 'nobody is trusted here' : 'it is not trusted here';
-    return { why: 'unknown-key', reason: `it is signed by key ${key}, and ${among}` };
+    const among =
+      signers.length === 0
+        ? 'but this node has no trusted signers'
+        : 'which is not a trusted signer on this node';
+    return { why: 'unknown-key', reason: `the package is signed by key ${key}, ${among}` };
   }
-  // One key may have several entries, for other skills or times. Where one of them revokes it, it is revoked.
+  // A key may have several entries, for different skills or periods. A revocation in any of them
+  // applies to all.
   const revoked = own.find(({ isRevoked }) => isRevoked);
   const entries = revoked ? [revoked] : [first, ...others];
   const judged = entries.map((signer) => judgeEntry(signer, signature, signed, nowMs, payload));
@@ -211,18 +226,18 @@ function judgeEntry(
   const key = signature.keyid.slice(0, 12);
   if (signer.isRevoked) return { why: 'revoked', reason: `the key ${key} of ${name} is revoked` };
   if (nowMs < signer.notBeforeMs)
-    return { why: 'too-early', reason: `the key ${key} of ${name} does not count yet` };
+    return { why: 'too-early', reason: `the key ${key} of ${name} is not valid yet` };
   if (nowMs > signer.notAfterMs)
-    return { why: 'expired', reason: `the key ${key} of ${name} counts no longer` };
+    return { why: 'expired', reason: `the key ${key} of ${name} has expired` };
   const { name: skill } = signed.skill.manifest;
   if (signer.skills && !signer.skills.some((pattern) => pattern.test(skill)))
     return { why: 'other-skills', reason: `${name} may not sign skills named ${skill}` };
   if (!isGood(signature, signer, signed, payload))
-    return { why: 'wrong', reason: `the signature of ${name} does not fit its content` };
+    return { why: 'wrong', reason: `the signature of ${name} does not match the package content` };
   return signer;
 }
 
-/** A signature is checked once for each package as it lies in memory: packages are never changed in place. */
+/** Caches signature checks for each package object. This is safe because packages are immutable. */
 const verdicts = new WeakMap<SignedPackage, Map<string, boolean>>();
 
 function isGood(

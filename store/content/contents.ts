@@ -1,6 +1,7 @@
 /**
- * Values that events speak of: small ones stand in the event, larger ones once in the journal, under the hash of their text. So a value that
- * ten steps hand on costs its place once, and an event stays small.
+ * Stores the values that events refer to. Small values are inlined in the event. Larger ones are
+ * stored once in the journal under their content hash, so events stay small and a value that passes
+ * through ten steps is not stored ten times.
  */
 import { hash } from 'node:crypto';
 import {
@@ -13,24 +14,33 @@ import {
 } from '../../contracts/index.ts';
 import { movedText, type ValueSource } from './moved-values.ts';
 
-/** A value in an event, or where it stands. */
+/** An inline value, or a reference to a value stored under its hash. */
 export type StoredValue =
   | { readonly value: Json }
-  /** SHA-256, hex, of its JSON. */
+  /** `hash` is the hex SHA-256 of the value's JSON. */
   | { readonly hash: string; readonly bytes: number };
 
-/** Larger ones stand by themselves. */
+/** Values with longer JSON are stored outside the event. */
 const INLINE_LENGTH = 4_096;
-/** Of one event, in characters. One has 3 bytes at most, and none grows beyond 2 in an escape that JSON text holds. */
+/**
+ * Characters per chunk event. A character takes at most 3 bytes, and escaping JSON text again takes
+ * at most 2.
+ */
 const PART_LENGTH = 128 * 1024;
-/** Values that were written last: they need not be written again. */
+/** How many recently written values are tracked to avoid writing them again. */
 const REMEMBERED = 1_000;
-/** An event that speaks of a value follows it within moments. Until then it is not forgotten. */
+/**
+ * A value is protected from deletion for this long after it is written, because the event that
+ * refers to it follows shortly.
+ */
 export const FRESH_MS = 60_000;
 
 const streamOf = (contentHash: string): string => `content/${contentHash}`;
 
-/** Pieces of a text with so many characters at most, or one more where half a character would be left, which is no text. */
+/**
+ * Splits text into chunks of `length` characters. A chunk is one longer where the cut would split a
+ * surrogate pair.
+ */
 export function partsOf(text: string, length: number): readonly string[] {
   const parts: string[] = [];
   for (let at = 0; at < text.length; ) {
@@ -42,7 +52,10 @@ export function partsOf(text: string, length: number): readonly string[] {
   return parts;
 }
 
-/** As far as the journal has it; undefined: not at all. Failures: those of the journal. */
+/**
+ * Reads a value's JSON text from the journal, or returns undefined if the journal has none of it.
+ * Fails as the journal does.
+ */
 export async function textIn(
   contentHash: string,
   journal: Pick<Journal, 'read'>,
@@ -56,7 +69,10 @@ export async function textIn(
   }
 }
 
-/** Wherever it is, held to its hash. Failures: JOURNAL_CORRUPT when it is nowhere, STORE_UNAVAILABLE, CONTENT_DAMAGED, and those of the journal. */
+/**
+ * Loads a value from the event, the journal or the blob store, and verifies its hash. Fails with
+ * JOURNAL_CORRUPT if the value is missing, STORE_UNAVAILABLE, CONTENT_DAMAGED, or a journal error.
+ */
 export async function loadValue(stored: StoredValue, journal: ValueSource): Promise<Result<Json>> {
   if ('value' in stored) return success(stored.value);
   const here = await textIn(stored.hash, journal);
@@ -64,14 +80,14 @@ export async function loadValue(stored: StoredValue, journal: ValueSource): Prom
   if (!found.ok) return found;
   const text = found.value ?? '';
   if (hash('sha256', text) === stored.hash) return success(JSON.parse(text) as Json);
-  const reason = `the value ${stored.hash.slice(0, 12)} that it speaks of is missing`;
+  const reason = `the referenced value ${stored.hash.slice(0, 12)} is missing`;
   return failure('JOURNAL_CORRUPT', { file: 'journal', sequence: 0, reason });
 }
 
-/** The values that an event speaks of and does not hold, wherever it does. */
+/** Returns the references to separately stored values at any depth of an event body. */
 export function valuesIn(body: Json): readonly Extract<StoredValue, { hash: string }>[] {
   if (typeof body !== 'object' || body === null) return [];
-  // What stands in the event is somebody's data, whatever it looks like.
+  // An inline value is user data, even if it looks like a reference.
   if ('value' in body && Object.keys(body).length === 1) return [];
   const { hash, bytes } = body as { readonly hash?: Json; readonly bytes?: Json };
   const isOne =
@@ -79,7 +95,7 @@ export function valuesIn(body: Json): readonly Extract<StoredValue, { hash: stri
   return isOne ? [{ hash, bytes }] : Object.values(body).flatMap(valuesIn);
 }
 
-/** Their hashes. */
+/** Returns the hashes of the separately stored values that an event body refers to. */
 export const hashesIn = (body: Json): readonly string[] => valuesIn(body).map(({ hash }) => hash);
 
 interface Written {
@@ -87,13 +103,13 @@ interface Written {
   readonly atMs: number;
 }
 
-/** Writes such values, and forgets them: the only one for its journal. */
+/** Writes and deletes content-addressed values. A journal must have only one instance. */
 export class Contents {
   readonly #journal: Journal;
   readonly #clock: Clock;
-  /** The last that was written or asked for is last. */
+  /** Recently written values, least recently used first. */
   readonly #written = new Map<string, Written>();
-  /** Of objects that do not change. */
+  /** Caches the stored form of immutable objects. */
   readonly #known = new WeakMap<object, StoredValue>();
 
   constructor(journal: Journal, clock: Clock) {
@@ -101,7 +117,10 @@ export class Contents {
     this.#clock = clock;
   }
 
-  /** What an event is to hold. `written` settles when the value is as durable as the journal makes it. */
+  /**
+   * Returns the form to put in an event. `written` settles once the journal has committed the
+   * value.
+   */
   store(value: Json): {
     readonly stored: StoredValue;
     readonly written: Promise<Result<unknown>> | undefined;
@@ -114,7 +133,7 @@ export class Contents {
     return { stored, written: done };
   }
 
-  /** As `store`, for an object that never changes: its text is not made again. */
+  /** Like `store`, but for an immutable object, which is serialised only once. */
   storeFixed(value: object): ReturnType<Contents['store']> {
     const stored = this.#known.get(value);
     const known = stored && 'hash' in stored ? this.#written.get(stored.hash) : undefined;
@@ -127,11 +146,14 @@ export class Contents {
     return made;
   }
 
-  /** For a run that is to go on though it was over: what its events speak of is in the journal again. Failures: those of `loadValue`. */
+  /**
+   * Copies the values that these events refer to back into the journal, so that a finished run can
+   * resume. Fails as `loadValue` does.
+   */
   async bringBack(events: readonly { readonly body: Json }[]): Promise<Result<void>> {
     for (const each of new Set(events.flatMap(({ body }) => hashesIn(body)))) {
       const loaded = await loadValue({ hash: each, bytes: 0 }, this.#journal);
-      // What was never here is not waited for.
+      // A value that this node never had is skipped.
       if (!loaded.ok && loaded.error.code === 'JOURNAL_CORRUPT') continue;
       const written = loaded.ok ? await this.store(loaded.value).written : loaded;
       if (written?.ok === false) return written;
@@ -139,7 +161,10 @@ export class Contents {
     return success(undefined);
   }
 
-  /** Forgets values that no event speaks of, or that have moved, unless an event may be about to speak of one. @returns those that are gone */
+  /**
+   * Deletes values that are unreferenced or offloaded, except recently written ones that an event
+   * may be about to refer to. Returns the deleted hashes.
+   */
   async forget(hashes: readonly string[]): Promise<Result<readonly string[]>> {
     const untilMs = this.#clock.monotonicMs() - FRESH_MS;
     const old = hashes.filter((each) => (this.#written.get(each)?.atMs ?? untilMs) <= untilMs);
@@ -158,7 +183,10 @@ export class Contents {
     }
   }
 
-  /** All parts or none; who was first has written the same. */
+  /**
+   * Writes all chunks atomically. A conflict counts as success, because the earlier writer stored
+   * the same content.
+   */
   async #write(contentHash: string, text: string): Promise<Result<unknown>> {
     const parts = partsOf(text, PART_LENGTH).map((body) => ({ type: 'part', body }));
     const written = await this.#journal.append(streamOf(contentHash), parts, {

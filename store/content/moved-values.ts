@@ -1,14 +1,14 @@
 /**
- * What a journal keeps of values that have moved to the operator's store. The note is written before the object, and the name goes on the list of
- * garbage before the note is forgotten: whenever a node ends, no object is left that it knows nothing of.
+ * Tracks values that were offloaded to the blob store. The `stored/<hash>` stream holds a pointer
+ * with the object's location and secret. The `garbage` stream lists objects to delete.
  *
- *     stored/<hash>   a note: where the value is, and the secret that it takes to read it
- *     garbage         names of objects that nobody needs any more
+ * The pointer is written before the object, and the object is listed as garbage before the pointer
+ * is deleted. A crash at any point therefore leaves no untracked object.
  */
 import { failure, type Journal, type Random, type Result, success } from '../../contracts/index.ts';
 import type { BlobStore, Content } from './blob-store.ts';
 
-/** A journal, with the store that its node has now. */
+/** A journal together with the blob store that its node currently uses. */
 export type ValueSource = Pick<Journal, 'read'> & { readonly store?: BlobStore | undefined };
 
 type Note = {
@@ -30,24 +30,28 @@ async function noteOf(hash: string, journal: ValueSource): Promise<Result<Note |
   return read.ok ? success(read.value[0]?.body as Note | undefined) : read;
 }
 
-/** Undefined: it has never moved. Failures: STORE_UNAVAILABLE, CONTENT_DAMAGED, and those of the journal. */
+/**
+ * Reads an offloaded value, or returns undefined if the value was never offloaded. Fails with
+ * STORE_UNAVAILABLE, CONTENT_DAMAGED or a journal error.
+ */
 export async function movedText(
   hash: string,
   journal: ValueSource,
 ): Promise<Result<string | undefined>> {
   const note = await noteOf(hash, journal);
   if (!note.ok || !note.value) return note.ok ? success(undefined) : note;
-  const reason = 'a value has moved there, and the node was last started without --store';
+  const reason =
+    'a value was offloaded to this store, but the node was last started without --store';
   if (!journal.store) return failure('STORE_UNAVAILABLE', { store: note.value.store, reason });
   const got = await journal.store.get(contentOf(note.value), note.value.bytes);
   return got.ok ? success(got.value.toString()) : got;
 }
 
-/** The side of a node that writes: one call at a time. */
+/** Offloads values to the blob store and collects unused objects. Calls must not overlap. */
 export class MovedValues {
   readonly #journal: Journal;
   readonly #random: Random;
-  /** Of the garbage: so many are removed. */
+  /** How many objects of the garbage stream have been deleted. */
   #removed = 0;
 
   constructor(journal: Journal, random: Random) {
@@ -55,7 +59,10 @@ export class MovedValues {
     this.#random = random;
   }
 
-  /** The journal may forget the value when this succeeds. `name`: for its object, unless it has one from before. */
+  /**
+   * Uploads a value, after which the journal may delete it. The object is called `name` unless an
+   * earlier attempt already named it.
+   */
   async copy(
     { hash, text, name }: Readonly<Record<'hash' | 'text' | 'name', string>>,
     store: BlobStore,
@@ -76,7 +83,10 @@ export class MovedValues {
     return noted.ok ? store.put(contentOf(body), bytes) : noted;
   }
 
-  /** Forgets the secrets of those that have moved, whether the store is there or not. */
+  /**
+   * Deletes the secrets of offloaded values and lists their objects as garbage. This works while
+   * the store is unreachable.
+   */
   async forget(hashes: readonly string[]): Promise<Result<unknown>> {
     const notes = await Promise.all(hashes.map((hash) => noteOf(hash, this.#journal)));
     const unread = notes.find((note) => !note.ok && note.error.code !== 'JOURNAL_CORRUPT');
@@ -89,7 +99,7 @@ export class MovedValues {
     return listed.ok ? this.#journal.forget(hashes.map(noteStream)) : listed;
   }
 
-  /** Removes one object that nobody needs. @returns whether there was one */
+  /** Deletes one unused object. Returns false if there was none. */
   async sweep(store: BlobStore): Promise<Result<boolean>> {
     const next = await this.#journal.read(GARBAGE, {
       afterStreamSequence: this.#removed,

@@ -1,10 +1,11 @@
 /**
- * Follows a bucket: the last write of each key first, then what comes, in the order of the stream. The server says each write on a subject of
- * NATS too; what was there before is asked for key by key. JetStream's consumers would do both, but whoever may make one may have the server
- * send anything anywhere, orders to delete the bucket included.
+ * Follows a bucket: first the last write of each key, then new writes in stream order. Existing
+ * keys are fetched one by one, and new writes arrive on the server's republish subject. A JetStream
+ * consumer would do both, but a client that may create consumers can make the server send anything
+ * to any subject, including a request to delete the bucket.
  *
- * It ends, and says so, as soon as anything may have been missed: a gap in the numbers, a server that does not answer, a connection that is
- * gone, a bucket that is another one or went back.
+ * The feed ends, and reports it, as soon as it may have missed a write: on a sequence gap, a server
+ * timeout, a lost connection, or a bucket that was recreated or rolled back.
  */
 import type { JetStreamManager, StoredMsg } from '@nats-io/jetstream';
 import type { Msg, Subscription } from '@nats-io/transport-node';
@@ -20,12 +21,12 @@ export interface BucketMessage {
 }
 
 export interface FollowOptions {
-  /** Of subjects: a prefix that ends with a whole part. */
+  /** A subject prefix that ends at a token boundary. */
   readonly prefix: string;
   readonly onMessage: (message: BucketMessage) => void;
-  /** All that was there at the beginning has come. */
+  /** Called once all keys that existed at the start have been delivered. */
   readonly onCaughtUp: () => void;
-  /** Nothing more comes; called once, but not after it was stopped. */
+  /** Called once when the feed ends, unless the caller stopped it. */
   readonly onEnd: (reason: string) => void;
 }
 
@@ -36,12 +37,15 @@ export interface FeedOptions {
   readonly timers: Timers;
 }
 
-/** Between looks at how far the bucket is. What was written by one look has come by the next, or was missed. */
+/**
+ * How often the bucket's last sequence is polled. A write seen by one poll must have arrived by the
+ * next, or it was missed.
+ */
 const LOOK_MS = 1_000;
-/** Messages that are asked for at once. */
+/** How many messages are fetched concurrently. */
 const READ_AT_ONCE = 256;
 
-/** Serves all who follow one bucket over one connection. */
+/** Shares one subscription among all followers of a bucket on one connection. */
 export class BucketFeed {
   readonly #options: FeedOptions;
   #live: Promise<LiveWrites> | undefined;
@@ -50,7 +54,10 @@ export class BucketFeed {
     this.#options = options;
   }
 
-  /** Begins once the server has agreed. Rejects with what client or server said. @returns a function that stops it */
+  /**
+   * Starts following once the server has confirmed the subscription, and returns a function that
+   * stops. Rejects with the client or server error.
+   */
   async follow(options: FollowOptions): Promise<() => void> {
     const live = await this.#begun();
     const follower = new Follower(options, live.last);
@@ -70,7 +77,7 @@ export class BucketFeed {
     return live.isOver ? this.#begun() : live;
   }
 
-  /** All that the bucket has. */
+  /** Fetches the existing keys for a new follower. */
   async #readFor(follower: Follower, { prefix }: FollowOptions, live: LiveWrites): Promise<void> {
     const { jsm, bucket } = this.#options;
     try {
@@ -100,12 +107,12 @@ const messageOf = ({ seq, subject, data, header: headers }: StoredMsg): BucketMe
   headers,
 });
 
-/** What one who follows is told, and when. */
+/** Merges the snapshot and the live writes, in order, for one follower. */
 class Follower {
   readonly #options: FollowOptions;
-  /** Writes up to this one are read; those after it are heard. */
+  /** Writes up to this sequence come from the snapshot, and later ones from the subscription. */
   readonly #from: number;
-  /** Heard while the others were read. */
+  /** Live writes that arrived while the snapshot was being fetched. */
   #waiting: BucketMessage[] | undefined = [];
   #caughtUpAt = Number.POSITIVE_INFINITY;
   isOver = false;
@@ -121,17 +128,17 @@ class Follower {
     else this.#options.onMessage(message);
   }
 
-  /** `last`: of the bucket when it was looked at. */
+  /** Delivers the snapshot. `last` is the bucket's last sequence when its keys were listed. */
   begin(found: readonly BucketMessage[], last: number): void {
     const waiting = this.#waiting ?? [];
     this.#waiting = undefined;
-    // A key that was written meanwhile is told when that write is heard.
+    // A key written during the snapshot is delivered when its live write arrives.
     this.#caughtUpAt = found.reduce((most, { seq }) => Math.max(most, seq), last);
     const before = found.filter(({ seq }) => seq <= this.#from);
     for (const message of [...before.sort((a, b) => a.seq - b.seq), ...waiting]) this.hear(message);
   }
 
-  /** All writes up to this one were heard. */
+  /** Records that all writes up to `seq` have arrived. */
   reached(seq: number): void {
     if (this.isOver || seq < this.#caughtUpAt) return;
     this.#caughtUpAt = Number.POSITIVE_INFINITY;
@@ -149,27 +156,27 @@ class Follower {
   }
 }
 
-/** The writes of a bucket as they come, as long as none is missing. */
+/** The live writes of a bucket. It ends at the first gap. */
 class LiveWrites {
   readonly #options: FeedOptions;
   readonly #onEnd: () => void;
   readonly #followers = new Set<Follower>();
   readonly #subscription: Subscription;
   readonly #forgetLost: () => void;
-  /** Heard before it was known where the bucket stands. */
+  /** Writes that arrived before the bucket's last sequence was known. */
   #early: BucketMessage[] | undefined = [];
   #madeAt = '';
-  /** As of the look before. */
+  /** The bucket's last sequence at the previous poll. */
   #due = 0;
   #looker: TimerHandle | undefined;
   isOver = false;
-  /** The number of the last write that was heard. */
+  /** The sequence of the last write received. */
   last = 0;
 
   static async begin(options: FeedOptions, onEnd: () => void): Promise<LiveWrites> {
     const live = new LiveWrites(options, onEnd);
     try {
-      // What is written from here on is heard.
+      // The flush confirms the subscription, so all later writes are received.
       await options.nats.connection.flush();
       await live.#start();
       return live;
@@ -183,7 +190,7 @@ class LiveWrites {
     const { nats, bucket } = options;
     this.#options = options;
     this.#onEnd = onEnd;
-    this.#forgetLost = nats.onLost(() => this.#end('the connection is gone'));
+    this.#forgetLost = nats.onLost(() => this.#end('the connection was lost'));
     this.#subscription = nats.connection.subscribe(`${bucket.changesPrefix}>`, {
       callback: (error, message) => {
         if (error) this.#end(reasonOf(error));
@@ -194,12 +201,12 @@ class LiveWrites {
 
   add(follower: Follower): void {
     this.#followers.add(follower);
-    if (this.isOver) follower.end('the connection is gone');
+    if (this.isOver) follower.end('the connection was lost');
   }
 
   remove(follower: Follower): void {
     this.#followers.delete(follower);
-    if (this.#followers.size === 0) this.#end('nobody follows');
+    if (this.#followers.size === 0) this.#end('the feed has no followers');
   }
 
   async #start(): Promise<void> {
@@ -225,12 +232,12 @@ class LiveWrites {
     return { seq, subject: `${bucket.subjectPrefix}${key}`, data, headers };
   }
 
-  /** Each server of several may say the same write. */
+  /** Each server of a NATS cluster may republish the same write, so duplicates are dropped. */
   #take(message: BucketMessage): void {
     if (this.isOver) return;
     if (this.#early) return void this.#early.push(message);
     if (message.seq <= this.last) return;
-    if (message.seq !== this.last + 1) return this.#end('something was missed');
+    if (message.seq !== this.last + 1) return this.#end('a write was missed');
     this.last = message.seq;
     for (const follower of [...this.#followers]) {
       follower.hear(message);
@@ -246,13 +253,13 @@ class LiveWrites {
     const { nats } = this.#options;
     try {
       const { created, state } = await this.#info();
-      if (created !== this.#madeAt) this.#end('the bucket was made again');
-      else if (state.last_seq < this.#due) this.#end('the bucket went back');
-      else if (this.last < this.#due) this.#end('something was missed');
+      if (created !== this.#madeAt) this.#end('the bucket was recreated');
+      else if (state.last_seq < this.#due) this.#end('the bucket was rolled back');
+      else if (this.last < this.#due) this.#end('a write was missed');
       this.#due = state.last_seq;
       this.#lookLater();
     } catch (thrown) {
-      this.#end(nats.isConnected() ? reasonOf(thrown) : 'the connection is gone');
+      this.#end(nats.isConnected() ? reasonOf(thrown) : 'the connection was lost');
     }
   }
 

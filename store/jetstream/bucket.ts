@@ -1,6 +1,6 @@
 /**
- * The bucket of a shared state: a JetStream stream in the layout of NATS key-value (`KV_<bucket>`, subjects `$KV.<bucket>.<key>`,
- * header `KV-Operation` for deletes), so that `nats kv` shows it.
+ * Opens a bucket: a JetStream stream with the NATS key-value layout (`KV_<bucket>`, subjects
+ * `$KV.<bucket>.<key>`, the `KV-Operation` header for deletes), so that `nats kv` can show it.
  * https://github.com/nats-io/nats-architecture-and-design/blob/main/adr/ADR-8.md
  */
 import {
@@ -24,19 +24,24 @@ import { changesSubject } from '../../transport/index.ts';
 
 export interface BucketOptions {
   readonly cluster: string;
-  /** Letters, digits and `-`: no `_`, so that no two pairs of cluster and name give one bucket. */
+  /**
+   * Letters, digits and `-`. Excluding `_` ensures that each pair of cluster and name maps to a
+   * distinct bucket.
+   */
   readonly name: string;
-  /** Servers that keep a copy, 1 to 5; default 1. Of an odd number a minority may fail. */
+  /** The number of replicas, from 1 to 5. A minority of them may fail. Default: 1. */
   readonly replicas?: number;
 }
 
 export interface Bucket {
   readonly stream: string;
-  /** What a key's subject begins with. */
+  /** The prefix of a key's subject. */
   readonly subjectPrefix: string;
-  /** What the subject begins with on which the server says that a key was written. */
+  /** The prefix of the subjects on which the server republishes writes. */
   readonly changesPrefix: string;
-  /** Nothing stays of a key that is deleted: there are ever new ones, and nobody watches them. */
+  /**
+   * Whether delete markers are removed too. This suits buckets with ever new keys and no watchers.
+   */
   readonly forgetsDeleted: boolean;
 }
 
@@ -52,7 +57,7 @@ const NOT_FOUND = 10_059;
 /** https://github.com/nats-io/nats-server/blob/main/server/errors.json: JSStorageResourcesExceededErr */
 const NO_ROOM = 10_047;
 
-/** Opens the bucket, or makes it. Failures: ARGUMENT_INVALID, NATS_FAILED. */
+/** Opens the bucket, creating it if necessary. Fails with ARGUMENT_INVALID or NATS_FAILED. */
 export async function openBucket(
   jsm: JetStreamManager,
   options: BucketOptions,
@@ -76,24 +81,24 @@ export async function openBucket(
   try {
     const { config } = await infoOrNew(jsm, { ...configOf(bucket, replicas, size), republish });
     const { mirror, sources, max_msgs_per_subject: history, storage } = config;
-    // A stream that somebody else made could carry what is written to where he wants it.
+    // A stream created by someone else could forward writes to a subject of their choice.
     const isPlain = config.republish?.dest === republish.dest && !mirror && !sources?.length;
     const isOurs = history === 1 && storage === StorageType.File && isPlain;
     const forgetsDeleted = name === BUCKETS.values;
     if (isOurs) return success({ stream, subjectPrefix, changesPrefix, forgetsDeleted });
     return failure('NATS_FAILED', {
-      reason: `bucket ${bucket} exists, but not as Skein makes it: history 1 on files, changes told on ${republish.dest}, connected to no other`,
+      reason: `bucket ${bucket} exists with a configuration that Skein did not create: expected history 1, file storage, republishing to ${republish.dest}, and no mirror or sources`,
     });
   } catch (thrown) {
     const mib = Math.ceil(size.bytes / 1_048_576);
     const why = isApiError(thrown, NO_ROOM)
-      ? `it may grow to ${mib} MiB, and the nats-server has set less than that aside: raise max_file_store in its jetstream block, or free its disk`
+      ? `the bucket needs up to ${mib} MiB, but nats-server has less storage available. Raise max_file_store in its jetstream block, or free disk space`
       : reasonOf(thrown);
     return failure('NATS_FAILED', { reason: `bucket ${bucket}: ${why}` });
   }
 }
 
-/** Direct reads are off: a follower may answer them with what was overwritten long ago. */
+/** Direct reads are disabled because a follower replica may answer them with stale values. */
 const configOf = (
   bucket: string,
   replicas: number,
@@ -108,7 +113,7 @@ const configOf = (
   max_msg_size: valueBytes + HEAD_BYTES,
   max_bytes: bytes,
   discard: DiscardPolicy.New,
-  // One message with such a header could empty the whole bucket.
+  // One message with a rollup header could empty the whole bucket.
   allow_rollup_hdrs: false,
   allow_direct: false,
   deny_delete: !bucket.endsWith(`_${BUCKETS.values}`),
@@ -122,7 +127,7 @@ async function infoOrNew(jsm: JetStreamManager, config: Partial<StreamConfig> & 
     const max_bytes = Math.max(bytes, Number(config.max_bytes));
     const max_msg_size = Math.max(valueBytes, Number(config.max_msg_size));
     if (max_bytes === bytes && max_msg_size === valueBytes) return found;
-    // One of an earlier version grows, where whoever opens it may do that.
+    // Raise the limits of a bucket that an earlier version created, if this client is permitted to.
     const larger = { ...found.config, max_bytes, max_msg_size };
     return await jsm.streams.update(config.name, larger).catch(() => found);
   } catch (thrown) {

@@ -1,4 +1,7 @@
-/** Tries JetStream out in a small bucket that is there for that: a key is made, compared-and-set, refused and read. */
+/**
+ * Tests JetStream in a small dedicated bucket: it creates a key, updates it by compare-and-set,
+ * reads it, and checks that a stale write is rejected.
+ */
 import { DiscardPolicy, jetstream, jetstreamManager, StorageType } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import {
@@ -14,17 +17,17 @@ import type { Nats } from '../../transport/index.ts';
 export interface JetStreamProbe {
   readonly nats: Nats;
   readonly cluster: string;
-  /** Sets this key apart from those of others who try at the same time. */
+  /** Distinguishes this probe's key from those of concurrent probes. */
   readonly tag: string;
   readonly clock: Clock;
   readonly timeoutMs?: number;
 }
 
-/** What a look at JetStream found. */
+/** The measurements of a successful JetStream probe. */
 export interface JetStreamProbed {
-  /** The server's clock less this machine's; positive: the server is ahead. */
+  /** The server's clock minus this machine's. It is positive when the server is ahead. */
   readonly skewMs: number;
-  /** The skew is known to within this. */
+  /** The error bound of `skewMs`. */
   readonly uncertaintyMs: number;
   readonly roundTripMs: number;
 }
@@ -32,7 +35,7 @@ export interface JetStreamProbed {
 const BUCKET_BYTES = 64 * 1024;
 const TRIES = 5;
 
-/** Failure: NATS_FAILED, with what did not work. */
+/** Runs the probe. Fails with NATS_FAILED, naming the step that failed. */
 export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetStreamProbed>> {
   const { nats, cluster, tag, clock, timeoutMs = 3_000 } = probe;
   const bucket = `SKEIN_${cluster}_${BUCKETS.probe}`;
@@ -43,8 +46,9 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
     const js = jetstream(nats.connection, { timeout: timeoutMs });
     const jsm = await jetstreamManager(nats.connection, { timeout: timeoutMs, checkAPI: false });
     await jsm.getAccountInfo();
-    step = 'making a bucket';
-    // A server of Skein's own has it: its members may make none.
+    step = 'creating a bucket';
+    // A server that Skein manages already has the bucket, because its clients may not create
+    // streams.
     const isThere = await jsm.streams.info(stream).then(
       () => true,
       () => false,
@@ -55,7 +59,7 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
       storage: StorageType.File,
       max_msgs_per_subject: 1,
       max_bytes: BUCKET_BYTES,
-      // The oldest go.
+      // The oldest keys are dropped when the bucket is full.
       discard: DiscardPolicy.Old,
     };
     if (!isThere) await jsm.streams.add(bounds);
@@ -72,7 +76,7 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
       last = await put(last);
       const answeredAtMs = clock.wallMs();
       const stored = await jsm.streams.getMessage(stream, { last_by_subj: subject });
-      if (stored?.seq !== last) return refuse('what was written last is not what is read');
+      if (stored?.seq !== last) return refuse('a read did not return the latest write');
       const measured = measure(sentAtMs, answeredAtMs, stored.time.getTime());
       if (!best || measured.roundTripMs < best.roundTripMs) best = measured;
     }
@@ -80,7 +84,7 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
       () => true,
       () => false,
     );
-    if (isStaleTaken || !best) return refuse('a write over an outdated revision was taken');
+    if (isStaleTaken || !best) return refuse('the server accepted a write with a stale revision');
     return success(best);
   } catch (thrown) {
     return refuse(`${step}: ${reasonOf(thrown)}`);
@@ -89,12 +93,15 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
 
 const refuse = (reason: string) => failure('NATS_FAILED', { reason });
 
-/** Cristian's algorithm (1989): the server stamped between sending and answer, so half the round trip bounds the error. */
+/**
+ * Cristian's algorithm (1989): the server set its timestamp between request and reply, so half the
+ * round trip bounds the error.
+ */
 function measure(sentAtMs: number, answeredAtMs: number, stampedAtMs: number): JetStreamProbed {
   const roundTripMs = answeredAtMs - sentAtMs;
   return {
     skewMs: stampedAtMs - (sentAtMs + answeredAtMs) / 2,
-    // The stamp has whole milliseconds once it is a Date.
+    // A Date truncates the timestamp to whole milliseconds.
     uncertaintyMs: roundTripMs / 2 + 1,
     roundTripMs,
   };

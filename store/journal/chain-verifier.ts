@@ -1,6 +1,6 @@
 /**
- * The reading end of a journal: judges stored rows, trusting none. Used when a journal is opened, walked and read.
- * Pure but for the place it has reached.
+ * Verifies stored journal rows against the hash chain when a journal is opened, scanned or read. It
+ * trusts no row and does no I/O.
  */
 import {
   failure,
@@ -14,31 +14,38 @@ import { isStreamName } from './event-limits.ts';
 import { type ChainHead, GENESIS, linkHash } from './hash-chain.ts';
 import type { StreamIndex } from './stream-index.ts';
 
-/** A row as the storage gives it. A damaged file can give anything, so nothing is known of the types. */
+/**
+ * A row as the storage returns it. The fields are `unknown` because a damaged file can contain
+ * anything.
+ */
 export interface StoredRow {
   readonly sequence: unknown;
   readonly event: unknown;
   readonly hash: unknown;
 }
 
-/** Where trust ends: `sequence` is the first event that cannot be relied on. */
+/** Describes corruption. `sequence` is the first event that cannot be trusted. */
 export interface Damage {
   readonly sequence: number;
   readonly reason: string;
 }
 
 export interface ChainVerifier {
-  /** Takes the next row, or says why it cannot follow; after a refusal the verifier stays where it was. */
+  /**
+   * Verifies the next row. Returns the damage if the row is invalid, in which case the verifier
+   * does not advance.
+   */
   readonly accept: (row: StoredRow) => Damage | undefined;
-  /** After the last row: damage when a known head was not reached. */
+  /** Call this after the last row. Returns damage if the chain ended before a known head. */
   readonly end: () => Damage | undefined;
   readonly head: () => ChainHead;
 }
 
 /**
- * @param index receives each accepted event, and says where its stream stood
- * @param knownHeads places that the chain is known to have passed: it must reach each, with that hash
- * @param start where it goes on from; the index knows what came before
+ * Creates a verifier that checks rows one at a time, in sequence order.
+ * @param index receives each accepted event and supplies the last sequence of its stream
+ * @param knownHeads heads that the chain must reach, each with its recorded hash
+ * @param start the head to continue from; the index must cover the events before it
  */
 export function chainVerifier(
   index: StreamIndex,
@@ -54,18 +61,19 @@ export function chainVerifier(
     accept: (row) => {
       const sequence = head.count + 1;
       const from = forgottenFrom(row.event) ?? Number.POSITIVE_INFINITY;
-      // Forgotten events stand in one row, and where this goes on may be among them.
+      // One tombstone row replaces a range of deleted events, and the start position may lie inside
+      // that range.
       const follows = from === sequence || (head === start && from < sequence);
       if (follows && Number(row.sequence) >= sequence) {
         if (contradicts(row.sequence, row.hash)) return refuse(NOT_THE_HEAD);
         head = { count: Number(row.sequence), hash: String(row.hash) };
         return undefined;
       }
-      if (row.sequence !== sequence) return refuse(`found sequence ${row.sequence} in its place`);
+      if (row.sequence !== sequence) return refuse(`found sequence ${row.sequence} instead`);
       const event = verifyRow(row, head.hash);
       if (typeof event === 'string') return refuse(event);
       if (!isStreamName(event.stream) || event.streamSequence !== index.lastOf(event.stream) + 1)
-        return refuse('its place in its stream is taken or missing');
+        return refuse("the event's stream sequence is a duplicate or leaves a gap");
       if (contradicts(sequence, event.hash)) return refuse(NOT_THE_HEAD);
       head = { count: sequence, hash: event.hash };
       index.add(event.stream, sequence);
@@ -75,32 +83,39 @@ export function chainVerifier(
       const countMax = Math.max(head.count, ...knownHeads.map((known) => known.count));
       return countMax === head.count
         ? undefined
-        : refuse(`the events ${head.count + 1} to ${countMax} are missing`);
+        : refuse(`events ${head.count + 1} to ${countMax} are missing`);
     },
     head: () => head,
   };
 }
 
-const NOT_THE_HEAD = 'it is not the event that the head record speaks of';
+const NOT_THE_HEAD = "the event's hash does not match the head record";
 
-/** The event of a row whose hash follows from `previousHash`, or a sentence saying what is wrong with it. */
+/**
+ * Returns the row's event if its hash follows from `previousHash`, or else the reason why it is
+ * invalid.
+ */
 function verifyRow(row: StoredRow, previousHash: string): RecordedEvent | string {
   if (typeof row.event !== 'string' || typeof row.hash !== 'string')
-    return 'its columns have the wrong type';
-  if (linkHash(previousHash, row.event) !== row.hash) return 'its hash does not fit its content';
+    return "the row's columns have the wrong type";
+  if (linkHash(previousHash, row.event) !== row.hash)
+    return "the event's hash does not match its content";
   const event = recordedEvent(row.event, row.hash);
-  return event.sequence === row.sequence ? event : `it was written as sequence ${event.sequence}`;
+  return event.sequence === row.sequence
+    ? event
+    : `the event was written as sequence ${event.sequence}`;
 }
 
-/** A row together with the hash of the row before it, as a reader fetches them. */
+/** A row together with the hash of the preceding row. */
 export interface LinkedRow extends StoredRow {
   readonly previousHash: unknown;
 }
 
 /**
- * Reads part of a stream through the index and verifies each event on the way: its hash, its place and its stream.
- * @param rowAt fetches one row; `undefined` when it is gone
- * @param file named in JOURNAL_CORRUPT
+ * Reads part of a stream through the index, and verifies the hash, position and stream of each
+ * event.
+ * @param rowAt fetches one row, or returns `undefined` if the row is missing
+ * @param file the file name to report in JOURNAL_CORRUPT
  */
 export function readVerified(options: {
   readonly stream: string;
@@ -118,7 +133,7 @@ export function readVerified(options: {
     if (typeof event === 'string')
       return failure('JOURNAL_CORRUPT', { file, sequence, reason: event });
     if (event.stream !== stream || event.streamSequence !== streamSequence) {
-      const reason = `found event ${event.streamSequence} of ${event.stream} in its place`;
+      const reason = `found event ${event.streamSequence} of ${event.stream} instead`;
       return failure('JOURNAL_CORRUPT', { file, sequence, reason });
     }
     events.push(event);
@@ -127,14 +142,17 @@ export function readVerified(options: {
 }
 
 function readRow(row: LinkedRow | undefined, sequence: number): RecordedEvent | string {
-  if (row === undefined) return 'it is missing';
+  if (row === undefined) return 'the event is missing';
   const previousHash = sequence === 1 ? GENESIS.hash : row.previousHash;
-  if (typeof previousHash !== 'string') return 'the event before it is missing';
-  if (row.sequence !== sequence) return `found sequence ${row.sequence} in its place`;
+  if (typeof previousHash !== 'string') return 'the preceding event is missing';
+  if (row.sequence !== sequence) return `found sequence ${row.sequence} instead`;
   return verifyRow(row, previousHash);
 }
 
-/** A reader that follows the whole journal: each event that it gives is verified. */
+/**
+ * Scans the journal in sequence order and returns the verified events of the streams that match
+ * `prefix`.
+ */
 export function followVerified(options: {
   readonly prefix: string;
   readonly afterSequence: number;
@@ -151,12 +169,13 @@ export function followVerified(options: {
   for (const row of rowsAfter(afterSequence)) {
     if (looked++ === limit) break;
     const isForgotten = forgottenFrom(row.event) !== undefined;
-    // Most may be of other streams: their names are seen without reading them.
+    // Most rows may belong to other streams, so the stream name is extracted without parsing the
+    // event.
     const isMeant = typeof row.event !== 'string' || streamOf(row.event).startsWith(prefix);
     if (!isForgotten && isMeant) {
       const event = readRow({ ...row, previousHash: hash }, sequence + 1);
       if (typeof event === 'string') {
-        // What comes before it is told first.
+        // Return the valid events first. The next call reports the damage.
         if (sequence > afterSequence) break;
         return failure('JOURNAL_CORRUPT', { file, sequence: sequence + 1, reason: event });
       }

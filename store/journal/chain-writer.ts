@@ -1,9 +1,7 @@
 /**
- * The writing end of a journal, without its storage: gives each event its place, links it, and holds the whole back until
- * the storage says that it is kept. Both bodies of the port write through here. Pure but for its own state.
- *
- *     append, append, ...  ->  commit      what was staged is now the journal
- *                          ->  rollback    as if none of it had been asked
+ * The write side of a journal, independent of storage. It assigns sequences, links events into the
+ * hash chain, and stages them until the storage commits or rolls back. The SQLite and in-memory
+ * journals both write through it.
  */
 import {
   type AppendReceipt,
@@ -20,13 +18,19 @@ import type { StreamIndex } from './stream-index.ts';
 export type StoreRow = (sequence: number, text: string, hash: string) => void;
 
 export interface ChainWriter {
-  /** Stages all events or none; JOURNAL_CONFLICT when the stream does not end where the append expects it to. */
+  /**
+   * Stages all events or none. Fails with JOURNAL_CONFLICT if the stream is not at the expected
+   * sequence.
+   */
   readonly append: (append: AcceptedAppend, atMs: number) => Result<AppendReceipt>;
-  /** Stages that a stream is forgotten. @returns false when something was written to it since the last commit */
+  /**
+   * Stages the deletion of a stream. Returns false if the stream has been written to since the last
+   * commit.
+   */
   readonly forget: (stream: string) => boolean;
-  /** The end of the chain with what is staged. */
+  /** Returns the head of the chain, including staged events. */
   readonly stagedHead: () => ChainHead;
-  /** The end of the chain without it. */
+  /** Returns the head of the chain as of the last commit. */
   readonly head: () => ChainHead;
   readonly commit: () => void;
   readonly rollback: () => void;
@@ -42,7 +46,10 @@ export function chainWriter(options: {
   let head = options.head;
   let count = head.count;
   let hash = head.hash;
-  /** Stream names of the staged events, in order; and where each stream would end with them. */
+  /**
+   * The stream name of each staged event, in order. `stagedLast` has each stream's last staged
+   * sequence.
+   */
   const stagedStreams: string[] = [];
   const stagedLast = new Map<string, number>();
   const forgotten: string[] = [];

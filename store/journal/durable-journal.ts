@@ -1,4 +1,7 @@
-/** The journal over a store that keeps: chained, group-committed, verified as it is read. The store is one process's alone. */
+/**
+ * A hash-chained journal over durable storage, with group commit and verification on read. One
+ * process owns the storage.
+ */
 import {
   type Clock,
   failure,
@@ -21,13 +24,19 @@ export interface DurableJournalOptions {
   readonly store: EventStore;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Events whose place is held in memory, and which the next opening judges. Default 5,000. */
+  /**
+   * How many events are indexed in memory before the index is persisted. The next open verifies
+   * these events. Default: 5,000.
+   */
   readonly recentEvents?: number;
 }
 
 const RECENT_EVENTS = 5_000;
 
-/** The store was judged sound just now, and nobody else writes to it. */
+/**
+ * Creates the journal. The store must have just passed the integrity check and have no other
+ * writer.
+ */
 export function durableJournal(
   { store, clock, timers, recentEvents = RECENT_EVENTS }: DurableJournalOptions,
   { head, index }: { readonly head: ChainHead; readonly index: StreamIndex },
@@ -35,7 +44,10 @@ export function durableJournal(
   const { file, places } = store;
   let isForgetting = false;
   let isKept = false;
-  /** What is on its way to the disk is told to nobody: a loss of power could take it back. */
+  /**
+   * Readers do not see events that are committed but not yet fsynced, because a power failure could
+   * lose them.
+   */
   let readableTo = Infinity;
   const writer = chainWriter({
     index,
@@ -48,7 +60,7 @@ export function durableJournal(
     timers,
     beforeCommit: () => {
       const staged = writer.stagedHead();
-      // A batch of nothing but conflicts stays empty, and its commit is free.
+      // A batch of only conflicts writes nothing, so its commit is free.
       if (staged.count > writer.head().count) store.writeHead(staged);
       isKept = places !== undefined && !isForgetting && index.events >= recentEvents;
       if (isKept) places?.keep(index.recent, writer.head());
@@ -89,7 +101,7 @@ export function durableJournal(
       }),
     ...readingOf(store, index, () => readableTo),
     verify: async (pauseMs) => {
-      if (!store.isOpen()) return unavailable('it is closed');
+      if (!store.isOpen()) return unavailable('the journal is closed');
       const known = writer.head();
       const verifier = chainVerifier(new StreamIndex(), [known]);
       try {
@@ -112,19 +124,19 @@ export function durableJournal(
   };
 }
 
-/** What is read of a journal, by whoever may write it or not. */
+/** The read-only part of a journal. */
 export type JournalReading = Pick<Journal, 'read' | 'follow'>;
 
-/** Reads what the index speaks of; each event is verified once more. */
+/** Implements reads through the index. Each event is verified again as it is read. */
 export function readingOf(
   { file, isOpen, rowAt, rowsAfter }: Pick<EventStore, 'file' | 'isOpen' | 'rowAt' | 'rowsAfter'>,
   index: Places,
   readableTo: () => number = () => Infinity,
 ): JournalReading {
   let reading = 0;
-  /** Whatever a read throws becomes a failure that names `reading`, the sequence it was at. */
+  /** Turns an exception into a failure that names the sequence being read. */
   const guarded = async <T>(read: () => Result<T>): Promise<Result<T>> => {
-    if (!isOpen()) return unavailable('it is closed');
+    if (!isOpen()) return unavailable('the journal is closed');
     try {
       return read();
     } catch (thrown) {

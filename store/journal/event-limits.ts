@@ -1,6 +1,6 @@
 /**
- * What a journal accepts: the bounds of `append`, `read` and `follow`, checked before anything is queued. Pure. Both bodies
- * of the port go through here, so they refuse the same things with the same words.
+ * Validates the arguments of `append`, `read` and `follow` before anything is queued. Both journal
+ * implementations use it, so they reject the same input with the same message.
  */
 import {
   checkedCanonicalJson,
@@ -13,27 +13,33 @@ import {
 import type { EncodedEvent } from './event-codec.ts';
 
 export const JOURNAL_BOUNDS = {
-  /** Appends waiting for their commit; beyond that an append is refused. 100,000 small ones take half a second. */
+  /**
+   * Appends that may wait for a commit before more are rejected. 100,000 small ones take half a
+   * second.
+   */
   pendingWrites: 100_000,
-  /** What those appends hold in memory; also the most that one append may. */
+  /** The memory that pending appends may hold, which is also the limit for a single append. */
   pendingBytes: 64 * 1024 * 1024,
-  /** One transaction, hence how long the event loop is held: about 10 ms of small events. A larger append goes alone. */
+  /**
+   * Bounds how long a transaction blocks the event loop: about 10 ms for small events. A larger
+   * append is committed alone.
+   */
   transactionWrites: 2_000,
   transactionBytes: 4 * 1024 * 1024,
-  /** Events of one append: they commit together, so they are held together. */
+  /** Events per append. They commit atomically, so all are held in memory at once. */
   appendEvents: 10_000,
-  /** Events of one read. Page with `afterStreamSequence` for more. */
+  /** Events per read. Use `afterStreamSequence` to page through more. */
   readEvents: 100_000,
-  /** Events of a memory journal. */
+  /** The capacity of an in-memory journal. */
   memoryEvents: 1_000_000,
 } as const;
 
 const STREAM_NAME = /^[A-Za-z0-9][A-Za-z0-9._/-]{0,199}$/;
 const TYPE_LENGTH_MAX = 200;
-/** What an event holds in memory beside its texts. */
+/** The memory that an event needs in addition to its text. */
 const EVENT_OVERHEAD_BYTES = 200;
 
-/** An append that may be queued. `bytes` is what its events hold in memory, near enough. */
+/** A validated append. `bytes` estimates the memory that its events hold. */
 export interface AcceptedAppend {
   readonly stream: string;
   readonly events: readonly EncodedEvent[];
@@ -53,7 +59,7 @@ export function invalid(argument: string, found: unknown, expected: string): Res
   });
 }
 
-/** Checks a whole append; its events are encoded here, so the caller may change its objects afterwards. */
+/** Validates and encodes an append, so the caller may modify its objects afterwards. */
 export function acceptAppend(
   stream: string,
   events: readonly JournalEvent[],
@@ -63,7 +69,7 @@ export function acceptAppend(
   const badStream = checkStream(stream);
   if (badStream) return badStream;
   if (expectedStreamSequence !== undefined && !isCount(expectedStreamSequence))
-    return invalid('expectedStreamSequence', expectedStreamSequence, 'an integer from 0');
+    return invalid('expectedStreamSequence', expectedStreamSequence, 'a non-negative integer');
   if (!Array.isArray(events) || events.length === 0 || events.length > JOURNAL_BOUNDS.appendEvents)
     return invalid('events', events?.length, `1 to ${JOURNAL_BOUNDS.appendEvents} events`);
 
@@ -77,14 +83,14 @@ export function acceptAppend(
     bytes += bodyText.length + typeText.length + EVENT_OVERHEAD_BYTES;
   }
   if (bytes > JOURNAL_BOUNDS.pendingBytes)
-    return invalid('events', bytes, `at most ${JOURNAL_BOUNDS.pendingBytes} bytes together`);
+    return invalid('events', bytes, `at most ${JOURNAL_BOUNDS.pendingBytes} bytes in total`);
   return success({ stream, events: encoded, expectedStreamSequence, bytes });
 }
 
 function acceptEvent(event: JournalEvent): Result<EncodedEvent> {
   const type = event?.type;
   if (typeof type !== 'string' || type.length === 0 || type.length > TYPE_LENGTH_MAX)
-    return invalid('event.type', type, `a text of 1 to ${TYPE_LENGTH_MAX} characters`);
+    return invalid('event.type', type, `a string of 1 to ${TYPE_LENGTH_MAX} characters`);
   const typeText = checkedCanonicalJson(type, 'event.type');
   if (!typeText.ok) return typeText;
   const bodyText = checkedCanonicalJson(event.body, 'event.body');
@@ -100,7 +106,10 @@ function acceptEvent(event: JournalEvent): Result<EncodedEvent> {
   return success({ typeText: typeText.value, bodyText: bodyText.value });
 }
 
-/** UTF-8 bytes of both; 0 for texts so short that they need not be counted (a character has 3 bytes at most). */
+/**
+ * Returns the combined UTF-8 size, or 0 if the texts are too short to exceed the limit at 3 bytes
+ * per character.
+ */
 function bytesIfLarge(type: string, body: string): number {
   if ((type.length + body.length) * 3 <= LIMITS.journalEventBytes) return 0;
   return Buffer.byteLength(type) + Buffer.byteLength(body);
@@ -114,19 +123,20 @@ export function acceptRead(
   const badStream = checkStream(stream);
   if (badStream) return badStream;
   if (!isCount(afterStreamSequence))
-    return invalid('afterStreamSequence', afterStreamSequence, 'an integer from 0');
+    return invalid('afterStreamSequence', afterStreamSequence, 'a non-negative integer');
   const badLimit = checkLimit(limit, JOURNAL_BOUNDS.readEvents);
   return badLimit ?? success({ afterStreamSequence, limit });
 }
 
-/** What a follower may ask: as many events at once as a reader. */
+/** Validates a `follow` call, which has the same page size limit as `read`. */
 export function acceptFollow(
   prefix: string,
   afterSequence: number,
   limit = 10_000,
 ): Result<{ readonly prefix: string; readonly afterSequence: number; readonly limit: number }> {
-  if (typeof prefix !== 'string') return invalid('prefix', prefix, 'a text');
-  if (!isCount(afterSequence)) return invalid('afterSequence', afterSequence, 'an integer from 0');
+  if (typeof prefix !== 'string') return invalid('prefix', prefix, 'a string');
+  if (!isCount(afterSequence))
+    return invalid('afterSequence', afterSequence, 'a non-negative integer');
   const badLimit = checkLimit(limit, JOURNAL_BOUNDS.readEvents);
   return badLimit ?? success({ prefix, afterSequence, limit });
 }
@@ -136,7 +146,7 @@ function checkStream(stream: unknown): Result<never> | undefined {
   return invalid(
     'stream',
     stream,
-    'a letter or digit, then up to 199 of letters, digits and . _ / -',
+    'a letter or digit followed by up to 199 letters, digits or any of . _ / -',
   );
 }
 

@@ -1,45 +1,61 @@
 /**
- * What a journal needs of its storage: rows in transactions, the head of the chain written with them, and the head once more in a
- * place of its own. SQLite is one body of it, a simulated disk the other; what may be believed of either is decided elsewhere.
+ * The storage interface of a durable journal: rows written in transactions, the chain head written
+ * with them, and a separate copy of the head. SQLite and the simulated disk implement it. Integrity
+ * checks are the journal's job.
  */
 import type { LinkedRow, StoredRow } from './chain-verifier.ts';
 import type { ChainHead } from './hash-chain.ts';
 import type { KeptPlaces } from './persisted-index.ts';
 
 export interface Transactions {
-  /** @throws what the storage threw, as all of these */
+  /** Like every method here, this throws storage errors. */
   readonly begin: () => void;
-  /** On the disk when it returns, unless there is a `flush`. */
+  /** The transaction is durable on return, unless the store has a `flush`. */
   readonly commit: () => void;
-  /** Brings to the disk what was committed, while this thread works on. Rejects with what the storage said. */
+  /**
+   * Makes committed transactions durable without blocking the thread. Rejects with the storage
+   * error.
+   */
   readonly flush?: () => Promise<void>;
-  /** Undoes what was begun, after `thrown`. @returns whether nothing of it can be on the disk, so that writing may go on */
+  /**
+   * Rolls back after `thrown`. Returns true if none of the transaction can be on disk, so that
+   * writing may continue.
+   */
   readonly rollback: (thrown: unknown) => boolean;
 }
 
-/** How a journal is judged. */
+/** What the integrity check reads. */
 export interface EventSource {
-  /** Rows with a sequence above `count`, in order; above 0 means all, so that one with a sequence below 1 is seen as well. */
+  /**
+   * Returns the rows with a sequence above `count`, in order. A count of 0 returns all rows, even
+   * those with an invalid sequence below 1.
+   */
   readonly rowsAfter: (count: number) => Iterable<StoredRow>;
-  /** The head that was written with the rows. */
+  /** Returns the head that was written in the same transaction as the rows. */
   readonly headRow: () => ChainHead | 'damaged';
-  /** Where older events stand: they are judged when they are read. Undefined: all of them are judged at the opening. */
+  /**
+   * The index of older events, which are verified only when read. Without it, all events are
+   * verified on open.
+   */
   readonly places?: KeptPlaces | undefined;
 }
 
-/** What a journal needs of whatever holds its events. */
+/** The storage of a durable journal. */
 export interface EventStore extends EventSource, Transactions {
-  /** What the files are called, for people. */
+  /** The file name to show in errors. */
   readonly file: string;
   readonly isOpen: () => boolean;
   readonly add: (sequence: number, text: string, hash: string) => void;
-  /** Forgets committed events; the row that stands for them keeps the chain. */
+  /** Deletes committed events. A tombstone row keeps the hash chain intact. */
   readonly forget: (sequences: readonly number[]) => void;
-  /** What the events take. */
+  /** Returns the storage size of the events. */
   readonly bytes: () => number;
   readonly writeHead: (head: ChainHead) => void;
   readonly rowAt: (sequence: number) => LinkedRow | undefined;
-  /** Outside any transaction and not flushed: a lower bound for the next opening. Never throws. */
+  /**
+   * Records the head outside any transaction and without fsync, as a lower bound for the next open.
+   * Never throws.
+   */
   readonly noteHead: (head: ChainHead) => void;
   readonly close: () => void;
 }

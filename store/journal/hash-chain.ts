@@ -1,31 +1,31 @@
 /**
- * The hash chain: what makes a changed, missing or reordered event visible. Each hash covers the hash before it and the
- * canonical text of its event, so the last hash speaks for all that came before. Pure.
+ * The hash chain reveals changed, missing and reordered events. Each hash covers the previous hash
+ * and the event's canonical text, `hash(n) = sha256(hash(n - 1) + text(n))`, starting from 64
+ * zeros.
  *
- *     genesis (64 zeros) -> hash(1) = sha256(genesis + text(1)) -> hash(2) = sha256(hash(1) + text(2)) -> ...
- *
- * A chain without a key proves that nothing changed by accident. Whoever can write the whole file can compute a new chain.
+ * The chain has no key, so it detects only accidental changes. Anyone who can write the file can
+ * compute a new chain.
  */
 import { hash } from 'node:crypto';
 
-/** The end of a chain of hashes: how long it is, and its last hash. */
+/** The head of a hash chain: its length and its last hash. */
 export interface ChainHead {
-  /** Events in the chain; also the sequence of the last one. */
+  /** The number of events, which is also the sequence of the last one. */
   readonly count: number;
-  /** Hash of the last event, 64 hex characters. */
+  /** The hash of the last event, as 64 hex characters. */
   readonly hash: string;
 }
 
 /** The head of an empty chain. */
 export const GENESIS: ChainHead = { count: 0, hash: '0'.repeat(64) };
 
-/** The hash of the event with this canonical text, whose predecessor has `previousHash`. The hex text itself is hashed. */
+/** Returns the hash of an event. The previous hash is hashed as hex text. */
 export const linkHash = (previousHash: string, eventText: string): string =>
   hash('sha256', previousHash + eventText, 'hex');
 
 /**
- * `linkHash`, and the same text cut out of what was hashed. That is one flat string, where the text as it was put together
- * is a tree of pieces that the storage would have to copy once more (a twentieth of an append).
+ * Like `linkHash`, but also returns the text as a slice of the flattened input. The original is a
+ * rope of concatenated strings, and copying it again for storage would add 5% to an append.
  */
 export function link(previousHash: string, eventText: string): { hash: string; text: string } {
   const linked = previousHash + eventText;

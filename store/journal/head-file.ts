@@ -1,10 +1,11 @@
 /**
- * The head file, `<file>-head`: the end of the chain, kept outside the database. SQLite takes a write-ahead log that was cut
- * short, or deleted, for a log with fewer commits, and the database then looks like an older, whole one. This record says
- * how far the journal had come.
+ * The head file, `<file>-head`, records the chain head outside the database. SQLite treats a
+ * truncated or deleted write-ahead log as one with fewer commits, so the database looks intact but
+ * older. The head file reveals that loss.
  *
- * It is overwritten in place after each commit and not fsynced, which would double the price of a commit. It outlives the
- * process; after a power failure it may be older than the database, never newer, so it is a lower bound and no false alarm.
+ * It is overwritten after each commit without fsync, which would double the cost of a commit. After
+ * a power failure it may be older than the database but never newer, so it is a lower bound and
+ * raises no false alarm.
  */
 
 import { hash as digest } from 'node:crypto';
@@ -16,13 +17,13 @@ const RECORD = /^skein-journal-head (\d{16}) ([0-9a-f]{64}) ([0-9a-f]{16})\n$/;
 
 export const headFileOf = (file: string): string => `${file}-head`;
 
-/** The head of a chain, as it stands in a file beside the journal. */
+/** Encodes a chain head as the content of a head file. */
 export function headRecord({ count, hash }: ChainHead): string {
   const facts = `${String(count).padStart(16, '0')} ${hash}`;
   return `skein-journal-head ${facts} ${digest('sha256', facts).slice(0, 16)}\n`;
 }
 
-/** @returns undefined for a text that `headRecord` did not write */
+/** Parses a head file. Returns undefined for any text that `headRecord` did not write. */
 export function parseHeadRecord(text: string): ChainHead | undefined {
   const [, count, hash] = RECORD.exec(text) ?? [];
   if (count === undefined || hash === undefined) return undefined;
@@ -30,7 +31,7 @@ export function parseHeadRecord(text: string): ChainHead | undefined {
   return headRecord(head) === text ? head : undefined;
 }
 
-/** @throws what the file system threw, but for a missing file */
+/** @throws file system errors, except for a missing file */
 export function readHeadFile(file: string): ChainHead | 'missing' | 'damaged' {
   try {
     return parseHeadRecord(fs.readFileSync(headFileOf(file), 'latin1')) ?? 'damaged';
@@ -48,7 +49,7 @@ export interface HeadFile {
   readonly close: () => void;
 }
 
-/** Opens the existing head file for overwriting: always the same bytes, inside one disk sector. */
+/** Opens an existing head file. Each write overwrites the same bytes, within one disk sector. */
 export function openHeadFile(file: string): HeadFile {
   const descriptor = fs.openSync(headFileOf(file), 'r+');
   return {
@@ -56,7 +57,7 @@ export function openHeadFile(file: string): HeadFile {
       try {
         fs.writeSync(descriptor, headRecord(head), 0, 'latin1');
       } catch {
-        // The events are on the disk, which is what a receipt promises; an older record is still a true lower bound.
+        // The events are durable regardless, and an older record is still a valid lower bound.
       }
     },
     close: () => fs.closeSync(descriptor),

@@ -1,4 +1,7 @@
-/** The judgement of a stored journal: is it whole, and if not, from which sequence on can it not be trusted? It changes nothing. */
+/**
+ * Checks whether a stored journal is intact and, if not, finds the first sequence that cannot be
+ * trusted. It modifies nothing.
+ */
 import { reasonOf, type Timers } from '../../contracts/index.ts';
 import { speaksOfContent } from '../sqlite/errors.ts';
 import { type ChainVerifier, chainVerifier, type Damage } from './chain-verifier.ts';
@@ -6,28 +9,32 @@ import type { EventSource } from './event-store.ts';
 import { type ChainHead, GENESIS } from './hash-chain.ts';
 import { StreamIndex } from './stream-index.ts';
 
-/** A journal that is sound, or what is wrong with it first. */
+/** The head and index of a valid journal, or the first damage in a corrupt one. */
 export type Judgement =
   | { readonly kind: 'sound'; readonly head: ChainHead; readonly index: StreamIndex }
   | { readonly kind: 'damaged'; readonly damage: Damage };
 
 export interface Evidence extends EventSource {
-  /** The head that stands outside of the rows. */
+  /** The head that is recorded outside the database. */
   readonly headFile: ChainHead | 'missing' | 'damaged';
   readonly headFileName: string;
-  /** What is wrong beside the rows, in a sentence. */
+  /** Describes any damage outside the rows. */
   readonly structuralDefect: () => string | undefined;
 }
 
-/** Characters of events that a walk reads before the event loop has a turn. */
+/** How many characters of events a scan reads before it yields to the event loop. */
 const SLICE_LENGTH = 512 * 1024;
 
-/** @throws what the storage threw when it says nothing of the content: locked, unreadable, missing */
+/**
+ * Checks the integrity of a journal.
+ * @throws storage errors that do not indicate corruption: locked, unreadable, missing
+ */
 export async function judge(evidence: Evidence, timers: Timers): Promise<Judgement> {
   const { places } = evidence;
   const start = places?.head();
   const judged = start && (await judgeFrom(start, new StreamIndex(places), evidence, timers));
-  // What says where the older events stand may be wrong itself: they are judged without it.
+  // The persisted index may itself be damaged, so a failed check is repeated from the start without
+  // it.
   return judged?.kind === 'sound'
     ? judged
     : judgeFrom(GENESIS, new StreamIndex(), evidence, timers);
@@ -50,7 +57,8 @@ async function judgeFrom(
     } finally {
       reached = verifier.head();
     }
-    // What no head record speaks of was never acknowledged, whatever is missing behind it.
+    // Events beyond the head row were never acknowledged, so they take precedence over any later
+    // damage.
     damage = uncoveredEvents(reached, headRow) ?? damage;
     const defect = damage ? undefined : otherDefect(evidence, headRow);
     if (defect) damage = { sequence: reached.count + 1, reason: defect };
@@ -63,8 +71,9 @@ async function judgeFrom(
 }
 
 /**
- * Gives the rows after the verifier's place to it, in order, up to the end or to `countMax`.
- * @returns the damage at which it stopped  @throws what the storage threw
+ * Feeds the verifier the rows after its current head, in order, up to the end or to `countMax`.
+ * @returns the damage at which the scan stopped
+ * @throws storage errors
  */
 export async function walkEvents(
   { rowsAfter }: EventSource,
@@ -94,16 +103,19 @@ export async function walkEvents(
 function uncoveredEvents(reached: ChainHead, headRow: ChainHead | 'damaged'): Damage | undefined {
   if (headRow === 'damaged' || reached.count <= headRow.count) return undefined;
   const sequence = headRow.count + 1;
-  return { sequence, reason: 'the head record does not speak of it' };
+  return { sequence, reason: 'the event lies beyond the head record' };
 }
 
-/** What is wrong although every event is there: nothing vouches for the end, or the next append could do harm. */
+/**
+ * Finds defects of a journal whose events all verify: its end cannot be confirmed, or the next
+ * append could corrupt it.
+ */
 function otherDefect(
   { headFile, headFileName, structuralDefect }: Evidence,
   headRow: ChainHead | 'damaged',
 ): string | undefined {
-  if (headRow === 'damaged') return 'the head record is damaged, later events may be missing';
+  if (headRow === 'damaged') return 'the head record is damaged, so later events may be missing';
   if (typeof headFile !== 'object')
-    return `${headFileName} is ${headFile}, later events may be missing`;
+    return `${headFileName} is ${headFile}, so later events may be missing`;
   return structuralDefect();
 }

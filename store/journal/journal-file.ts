@@ -1,4 +1,4 @@
-/** The tables of a journal in SQLite, and what they say of themselves when they are judged. */
+/** The SQLite schema of a journal, its queries, and the integrity check of its file. */
 import type { DatabaseSync } from 'node:sqlite';
 import { reasonOf, type Timers } from '../../contracts/index.ts';
 import {
@@ -16,7 +16,10 @@ import { headFileOf, readHeadFile } from './head-file.ts';
 import { type Judgement, judge } from './integrity-check.ts';
 import { PLACES_TABLES, placesIn } from './persisted-index.ts';
 
-/** `head` is the end of the chain, written in the transaction of the events: it shows that the last rows are missing. */
+/**
+ * `head` holds the chain head and is written in the same transaction as the events, so it reveals
+ * missing final rows.
+ */
 const FIRST_SHAPE: DatabaseShape = {
   applicationId: 0x536b4a6e,
   version: 1,
@@ -27,7 +30,7 @@ const FIRST_SHAPE: DatabaseShape = {
   },
 };
 
-/** Since version 2 a journal can forget, and knows where its older events stand. */
+/** Version 2 adds event deletion and the persisted stream index. */
 export const JOURNAL_SHAPE: DatabaseShape = {
   ...FIRST_SHAPE,
   version: 2,
@@ -37,7 +40,10 @@ export const JOURNAL_SHAPE: DatabaseShape = {
 export const isFirst = (database: DatabaseSync): boolean =>
   database.prepare('PRAGMA user_version').get()?.user_version === FIRST_SHAPE.version;
 
-/** Gives a journal of an earlier version what it lacks. @throws what SQLite threw */
+/**
+ * Upgrades a journal with an earlier schema.
+ * @throws SQLite errors
+ */
 export function bringUpToDate(database: DatabaseSync): void {
   if (!isFirst(database)) return;
   const tables = Object.values(PLACES_TABLES).join('; ');
@@ -49,14 +55,16 @@ export function bringUpToDate(database: DatabaseSync): void {
 export const INSERT_EVENT = 'INSERT INTO events (sequence, event, hash) VALUES (?, ?, ?)';
 export const WRITE_HEAD = 'INSERT OR REPLACE INTO head (one, count, hash) VALUES (1, ?, ?)';
 
-/** Of a larger file an opening does not check the pages. */
+/** Opening a larger file skips the page check. */
 const PAGES_BYTES = 64 * 1024 * 1024;
 const BEFORE_ALL = -(2n ** 63n);
 
 /**
- * @param isUntouched no file is made beside it; it does not keep writers out for longer than it reads
- * @param isAll older events too, which are else judged when they are read
- * @throws what SQLite or the file system threw when it says nothing of the content: locked, unreadable, missing
+ * Checks the integrity of a journal file.
+ * @param isUntouched create no file beside the journal, and block writers only while reading
+ * @param isAll also verify older events, which are otherwise verified when read
+ * @throws SQLite and file system errors that do not indicate corruption: locked, unreadable,
+ * missing
  */
 export async function judgeJournal(
   file: string,
@@ -67,7 +75,8 @@ export async function judgeJournal(
   try {
     using database = isUntouched ? openUntouched(file) : openReadOnly(file);
     refuseLater(database, JOURNAL_SHAPE);
-    // One snapshot for the whole walk; it also keeps another process from becoming the writer meanwhile.
+    // The whole scan uses one snapshot, which also prevents another process from becoming the
+    // writer.
     database.exec('BEGIN');
     const evidence = {
       rowsAfter: eventsAfter(database),
@@ -85,13 +94,16 @@ export async function judgeJournal(
     };
     return await judge(evidence, timers);
   } catch (thrown) {
-    // It could not even be opened.
+    // The file is too damaged to open.
     if (!speaksOfContent(thrown)) throw thrown;
     return { kind: 'damaged', damage: { sequence: 1, reason: reasonOf(thrown) } };
   }
 }
 
-/** Rows with a sequence above `count`; above 0 means all, so that a row with a sequence below 1 is seen as well. */
+/**
+ * Returns the rows with a sequence above `count`. A count of 0 returns all rows, even those with an
+ * invalid sequence below 1.
+ */
 export function eventsAfter(database: DatabaseSync): (count: number) => Iterable<StoredRow> {
   const select = 'SELECT sequence, event, hash FROM events WHERE sequence > ? ORDER BY sequence';
   return (count) => {
@@ -100,7 +112,7 @@ export function eventsAfter(database: DatabaseSync): (count: number) => Iterable
   };
 }
 
-/** One event, with the hash of the one before it. */
+/** Returns a function that fetches one event with the hash of the preceding one. */
 export function linkedRowAt(database: DatabaseSync): (sequence: number) => LinkedRow | undefined {
   const select = database.prepare(
     `SELECT this.sequence, this.event, this.hash, before.hash AS previousHash
@@ -110,7 +122,7 @@ export function linkedRowAt(database: DatabaseSync): (sequence: number) => Linke
   return (sequence) => select.get(sequence) as LinkedRow | undefined;
 }
 
-/** The head as the database tells it; `damaged` when it is not one, or cannot be read. */
+/** Reads the head row. Returns `damaged` if it is invalid or unreadable. */
 export function readHeadRow(database: DatabaseSync): ChainHead | 'damaged' {
   try {
     const rows = database.prepare('SELECT count, hash FROM head').all();

@@ -1,6 +1,7 @@
 /**
- * Whether the journal takes what it is given. A node that cannot record is given no work, and would never learn that there is room
- * again: so it tries once a second, and the record of that try says from when to when nothing was written.
+ * Tracks whether the journal is writable. A node with an unwritable journal gets no work, so it
+ * would never notice a recovery. It therefore tries a write every second, and that event records
+ * the start and end of the outage.
  */
 import type { Clock, Journal, JournalEvent, Timers } from '../../contracts/index.ts';
 
@@ -8,11 +9,11 @@ const AGAIN_MS = 1_000;
 
 export interface WatchedJournal {
   readonly journal: Journal;
-  /** Why the last write failed; undefined: it did not. */
+  /** Returns why the last write failed, or undefined if it succeeded. */
   readonly problem: () => string | undefined;
 }
 
-/** Notices when a journal takes nothing any more, and when it does again. */
+/** Wraps a journal to detect when it stops accepting writes and when it recovers. */
 export function watchJournal(
   journal: Journal,
   { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
@@ -48,8 +49,9 @@ export function watchJournal(
 const DAMAGE = 'damage';
 
 /**
- * What the journal has lost, until it is seen to: the node may end before, and its next life finds nothing wrong. `found`: at this opening. Undefined:
- * nothing is lost.
+ * Records newly `found` damage and returns the reason for any unresolved damage. The record is
+ * needed because the node may restart before it has handled the loss, and the repaired journal then
+ * looks intact.
  */
 export async function damageIn(journal: Journal, found?: string): Promise<string | undefined> {
   const past = await journal.read(DAMAGE);
@@ -59,7 +61,7 @@ export async function damageIn(journal: Journal, found?: string): Promise<string
   return found ?? reason;
 }
 
-/** Nothing goes on any more that the journal may have forgotten. */
+/** Marks the damage as resolved: no work that the journal may have lost is still in progress. */
 export const settleDamage = (journal: Journal): Promise<unknown> => say(journal, null);
 
 const say = (journal: Journal, body: JournalEvent['body']): Promise<unknown> =>

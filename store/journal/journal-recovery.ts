@@ -1,4 +1,4 @@
-/** Making a journal file: a new one, or one that holds the verified events of a damaged one. */
+/** Creates journal files, either empty or from the verified events of a damaged journal. */
 import fs from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { invariant } from '../../contracts/index.ts';
@@ -16,8 +16,10 @@ import { eventsAfter, INSERT_EVENT, JOURNAL_SHAPE, WRITE_HEAD } from './journal-
 import { StreamIndex } from './stream-index.ts';
 
 /**
- * Creates an empty journal where there was none. The head file comes first, so that a database always has one.
- * @returns the damage when the database is gone but something speaks of it  @throws what the file system or SQLite threw
+ * Creates an empty journal if none exists. The head file is written first, so that a database
+ * always has one.
+ * @returns damage if the database is missing but its head file or log shows that it existed
+ * @throws SQLite and file system errors
  */
 export function createIfMissing(file: string): Damage | undefined {
   if (fs.existsSync(file)) return undefined;
@@ -33,8 +35,8 @@ export function createIfMissing(file: string): Damage | undefined {
 }
 
 /**
- * Sets the damaged files aside and puts a new journal in their place that holds exactly the events before the damage, each
- * verified once more as it is copied. `source`: where they can be read.
+ * Quarantines the damaged files and replaces them with a journal of exactly the events before the
+ * damage. The events are read from `source` and verified again as they are copied.
  */
 export function keepPrefix(file: string, { sequence, reason }: Damage, source = file): Recovered {
   let head = GENESIS;
@@ -46,8 +48,9 @@ export function keepPrefix(file: string, { sequence, reason }: Damage, source = 
 }
 
 /**
- * SQLite reads nothing of a file that is shorter than it says: a copy that is made as long again gives what stands before the end.
- * Undefined: the file is not cut short. https://sqlite.org/fileformat.html
+ * SQLite reads nothing from a file that is shorter than its header says. This pads a copy to the
+ * full length, so that the remaining pages can be read. Returns undefined if the file is not
+ * truncated. https://sqlite.org/fileformat.html
  */
 export function copyIfCut(file: string): string | undefined {
   const { size = 0 } = fs.statSync(file, { throwIfNoEntry: false }) ?? {};
@@ -58,7 +61,7 @@ export function copyIfCut(file: string): string | undefined {
   fs.closeSync(descriptor);
   const pageBytes = header.readUInt16BE(16);
   const bytes = (pageBytes === 1 ? 65_536 : pageBytes) * header.readUInt32BE(28);
-  // A header that was changed may say anything.
+  // A corrupt header may claim any size.
   if (size >= bytes || bytes > size * 2) return undefined;
   const copy = `${file}.whole`;
   removeCopy(copy);
@@ -73,7 +76,7 @@ export function removeCopy(copy: string): void {
   for (const suffix of ['', ...COMPANIONS]) fs.rmSync(copy + suffix, { force: true });
 }
 
-/** Under its provisional name. */
+/** Creates the journal under its temporary name. */
 function createJournal(file: string, fill: (database: DatabaseSync) => ChainHead): void {
   removeUnfinished(file);
   createDatabase(newFileOf(file), JOURNAL_SHAPE, (database) => {
@@ -88,7 +91,7 @@ function copyEvents(from: string, to: DatabaseSync, count: number): ChainHead {
   const verifier = chainVerifier(new StreamIndex(), []);
   for (const row of eventsAfter(source)(0)) {
     const damage = verifier.accept(row);
-    invariant(!damage, 'events that were verified a moment ago verify again');
+    invariant(!damage, 'events that were just verified still verify');
     insert.run(row.sequence as number, row.event as string, row.hash as string);
     if (verifier.head().count === count) break;
   }

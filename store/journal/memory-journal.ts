@@ -1,6 +1,7 @@
 /**
- * The journal in memory: the port's body for tests, for the simulator, and for a node that is told to keep nothing. Same
- * chain, same limits and same refusals as the one on disk; a receipt says `memory`, since the process takes it along.
+ * The in-memory journal, for tests, the simulator and nodes without a data directory. It has the
+ * same hash chain, limits and errors as the SQLite journal. Its append receipts report the
+ * durability `memory`.
  */
 import { type Clock, failure, type Journal, type Result, success } from '../../contracts/index.ts';
 import { chainVerifier } from './chain-verifier.ts';
@@ -21,14 +22,16 @@ interface Row {
 
 export interface MemoryJournalOptions {
   readonly clock: Clock;
-  /** Events held before appends are refused with JOURNAL_UNAVAILABLE. Default 1,000,000. */
+  /**
+   * The capacity in events, beyond which appends fail with JOURNAL_UNAVAILABLE. Default: 1,000,000.
+   */
   readonly eventsMax?: number;
 }
 
-/** What the tables of a database hold for the journal on disk. */
+/** The in-memory equivalent of the SQLite journal's tables. */
 function memoryRows() {
   const rows = new Map<number, Row>();
-  /** Stretches of forgotten events, from their first to their last. */
+  /** Maps the first sequence of each deleted range to its last. */
   const gaps = new Map<number, number>();
   const sum = { bytes: 0 };
   let last = 0;
@@ -50,7 +53,7 @@ function memoryRows() {
         if (row) yield row;
       }
     },
-    /** One row stands for all that follow each other. */
+    /** Adjacent deleted events share one tombstone row. */
     forget: (sequence: number): void => {
       const from = forgottenFrom(rows.get(sequence - 1)?.event) ?? sequence;
       const to = gaps.get(sequence + 1) ?? sequence;
@@ -64,7 +67,7 @@ function memoryRows() {
   };
 }
 
-/** A journal that ends with its process. */
+/** Creates a journal that is lost when the process exits. */
 export function memoryJournal(options: MemoryJournalOptions): Journal {
   const { clock, eventsMax = JOURNAL_BOUNDS.memoryEvents } = options;
   const index = new StreamIndex();
@@ -75,18 +78,18 @@ export function memoryJournal(options: MemoryJournalOptions): Journal {
 
   return {
     append: async (stream, events, appendOptions) => {
-      if (closed) return unavailable('it is closed');
+      if (closed) return unavailable('the journal is closed');
       const accepted = acceptAppend(stream, events, appendOptions);
       if (!accepted.ok) return accepted;
       if (index.events + accepted.value.events.length > eventsMax)
-        return unavailable(`a memory journal holds ${eventsMax} events at most`);
+        return unavailable(`an in-memory journal holds at most ${eventsMax} events`);
       const receipt = writer.append(accepted.value, clock.wallMs());
       writer.commit();
       return receipt;
     },
     ...readingOf({ file: FILE, isOpen: () => !closed, rowAt, rowsAfter }, index),
     forget: async (streams) => {
-      if (closed) return unavailable('it is closed');
+      if (closed) return unavailable('the journal is closed');
       for (const stream of streams) {
         const all = { afterStreamSequence: 0, limit: index.lastOf(stream) };
         for (const sequence of index.slice(stream, all)) forget(sequence);
@@ -95,7 +98,7 @@ export function memoryJournal(options: MemoryJournalOptions): Journal {
       return success({ ...sum });
     },
     verify: async () => {
-      if (closed) return unavailable('it is closed');
+      if (closed) return unavailable('the journal is closed');
       const verifier = chainVerifier(new StreamIndex(), [writer.head()]);
       for (const row of rowsAfter(0)) {
         const damage = verifier.accept(row);

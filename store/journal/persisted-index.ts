@@ -1,27 +1,36 @@
-/** Where the events of streams stand, in tables beside them: a row for each stretch of a stream, not one for each event. */
+/**
+ * The on-disk stream index. It has one row for each segment of a stream rather than one for each
+ * event.
+ */
 import type { DatabaseSync } from 'node:sqlite';
 import { speaksOfContent } from '../sqlite/errors.ts';
 import type { ChainHead } from './hash-chain.ts';
 import type { Places, Stretch } from './stream-index.ts';
 
-/** `kept`: up to where they are here; what comes after is found by walking. */
+/**
+ * `places` holds the segments. `kept` holds the last indexed event; later events are found by
+ * scanning.
+ */
 export const PLACES_TABLES = {
   places:
     'CREATE TABLE places (stream TEXT, after INTEGER, sequences TEXT NOT NULL, PRIMARY KEY (stream, after)) STRICT, WITHOUT ROWID',
   kept: 'CREATE TABLE kept (one INTEGER PRIMARY KEY CHECK (one = 1), count INTEGER NOT NULL, hash TEXT NOT NULL) STRICT',
 } as const;
 
-/** Places that outlive the process. Each of its functions throws what SQLite threw. */
+/** A stream index that survives restarts. Every method throws SQLite errors. */
 export interface KeptPlaces extends Places {
-  /** The last event whose place is here; undefined: there is none. */
+  /** Returns the last indexed event, or undefined if the index is empty. */
   readonly head: () => ChainHead | undefined;
   readonly keep: (recent: ReadonlyMap<string, Stretch>, head: ChainHead) => void;
   readonly forget: (stream: string) => void;
-  /** What they say was wrong. */
+  /** Discards the index after it has proved wrong. */
   readonly clear: () => void;
 }
 
-/** Undefined where the tables are missing: all events are judged then. */
+/**
+ * Opens the index. Returns undefined if its tables are missing, in which case all events are
+ * verified on open.
+ */
 export function placesIn(database: DatabaseSync): KeptPlaces | undefined {
   try {
     return keptPlaces(database);

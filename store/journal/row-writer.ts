@@ -1,8 +1,9 @@
 /**
- * Rows of a journal, written and forgotten.
+ * Inserts and deletes journal rows.
  *
- * Inserts events by the 50: one call into SQLite for many rows, instead of one each, makes a full transaction a tenth
- * faster. Rows wait here until there are enough of them or `flush`, which comes before every commit.
+ * Events are inserted 50 at a time, which makes a full transaction 10% faster than one SQLite call
+ * per row. Rows are buffered until the batch is full or `flush` is called, as it is before every
+ * commit.
  */
 import type { DatabaseSync } from 'node:sqlite';
 import { forgottenFrom, forgottenText } from './event-codec.ts';
@@ -14,11 +15,11 @@ const COLUMNS = 3;
 export interface RowWriter {
   readonly add: (sequence: number, text: string, hash: string) => void;
   readonly flush: () => void;
-  /** Forgets what waits, when its transaction is undone. */
+  /** Drops the buffered rows after a rollback. */
   readonly discard: () => void;
 }
 
-/** @throws in each of its functions what SQLite threw; the transaction then has to be rolled back */
+/** Every method throws SQLite errors, after which the transaction must be rolled back. */
 export function rowWriter(database: DatabaseSync): RowWriter {
   const insertOne = database.prepare(INSERT_EVENT);
   const insertMany = database.prepare(INSERT_EVENT + ', (?, ?, ?)'.repeat(ROWS - 1));
@@ -42,7 +43,10 @@ export function rowWriter(database: DatabaseSync): RowWriter {
   };
 }
 
-/** Forgets events. One row stands for all that follow each other. @throws what SQLite threw; the transaction then has to be rolled back */
+/**
+ * Returns a function that deletes events. Adjacent deleted events share one tombstone row. It
+ * throws SQLite errors, after which the transaction must be rolled back.
+ */
 export function rowEraser(database: DatabaseSync): (sequences: readonly number[]) => void {
   const select = 'SELECT sequence, substr(event, 1, 17) AS event FROM events WHERE sequence';
   const at = database.prepare(`${select} = ?`);

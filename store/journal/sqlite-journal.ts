@@ -1,14 +1,17 @@
 /**
- * The journal on disk: one SQLite database, hash-chained, opened by one process. A receipt says `fsynced`, and means it: an append settles when
- * the write-ahead log with its transaction is on the disk, which this thread does not wait for.
+ * The on-disk journal: one hash-chained SQLite database, owned by one process. An append settles
+ * once its write-ahead log entry is fsynced, which does not block this thread.
  *
- * Opening verifies the hashes and sequences of the last events, `verify` those of all (about 300,000 small events a second), and reading
- * verifies what it returns. That finds flipped bits, lost, added and reordered events, a torn tail, a cut log and a file that is no journal. What a
- * local chain cannot find: all files replaced by an older copy of them, and a history rewritten by someone who can compute
- * SHA-256. Both need a witness elsewhere, such as a replica or a signed head.
+ * Opening verifies the recent events, `verify` checks all of them (about 300,000 small events per
+ * second), and reads verify what they return. This detects flipped bits, lost, added and reordered
+ * events, a torn tail, a truncated log and a file that is not a journal.
  *
- *     <file>  <file>-wal   SQLite's        <file>-head   how far it had come (head-file.ts)
- *     <file>.damaged-<sequence>            what was set aside (set-aside.ts)
+ * A local chain cannot detect that all files were replaced by an older copy, or that someone
+ * rewrote the history and recomputed the hashes. Both need an external witness, such as a replica
+ * or a signed head.
+ *
+ * Beside SQLite's own files are `<file>-head` (head-file.ts) and, after a recovery,
+ * `<file>.damaged-<sequence>` (quarantine.ts).
  */
 import fs from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
@@ -45,28 +48,29 @@ import { rowEraser, rowWriter } from './row-writer.ts';
 import type { StreamIndex } from './stream-index.ts';
 
 export interface SqliteJournalOptions {
-  /** Made when it does not exist; its folder must. */
+  /** The file is created if it does not exist. Its directory must exist. */
   readonly file: string;
   readonly clock: Clock;
   readonly timers: Timers;
   /**
-   * `fail` (default): a damaged journal is not opened and not touched. `keep-prefix`: its files are renamed and a new
-   * journal takes their place, with the events before the damage.
+   * With `fail` (the default), a damaged journal is neither opened nor modified. With
+   * `keep-prefix`, it is quarantined and replaced by a journal of the events before the damage.
    */
   readonly onDamage?: 'fail' | 'keep-prefix';
-  /** Of a durable journal. */
+  /** See `DurableJournalOptions.recentEvents`. */
   readonly recentEvents?: number;
 }
 
-/** A journal on the disk. */
+/** A journal stored in SQLite. */
 export interface SqliteJournal extends Journal {
-  /** There when opening met damage, or an earlier opening was interrupted while it dealt with damage. */
+  /** Set if this open recovered from damage or completed an interrupted recovery. */
   readonly recovered?: Recovered;
 }
 
 /**
- * Opens, verifies and if asked recovers. Failures: JOURNAL_CORRUPT with the file, the first bad sequence and the reason;
- * JOURNAL_UNAVAILABLE when the file cannot be read or written, or another process has it. Never rejects.
+ * Opens and verifies a journal, and recovers it if requested. Never rejects. Fails with
+ * JOURNAL_CORRUPT, naming the first bad sequence, or with JOURNAL_UNAVAILABLE if the file is
+ * inaccessible or another process has it open.
  */
 export async function openSqliteJournal(
   options: SqliteJournalOptions,
@@ -91,7 +95,7 @@ export async function openSqliteJournal(
   }
 }
 
-/** Where trust ends in a file that is cut short. */
+/** Finds the first damaged sequence in the padded copy of a truncated file. */
 async function damageIn(copy: string, { reason }: Damage, timers: Timers): Promise<Damage> {
   const judged = await judgeJournal(copy, timers, { isAll: true });
   return { sequence: judged.kind === 'damaged' ? judged.damage.sequence : 1, reason };
@@ -102,7 +106,7 @@ async function judgeFile(file: string, timers: Timers): Promise<Judgement> {
   return damage ? { kind: 'damaged', damage } : judgeJournal(file, timers);
 }
 
-/** @throws what SQLite or the file system threw, with nothing left open */
+/** @throws SQLite and file system errors, leaving nothing open */
 function startJournal(
   options: SqliteJournalOptions,
   verified: { readonly head: ChainHead; readonly index: StreamIndex },
@@ -111,7 +115,7 @@ function startJournal(
   try {
     const head = readHeadRow(database);
     if (head === 'damaged' || head.hash !== verified.head.hash)
-      throw new Error('another process wrote to it while it was opened');
+      throw new Error('another process wrote to the journal while it was being opened');
     bringUpToDate(database);
     const store = sqliteEventStore(database, options.file, openHeadFile(options.file));
     const { head: end, index } = verified;
@@ -123,12 +127,12 @@ function startJournal(
   }
 }
 
-/** The rows and the head in one database; the head once more in a file. */
+/** Stores the rows and the head in one database, and a copy of the head in the head file. */
 function sqliteEventStore(database: DatabaseSync, file: string, headFile: HeadFile): EventStore {
   const rows = rowWriter(database);
   const { begin, commit, rollback } = sqliteTransactions(database);
   const log = logFile(file);
-  // Commits only write to the log, and `flush` brings that to the disk.
+  // Commits only write to the log. `flush` fsyncs it.
   database.exec('PRAGMA synchronous = NORMAL');
   const writeHead = database.prepare(WRITE_HEAD);
   return {
@@ -166,7 +170,10 @@ function sqliteEventStore(database: DatabaseSync, file: string, headFile: HeadFi
   };
 }
 
-/** The write-ahead log of a database: there from its first commit on, and the same file while the database is open. */
+/**
+ * Fsyncs the write-ahead log, which exists from the first commit and stays the same file while the
+ * database is open.
+ */
 function logFile(file: string): {
   readonly flush: () => Promise<void>;
   readonly close: () => void;
@@ -176,7 +183,7 @@ function logFile(file: string): {
     flush: async () => {
       await meetSlowDisk();
       if (descriptor === undefined) {
-        // A commit of nothing has made none.
+        // An empty commit creates no log.
         if (!fs.existsSync(`${file}-wal`)) return;
         descriptor = fs.openSync(`${file}-wal`, 'r');
         syncFolder(file);

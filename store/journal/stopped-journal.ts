@@ -1,4 +1,4 @@
-/** Reads the journal of a node that does not run, where it lies: nothing is made, moved or kept locked. */
+/** Reads the journal of a stopped node in place. Nothing is created, moved or left locked. */
 import fs from 'node:fs';
 import { failure, type Result, success, type Timers } from '../../contracts/index.ts';
 import { openUntouched } from '../sqlite/database-file.ts';
@@ -11,7 +11,10 @@ export interface StoppedJournal extends JournalReading {
   readonly close: () => void;
 }
 
-/** Undefined: there is none. Failures: JOURNAL_CORRUPT; JOURNAL_UNAVAILABLE, also while a process writes it. */
+/**
+ * Returns undefined if there is no journal. Fails with JOURNAL_CORRUPT, or with
+ * JOURNAL_UNAVAILABLE, for example while a process is writing it.
+ */
 export async function openStoppedJournal(
   file: string,
   timers: Timers,
@@ -47,7 +50,7 @@ export async function openStoppedJournal(
     tidy();
     if (isBusy(thrown))
       return unavailable(
-        `a process that answers no command, as a \`skein run\` by itself, has ${file}`,
+        `${file} is locked by a process that does not accept commands, such as a standalone \`skein run\``,
       );
     return notOpened(thrown);
   }

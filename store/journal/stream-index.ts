@@ -1,6 +1,6 @@
 /**
- * Which events belong to which stream. Those of late are held in memory; where the older ones stand, the disk says, so that neither the memory
- * of a journal nor its opening grows with what it holds.
+ * Maps streams to their events. Recent events are indexed in memory and older ones on disk, so
+ * neither memory use nor the time to open grows with the journal.
  */
 import { invariant } from '../../contracts/index.ts';
 
@@ -9,19 +9,19 @@ export interface Range {
   readonly limit: number;
 }
 
-/** Where the events of streams stand. */
+/** Looks up the global sequences of a stream's events. */
 export interface Places {
-  /** Stream sequence of the last event; 0 for a stream that does not exist. */
+  /** Returns the stream sequence of the last event, or 0 if the stream does not exist. */
   readonly lastOf: (stream: string) => number;
-  /** Global sequences of the events after `afterStreamSequence`, at most `limit`. */
+  /** Returns the global sequences of at most `limit` events after `afterStreamSequence`. */
   readonly slice: (stream: string, range: Range) => readonly number[];
 }
 
-/** Events of one stream that follow each other. */
+/** Consecutive events of one stream. */
 export interface Stretch {
-  /** Stream sequence of the event before them. */
+  /** The stream sequence of the event before the segment. */
   readonly after: number;
-  /** Their global sequences. */
+  /** The global sequences of the events. */
   readonly sequences: readonly number[];
 }
 
@@ -34,12 +34,12 @@ export class StreamIndex implements Places {
     this.#older = older;
   }
 
-  /** It knows of all events by itself. */
+  /** Whether the in-memory index covers all events. */
   get isWhole(): boolean {
     return this.#older === undefined;
   }
 
-  /** Events that are held in memory. */
+  /** The number of events indexed in memory. */
   get events(): number {
     return this.#events;
   }
@@ -70,7 +70,7 @@ export class StreamIndex implements Places {
       recent = { after: this.lastOf(stream), sequences: [] };
       this.#recent.set(stream, recent);
     }
-    invariant(sequence > (recent.sequences.at(-1) ?? 0), 'a stream grows at its end');
+    invariant(sequence > (recent.sequences.at(-1) ?? 0), "a stream's sequences increase");
     recent.sequences.push(sequence);
     this.#events++;
   }
@@ -80,7 +80,7 @@ export class StreamIndex implements Places {
     this.#recent.delete(stream);
   }
 
-  /** The same in memory, over another reading of the disk. */
+  /** Returns an index with the same recent events over another persisted index. */
   over(older: Places | undefined): StreamIndex {
     const index = new StreamIndex(older);
     for (const [stream, recent] of this.#recent) index.#recent.set(stream, recent);
@@ -88,7 +88,7 @@ export class StreamIndex implements Places {
     return index;
   }
 
-  /** The disk has them now. */
+  /** Drops the recent events once they are in the persisted index. */
   clear(): void {
     this.#recent.clear();
     this.#events = 0;

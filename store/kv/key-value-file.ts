@@ -1,6 +1,6 @@
 /**
- * The tables of a key-value store in SQLite; the judgement of such a file, which changes nothing; and making one, empty or
- * from what can still be read of a damaged one.
+ * The SQLite schema of a key-value store, its read-only integrity check, and the creation of a
+ * file, either empty or from the readable entries of a damaged one.
  */
 import { hash } from 'node:crypto';
 import fs from 'node:fs';
@@ -38,10 +38,13 @@ const KEY_VALUE_SHAPE: DatabaseShape = {
   },
 };
 
-/** A row as the storage gives it; a damaged file can give anything. */
+/** A row as the storage returns it. A damaged file can contain anything. */
 export type Row = Readonly<Record<string, unknown>>;
 
-/** Each row carries the hash of its columns: a change of any of them shows, and so does a row that took another's key. */
+/**
+ * Each row stores a hash of its columns, which reveals a changed column or a row stored under the
+ * wrong key.
+ */
 const rowHash = (...columns: readonly (string | number | null)[]): string =>
   hash('sha256', JSON.stringify(columns));
 
@@ -60,13 +63,13 @@ export function spaceWriter(database: DatabaseSync): (space: string, facts: Spac
   };
 }
 
-/** The entry of a row, or undefined when the row is not what was written. */
+/** Returns the entry of a row, or undefined if the row fails its checksum. */
 export function verifiedEntry({ space, key }: KeyPlace, row: Row): StoredEntry | undefined {
   const { value, revision, hash: found } = row;
   if (value !== null && typeof value !== 'string') return undefined;
   if (typeof revision !== 'number' || rowHash(space, key, value, revision) !== found)
     return undefined;
-  // A value that expires has the time before its JSON, which never begins with an @.
+  // An expiring value is prefixed with `@<time>`. JSON never starts with `@`.
   const [, expiresAt, text = value] = /^@(\d+(?:\.\d+)?) (.*)$/s.exec(value ?? '') ?? [];
   return {
     text: text ?? undefined,
@@ -75,7 +78,7 @@ export function verifiedEntry({ space, key }: KeyPlace, row: Row): StoredEntry |
   };
 }
 
-/** The facts of a row, or undefined when the row is not what was written. */
+/** Returns the counters of a space, or undefined if the row fails its checksum. */
 export function verifiedFacts(space: string, row: Row): SpaceFacts | undefined {
   const { live, deleted, floor, hash: found } = row;
   if (typeof live !== 'number' || typeof deleted !== 'number' || typeof floor !== 'number')
@@ -83,7 +86,10 @@ export function verifiedFacts(space: string, row: Row): SpaceFacts | undefined {
   return rowHash(space, live, deleted, floor) === found ? { live, deleted, floor } : undefined;
 }
 
-/** @returns the first damage, entries counted in key order  @throws what SQLite threw when it is not about the content */
+/**
+ * Returns the first damage, with entries numbered in key order.
+ * @throws SQLite errors that do not indicate corruption
+ */
 export function judgeKeyValue(file: string, isUntouched = false): Damage | undefined {
   const counts = new Map<string, SpaceFacts>();
   let sequence = 1;
@@ -92,7 +98,8 @@ export function judgeKeyValue(file: string, isUntouched = false): Damage | undef
     refuseLater(database, KEY_VALUE_SHAPE);
     database.exec('BEGIN');
     for (const { place, entry } of entriesOf(database)) {
-      if (!entry) return { sequence, reason: `an entry of ${place.space} is not what was written` };
+      if (!entry)
+        return { sequence, reason: `an entry of ${place.space} does not match its checksum` };
       count(counts, place.space, entry);
       sequence += 1;
     }
@@ -107,8 +114,8 @@ export function judgeKeyValue(file: string, isUntouched = false): Damage | undef
 }
 
 /**
- * Sets the damaged file aside and puts one in its place with every entry that can be read and verified. Entries have no
- * chain: what is lost is lost without a trace, and the key of a lost entry may be given its revisions a second time.
+ * Quarantines the damaged file and replaces it with one that holds every entry that still verifies.
+ * Entries are not chained, so a lost entry leaves no trace and its key may reuse revisions.
  */
 export function keepReadable(file: string, damage: Damage): Recovered {
   createKeyValue(file, (target) => {
@@ -131,7 +138,10 @@ export function keepReadable(file: string, damage: Damage): Recovered {
   return replaceDamaged(file, damage);
 }
 
-/** @returns the damage when the database is gone but its log is there: SQLite would apply that log to a new database */
+/**
+ * Creates an empty store if none exists. Returns damage if only the write-ahead log remains,
+ * because SQLite would apply that log to a new database.
+ */
 export function createIfMissing(file: string): Damage | undefined {
   if (fs.existsSync(file)) return undefined;
   if (fs.existsSync(`${file}-wal`)) return { sequence: 1, reason: 'the database file is missing' };
@@ -141,13 +151,16 @@ export function createIfMissing(file: string): Damage | undefined {
   return undefined;
 }
 
-/** A key that exists, as its file has it. */
+/** A live key as it is stored in the file. */
 export interface StoredKeyValue extends KeyPlace {
   readonly value: Json;
   readonly revision: number;
 }
 
-/** Reads all keys of a store that is closed, or that this process has open. @throws what SQLite threw, and for a damaged entry */
+/**
+ * Reads all keys of a store that is closed or open in this process.
+ * @throws SQLite errors, or an Error for a damaged entry
+ */
 export function readKeyValueFile(file: string): readonly StoredKeyValue[] {
   const writer = writerOf(file);
   using reader = writer ? undefined : openUntouched(file);
@@ -158,7 +171,7 @@ export function readKeyValueFile(file: string): readonly StoredKeyValue[] {
   });
 }
 
-/** Under its provisional name. */
+/** Creates the store under its temporary name. */
 function createKeyValue(file: string, fill: (database: DatabaseSync) => void): void {
   removeUnfinished(file);
   createDatabase(newFileOf(file), KEY_VALUE_SHAPE, fill);
@@ -173,7 +186,10 @@ function* entriesOf(
   }
 }
 
-/** The floor of a counted space is its highest revision: enough when the deleted keys below it may have been lost. */
+/**
+ * Sets the floor of a recounted space to its highest revision, which is safe even if deleted keys
+ * below it were lost.
+ */
 function count(counts: Map<string, SpaceFacts>, space: string, entry: StoredEntry): void {
   const { live, deleted, floor } = counts.get(space) ?? NEW_SPACE;
   const exists = entry.text !== undefined;
@@ -194,8 +210,8 @@ function wrongFacts(
     const { live, deleted } = counts.get(space) ?? NEW_SPACE;
     const facts = verifiedFacts(space, row);
     if (facts?.live !== live || facts.deleted !== deleted)
-      return `the counts of ${space} do not fit its entries`;
+      return `the counters of ${space} do not match its entries`;
     spaces.delete(space);
   }
-  return spaces.size === 0 ? undefined : `the counts of ${[...spaces][0]} are missing`;
+  return spaces.size === 0 ? undefined : `the counters of ${[...spaces][0]} are missing`;
 }

@@ -1,10 +1,10 @@
 /**
- * The rules of the key-value store, without its storage: bounds, revisions, compare-and-set. Pure. Both bodies of the port
- * ask here, so they decide alike.
+ * The storage-independent rules of the key-value store: limits, revisions and compare-and-set. All
+ * implementations use them, so they behave alike.
  *
- * A deleted key keeps its revision, so that a writer who saw the key before cannot mistake its successor for it. To bound
- * that memory, a space forgets its deleted keys when it has `kvKeysPerTenant` of them; from then on each key that it does
- * not know begins above the highest revision that was forgotten (the floor).
+ * A deleted key keeps its revision as a tombstone, so that a writer cannot mistake a recreated key
+ * for the one it read. A space purges its tombstones when it has `kvKeysPerTenant` of them. Unknown
+ * keys then start above the highest purged revision, the floor.
  */
 import {
   checkedCanonicalJson,
@@ -17,22 +17,25 @@ import {
 } from '../../contracts/index.ts';
 import { invalid, isStreamName } from '../journal/event-limits.ts';
 
-/** `text` is the value's canonical JSON, undefined once the key is deleted. */
+/** `text` is the value's canonical JSON, or undefined for a tombstone. */
 export interface StoredEntry {
   readonly text: string | undefined;
   readonly revision: number;
-  /** By the wall clock. From then on the key counts as deleted, though it takes its place until somebody needs it. */
+  /**
+   * The wall-clock time from which the key counts as deleted. It occupies a slot until a new key
+   * needs one.
+   */
   readonly expiresAtMs?: number | undefined;
 }
 
 export const isExpired = (nowMs: number, entry: Pick<StoredEntry, 'expiresAtMs'>): boolean =>
   entry.expiresAtMs !== undefined && entry.expiresAtMs <= nowMs;
 
-/** The value of a key that exists now, as text. */
+/** Returns the value's JSON text, or undefined if the key is deleted or expired. */
 export const textAt = (nowMs: number, entry: StoredEntry | undefined): string | undefined =>
   entry && !isExpired(nowMs, entry) ? entry.text : undefined;
 
-/** What is known of a space: keys that exist, deleted keys remembered, and the floor of revisions. */
+/** The counters of a space: live keys, tombstones, and the revision floor. */
 export interface SpaceFacts {
   readonly live: number;
   readonly deleted: number;
@@ -48,19 +51,22 @@ export interface KeyPlace {
   readonly key: string;
 }
 
-/** A write decided: the entry and the facts to store. */
+/** The entry and the counters that an accepted write stores. */
 export interface KeyWrite {
   readonly entry: StoredEntry;
   readonly facts: SpaceFacts;
 }
 
-/** Space: as a stream name. Key: 1 to `kvKeyBytes` bytes of well-formed text. */
+/**
+ * Validates that the space is a valid stream name and the key is 1 to `kvKeyBytes` bytes of
+ * well-formed text.
+ */
 export function acceptPlace({ space, key }: KeyPlace): Result<undefined> {
   if (!isStreamName(space))
     return invalid(
       'space',
       space,
-      'a letter or digit, then up to 199 of letters, digits and . _ / -',
+      'a letter or digit followed by up to 199 letters, digits or any of . _ / -',
     );
   const isKey = typeof key === 'string' && key.length > 0 && key.isWellFormed();
   if (!isKey || Buffer.byteLength(key) > LIMITS.kvKeyBytes)
@@ -73,7 +79,7 @@ export interface ListOptions {
   readonly limit?: number;
 }
 
-/** Space as for a key; `limit` 1 to 1,000. @returns the options with their defaults. */
+/** Validates a list request, whose `limit` is 1 to 1,000, and fills in the defaults. */
 export function acceptList(
   space: string,
   options: ListOptions = {},
@@ -82,18 +88,18 @@ export function acceptList(
   const accepted = acceptPlace({ space, key: prefix === '' ? '-' : prefix });
   if (!accepted.ok) return accepted;
   if (!Number.isInteger(limit) || limit < 1 || limit > LIST_MAX)
-    return invalid('limit', limit, `a whole number from 1 to ${LIST_MAX}`);
+    return invalid('limit', limit, `an integer from 1 to ${LIST_MAX}`);
   return success({ prefix, limit });
 }
 
-/** @returns the canonical text of the value */
+/** Validates a put and returns the value's canonical JSON. */
 export function acceptPut(place: KeyPlace, value: Json, options: PutOptions = {}): Result<string> {
   const accepted = acceptPlace(place);
   if (!accepted.ok) return accepted;
   const { expectedRevision = 0, expiresInMs = 1 } = options;
   if (!(Number.isSafeInteger(expectedRevision) && expectedRevision >= 0))
-    return invalid('expectedRevision', expectedRevision, 'an integer from 0');
-  if (!isExpiry(expiresInMs)) return invalid('expiresInMs', expiresInMs, 'an integer from 1');
+    return invalid('expectedRevision', expectedRevision, 'a non-negative integer');
+  if (!isExpiry(expiresInMs)) return invalid('expiresInMs', expiresInMs, 'a positive integer');
   const text = checkedCanonicalJson(value, 'value');
   if (!text.ok) return text;
   const bytes = Buffer.byteLength(text.value);
@@ -105,11 +111,13 @@ export function acceptPut(place: KeyPlace, value: Json, options: PutOptions = {}
   });
 }
 
-/** Is it a time after which a key may go? */
 const isExpiry = (expiresInMs: unknown): expiresInMs is number =>
   Number.isSafeInteger(expiresInMs) && Number(expiresInMs) >= 1;
 
-/** Decides a put: the next revision, or JOURNAL_CONFLICT, or ARGUMENT_INVALID when the space is full. */
+/**
+ * Computes the result of a put. Fails with JOURNAL_CONFLICT, or with ARGUMENT_INVALID if the space
+ * is full.
+ */
 export function decidePut(
   place: KeyPlace,
   text: string,
@@ -150,7 +158,7 @@ export function decidePut(
   });
 }
 
-/** Decides a delete; undefined when there is nothing to delete. */
+/** Computes the result of a delete, or returns undefined if there is nothing to delete. */
 export function decideDelete(
   entry: StoredEntry | undefined,
   facts: SpaceFacts,
@@ -162,13 +170,15 @@ export function decideDelete(
   };
 }
 
-/** Does a new key need the place of one that has expired? */
+/** Whether a new key fits only after an expired key is evicted. */
 export const isFull = (facts: SpaceFacts): boolean => facts.live >= LIMITS.kvKeysPerTenant;
 
-/** Are there so many deleted keys that the space has to forget them? */
+/** Whether the space has so many tombstones that it must purge them. */
 export const mustForget = (facts: SpaceFacts): boolean => facts.deleted >= LIMITS.kvKeysPerTenant;
 
-/** The facts once the deleted keys, the highest at `revisionMax`, are forgotten. */
+/**
+ * Returns the counters after a purge of the tombstones, whose highest revision is `revisionMax`.
+ */
 export const forgotten = (facts: SpaceFacts, revisionMax: number): SpaceFacts => ({
   ...facts,
   deleted: 0,

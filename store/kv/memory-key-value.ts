@@ -1,4 +1,4 @@
-/** The key-value store in memory: the port's body for tests, for the simulator, and for a node that keeps nothing. */
+/** The in-memory key-value store, for tests, the simulator and nodes without a data directory. */
 import { type Clock, failure, type KeyValue, type Result, success } from '../../contracts/index.ts';
 import {
   acceptList,
@@ -22,12 +22,12 @@ interface Space {
   readonly entries: Map<string, StoredEntry>;
 }
 
-/** A key-value store that ends with its process. */
+/** Creates a key-value store that is lost when the process exits. */
 export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
   const spaces = new Map<string, Space>();
   let closed = false;
   const unavailable = (): Result<never> =>
-    failure('JOURNAL_UNAVAILABLE', { reason: 'it is closed' });
+    failure('JOURNAL_UNAVAILABLE', { reason: 'the key-value store is closed' });
 
   const store = (name: string, key: string, { entry, facts }: KeyWrite): void => {
     const space = spaces.get(name) ?? { facts, entries: new Map<string, StoredEntry>() };
@@ -36,7 +36,7 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
     space.facts = mustForget(facts) ? forgotten(facts, forgetDeleted(space.entries)) : facts;
   };
 
-  /** A new key takes the place of those that have expired. */
+  /** Evicts the expired keys of a full space. */
   const makeRoom = (name: string): void => {
     const space = spaces.get(name);
     if (!space || !isFull(space.facts)) return;
@@ -98,7 +98,7 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
   };
 }
 
-/** @returns the highest revision among what was forgotten */
+/** Removes the tombstones and returns their highest revision. */
 function forgetDeleted(entries: Map<string, StoredEntry>): number {
   let revisionMax = 0;
   for (const [key, { text, revision }] of entries) {

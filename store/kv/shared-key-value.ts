@@ -1,6 +1,7 @@
 /**
- * The key-value store that the nodes of a cluster have together, over their shared state: a record for each key, under a name that says nothing
- * of the key. The revision of a key is that of its record, so it grows with each write, and by more than one.
+ * The cluster-wide key-value store, built on shared state. Each key is one record under a hashed
+ * name. A key's revision is that of its record, so it increases with each write, possibly by more
+ * than one.
  */
 import { hash } from 'node:crypto';
 import {
@@ -27,7 +28,7 @@ import {
 } from './key-value-rules.ts';
 
 export interface SharedKeyValueOptions {
-  /** Called with the first call, and again until it succeeds. */
+  /** Called on first use, and again on each use until it succeeds. */
   readonly openState: () => Promise<Result<SharedState>>;
   readonly clock: Clock;
 }
@@ -39,24 +40,27 @@ type KeyRecord = {
 };
 
 interface Found {
-  /** Of a key that exists now. */
+  /** This is undefined if the key is missing or expired. */
   readonly record: KeyRecord | undefined;
-  /** 0 where there is none. */
+  /** This is 0 if there is no record. */
   readonly revision: number;
 }
 
-/** A space is counted again after this, since other nodes write to it too. */
+/** A space's keys are recounted after this long, because other nodes write to it too. */
 const COUNTED_FOR_MS = 60_000;
-/** One that is full is not counted for each key that somebody tries. */
+/** A full space is recounted sooner, but not for every rejected key. */
 const FULL_FOR_MS = 5_000;
 const SPACES_COUNTED_MAX = 1_000;
 const AT_ONCE = 64;
 
-/** Values by key, the same for all nodes of a cluster. Failures beside those of the port: STATE_UNAVAILABLE, and those of `openState`. */
+/**
+ * A key-value store shared by all nodes of a cluster. In addition to the errors of `KeyValue`, it
+ * fails with STATE_UNAVAILABLE and the errors of `openState`.
+ */
 export class SharedKeyValue implements KeyValue {
   readonly #options: SharedKeyValueOptions;
   readonly #room: SpaceRoom;
-  /** The last call for each key. */
+  /** The latest pending operation on each key. */
   readonly #underWay = new Map<string, Promise<unknown>>();
   #opening: Promise<Result<SharedState>> | undefined;
   #isClosed = false;
@@ -123,7 +127,7 @@ export class SharedKeyValue implements KeyValue {
     });
   }
 
-  /** Reads the whole space: for people who look what a skill remembers. */
+  /** Reads the whole space. It is meant for operators who inspect a skill's stored data. */
   async list(space: string, options?: ListOptions): Promise<Result<readonly KeyRecord[]>> {
     return this.#do(
       acceptList(space, options),
@@ -150,14 +154,18 @@ export class SharedKeyValue implements KeyValue {
     if (opened?.ok) await opened.value.close();
   }
 
-  /** In the order in which it was called, for each key: nobody has to wait for a write before the next. */
+  /**
+   * Runs the operations on each key in call order, so callers need not await one write before the
+   * next.
+   */
   async #do<A, T>(
     accepted: Result<A>,
     stateKey: string,
     work: (state: SharedState, accepted: A) => Promise<Result<T>>,
   ): Promise<Result<T>> {
     if (!accepted.ok) return accepted;
-    if (this.#isClosed) return failure('JOURNAL_UNAVAILABLE', { reason: 'it is closed' });
+    if (this.#isClosed)
+      return failure('JOURNAL_UNAVAILABLE', { reason: 'the key-value store is closed' });
     const before = this.#underWay.get(stateKey);
     const working = (async () => {
       await before?.catch(() => undefined);
@@ -185,7 +193,7 @@ export class SharedKeyValue implements KeyValue {
   }
 }
 
-/** Holds each space to its number of keys, as far as this node knows: others write too. */
+/** Enforces the key limit of each space. The count is approximate because other nodes write too. */
 class SpaceRoom {
   readonly #clock: Clock;
   readonly #counts = new Map<string, Count>();
@@ -194,7 +202,10 @@ class SpaceRoom {
     this.#clock = clock;
   }
 
-  /** For one key more. Failures: ARGUMENT_INVALID when there is none, those of the state. */
+  /**
+   * Reserves a slot for a new key. Fails with ARGUMENT_INVALID if the space is full, or with a
+   * shared state error.
+   */
   async take(state: SharedState, space: string): Promise<Result<undefined>> {
     const nowMs = this.#clock.monotonicMs();
     let count = this.#counts.get(space);
@@ -216,7 +227,7 @@ class SpaceRoom {
     if (count) count.keys--;
   }
 
-  /** What has expired gives its place. */
+  /** Counts the keys of a space, and deletes the expired ones if it is full. */
   async #count(state: SharedState, space: string): Promise<Result<undefined>> {
     const found = await state.keys(prefixOf(space));
     if (!found.ok) return found;
@@ -251,7 +262,9 @@ const FULL = failure('ARGUMENT_INVALID', {
   expected: `at most ${LIMITS.kvKeysPerTenant} keys in a space`,
 });
 
-/** Names of any length and with any character; and whoever runs the server does not learn them. */
+/**
+ * Hashing allows names of any length and character set, and hides them from the server's operator.
+ */
 const nameOf = (text: string): string => hash('sha256', String(text), 'base64url');
 const prefixOf = (space: string): string => `${nameOf(space)}.`;
 const stateKeyOf = (space: string, key: string): string => prefixOf(space) + nameOf(key);

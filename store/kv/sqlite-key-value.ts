@@ -1,7 +1,7 @@
 /**
- * The key-value store on disk: one SQLite database of its own, opened by one process; a write settles after the fsync of the
- * transaction that all writes of an event-loop turn share. Each row is verified when the store is opened and when it is
- * read. There is no chain: an older copy of a row, put back whole, is not noticed.
+ * The on-disk key-value store: a SQLite database of its own, owned by one process. A write settles
+ * after the fsync of its group commit. Each row is verified on open and on read. Rows are not
+ * chained, so a row replaced by an older copy of itself is not detected.
  */
 import type { DatabaseSync } from 'node:sqlite';
 import { isDeepStrictEqual } from 'node:util';
@@ -48,21 +48,30 @@ import {
 } from './key-value-rules.ts';
 
 export interface SqliteKeyValueOptions {
-  /** Made when it does not exist; its folder must. Not the file of a journal. */
+  /**
+   * The file is created if it does not exist. Its directory must exist, and it must not be a
+   * journal's file.
+   */
   readonly file: string;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** `fail` (default): a damaged store is not opened and not touched. `keep-readable`: see `keepReadable`. */
+  /**
+   * With `fail` (the default), a damaged store is neither opened nor modified. For `keep-readable`,
+   * see `keepReadable`.
+   */
   readonly onDamage?: 'fail' | 'keep-readable';
 }
 
-/** A key-value store on the disk. */
+/** A key-value store in SQLite. */
 export interface SqliteKeyValue extends KeyValue {
-  /** There when opening met damage; `sequence` counts entries in key order. */
+  /** Set if this open recovered from damage. `sequence` numbers the entries in key order. */
   readonly recovered?: Recovered;
-  /** Whether any space that begins with `prefix` has a key. */
+  /** Whether any space whose name starts with `prefix` has a key. */
   readonly hasAny: (prefix: string) => boolean;
-  /** Gives another store what stands in spaces that begin with `prefix`, unless it has such a key, and forgets it here. @returns how many keys */
+  /**
+   * Moves the keys of the spaces that start with `prefix` to another store, without overwriting its
+   * keys. Returns the number of keys.
+   */
   readonly moveTo: (
     other: KeyValue,
     prefix: string,
@@ -70,7 +79,10 @@ export interface SqliteKeyValue extends KeyValue {
   ) => Promise<Result<number>>;
 }
 
-/** Failures: JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE (unreadable, or another process has it). Never rejects. */
+/**
+ * Opens and verifies the store. Never rejects. Fails with JOURNAL_CORRUPT, or with
+ * JOURNAL_UNAVAILABLE if the file is unreadable or another process has it open.
+ */
 export async function openSqliteKeyValue(
   options: SqliteKeyValueOptions,
 ): Promise<Result<SqliteKeyValue>> {
@@ -100,7 +112,7 @@ function storeOver(
     rolledBack: () => undefined,
   });
 
-  /** A damaged row found while it is needed for a write must not undo the writes it shares a transaction with. */
+  /** A write that finds a damaged row must not roll back the other writes of its transaction. */
   const submit = <T>(bytes: number, write: () => Result<T>): Promise<Result<T>> =>
     commits.submit(bytes, () => {
       try {
@@ -116,9 +128,10 @@ function storeOver(
     get: async (space, key) => {
       const accepted = acceptPlace({ space, key });
       if (!accepted.ok) return accepted;
-      if (!database.isOpen) return unavailable('it is closed');
-      // Transactions begin and end within a turn: one that is open now could not be undone, and shows what is not kept.
-      if (database.isTransaction) return unavailable('a failed write could not be undone');
+      if (!database.isOpen) return unavailable('the key-value store is closed');
+      // Transactions are synchronous. One that is still open failed to roll back, and would expose
+      // uncommitted data.
+      if (database.isTransaction) return unavailable('a failed write could not be rolled back');
       try {
         const entry = rows.entry({ space, key });
         const text = textAt(clock.wallMs(), entry);
@@ -156,8 +169,8 @@ function storeOver(
     list: async (space, options) => {
       const accepted = acceptList(space, options);
       if (!accepted.ok) return accepted;
-      if (!database.isOpen) return unavailable('it is closed');
-      if (database.isTransaction) return unavailable('a failed write could not be undone');
+      if (!database.isOpen) return unavailable('the key-value store is closed');
+      if (database.isTransaction) return unavailable('a failed write could not be rolled back');
       try {
         const found: { readonly key: string; readonly value: Json }[] = [];
         for (const [key, { text }] of rows.entries(space, accepted.value, clock.wallMs())) {
@@ -194,7 +207,7 @@ async function moveAll(
       const options = { expectedRevision: 0, ...(leftMs !== undefined && { expiresInMs: leftMs }) };
       if (leftMs === undefined || leftMs > 0) {
         const given = await other.put(space, key, JSON.parse(text), options);
-        // Another node has written the key. This node's value is not in use any more, but it is not destroyed.
+        // Another node has written the key. This node's value is superseded, but it is preserved.
         const isTaken = !given.ok && given.error.code === 'JOURNAL_CONFLICT';
         const kept = isTaken ? await keepDisplaced({ space, key }, text, store, other) : given;
         if (!kept.ok) return kept;
@@ -223,7 +236,7 @@ async function keepDisplaced(
   return kept.ok ? success('displaced') : kept;
 }
 
-/** How a decided write is stored, and how a new key takes the place of those that have expired. */
+/** Stores accepted writes, and evicts the expired keys of a full space. */
 function writesOver(rows: Rows, clock: Clock) {
   const write = ({ space, key }: KeyPlace, { entry, facts }: KeyWrite): void => {
     rows.writeEntry({ space, key }, entry);
@@ -243,27 +256,33 @@ function writesOver(rows: Rows, clock: Clock) {
 
 class DamagedRow extends Error {}
 
-/** Rows have no sequence of their own: 0 stands for "while it was in use". */
+/** Rows have no sequence, so 0 marks damage found while the store was open. */
 const corrupt = (file: string, { message }: DamagedRow): Result<never> =>
   failure('JOURNAL_CORRUPT', { file, sequence: 0, reason: message });
 
 interface Rows {
-  /** Keys that exist, by their bytes, each verified. @throws DamagedRow */
+  /**
+   * Returns the verified live entries in byte order of their keys.
+   * @throws DamagedRow
+   */
   readonly entries: (
     space: string,
     options: { readonly prefix: string; readonly limit: number },
     nowMs: number,
   ) => readonly (readonly [string, StoredEntry])[];
-  /** Of spaces that begin with `prefix`; those that cannot be read are left. */
+  /** Returns a batch of entries from the spaces that start with `prefix`, skipping damaged ones. */
   readonly some: (prefix: string) => readonly (readonly [KeyPlace, StoredEntry])[];
-  /** @throws DamagedRow, as does `facts` */
+  /** @throws DamagedRow, as does `counters` */
   readonly entry: (place: KeyPlace) => StoredEntry | undefined;
   readonly facts: (space: string) => SpaceFacts;
-  /** When keys of a space expire, or have expired. The first call reads the space, the next ones know. */
+  /**
+   * Returns the expiry times of a space's keys. The first call reads the space, and later calls use
+   * a cache.
+   */
   readonly expiries: (space: string) => ReadonlyMap<string, number>;
   readonly writeEntry: (place: KeyPlace, entry: StoredEntry) => void;
   readonly writeSpace: (space: string, facts: SpaceFacts) => void;
-  /** @returns the highest revision among the deleted keys that are forgotten */
+  /** Removes the tombstones of a space and returns their highest revision. */
   readonly forgetDeleted: (space: string) => number;
 }
 
@@ -298,7 +317,7 @@ function rowsOf(database: DatabaseSync): Rows {
         const key = String(row.key);
         if (!key.startsWith(prefix) || found.length >= limit) break;
         const entry = verifiedEntry({ space, key }, row);
-        if (!entry) throw new DamagedRow(`an entry of ${space} is not what was written`);
+        if (!entry) throw new DamagedRow(`an entry of ${space} does not match its checksum`);
         if (!isExpired(nowMs, entry)) found.push([key, entry]);
       }
       return found;
@@ -312,13 +331,14 @@ function rowsOf(database: DatabaseSync): Rows {
     entry: (place) => {
       const row = selectEntry.get(place.space, place.key);
       const entry = row && verifiedEntry(place, row);
-      if (row && !entry) throw new DamagedRow(`an entry of ${place.space} is not what was written`);
+      if (row && !entry)
+        throw new DamagedRow(`an entry of ${place.space} does not match its checksum`);
       return entry;
     },
     facts: (space) => {
       const row = selectFacts.get(space);
       const facts = row ? verifiedFacts(space, row) : NEW_SPACE;
-      if (!facts) throw new DamagedRow(`the counts of ${space} are not what was written`);
+      if (!facts) throw new DamagedRow(`the counters of ${space} do not match their checksum`);
       return facts;
     },
     expiries: (space) => {
@@ -341,7 +361,10 @@ function rowsOf(database: DatabaseSync): Rows {
     writeSpace: spaceWriter(database),
     forgetDeleted: (space) => {
       const revision = highestDeleted.get(space)?.revision;
-      invariant(typeof revision === 'number', 'a space with deleted keys has a highest one');
+      invariant(
+        typeof revision === 'number',
+        'a space with tombstones has a highest deleted revision',
+      );
       deleteDeleted.run(space);
       return revision;
     },

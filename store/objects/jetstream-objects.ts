@@ -1,6 +1,6 @@
 /**
- * Objects in a bucket like those of the shared state, in pieces: the key of the object says how many there are, and is written last. Who
- * reads asks for each piece by its name.
+ * Stores objects as chunks in a JetStream bucket. The object's own key holds the chunk count and is
+ * written last. Readers fetch each chunk by its key.
  */
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { failure, LIMITS, type Result, reasonOf, success } from '../../contracts/index.ts';
@@ -9,20 +9,23 @@ import { type BucketOptions, openBucket } from '../jetstream/bucket.ts';
 import { type Objects, objectsAway } from './objects.ts';
 
 export interface JetStreamObjectsOptions extends BucketOptions {
-  /** May serve others too; it is not closed by this. */
+  /** The connection may be shared, and this store never closes it. */
   readonly nats: Nats;
-  /** For one piece; default 5,000. */
+  /** The timeout for one chunk. Default: 5,000. */
   readonly timeoutMs?: number;
 }
 
 const TIMEOUT_MS = 5_000;
-/** Below the payload that NATS takes by default. */
+/** This is below the default payload limit of NATS. */
 const PIECE_BYTES = 512 * 1024;
 const PIECES_MAX = Math.ceil(LIMITS.packageBytes / PIECE_BYTES);
-/** A name becomes a part of a subject. */
+/** A name must be valid as part of a subject. */
 const NAME = /^[^\s*>.][^\s*>]{0,199}$/;
 
-/** Opens the bucket `SKEIN_<cluster>_<name>`, or makes it. Failures: ARGUMENT_INVALID, NATS_FAILED. */
+/**
+ * Opens the bucket `SKEIN_<cluster>_<name>`, creating it if necessary. Fails with ARGUMENT_INVALID
+ * or NATS_FAILED.
+ */
 export async function openJetStreamObjects(
   options: JetStreamObjectsOptions,
 ): Promise<Result<Objects>> {
@@ -41,7 +44,8 @@ export async function openJetStreamObjects(
       name: string,
       run: (subject: string) => Promise<T>,
     ): Promise<Result<T>> => {
-      if (!NAME.test(name)) return objectsAway(operation, name, 'it has no name for a subject');
+      if (!NAME.test(name))
+        return objectsAway(operation, name, 'the name is not valid in a NATS subject');
       if (!nats.isConnected()) return objectsAway(operation, name, `no connection to ${nats.url}`);
       try {
         return success(await run(`${subjectPrefix}${name}`));
@@ -59,7 +63,8 @@ export async function openJetStreamObjects(
           }
           await js.publish(subject, String(count));
         }),
-      // Whoever can write there can say that there are many: no more are read than a package may have.
+      // Anyone who can write to the bucket can forge the count, so it is capped at the size of the
+      // largest package.
       get: (name) =>
         call('get', name, async (subject) => {
           const head = await read(subject);

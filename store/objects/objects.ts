@@ -1,17 +1,26 @@
-/** Whole values of some megabytes under their names, kept for good: packages of skills, which a key of the shared state could not hold. */
+/**
+ * Permanent storage for named objects of several megabytes, such as skill packages, which are too
+ * large for shared state.
+ */
 import { createHmac } from 'node:crypto';
 import { failure, LIMITS, type Result, success } from '../../contracts/index.ts';
 import type { BlobStore } from '../content/blob-store.ts';
 
-/** Nothing throws or rejects. Failures of both: STATE_UNAVAILABLE; in a store of the operator's STORE_UNAVAILABLE and CONTENT_DAMAGED. */
+/**
+ * An object store. Its methods never throw or reject. They fail with STATE_UNAVAILABLE or, over a
+ * blob store, with STORE_UNAVAILABLE or CONTENT_DAMAGED.
+ */
 export interface Objects {
-  /** Kept when it settles with success. The same name again: the later one counts. */
+  /** The object is stored once this succeeds. A later put of the same name replaces it. */
   readonly put: (name: string, bytes: Uint8Array) => Promise<Result<void>>;
-  /** Undefined when there is none, which a store of the operator's takes for damage. Whether it is what was put is for the reader to see. */
+  /**
+   * Returns undefined for a missing object, which a blob store reports as damage instead. The
+   * caller must verify the content.
+   */
   readonly get: (name: string) => Promise<Result<Uint8Array | undefined>>;
 }
 
-/** In memory, for one process. */
+/** Creates an in-memory object store for one process. */
 export function memoryObjects(): Objects {
   const all = new Map<string, Uint8Array>();
   return {
@@ -23,9 +32,13 @@ export function memoryObjects(): Objects {
   };
 }
 
-/** In the operator's store, for whoever has the secret of the cluster. A name is the hash of its bytes. `before`: has what was put without a store. */
+/**
+ * Stores objects in the blob store, encrypted with the cluster secret. A name is the hash of its
+ * object. `before` holds the objects written before the blob store was configured.
+ */
 export function objectsIn(store: BlobStore, secret: Uint8Array, before: Objects): Objects {
-  // Other clusters may have the same store, and the store may know the package.
+  // Names are keyed because other clusters may share the store, and its provider could recognise a
+  // package by its hash.
   const content = (name: string) => {
     const own = createHmac('sha256', secret).update(`skein package 1 ${name}`).digest('hex');
     return { name: `packages/${own}`, secret };

@@ -1,11 +1,14 @@
-/** Copies of databases as they were at one moment, also of those that are written to meanwhile. */
+/** Takes a consistent snapshot of a database, even while this process writes to it. */
 import fs from 'node:fs';
 import { backup } from 'node:sqlite';
 import { createHeadFile, headFileOf } from '../journal/head-file.ts';
 import { readHeadRow } from '../journal/journal-file.ts';
 import { openReadOnly, writerOf } from './database-file.ts';
 
-/** `to` must not exist. @throws what SQLite or the file system threw: locked, when another process writes to it */
+/**
+ * Copies `file` to `to`, which must not exist.
+ * @throws SQLite and file system errors; "locked" if another process is writing
+ */
 export async function copyDatabase(file: string, to: string): Promise<void> {
   fs.closeSync(fs.openSync(to, 'wx', 0o600));
   const writer = writerOf(file);
@@ -16,7 +19,8 @@ export async function copyDatabase(file: string, to: string): Promise<void> {
     if (!writer) source.close();
   }
   if (!fs.existsSync(headFileOf(file))) return;
-  // A journal that had come further by now would say of its copy that the end is missing.
+  // The source's head file may have advanced since the snapshot, and would make the copy look
+  // truncated.
   using copy = openReadOnly(to);
   const head = readHeadRow(copy);
   if (head !== 'damaged') createHeadFile(to, head);

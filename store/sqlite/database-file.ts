@@ -1,11 +1,12 @@
 /**
- * An SQLite file as this room uses it: made whole or not at all, judged without being changed, written by one process.
- *
- * - Created under the name `<file>.new` and renamed, so that a file with the right name always has its tables.
- * - Judged through a read-only connection: closing a connection that may write would copy the write-ahead log into the
- *   database and delete it, and with it what a damaged log could still tell.
- * - Written with WAL and `synchronous=FULL` (each commit is fsynced before it is acknowledged) under an exclusive lock,
- *   because streams, counts and the end of the chain are held in memory and a second writer would make them lies.
+ * Creates, checks and opens the SQLite files of this module.
+ * - A file is created as `<file>.new` and renamed, so a file with the final name always has its
+ * tables.
+ * - Integrity checks use a read-only connection. Closing a writable one would checkpoint and delete
+ * the write-ahead log, which destroys the evidence in a damaged log.
+ * - Writes use WAL and `synchronous=FULL`, so each commit is fsynced before it is acknowledged. The
+ * lock is exclusive because stream positions, counts and the chain head are cached in memory, and a
+ * second writer would invalidate them.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -13,30 +14,34 @@ import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
 import { SkeinException, skeinError } from '../../contracts/index.ts';
 
-/** What the file must be, to the letter: tables by name, with the statement that made each. */
+/**
+ * The exact schema that a file must have. `tables` maps each table name to its CREATE statement.
+ */
 export interface DatabaseShape {
   readonly applicationId: number;
   readonly version: number;
   readonly tables: Readonly<Record<string, string>>;
 }
 
-/** Whatever the mode of the folder is. */
+/** Files are private regardless of the directory's mode. */
 const OWNER_ONLY = 0o600;
 
-/** What SQLite leaves beside a database, and the head file of a journal. */
+/** Suffixes of SQLite's sidecar files and of a journal's head file. */
 export const COMPANIONS = ['-wal', '-shm', '-journal', '-head'] as const;
 
 /**
- * Makes the complete database `file`, which must not exist, with what `fill` writes in one transaction.
- * On return it is on the disk, closed, and has no companions; its name is not yet synced (`syncFolder`).
- * @throws what SQLite or the file system threw
+ * Creates `file`, which must not exist, and runs `fill` in the same transaction. On return the
+ * database is durable, closed and has no sidecar files. The caller syncs the directory entry with
+ * `syncFolder`.
+ * @throws SQLite and file system errors
  */
 export function createDatabase(
   file: string,
   shape: DatabaseShape,
   fill: (database: DatabaseSync) => void,
 ): void {
-  // SQLite would make it as the process makes files, readable by everybody; its companions get the mode of the file.
+  // SQLite would create the file world-readable under the usual umask. Sidecar files inherit this
+  // mode.
   fs.closeSync(fs.openSync(file, 'wx', OWNER_ONLY));
   using database = new DatabaseSync(file);
   database.exec('PRAGMA synchronous = FULL');
@@ -49,14 +54,18 @@ export function createDatabase(
   database.exec('PRAGMA journal_mode = WAL');
 }
 
-/** @throws what SQLite threw; a file that is locked by its writer is only found at the first read */
+/**
+ * Opens a read-only connection. A writer's lock is only detected at the first read.
+ * @throws SQLite errors
+ */
 export const openReadOnly = (file: string): DatabaseSync =>
   new DatabaseSync(file, { readOnly: true });
 
 /**
- * Opens for reading and makes no file: through a log that is there, as any reader does; without one, which is how a writer that
- * closed in order leaves it, as a file that does not change. A log that is there gets an index beside it (`-shm`).
- * @throws what SQLite threw
+ * Opens a database for reading without creating a write-ahead log. After a clean shutdown there is
+ * no log, so the file is opened as immutable. If a log exists, SQLite reads through it and adds its
+ * index file (`-shm`).
+ * @throws SQLite errors
  */
 export const openUntouched = (file: string): DatabaseSync => {
   if (fs.existsSync(`${file}-wal`)) return openReadOnly(file);
@@ -65,7 +74,10 @@ export const openUntouched = (file: string): DatabaseSync => {
   return new DatabaseSync(url, { readOnly: true });
 };
 
-/** As its header says, since SQLite says of a file that does not change that it has none. https://sqlite.org/fileformat.html */
+/**
+ * Reads the journal mode from the file header, because SQLite reports none for an immutable file.
+ * https://sqlite.org/fileformat.html
+ */
 export function journalModeIn(file: string): string {
   const descriptor = fs.openSync(file, 'r');
   try {
@@ -79,18 +91,21 @@ export function journalModeIn(file: string): string {
 const FORMAT_VERSIONS_AT = 18;
 const WAL_FORMAT = 2;
 
-/** Those that this process writes to, by their path: nobody else can read them meanwhile. */
+/** This process's write connections, by path. Their exclusive locks keep all other readers out. */
 const written = new Map<string, DatabaseSync>();
 
-/** The connection that writes to a file; undefined: none of this process does. */
+/** Returns this process's open write connection to a file, if it has one. */
 export function writerOf(file: string): DatabaseSync | undefined {
   const writer = written.get(path.resolve(file));
   return writer?.isOpen ? writer : undefined;
 }
 
-/** Opens for appending and takes the lock. @throws what SQLite threw, BUSY when another process has the file */
+/**
+ * Opens a database for writing and takes the exclusive lock.
+ * @throws SQLite errors; BUSY if another process has the file open
+ */
 export function openForWriting(file: string): DatabaseSync {
-  // A missing file would be created empty, without its tables.
+  // SQLite would create a missing file without its tables.
   fs.accessSync(file, fs.constants.R_OK | fs.constants.W_OK);
   for (const each of [file, ...COMPANIONS.map((ending) => file + ending)])
     if (fs.existsSync(each)) fs.chmodSync(each, OWNER_ONLY);
@@ -99,7 +114,8 @@ export function openForWriting(file: string): DatabaseSync {
     database.exec('PRAGMA locking_mode = EXCLUSIVE');
     database.exec('PRAGMA synchronous = FULL');
     database.exec('BEGIN IMMEDIATE; COMMIT');
-    // Left by the judgement; a connection with an exclusive lock keeps this index in its own memory.
+    // The integrity check leaves this index file behind. A connection with an exclusive lock keeps
+    // the index in memory instead.
     fs.rmSync(`${file}-shm`, { force: true });
     written.set(path.resolve(file), database);
     return database;
@@ -110,9 +126,10 @@ export function openForWriting(file: string): DatabaseSync {
 }
 
 /**
- * Judges everything but the rows: header, schema, and the structure of the pages. For the last it reads the whole file (1.4 s a GB), unless that
- * is larger than `bytesMax`.
- * @returns a sentence saying what is wrong, or undefined  @throws what SQLite threw
+ * Checks the header, the schema and the page structure, but not the rows. The page check reads the
+ * whole file (1.4 s per GB) and is skipped above `bytesMax`.
+ * @returns a description of the defect, or undefined
+ * @throws SQLite errors
  */
 export function structuralDefect(
   database: DatabaseSync,
@@ -126,17 +143,17 @@ export function structuralDefect(
     encoding: 'UTF-8',
     auto_vacuum: 0,
   };
-  if (journalMode !== 'wal') return `its journal_mode is ${journalMode}, not wal`;
+  if (journalMode !== 'wal') return `the database's journal_mode is ${journalMode}, expected wal`;
   for (const [pragma, value] of Object.entries(expected)) {
     const found = pragmaValue(database, pragma);
-    if (found !== value) return `its ${pragma} is ${found}, not ${value}`;
+    if (found !== value) return `the database's ${pragma} is ${found}, expected ${value}`;
   }
-  if (!hasTables(database, shape)) return 'its tables are not the expected ones';
+  if (!hasTables(database, shape)) return 'the database does not have the expected tables';
   const bytes =
     Number(pragmaValue(database, 'page_count')) * Number(pragmaValue(database, 'page_size'));
   if (bytes > bytesMax) return undefined;
   const check = pragmaValue(database, 'quick_check(1)');
-  return check === 'ok' ? undefined : `its pages are damaged: ${String(check).trim()}`;
+  return check === 'ok' ? undefined : `the database has damaged pages: ${String(check).trim()}`;
 }
 
 function hasTables(database: DatabaseSync, { tables }: DatabaseShape): boolean {
@@ -148,9 +165,9 @@ function hasTables(database: DatabaseSync, { tables }: DatabaseShape): boolean {
 }
 
 /**
- * A file whose tables are those of a later release of Skein is whole, though this one cannot read it: it must not be taken for damaged, and set aside,
- * by whoever goes back a release.
- * @throws DATA_TOO_NEW as a `SkeinException`, or what SQLite threw
+ * Rejects a file with the schema of a newer release. Such a file is intact, so a downgraded node
+ * must not quarantine it as damaged.
+ * @throws DATA_TOO_NEW as a `SkeinException`, or SQLite errors
  */
 export function refuseLater(database: DatabaseSync, shape: DatabaseShape): void {
   const version = Number(pragmaValue(database, 'user_version'));
@@ -163,7 +180,7 @@ function pragmaValue(database: DatabaseSync, pragma: string): unknown {
   return Object.values(database.prepare(`PRAGMA ${pragma}`).get() ?? {})[0];
 }
 
-/** Makes the names in the folder of `file` as durable as the files. */
+/** Fsyncs the directory that contains `file`, which makes its creation or renaming durable. */
 export function syncFolder(file: string): void {
   const descriptor = fs.openSync(path.dirname(path.resolve(file)), 'r');
   try {
@@ -173,7 +190,10 @@ export function syncFolder(file: string): void {
   }
 }
 
-/** Writes a small file so that it is there with all its bytes or not at all. @throws what the file system threw */
+/**
+ * Writes a small file atomically and durably.
+ * @throws file system errors
+ */
 export function writeFileDurably(
   file: string,
   content: string | Uint8Array,

@@ -1,13 +1,18 @@
 /**
- * What an error of `node:sqlite` means for a journal: the file is damaged, or it cannot be reached or written now.
- * Result codes: https://www.sqlite.org/rescode.html
+ * Classifies `node:sqlite` errors as corruption or unavailability. Result codes:
+ * https://www.sqlite.org/rescode.html
  */
 import { type Failure, failure, reasonOf, SkeinException } from '../../contracts/index.ts';
 
 const PRIMARY_CODE = 0xff;
-/** PERM, BUSY, LOCKED, NOMEM, READONLY, IOERR, FULL, CANTOPEN, AUTH: the outside. The rest speaks of the content. */
+/**
+ * PERM, BUSY, LOCKED, NOMEM, READONLY, IOERR, FULL, CANTOPEN and AUTH come from the environment.
+ * Other codes indicate bad content.
+ */
 const OUTSIDE = new Set([3, 5, 6, 7, 8, 10, 13, 14, 23]);
-/** BUSY and FULL: the transaction is undone for certain, and the next one may succeed. */
+/**
+ * After BUSY and FULL the transaction has certainly been rolled back, and the next one may succeed.
+ */
 const PASSING = new Set([5, 13]);
 /** CORRUPT, FORMAT, NOTADB. */
 const DAMAGED = new Set([11, 24, 26]);
@@ -17,7 +22,10 @@ function primaryCode(thrown: unknown): number | undefined {
   return typeof errcode === 'number' ? errcode & PRIMARY_CODE : undefined;
 }
 
-/** While a file is judged: may what was thrown come from its content? (A number beyond 2^53 is Node's own error.) */
+/**
+ * Whether an error during an integrity check may be caused by the file's content. Node throws
+ * ERR_OUT_OF_RANGE for an integer above 2^53.
+ */
 export function speaksOfContent(thrown: unknown): boolean {
   const code = primaryCode(thrown);
   if (code === undefined) return (thrown as { code?: unknown })?.code === 'ERR_OUT_OF_RANGE';
@@ -26,26 +34,29 @@ export function speaksOfContent(thrown: unknown): boolean {
 
 const BUSY = 5;
 
-/** Another process has the file. */
+/** Whether another process has locked the file. */
 export const isBusy = (thrown: unknown): boolean => primaryCode(thrown) === BUSY;
 
-/** Is the database known to be as it was before the failed transaction, so that writing may go on? */
+/**
+ * Whether the failed transaction certainly left the database unchanged, so that writing may
+ * continue.
+ */
 export function isPassing(thrown: unknown): boolean {
   const code = primaryCode(thrown);
   return code !== undefined && PASSING.has(code);
 }
 
-/** A journal that cannot be reached or written now. */
+/** Returns the failure for a journal that cannot be accessed or written at present. */
 export const unavailable = (reason: string): Failure<'JOURNAL_UNAVAILABLE'> =>
   failure('JOURNAL_UNAVAILABLE', { reason });
 
-/** Why a file was not opened. */
+/** Converts an error thrown while opening a file to a failure. */
 export const notOpened = (thrown: unknown): Failure =>
   thrown instanceof SkeinException
     ? { ok: false, error: thrown.error }
     : unavailable(reasonOf(thrown));
 
-/** The failure for an error thrown while `sequence` was read from an open database. */
+/** Converts an error thrown while reading `sequence` to a failure. */
 export function readFailure(
   thrown: unknown,
   { file, sequence }: { readonly file: string; readonly sequence: number },

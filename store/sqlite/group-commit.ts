@@ -1,7 +1,7 @@
 /**
- * Group commit: writes asked for in one turn of the event loop, or while the disk is busy with earlier ones, share one transaction, hence one
- * fsync. A write that is refused (a conflict) leaves the others alone; a transaction that fails takes all of its writes with it, and every caller
- * learns so. Order is kept.
+ * Group commit: writes submitted in one event loop iteration, or during an fsync, share one
+ * transaction and one fsync. Order is preserved. A rejected write (a conflict) does not affect the
+ * others. A failed transaction fails all of its writes.
  */
 import { type Result, reasonOf, type Timers } from '../../contracts/index.ts';
 import { JOURNAL_BOUNDS } from '../journal/event-limits.ts';
@@ -10,12 +10,15 @@ import { unavailable } from './errors.ts';
 
 export interface GroupCommit {
   /**
-   * Runs `write` inside the next transaction and settles once that is on the disk. JOURNAL_UNAVAILABLE when the transaction
-   * fails, when too much is pending (`bytes` is counted against it), after `close`, and for good after an error of the disk.
-   * Never rejects.
+   * Runs `write` in the next transaction and settles once that is durable. Never rejects. Fails
+   * with JOURNAL_UNAVAILABLE if the transaction fails, if too much is pending (`bytes` counts
+   * towards the limit), after `close`, and permanently after a disk error.
    */
   readonly submit: <T>(bytes: number, write: () => Result<T>) => Promise<Result<T>>;
-  /** Refuses from now on, and settles when what is pending is committed; at once where commits need no `flush`. */
+  /**
+   * Rejects further writes and settles once the pending ones are committed, which is immediate if
+   * the storage has no `flush`.
+   */
   readonly close: () => Promise<void>;
 }
 
@@ -28,11 +31,11 @@ interface Pending {
 export interface GroupCommitOptions {
   readonly transactions: Transactions;
   readonly timers: Timers;
-  /** Inside the transaction, after its writes. */
+  /** Called inside the transaction, after its writes. */
   readonly beforeCommit: () => void;
-  /** The storage has it; a loss of power may still take it. */
+  /** Called after the commit, when a power failure could still lose the transaction. */
   readonly committed: () => void;
-  /** It is on the disk. */
+  /** Called once the transaction is durable. */
   readonly flushed?: () => void;
   readonly rolledBack: () => void;
 }
@@ -44,7 +47,7 @@ export function groupCommit(options: GroupCommitOptions): GroupCommit {
   let scheduled = false;
   let refusal: string | undefined;
   let isClosed = false;
-  /** The last transaction is on its way to the disk. */
+  /** The fsync in progress, if any. */
   let flushing: Promise<void> | undefined;
 
   const schedule = (): void => {
@@ -83,7 +86,7 @@ export function groupCommit(options: GroupCommitOptions): GroupCommit {
     };
     if (!transactions.flush) return succeed();
     flushing = transactions.flush().then(succeed, (thrown: unknown) => {
-      refusal = `${reasonOf(thrown)}; open it again`;
+      refusal = `${reasonOf(thrown)}; restart the node to reopen the database`;
       rolledBack();
       fail(reasonOf(thrown));
     });
@@ -92,25 +95,28 @@ export function groupCommit(options: GroupCommitOptions): GroupCommit {
     });
   };
   /**
-   * After an error of the disk it is not known what the log holds, and a second fsync may report success for pages that
-   * the first one lost. So nothing more is written; opening again judges what is really there.
+   * After a disk error the content of the log is unknown, and a second fsync may report success for
+   * pages that the first one lost. Writing therefore stops until the file is reopened and checked.
    */
   const abandon = (thrown: unknown): void => {
     rolledBack();
     try {
-      if (!transactions.rollback(thrown)) refusal = `${reasonOf(thrown)}; open it again`;
+      if (!transactions.rollback(thrown))
+        refusal = `${reasonOf(thrown)}; restart the node to reopen the database`;
     } catch (second) {
-      refusal = `${reasonOf(thrown)}, then ${reasonOf(second)}; open it again`;
+      refusal = `${reasonOf(thrown)}, then ${reasonOf(second)}; restart the node to reopen the database`;
     }
   };
 
   return {
     submit: <T>(bytes: number, write: () => Result<T>) => {
-      const refused = refusal ?? (isClosed ? 'it is closed' : undefined);
+      const refused = refusal ?? (isClosed ? 'the database is closed' : undefined);
       if (refused !== undefined) return Promise.resolve(unavailable(refused));
       const { pendingWrites, pendingBytes: bytesMax } = JOURNAL_BOUNDS;
       if (pending.length >= pendingWrites || pendingBytes + bytes > bytesMax)
-        return Promise.resolve(unavailable(`${pending.length} writes wait for their commit`));
+        return Promise.resolve(
+          unavailable(`${pending.length} writes are already waiting to commit`),
+        );
       pendingBytes += bytes;
       schedule();
       return new Promise<Result<T>>((resolve) => {
@@ -127,7 +133,7 @@ export function groupCommit(options: GroupCommitOptions): GroupCommit {
   };
 }
 
-/** The writes of the next transaction: as many as its bounds allow, and at least one. */
+/** Returns the writes for the next transaction: as many as the limits allow, and at least one. */
 function nextBatch(pending: readonly Pending[]): readonly Pending[] {
   let bytes = 0;
   let length = 0;

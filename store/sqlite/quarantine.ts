@@ -1,22 +1,24 @@
 /**
- * Putting a new database in the place of a damaged one, so that a crash at any point leaves either the old state or a
- * replacement that the next opening finishes. Nothing damaged is deleted: it is renamed to `<file>.damaged-<sequence>`
- * with its companions, under which SQLite can still open it.
+ * Replaces a damaged database so that a crash leaves either the old state or a replacement that the
+ * next open completes. The damaged files are never deleted. They are renamed to
+ * `<file>.damaged-<sequence>`, where SQLite can still open them.
  *
- *     new database complete, as <file>.new  ->  note written: from here on it will happen  ->  old files renamed
- *     ->  head file  ->  <file>.new renamed to <file>  ->  note removed
+ * The steps are: build `<file>.new`, write the intent record (the commit point), rename the old
+ * files, write the head file, rename `<file>.new` to `<file>`, and remove the intent record.
  */
 import fs from 'node:fs';
 import type { ChainHead } from '../journal/hash-chain.ts';
 import { createHeadFile } from '../journal/head-file.ts';
 import { COMPANIONS, syncFolder, writeFileDurably } from './database-file.ts';
 
-/** What was done about damage. */
+/** Describes a recovery from damage. */
 export interface Recovered {
-  /** The first event (or entry) that was not kept; everything before it was. */
+  /** The first event or entry that was lost. Everything before it was kept. */
   readonly sequence: number;
   readonly reason: string;
-  /** The damaged database; its companions have the same name with their suffix. */
+  /**
+   * The path of the quarantined database. Its sidecar files have the same name with their suffix.
+   */
   readonly setAside: string;
 }
 
@@ -27,14 +29,14 @@ interface Note extends Recovered {
 export const newFileOf = (file: string): string => `${file}.new`;
 const noteOf = (file: string): string => `${file}-recovery`;
 
-/** Removes what a crash left of a database that was never put in place. It holds nothing that was acknowledged. */
+/** Removes a half-built database left by a crash. It holds no acknowledged data. */
 export function removeUnfinished(file: string): void {
   for (const suffix of ['', ...COMPANIONS]) fs.rmSync(newFileOf(file) + suffix, { force: true });
 }
 
 /**
- * Replaces the database `file` by the complete and closed `<file>.new`.
- * @throws what the file system threw; `finishReplacement` then goes on where this stopped
+ * Replaces the database `file` with `<file>.new`, which must be complete and closed.
+ * @throws file system errors, after which `finishReplacement` can resume
  */
 export function replaceDamaged(
   file: string,
@@ -45,7 +47,7 @@ export function replaceDamaged(
   return finishReplacement(file) ?? note;
 }
 
-/** Does what the note of an interrupted replacement says. Without a note it does nothing. Safe to repeat. */
+/** Completes an interrupted replacement if its intent record exists. This is idempotent. */
 export function finishReplacement(file: string): Recovered | undefined {
   if (!fs.existsSync(noteOf(file))) return undefined;
   const { head, ...recovered } = JSON.parse(fs.readFileSync(noteOf(file), 'utf8')) as Note;
@@ -59,7 +61,9 @@ export function finishReplacement(file: string): Recovered | undefined {
   return recovered;
 }
 
-/** What has been moved already is not overwritten: `from` is then part of the replacement. */
+/**
+ * Never overwrites a quarantined file: if `to` exists, `from` already belongs to the replacement.
+ */
 function moveAside(from: string, to: string): void {
   if (fs.existsSync(from) && !fs.existsSync(to)) fs.renameSync(from, to);
 }
@@ -71,5 +75,5 @@ function freeName(wanted: string): string {
     const name = copy === 1 ? wanted : `${wanted}.${copy}`;
     if (!isTaken(name)) return name;
   }
-  throw new Error(`${wanted} and 999 more names are taken; remove some`);
+  throw new Error(`${wanted} and 999 numbered variants already exist; delete some of them`);
 }

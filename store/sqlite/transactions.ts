@@ -1,4 +1,4 @@
-/** Transactions of a connection that writes alone. */
+/** Implements transactions on a connection that is the database's only writer. */
 import type { DatabaseSync } from 'node:sqlite';
 import { meetFullDisk } from '../../host/index.ts';
 import type { Transactions } from '../journal/event-store.ts';

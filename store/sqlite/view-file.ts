@@ -1,28 +1,35 @@
-/** A database that follows a journal, and holds nothing else: it costs less to make it anew than to find out what is wrong with it. */
+/**
+ * Opens a database that holds only a view derived from a journal. Rebuilding it is cheaper than
+ * diagnosing it.
+ */
 import fs from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 
 const OWNER_ONLY = 0o600;
-/** Of a larger file an opening does not read the pages. */
+/** Opening a larger file skips the page check. */
 const CHECKED_BYTES = 64 * 1024 * 1024;
 
-/** One that is damaged or of another version begins empty. `file`: undefined for one in memory. @throws what SQLite threw */
+/**
+ * Opens the view, in memory if `file` is undefined. A damaged file or one with another version is
+ * recreated empty.
+ * @throws SQLite errors
+ */
 export function openView(
   file: string | undefined,
   { schema, version }: { readonly schema: string; readonly version: number },
 ): DatabaseSync {
   const open = (): DatabaseSync => {
-    // SQLite would make it as the process makes files; its companions get the mode of the file.
+    // SQLite would create the file with the default mode. Sidecar files inherit this mode.
     if (file !== undefined) fs.closeSync(fs.openSync(file, 'a', OWNER_ONLY));
     const database = new DatabaseSync(file ?? ':memory:');
     try {
       database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL');
       const { user_version: found } = database.prepare('PRAGMA user_version').get() ?? {};
       if (found === 0) database.exec(`${schema}; PRAGMA user_version = ${version}`);
-      else if (found !== version) throw new Error('it is of another version');
+      else if (found !== version) throw new Error('the view has a different schema version');
       const { size = 0 } = (file && fs.statSync(file)) || {};
       const judged = size < CHECKED_BYTES && database.prepare('PRAGMA quick_check(1)').get();
-      if (judged && judged.quick_check !== 'ok') throw new Error('it is damaged');
+      if (judged && judged.quick_check !== 'ok') throw new Error('the view is damaged');
       return database;
     } catch (thrown) {
       database.close();

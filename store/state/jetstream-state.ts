@@ -1,51 +1,39 @@
 /**
- * The shared state in a JetStream bucket: the server's stream decides the order of writes and refuses one over a revision that is
- * not the key's last. Nothing is sent while the connection is away, so a write that this says did not happen never will.
+ * Shared state in a JetStream bucket. The stream orders the writes and rejects those with a stale
+ * revision. Nothing is sent while disconnected, so a write that is reported as not having happened
+ * never will.
  *
- * JetStream acknowledges a write before it is on the disk (by default files are synchronised every two minutes): a machine that
- * loses its power loses the last writes with one replica. With three on machines of their own a majority has them.
+ * JetStream acknowledges a write before fsync (by default it syncs every two minutes). With one
+ * replica, a power failure loses the latest writes. With three replicas on separate machines, a
+ * majority still has them.
  */
-import {
-  JetStreamApiCodes,
-  JetStreamApiError,
-  jetstream,
-  jetstreamManager,
-} from '@nats-io/jetstream';
+import { JetStreamApiCodes, JetStreamApiError, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
-import {
-  type ErrorDetails,
-  failure,
-  LIMITS,
-  type Log,
-  type Result,
-  reasonOf,
-  type SharedState,
-  type StateEntry,
-  type StateWrite,
-  sharedStateOver,
-  success,
-  type Timers,
-  type WriteRequest,
-} from '../../contracts/index.ts';
+import { type ErrorDetails, failure, LIMITS, type Log, type Result, reasonOf, type SharedState, type StateEntry, type StateWrite, sharedStateOver, success, type Timers, type WriteRequest } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { type BucketOptions, openBucket } from '../jetstream/bucket.ts';
 import { BucketFeed } from '../jetstream/bucket-feed.ts';
 import { isDelete, listKeys, valueIn, type WatchedBucket, watchBucket } from './jetstream-watch.ts';
 import type { SealedValues } from './sealed-values.ts';
 
-/** Which bucket of JetStream, and how it is reached. */
+/** Names a JetStream bucket and the connection to it. */
 export interface JetStreamStateOptions extends BucketOptions {
-  /** May serve several states; closing one leaves it open. */
+  /** Several states may share the connection. Closing a state leaves it open. */
   readonly nats: Nats;
   readonly timers: Timers;
   readonly log: Log;
-  /** Default: whoever has the way to NATS reads and writes the values. */
+  /** Encrypts the values. Without it, anyone with access to NATS can read and write them. */
   readonly values?: SealedValues;
-  /** For an answer to one request; default 2,000. A `create` of a deleted key makes three. */
+  /**
+   * The timeout for one request. A `create` of a deleted key makes three requests. Default: 2,000.
+   */
   readonly timeoutMs?: number;
 }
 
-/** Opens the bucket `SKEIN_<cluster>_<name>`, or makes it. Failures: ARGUMENT_INVALID, NATS_FAILED. */
+/**
+ * Opens the bucket `SKEIN_<cluster>_<name>`, creating it if necessary. Fails with ARGUMENT_INVALID
+ * or NATS_FAILED.
+ */
 export async function openJetStreamState(
   options: JetStreamStateOptions,
 ): Promise<Result<SharedState>> {
@@ -77,7 +65,7 @@ function stateOver(watched: WatchedBucket, timeoutMs: number): SharedState {
   ): Promise<Result<T>> => {
     const unavailable = (reason: string, mayHaveHappened: boolean): Result<never> =>
       failure('STATE_UNAVAILABLE', { operation, key, reason, mayHaveHappened });
-    if (isClosed) return unavailable('it is closed', false);
+    if (isClosed) return unavailable('the state store is closed', false);
     if (!nats.isConnected()) return unavailable(`no connection to ${nats.url}`, false);
     try {
       return await run();
@@ -100,7 +88,7 @@ function stateOver(watched: WatchedBucket, timeoutMs: number): SharedState {
     watch: (prefix, onChange) => {
       if (isClosed) {
         const details = { operation: 'watch', key: prefix, mayHaveHappened: false };
-        return failure('STATE_UNAVAILABLE', { ...details, reason: 'it is closed' });
+        return failure('STATE_UNAVAILABLE', { ...details, reason: 'the state store is closed' });
       }
       const end = watchBucket(watched, prefix, onChange);
       const stop = (): void => {
@@ -118,9 +106,9 @@ function stateOver(watched: WatchedBucket, timeoutMs: number): SharedState {
 }
 
 interface LastWrite {
-  /** 0 when there was none. */
+  /** This is 0 if the key was never written. */
   readonly revision: number;
-  /** Undefined when it was a delete. */
+  /** This is undefined if the last write was a delete. */
   readonly entry: StateEntry | undefined;
 }
 
@@ -146,7 +134,7 @@ async function write(
     const subject = `${bucket.subjectPrefix}${key}`;
     const body = values && operation !== 'delete' ? values.seal(subject, text) : text;
     const { seq } = await js.publish(subject, body, { headers: head });
-    // What is left of it when this fails takes a little room.
+    // If this fails, the delete marker only wastes a little space.
     if (operation === 'delete' && bucket.forgetsDeleted)
       await jsm.streams.deleteMessage(bucket.stream, seq, false).catch(() => undefined);
     return success({ revision: seq });
@@ -157,7 +145,10 @@ async function write(
   }
 }
 
-/** The server knows no "or deleted": over a delete it has to be asked again, with the revision of the delete. */
+/**
+ * The server has no "absent or deleted" condition, so creating a deleted key takes a second write
+ * with the revision of the delete.
+ */
 async function create(watched: WatchedBucket, wanted: WriteRequest): Promise<Result<StateWrite>> {
   const first = await write(watched, { ...wanted, expected: 0 });
   if (first.ok || first.error.code !== 'JOURNAL_CONFLICT') return first;
@@ -172,7 +163,7 @@ async function create(watched: WatchedBucket, wanted: WriteRequest): Promise<Res
   return failure('JOURNAL_CONFLICT', { stream: wanted.key, expected: 0, current });
 }
 
-/** Nothing was written by then, whatever happens to the reading. */
+/** Marks a failed read between two write attempts, when it is certain that nothing was written. */
 class NothingWritten extends Error {}
 
 async function readBetween(watched: WatchedBucket, key: string): Promise<LastWrite> {
@@ -183,7 +174,9 @@ async function readBetween(watched: WatchedBucket, key: string): Promise<LastWri
   }
 }
 
-/** The key's last revision in the server's refusal; -1 where it does not say. */
+/**
+ * Extracts the key's current revision from a conflict error, or returns -1 if the server omits it.
+ */
 function currentIn(thrown: unknown): number | undefined {
   if (!(thrown instanceof JetStreamApiError)) return undefined;
   const { StreamWrongLastSequence, StreamWrongLastSequenceUnknown } = JetStreamApiCodes;
@@ -192,7 +185,10 @@ function currentIn(thrown: unknown): number | undefined {
   return Number(/(\d+)$/.exec(thrown.message)?.[1] ?? -1);
 }
 
-/** Did the write certainly not happen? The server refused it, or nobody was there to take it. */
+/**
+ * Whether the write certainly did not happen, because the server rejected it or JetStream is not
+ * running.
+ */
 function isRefused(thrown: unknown): boolean {
   if (thrown instanceof NothingWritten) return true;
   if (thrown instanceof JetStreamApiError) return thrown.status < 500;

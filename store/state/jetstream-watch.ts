@@ -1,4 +1,7 @@
-/** A watch of a bucket that begins again whenever its following ended. Also the listing of keys, which is a short one. */
+/**
+ * Watches a bucket and restarts whenever its feed ends. Listing keys is a watch that stops once it
+ * has caught up.
+ */
 import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
 import {
   type Json,
@@ -23,11 +26,17 @@ export interface WatchedBucket {
   readonly timers: Timers;
   readonly log: Log;
   readonly values: SealedValues | undefined;
-  /** Makes the bucket again when it is gone: what its readers still know they put back. */
+  /**
+   * Recreates the bucket if it was deleted. Its clients then restore the entries that they still
+   * have.
+   */
   readonly reopen: () => Promise<unknown>;
 }
 
-/** Null for what is no JSON, as for a sealed value that is foreign: whoever may write there can write anything. */
+/**
+ * Decodes a value. Anyone with write access can store arbitrary bytes, so invalid JSON and values
+ * that fail authentication yield null.
+ */
 export function valueIn(
   { values }: WatchedBucket,
   { subject, data }: Pick<BucketMessage, 'subject' | 'data'>,
@@ -48,7 +57,7 @@ const OPERATION = 'KV-Operation';
 export const isDelete = (headers: { readonly get: (name: string) => string } | undefined) =>
   ['DEL', 'PURGE'].includes(headers?.get(OPERATION) ?? '');
 
-/** A change that a message of the bucket tells of. */
+/** Converts a bucket message to a state change. */
 function changeIn(message: BucketMessage, watched: WatchedBucket): KeyChange {
   const { seq: revision, subject, headers } = message;
   const key = subject.slice(watched.bucket.subjectPrefix.length);
@@ -56,7 +65,7 @@ function changeIn(message: BucketMessage, watched: WatchedBucket): KeyChange {
   return { kind: 'entry', key, value: valueIn(watched, message), revision };
 }
 
-/** The server looks for whole parts of a key; what remains of the prefix is compared here. */
+/** The server filters by whole subject tokens. The rest of the prefix is matched by the client. */
 function wholeParts({ subjectPrefix }: Bucket, prefix: string): string {
   return `${subjectPrefix}${prefix.slice(0, prefix.lastIndexOf('.') + 1)}`;
 }
@@ -90,7 +99,7 @@ export function watchBucket(
       if (isOver) stop();
       else stopFollowing = stop;
     } catch (thrown) {
-      log.debug('shared state: a watch could not begin', { prefix, reason: reasonOf(thrown) });
+      log.debug('shared state watch failed to start', { prefix, reason: reasonOf(thrown) });
       await watched.reopen().catch(() => undefined);
       retry();
     }
@@ -102,7 +111,10 @@ export function watchBucket(
   };
 }
 
-/** One round from `begin` to `lost`. Deletes of what this round has not told yet are none of the watcher's business. */
+/**
+ * Tracks one watch session, from `begin` to `lost`. While catching up, it suppresses deletes of
+ * keys that it has not delivered.
+ */
 function watchRound(prefix: string, onChange: (change: StateChange) => void) {
   const told = new Set<string>();
   let hasBegun = false;
@@ -131,7 +143,10 @@ function watchRound(prefix: string, onChange: (change: StateChange) => void) {
   };
 }
 
-/** All keys of the prefix that exist, in order. Rejects with what client or server said, or after `timeoutMs`. */
+/**
+ * Lists the existing keys with a prefix, sorted. Rejects with the client or server error, or after
+ * `timeoutMs`.
+ */
 export async function listKeys(
   watched: WatchedBucket,
   prefix: string,
@@ -140,7 +155,9 @@ export async function listKeys(
   const { bucket, feed, timers } = watched;
   const keys = new Set<string>();
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const timer = timers.after(timeoutMs, () => reject(new Error(`not listed in ${timeoutMs} ms`)));
+  const timer = timers.after(timeoutMs, () =>
+    reject(new Error(`listing keys timed out after ${timeoutMs} ms`)),
+  );
   promise.catch(() => undefined);
   const stop = await feed.follow({
     prefix: wholeParts(bucket, prefix),

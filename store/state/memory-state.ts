@@ -1,4 +1,4 @@
-/** The shared state in memory, for one process: no faults, nothing kept. */
+/** In-memory shared state for one process, without persistence or fault injection. */
 
 import {
   failure,
@@ -11,7 +11,7 @@ import {
 import { StateBucket } from './state-bucket.ts';
 import { StateWatches } from './state-watches.ts';
 
-/** A shared state for one process. */
+/** Creates a shared state that is lost when the process exits. */
 export function memoryState(): SharedState {
   const bucket = new StateBucket();
   const watches = new StateWatches(bucket);
@@ -22,7 +22,7 @@ export function memoryState(): SharedState {
     failure('STATE_UNAVAILABLE', {
       operation,
       key,
-      reason: 'it is closed',
+      reason: 'the state store is closed',
       mayHaveHappened: false,
     });
 

@@ -1,6 +1,7 @@
 /**
- * Values of the shared state that only members of a cluster can read and write: JSON in AES-256-GCM (NIST SP 800-38D), bound to its place.
- * Who has the way to NATS and not the cluster's secret can delete one, or put an earlier one back in its place.
+ * Encrypts shared state values so that only cluster members can read and write them: JSON under
+ * AES-256-GCM (NIST SP 800-38D), bound to the subject that stores it. An attacker with access to
+ * NATS but without the cluster secret can still delete a value or restore an earlier one.
  */
 import {
   createCipheriv,
@@ -19,17 +20,23 @@ const CIPHER = 'aes-256-gcm';
 const KEYS_MAX = 1_000;
 
 export interface SealedValuesOptions {
-  /** What the members of the cluster share, 32 bytes. */
+  /** The 32-byte cluster secret. */
   readonly secret: Uint8Array;
   readonly random: Random;
-  /** Something stands at `place` that no member has written there. */
+  /**
+   * Called when the value at `subject` fails authentication, which means that no member wrote it
+   * there.
+   */
   readonly onForeign: (place: string) => void;
 }
 
-/** Encrypts what a cluster shares in NATS, so that the server reads nothing. */
+/** Encrypts the values that a cluster stores in NATS, so that the server cannot read them. */
 export class SealedValues {
   readonly #options: SealedValuesOptions;
-  /** Each writer has a key of its own, so that no two make the same nonce. */
+  /**
+   * Each writer derives its own key from this salt, so two writers never reuse a nonce under one
+   * key.
+   */
   readonly #salt: Buffer;
   readonly #keys = new Map<string, KeyObject>();
   #written = 0;
@@ -39,7 +46,7 @@ export class SealedValues {
     this.#salt = Buffer.from(options.random.bytes(SALT_BYTES));
   }
 
-  /** @param place Where it is kept; read from elsewhere it is foreign. */
+  /** Encrypts a value. It can be decrypted only under the same subject. */
   seal(place: string, text: string): Uint8Array {
     const nonce = Buffer.alloc(NONCE_BYTES);
     nonce.writeDoubleBE(++this.#written, 0);
@@ -50,7 +57,7 @@ export class SealedValues {
     return Buffer.concat([this.#salt, nonce, ...body, cipher.getAuthTag()]);
   }
 
-  /** Null for what is foreign: whoever reads it finds something there that is none of his. */
+  /** Decrypts a value. Returns null, and calls `onForeign`, if it fails authentication. */
   open(place: string, bytes: Uint8Array): Json {
     const text = this.#textOf(place, bytes);
     if (text !== undefined) return JSON.parse(text) as Json;

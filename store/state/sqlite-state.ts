@@ -1,6 +1,6 @@
 /**
- * The shared state of a node that has no cluster: one SQLite database, opened by one process. A write settles, and watchers are
- * told of it, after the fsync of the transaction that all writes of an event-loop turn share. All of it is in memory too.
+ * The shared state of a standalone node: one SQLite database, owned by one process and fully cached
+ * in memory. A write settles, and watchers are notified, after the fsync of its group commit.
  */
 
 import {
@@ -31,16 +31,25 @@ import {
 import { StateWatches } from './state-watches.ts';
 
 export interface SqliteStateOptions {
-  /** Made when it does not exist; its folder must. */
+  /** The file is created if it does not exist. Its directory must exist. */
   readonly file: string;
   readonly timers: Timers;
-  /** `fail` (default): a damaged state is not opened and not touched. `keep-readable`: it is set aside, what can be read is kept. */
+  /**
+   * With `fail` (the default), a damaged file is neither opened nor modified. With `keep-readable`,
+   * it is quarantined and its readable entries are kept.
+   */
   readonly onDamage?: 'fail' | 'keep-readable';
-  /** What is deleted, or written over, is gone from the disk too before the write settles. It costs a second fsync. */
+  /**
+   * Erases deleted and overwritten values from disk before the write settles, at the cost of a
+   * second fsync.
+   */
   readonly deletesForGood?: boolean;
 }
 
-/** Failures: JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE (unreadable, or another process has it). Never rejects. */
+/**
+ * Opens and verifies the state file. Never rejects. Fails with JOURNAL_CORRUPT, or with
+ * JOURNAL_UNAVAILABLE if the file is unreadable or another process has it open.
+ */
 export async function openSqliteState({
   file,
   timers,
@@ -71,7 +80,7 @@ function stateOver(
   const bucket = new StateBucket(content);
   const watches = new StateWatches(bucket);
   const [writeEntry, writeHead] = [entryWriter(database), headWriter(database)];
-  /** Of the transaction that is open. */
+  /** The writes of the open transaction. */
   let batch: BucketWrite[] = [];
   const commits = groupCommit({
     transactions: sqliteTransactions(database),
@@ -83,7 +92,7 @@ function stateOver(
     committed: () => {
       const writes = batch;
       batch = [];
-      // The log still has what was there before.
+      // The write-ahead log still holds the old values.
       if (deletesForGood) database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
       bucket.flush(0);
       for (const write of writes) watches.tell(write);
@@ -99,7 +108,8 @@ function stateOver(
   });
   const away = (operation: string, key: string, reason: string, mayHaveHappened: boolean) =>
     failure('STATE_UNAVAILABLE', { operation, key, reason, mayHaveHappened });
-  const closed = (operation: string, key: string) => away(operation, key, 'it is closed', false);
+  const closed = (operation: string, key: string) =>
+    away(operation, key, 'the state store is closed', false);
 
   const write = async (wanted: WriteRequest): Promise<Result<StateWrite>> => {
     const { operation, key, text = '' } = wanted;

@@ -1,19 +1,11 @@
 /**
- * A bucket of shared state as JetStream keeps it, without time or network: one order of writes, one revision over all keys, the
- * last write of each key (a delete too), and what has not reached the disk yet.
+ * An in-memory model of a JetStream bucket, without time or network. It has one write order and one
+ * revision counter for all keys, keeps the last write of each key (including deletes), and tracks
+ * which writes are not yet durable.
  */
-import {
-  failure,
-  LIMITS,
-  type Result,
-  type StateChange,
-  type StateEntry,
-  type StateWrite,
-  success,
-  type WriteRequest,
-} from '../../contracts/index.ts';
+import { failure, LIMITS, type Result, type StateChange, type StateEntry, type StateWrite, success, type WriteRequest } from '../../contracts/index.ts';
 
-/** One write to a bucket; without text it is a deletion. */
+/** One write to a bucket. A write without text is a delete. */
 export interface BucketWrite {
   readonly key: string;
   readonly text: string | undefined;
@@ -22,7 +14,7 @@ export interface BucketWrite {
 
 export interface BucketContent {
   readonly entries: readonly BucketWrite[];
-  /** The highest that was ever given. */
+  /** The highest revision ever assigned. */
   readonly revision: number;
 }
 
@@ -32,7 +24,7 @@ interface UnflushedWrite {
   readonly atMs: number;
 }
 
-/** Keys with revisions in memory, by the rules of a bucket of JetStream. */
+/** Holds keys and their revisions in memory, with the semantics of a JetStream bucket. */
 export class StateBucket {
   readonly #last = new Map<string, BucketWrite>();
   readonly #unflushed: UnflushedWrite[] = [];
@@ -41,7 +33,7 @@ export class StateBucket {
   #bytes = 0;
   #revision: number;
 
-  /** Goes on from what was kept; default: from nothing. Beyond `maxBytes` it only deletes. */
+  /** Starts from stored content, or empty by default. Beyond `maxBytes` it accepts only deletes. */
   constructor(
     { entries, revision }: BucketContent = { entries: [], revision: 0 },
     maxBytes: number = LIMITS.stateBytes,
@@ -51,7 +43,7 @@ export class StateBucket {
     this.#maxBytes = maxBytes;
   }
 
-  /** Failures: JOURNAL_CONFLICT, and STATE_UNAVAILABLE when it is full. */
+  /** Fails with JOURNAL_CONFLICT, or with STATE_UNAVAILABLE if the bucket is full. */
   write({ operation, key, text, expected }: WriteRequest, atMs = 0): Result<StateWrite> {
     const before = this.#last.get(key);
     if (!isExpected(before, expected)) {
@@ -63,7 +55,7 @@ export class StateBucket {
     }
     const neededBytes = this.#bytes + sizeOf({ key, text }) - sizeOf(before);
     if (text !== undefined && neededBytes > this.#maxBytes) {
-      const reason = `it is full: it holds at most ${this.#maxBytes} bytes`;
+      const reason = `the bucket is full: its limit is ${this.#maxBytes} bytes`;
       return failure('STATE_UNAVAILABLE', { operation, key, reason, mayHaveHappened: false });
     }
     const write = { key, text, revision: ++this.#revision };
@@ -77,7 +69,7 @@ export class StateBucket {
     return entryOf(this.#last.get(key));
   }
 
-  /** By their revision, as JetStream delivers them. */
+  /** Returns the entries in revision order, as JetStream delivers them. */
   entries(prefix: string): readonly StateEntry[] {
     return [...this.#last.values()]
       .filter(({ key }) => key.startsWith(prefix))
@@ -91,29 +83,32 @@ export class StateBucket {
       .sort();
   }
 
-  /** Is it what the key holds now, or was it overwritten? */
+  /** Whether this is still the key's latest write. */
   isLast(write: BucketWrite): boolean {
     return this.#last.get(write.key) === write;
   }
 
-  /** @returns a function that ends it */
+  /** Adds a listener and returns a function that removes it. */
   onWrite(tell: (write: BucketWrite) => void): () => void {
     this.#listeners.add(tell);
     return () => this.#listeners.delete(tell);
   }
 
-  /** The share of its room that is free. */
+  /** Returns the fraction of the capacity that is free. */
   room(): number {
     return Math.max(0, 1 - this.#bytes / this.#maxBytes);
   }
 
-  /** What was written until then is on the disk. */
+  /** Marks the writes up to `untilMs` as durable. */
   flush(untilMs: number): void {
     const kept = this.#unflushed.findIndex(({ atMs }) => atMs > untilMs);
     this.#unflushed.splice(0, kept === -1 ? this.#unflushed.length : kept);
   }
 
-  /** Loses the last `writes` of those that are not on the disk. @returns how many were lost */
+  /**
+   * Discards up to `writes` of the latest writes that are not durable, and returns how many it
+   * discarded.
+   */
   rollBack(writes: number): number {
     const kept = Math.max(0, this.#unflushed.length - writes);
     const lost = this.#unflushed.splice(kept);
@@ -134,7 +129,7 @@ export class StateBucket {
 const sizeOf = (write: Pick<BucketWrite, 'key' | 'text'> | undefined): number =>
   write ? write.key.length + (write.text?.length ?? 0) : 0;
 
-/** What a watcher hears of a write. */
+/** Converts a write to the change that watchers receive. */
 export const changeOf = ({ key, text, revision }: BucketWrite): StateChange =>
   text === undefined
     ? { kind: 'deleted', key, revision }

@@ -1,6 +1,6 @@
 /**
- * The tables of a shared state in SQLite, and the judgement of such a file, which changes nothing. The head has the highest
- * revision that was ever given, so that a key which was deleted never gets one again.
+ * The SQLite schema of shared state and its read-only integrity check. The head row holds the
+ * highest revision ever assigned, so that a deleted key never reuses one.
  */
 
 import { hash } from 'node:crypto';
@@ -37,18 +37,18 @@ const STATE_SHAPE: DatabaseShape = {
   },
 };
 
-/** A change of any column shows, and so does a row that took another's key. */
+/** The hash reveals a changed column or a row stored under the wrong key. */
 const rowHash = (...columns: readonly (string | number)[]): string =>
   hash('sha256', JSON.stringify(columns));
 const HEAD = 'head';
 
-/** All that a file holds. */
+/** The whole content of a state file. */
 export interface StateContent {
   readonly entries: readonly (BucketWrite & { readonly text: string })[];
   readonly revision: number;
 }
 
-/** @throws what SQLite or the file system threw */
+/** @throws SQLite and file system errors */
 export function createStateIfMissing(file: string): Damage | undefined {
   if (fs.existsSync(file)) return undefined;
   if (fs.existsSync(`${file}-wal`)) return { sequence: 1, reason: 'the database file is missing' };
@@ -59,7 +59,10 @@ export function createStateIfMissing(file: string): Damage | undefined {
   return undefined;
 }
 
-/** @returns what it holds, or the first damage  @throws what SQLite threw when it is not about the content */
+/**
+ * Returns the file's content or its first damage.
+ * @throws SQLite errors that do not indicate corruption
+ */
 export function readStateFile(file: string, isUntouched = false): StateContent | Damage {
   const entries: StateContent['entries'][number][] = [];
   const damage = (reason: string): Damage => ({ sequence: entries.length + 1, reason });
@@ -69,13 +72,14 @@ export function readStateFile(file: string, isUntouched = false): StateContent |
     database.exec('BEGIN');
     for (const row of database.prepare('SELECT * FROM entries ORDER BY revision').iterate()) {
       const entry = entryIn(row);
-      if (!entry) return damage('an entry is not what was written');
+      if (!entry) return damage('an entry does not match its checksum');
       entries.push(entry);
     }
     const { revision, hash: found } = database.prepare('SELECT * FROM head').get() ?? {};
     if (typeof revision !== 'number' || rowHash(HEAD, revision) !== found)
-      return damage('its head is not what was written');
-    if ((entries.at(-1)?.revision ?? 0) > revision) return damage('its head is behind its entries');
+      return damage('the head row does not match its checksum');
+    if ((entries.at(-1)?.revision ?? 0) > revision)
+      return damage('the head row has a lower revision than the entries');
     const mode = isUntouched ? journalModeIn(file) : undefined;
     const defect = structuralDefect(database, STATE_SHAPE, mode);
     return defect === undefined ? { entries, revision } : damage(defect);
@@ -87,7 +91,7 @@ export function readStateFile(file: string, isUntouched = false): StateContent |
 
 type Entry = StateContent['entries'][number];
 
-/** Undefined when the row is not what was written. */
+/** Returns undefined if the row fails its checksum. */
 function entryIn({ key, value: text, revision, hash: found }: Row): Entry | undefined {
   const isWhole =
     typeof key === 'string' &&
@@ -98,10 +102,12 @@ function entryIn({ key, value: text, revision, hash: found }: Row): Entry | unde
 }
 type Row = Readonly<Record<string, unknown>>;
 
-/** Revisions that lost entries may have had are not given a second time. */
+/** Recovery skips this many revisions, so that those of lost entries are not reused. */
 const REVISIONS_SKIPPED = 1_000_000;
 
-/** Sets the damaged file aside and puts one in its place with every entry that can be read and verified. */
+/**
+ * Quarantines the damaged file and replaces it with one that holds every entry that still verifies.
+ */
 export function keepReadableState(file: string, damage: Damage): Recovered {
   removeUnfinished(file);
   createDatabase(newFileOf(file), STATE_SHAPE, (target) => {

@@ -1,4 +1,7 @@
-/** Watches of a shared state that lives in this process: each is told what is there, then what changes, in the order of writes. */
+/**
+ * Watches on an in-process shared state. Each receives the existing entries and then the changes,
+ * in write order.
+ */
 
 import type { StateChange } from '../../contracts/index.ts';
 import { type BucketWrite, changeOf, type StateBucket } from './state-bucket.ts';
@@ -13,7 +16,10 @@ export class StateWatches {
     this.#bucket = bucket;
   }
 
-  /** `onChange` is never called before this returns. @returns a function that ends it */
+  /**
+   * Starts a watch and returns a function that stops it. `onChange` is never called before this
+   * returns.
+   */
   watch(prefix: string, onChange: Tell): () => void {
     const tell: Tell = (change) => {
       queueMicrotask(() => {
@@ -27,7 +33,7 @@ export class StateWatches {
     return () => this.#watches.delete(tell);
   }
 
-  /** A write that is to be known now. */
+  /** Delivers a write to the matching watches. */
   tell(write: BucketWrite): void {
     for (const [tell, prefix] of this.#watches) {
       if (write.key.startsWith(prefix)) tell(changeOf(write));
