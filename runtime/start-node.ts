@@ -13,7 +13,7 @@ import {
 import { checkTerms } from '../contracts/schemas.ts';
 import { ContentStore } from '../features/blob-store/content-store.ts';
 import { VERSION } from '../host/index.ts';
-import { damageIn } from '../store/index.ts';
+import { unresolvedDamage } from '../store/index.ts';
 import {
   LOG_FOLDER,
   type Logging,
@@ -122,7 +122,7 @@ export async function startNode(
   if (!stores.ok) return stores;
   opened.push(() => closeStores(stores.value));
   const { journal, recovered } = stores.value;
-  const damage = await damageIn(journal, recovered[0]);
+  const damage = await unresolvedDamage(journal, recovered[0]);
   phase('journal');
   const orders = dataDir === 'memory' ? success(undefined) : inheritOrders(dataDir);
   if (!orders.ok) return failed(orders);

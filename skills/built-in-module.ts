@@ -24,8 +24,8 @@ import { packageOf, readManifest } from './packages/skill-package.ts';
 import { PLATFORM, platform } from './platform.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
-const KEPT = join(ROOT, 'node_modules/.cache/skein-skills');
-const KEPT_MAX = 5;
+const CACHE_DIR = join(ROOT, 'node_modules/.cache/skein-skills');
+const CACHED_BUILDS_MAX = 5;
 
 /** The built-in skills that import more than types. */
 export const MADE_OF_PACKAGES: readonly string[] = ['file_parse', 'media_probe'];
@@ -38,7 +38,7 @@ export async function builtIn(name: string): Promise<string> {
   const own = ['package.json', 'skills/built-in-module.ts', 'skills/platform.ts'];
   const files = [...own, ...globSync(`skills/{${name},platform}/*`, { cwd: ROOT }).sort()];
   const texts = files.map((file) => readFileSync(join(ROOT, file), 'utf8'));
-  const folder = join(KEPT, `${name}-${hash('sha256', texts.join('\0')).slice(0, 16)}`);
+  const folder = join(CACHE_DIR, `${name}-${hash('sha256', texts.join('\0')).slice(0, 16)}`);
   if (existsSync(folder)) return folder;
   const { source, packages } = await build(name);
   const manifest = await readManifest(join(ROOT, 'skills', name));
@@ -51,10 +51,10 @@ export async function builtIn(name: string): Promise<string> {
   try {
     renameSync(work, folder);
     // A few older builds are kept for nodes that still run them.
-    const kept = readdirSync(KEPT).filter((each) => each.startsWith(`${name}-`));
-    const ageOf = (each: string): number => statSync(join(KEPT, each)).mtimeMs;
-    for (const old of kept.sort((a, b) => ageOf(b) - ageOf(a)).slice(KEPT_MAX))
-      rmSync(join(KEPT, old), { recursive: true, force: true });
+    const cached = readdirSync(CACHE_DIR).filter((each) => each.startsWith(`${name}-`));
+    const ageOf = (each: string): number => statSync(join(CACHE_DIR, each)).mtimeMs;
+    for (const old of cached.sort((a, b) => ageOf(b) - ageOf(a)).slice(CACHED_BUILDS_MAX))
+      rmSync(join(CACHE_DIR, old), { recursive: true, force: true });
   } catch {
     // Another process finished the same build first.
     rmSync(work, { recursive: true });
@@ -80,7 +80,7 @@ async function build(name: string) {
     // `import.meta` exists only in modules and is not needed. These packages must not detect Node,
     // which the platform otherwise claims to be.
     define: { ...PLATFORM.define, 'import.meta': '{}', 'process.versions.node': 'undefined' },
-    plugins: [packed, platform],
+    plugins: [embedAssets, platform],
   });
   const folders = Object.keys(metafile.inputs).flatMap(
     (file) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [],
@@ -93,7 +93,10 @@ async function build(name: string) {
       (_, names: string) => `\nexport {\n  ${names.split(',').join(',\n  ')}\n};\n`,
     )
     // A single non-ASCII character doubles the memory of the source and its load time.
-    .replace(/[^\0-\x7f]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`);
+    .replace(
+      /[^\0-\x7f]/g,
+      (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    );
   return { source, packages: [...new Set(folders)].sort() };
 }
 
@@ -101,7 +104,7 @@ async function build(name: string) {
  * Embeds WebAssembly and data files gzipped and as base64, which is the smallest form. Drops the
  * fallback decoders for browsers without WebAssembly.
  */
-const packed: Plugin = {
+const embedAssets: Plugin = {
   name: 'packed',
   setup: ({ onLoad }) => {
     onLoad({ filter: /\.(wasm|gz)$/ }, async ({ path }) => {

@@ -43,7 +43,7 @@ async function loadBuiltIn(here: string, name: string): Promise<Result<SkillPack
   const folder = join(here, name);
   const manifest = await readManifest(folder);
   if (!manifest.ok) return manifest;
-  if (existsSync(join(folder, 'hash'))) return success(readLater(manifest.value, folder));
+  if (existsSync(join(folder, 'hash'))) return success(lazyPackage(manifest.value, folder));
   const entry = await findEntry(folder, manifest.value);
   if (!entry.ok) return entry;
   const text = await readFile(entry.value, 'utf8');
@@ -52,13 +52,13 @@ async function loadBuiltIn(here: string, name: string): Promise<Result<SkillPack
   const { builtIn, MADE_OF_PACKAGES } = await import('./built-in-module.ts');
   return success(
     MADE_OF_PACKAGES.includes(name)
-      ? readLater(manifest.value, await builtIn(name))
+      ? lazyPackage(manifest.value, await builtIn(name))
       : packageOf(manifest.value, withoutTypes(text)),
   );
 }
 
 /** Reads the source on first use, because a bundled skill is large and most nodes never run it. */
-function readLater(manifest: SkillManifest, folder: string): SkillPackage {
+function lazyPackage(manifest: SkillManifest, folder: string): SkillPackage {
   let source: string | undefined;
   return {
     manifest,

@@ -17,12 +17,12 @@ export {
 export {
   bundleFolder,
   findEntry,
+  folderIdOf,
   loadSkillPackage,
   packageOf,
-  placeOf,
   readManifest,
 } from './packages/skill-package.ts';
-export { packageToHold } from './packages/unbundled-source.ts';
+export { loadForRegistry } from './packages/unbundled-source.ts';
 export { SkillCatalog } from './registry/catalog.ts';
 export { type Generation, Lineages, type Promotion, PromotionSchema } from './registry/lineage.ts';
 export {
@@ -33,10 +33,9 @@ export {
 export type { PublishOptions } from './registry/publication.ts';
 export { type RegistryEntry, type RegistryTrust, SkillRegistry } from './registry/registry.ts';
 export { RegistryReplica } from './registry/replica.ts';
-export { type HeldSkill, merged } from './registry/stored-skill.ts';
+export { mergeStoredSkills, type StoredSkill } from './registry/stored-skill.ts';
 export { type Comparison, compareVersions, type Sample } from './registry/version-comparison.ts';
 export {
-  judgeSignatures,
   keyIdOf,
   makeSignerKey,
   type PackageSignature,
@@ -46,4 +45,5 @@ export {
   type SignerKey,
   type TrustedSigner,
   TrustFile,
+  verifySignatures,
 } from './signing/index.ts';

@@ -62,7 +62,7 @@ const PURE: readonly string[] = [
   'util',
 ];
 /** Maps each supported module to the file that implements it. */
-const INSTEAD: Readonly<Record<string, string>> = {
+const REPLACEMENTS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(PURE.map((name) => [name, `node-${name}.js`])),
   url: 'node-url.js',
   buffer: 'node-buffer.js',
@@ -73,7 +73,7 @@ const INSTEAD: Readonly<Record<string, string>> = {
   'abort-controller': 'events.js',
 };
 /** Aliases of supported modules. */
-const SAME: Readonly<Record<string, string>> = {
+const ALIASES: Readonly<Record<string, string>> = {
   'assert/strict': 'assert',
   'path/posix': 'path',
   sys: 'util',
@@ -87,16 +87,17 @@ const SMALLER: Readonly<Record<string, string>> = {
 };
 
 const FOLDER = fileURLToPath(new URL('./platform/', import.meta.url));
-const INSIDE = 'skein';
-const OUTSIDE = 'skein-outside';
+const NAMESPACE = 'skein';
+const STUB_NAMESPACE = 'skein-outside';
 const REQUIRED = 'required/';
-const OF_REALM = '$skein_';
+const GLOBAL_PREFIX = '$skein_';
 const PACKAGES = `${sep}node_modules${sep}`;
 /**
  * The encoding library probes these globals for faster native implementations. The sandbox has
  * none, and tests must behave the same way.
  */
-const FASTER = /\bglobalThis\.(?=(?:Buffer|TransformStream|TextDecoder|TextEncoder|atob)\b)/g;
+const NATIVE_PROBES =
+  /\bglobalThis\.(?=(?:Buffer|TransformStream|TextDecoder|TextEncoder|atob)\b)/g;
 
 /**
  * The build options for the platform files: one output per API, with shared code in chunks.
@@ -140,16 +141,16 @@ const smaller: Plugin = {
     });
     onResolve({ filter: /^(@exodus\/bytes\/|tr46)/ }, ({ path, resolveDir, kind, pluginData }) => {
       const wanted = SMALLER[path];
-      if (wanted === undefined || pluginData === INSIDE) return undefined;
+      if (wanted === undefined || pluginData === NAMESPACE) return undefined;
       if (wanted.endsWith('.ts')) return { path: join(FOLDER, wanted) };
-      return resolve(wanted, { resolveDir, kind, pluginData: INSIDE });
+      return resolve(wanted, { resolveDir, kind, pluginData: NAMESPACE });
     });
   },
 };
 
 /** Whether a bundled file is platform code that the bundler injected. */
 export const isPlatform = (file: string | undefined): boolean =>
-  file?.startsWith(`${INSIDE}:`) === true;
+  file?.startsWith(`${NAMESPACE}:`) === true;
 
 let files: Promise<ReadonlyMap<string, string>> | undefined;
 
@@ -178,12 +179,12 @@ export const PLATFORM: Pick<BuildOptions, 'define' | 'inject' | 'mainFields' | '
     // name.
     ...Object.fromEntries(
       [...fileOf.keys()].flatMap((name) => [
-        [`globalThis.${name}`, `${OF_REALM}${name}`],
-        [`self.${name}`, `${OF_REALM}${name}`],
+        [`globalThis.${name}`, `${GLOBAL_PREFIX}${name}`],
+        [`self.${name}`, `${GLOBAL_PREFIX}${name}`],
       ]),
     ),
   },
-  inject: [...fileOf.keys()].map((name) => `${INSIDE}:${name}`),
+  inject: [...fileOf.keys()].map((name) => `${NAMESPACE}:${name}`),
   mainFields: ['browser', 'module', 'main'],
   conditions: ['worker', 'browser', 'import', 'default'],
 };
@@ -191,22 +192,26 @@ export const PLATFORM: Pick<BuildOptions, 'define' | 'inject' | 'mainFields' | '
 export const platform: Plugin = {
   name: 'platform',
   setup: ({ onResolve, onLoad }) => {
-    const inside = (path: string) => ({ path, namespace: INSIDE, sideEffects: false });
-    onResolve({ filter: /^skein:/ }, ({ path }) => inside(path.slice(INSIDE.length + 1)));
-    onResolve({ filter: /.*/, namespace: INSIDE }, ({ path }) => inside(path.replace(/^\.\//, '')));
+    const platformModule = (path: string) => ({ path, namespace: NAMESPACE, sideEffects: false });
+    onResolve({ filter: /^skein:/ }, ({ path }) =>
+      platformModule(path.slice(NAMESPACE.length + 1)),
+    );
+    onResolve({ filter: /.*/, namespace: NAMESPACE }, ({ path }) =>
+      platformModule(path.replace(/^\.\//, '')),
+    );
     onResolve({ filter: /.*/ }, ({ path, importer, kind }) => {
       const name = path.replace(/^node:/, '');
-      const instead = INSTEAD[SAME[name] ?? name];
-      if (instead !== undefined)
-        return inside(kind === 'require-call' ? `${REQUIRED}${instead}` : instead);
+      const replacement = REPLACEMENTS[ALIASES[name] ?? name];
+      if (replacement !== undefined)
+        return platformModule(kind === 'require-call' ? `${REQUIRED}${replacement}` : replacement);
       if (!isBuiltin(path)) return undefined;
       // A skill's own import fails the build. Packages get a stub, because they often import more
       // than they use.
       return importer.includes(PACKAGES)
-        ? { path: name, namespace: OUTSIDE, sideEffects: false }
+        ? { path: name, namespace: STUB_NAMESPACE, sideEffects: false }
         : undefined;
     });
-    onLoad({ filter: /.*/, namespace: INSIDE }, async ({ path }) => {
+    onLoad({ filter: /.*/, namespace: NAMESPACE }, async ({ path }) => {
       // `require` returns the default export, as it does for Node's own modules.
       if (path.startsWith(REQUIRED)) {
         const file = `./${path.slice(REQUIRED.length)}`;
@@ -215,17 +220,19 @@ export const platform: Plugin = {
       const file = fileOf.get(path);
       if (file !== undefined)
         return {
-          contents: `export { ${path}, ${path} as ${OF_REALM}${path} } from './${file}.js';`,
+          contents: `export { ${path}, ${path} as ${GLOBAL_PREFIX}${path} } from './${file}.js';`,
         };
       files ??= platformFiles();
       const text = (await files).get(path) ?? '';
-      return { contents: `const $realm = {};${text.replace(FASTER, '$realm.')}` };
+      return { contents: `const $realm = {};${text.replace(NATIVE_PROBES, '$realm.')}` };
     });
-    onLoad({ filter: /.*/, namespace: OUTSIDE }, ({ path }) => ({ contents: outside(path) }));
+    onLoad({ filter: /.*/, namespace: STUB_NAMESPACE }, ({ path }) => ({
+      contents: throwingStub(path),
+    }));
   },
 };
 
-const outside = (module: string): string => `
+const throwingStub = (module: string): string => `
 const no = (name) => new Proxy(
   function () { throw new Error(name + ' reaches outside, which a skill does by ctx alone'); },
   { get: (target, key) => (typeof key === 'symbol' || key in target ? target[key] : no(name + '.' + key)) },

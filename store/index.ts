@@ -10,11 +10,11 @@ export {
   hashesIn,
   loadValue,
   partsOf,
+  readContentText,
   type StoredValue,
-  textIn,
   valuesIn,
 } from './content/contents.ts';
-export { MovedValues } from './content/moved-values.ts';
+export { OffloadedValues } from './content/moved-values.ts';
 export {
   type Inspection,
   inspectJournal,
@@ -23,7 +23,7 @@ export {
   isInUse,
   journalOrigin,
 } from './inspect.ts';
-export { type JetStreamProbed, probeJetStream } from './jetstream/probe.ts';
+export { type JetStreamProbeResult, probeJetStream } from './jetstream/probe.ts';
 export {
   readStreamExport,
   type StreamExport,
@@ -31,16 +31,16 @@ export {
   streamExports,
 } from './jetstream/stream-export.ts';
 export type { Damage } from './journal/chain-verifier.ts';
-export type { JournalReading } from './journal/durable-journal.ts';
+export type { JournalReader } from './journal/durable-journal.ts';
 export { durableJournal } from './journal/durable-journal.ts';
-export { forgottenText } from './journal/event-codec.ts';
+export { tombstoneText } from './journal/event-codec.ts';
 export type { EventStore } from './journal/event-store.ts';
 export type { ChainHead } from './journal/hash-chain.ts';
 export { GENESIS } from './journal/hash-chain.ts';
 export { headRecord, parseHeadRecord } from './journal/head-file.ts';
-export type { Judgement } from './journal/integrity-check.ts';
-export { judge } from './journal/integrity-check.ts';
-export { damageIn, settleDamage, watchJournal } from './journal/journal-health.ts';
+export type { IntegrityResult } from './journal/integrity-check.ts';
+export { checkIntegrity } from './journal/integrity-check.ts';
+export { resolveDamage, unresolvedDamage, watchJournal } from './journal/journal-health.ts';
 export { memoryJournal } from './journal/memory-journal.ts';
 export { openSqliteJournal, type SqliteJournal } from './journal/sqlite-journal.ts';
 export { openStoppedJournal } from './journal/stopped-journal.ts';
@@ -49,7 +49,7 @@ export { memoryKeyValue } from './kv/memory-key-value.ts';
 export { SharedKeyValue } from './kv/shared-key-value.ts';
 export { openSqliteKeyValue, type SqliteKeyValue } from './kv/sqlite-key-value.ts';
 export { openJetStreamObjects } from './objects/jetstream-objects.ts';
-export { memoryObjects, type Objects, objectsIn } from './objects/objects.ts';
+export { blobStoreObjects, memoryObjects, type Objects } from './objects/objects.ts';
 export { copyDatabase } from './sqlite/copy-database.ts';
 export { syncFolder, writeFileDurably } from './sqlite/database-file.ts';
 export { unavailable } from './sqlite/errors.ts';

@@ -7,10 +7,10 @@ import type { DatabaseSync } from 'node:sqlite';
 import { failure, type Result, success, type Timers } from '../contracts/index.ts';
 import type { Damage } from './journal/chain-verifier.ts';
 import { readHeadFile } from './journal/head-file.ts';
-import { isFirst, JOURNAL_SHAPE, judgeJournal } from './journal/journal-file.ts';
-import { judgeKeyValue } from './kv/key-value-file.ts';
-import { openUntouched, refuseLater } from './sqlite/database-file.ts';
-import { isBusy, notOpened, speaksOfContent } from './sqlite/errors.ts';
+import { checkJournalFile, isVersion1, JOURNAL_SCHEMA } from './journal/journal-file.ts';
+import { checkKeyValueFile } from './kv/key-value-file.ts';
+import { openInPlace, rejectNewerSchema } from './sqlite/database-file.ts';
+import { indicatesCorruption, isBusy, openFailure } from './sqlite/errors.ts';
 import { readStateFile } from './state/state-file.ts';
 
 /**
@@ -28,26 +28,28 @@ export function inspectJournal(file: string, timers: Timers): Promise<Result<Ins
     if (!fs.existsSync(file)) {
       const head = readHeadFile(file);
       const neverWritten = head === 'missing' || (typeof head === 'object' && head.count === 0);
-      return neverWritten && !fs.existsSync(`${file}-wal`) ? { kind: 'missing' } : GONE;
+      return neverWritten && !fs.existsSync(`${file}-wal`) ? { kind: 'missing' } : FILE_MISSING;
     }
-    const judgement = await judgeJournal(file, timers, { isUntouched: true, isAll: true });
-    if (judgement.kind === 'damaged') return judgement.damage;
-    return { kind: 'sound', events: judgement.head.count };
+    const integrity = await checkJournalFile(file, timers, { isUntouched: true, isAll: true });
+    if (integrity.kind === 'damaged') return integrity.damage;
+    return { kind: 'sound', events: integrity.head.count };
   });
 }
 
 /** Verifies every entry of a key-value store. Fails with JOURNAL_CORRUPT or JOURNAL_UNAVAILABLE. */
 export function inspectKeyValue(file: string): Promise<Result<Inspection>> {
   return inspect(file, async () => {
-    if (!fs.existsSync(file)) return fs.existsSync(`${file}-wal`) ? GONE : { kind: 'missing' };
-    return judgeKeyValue(file, true) ?? { kind: 'sound' };
+    if (!fs.existsSync(file))
+      return fs.existsSync(`${file}-wal`) ? FILE_MISSING : { kind: 'missing' };
+    return checkKeyValueFile(file, true) ?? { kind: 'sound' };
   });
 }
 
 /** Verifies every entry of a state file. Fails with JOURNAL_CORRUPT or JOURNAL_UNAVAILABLE. */
 export function inspectState(file: string): Promise<Result<Inspection>> {
   return inspect(file, async () => {
-    if (!fs.existsSync(file)) return fs.existsSync(`${file}-wal`) ? GONE : { kind: 'missing' };
+    if (!fs.existsSync(file))
+      return fs.existsSync(`${file}-wal`) ? FILE_MISSING : { kind: 'missing' };
     const content = readStateFile(file, true);
     return 'reason' in content ? content : { kind: 'sound' };
   });
@@ -57,13 +59,13 @@ export function inspectState(file: string): Promise<Result<Inspection>> {
  * Whether a process has this database open for writing. An unreadable file counts as not in use.
  */
 export async function isInUse(file: string): Promise<boolean> {
-  const seen = await inspect(file, async () => {
+  const result = await inspect(file, async () => {
     if (!fs.existsSync(file)) return { kind: 'missing' };
-    using database = openUntouched(file);
+    using database = openInPlace(file);
     database.prepare('SELECT name FROM sqlite_schema').all();
     return { kind: 'sound' };
   });
-  return seen.ok && seen.value.kind === 'in use';
+  return result.ok && result.value.kind === 'in use';
 }
 
 /**
@@ -74,19 +76,19 @@ export async function journalOrigin(
   file: string,
 ): Promise<Result<'format 1' | 'later' | 'in use'>> {
   let isOld = false;
-  const seen = await inspect(file, async () => {
+  const result = await inspect(file, async () => {
     try {
-      using database = openUntouched(file);
-      refuseLater(database, JOURNAL_SHAPE);
-      isOld = isFirst(database) || isFirstRunWithoutTenant(database);
+      using database = openInPlace(file);
+      rejectNewerSchema(database, JOURNAL_SCHEMA);
+      isOld = isVersion1(database) || isFirstRunWithoutTenant(database);
     } catch (thrown) {
       // The code that opens the journal reports its damage.
-      if (!speaksOfContent(thrown)) throw thrown;
+      if (!indicatesCorruption(thrown)) throw thrown;
     }
     return { kind: 'sound' };
   });
-  if (!seen.ok) return seen;
-  return success(seen.value.kind === 'in use' ? 'in use' : isOld ? 'format 1' : 'later');
+  if (!result.ok) return result;
+  return success(result.value.kind === 'in use' ? 'in use' : isOld ? 'format 1' : 'later');
 }
 
 function isFirstRunWithoutTenant(database: DatabaseSync): boolean {
@@ -94,7 +96,7 @@ function isFirstRunWithoutTenant(database: DatabaseSync): boolean {
   return database.prepare(select).get()?.tenant === null;
 }
 
-const GONE: Damage = { sequence: 1, reason: 'the database file is missing' };
+const FILE_MISSING: Damage = { sequence: 1, reason: 'the database file is missing' };
 
 /**
  * Reading through a write-ahead log creates an index file (`-shm`), which is removed afterwards
@@ -102,17 +104,17 @@ const GONE: Damage = { sequence: 1, reason: 'the database file is missing' };
  */
 async function inspect(
   file: string,
-  look: () => Promise<Inspection | Damage>,
+  check: () => Promise<Inspection | Damage>,
 ): Promise<Result<Inspection>> {
   const index = `${file}-shm`;
   const hadIndex = fs.existsSync(index);
   try {
-    const seen = await look();
-    if ('kind' in seen) return success(seen);
-    return failure('JOURNAL_CORRUPT', { file, ...seen });
+    const result = await check();
+    if ('kind' in result) return success(result);
+    return failure('JOURNAL_CORRUPT', { file, ...result });
   } catch (thrown) {
     if (isBusy(thrown)) return success({ kind: 'in use' });
-    return notOpened(thrown);
+    return openFailure(thrown);
   } finally {
     if (!hadIndex) fs.rmSync(index, { force: true });
   }

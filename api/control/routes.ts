@@ -27,7 +27,7 @@ import type { ExecuteRequest, ForkRun, RetryRun, RunEvent } from '../../runs/ind
 import type { Query, SkeinNode } from '../../runtime/index.ts';
 import type { HaltWish } from '../../sandbox/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../../sandbox/index.ts';
-import { PromotionSchema, packageToHold } from '../../skills/index.ts';
+import { loadForRegistry, PromotionSchema } from '../../skills/index.ts';
 import type { ControlRun } from './client.ts';
 import { groupHalts, haltGroup, releaseGroup } from './group-halts.ts';
 import {
@@ -311,7 +311,7 @@ export const ROUTES: readonly Route[] = [
   get('/v1/skills/:name', { node: (node, { name }) => node.describe(name), group: anyNode }),
   post('/v1/skills', closed({ folder: text() }), {
     node: async (node, { body }) => {
-      const skill = await packageToHold(body.folder, node.skills());
+      const skill = await loadForRegistry(body.folder, node.skills());
       return skill.ok ? node.register(skill.value) : skill;
     },
     group: everyNode,

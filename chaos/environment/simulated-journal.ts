@@ -15,15 +15,15 @@ import {
 } from '../../contracts/index.ts';
 import {
   type ChainHead,
+  checkIntegrity,
   type Damage,
   durableJournal,
   type EventStore,
-  forgottenText,
   GENESIS,
   headRecord,
-  type Judgement,
-  judge,
+  type IntegrityResult,
   parseHeadRecord,
+  tombstoneText,
   unavailable,
 } from '../../store/index.ts';
 import { DiskError, type DiskRow, type SimulatedDisk } from './simulated-disk.ts';
@@ -79,8 +79,8 @@ const verifyDisk = (
   { rowsAfter, headRow }: EventStore,
   disk: SimulatedDisk,
   timers: Timers,
-): Promise<Judgement> =>
-  judge(
+): Promise<IntegrityResult> =>
+  checkIntegrity(
     {
       rowsAfter,
       headRow,
@@ -111,7 +111,7 @@ function eventStore(disk: SimulatedDisk, timers: Timers): EventStore {
     forget: (sequences) => {
       for (const sequence of sequences) {
         const { hash = '' } = disk.rowAt(sequence) ?? {};
-        staged.push({ sequence, event: forgottenText(sequence), hash });
+        staged.push({ sequence, event: tombstoneText(sequence), hash });
       }
     },
     bytes: () => disk.bytes,

@@ -11,7 +11,6 @@ import {
 import { readBounded, realPorts } from '../../host/index.ts';
 import {
   encodePackage,
-  judgeSignatures,
   keyIdOf,
   makeSignerKey,
   type PackageSignature,
@@ -21,6 +20,7 @@ import {
   type SignedPackage,
   signPackage,
   type TrustedSigner,
+  verifySignatures,
 } from '../../skills/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import { keyText } from '../../transport/index.ts';
@@ -108,7 +108,7 @@ export async function inspectPackageCommand(
   const signers = await signersOf(options);
   if (!signers.ok) return reportError(signers.error, options.json);
   const signed = read.value;
-  const judged = judgeSignatures(signed, signers.value, realPorts.clock.wallMs());
+  const judged = verifySignatures(signed, signers.value, realPorts.clock.wallMs());
   const { manifest, contentHash, source } = signed.skill;
   if (options.json) {
     const { signatures, sbom } = signed;

@@ -1,7 +1,7 @@
 /** What a check of the doctor is: one layer of what a node stands on, looked at by itself. */
 import type { Log, Ports, Random } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
-import type { JetStreamProbed } from '../../store/index.ts';
+import type { JetStreamProbeResult } from '../../store/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
 import type { Nats, NatsAccess, NatsServerInfo, SlowConsumerCount } from '../../transport/index.ts';
 
@@ -69,7 +69,7 @@ export interface Patient {
   readonly log: Log;
   info?: NatsServerInfo;
   nats?: Nats;
-  probed?: JetStreamProbed;
+  probed?: JetStreamProbeResult;
 }
 
 export interface Check {

@@ -30,7 +30,7 @@ import {
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { ApprovalEvent, approvalActor, HaltJudge } from '../../sandbox/index.ts';
 import type { Contents } from '../../store/index.ts';
-import { settleDamage } from '../../store/index.ts';
+import { resolveDamage } from '../../store/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import type { SharedRuns } from '../failover/run-replication.ts';
 import type { RunEvent } from '../history/events.ts';
@@ -269,7 +269,7 @@ export class NodeRuns {
     const events = await readRun(journal, runId);
     if (!events.ok) return events;
     const reopens = type === 'run.retried' || type === 'run.undoing';
-    const back = reopens ? await contents.bringBack(events.value) : undefined;
+    const back = reopens ? await contents.restore(events.value) : undefined;
     if (back?.ok === false) return back;
     const expectedStreamSequence = events.value.length;
     const event = { type, body: body as unknown as Json };
@@ -571,7 +571,7 @@ export class NodeRuns {
   /** What the journal has lost of them nobody knows. */
   async giveUpAll(runs: readonly { readonly run: RunId }[], damage: SkeinError): Promise<void> {
     for (const { run } of runs) await this.giveUp(run, damage);
-    await settleDamage(this.#parts.journal);
+    await resolveDamage(this.#parts.journal);
   }
 
   /** Ends a run that nobody carries out now: what it did stays on the record. Failures: those of the journal. */

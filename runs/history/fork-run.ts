@@ -157,7 +157,7 @@ async function writeDown(
   { journal, contents }: Pick<ForkParts, 'journal' | 'contents'>,
 ): Promise<Result<unknown>> {
   const recorded = events.map(({ type, ...body }) => ({ type, body: body as unknown as Json }));
-  const back = await contents.bringBack(recorded);
+  const back = await contents.restore(recorded);
   return back.ok ? journal.append(runStream(runId), recorded, { expectedStreamSequence: 0 }) : back;
 }
 

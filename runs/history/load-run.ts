@@ -11,7 +11,7 @@ import {
   success,
   type TraceContext,
 } from '../../contracts/index.ts';
-import { type JournalReading, loadValue, type StoredValue } from '../../store/index.ts';
+import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
 import type { RunArgs, RunDefinition } from '../engine/run-args.ts';
 import { type RunLog, runStream } from './run-log.ts';
 import { recordOf } from './run-record.ts';
@@ -34,7 +34,7 @@ export interface Recalled {
 /** A run as its journal has it. Undefined: it is over. Failures: RUN_HISTORY_INCOMPLETE, and those of the journal. */
 export async function recallRun(
   runId: RunId,
-  journal: JournalReading,
+  journal: JournalReader,
   isOver = false,
 ): Promise<Result<Recalled | undefined>> {
   const recalled = await recallForReport(runId, journal, isOver);
@@ -47,7 +47,7 @@ export async function recallRun(
 /** Like `recallRun`, but also returns an imported run, whose definition is only an outline. */
 export async function recallForReport(
   runId: RunId,
-  journal: JournalReading,
+  journal: JournalReader,
   isOver = false,
 ): Promise<Result<Recalled | undefined>> {
   const events = await readRun(journal, runId);
@@ -85,7 +85,7 @@ export async function recallForReport(
 
 /** All events of a run, page by page. */
 export async function readRun(
-  journal: JournalReading,
+  journal: JournalReader,
   runId: string,
 ): Promise<Result<readonly RecordedEvent[]>> {
   const events: RecordedEvent[] = [];
@@ -99,7 +99,7 @@ export async function readRun(
 /** How a run ended; null: it is not over. Failures: RUN_NOT_FOUND, and those of the journal. */
 export async function outcomeOf(
   runId: RunId,
-  journal: JournalReading,
+  journal: JournalReader,
 ): Promise<Result<StructuredOutcome | null>> {
   const events = await readRun(journal, runId);
   if (!events.ok) return events;

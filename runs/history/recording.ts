@@ -27,7 +27,7 @@ import {
   StepSchema,
 } from '../../contracts/schemas.ts';
 import type { TapedEffect } from '../../sandbox/index.ts';
-import { type JournalReading, loadValue, type StoredValue } from '../../store/index.ts';
+import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
 import { isUndo, outputsOf, undoName, undoOf } from '../engine/compensation.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from '../engine/step-items.ts';
 import { givenTo } from '../engine/tool-calls.ts';
@@ -141,7 +141,7 @@ export async function readRecording(file: string): Promise<Result<RunRecording>>
 /** By its ID or its correlation ID. Failures: RUN_NOT_FOUND, and those of the journal. */
 export async function recordingOf(
   id: string,
-  journal: JournalReading,
+  journal: JournalReader,
   runs: Pick<RunIndex, 'find'>,
 ): Promise<Result<RunRecording>> {
   const found = await runs.find(id);
@@ -186,12 +186,12 @@ function parsed(text: string): unknown {
 class CallReader {
   readonly skills: SkillPackage[] = [];
   readonly waited: Omit<RecordedCall, 'skill'>[] = [];
-  readonly #journal: JournalReading;
+  readonly #journal: JournalReader;
   readonly #inputs: CallInputs;
   /** As the plan names them: their place in `skills`. */
   readonly #places = new Map<string, number>();
 
-  constructor(recalled: Recalled, journal: JournalReading) {
+  constructor(recalled: Recalled, journal: JournalReader) {
     this.#journal = journal;
     this.#inputs = new CallInputs(recalled);
   }

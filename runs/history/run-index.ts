@@ -14,7 +14,7 @@ import {
   type TenantId,
   type Timers,
 } from '../../contracts/index.ts';
-import { type JournalReading, openView, unavailable } from '../../store/index.ts';
+import { type JournalReader, openView, unavailable } from '../../store/index.ts';
 import { indexEvent, MOVED, VIEW } from './run-index-tables.ts';
 import type { RunFilter, RunState, RunSummary } from './run-summary.ts';
 
@@ -37,7 +37,7 @@ const PAGES_TOGETHER = 20;
 /** The runs of one journal, to search. */
 export class RunIndex {
   #database: DatabaseSync;
-  readonly #journal: JournalReading;
+  readonly #journal: JournalReader;
   readonly #timers: Pick<Timers, 'immediate'>;
   readonly #statements = new Map<string, StatementSync>();
   #following: Promise<Result<void>> | undefined;
@@ -45,7 +45,7 @@ export class RunIndex {
   #lookedAt: number | undefined;
 
   /** `file`: undefined for one that is not kept. */
-  constructor(journal: JournalReading, timers: Pick<Timers, 'immediate'>, file?: string) {
+  constructor(journal: JournalReader, timers: Pick<Timers, 'immediate'>, file?: string) {
     this.#journal = journal;
     this.#timers = timers;
     this.#database = openView(file, VIEW);

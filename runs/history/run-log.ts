@@ -60,7 +60,7 @@ export class RunLog {
   store(value: Json, isFixed = false): StoredValue {
     const { contents } = this.#parts;
     const { stored, written } = isFixed
-      ? contents.storeFixed(value as object)
+      ? contents.storeImmutable(value as object)
       : contents.store(value);
     const again = async () => (await contents.store(value).written) ?? success(null);
     const keep = async (result: Result<unknown>) => {

@@ -12,7 +12,7 @@ import {
   type Usage,
   whyFailed,
 } from '../../contracts/index.ts';
-import { type JournalReading, loadValue, type StoredValue } from '../../store/index.ts';
+import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { Wait } from '../engine/waits.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
@@ -96,7 +96,7 @@ export interface ReportWish {
 /** By its ID or its correlation ID. Failures: RUN_NOT_FOUND, and those of the journal. */
 export async function reportRun(
   id: string,
-  journal: JournalReading,
+  journal: JournalReader,
   runs: RunIndex,
   { withOutput = false, tenant }: ReportWish = {},
 ): Promise<Result<RunReport>> {
@@ -124,7 +124,7 @@ const remembered = new WeakMap<RunIndex, Map<string, Made>>();
 
 async function reportOf(
   run: RunSummary,
-  journal: JournalReading,
+  journal: JournalReader,
   runs: RunIndex,
 ): Promise<Result<Made>> {
   const known = remembered.get(runs) ?? new Map<string, Made>();

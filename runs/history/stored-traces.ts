@@ -12,7 +12,7 @@ import {
   reasonOf,
   type Timers,
 } from '../../contracts/index.ts';
-import type { JournalReading } from '../../store/index.ts';
+import type { JournalReader } from '../../store/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { readRun } from './load-run.ts';
 import type { RunIndex } from './run-index.ts';
@@ -102,7 +102,7 @@ const packed = (spans: readonly SpanRecord[]): Json =>
  * the run itself is told why. `nowMs`: what is under way has lasted until then; default: until it was last written to.
  */
 export async function traceIn(
-  journal: JournalReading,
+  journal: JournalReader,
   runs: Pick<RunIndex, 'find' | 'correlated'>,
   id: string,
   nowMs?: number,

@@ -6,7 +6,13 @@
 import type { Clock, Journal, Log, NodeId, Random, Result } from '../../contracts/index.ts';
 import { success } from '../../contracts/index.ts';
 import type { BlobStore } from '../../store/index.ts';
-import { type Contents, FRESH_MS, loadValue, MovedValues, textIn } from '../../store/index.ts';
+import {
+  type Contents,
+  FRESH_MS,
+  loadValue,
+  OffloadedValues,
+  readContentText,
+} from '../../store/index.ts';
 import type { RunIndex } from './run-index.ts';
 
 export interface ValueMoverParts {
@@ -28,7 +34,7 @@ const PROBE = { secret: new Uint8Array(32), bytes: Buffer.from('skein') };
 
 export class ValueMover {
   readonly #parts: ValueMoverParts;
-  readonly #moved: MovedValues;
+  readonly #moved: OffloadedValues;
   #isSampled = false;
   /** The hash of a value that the store has not given back. */
   #sample: string | undefined;
@@ -37,7 +43,7 @@ export class ValueMover {
 
   constructor(parts: ValueMoverParts) {
     this.#parts = parts;
-    this.#moved = new MovedValues(parts.journal, parts.random);
+    this.#moved = new OffloadedValues(parts.journal, parts.random);
   }
 
   get hasStore(): boolean {
@@ -105,7 +111,7 @@ export class ValueMover {
     let count = 0;
     for (const hash of due.value) {
       if (!goesOn()) break;
-      const text = await textIn(hash, journal);
+      const text = await readContentText(hash, journal);
       // One that is not here, or is damaged, is not to hold up the others.
       if (text.ok && text.value !== undefined) {
         // The name says nothing of the content, and is no other node's, nor that of an object that is to be removed.

@@ -18,7 +18,7 @@ import { realPorts, realStreams } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { addedCounts } from '../../runs/index.ts';
 import type { BlobStore } from '../../store/index.ts';
-import { type Objects, objectsIn, openJetStreamObjects } from '../../store/index.ts';
+import { blobStoreObjects, type Objects, openJetStreamObjects } from '../../store/index.ts';
 import {
   type ClusterOptions,
   type Joined,
@@ -218,7 +218,7 @@ function shareWith(
         await state.value.close();
         return objects;
       }
-      const kept = store ? objectsIn(store, secret, objects.value) : objects.value;
+      const kept = store ? blobStoreObjects(store, secret, objects.value) : objects.value;
       return success({ state: state.value, objects: kept });
     },
     refused: () => refused.totals(),

@@ -1,6 +1,6 @@
 /** What a migration from one data format to the next consists of. docs/upgrading.md explains how to add one. */
 import type { NodeId, Ports, RecordedEvent, Result } from '../../contracts/index.ts';
-import type { JournalReading } from '../../store/index.ts';
+import type { JournalReader } from '../../store/index.ts';
 import type { Nats } from '../../transport/index.ts';
 
 export interface StepContext {
@@ -36,7 +36,7 @@ export interface MigrationStep<Context> {
 
 export interface UpcastContext {
   /** The journal as it is stored, without upcasting. */
-  readonly journal: JournalReading;
+  readonly journal: JournalReader;
   /** The node that the journal belongs to. */
   readonly node: NodeId;
 }

@@ -7,7 +7,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import type { JournalReading } from '../../store/index.ts';
+import type { JournalReader } from '../../store/index.ts';
 import { nodeKeyOf } from '../../transport/index.ts';
 import { inspectNodeKey } from '../data-directory/node-key-file.ts';
 import type { UpcastContext } from './migration.ts';
@@ -16,14 +16,14 @@ import type { UpcastContext } from './migration.ts';
 const UNKNOWN_NODE = 'n-unknown' as NodeId;
 
 /** Reads fail with DATA_TOO_NEW at an event of a newer format. */
-export function upcasting<J extends JournalReading>(journal: J, dataDir: string): J {
+export function upcasting<J extends JournalReader>(journal: J, dataDir: string): J {
   let context: UpcastContext | undefined;
   const upcastAll = async (events: readonly RecordedEvent[]) => {
     if (events.every(({ format }) => format === DATA_FORMAT)) return success(events);
     context ??= { journal, node: nodeIdIn(dataDir) };
     return upcast(events, context, dataDir);
   };
-  const reading: JournalReading = {
+  const reading: JournalReader = {
     read: async (stream, options) => {
       const events = await journal.read(stream, options);
       return events.ok ? upcastAll(events.value) : events;

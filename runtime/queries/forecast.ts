@@ -30,7 +30,7 @@ import {
   undoName,
 } from '../../runs/index.ts';
 import { addressRefusal, principalOf } from '../../sandbox/index.ts';
-import type { JournalReading } from '../../store/index.ts';
+import type { JournalReader } from '../../store/index.ts';
 import { type NodeOptions, termsIn } from '../node-options.ts';
 import { explainCall } from '../policy/explain.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
@@ -83,7 +83,7 @@ export interface Forecast {
 
 export interface SimulateParts extends PrepareParts {
   readonly rules: Pick<NodePolicy, 'inForce'>;
-  readonly journal: JournalReading;
+  readonly journal: JournalReader;
   readonly runs: RunIndex;
   readonly options: NodeOptions;
 }

@@ -46,7 +46,7 @@ import {
   readAudit,
   summariseAudit,
 } from '../../sandbox/index.ts';
-import type { JournalReading } from '../../store/index.ts';
+import type { JournalReader } from '../../store/index.ts';
 import {
   LOG_FOLDER,
   type LogFilter,
@@ -200,7 +200,7 @@ export async function answerFromJournal(
     journal,
     runs,
     pause,
-  }: { dataDir: string; journal: JournalReading; runs: RunIndex; pause?: Pause | undefined },
+  }: { dataDir: string; journal: JournalReader; runs: RunIndex; pause?: Pause | undefined },
 ): Promise<Result<unknown>> {
   switch (query.kind) {
     case 'runs':
@@ -304,7 +304,7 @@ const allowedSkills = ({ node, policy }: QueryParts, profile: Ceiling | undefine
 
 async function lastOutcome(
   plan: string | undefined,
-  journal: JournalReading,
+  journal: JournalReader,
   runs: RunIndex,
 ): Promise<Result<StructuredOutcome | null>> {
   const found = await runs.search({

@@ -4,7 +4,7 @@ import { type Result, success, type Timers } from '../../contracts/index.ts';
 import { ContentStore } from '../../features/blob-store/content-store.ts';
 import { realClock } from '../../host/index.ts';
 import { RunIndex, type RunSummary } from '../../runs/index.ts';
-import { type JournalReading, openStoppedJournal } from '../../store/index.ts';
+import { type JournalReader, openStoppedJournal } from '../../store/index.ts';
 import { type SpanRecord, silentLog } from '../../telemetry/index.ts';
 import { readLastStart } from '../data-directory/last-start.ts';
 import { refuseNewerData } from '../data-format/marker.ts';
@@ -64,7 +64,7 @@ function stopped(span: SpanRecord): SpanRecord {
   return isOpen ? { ...span, attributes: { ...attributes, 'skein.stopped': true } } : span;
 }
 
-const NOTHING: JournalReading = {
+const NOTHING: JournalReader = {
   read: async () => success([]),
   follow: async (_prefix, sequence) => success({ events: [], sequence, hash: '' }),
 };

@@ -246,7 +246,7 @@ export class NodeSkills {
 
   #judgeAgain(): void {
     this.#sayRefused();
-    this.#followed?.replica.reconsider();
+    this.#followed?.replica.reconcileAll();
   }
 
   #sayRefused(): void {

@@ -4,9 +4,9 @@ import { type Result, type SkillPackage, success } from '../../contracts/index.t
 import {
   folderPackageStore,
   loadBuiltIns,
+  loadForRegistry,
   memoryPackageStore,
   type PackageStore,
-  packageToHold,
   type RegistryTrust,
   SkillRegistry,
 } from '../../skills/index.ts';
@@ -57,7 +57,7 @@ export async function openRegistry(
   const builtIns = (await loadBuiltIns()).filter((skill) => !skill.ok || !isShadowed(skill.value));
   const loaded = [
     ...builtIns.map((skill) => ['built-in', skill] as const),
-    ...(await Promise.all(folders.map((folder) => packageToHold(folder, held)))).map(
+    ...(await Promise.all(folders.map((folder) => loadForRegistry(folder, held)))).map(
       (skill, at) => [{ folder: folders[at] ?? '' }, skill] as const,
     ),
   ];

@@ -1,7 +1,7 @@
 /** What the audit log of a node adds up to: who did and was denied what, under which policies, approved by whom. */
 
 import { AUDIT_STREAM, type Result, success } from '../../contracts/index.ts';
-import type { JournalReading } from '../../store/index.ts';
+import type { JournalReader } from '../../store/index.ts';
 import { type AuditEntry, type AuditFilter, decisionIn, type Pause } from './read-audit-log.ts';
 
 export interface SkillAudit {
@@ -40,7 +40,7 @@ const POLICIES_MAX = 100;
 
 /** Failures: those of the journal, JOURNAL_CORRUPT among them. */
 export async function summariseAudit(
-  journal: JournalReading,
+  journal: JournalReader,
   { sinceMs = 0, untilMs = Infinity }: Pick<AuditFilter, 'sinceMs' | 'untilMs'> = {},
   pause: Pause = async () => undefined,
 ): Promise<Result<AuditSummary>> {

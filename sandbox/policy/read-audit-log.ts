@@ -1,7 +1,7 @@
 /** Reads the audit log of a node: the stream `audit` of its journal, whose chain of hashes is verified as it is read. */
 
 import { AUDIT_STREAM, failure, type Json, type Result, success } from '../../contracts/index.ts';
-import type { JournalReading } from '../../store/index.ts';
+import type { JournalReader } from '../../store/index.ts';
 import type { DecisionRecord } from './audit-window.ts';
 import type { PolicyRequest } from './policy-request.ts';
 
@@ -39,7 +39,7 @@ const LIMIT_MAX = 1_000;
 
 /** Oldest first. Failures: ARGUMENT_INVALID, and those of the journal, JOURNAL_CORRUPT among them. */
 export async function readAudit(
-  journal: JournalReading,
+  journal: JournalReader,
   filter: AuditFilter,
   pause: Pause = async () => undefined,
 ): Promise<Result<readonly AuditEntry[]>> {

@@ -9,7 +9,15 @@
 import { isBuiltin, SourceMap, type SourceMapping } from 'node:module';
 import { relative } from 'node:path';
 import type { BuildFailure, BuildOptions, BuildResult, Message, Metafile, Plugin } from 'esbuild';
-import { failure, LIMITS, limitConcurrency, type Result, reasonOf, type SkillManifest, success } from '../../contracts/index.ts';
+import {
+  failure,
+  LIMITS,
+  limitConcurrency,
+  type Result,
+  reasonOf,
+  type SkillManifest,
+  success,
+} from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
 import { isPlatform, PLATFORM, platform } from '../platform.ts';
 import { confinedFiles, confinedMessages } from './confined-files.ts';
@@ -23,16 +31,16 @@ export interface Bundle {
   readonly notes: readonly string[];
 }
 
-const WALLED: BuildOptions = { platform: 'neutral', ...PLATFORM };
+const SANDBOXED: BuildOptions = { platform: 'neutral', ...PLATFORM };
 /** CommonJS packages load Node modules with `require`, which an ES module lacks. */
-const PLAIN: BuildOptions = {
+const UNSANDBOXED: BuildOptions = {
   platform: 'node',
   banner: {
     // The interpolation keeps the bundler of this file from rewriting the expression.
     js: `import { createRequire as requireOf } from 'node:module';const require = requireOf(import.${'meta'}.url);`,
   },
 };
-const FAULTS_SHOWN = 10;
+const ERRORS_SHOWN = 10;
 const BUILD_MS_MAX = 30_000;
 
 /** Returns the exports that a skill's manifest requires of its module. */
@@ -50,9 +58,9 @@ export async function bundleSkill(
   boundary: ImportBoundary,
 ): Promise<Result<Bundle>> {
   const file = relative(folder, entry);
-  const fault = (reason: string) => failure('SKILL_BUILD_FAILED', { file, reason });
+  const buildFailure = (reason: string) => failure('SKILL_BUILD_FAILED', { file, reason });
   try {
-    const built = await inTurn(async () =>
+    const built = await limitBuilds(async () =>
       buildOnce({
         absWorkingDir: folder,
         entryPoints: [entry],
@@ -69,21 +77,21 @@ export async function bundleSkill(
         // A tsconfig in the skill folder is only for the editor.
         tsconfigRaw: {},
         ...(manifest.sandbox === false
-          ? { ...PLAIN, plugins: [skeinImports, confinedFiles(boundary)] }
+          ? { ...UNSANDBOXED, plugins: [skeinImports, confinedFiles(boundary)] }
           : {
-              ...WALLED,
-              plugins: [platform, skeinImports, confinedFiles(boundary), insideTheWall],
+              ...SANDBOXED,
+              plugins: [platform, skeinImports, confinedFiles(boundary), rejectNodeModules],
             }),
       }),
     );
     const source = moduleIn(built);
     const sizeBytes = Buffer.byteLength(source);
     if (sizeBytes > LIMITS.skillSourceBytes)
-      return fault(
+      return buildFailure(
         `the bundle is ${sizeBytes} bytes, over the limit of ${LIMITS.skillSourceBytes} bytes`,
       );
-    const unfit = unfitOutput(built.metafile, manifest);
-    if (unfit !== undefined) return fault(unfit);
+    const problem = outputProblem(built.metafile, manifest);
+    if (problem !== undefined) return buildFailure(problem);
     const inputs = Object.keys(built.metafile.inputs).filter((path) => !path.includes(':'));
     const own = built.warnings.filter(({ location }) => !isPlatform(location?.file));
     const warnings = await confinedMessages(own, boundary);
@@ -91,8 +99,8 @@ export async function bundleSkill(
   } catch (thrown) {
     const { errors } = thrown as Partial<BuildFailure>;
     return errors?.[0]
-      ? failedBuild(await confinedMessages(errors.slice(0, FAULTS_SHOWN), boundary))
-      : fault(reasonOf(thrown));
+      ? failedBuild(await confinedMessages(errors.slice(0, ERRORS_SHOWN), boundary))
+      : buildFailure(reasonOf(thrown));
   }
 }
 
@@ -104,39 +112,39 @@ type Built = BuildResult<{ readonly write: false; readonly metafile: true }>;
  * retried.
  */
 const running = new Set<(reason: Error) => void>();
-const AGAIN_MAX = 3;
+const RETRIES_MAX = 3;
 /**
  * More concurrent builds would gain no throughput, and each could become slow enough to hit the
  * timeout.
  */
-const inTurn = limitConcurrency(4);
+const limitBuilds = limitConcurrency(4);
 
-async function buildOnce(options: BuildOptions, again = AGAIN_MAX): Promise<Built> {
+async function buildOnce(options: BuildOptions, retriesLeft = RETRIES_MAX): Promise<Built> {
   const { build, stop } = await import('esbuild');
-  const given = Promise.withResolvers<never>();
-  running.add(given.reject);
+  const aborted = Promise.withResolvers<never>();
+  running.add(aborted.reject);
   const endAll = (why: string): void => {
     void stop();
-    for (const giveUp of running) giveUp(new ServiceEnded(why));
+    for (const abort of running) abort(new ServiceEnded(why));
   };
-  let isLate = false;
+  let isTimedOut = false;
   const deadline = realTimers.after(BUILD_MS_MAX, () => {
-    isLate = true;
+    isTimedOut = true;
     endAll('a build timed out');
   });
   try {
-    return (await Promise.race([build(options), given.promise])) as Built;
+    return (await Promise.race([build(options), aborted.promise])) as Built;
   } catch (thrown) {
-    if (isLate)
+    if (isTimedOut)
       throw new Error(
         `the build timed out after ${BUILD_MS_MAX} ms: the machine is overloaded, or a source file makes the bundler hang`,
       );
-    if ('errors' in (thrown as object) || again === 0) throw thrown;
+    if ('errors' in (thrown as object) || retriesLeft === 0) throw thrown;
     if (!(thrown instanceof ServiceEnded)) endAll(reasonOf(thrown));
-    return await buildOnce(options, again - 1);
+    return await buildOnce(options, retriesLeft - 1);
   } finally {
     deadline.cancel();
-    running.delete(given.reject);
+    running.delete(aborted.reject);
     if (running.size === 0) await stop();
   }
 }
@@ -154,21 +162,21 @@ function moduleIn({ outputFiles, metafile }: Built): string {
   const textWith = (ending: string): string =>
     outputFiles.find(({ path }) => path.endsWith(ending))?.text ?? '';
   const text = textWith('skill.js').replace(ABOVE, (line, path) =>
-    Object.hasOwn(metafile.inputs, path) ? `// ${placeOf(path)}` : line,
+    Object.hasOwn(metafile.inputs, path) ? `// ${withoutParents(path)}` : line,
   );
   const { version, sources, names, mappings } = JSON.parse(textWith('.map')) as {
     readonly [field: string]: unknown;
     readonly sources: readonly string[];
   };
-  const map = JSON.stringify({ version, sources: sources.map(placeOf), names, mappings });
+  const map = JSON.stringify({ version, sources: sources.map(withoutParents), names, mappings });
   const data = Buffer.from(map).toString('base64');
   return `${text}//# sourceMappingURL=data:application/json;base64,${data}\n`;
 }
 
-const placeOf = (path: string): string => path.replace(/^(?:\.\.\/)+/, '');
+const withoutParents = (path: string): string => path.replace(/^(?:\.\.\/)+/, '');
 
 /** What a skill uses instead of each Node module. */
-const HAS: Readonly<Record<string, string>> = {
+const ALTERNATIVES: Readonly<Record<string, string>> = {
   fs: 'ctx.fs',
   http: 'fetch',
   https: 'fetch',
@@ -176,7 +184,7 @@ const HAS: Readonly<Record<string, string>> = {
   net: 'fetch',
   crypto: 'the global crypto (hashes, HMAC, random values) and ctx.random',
 };
-const TYPES_ALONE = 'skein-types';
+const TYPES_ONLY = 'skein-types';
 
 /** `skein/skill` has only types, and no other entry point of Skein is for skills. */
 const skeinImports: Plugin = {
@@ -184,36 +192,36 @@ const skeinImports: Plugin = {
   setup: ({ onResolve, onLoad }) => {
     onResolve({ filter: /^skein(\/|$)/ }, ({ path }) =>
       path === 'skein/skill'
-        ? { path, namespace: TYPES_ALONE }
+        ? { path, namespace: TYPES_ONLY }
         : {
             errors: [
               { text: `${path} is for nodes and tests; a skill can import only skein/skill` },
             ],
           },
     );
-    onLoad({ filter: /.*/, namespace: TYPES_ALONE }, () => ({ contents: '' }));
+    onLoad({ filter: /.*/, namespace: TYPES_ONLY }, () => ({ contents: '' }));
   },
 };
 
-const insideTheWall: Plugin = {
+const rejectNodeModules: Plugin = {
   name: 'inside-the-wall',
   setup: ({ onResolve }) => {
     onResolve({ filter: /.*/ }, ({ path }) => {
       if (!isBuiltin(path)) return undefined;
       const name = path.replace(/^node:/, '').split('/', 1)[0] ?? '';
-      const text = `the Node module ${path} is not available in the sandbox: use ${HAS[name] ?? 'ctx'} instead`;
+      const text = `the Node module ${path} is not available in the sandbox: use ${ALTERNATIVES[name] ?? 'ctx'} instead`;
       return { errors: [{ text }] };
     });
   },
 };
 
-function unfitOutput({ outputs }: Metafile, manifest: SkillManifest): string | undefined {
+function outputProblem({ outputs }: Metafile, manifest: SkillManifest): string | undefined {
   const names = declaredExports(manifest);
   // A package may require an optional dependency that is not installed.
-  const isFit = ({ path, kind }: { readonly path: string; readonly kind: string }) =>
+  const isAllowed = ({ path, kind }: { readonly path: string; readonly kind: string }) =>
     kind === 'require-call' || (manifest.sandbox === false && isBuiltin(path));
   for (const { exports, imports, entryPoint } of Object.values(outputs)) {
-    const left = imports.find((each) => each.external && !isFit(each));
+    const left = imports.find((each) => each.external && !isAllowed(each));
     if (left) return `the import ${left.path} could not be bundled`;
     const missing = entryPoint && names.find((name) => !exports.includes(name));
     if (missing === 'default')
@@ -263,12 +271,12 @@ export async function globalsIn(
     sourcemap: 'external',
     target: 'es2024',
   });
-  const places = new SourceMap(JSON.parse(map));
+  const sourceMap = new SourceMap(JSON.parse(map));
   const used = new Map<string, string>();
   for (const [at, line] of code.split('\n').entries())
-    for (const { 1: isAskedFor, 2: name = '', index } of line.matchAll(USES)) {
-      if (isAskedFor !== undefined || used.has(name)) continue;
-      const { originalSource = 'it' } = places.findEntry(at, index) as Partial<SourceMapping>;
+    for (const { 1: typeofPrefix, 2: name = '', index } of line.matchAll(USES)) {
+      if (typeofPrefix !== undefined || used.has(name)) continue;
+      const { originalSource = 'it' } = sourceMap.findEntry(at, index) as Partial<SourceMapping>;
       if (!isPlatform(originalSource)) used.set(name, originalSource);
     }
   return used;

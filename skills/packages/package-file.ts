@@ -132,8 +132,8 @@ export function parsePackage(text: string, file: string): Result<SignedPackage> 
     return invalid({ pointer: '/payload', found: 'non-canonical text', expected: 'base64' });
   const content = readCanonical(bytes);
   if ('pointer' in content) return invalid(content);
-  const unsound = invalidJson(content.value);
-  if (unsound) return invalid({ ...unsound, pointer: `/payload${unsound.pointer}` });
+  const problem = invalidJson(content.value);
+  if (problem) return invalid({ ...problem, pointer: `/payload${problem.pointer}` });
   const checked = checkPayload(content.value);
   if (!checked.ok) {
     const pointer = `/payload${checked.mismatch.pointer === '/' ? '' : checked.mismatch.pointer}`;

@@ -31,11 +31,11 @@ const ENTRIES = ['index.ts', 'index.js'];
  * An LRU cache of packages built from folders. Plans name the same folders repeatedly, and a build
  * takes longer than a run.
  */
-const made = new Map<
+const cache = new Map<
   string,
   { readonly skill: SkillPackage; readonly seen: ReadonlyMap<string, string> }
 >();
-const MADE_MAX = 50;
+const CACHE_SIZE_MAX = 50;
 /**
  * A file changed more recently than this could change again within one tick of the file system
  * clock, so it is not cached.
@@ -53,42 +53,40 @@ export async function loadSkillPackage(
   const folder = resolve(path);
   // The key includes the working directory, because the import boundary depends on the project.
   const key = `${currentWorkingDir()}\0${folder}`;
-  const known = made.get(key);
-  made.delete(key);
-  if (known && isAsSeen(known.seen, await lookAt([...known.seen.keys()], clock))) {
-    made.set(key, known);
+  const known = cache.get(key);
+  cache.delete(key);
+  if (known && isUnchanged(known.seen, await fingerprintsOf([...known.seen.keys()], clock))) {
+    cache.set(key, known);
     return success(known.skill);
   }
   const loaded = await bundleFolder(folder);
   if (!loaded.ok) return loaded;
   const skill = packageOf(loaded.value.manifest, loaded.value.source);
   const files = ['skill.json', ...loaded.value.inputs].map((input) => resolve(folder, input));
-  const seen = await lookAt([...new Set([...files, ...files.map(dirname)])], clock);
+  const seen = await fingerprintsOf([...new Set([...files, ...files.map(dirname)])], clock);
   if (!seen) return success(skill);
-  keepNewest(made, key, { skill, seen }, MADE_MAX);
+  keepNewest(cache, key, { skill, seen }, CACHE_SIZE_MAX);
   return success(skill);
 }
 
 /** Returns a fingerprint for each path, or undefined if one is missing or has just changed. */
-async function lookAt(
+async function fingerprintsOf(
   paths: readonly string[],
   clock: Pick<Clock, 'wallMs'>,
 ): Promise<ReadonlyMap<string, string> | undefined> {
-  const looked = await Promise.all(paths.map((path) => stat(path).catch(() => undefined)));
+  const stats = await Promise.all(paths.map((path) => stat(path).catch(() => undefined)));
   const newest = clock.wallMs() - SETTLED_MS;
-  if (looked.some((found) => !found || found.ctimeMs > newest)) return undefined;
+  if (stats.some((found) => !found || found.ctimeMs > newest)) return undefined;
   return new Map(
-    paths.map((path, at) => [
-      path,
-      `${looked[at]?.ctimeMs} ${looked[at]?.size} ${looked[at]?.ino}`,
-    ]),
+    paths.map((path, at) => [path, `${stats[at]?.ctimeMs} ${stats[at]?.size} ${stats[at]?.ino}`]),
   );
 }
 
-const isAsSeen = (
+const isUnchanged = (
   seen: ReadonlyMap<string, string>,
   now: ReadonlyMap<string, string> | undefined,
-): boolean => now !== undefined && [...seen].every(([path, facts]) => now.get(path) === facts);
+): boolean =>
+  now !== undefined && [...seen].every(([path, fingerprint]) => now.get(path) === fingerprint);
 
 export interface BundledFolder extends Bundle {
   readonly manifest: SkillManifest;
@@ -126,7 +124,7 @@ export async function readManifest(folder: string): Promise<Result<SkillManifest
   if (refused !== undefined) return failure('FILE_UNREADABLE', { file, reason: refused });
   const text = await readBounded(file, LIMITS.manifestBytes);
   if (!text.ok) return text;
-  const broken = brokenJson(text.value);
+  const broken = jsonSyntaxError(text.value);
   if (broken) return failure('MANIFEST_INVALID', { file, ...broken });
   const manifest = readDocument(text.value, checkManifest);
   return manifest.ok
@@ -147,7 +145,7 @@ async function whyLinkIsRefused(file: string): Promise<string | undefined> {
 }
 
 /** `readDocument` also accepts YAML, but other tools that read the manifest need strict JSON. */
-function brokenJson(text: string) {
+function jsonSyntaxError(text: string) {
   try {
     JSON.parse(text);
     return undefined;
@@ -168,7 +166,7 @@ export function packageOf(manifest: SkillManifest, source: string): SkillPackage
  * Returns the ID of a skill folder: a hash of its real path, so that all links to a folder share
  * one ID.
  */
-export function placeOf(folder: string): string {
+export function folderIdOf(folder: string): string {
   try {
     return hashOf('sha256', realpathSync(folder)).slice(0, 16);
   } catch {
@@ -187,11 +185,11 @@ export async function findEntry(folder: string, manifest: SkillManifest): Promis
       return failure('MANIFEST_INVALID', { ...place, found: JSON.stringify(name), expected });
     }
     const file = join(folder, name);
-    const isThere = await stat(file).then(
+    const exists = await stat(file).then(
       (found) => found.isFile(),
       () => false,
     );
-    if (isThere) return success(file);
+    if (exists) return success(file);
   }
   return failure('FILE_UNREADABLE', {
     file: join(folder, names.join(' or ')),

@@ -19,14 +19,14 @@ import { findEntry, loadSkillPackage } from './skill-package.ts';
  * Loads a folder, but returns the `registered` package if the first release built that from the
  * same files. Fails as `loadSkillPackage` does.
  */
-export async function packageToHold(
+export async function loadForRegistry(
   folder: string,
-  held: readonly SkillPackage[],
+  registered: readonly SkillPackage[],
 ): Promise<Result<SkillPackage>> {
   const loaded = await loadSkillPackage(folder);
   if (!loaded.ok) return loaded;
   const { manifest, contentHash } = loaded.value;
-  const earlier = held.find(
+  const earlier = registered.find(
     (each) =>
       each.manifest.name === manifest.name &&
       each.contentHash !== contentHash &&

@@ -47,8 +47,8 @@ export class SkillCatalog {
     const { name, version } = manifest;
     const known = this.#versions.get(name)?.get(version);
     if (!known || known.contentHash === contentHash) return undefined;
-    const [held, found] = [known.contentHash.slice(0, 12), contentHash.slice(0, 12)];
-    const reason = `this version is already registered with content hash ${held}, but the package has ${found}; use a new version number`;
+    const [existing, found] = [known.contentHash.slice(0, 12), contentHash.slice(0, 12)];
+    const reason = `this version is already registered with content hash ${existing}, but the package has ${found}; use a new version number`;
     return failure('VERSION_REFUSED', { skill: name, version, reason });
   }
 

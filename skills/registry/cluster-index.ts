@@ -15,7 +15,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { VersionSchema } from '../../contracts/schemas.ts';
-import { judgePublication, type PublishOptions } from './publication.ts';
+import { checkPublishable, type PublishOptions } from './publication.ts';
 
 const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
 
@@ -70,7 +70,7 @@ export function withVersion(
     version: each,
     contentHash: indexed.contentHash,
   }));
-  const refusal = judgePublication(name, { version, contentHash }, published, options);
+  const refusal = checkPublishable(name, { version, contentHash }, published, options);
   if (refusal) return refusal;
   const { yanked } = entry.versions[version] ?? {};
   const indexed = { contentHash, file, yanked };

@@ -56,7 +56,7 @@ const isLineage = fits(Type.Array(GenerationSchema));
  */
 export class Lineages {
   readonly #folder: string;
-  readonly #read = new Map<string, { stamp: string; all: readonly Generation[] }>();
+  readonly #cache = new Map<string, { stamp: string; all: readonly Generation[] }>();
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -69,7 +69,7 @@ export class Lineages {
     const file = join(this.#folder, `${name}.lineage`);
     try {
       const stamp = isSafeName(name) ? fileStamp(file) : undefined;
-      const known = this.#read.get(name);
+      const known = this.#cache.get(name);
       if (stamp === undefined) return success([]);
       if (known?.stamp === stamp) return success(known.all);
       const all: unknown = JSON.parse(readFileSync(file, 'utf8'));
@@ -78,7 +78,7 @@ export class Lineages {
           skill: name,
           reason: `the hash chain in ${file} is broken`,
         });
-      this.#read.set(name, { stamp, all });
+      this.#cache.set(name, { stamp, all });
       return success(all);
     } catch (thrown) {
       return failure('LINEAGE_BROKEN', { skill: name, reason: `${file}: ${reasonOf(thrown)}` });

@@ -20,20 +20,20 @@ import { makeFolder } from '../../host/index.ts';
 import { PublicationSchema } from '../packages/package-file.ts';
 import { packageOf } from '../packages/skill-package.ts';
 import { Lineages } from './lineage.ts';
-import type { HeldSkill } from './stored-skill.ts';
+import type { StoredSkill } from './stored-skill.ts';
 
 /** The storage behind a registry. */
 export interface PackageStore {
   /** Only a persistent store has lineages. */
   readonly lineages?: Lineages;
   /** Fails with FILE_UNREADABLE or REGISTRY_DAMAGED. */
-  readonly load: () => Promise<Result<readonly HeldSkill[]>>;
+  readonly load: () => Promise<Result<readonly StoredSkill[]>>;
   /**
    * The package is durable once this succeeds. It replaces a stored package of the same version.
    */
-  readonly save: (held: HeldSkill) => Promise<Result<void>>;
+  readonly save: (entry: StoredSkill) => Promise<Result<void>>;
   /** Fails with FILE_UNWRITABLE. */
-  readonly remove: (held: HeldSkill) => Promise<Result<void>>;
+  readonly remove: (entry: StoredSkill) => Promise<Result<void>>;
   /**
    * Returns what other nodes have changed since the last `load` or `changes`. Fails as `load` does.
    */
@@ -41,29 +41,29 @@ export interface PackageStore {
 }
 
 export interface StoreChanges {
-  readonly added: readonly HeldSkill[];
+  readonly added: readonly StoredSkill[];
   /** Each is a `name@version`. */
   readonly removed: readonly string[];
 }
 
 /** Creates a package store that is lost when the process exits. */
 export function memoryPackageStore(): PackageStore {
-  const packages = new Map<string, HeldSkill>();
+  const packages = new Map<string, StoredSkill>();
   return {
     load: async () => success([...packages.values()]),
-    save: async (held) => {
-      packages.set(fileName(held), structuredClone(held));
+    save: async (entry) => {
+      packages.set(fileName(entry), structuredClone(entry));
       return success(undefined);
     },
-    remove: async (held) => {
-      packages.delete(fileName(held));
+    remove: async (entry) => {
+      packages.delete(fileName(entry));
       return success(undefined);
     },
     changes: async () => success({ added: [], removed: [] }),
   };
 }
 
-const fileName = ({ skill: { manifest } }: HeldSkill): string =>
+const fileName = ({ skill: { manifest } }: StoredSkill): string =>
   `${manifest.name}@${manifest.version}.json`;
 
 const checkPublication = checker(PublicationSchema);
@@ -81,17 +81,17 @@ export function folderPackageStore(folder: string): PackageStore {
     try {
       // Reading must not create the directory.
       const names = existsSync(folder) ? await readdir(folder) : [];
-      const added: HeldSkill[] = [];
+      const added: StoredSkill[] = [];
       // Files count as known only once all have loaded, so a failure does not hide them from the
       // next call.
       const seen = new Map<string, string>();
       for (const name of names.filter((each) => each.endsWith('.json')).sort()) {
         const stamp = await stampOf(join(folder, name));
         if (known.get(name) === stamp) continue;
-        const held = await loadFile(join(folder, name));
-        if (!held.ok) return held;
+        const entry = await loadFile(join(folder, name));
+        if (!entry.ok) return entry;
         seen.set(name, stamp);
-        added.push(held.value);
+        added.push(entry.value);
       }
       for (const [name, stamp] of seen) known.set(name, stamp);
       const gone = [...known.keys()].filter((name) => !names.includes(name));
@@ -109,25 +109,25 @@ export function folderPackageStore(folder: string): PackageStore {
       const found = await changes();
       return found.ok ? success(found.value.added) : found;
     },
-    save: async (held) => {
-      const file = join(folder, fileName(held));
-      const own = `${file}.${process.pid}.new`;
+    save: async (entry) => {
+      const file = join(folder, fileName(entry));
+      const temporary = `${file}.${process.pid}.new`;
       try {
         makeFolder(folder);
-        await writeFile(own, JSON.stringify(recordOf(held)), { flush: true, mode: 0o600 });
-        await rename(own, file);
+        await writeFile(temporary, JSON.stringify(recordOf(entry)), { flush: true, mode: 0o600 });
+        await rename(temporary, file);
         await syncFolder(folder);
-        known.set(fileName(held), await stampOf(file));
+        known.set(fileName(entry), await stampOf(file));
         return success(undefined);
       } catch (thrown) {
         return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
       }
     },
-    remove: async (held) => {
-      const file = join(folder, fileName(held));
+    remove: async (entry) => {
+      const file = join(folder, fileName(entry));
       try {
         await rm(file, { force: true });
-        known.delete(fileName(held));
+        known.delete(fileName(entry));
         await syncFolder(folder);
         return success(undefined);
       } catch (thrown) {
@@ -143,10 +143,10 @@ const stampOf = async (file: string): Promise<string> => {
 };
 
 /** A package added from a folder is stored bare, as the first release did. */
-const recordOf = ({ skill, isAdded, published }: HeldSkill): object =>
+const recordOf = ({ skill, isAdded, published }: StoredSkill): object =>
   published ? { ...skill, isAdded, published } : skill;
 
-async function loadFile(file: string): Promise<Result<HeldSkill>> {
+async function loadFile(file: string): Promise<Result<StoredSkill>> {
   const damaged = (reason: string) => failure('REGISTRY_DAMAGED', { file, reason });
   let stored: Partial<ReturnType<typeof recordOf> & Record<string, unknown>> | null;
   try {

@@ -17,7 +17,7 @@ export interface PublishOptions {
  * Checks a new version against the published ones. A version's content is immutable, even when
  * yanked. A new version must be the highest, because an older one could reintroduce a fixed bug.
  */
-export function judgePublication(
+export function checkPublishable(
   skill: string,
   offered: PublishedVersion,
   published: readonly PublishedVersion[],
@@ -28,9 +28,9 @@ export function judgePublication(
   const same = published.find((each) => each.version === version);
   if (same) {
     if (same.contentHash === contentHash) return undefined;
-    const [held, found] = [same.contentHash.slice(0, 12), contentHash.slice(0, 12)];
+    const [existing, found] = [same.contentHash.slice(0, 12), contentHash.slice(0, 12)];
     return refuse(
-      `this version is already registered with content hash ${held}, but the package has ${found}; use a new version number`,
+      `this version is already registered with content hash ${existing}, but the package has ${found}; use a new version number`,
     );
   }
   const [highest] = [...published].sort((a, b) => compare(b.version, a.version));

@@ -6,15 +6,22 @@
 
 import { hash } from 'node:crypto';
 import { compare, satisfies, valid } from 'semver';
-import { type Failure, failure, limitConcurrency, type Result, type SkillPackage, success } from '../../contracts/index.ts';
+import {
+  type Failure,
+  failure,
+  limitConcurrency,
+  type Result,
+  type SkillPackage,
+  success,
+} from '../../contracts/index.ts';
 import type { SignedPackage } from '../packages/package-file.ts';
-import { loadSkillPackage, packageOf, placeOf } from '../packages/skill-package.ts';
-import { judgeSignatures, type TrustedSigner, vouchersOf } from '../signing/index.ts';
+import { folderIdOf, loadSkillPackage, packageOf } from '../packages/skill-package.ts';
+import { type TrustedSigner, validSignersOf, verifySignatures } from '../signing/index.ts';
 import { SkillCatalog } from './catalog.ts';
 import type { Promotion } from './lineage.ts';
 import type { PackageStore } from './package-store.ts';
-import { judgePublication, type PublishOptions } from './publication.ts';
-import { type HeldSkill, merged, signedOf } from './stored-skill.ts';
+import { checkPublishable, type PublishOptions } from './publication.ts';
+import { mergeStoredSkills, type StoredSkill, signedOf } from './stored-skill.ts';
 
 /** The trust configuration of a registry. */
 export interface RegistryTrust {
@@ -50,17 +57,17 @@ export interface RegistryEntry {
   readonly isPromoted?: true;
 }
 
-const NOBODY: RegistryTrust = { signers: () => [], wallMs: () => 0 };
+const NO_TRUST: RegistryTrust = { signers: () => [], wallMs: () => 0 };
 const DIGEST_LENGTH = 12;
 /**
  * Older content is remembered too, because a run keeps the package that its folder had when it
  * started.
  */
-const READ_MAX = 1_000;
+const LOADED_HERE_MAX = 1_000;
 
 /** Resolves skill names and versions on a node, and decides which packages may run. */
 export class SkillRegistry {
-  readonly #held = new Map<string, HeldSkill>();
+  readonly #stored = new Map<string, StoredSkill>();
   readonly #catalog = new SkillCatalog((skill) => this.#yanked(skill) !== undefined);
   readonly #store: PackageStore;
   readonly #trust: RegistryTrust;
@@ -70,9 +77,9 @@ export class SkillRegistry {
    * The folder ID and content hash of each unsandboxed package that this node loaded from disk
    * itself.
    */
-  readonly #read = new Set<string>();
+  readonly #loadedHere = new Set<string>();
   /** Writes are serialised, because two writes of one version would share a file. */
-  readonly #inTurn = limitConcurrency(1);
+  readonly #serially = limitConcurrency(1);
 
   private constructor(store: PackageStore, trust: RegistryTrust) {
     this.#store = store;
@@ -85,13 +92,13 @@ export class SkillRegistry {
    */
   static async open(
     store: PackageStore,
-    trust: RegistryTrust = NOBODY,
+    trust: RegistryTrust = NO_TRUST,
   ): Promise<Result<SkillRegistry>> {
     const registry = new SkillRegistry(store, trust);
     const loaded = await store.load();
     if (!loaded.ok) return loaded;
-    for (const held of loaded.value) {
-      const added = registry.#add(held);
+    for (const entry of loaded.value) {
+      const added = registry.#add(entry);
       if (!added.ok) return added;
     }
     return success(registry);
@@ -106,7 +113,7 @@ export class SkillRegistry {
     origin: 'built-in' | { readonly folder?: string } = {},
   ): Result<SkillPackage> {
     if (origin === 'built-in') return this.#add({ skill, isBuiltIn: true, isAdded: false });
-    const place = origin.folder === undefined ? {} : { place: placeOf(origin.folder) };
+    const place = origin.folder === undefined ? {} : { place: folderIdOf(origin.folder) };
     return this.#add({ skill, isBuiltIn: false, isAdded: true, ...place });
   }
 
@@ -117,11 +124,12 @@ export class SkillRegistry {
   async read(folder: string): Promise<Result<SkillPackage>> {
     const loaded = await loadSkillPackage(folder);
     if (!loaded.ok) return loaded;
-    const skill = { ...loaded.value, folder: placeOf(folder) };
-    if (skill.manifest.sandbox === false) this.#read.add(`${skill.folder} ${skill.contentHash}`);
-    for (const oldest of this.#read) {
-      if (this.#read.size <= READ_MAX) break;
-      this.#read.delete(oldest);
+    const skill = { ...loaded.value, folder: folderIdOf(folder) };
+    if (skill.manifest.sandbox === false)
+      this.#loadedHere.add(`${skill.folder} ${skill.contentHash}`);
+    for (const oldest of this.#loadedHere) {
+      if (this.#loadedHere.size <= LOADED_HERE_MAX) break;
+      this.#loadedHere.delete(oldest);
     }
     return success(skill);
   }
@@ -131,7 +139,7 @@ export class SkillRegistry {
    * VERSION_REFUSED or FILE_UNWRITABLE.
    */
   register(skill: SkillPackage): Promise<Result<SkillPackage>> {
-    return this.#keep({ skill, isBuiltIn: false, isAdded: true });
+    return this.#persist({ skill, isBuiltIn: false, isAdded: true });
   }
 
   /**
@@ -148,34 +156,34 @@ export class SkillRegistry {
       version: skill.manifest.version,
       contentHash: skill.contentHash,
     }));
-    const judged = this.admits(signed);
-    if (!judged.ok) return judged;
-    const refusal = judgePublication(name, { version, contentHash }, published, options);
-    return refusal ?? this.take(signed, this.publishedVersion(name, version)?.yanked);
+    const verdict = this.admits(signed);
+    if (!verdict.ok) return verdict;
+    const refusal = checkPublishable(name, { version, contentHash }, published, options);
+    return refusal ?? this.importPublished(signed, this.publishedVersion(name, version)?.yanked);
   }
 
   /** Like `publish`, for a package whose version the cluster index has already accepted. */
-  async take(signed: SignedPackage, yanked?: string): Promise<Result<SkillPackage>> {
-    const judged = this.admits(signed);
-    if (!judged.ok) return judged;
+  async importPublished(signed: SignedPackage, yanked?: string): Promise<Result<SkillPackage>> {
+    const verdict = this.admits(signed);
+    if (!verdict.ok) return verdict;
     const { skill, sbom, signatures } = signed;
     const published = { sbom, signatures, yanked };
-    const kept = await this.#keep({ skill, isBuiltIn: false, isAdded: false, published });
-    if (kept.ok) for (const tell of this.#onTaken) tell();
-    return kept;
+    const saved = await this.#persist({ skill, isBuiltIn: false, isAdded: false, published });
+    if (saved.ok) for (const listener of this.#onTaken) listener();
+    return saved;
   }
 
   /** Sets the listener that receives the `name@version` of each added or removed package. */
-  onChange(tell: (change: 'added' | 'removed', skill: string) => void): void {
-    this.#onChange = tell;
+  onChange(listener: (change: 'added' | 'removed', skill: string) => void): void {
+    this.#onChange = listener;
   }
 
   /**
    * Adds a listener that is called when a published package is stored, or a refresh finds new
    * packages.
    */
-  onTaken(tell: () => void): void {
-    this.#onTaken.add(tell);
+  onTaken(listener: () => void): void {
+    this.#onTaken.add(listener);
   }
 
   /**
@@ -183,18 +191,18 @@ export class SkillRegistry {
    * SKILL_NOT_FOUND, VERSION_REFUSED or FILE_UNWRITABLE.
    */
   async yank(name: string, version: string, reason: string | undefined): Promise<Result<void>> {
-    const held = this.#published(name).find(({ skill }) => skill.manifest.version === version);
+    const entry = this.#published(name).find(({ skill }) => skill.manifest.version === version);
     const isKnown = this.list().some((skill) => idOf(skill) === `${name}@${version}`);
-    if (!held?.published && isKnown) {
+    if (!entry?.published && isKnown) {
       const reason =
         'this version is not published; use `skein skills remove` for a skill that was added from a folder';
       return failure('VERSION_REFUSED', { skill: name, version, reason });
     }
-    if (!held?.published) return failure('SKILL_NOT_FOUND', { skill: `${name}@${version}` });
-    const { sbom, signatures } = held.published;
+    if (!entry?.published) return failure('SKILL_NOT_FOUND', { skill: `${name}@${version}` });
+    const { sbom, signatures } = entry.published;
     const published = { sbom, signatures, yanked: reason };
-    const kept = await this.#keep({ ...held, published });
-    return kept.ok ? success(undefined) : kept;
+    const saved = await this.#persist({ ...entry, published });
+    return saved.ok ? success(undefined) : saved;
   }
 
   /**
@@ -203,20 +211,20 @@ export class SkillRegistry {
    * VERSION_REFUSED or FILE_UNWRITABLE.
    */
   remove(name: string, version: string): Promise<Result<void>> {
-    return this.#inTurn(async () => {
-      const held = [...this.#held.values()].find(
+    return this.#serially(async () => {
+      const entry = [...this.#stored.values()].find(
         ({ skill: { manifest } }) => manifest.name === name && manifest.version === version,
       );
-      if (!held) return failure('SKILL_NOT_FOUND', { skill: `${name}@${version}` });
-      if (held.isBuiltIn || held.published) {
-        const reason = held.published
+      if (!entry) return failure('SKILL_NOT_FOUND', { skill: `${name}@${version}` });
+      if (entry.isBuiltIn || entry.published) {
+        const reason = entry.published
           ? 'a published version cannot be removed; use `skein skills yank` to hide it from version ranges'
           : 'a built-in skill cannot be removed';
         return failure('VERSION_REFUSED', { skill: name, version, reason });
       }
-      const removed = await this.#store.remove(held);
+      const removed = await this.#store.remove(entry);
       if (!removed.ok) return removed;
-      this.#forget(held.skill);
+      this.#evict(entry.skill);
       return success(undefined);
     });
   }
@@ -225,25 +233,25 @@ export class SkillRegistry {
    * Picks up what other nodes of the group have registered and removed. Fails with a store error.
    */
   refresh(): Promise<Result<void>> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       const changes = await this.#store.changes();
       if (!changes.ok) return changes;
       const { added, removed } = changes.value;
       const outdated = new Set([...removed, ...added.map(({ skill }) => idOf(skill))]);
       const hashes = new Set(added.map(({ skill }) => skill.contentHash));
-      for (const { skill, isBuiltIn } of [...this.#held.values()]) {
+      for (const { skill, isBuiltIn } of [...this.#stored.values()]) {
         if (isBuiltIn || !outdated.has(idOf(skill)) || hashes.has(skill.contentHash)) continue;
-        this.#forget(skill);
+        this.#evict(skill);
       }
-      for (const held of added) this.#addAnew(held);
-      if (added.length > 0) for (const tell of this.#onTaken) tell();
+      for (const entry of added) this.#addAndNotify(entry);
+      if (added.length > 0) for (const listener of this.#onTaken) listener();
       return success(undefined);
     });
   }
 
   /** Returns a currently trusted signer of the package. Fails with SIGNATURE_REFUSED. */
-  judge(signed: SignedPackage): Result<TrustedSigner> {
-    return judgeSignatures(signed, this.#trust.signers(), this.#trust.wallMs());
+  verify(signed: SignedPackage): Result<TrustedSigner> {
+    return verifySignatures(signed, this.#trust.signers(), this.#trust.wallMs());
   }
 
   /**
@@ -254,21 +262,21 @@ export class SkillRegistry {
   admits(signed: SignedPackage): Result<TrustedSigner> {
     const { manifest, contentHash } = signed.skill;
     const { name: skill, version } = manifest;
-    const isTaken = [...this.#held.values()].some(
-      (held) =>
-        held.isBuiltIn &&
-        held.skill.manifest.name === skill &&
-        held.skill.contentHash !== contentHash,
+    const isReserved = [...this.#stored.values()].some(
+      (entry) =>
+        entry.isBuiltIn &&
+        entry.skill.manifest.name === skill &&
+        entry.skill.contentHash !== contentHash,
     );
-    if (isTaken)
+    if (isReserved)
       return failure('VERSION_REFUSED', {
         skill,
         version,
         reason: `${skill} is the name of a built-in skill`,
       });
-    const judged = this.judge(signed);
-    const reason = judged.ok ? this.#whoseNameItIs(signed) : undefined;
-    return reason === undefined ? judged : failure('VERSION_REFUSED', { skill, version, reason });
+    const verdict = this.verify(signed);
+    const reason = verdict.ok ? this.#ownershipConflict(signed) : undefined;
+    return reason === undefined ? verdict : failure('VERSION_REFUSED', { skill, version, reason });
   }
 
   /**
@@ -276,7 +284,7 @@ export class SkillRegistry {
    * refer to it. A version signed by both parties transfers it. The name is free once no signature
    * of that version is valid.
    */
-  #whoseNameItIs(signed: SignedPackage): string | undefined {
+  #ownershipConflict(signed: SignedPackage): string | undefined {
     const { manifest, contentHash } = signed.skill;
     const published = this.#published(manifest.name);
     if (published.some(({ skill }) => skill.contentHash === contentHash)) return undefined;
@@ -286,7 +294,7 @@ export class SkillRegistry {
     const before = highest && signedOf(highest);
     if (!before) return undefined;
     const namesOf = (each: SignedPackage) =>
-      vouchersOf(each, this.#trust.signers(), this.#trust.wallMs()).map(({ name }) => name);
+      validSignersOf(each, this.#trust.signers(), this.#trust.wallMs()).map(({ name }) => name);
     const owners = namesOf(before);
     if (owners.length === 0 || namesOf(signed).some((name) => owners.includes(name)))
       return undefined;
@@ -296,19 +304,20 @@ export class SkillRegistry {
 
   /** Returns why this skill must not be sent to a sandbox host at present, if there is a reason. */
   refusal(skill: SkillPackage): Failure | undefined {
-    if (!isWhole(skill)) {
+    if (!matchesHash(skill)) {
       const reason = 'the content does not match its declared hash';
       return failure('PACKAGE_TAMPERED', { package: skill.manifest.name, reason });
     }
-    const held = this.#held.get(skill.contentHash);
-    if (held?.isBuiltIn) return undefined;
-    const signed = held && signedOf(held);
-    if (skill.manifest.sandbox === false) return this.#withoutSandbox(skill, signed, held?.place);
-    const isFolder = held === undefined || held.isAdded;
+    const entry = this.#stored.get(skill.contentHash);
+    if (entry?.isBuiltIn) return undefined;
+    const signed = entry && signedOf(entry);
+    if (skill.manifest.sandbox === false)
+      return this.#checkUnsandboxed(skill, signed, entry?.place);
+    const isFolder = entry === undefined || entry.isAdded;
     if (isFolder && this.#trust.requireSigned !== true) return undefined;
     if (signed) {
-      const judged = this.judge(signed);
-      return judged.ok ? undefined : judged;
+      const verdict = this.verify(signed);
+      return verdict.ok ? undefined : verdict;
     }
     return failure('SIGNATURE_REFUSED', {
       package: `${skill.manifest.name}@${skill.manifest.version}`,
@@ -321,32 +330,33 @@ export class SkillRegistry {
    * An unsandboxed skill has all the privileges of the node. An operator must have allowed either
    * its folder, or its name for one of its signers.
    */
-  #withoutSandbox(
+  #checkUnsandboxed(
     skill: SkillPackage,
     signed: SignedPackage | undefined,
-    heldFrom: string | undefined,
+    startupFolder: string | undefined,
   ): Failure | undefined {
     const { name } = skill.manifest;
     const { signers, folders = () => [], wallMs, file = 'the trusted signers file' } = this.#trust;
-    const { folder: place = heldFrom } = skill;
-    const isNamed = place && folders().some((folder) => placeOf(folder) === place);
-    const isAsRead = place === heldFrom || this.#read.has(`${place} ${skill.contentHash}`);
+    const { folder: place = startupFolder } = skill;
+    const isNamed = place && folders().some((folder) => folderIdOf(folder) === place);
+    const isAsRead =
+      place === startupFolder || this.#loadedHere.has(`${place} ${skill.contentHash}`);
     if (isNamed && isAsRead) return undefined;
     if (isNamed) return withoutSandbox(skill, 'its folder on this node now has different content');
-    const judged = signed && this.judge(signed);
-    if (judged?.ok === false) return judged;
-    const vouchers = signed ? vouchersOf(signed, signers(), wallMs()) : [];
-    if (vouchers.some(({ withoutSandbox }) => withoutSandbox.includes(name))) return undefined;
-    const [first] = vouchers;
+    const verdict = signed && this.verify(signed);
+    if (verdict?.ok === false) return verdict;
+    const validSigners = signed ? validSignersOf(signed, signers(), wallMs()) : [];
+    if (validSigners.some(({ withoutSandbox }) => withoutSandbox.includes(name))) return undefined;
+    const [first] = validSigners;
     // List the resolved folders, because it is easy to forget that paths are relative to the file.
     const named =
       first || folders().length === 0 ? '' : `, which currently lists ${folders().join(', ')}`;
-    const line = first
+    const setting = first
       ? `\`withoutSandbox: [${name}]\` to the signer ${first.name}`
       : place
         ? 'its folder under `withoutSandbox:`'
         : "its signer's key with `withoutSandbox`";
-    return withoutSandbox(skill, `that is not allowed yet: add ${line} in ${file}${named}`);
+    return withoutSandbox(skill, `that is not allowed yet: add ${setting} in ${file}${named}`);
   }
 
   get lineages(): PackageStore['lineages'] {
@@ -371,7 +381,7 @@ export class SkillRegistry {
 
   /** Returns exactly the promoted package, unless it is missing or yanked. */
   offered({ name, version, contentHash }: Promotion): SkillPackage | undefined {
-    const { skill } = this.#held.get(contentHash) ?? {};
+    const { skill } = this.#stored.get(contentHash) ?? {};
     return skill && idOf(skill) === `${name}@${version}` && !this.#yanked(skill)
       ? skill
       : undefined;
@@ -384,9 +394,9 @@ export class SkillRegistry {
   entries(): readonly RegistryEntry[] {
     return this.list().map((skill): RegistryEntry => {
       const { name, version, description } = skill.manifest;
-      const held = this.#held.get(skill.contentHash);
-      const signed = held && signedOf(held);
-      const judged = signed && this.judge(signed);
+      const entry = this.#stored.get(skill.contentHash);
+      const signed = entry && signedOf(entry);
+      const verdict = signed && this.verify(signed);
       const lineage = this.lineages?.of(name);
       const isPromoted =
         lineage?.ok && lineage.value.at(-1)?.said.contentHash === skill.contentHash;
@@ -396,9 +406,9 @@ export class SkillRegistry {
         version,
         description,
         contentHash: skill.contentHash,
-        origin: held?.isBuiltIn ? 'built-in' : held?.published ? 'published' : 'added',
-        signer: judged?.ok ? judged.value.name : null,
-        yanked: held?.published?.yanked ?? null,
+        origin: entry?.isBuiltIn ? 'built-in' : entry?.published ? 'published' : 'added',
+        signer: verdict?.ok ? verdict.value.name : null,
+        yanked: entry?.published?.yanked ?? null,
         refused: this.refusal(skill)?.error.message ?? null,
         isSandboxed: skill.manifest.sandbox !== false,
       };
@@ -410,67 +420,67 @@ export class SkillRegistry {
     name: string,
     version: string,
   ): { readonly signed: SignedPackage; readonly yanked: string | undefined } | undefined {
-    const held = this.#published(name).find(({ skill }) => skill.manifest.version === version);
-    const signed = held && signedOf(held);
-    return signed && { signed, yanked: held.published?.yanked };
+    const entry = this.#published(name).find(({ skill }) => skill.manifest.version === version);
+    const signed = entry && signedOf(entry);
+    return signed && { signed, yanked: entry.published?.yanked };
   }
 
   /** Returns all published packages. */
   published(): readonly { readonly signed: SignedPackage; readonly yanked: string | undefined }[] {
-    return [...this.#held.values()].flatMap((held) => {
-      const signed = signedOf(held);
-      return signed ? [{ signed, yanked: held.published?.yanked }] : [];
+    return [...this.#stored.values()].flatMap((entry) => {
+      const signed = signedOf(entry);
+      return signed ? [{ signed, yanked: entry.published?.yanked }] : [];
     });
   }
 
   /** Returns a short hash that is equal for registries with the same skills. */
   digest(): string {
-    const held = this.list().map(({ manifest, contentHash }) => `${manifest.name} ${contentHash}`);
-    return hash('sha256', held.sort().join('\n'), 'hex').slice(0, DIGEST_LENGTH);
+    const entry = this.list().map(({ manifest, contentHash }) => `${manifest.name} ${contentHash}`);
+    return hash('sha256', entry.sort().join('\n'), 'hex').slice(0, DIGEST_LENGTH);
   }
 
-  #keep(held: HeldSkill): Promise<Result<SkillPackage>> {
-    return this.#inTurn(() => this.#write(held));
+  #persist(entry: StoredSkill): Promise<Result<SkillPackage>> {
+    return this.#serially(() => this.#write(entry));
   }
 
   /** Writes to the store first, then updates the catalog. */
-  async #write(held: HeldSkill): Promise<Result<SkillPackage>> {
-    const conflict = this.#catalog.conflict(held.skill);
+  async #write(entry: StoredSkill): Promise<Result<SkillPackage>> {
+    const conflict = this.#catalog.conflict(entry.skill);
     if (conflict) return conflict;
-    const whole = merged(this.#held.get(held.skill.contentHash), held);
+    const whole = mergeStoredSkills(this.#stored.get(entry.skill.contentHash), entry);
     const saved = await this.#store.save(whole);
-    return saved.ok ? this.#addAnew(whole) : saved;
+    return saved.ok ? this.#addAndNotify(whole) : saved;
   }
 
-  #addAnew(held: HeldSkill): Result<SkillPackage> {
-    const isNew = !this.#held.has(held.skill.contentHash);
-    const added = this.#add(held);
-    if (added.ok && isNew) this.#onChange('added', idOf(held.skill));
+  #addAndNotify(entry: StoredSkill): Result<SkillPackage> {
+    const isNew = !this.#stored.has(entry.skill.contentHash);
+    const added = this.#add(entry);
+    if (added.ok && isNew) this.#onChange('added', idOf(entry.skill));
     return added;
   }
 
-  #forget(skill: SkillPackage): void {
-    this.#held.delete(skill.contentHash);
+  #evict(skill: SkillPackage): void {
+    this.#stored.delete(skill.contentHash);
     this.#catalog.remove(skill);
     this.#onChange('removed', idOf(skill));
   }
 
-  #add(held: HeldSkill): Result<SkillPackage> {
-    const added = this.#catalog.add(held.skill);
+  #add(entry: StoredSkill): Result<SkillPackage> {
+    const added = this.#catalog.add(entry.skill);
     if (!added.ok) return added;
-    const { contentHash } = held.skill;
-    this.#held.set(contentHash, merged(this.#held.get(contentHash), held));
+    const { contentHash } = entry.skill;
+    this.#stored.set(contentHash, mergeStoredSkills(this.#stored.get(contentHash), entry));
     return added;
   }
 
-  #published(name: string): readonly HeldSkill[] {
-    return [...this.#held.values()].filter(
+  #published(name: string): readonly StoredSkill[] {
+    return [...this.#stored.values()].filter(
       ({ skill, published }) => published && skill.manifest.name === name,
     );
   }
 
   #yanked({ contentHash }: SkillPackage): string | undefined {
-    return this.#held.get(contentHash)?.published?.yanked;
+    return this.#stored.get(contentHash)?.published?.yanked;
   }
 }
 
@@ -484,7 +494,7 @@ const withoutSandbox = ({ manifest }: SkillPackage, reason: string): Failure =>
 /** The package objects whose content hash has been verified. */
 const whole = new WeakSet<SkillPackage>();
 
-function isWhole(skill: SkillPackage): boolean {
+function matchesHash(skill: SkillPackage): boolean {
   if (whole.has(skill)) return true;
   if (packageOf(skill.manifest, skill.source).contentHash !== skill.contentHash) return false;
   whole.add(skill);

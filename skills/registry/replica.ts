@@ -56,14 +56,14 @@ export interface RefusedVersion {
 const RETRY_MS = 2_000;
 const WRITES_MAX = 16;
 /** The error codes that are worth retrying. */
-const PASSING = new Set(['STATE_UNAVAILABLE', 'STORE_UNAVAILABLE', 'CONTENT_DAMAGED']);
+const TRANSIENT_CODES = new Set(['STATE_UNAVAILABLE', 'STORE_UNAVAILABLE', 'CONTENT_DAMAGED']);
 
 /** Packages are immutable, so their file hashes can be cached. */
-const files = new WeakMap<SignedPackage, string>();
+const fileHashes = new WeakMap<SignedPackage, string>();
 
-function fileOf(signed: SignedPackage): string {
-  const known = files.get(signed) ?? fileHashOf(encodePackage(signed));
-  files.set(signed, known);
+function cachedFileHash(signed: SignedPackage): string {
+  const known = fileHashes.get(signed) ?? fileHashOf(encodePackage(signed));
+  fileHashes.set(signed, known);
   return known;
 }
 
@@ -89,7 +89,7 @@ export class RegistryReplica {
   /** Starts watching the index. Fails with STATE_UNAVAILABLE if the state is closed. */
   static start(options: ReplicaOptions): Result<RegistryReplica> {
     const replica = new RegistryReplica(options);
-    const watched = options.state.watch(INDEX_PREFIX, (change) => replica.#hear(change));
+    const watched = options.state.watch(INDEX_PREFIX, (change) => replica.#onChange(change));
     if (!watched.ok) return watched;
     replica.#stopWatch = watched.value;
     return success(replica);
@@ -114,20 +114,22 @@ export class RegistryReplica {
     options: PublishOptions = {},
   ): Promise<Result<SkillPackage>> {
     const { registry, objects } = this.#options;
-    const judged = registry.admits(signed);
-    if (!judged.ok) return judged;
+    const admitted = registry.admits(signed);
+    if (!admitted.ok) return admitted;
     const { manifest, contentHash } = signed.skill;
     const { name, version } = manifest;
     const bytes = encodePackage(signed);
     const offered = { name, version, contentHash, file: fileHashOf(bytes) };
     const first = await this.#read(name);
-    const judgedFirst = first.ok ? withVersion(first.value.entry, offered, options) : first;
-    if (!judgedFirst.ok) return judgedFirst;
+    const precheck = first.ok ? withVersion(first.value.entry, offered, options) : first;
+    if (!precheck.ok) return precheck;
     const put = await objects.put(offered.file, bytes);
     if (!put.ok) return put;
     const written = await this.#write(name, (entry) => withVersion(entry, offered, options));
     if (!written.ok) return written;
-    return this.#inOrder(() => registry.take(signed, written.value.versions[version]?.yanked));
+    return this.#inOrder(() =>
+      registry.importPublished(signed, written.value.versions[version]?.yanked),
+    );
   }
 
   /**
@@ -140,14 +142,14 @@ export class RegistryReplica {
       withYanked(entry, { name, version }, reason),
     );
     if (!written.ok) return written;
-    const held = await this.#inOrder(() => registry.yank(name, version, reason));
+    const local = await this.#inOrder(() => registry.yank(name, version, reason));
     // A node that rejected the version has nothing to yank.
-    return held.ok || held.error.code !== 'SKILL_NOT_FOUND' ? held : success(undefined);
+    return local.ok || local.error.code !== 'SKILL_NOT_FOUND' ? local : success(undefined);
   }
 
   /** Reconciles every skill again. Call this when the trusted signers change. */
-  reconsider(): void {
-    for (const name of this.#entries.keys()) this.#later(name);
+  reconcileAll(): void {
+    for (const name of this.#entries.keys()) this.#scheduleReconcile(name);
   }
 
   /** Settles when the queued work is done. */
@@ -162,7 +164,7 @@ export class RegistryReplica {
     await this.#work;
   }
 
-  #hear(change: StateChange): void {
+  #onChange(change: StateChange): void {
     if (change.kind === 'lost') this.#isCaughtUp = false;
     else if (change.kind === 'begin') this.#entries.clear();
     else if (change.kind === 'caught-up') {
@@ -174,8 +176,8 @@ export class RegistryReplica {
       const name = change.key.slice(INDEX_PREFIX.length);
       const entry = readIndexEntry(change.kind === 'entry' ? change.value : undefined);
       if (!entry) return this.#options.log.error('invalid skill index entry', { name });
-      this.#know(name, entry, change.revision);
-      this.#later(name);
+      this.#cacheEntry(name, entry, change.revision);
+      this.#scheduleReconcile(name);
       // Members never remove published versions, so a missing one means that an outsider changed
       // the index.
       if (this.#isCaughtUp && this.#lacks(name)) this.#enqueue(() => this.#restore());
@@ -199,9 +201,9 @@ export class RegistryReplica {
     for (const { signed, yanked } of registry.published()) {
       const { manifest, contentHash } = signed.skill;
       const { name, version } = manifest;
-      if (this.#isClosed || !registry.judge(signed).ok) continue;
+      if (this.#isClosed || !registry.verify(signed).ok) continue;
       if (this.#entries.get(name)?.entry.versions[version]) continue;
-      const offered = { name, version, contentHash, file: fileOf(signed) };
+      const offered = { name, version, contentHash, file: cachedFileHash(signed) };
       const put = await objects.put(offered.file, encodePackage(signed));
       const written = put.ok
         ? await this.#write(name, (entry) => {
@@ -213,11 +215,11 @@ export class RegistryReplica {
         : put;
       const skill = `${name}@${version}`;
       if (written.ok) log.warn('skill restored to the cluster index', { skill });
-      else this.#note({ name, version }, written);
+      else this.#recordResult({ name, version }, written);
     }
   }
 
-  #know(name: string, entry: IndexEntry, revision: number): void {
+  #cacheEntry(name: string, entry: IndexEntry, revision: number): void {
     const known = this.#entries.get(name);
     if (!known || known.revision <= revision) this.#entries.set(name, { entry, revision });
   }
@@ -232,7 +234,7 @@ export class RegistryReplica {
     return done;
   }
 
-  #later(name: string): void {
+  #scheduleReconcile(name: string): void {
     this.#enqueue(() => this.#reconcile(name));
   }
 
@@ -251,16 +253,16 @@ export class RegistryReplica {
     const { versions } = this.#entries.get(name)?.entry ?? EMPTY_ENTRY;
     for (const [version, indexed] of Object.entries(versions)) {
       if (this.#isClosed) return;
-      const taken = await this.#take(name, version, indexed);
-      this.#note({ name, version }, taken);
+      const result = await this.#syncVersion(name, version, indexed);
+      this.#recordResult({ name, version }, result);
     }
   }
 
-  #note(place: { name: string; version: string }, taken: Result<unknown>): void {
+  #recordResult(place: { name: string; version: string }, result: Result<unknown>): void {
     const key = `${place.name}@${place.version}`;
-    if (taken.ok) return void this.#refused.delete(key);
-    const { code, message: reason } = taken.error;
-    if (PASSING.has(code)) this.#retryLater();
+    if (result.ok) return void this.#refused.delete(key);
+    const { code, message: reason } = result.error;
+    if (TRANSIENT_CODES.has(code)) this.#retryLater();
     if (this.#refused.get(key)?.reason === reason) return;
     this.#refused.set(key, { ...place, reason });
     this.#options.log.warn('published skill rejected', { skill: key, code, reason });
@@ -270,17 +272,21 @@ export class RegistryReplica {
     if (this.#isClosed) return;
     this.#retry?.cancel();
     this.#retry = this.#options.timers.after(RETRY_MS, () => {
-      this.reconsider();
+      this.reconcileAll();
       if (this.#isCaughtUp) this.#enqueue(() => this.#restore());
     });
   }
 
   /** Brings the local copy of one version in line with the index. */
-  async #take(name: string, version: string, indexed: IndexedVersion): Promise<Result<unknown>> {
+  async #syncVersion(
+    name: string,
+    version: string,
+    indexed: IndexedVersion,
+  ): Promise<Result<unknown>> {
     const { registry, objects } = this.#options;
-    const held = registry.publishedVersion(name, version);
-    if (held && fileOf(held.signed) === indexed.file) {
-      if (held.yanked !== indexed.yanked) return registry.yank(name, version, indexed.yanked);
+    const local = registry.publishedVersion(name, version);
+    if (local && cachedFileHash(local.signed) === indexed.file) {
+      if (local.yanked !== indexed.yanked) return registry.yank(name, version, indexed.yanked);
       return success(undefined);
     }
     const got = await objects.get(indexed.file);
@@ -307,7 +313,7 @@ export class RegistryReplica {
       return tampered(`the object contains ${manifest.name}@${manifest.version}`);
     if (contentHash !== indexed.contentHash)
       return tampered('the content does not match the content hash in the index');
-    return registry.take(parsed.value, indexed.yanked);
+    return registry.importPublished(parsed.value, indexed.yanked);
   }
 
   async #read(
@@ -342,7 +348,7 @@ export class RegistryReplica {
       const written =
         revision === 0 ? await state.create(key, value) : await state.update(key, value, revision);
       if (written.ok) {
-        this.#know(name, changed.value, written.value.revision);
+        this.#cacheEntry(name, changed.value, written.value.revision);
         return changed;
       }
       const { code, details } = written.error;

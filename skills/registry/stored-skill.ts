@@ -8,7 +8,7 @@ export interface Publication extends Pick<SignedPackage, 'sbom' | 'signatures'> 
 }
 
 /** A package in a registry, with its origin. */
-export interface HeldSkill {
+export interface StoredSkill {
   readonly skill: SkillPackage;
   /** Whether the skill ships with Skein. */
   readonly isBuiltIn: boolean;
@@ -21,7 +21,10 @@ export interface HeldSkill {
 }
 
 /** Merges two records of the same content. */
-export const merged = (before: HeldSkill | undefined, now: HeldSkill): HeldSkill => {
+export const mergeStoredSkills = (
+  before: StoredSkill | undefined,
+  now: StoredSkill,
+): StoredSkill => {
   const published = now.published ?? before?.published;
   const place = now.place ?? before?.place;
   return {
@@ -36,7 +39,7 @@ export const merged = (before: HeldSkill | undefined, now: HeldSkill): HeldSkill
 const packages = new WeakMap<Publication, SignedPackage>();
 
 /** Returns the same object for the same publication, so that its signature checks stay cached. */
-export function signedOf({ skill, published }: HeldSkill): SignedPackage | undefined {
+export function signedOf({ skill, published }: StoredSkill): SignedPackage | undefined {
   if (!published) return undefined;
   const known = packages.get(published);
   if (known?.skill === skill) return known;

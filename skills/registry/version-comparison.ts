@@ -59,7 +59,7 @@ const LEANER = { ratio: 1.25, ms: 2 };
  * (Ville's inequality). Two such tests give a 5% error rate. Ten consecutive wins reach it.
  */
 const ODDS = 40;
-const isShown = (wins: number, losses: number): boolean =>
+const isSignificant = (wins: number, losses: number): boolean =>
   wins * Math.log(1.5) + losses * Math.log(0.5) >= Math.log(ODDS);
 
 /**
@@ -72,14 +72,14 @@ export function compareVersions(inUse: Calls, candidate: Calls): Comparison {
     const other = before.get(input);
     return other ? [[own, other]] : [];
   });
-  const turned = pairs.map(([own, other]): Pair => [other, own]);
-  const [old, fresh] = [rate(turned, () => false), rate(pairs, differs)];
+  const swapped = pairs.map(([own, other]): Pair => [other, own]);
+  const [old, fresh] = [rate(swapped, () => false), rate(pairs, differs)];
   const gains = fresh.qualities.map((quality, at) => quality - (old.qualities[at] ?? 0));
   const [wins, losses] = [
     count(gains, (gain) => gain > 0.02),
     count(gains, (gain) => gain < -0.02),
   ];
-  const [leaner, heavier] = [count(pairs, isLeaner), count(turned, isLeaner)];
+  const [leaner, heavier] = [count(pairs, isLeaner), count(swapped, isLeaner)];
   const different = count(pairs, differs);
   const contradictions = count([...after.values()], isContradicted);
   const facts = {
@@ -88,41 +88,44 @@ export function compareVersions(inUse: Calls, candidate: Calls): Comparison {
     inUse: old.fitness,
     candidate: fresh.fitness,
   };
-  const say = (verdict: Comparison['verdict'], why: string) => ({ verdict, why, ...facts });
+  const conclude = (verdict: Comparison['verdict'], why: string) => ({ verdict, why, ...facts });
   const of = `of ${pairs.length} inputs`;
   const answers = `the candidate's outputs are better on ${wins} ${of} and worse on ${losses}`;
   const time = `the candidate uses less CPU time on ${leaner} ${of} and more on ${heavier}`;
-  const otherwise = `the candidate returns a different output on ${different} ${of}`;
+  const mismatch = `the candidate returns a different output on ${different} ${of}`;
   if (pairs.length === 0)
-    return say(
+    return conclude(
       'not enough evidence',
       'no input was given to both versions under the same grants and limits',
     );
-  if (isShown(losses, wins)) return say('worse', different > 0 ? otherwise : answers);
-  if (different > 0) return say('not enough evidence', otherwise);
+  if (isSignificant(losses, wins)) return conclude('worse', different > 0 ? mismatch : answers);
+  if (different > 0) return conclude('not enough evidence', mismatch);
   if (contradictions > 0)
-    return say('not enough evidence', 'replicas of the candidate returned conflicting outputs');
+    return conclude(
+      'not enough evidence',
+      'replicas of the candidate returned conflicting outputs',
+    );
   const unmatched = count(
     [...after],
     ([input, own]) => !before.has(input) && answered(own).length === 0,
   );
   if (unmatched > 0)
-    return say(
+    return conclude(
       'not enough evidence',
       `the candidate fails on ${unmatched} inputs that the version in use was not given`,
     );
-  if (losses > 0) return say('not enough evidence', answers);
+  if (losses > 0) return conclude('not enough evidence', answers);
   if (fresh.fitness.hollow)
-    return say(
+    return conclude(
       'not enough evidence',
       `the candidate's outputs are trivial (${fresh.fitness.hollow})`,
     );
   if (old.fitness.finished === 0)
-    return say('not enough evidence', 'the version in use returned no output to compare with');
-  if (isShown(wins, losses)) return say('better', answers);
-  if (isShown(leaner, heavier)) return say('better', time);
-  if (wins === 0 && isShown(heavier, leaner)) return say('worse', time);
-  return say('not enough evidence', wins > 0 ? answers : time);
+    return conclude('not enough evidence', 'the version in use returned no output to compare with');
+  if (isSignificant(wins, losses)) return conclude('better', answers);
+  if (isSignificant(leaner, heavier)) return conclude('better', time);
+  if (wins === 0 && isSignificant(heavier, leaner)) return conclude('worse', time);
+  return conclude('not enough evidence', wins > 0 ? answers : time);
 }
 
 function rate(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean) {
@@ -167,7 +170,8 @@ function rate(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean) {
  */
 function hollowOf(pairs: readonly Pair[], isWrong: (pair: Pair) => boolean): Fitness['hollow'] {
   const answers = pairs.flatMap(([own]) => answered(own).slice(0, 1));
-  const isMost = (so: number): boolean => answers.length >= 3 && so >= answers.length * 0.9;
+  const isMost = (matching: number): boolean =>
+    answers.length >= 3 && matching >= answers.length * 0.9;
   if (isMost(count(answers, isEcho))) return 'echoed';
   if (isMost(count(answers, isEmpty))) return 'empty';
   if (answers.length >= 3 && outputsOf(answers).size === 1) return 'constant';

@@ -3,8 +3,8 @@ export { keyIdOf, PAYLOAD_TYPE, type PackageSignature, preAuthentication } from 
 export { makeSignerKey, readSignerKey, type SignerKey } from './signer-key.ts';
 export { TrustFile, type TrustFileOptions } from './trust-file.ts';
 export {
-  judgeSignatures,
   readTrustedSigners,
   type TrustedSigner,
-  vouchersOf,
+  validSignersOf,
+  verifySignatures,
 } from './trusted-signers.ts';

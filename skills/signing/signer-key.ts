@@ -29,8 +29,8 @@ export async function makeSignerKey(file: string, random: Random): Promise<Resul
     }
     return success(nodeKeyOf(seed));
   } catch (thrown) {
-    const isThere = (thrown as { readonly code?: string }).code === 'EEXIST';
-    const reason = isThere
+    const exists = (thrown as { readonly code?: string }).code === 'EEXIST';
+    const reason = exists
       ? 'the file already exists, and a signing key is never overwritten'
       : reasonOf(thrown);
     return failure('FILE_UNWRITABLE', { file, reason });
@@ -54,6 +54,6 @@ export async function readSignerKey(file: string): Promise<Result<SignerKey>> {
 }
 
 function recordOf(seed: Uint8Array): string {
-  const facts = `1 ${Buffer.from(seed).toString('hex')}`;
-  return `skein-signer-key ${facts} ${digest('sha256', facts).slice(0, 16)}\n`;
+  const fields = `1 ${Buffer.from(seed).toString('hex')}`;
+  return `skein-signer-key ${fields} ${digest('sha256', fields).slice(0, 16)}\n`;
 }

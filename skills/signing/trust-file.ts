@@ -13,7 +13,7 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { fileStamp, readBounded } from '../../host/index.ts';
-import { NOBODY, readTrustedSigners, type Trust } from './trusted-signers.ts';
+import { NO_TRUST, readTrustedSigners, type Trust } from './trusted-signers.ts';
 
 export interface TrustFileOptions {
   readonly file: string;
@@ -21,13 +21,13 @@ export interface TrustFileOptions {
   readonly log: Log;
 }
 
-const EVERY_MS = 500;
+const POLL_MS = 500;
 
 export class TrustFile {
   readonly #options: TrustFileOptions;
   readonly #listeners = new Set<() => void>();
-  #trust: Trust = NOBODY;
-  #seen = '';
+  #trust: Trust = NO_TRUST;
+  #stamp = '';
   #problem: SkeinError | undefined;
   #timer: TimerHandle | undefined;
   #isClosed = false;
@@ -44,7 +44,7 @@ export class TrustFile {
     const trust = new TrustFile(options);
     const read = await trust.refresh();
     if (!read.ok) return read;
-    trust.#lookAgain();
+    trust.#schedulePoll();
     return success(trust);
   }
 
@@ -62,18 +62,18 @@ export class TrustFile {
   }
 
   /** Adds a listener and returns a function that removes it. */
-  onChange(tell: () => void): () => void {
-    this.#listeners.add(tell);
-    return () => void this.#listeners.delete(tell);
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
   }
 
   /** Reloads the file if it has changed. */
   async refresh(): Promise<Result<void>> {
     const { file, log } = this.#options;
-    const seen = markOf(file);
-    if (seen === this.#seen) return success(undefined);
-    const read = seen === MISSING ? success(NOBODY) : await readSigners(file);
-    this.#seen = seen;
+    const stamp = stampOf(file);
+    if (stamp === this.#stamp) return success(undefined);
+    const read = stamp === MISSING ? success(NO_TRUST) : await readSigners(file);
+    this.#stamp = stamp;
     this.#problem = read.ok ? undefined : read.error;
     if (!read.ok) {
       log.error('trusted signers reload failed; keeping the previous signers', {
@@ -83,7 +83,7 @@ export class TrustFile {
     }
     this.#trust = read.value;
     log.info('trusted signers loaded', { file, signers: read.value.signers.length });
-    for (const tell of [...this.#listeners]) tell();
+    for (const listener of [...this.#listeners]) listener();
     return success(undefined);
   }
 
@@ -92,16 +92,16 @@ export class TrustFile {
     this.#timer?.cancel();
   }
 
-  #lookAgain(): void {
+  #schedulePoll(): void {
     if (this.#isClosed) return;
-    this.#timer = this.#options.timers.after(EVERY_MS, () => {
-      void this.refresh().then(() => this.#lookAgain());
+    this.#timer = this.#options.timers.after(POLL_MS, () => {
+      void this.refresh().then(() => this.#schedulePoll());
     });
   }
 }
 
 const MISSING = 'missing';
-const markOf = (file: string): string => fileStamp(file) ?? MISSING;
+const stampOf = (file: string): string => fileStamp(file) ?? MISSING;
 
 async function readSigners(file: string): Promise<Result<Trust>> {
   const text = await readBounded(file, LIMITS.manifestBytes);

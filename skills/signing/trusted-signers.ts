@@ -73,7 +73,7 @@ export const TrustedSignersSchema = Type.Object(
   { ...closed, $id: 'https://skein.dev/schemas/trusted-signers.json', title: 'Trusted signers' },
 );
 
-type Written = NonNullable<Static<typeof TrustedSignersSchema>['signers']>[number];
+type SignerEntry = NonNullable<Static<typeof TrustedSignersSchema>['signers']>[number];
 
 export interface TrustedSigner {
   readonly name: string;
@@ -95,7 +95,7 @@ export interface Trust {
   readonly folders: readonly string[];
 }
 
-export const NOBODY: Trust = { signers: [], folders: [] };
+export const NO_TRUST: Trust = { signers: [], folders: [] };
 
 const check = checker(TrustedSignersSchema);
 
@@ -104,8 +104,8 @@ export function readTrustedSigners(text: string, file: string): Result<Trust> {
   const read = readDocument(text, check);
   if (!read.ok) return failure('CONFIG_INVALID', { file, ...read.error });
   const signers: TrustedSigner[] = [];
-  for (const [at, written] of (read.value.signers ?? []).entries()) {
-    const signer = signerOf(written);
+  for (const [at, entry] of (read.value.signers ?? []).entries()) {
+    const signer = signerOf(entry);
     if ('pointer' in signer) {
       const pointer = `/signers/${at}${signer.pointer}`;
       return failure('CONFIG_INVALID', { file, ...signer, pointer });
@@ -116,20 +116,20 @@ export function readTrustedSigners(text: string, file: string): Result<Trust> {
   return success({ signers, folders: withoutSandbox.map((each) => resolve(dirname(file), each)) });
 }
 
-function signerOf(written: Written): TrustedSigner | Mismatch {
-  const { name, publicKey: text, skills, notBefore, notAfter, revoked = false } = written;
-  const { withoutSandbox = [] } = written;
+function signerOf(entry: SignerEntry): TrustedSigner | Mismatch {
+  const { name, publicKey: text, skills, notBefore, notAfter, revoked = false } = entry;
+  const { withoutSandbox = [] } = entry;
   const publicKey = parseKeyText(text);
   if (!publicKey) {
     const expected = 'a public key of 43 base64url characters';
     return { pointer: '/publicKey', found: text.slice(0, 80), expected };
   }
   const times = { notBefore: Number.NEGATIVE_INFINITY, notAfter: Number.POSITIVE_INFINITY };
-  for (const [field, said] of Object.entries({ notBefore, notAfter })) {
-    if (said === undefined) continue;
-    const ms = Date.parse(said);
+  for (const [field, timestamp] of Object.entries({ notBefore, notAfter })) {
+    if (timestamp === undefined) continue;
+    const ms = Date.parse(timestamp);
     const expected = 'a time such as 2027-01-31 or 2027-01-31T12:00:00Z';
-    if (Number.isNaN(ms)) return { pointer: `/${field}`, found: said, expected };
+    if (Number.isNaN(ms)) return { pointer: `/${field}`, found: timestamp, expected };
     times[field as keyof typeof times] = ms;
   }
   return {
@@ -152,22 +152,22 @@ type Refusal = Pick<ErrorDetails['SIGNATURE_REFUSED'], 'why' | 'reason'>;
  * Returns a currently trusted signer of the package. Fails with SIGNATURE_REFUSED and a reason for
  * each signature.
  */
-export function judgeSignatures(
+export function verifySignatures(
   signed: SignedPackage,
   signers: readonly TrustedSigner[],
   nowMs: number,
 ): Result<TrustedSigner> {
   const { manifest } = signed.skill;
   const refusals: Refusal[] = [];
-  let made: Uint8Array | undefined;
+  let encoded: Uint8Array | undefined;
   const payload = (): Uint8Array => {
-    made ??= payloadOf(signed);
-    return made;
+    encoded ??= payloadOf(signed);
+    return encoded;
   };
   for (const signature of signed.signatures) {
-    const judged = judgeOne(signature, signed, signers, nowMs, payload);
-    if ('keyid' in judged) return success(judged);
-    refusals.push(judged);
+    const checked = verifyOne(signature, signed, signers, nowMs, payload);
+    if ('keyid' in checked) return success(checked);
+    refusals.push(checked);
   }
   const why = refusals.find((each) => each.why !== 'unknown-key')?.why ?? refusals[0]?.why;
   const reason = refusals.map((each) => each.reason).join('; ') || 'the package is unsigned';
@@ -179,18 +179,18 @@ export function judgeSignatures(
 }
 
 /** Returns every signer whose signature on the package is currently valid. */
-export function vouchersOf(
+export function validSignersOf(
   signed: SignedPackage,
   signers: readonly TrustedSigner[],
   nowMs: number,
 ): readonly TrustedSigner[] {
   return signed.signatures.flatMap((signature) => {
-    const judged = judgeSignatures({ ...signed, signatures: [signature] }, signers, nowMs);
-    return judged.ok ? [judged.value] : [];
+    const checked = verifySignatures({ ...signed, signatures: [signature] }, signers, nowMs);
+    return checked.ok ? [checked.value] : [];
   });
 }
 
-function judgeOne(
+function verifyOne(
   signature: PackageSignature,
   signed: SignedPackage,
   signers: readonly TrustedSigner[],
@@ -201,21 +201,21 @@ function judgeOne(
   const [first, ...others] = own;
   const key = signature.keyid.slice(0, 12);
   if (!first) {
-    const among =
+    const distrust =
       signers.length === 0
         ? 'but this node has no trusted signers'
         : 'which is not a trusted signer on this node';
-    return { why: 'unknown-key', reason: `the package is signed by key ${key}, ${among}` };
+    return { why: 'unknown-key', reason: `the package is signed by key ${key}, ${distrust}` };
   }
   // A key may have several entries, for different skills or periods. A revocation in any of them
   // applies to all.
   const revoked = own.find(({ isRevoked }) => isRevoked);
   const entries = revoked ? [revoked] : [first, ...others];
-  const judged = entries.map((signer) => judgeEntry(signer, signature, signed, nowMs, payload));
-  return judged.find((each) => 'keyid' in each) ?? (judged[0] as Refusal);
+  const checked = entries.map((signer) => verifyEntry(signer, signature, signed, nowMs, payload));
+  return checked.find((each) => 'keyid' in each) ?? (checked[0] as Refusal);
 }
 
-function judgeEntry(
+function verifyEntry(
   signer: TrustedSigner,
   signature: PackageSignature,
   signed: SignedPackage,
@@ -232,7 +232,7 @@ function judgeEntry(
   const { name: skill } = signed.skill.manifest;
   if (signer.skills && !signer.skills.some((pattern) => pattern.test(skill)))
     return { why: 'other-skills', reason: `${name} may not sign skills named ${skill}` };
-  if (!isGood(signature, signer, signed, payload))
+  if (!isValidSignature(signature, signer, signed, payload))
     return { why: 'wrong', reason: `the signature of ${name} does not match the package content` };
   return signer;
 }
@@ -240,7 +240,7 @@ function judgeEntry(
 /** Caches signature checks for each package object. This is safe because packages are immutable. */
 const verdicts = new WeakMap<SignedPackage, Map<string, boolean>>();
 
-function isGood(
+function isValidSignature(
   signature: PackageSignature,
   signer: TrustedSigner,
   signed: SignedPackage,

@@ -12,7 +12,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import { movedText, type ValueSource } from './moved-values.ts';
+import { readOffloadedText, type ValueSource } from './moved-values.ts';
 
 /** An inline value, or a reference to a value stored under its hash. */
 export type StoredValue =
@@ -26,9 +26,9 @@ const INLINE_LENGTH = 4_096;
  * Characters per chunk event. A character takes at most 3 bytes, and escaping JSON text again takes
  * at most 2.
  */
-const PART_LENGTH = 128 * 1024;
+const CHUNK_LENGTH = 128 * 1024;
 /** How many recently written values are tracked to avoid writing them again. */
-const REMEMBERED = 1_000;
+const RECENT_WRITES_MAX = 1_000;
 /**
  * A value is protected from deletion for this long after it is written, because the event that
  * refers to it follows shortly.
@@ -56,7 +56,7 @@ export function partsOf(text: string, length: number): readonly string[] {
  * Reads a value's JSON text from the journal, or returns undefined if the journal has none of it.
  * Fails as the journal does.
  */
-export async function textIn(
+export async function readContentText(
   contentHash: string,
   journal: Pick<Journal, 'read'>,
 ): Promise<Result<string | undefined>> {
@@ -75,8 +75,9 @@ export async function textIn(
  */
 export async function loadValue(stored: StoredValue, journal: ValueSource): Promise<Result<Json>> {
   if ('value' in stored) return success(stored.value);
-  const here = await textIn(stored.hash, journal);
-  const found = here.ok && here.value === undefined ? await movedText(stored.hash, journal) : here;
+  const here = await readContentText(stored.hash, journal);
+  const found =
+    here.ok && here.value === undefined ? await readOffloadedText(stored.hash, journal) : here;
   if (!found.ok) return found;
   const text = found.value ?? '';
   if (hash('sha256', text) === stored.hash) return success(JSON.parse(text) as Json);
@@ -90,9 +91,9 @@ export function valuesIn(body: Json): readonly Extract<StoredValue, { hash: stri
   // An inline value is user data, even if it looks like a reference.
   if ('value' in body && Object.keys(body).length === 1) return [];
   const { hash, bytes } = body as { readonly hash?: Json; readonly bytes?: Json };
-  const isOne =
+  const isReference =
     typeof hash === 'string' && typeof bytes === 'number' && /^[0-9a-f]{64}$/.test(hash);
-  return isOne ? [{ hash, bytes }] : Object.values(body).flatMap(valuesIn);
+  return isReference ? [{ hash, bytes }] : Object.values(body).flatMap(valuesIn);
 }
 
 /** Returns the hashes of the separately stored values that an event body refers to. */
@@ -134,7 +135,7 @@ export class Contents {
   }
 
   /** Like `store`, but for an immutable object, which is serialised only once. */
-  storeFixed(value: object): ReturnType<Contents['store']> {
+  storeImmutable(value: object): ReturnType<Contents['store']> {
     const stored = this.#known.get(value);
     const known = stored && 'hash' in stored ? this.#written.get(stored.hash) : undefined;
     if (stored && known && 'hash' in stored) {
@@ -150,7 +151,7 @@ export class Contents {
    * Copies the values that these events refer to back into the journal, so that a finished run can
    * resume. Fails as `loadValue` does.
    */
-  async bringBack(events: readonly { readonly body: Json }[]): Promise<Result<void>> {
+  async restore(events: readonly { readonly body: Json }[]): Promise<Result<void>> {
     for (const each of new Set(events.flatMap(({ body }) => hashesIn(body)))) {
       const loaded = await loadValue({ hash: each, bytes: 0 }, this.#journal);
       // A value that this node never had is skipped.
@@ -178,7 +179,7 @@ export class Contents {
     this.#written.delete(contentHash);
     this.#written.set(contentHash, { done, atMs });
     for (const [oldest, { atMs: sinceMs }] of this.#written) {
-      if (this.#written.size <= REMEMBERED || sinceMs > atMs - FRESH_MS) return;
+      if (this.#written.size <= RECENT_WRITES_MAX || sinceMs > atMs - FRESH_MS) return;
       this.#written.delete(oldest);
     }
   }
@@ -188,7 +189,7 @@ export class Contents {
    * the same content.
    */
   async #write(contentHash: string, text: string): Promise<Result<unknown>> {
-    const parts = partsOf(text, PART_LENGTH).map((body) => ({ type: 'part', body }));
+    const parts = partsOf(text, CHUNK_LENGTH).map((body) => ({ type: 'part', body }));
     const written = await this.#journal.append(streamOf(contentHash), parts, {
       expectedStreamSequence: 0,
     });

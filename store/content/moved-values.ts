@@ -11,7 +11,7 @@ import type { BlobStore, Content } from './blob-store.ts';
 /** A journal together with the blob store that its node currently uses. */
 export type ValueSource = Pick<Journal, 'read'> & { readonly store?: BlobStore | undefined };
 
-type Note = {
+type Pointer = {
   readonly store: string;
   readonly name: string;
   readonly secret: string;
@@ -19,36 +19,39 @@ type Note = {
 };
 
 const GARBAGE = 'garbage';
-const noteStream = (hash: string): string => `stored/${hash}`;
-const contentOf = ({ name, secret }: Note): Content => ({
+const pointerStream = (hash: string): string => `stored/${hash}`;
+const contentOf = ({ name, secret }: Pointer): Content => ({
   name,
   secret: Buffer.from(secret, 'base64url'),
 });
 
-async function noteOf(hash: string, journal: ValueSource): Promise<Result<Note | undefined>> {
-  const read = await journal.read(noteStream(hash));
-  return read.ok ? success(read.value[0]?.body as Note | undefined) : read;
+async function readPointer(
+  hash: string,
+  journal: ValueSource,
+): Promise<Result<Pointer | undefined>> {
+  const read = await journal.read(pointerStream(hash));
+  return read.ok ? success(read.value[0]?.body as Pointer | undefined) : read;
 }
 
 /**
  * Reads an offloaded value, or returns undefined if the value was never offloaded. Fails with
  * STORE_UNAVAILABLE, CONTENT_DAMAGED or a journal error.
  */
-export async function movedText(
+export async function readOffloadedText(
   hash: string,
   journal: ValueSource,
 ): Promise<Result<string | undefined>> {
-  const note = await noteOf(hash, journal);
-  if (!note.ok || !note.value) return note.ok ? success(undefined) : note;
+  const pointer = await readPointer(hash, journal);
+  if (!pointer.ok || !pointer.value) return pointer.ok ? success(undefined) : pointer;
   const reason =
     'a value was offloaded to this store, but the node was last started without --store';
-  if (!journal.store) return failure('STORE_UNAVAILABLE', { store: note.value.store, reason });
-  const got = await journal.store.get(contentOf(note.value), note.value.bytes);
+  if (!journal.store) return failure('STORE_UNAVAILABLE', { store: pointer.value.store, reason });
+  const got = await journal.store.get(contentOf(pointer.value), pointer.value.bytes);
   return got.ok ? success(got.value.toString()) : got;
 }
 
 /** Offloads values to the blob store and collects unused objects. Calls must not overlap. */
-export class MovedValues {
+export class OffloadedValues {
   readonly #journal: Journal;
   readonly #random: Random;
   /** How many objects of the garbage stream have been deleted. */
@@ -67,7 +70,7 @@ export class MovedValues {
     { hash, text, name }: Readonly<Record<'hash' | 'text' | 'name', string>>,
     store: BlobStore,
   ): Promise<Result<void>> {
-    const known = await noteOf(hash, this.#journal);
+    const known = await readPointer(hash, this.#journal);
     if (!known.ok) return known;
     const bytes = Buffer.from(text);
     const secret = Buffer.from(this.#random.bytes(32));
@@ -77,10 +80,10 @@ export class MovedValues {
       secret: secret.toString('base64url'),
       bytes: bytes.byteLength,
     };
-    const noted = known.value
+    const recorded = known.value
       ? known
-      : await this.#journal.append(noteStream(hash), [{ type: 'stored', body }]);
-    return noted.ok ? store.put(contentOf(body), bytes) : noted;
+      : await this.#journal.append(pointerStream(hash), [{ type: 'stored', body }]);
+    return recorded.ok ? store.put(contentOf(body), bytes) : recorded;
   }
 
   /**
@@ -88,15 +91,17 @@ export class MovedValues {
    * the store is unreachable.
    */
   async forget(hashes: readonly string[]): Promise<Result<unknown>> {
-    const notes = await Promise.all(hashes.map((hash) => noteOf(hash, this.#journal)));
-    const unread = notes.find((note) => !note.ok && note.error.code !== 'JOURNAL_CORRUPT');
+    const pointers = await Promise.all(hashes.map((hash) => readPointer(hash, this.#journal)));
+    const unread = pointers.find(
+      (pointer) => !pointer.ok && pointer.error.code !== 'JOURNAL_CORRUPT',
+    );
     if (unread) return unread;
-    const events = notes.flatMap((note) =>
-      note.ok && note.value ? { type: 'unneeded', body: note.value.name } : [],
+    const events = pointers.flatMap((pointer) =>
+      pointer.ok && pointer.value ? { type: 'unneeded', body: pointer.value.name } : [],
     );
     if (events.length === 0) return success(undefined);
     const listed = await this.#journal.append(GARBAGE, events);
-    return listed.ok ? this.#journal.forget(hashes.map(noteStream)) : listed;
+    return listed.ok ? this.#journal.forget(hashes.map(pointerStream)) : listed;
   }
 
   /** Deletes one unused object. Returns false if there was none. */

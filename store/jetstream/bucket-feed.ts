@@ -41,9 +41,9 @@ export interface FeedOptions {
  * How often the bucket's last sequence is polled. A write seen by one poll must have arrived by the
  * next, or it was missed.
  */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** How many messages are fetched concurrently. */
-const READ_AT_ONCE = 256;
+const READ_CONCURRENCY = 256;
 
 /** Shares one subscription among all followers of a bucket on one connection. */
 export class BucketFeed {
@@ -59,37 +59,41 @@ export class BucketFeed {
    * stops. Rejects with the client or server error.
    */
   async follow(options: FollowOptions): Promise<() => void> {
-    const live = await this.#begun();
+    const live = await this.#liveWrites();
     const follower = new Follower(options, live.last);
     live.add(follower);
-    void this.#readFor(follower, options, live);
+    void this.#readSnapshot(follower, options, live);
     return () => {
       follower.stop();
       live.remove(follower);
     };
   }
 
-  async #begun(): Promise<LiveWrites> {
+  async #liveWrites(): Promise<LiveWrites> {
     this.#live ??= LiveWrites.begin(this.#options, () => {
       this.#live = undefined;
     });
     const live = await this.#live;
-    return live.isOver ? this.#begun() : live;
+    return live.hasEnded ? this.#liveWrites() : live;
   }
 
   /** Fetches the existing keys for a new follower. */
-  async #readFor(follower: Follower, { prefix }: FollowOptions, live: LiveWrites): Promise<void> {
+  async #readSnapshot(
+    follower: Follower,
+    { prefix }: FollowOptions,
+    live: LiveWrites,
+  ): Promise<void> {
     const { jsm, bucket } = this.#options;
     try {
       const { state } = await jsm.streams.info(bucket.stream, { subjects_filter: `${prefix}>` });
       const found: BucketMessage[] = [];
       const subjects = Object.keys(state.subjects ?? {});
-      for (let at = 0; at < subjects.length && !follower.isOver; at += READ_AT_ONCE) {
-        const asked = subjects.slice(at, at + READ_AT_ONCE).map(async (subject) => {
+      for (let at = 0; at < subjects.length && !follower.hasEnded; at += READ_CONCURRENCY) {
+        const requests = subjects.slice(at, at + READ_CONCURRENCY).map(async (subject) => {
           const stored = await jsm.streams.getMessage(bucket.stream, { last_by_subj: subject });
           if (stored) found.push(messageOf(stored));
         });
-        await Promise.all(asked);
+        await Promise.all(requests);
       }
       follower.begin(found, state.last_seq);
       follower.reached(live.last);
@@ -115,15 +119,15 @@ class Follower {
   /** Live writes that arrived while the snapshot was being fetched. */
   #waiting: BucketMessage[] | undefined = [];
   #caughtUpAt = Number.POSITIVE_INFINITY;
-  isOver = false;
+  hasEnded = false;
 
   constructor(options: FollowOptions, from: number) {
     this.#options = options;
     this.#from = from;
   }
 
-  hear(message: BucketMessage): void {
-    if (this.isOver || !message.subject.startsWith(this.#options.prefix)) return;
+  receive(message: BucketMessage): void {
+    if (this.hasEnded || !message.subject.startsWith(this.#options.prefix)) return;
     if (this.#waiting) this.#waiting.push(message);
     else this.#options.onMessage(message);
   }
@@ -135,23 +139,24 @@ class Follower {
     // A key written during the snapshot is delivered when its live write arrives.
     this.#caughtUpAt = found.reduce((most, { seq }) => Math.max(most, seq), last);
     const before = found.filter(({ seq }) => seq <= this.#from);
-    for (const message of [...before.sort((a, b) => a.seq - b.seq), ...waiting]) this.hear(message);
+    for (const message of [...before.sort((a, b) => a.seq - b.seq), ...waiting])
+      this.receive(message);
   }
 
   /** Records that all writes up to `seq` have arrived. */
   reached(seq: number): void {
-    if (this.isOver || seq < this.#caughtUpAt) return;
+    if (this.hasEnded || seq < this.#caughtUpAt) return;
     this.#caughtUpAt = Number.POSITIVE_INFINITY;
     this.#options.onCaughtUp();
   }
 
   stop(): void {
-    this.isOver = true;
+    this.hasEnded = true;
   }
 
   end(reason: string): void {
-    if (this.isOver) return;
-    this.isOver = true;
+    if (this.hasEnded) return;
+    this.hasEnded = true;
     this.#options.onEnd(reason);
   }
 }
@@ -162,14 +167,14 @@ class LiveWrites {
   readonly #onEnd: () => void;
   readonly #followers = new Set<Follower>();
   readonly #subscription: Subscription;
-  readonly #forgetLost: () => void;
+  readonly #removeLostListener: () => void;
   /** Writes that arrived before the bucket's last sequence was known. */
   #early: BucketMessage[] | undefined = [];
-  #madeAt = '';
+  #createdAt = '';
   /** The bucket's last sequence at the previous poll. */
   #due = 0;
-  #looker: TimerHandle | undefined;
-  isOver = false;
+  #pollTimer: TimerHandle | undefined;
+  hasEnded = false;
   /** The sequence of the last write received. */
   last = 0;
 
@@ -190,18 +195,18 @@ class LiveWrites {
     const { nats, bucket } = options;
     this.#options = options;
     this.#onEnd = onEnd;
-    this.#forgetLost = nats.onLost(() => this.#end('the connection was lost'));
+    this.#removeLostListener = nats.onLost(() => this.#end('the connection was lost'));
     this.#subscription = nats.connection.subscribe(`${bucket.changesPrefix}>`, {
       callback: (error, message) => {
         if (error) this.#end(reasonOf(error));
-        else this.#take(this.#changeIn(message));
+        else this.#receive(this.#changeIn(message));
       },
     });
   }
 
   add(follower: Follower): void {
     this.#followers.add(follower);
-    if (this.isOver) follower.end('the connection was lost');
+    if (this.hasEnded) follower.end('the connection was lost');
   }
 
   remove(follower: Follower): void {
@@ -211,13 +216,13 @@ class LiveWrites {
 
   async #start(): Promise<void> {
     const { created, state } = await this.#info();
-    this.#madeAt = created;
+    this.#createdAt = created;
     this.last = state.last_seq;
     this.#due = state.last_seq;
     const early = this.#early ?? [];
     this.#early = undefined;
-    for (const message of early) this.#take(message);
-    this.#lookLater();
+    for (const message of early) this.#receive(message);
+    this.#schedulePoll();
   }
 
   #info() {
@@ -233,41 +238,42 @@ class LiveWrites {
   }
 
   /** Each server of a NATS cluster may republish the same write, so duplicates are dropped. */
-  #take(message: BucketMessage): void {
-    if (this.isOver) return;
+  #receive(message: BucketMessage): void {
+    if (this.hasEnded) return;
     if (this.#early) return void this.#early.push(message);
     if (message.seq <= this.last) return;
     if (message.seq !== this.last + 1) return this.#end('a write was missed');
     this.last = message.seq;
     for (const follower of [...this.#followers]) {
-      follower.hear(message);
+      follower.receive(message);
       follower.reached(this.last);
     }
   }
 
-  #lookLater(): void {
-    if (!this.isOver) this.#looker = this.#options.timers.after(LOOK_MS, () => void this.#look());
+  #schedulePoll(): void {
+    if (!this.hasEnded)
+      this.#pollTimer = this.#options.timers.after(POLL_MS, () => void this.#poll());
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { nats } = this.#options;
     try {
       const { created, state } = await this.#info();
-      if (created !== this.#madeAt) this.#end('the bucket was recreated');
+      if (created !== this.#createdAt) this.#end('the bucket was recreated');
       else if (state.last_seq < this.#due) this.#end('the bucket was rolled back');
       else if (this.last < this.#due) this.#end('a write was missed');
       this.#due = state.last_seq;
-      this.#lookLater();
+      this.#schedulePoll();
     } catch (thrown) {
       this.#end(nats.isConnected() ? reasonOf(thrown) : 'the connection was lost');
     }
   }
 
   #end(reason: string): void {
-    if (this.isOver) return;
-    this.isOver = true;
-    this.#looker?.cancel();
-    this.#forgetLost();
+    if (this.hasEnded) return;
+    this.hasEnded = true;
+    this.#pollTimer?.cancel();
+    this.#removeLostListener();
     if (!this.#options.nats.connection.isClosed()) this.#subscription.unsubscribe();
     this.#onEnd();
     for (const follower of [...this.#followers]) follower.end(reason);

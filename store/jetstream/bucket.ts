@@ -42,7 +42,7 @@ export interface Bucket {
   /**
    * Whether delete markers are removed too. This suits buckets with ever new keys and no watchers.
    */
-  readonly forgetsDeleted: boolean;
+  readonly removesDeleteMarkers: boolean;
 }
 
 export interface BucketSize {
@@ -55,7 +55,7 @@ const HEAD_BYTES = 1_024;
 const NAME_TAKEN = 10_058;
 const NOT_FOUND = 10_059;
 /** https://github.com/nats-io/nats-server/blob/main/server/errors.json: JSStorageResourcesExceededErr */
-const NO_ROOM = 10_047;
+const STORAGE_EXCEEDED = 10_047;
 
 /** Opens the bucket, creating it if necessary. Fails with ARGUMENT_INVALID or NATS_FAILED. */
 export async function openBucket(
@@ -79,7 +79,10 @@ export async function openBucket(
   const changesPrefix = `${changesSubject(cluster)}.${name}.`;
   const republish = { src: `${subjectPrefix}>`, dest: `${changesPrefix}>` };
   try {
-    const { config } = await infoOrNew(jsm, { ...configOf(bucket, replicas, size), republish });
+    const { config } = await getOrCreateStream(jsm, {
+      ...configOf(bucket, replicas, size),
+      republish,
+    });
     const { mirror, sources, max_msgs_per_subject: history, storage } = config;
     // A stream created by someone else could forward writes to a subject of their choice.
     const isPlain = config.republish?.dest === republish.dest && !mirror && !sources?.length;
@@ -91,7 +94,7 @@ export async function openBucket(
     });
   } catch (thrown) {
     const mib = Math.ceil(size.bytes / 1_048_576);
-    const why = isApiError(thrown, NO_ROOM)
+    const why = isApiError(thrown, STORAGE_EXCEEDED)
       ? `the bucket needs up to ${mib} MiB, but nats-server has less storage available. Raise max_file_store in its jetstream block, or free disk space`
       : reasonOf(thrown);
     return failure('NATS_FAILED', { reason: `bucket ${bucket}: ${why}` });
@@ -120,7 +123,10 @@ const configOf = (
   deny_purge: true,
 });
 
-async function infoOrNew(jsm: JetStreamManager, config: Partial<StreamConfig> & { name: string }) {
+async function getOrCreateStream(
+  jsm: JetStreamManager,
+  config: Partial<StreamConfig> & { name: string },
+) {
   try {
     const found = await jsm.streams.info(config.name);
     const { max_bytes: bytes, max_msg_size: valueBytes } = found.config;

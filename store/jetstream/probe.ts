@@ -24,7 +24,7 @@ export interface JetStreamProbe {
 }
 
 /** The measurements of a successful JetStream probe. */
-export interface JetStreamProbed {
+export interface JetStreamProbeResult {
   /** The server's clock minus this machine's. It is positive when the server is ahead. */
   readonly skewMs: number;
   /** The error bound of `skewMs`. */
@@ -36,7 +36,7 @@ const BUCKET_BYTES = 64 * 1024;
 const TRIES = 5;
 
 /** Runs the probe. Fails with NATS_FAILED, naming the step that failed. */
-export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetStreamProbed>> {
+export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetStreamProbeResult>> {
   const { nats, cluster, tag, clock, timeoutMs = 3_000 } = probe;
   const bucket = `SKEIN_${cluster}_${BUCKETS.probe}`;
   const stream = `KV_${bucket}`;
@@ -49,7 +49,7 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
     step = 'creating a bucket';
     // A server that Skein manages already has the bucket, because its clients may not create
     // streams.
-    const isThere = await jsm.streams.info(stream).then(
+    const exists = await jsm.streams.info(stream).then(
       () => true,
       () => false,
     );
@@ -62,14 +62,14 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
       // The oldest keys are dropped when the bucket is full.
       discard: DiscardPolicy.Old,
     };
-    if (!isThere) await jsm.streams.add(bounds);
+    if (!exists) await jsm.streams.add(bounds);
     step = 'compare-and-set';
     const put = async (expected: number): Promise<number> => {
       const head = headers();
       head.set('Nats-Expected-Last-Subject-Sequence', String(expected));
       return (await js.publish(subject, 'probe', { headers: head })).seq;
     };
-    let best: JetStreamProbed | undefined;
+    let best: JetStreamProbeResult | undefined;
     let last = 0;
     for (let each = 0; each < TRIES; each++) {
       const sentAtMs = clock.wallMs();
@@ -80,11 +80,12 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
       const measured = measure(sentAtMs, answeredAtMs, stored.time.getTime());
       if (!best || measured.roundTripMs < best.roundTripMs) best = measured;
     }
-    const isStaleTaken = await put(last - 1).then(
+    const isStaleAccepted = await put(last - 1).then(
       () => true,
       () => false,
     );
-    if (isStaleTaken || !best) return refuse('the server accepted a write with a stale revision');
+    if (isStaleAccepted || !best)
+      return refuse('the server accepted a write with a stale revision');
     return success(best);
   } catch (thrown) {
     return refuse(`${step}: ${reasonOf(thrown)}`);
@@ -97,7 +98,11 @@ const refuse = (reason: string) => failure('NATS_FAILED', { reason });
  * Cristian's algorithm (1989): the server set its timestamp between request and reply, so half the
  * round trip bounds the error.
  */
-function measure(sentAtMs: number, answeredAtMs: number, stampedAtMs: number): JetStreamProbed {
+function measure(
+  sentAtMs: number,
+  answeredAtMs: number,
+  stampedAtMs: number,
+): JetStreamProbeResult {
   const roundTripMs = answeredAtMs - sentAtMs;
   return {
     skewMs: stampedAtMs - (sentAtMs + answeredAtMs) / 2,

@@ -9,7 +9,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import { forgottenFrom, recordedEvent, streamOf } from './event-codec.ts';
+import { recordedEvent, streamOf, tombstoneStart } from './event-codec.ts';
 import { isStreamName } from './event-limits.ts';
 import { type ChainHead, GENESIS, linkHash } from './hash-chain.ts';
 import type { StreamIndex } from './stream-index.ts';
@@ -60,12 +60,12 @@ export function chainVerifier(
   return {
     accept: (row) => {
       const sequence = head.count + 1;
-      const from = forgottenFrom(row.event) ?? Number.POSITIVE_INFINITY;
+      const from = tombstoneStart(row.event) ?? Number.POSITIVE_INFINITY;
       // One tombstone row replaces a range of deleted events, and the start position may lie inside
       // that range.
       const follows = from === sequence || (head === start && from < sequence);
       if (follows && Number(row.sequence) >= sequence) {
-        if (contradicts(row.sequence, row.hash)) return refuse(NOT_THE_HEAD);
+        if (contradicts(row.sequence, row.hash)) return refuse(HEAD_MISMATCH);
         head = { count: Number(row.sequence), hash: String(row.hash) };
         return undefined;
       }
@@ -74,7 +74,7 @@ export function chainVerifier(
       if (typeof event === 'string') return refuse(event);
       if (!isStreamName(event.stream) || event.streamSequence !== index.lastOf(event.stream) + 1)
         return refuse("the event's stream sequence is a duplicate or leaves a gap");
-      if (contradicts(sequence, event.hash)) return refuse(NOT_THE_HEAD);
+      if (contradicts(sequence, event.hash)) return refuse(HEAD_MISMATCH);
       head = { count: sequence, hash: event.hash };
       index.add(event.stream, sequence);
       return undefined;
@@ -89,7 +89,7 @@ export function chainVerifier(
   };
 }
 
-const NOT_THE_HEAD = "the event's hash does not match the head record";
+const HEAD_MISMATCH = "the event's hash does not match the head record";
 
 /**
  * Returns the row's event if its hash follows from `previousHash`, or else the reason why it is
@@ -165,14 +165,14 @@ export function followVerified(options: {
   const events: RecordedEvent[] = [];
   let sequence = afterSequence;
   let hash: unknown = rowAt(afterSequence)?.hash ?? GENESIS.hash;
-  let looked = 0;
+  let scanned = 0;
   for (const row of rowsAfter(afterSequence)) {
-    if (looked++ === limit) break;
-    const isForgotten = forgottenFrom(row.event) !== undefined;
+    if (scanned++ === limit) break;
+    const isTombstone = tombstoneStart(row.event) !== undefined;
     // Most rows may belong to other streams, so the stream name is extracted without parsing the
     // event.
-    const isMeant = typeof row.event !== 'string' || streamOf(row.event).startsWith(prefix);
-    if (!isForgotten && isMeant) {
+    const isSelected = typeof row.event !== 'string' || streamOf(row.event).startsWith(prefix);
+    if (!isTombstone && isSelected) {
       const event = readRow({ ...row, previousHash: hash }, sequence + 1);
       if (typeof event === 'string') {
         // Return the valid events first. The next call reports the damage.

@@ -52,10 +52,10 @@ export function chainWriter(options: {
    */
   const stagedStreams: string[] = [];
   const stagedLast = new Map<string, number>();
-  const forgotten: string[] = [];
+  const deletedStreams: string[] = [];
 
   const unstage = (): void => {
-    forgotten.length = 0;
+    deletedStreams.length = 0;
     stagedStreams.length = 0;
     stagedLast.clear();
   };
@@ -82,13 +82,13 @@ export function chainWriter(options: {
     forget: (stream) => {
       if (stagedLast.has(stream)) return false;
       stagedLast.set(stream, 0);
-      forgotten.push(stream);
+      deletedStreams.push(stream);
       return true;
     },
     stagedHead: () => ({ count, hash }),
     head: () => head,
     commit: () => {
-      for (const stream of forgotten) index.forget(stream);
+      for (const stream of deletedStreams) index.forget(stream);
       let sequence = head.count;
       for (const stream of stagedStreams) index.add(stream, ++sequence);
       head = { count, hash };

@@ -17,8 +17,8 @@ import { chainWriter } from './chain-writer.ts';
 import { acceptAppend, acceptFollow, acceptRead } from './event-limits.ts';
 import type { EventStore } from './event-store.ts';
 import type { ChainHead } from './hash-chain.ts';
-import { walkEvents } from './integrity-check.ts';
-import { type Places, StreamIndex } from './stream-index.ts';
+import { scanEvents } from './integrity-check.ts';
+import { StreamIndex, type StreamLookup } from './stream-index.ts';
 
 export interface DurableJournalOptions {
   readonly store: EventStore;
@@ -41,9 +41,9 @@ export function durableJournal(
   { store, clock, timers, recentEvents = RECENT_EVENTS }: DurableJournalOptions,
   { head, index }: { readonly head: ChainHead; readonly index: StreamIndex },
 ): Journal {
-  const { file, places } = store;
-  let isForgetting = false;
-  let isKept = false;
+  const { file, persistedIndex: places } = store;
+  let isDeleting = false;
+  let persistsIndex = false;
   /**
    * Readers do not see events that are committed but not yet fsynced, because a power failure could
    * lose them.
@@ -62,13 +62,13 @@ export function durableJournal(
       const staged = writer.stagedHead();
       // A batch of only conflicts writes nothing, so its commit is free.
       if (staged.count > writer.head().count) store.writeHead(staged);
-      isKept = places !== undefined && !isForgetting && index.events >= recentEvents;
-      if (isKept) places?.keep(index.recent, writer.head());
-      isForgetting = false;
+      persistsIndex = places !== undefined && !isDeleting && index.events >= recentEvents;
+      if (persistsIndex) places?.save(index.recent, writer.head());
+      isDeleting = false;
     },
     committed: () => {
       readableTo = writer.head().count;
-      if (isKept) index.clear();
+      if (persistsIndex) index.clear();
       writer.commit();
     },
     flushed: () => {
@@ -76,7 +76,7 @@ export function durableJournal(
       store.noteHead(writer.head());
     },
     rolledBack: () => {
-      isForgetting = false;
+      isDeleting = false;
       writer.rollback();
     },
   });
@@ -89,7 +89,7 @@ export function durableJournal(
     },
     forget: (streams) =>
       commits.submit(0, () => {
-        isForgetting = true;
+        isDeleting = true;
         for (const stream of streams) {
           const all = { afterStreamSequence: 0, limit: index.lastOf(stream) };
           const sequences = index.slice(stream, all);
@@ -99,17 +99,17 @@ export function durableJournal(
         }
         return success({ bytes: store.bytes() });
       }),
-    ...readingOf(store, index, () => readableTo),
+    ...journalReader(store, index, () => readableTo),
     verify: async (pauseMs) => {
       if (!store.isOpen()) return unavailable('the journal is closed');
       const known = writer.head();
       const verifier = chainVerifier(new StreamIndex(), [known]);
       try {
-        const walked = await walkEvents(store, verifier, timers, {
+        const scanDamage = await scanEvents(store, verifier, timers, {
           countMax: known.count,
           pauseMs,
         });
-        const damage = walked ?? verifier.end();
+        const damage = scanDamage ?? verifier.end();
         if (damage) return failure('JOURNAL_CORRUPT', { file, ...damage });
         return success(known.count);
       } catch (thrown) {
@@ -125,22 +125,22 @@ export function durableJournal(
 }
 
 /** The read-only part of a journal. */
-export type JournalReading = Pick<Journal, 'read' | 'follow'>;
+export type JournalReader = Pick<Journal, 'read' | 'follow'>;
 
 /** Implements reads through the index. Each event is verified again as it is read. */
-export function readingOf(
+export function journalReader(
   { file, isOpen, rowAt, rowsAfter }: Pick<EventStore, 'file' | 'isOpen' | 'rowAt' | 'rowsAfter'>,
-  index: Places,
+  index: StreamLookup,
   readableTo: () => number = () => Infinity,
-): JournalReading {
-  let reading = 0;
+): JournalReader {
+  let currentSequence = 0;
   /** Turns an exception into a failure that names the sequence being read. */
   const guarded = async <T>(read: () => Result<T>): Promise<Result<T>> => {
     if (!isOpen()) return unavailable('the journal is closed');
     try {
       return read();
     } catch (thrown) {
-      return readFailure(thrown, { file, sequence: reading });
+      return readFailure(thrown, { file, sequence: currentSequence });
     }
   };
   return {
@@ -155,7 +155,7 @@ export function readingOf(
             .filter((sequence) => sequence <= readableTo()),
           afterStreamSequence: range.value.afterStreamSequence,
           rowAt: (sequence) => {
-            reading = sequence;
+            currentSequence = sequence;
             return rowAt(sequence);
           },
           file,
@@ -165,7 +165,7 @@ export function readingOf(
       guarded(() => {
         const accepted = acceptFollow(prefix, afterSequence, limit);
         if (!accepted.ok) return accepted;
-        reading = afterSequence + 1;
+        currentSequence = afterSequence + 1;
         const readable = (after: number) => upTo(readableTo(), rowsAfter(after));
         return followVerified({ ...accepted.value, rowsAfter: readable, rowAt, file });
       }),

@@ -12,7 +12,7 @@ export interface EncodedEvent {
   readonly bodyText: string;
 }
 
-export interface EventPlace {
+export interface EventPosition {
   readonly atMs: number;
   readonly sequence: number;
   readonly stream: string;
@@ -23,8 +23,8 @@ export interface EventPlace {
  * Writes the keys in canonical order. The stream name pattern allows no character that needs
  * escaping.
  */
-export function eventText({ typeText, bodyText }: EncodedEvent, place: EventPlace): string {
-  const { atMs, sequence, stream, streamSequence } = place;
+export function eventText({ typeText, bodyText }: EncodedEvent, position: EventPosition): string {
+  const { atMs, sequence, stream, streamSequence } = position;
   return `{"atMs":${atMs},"body":${bodyText},"format":${DATA_FORMAT},"sequence":${sequence},"stream":"${stream}","streamSequence":${streamSequence},"type":${typeText}}`;
 }
 
@@ -42,13 +42,13 @@ export function recordedEvent(text: string, hash: string): RecordedEvent {
  * Returns the text of a tombstone, which replaces the deleted events from `from` up to its own row.
  * The row keeps its hash.
  */
-export const forgottenText = (from: number): string => String(from);
+export const tombstoneText = (from: number): string => String(from);
 
 /**
  * Returns the first sequence that a tombstone replaces, or undefined if the text is not a
  * tombstone.
  */
-export const forgottenFrom = (text: unknown): number | undefined =>
+export const tombstoneStart = (text: unknown): number | undefined =>
   typeof text === 'string' && /^[1-9]\d{0,15}$/.test(text) ? Number(text) : undefined;
 
 const STREAM = '"stream":"';

@@ -5,7 +5,7 @@
  */
 import type { LinkedRow, StoredRow } from './chain-verifier.ts';
 import type { ChainHead } from './hash-chain.ts';
-import type { KeptPlaces } from './persisted-index.ts';
+import type { PersistedIndex } from './persisted-index.ts';
 
 export interface Transactions {
   /** Like every method here, this throws storage errors. */
@@ -37,7 +37,7 @@ export interface EventSource {
    * The index of older events, which are verified only when read. Without it, all events are
    * verified on open.
    */
-  readonly places?: KeptPlaces | undefined;
+  readonly persistedIndex?: PersistedIndex | undefined;
 }
 
 /** The storage of a durable journal. */

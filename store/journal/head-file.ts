@@ -19,8 +19,8 @@ export const headFileOf = (file: string): string => `${file}-head`;
 
 /** Encodes a chain head as the content of a head file. */
 export function headRecord({ count, hash }: ChainHead): string {
-  const facts = `${String(count).padStart(16, '0')} ${hash}`;
-  return `skein-journal-head ${facts} ${digest('sha256', facts).slice(0, 16)}\n`;
+  const fields = `${String(count).padStart(16, '0')} ${hash}`;
+  return `skein-journal-head ${fields} ${digest('sha256', fields).slice(0, 16)}\n`;
 }
 
 /** Parses a head file. Returns undefined for any text that `headRecord` did not write. */

@@ -3,18 +3,18 @@
  * trusted. It modifies nothing.
  */
 import { reasonOf, type Timers } from '../../contracts/index.ts';
-import { speaksOfContent } from '../sqlite/errors.ts';
+import { indicatesCorruption } from '../sqlite/errors.ts';
 import { type ChainVerifier, chainVerifier, type Damage } from './chain-verifier.ts';
 import type { EventSource } from './event-store.ts';
 import { type ChainHead, GENESIS } from './hash-chain.ts';
 import { StreamIndex } from './stream-index.ts';
 
 /** The head and index of a valid journal, or the first damage in a corrupt one. */
-export type Judgement =
+export type IntegrityResult =
   | { readonly kind: 'sound'; readonly head: ChainHead; readonly index: StreamIndex }
   | { readonly kind: 'damaged'; readonly damage: Damage };
 
-export interface Evidence extends EventSource {
+export interface IntegritySource extends EventSource {
   /** The head that is recorded outside the database. */
   readonly headFile: ChainHead | 'missing' | 'damaged';
   readonly headFileName: string;
@@ -29,42 +29,45 @@ const SLICE_LENGTH = 512 * 1024;
  * Checks the integrity of a journal.
  * @throws storage errors that do not indicate corruption: locked, unreadable, missing
  */
-export async function judge(evidence: Evidence, timers: Timers): Promise<Judgement> {
-  const { places } = evidence;
+export async function checkIntegrity(
+  source: IntegritySource,
+  timers: Timers,
+): Promise<IntegrityResult> {
+  const { persistedIndex: places } = source;
   const start = places?.head();
-  const judged = start && (await judgeFrom(start, new StreamIndex(places), evidence, timers));
+  const checked = start && (await checkFrom(start, new StreamIndex(places), source, timers));
   // The persisted index may itself be damaged, so a failed check is repeated from the start without
   // it.
-  return judged?.kind === 'sound'
-    ? judged
-    : judgeFrom(GENESIS, new StreamIndex(), evidence, timers);
+  return checked?.kind === 'sound'
+    ? checked
+    : checkFrom(GENESIS, new StreamIndex(), source, timers);
 }
 
-async function judgeFrom(
+async function checkFrom(
   start: ChainHead,
   index: StreamIndex,
-  evidence: Evidence,
+  source: IntegritySource,
   timers: Timers,
-): Promise<Judgement> {
+): Promise<IntegrityResult> {
   let reached = start;
   try {
-    const headRow = evidence.headRow();
-    const knownHeads = [headRow, evidence.headFile].filter((head) => typeof head === 'object');
+    const headRow = source.headRow();
+    const knownHeads = [headRow, source.headFile].filter((head) => typeof head === 'object');
     const verifier = chainVerifier(index, knownHeads, start);
     let damage: Damage | undefined;
     try {
-      damage = (await walkEvents(evidence, verifier, timers)) ?? verifier.end();
+      damage = (await scanEvents(source, verifier, timers)) ?? verifier.end();
     } finally {
       reached = verifier.head();
     }
     // Events beyond the head row were never acknowledged, so they take precedence over any later
     // damage.
     damage = uncoveredEvents(reached, headRow) ?? damage;
-    const defect = damage ? undefined : otherDefect(evidence, headRow);
+    const defect = damage ? undefined : otherDefect(source, headRow);
     if (defect) damage = { sequence: reached.count + 1, reason: defect };
     return damage ? { kind: 'damaged', damage } : { kind: 'sound', head: reached, index };
   } catch (thrown) {
-    if (!speaksOfContent(thrown)) throw thrown;
+    if (!indicatesCorruption(thrown)) throw thrown;
     const damage = { sequence: reached.count + 1, reason: reasonOf(thrown) };
     return { kind: 'damaged', damage };
   }
@@ -75,7 +78,7 @@ async function judgeFrom(
  * @returns the damage at which the scan stopped
  * @throws storage errors
  */
-export async function walkEvents(
+export async function scanEvents(
   { rowsAfter }: EventSource,
   verifier: ChainVerifier,
   timers: Timers,
@@ -111,7 +114,7 @@ function uncoveredEvents(reached: ChainHead, headRow: ChainHead | 'damaged'): Da
  * append could corrupt it.
  */
 function otherDefect(
-  { headFile, headFileName, structuralDefect }: Evidence,
+  { headFile, headFileName, structuralDefect }: IntegritySource,
   headRow: ChainHead | 'damaged',
 ): string | undefined {
   if (headRow === 'damaged') return 'the head record is damaged, so later events may be missing';

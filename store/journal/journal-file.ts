@@ -2,25 +2,25 @@
 import type { DatabaseSync } from 'node:sqlite';
 import { reasonOf, type Timers } from '../../contracts/index.ts';
 import {
-  type DatabaseShape,
+  type DatabaseSchema,
   journalModeIn,
+  openInPlace,
   openReadOnly,
-  openUntouched,
-  refuseLater,
+  rejectNewerSchema,
   structuralDefect,
 } from '../sqlite/database-file.ts';
-import { speaksOfContent } from '../sqlite/errors.ts';
+import { indicatesCorruption } from '../sqlite/errors.ts';
 import type { LinkedRow, StoredRow } from './chain-verifier.ts';
 import type { ChainHead } from './hash-chain.ts';
 import { headFileOf, readHeadFile } from './head-file.ts';
-import { type Judgement, judge } from './integrity-check.ts';
-import { PLACES_TABLES, placesIn } from './persisted-index.ts';
+import { checkIntegrity, type IntegrityResult } from './integrity-check.ts';
+import { INDEX_TABLES, openPersistedIndex } from './persisted-index.ts';
 
 /**
  * `head` holds the chain head and is written in the same transaction as the events, so it reveals
  * missing final rows.
  */
-const FIRST_SHAPE: DatabaseShape = {
+const VERSION_1_SCHEMA: DatabaseSchema = {
   applicationId: 0x536b4a6e,
   version: 1,
   tables: {
@@ -31,24 +31,24 @@ const FIRST_SHAPE: DatabaseShape = {
 };
 
 /** Version 2 adds event deletion and the persisted stream index. */
-export const JOURNAL_SHAPE: DatabaseShape = {
-  ...FIRST_SHAPE,
+export const JOURNAL_SCHEMA: DatabaseSchema = {
+  ...VERSION_1_SCHEMA,
   version: 2,
-  tables: { ...FIRST_SHAPE.tables, ...PLACES_TABLES },
+  tables: { ...VERSION_1_SCHEMA.tables, ...INDEX_TABLES },
 };
 
-export const isFirst = (database: DatabaseSync): boolean =>
-  database.prepare('PRAGMA user_version').get()?.user_version === FIRST_SHAPE.version;
+export const isVersion1 = (database: DatabaseSync): boolean =>
+  database.prepare('PRAGMA user_version').get()?.user_version === VERSION_1_SCHEMA.version;
 
 /**
  * Upgrades a journal with an earlier schema.
  * @throws SQLite errors
  */
-export function bringUpToDate(database: DatabaseSync): void {
-  if (!isFirst(database)) return;
-  const tables = Object.values(PLACES_TABLES).join('; ');
+export function upgradeSchema(database: DatabaseSync): void {
+  if (!isVersion1(database)) return;
+  const tables = Object.values(INDEX_TABLES).join('; ');
   database.exec(
-    `BEGIN IMMEDIATE; ${tables}; PRAGMA user_version = ${JOURNAL_SHAPE.version}; COMMIT`,
+    `BEGIN IMMEDIATE; ${tables}; PRAGMA user_version = ${JOURNAL_SCHEMA.version}; COMMIT`,
   );
 }
 
@@ -56,7 +56,7 @@ export const INSERT_EVENT = 'INSERT INTO events (sequence, event, hash) VALUES (
 export const WRITE_HEAD = 'INSERT OR REPLACE INTO head (one, count, hash) VALUES (1, ?, ?)';
 
 /** Opening a larger file skips the page check. */
-const PAGES_BYTES = 64 * 1024 * 1024;
+const PAGE_CHECK_BYTES_MAX = 64 * 1024 * 1024;
 const BEFORE_ALL = -(2n ** 63n);
 
 /**
@@ -66,36 +66,36 @@ const BEFORE_ALL = -(2n ** 63n);
  * @throws SQLite and file system errors that do not indicate corruption: locked, unreadable,
  * missing
  */
-export async function judgeJournal(
+export async function checkJournalFile(
   file: string,
   timers: Timers,
   { isUntouched = false, isAll = false } = {},
-): Promise<Judgement> {
+): Promise<IntegrityResult> {
   const headFile = readHeadFile(file);
   try {
-    using database = isUntouched ? openUntouched(file) : openReadOnly(file);
-    refuseLater(database, JOURNAL_SHAPE);
+    using database = isUntouched ? openInPlace(file) : openReadOnly(file);
+    rejectNewerSchema(database, JOURNAL_SCHEMA);
     // The whole scan uses one snapshot, which also prevents another process from becoming the
     // writer.
     database.exec('BEGIN');
     const evidence = {
       rowsAfter: eventsAfter(database),
       headRow: () => readHeadRow(database),
-      places: isAll ? undefined : placesIn(database),
+      places: isAll ? undefined : openPersistedIndex(database),
       headFile,
       headFileName: headFileOf(file),
       structuralDefect: () =>
         structuralDefect(
           database,
-          isFirst(database) ? FIRST_SHAPE : JOURNAL_SHAPE,
+          isVersion1(database) ? VERSION_1_SCHEMA : JOURNAL_SCHEMA,
           isUntouched ? journalModeIn(file) : undefined,
-          isAll ? undefined : PAGES_BYTES,
+          isAll ? undefined : PAGE_CHECK_BYTES_MAX,
         ),
     };
-    return await judge(evidence, timers);
+    return await checkIntegrity(evidence, timers);
   } catch (thrown) {
     // The file is too damaged to open.
-    if (!speaksOfContent(thrown)) throw thrown;
+    if (!indicatesCorruption(thrown)) throw thrown;
     return { kind: 'damaged', damage: { sequence: 1, reason: reasonOf(thrown) } };
   }
 }
@@ -131,7 +131,7 @@ export function readHeadRow(database: DatabaseSync): ChainHead | 'damaged' {
       return 'damaged';
     return { count: Number(count), hash };
   } catch (thrown) {
-    if (!speaksOfContent(thrown)) throw thrown;
+    if (!indicatesCorruption(thrown)) throw thrown;
     return 'damaged';
   }
 }

@@ -5,7 +5,7 @@
  */
 import type { Clock, Journal, JournalEvent, Timers } from '../../contracts/index.ts';
 
-const AGAIN_MS = 1_000;
+const RETRY_MS = 1_000;
 
 export interface WatchedJournal {
   readonly journal: Journal;
@@ -18,32 +18,32 @@ export function watchJournal(
   journal: Journal,
   { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
 ): WatchedJournal {
-  let trouble: { readonly reason: string; readonly sinceMs: number } | undefined;
+  let outage: { readonly reason: string; readonly sinceMs: number } | undefined;
   let isClosed = false;
   const append: Journal['append'] = async (...args) => {
     const appended = await journal.append(...args);
-    if (appended.ok) trouble = undefined;
-    else if (appended.error.code === 'JOURNAL_UNAVAILABLE' && !trouble && !isClosed) {
+    if (appended.ok) outage = undefined;
+    else if (appended.error.code === 'JOURNAL_UNAVAILABLE' && !outage && !isClosed) {
       const { reason } = appended.error.details as { readonly reason: string };
-      trouble = { reason, sinceMs: clock.wallMs() };
-      timers.after(AGAIN_MS, again);
+      outage = { reason, sinceMs: clock.wallMs() };
+      timers.after(RETRY_MS, retry);
     }
     return appended;
   };
-  const again = async (): Promise<void> => {
-    if (!trouble || isClosed) return;
-    const { reason, sinceMs } = trouble;
+  const retry = async (): Promise<void> => {
+    if (!outage || isClosed) return;
+    const { reason, sinceMs } = outage;
     const untilMs = clock.wallMs();
     const back = { type: 'journal.back', body: { reason, sinceMs, untilMs } };
     const appended = await journal.append('journal', [back]);
-    if (appended.ok) trouble = undefined;
-    else timers.after(AGAIN_MS, again);
+    if (appended.ok) outage = undefined;
+    else timers.after(RETRY_MS, retry);
   };
   const close = (): Promise<void> => {
     isClosed = true;
     return journal.close();
   };
-  return { journal: { ...journal, append, close }, problem: () => trouble?.reason };
+  return { journal: { ...journal, append, close }, problem: () => outage?.reason };
 }
 
 const DAMAGE = 'damage';
@@ -53,16 +53,19 @@ const DAMAGE = 'damage';
  * needed because the node may restart before it has handled the loss, and the repaired journal then
  * looks intact.
  */
-export async function damageIn(journal: Journal, found?: string): Promise<string | undefined> {
+export async function unresolvedDamage(
+  journal: Journal,
+  found?: string,
+): Promise<string | undefined> {
   const past = await journal.read(DAMAGE);
   const last = past.ok ? past.value.at(-1) : undefined;
   const { reason } = Object(last?.body) as { readonly reason?: string };
-  if (found !== undefined && reason === undefined) await say(journal, { reason: found });
+  if (found !== undefined && reason === undefined) await recordDamage(journal, { reason: found });
   return found ?? reason;
 }
 
 /** Marks the damage as resolved: no work that the journal may have lost is still in progress. */
-export const settleDamage = (journal: Journal): Promise<unknown> => say(journal, null);
+export const resolveDamage = (journal: Journal): Promise<unknown> => recordDamage(journal, null);
 
-const say = (journal: Journal, body: JournalEvent['body']): Promise<unknown> =>
+const recordDamage = (journal: Journal, body: JournalEvent['body']): Promise<unknown> =>
   journal.append(DAMAGE, [{ type: body === null ? 'damage.settled' : 'damage.found', body }]);

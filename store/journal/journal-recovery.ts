@@ -2,7 +2,12 @@
 import fs from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { invariant } from '../../contracts/index.ts';
-import { COMPANIONS, createDatabase, openReadOnly, syncFolder } from '../sqlite/database-file.ts';
+import {
+  createDatabase,
+  openReadOnly,
+  SIDECAR_SUFFIXES,
+  syncFolder,
+} from '../sqlite/database-file.ts';
 import {
   newFileOf,
   type Recovered,
@@ -12,7 +17,7 @@ import {
 import { chainVerifier, type Damage } from './chain-verifier.ts';
 import { type ChainHead, GENESIS } from './hash-chain.ts';
 import { createHeadFile, readHeadFile } from './head-file.ts';
-import { eventsAfter, INSERT_EVENT, JOURNAL_SHAPE, WRITE_HEAD } from './journal-file.ts';
+import { eventsAfter, INSERT_EVENT, JOURNAL_SCHEMA, WRITE_HEAD } from './journal-file.ts';
 import { StreamIndex } from './stream-index.ts';
 
 /**
@@ -52,7 +57,7 @@ export function keepPrefix(file: string, { sequence, reason }: Damage, source = 
  * full length, so that the remaining pages can be read. Returns undefined if the file is not
  * truncated. https://sqlite.org/fileformat.html
  */
-export function copyIfCut(file: string): string | undefined {
+export function padIfTruncated(file: string): string | undefined {
   const { size = 0 } = fs.statSync(file, { throwIfNoEntry: false }) ?? {};
   if (size < HEADER_BYTES) return undefined;
   const header = Buffer.alloc(HEADER_BYTES);
@@ -73,13 +78,13 @@ export function copyIfCut(file: string): string | undefined {
 const HEADER_BYTES = 100;
 
 export function removeCopy(copy: string): void {
-  for (const suffix of ['', ...COMPANIONS]) fs.rmSync(copy + suffix, { force: true });
+  for (const suffix of ['', ...SIDECAR_SUFFIXES]) fs.rmSync(copy + suffix, { force: true });
 }
 
 /** Creates the journal under its temporary name. */
 function createJournal(file: string, fill: (database: DatabaseSync) => ChainHead): void {
   removeUnfinished(file);
-  createDatabase(newFileOf(file), JOURNAL_SHAPE, (database) => {
+  createDatabase(newFileOf(file), JOURNAL_SCHEMA, (database) => {
     const { count, hash } = fill(database);
     database.prepare(WRITE_HEAD).run(count, hash);
   });

@@ -6,8 +6,8 @@
 import { type Clock, failure, type Journal, type Result, success } from '../../contracts/index.ts';
 import { chainVerifier } from './chain-verifier.ts';
 import { chainWriter } from './chain-writer.ts';
-import { readingOf } from './durable-journal.ts';
-import { forgottenFrom, forgottenText } from './event-codec.ts';
+import { journalReader } from './durable-journal.ts';
+import { tombstoneStart, tombstoneText } from './event-codec.ts';
 import { acceptAppend, JOURNAL_BOUNDS } from './event-limits.ts';
 import { GENESIS } from './hash-chain.ts';
 import { StreamIndex } from './stream-index.ts';
@@ -55,13 +55,13 @@ function memoryRows() {
     },
     /** Adjacent deleted events share one tombstone row. */
     forget: (sequence: number): void => {
-      const from = forgottenFrom(rows.get(sequence - 1)?.event) ?? sequence;
+      const from = tombstoneStart(rows.get(sequence - 1)?.event) ?? sequence;
       const to = gaps.get(sequence + 1) ?? sequence;
       const { hash = '' } = rows.get(to) ?? {};
       sum.bytes -= rows.get(sequence)?.event.length ?? 0;
       for (const at of [sequence - 1, sequence]) if (at >= from) rows.delete(at);
       gaps.delete(sequence + 1);
-      rows.set(to, { sequence: to, event: forgottenText(from), hash });
+      rows.set(to, { sequence: to, event: tombstoneText(from), hash });
       gaps.set(from, to);
     },
   };
@@ -87,7 +87,7 @@ export function memoryJournal(options: MemoryJournalOptions): Journal {
       writer.commit();
       return receipt;
     },
-    ...readingOf({ file: FILE, isOpen: () => !closed, rowAt, rowsAfter }, index),
+    ...journalReader({ file: FILE, isOpen: () => !closed, rowAt, rowsAfter }, index),
     forget: async (streams) => {
       if (closed) return unavailable('the journal is closed');
       for (const stream of streams) {

@@ -3,25 +3,25 @@
  * event.
  */
 import type { DatabaseSync } from 'node:sqlite';
-import { speaksOfContent } from '../sqlite/errors.ts';
+import { indicatesCorruption } from '../sqlite/errors.ts';
 import type { ChainHead } from './hash-chain.ts';
-import type { Places, Stretch } from './stream-index.ts';
+import type { Segment, StreamLookup } from './stream-index.ts';
 
 /**
  * `places` holds the segments. `kept` holds the last indexed event; later events are found by
  * scanning.
  */
-export const PLACES_TABLES = {
+export const INDEX_TABLES = {
   places:
     'CREATE TABLE places (stream TEXT, after INTEGER, sequences TEXT NOT NULL, PRIMARY KEY (stream, after)) STRICT, WITHOUT ROWID',
   kept: 'CREATE TABLE kept (one INTEGER PRIMARY KEY CHECK (one = 1), count INTEGER NOT NULL, hash TEXT NOT NULL) STRICT',
 } as const;
 
 /** A stream index that survives restarts. Every method throws SQLite errors. */
-export interface KeptPlaces extends Places {
+export interface PersistedIndex extends StreamLookup {
   /** Returns the last indexed event, or undefined if the index is empty. */
   readonly head: () => ChainHead | undefined;
-  readonly keep: (recent: ReadonlyMap<string, Stretch>, head: ChainHead) => void;
+  readonly save: (recent: ReadonlyMap<string, Segment>, head: ChainHead) => void;
   readonly forget: (stream: string) => void;
   /** Discards the index after it has proved wrong. */
   readonly clear: () => void;
@@ -31,16 +31,16 @@ export interface KeptPlaces extends Places {
  * Opens the index. Returns undefined if its tables are missing, in which case all events are
  * verified on open.
  */
-export function placesIn(database: DatabaseSync): KeptPlaces | undefined {
+export function openPersistedIndex(database: DatabaseSync): PersistedIndex | undefined {
   try {
-    return keptPlaces(database);
+    return persistedIndex(database);
   } catch (thrown) {
-    if (!speaksOfContent(thrown)) throw thrown;
+    if (!indicatesCorruption(thrown)) throw thrown;
     return undefined;
   }
 }
 
-function keptPlaces(database: DatabaseSync): KeptPlaces {
+function persistedIndex(database: DatabaseSync): PersistedIndex {
   const last = database.prepare(
     'SELECT after, sequences FROM places WHERE stream = ? ORDER BY after DESC LIMIT 1',
   );
@@ -49,7 +49,7 @@ function keptPlaces(database: DatabaseSync): KeptPlaces {
        (SELECT coalesce(max(after), 0) FROM places WHERE stream = ?1 AND after <= ?2) ORDER BY after`,
   );
   const kept = database.prepare('SELECT count, hash FROM kept');
-  const read = (row: unknown): Stretch => {
+  const read = (row: unknown): Segment => {
     const { after, sequences } = row as { readonly after: number; readonly sequences: string };
     return { after, sequences: JSON.parse(sequences) as readonly number[] };
   };
@@ -75,7 +75,7 @@ function keptPlaces(database: DatabaseSync): KeptPlaces {
       const { count, hash } = kept.get() ?? {};
       return count === undefined ? undefined : { count: Number(count), hash: String(hash) };
     },
-    keep: (recent, { count, hash }) => {
+    save: (recent, { count, hash }) => {
       const insert = database.prepare('INSERT INTO places VALUES (?, ?, ?)');
       for (const [stream, { after, sequences }] of recent)
         insert.run(stream, after, JSON.stringify(sequences));

@@ -6,7 +6,7 @@
  * commit.
  */
 import type { DatabaseSync } from 'node:sqlite';
-import { forgottenFrom, forgottenText } from './event-codec.ts';
+import { tombstoneStart, tombstoneText } from './event-codec.ts';
 import { INSERT_EVENT } from './journal-file.ts';
 
 const ROWS = 50;
@@ -55,13 +55,13 @@ export function rowEraser(database: DatabaseSync): (sequences: readonly number[]
   const change = database.prepare('UPDATE events SET event = ? WHERE sequence = ?');
   return (sequences) => {
     for (const sequence of sequences) {
-      const before = forgottenFrom(at.get(sequence - 1)?.event);
+      const before = tombstoneStart(at.get(sequence - 1)?.event);
       if (before !== undefined) remove.run(sequence - 1);
       const next = after.get(sequence);
-      const isJoined = forgottenFrom(next?.event) === sequence + 1;
+      const isJoined = tombstoneStart(next?.event) === sequence + 1;
       if (isJoined) remove.run(sequence);
       const last = isJoined ? Number(next?.sequence) : sequence;
-      change.run(forgottenText(before ?? sequence), last);
+      change.run(tombstoneText(before ?? sequence), last);
     }
   };
 }

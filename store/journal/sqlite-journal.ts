@@ -25,7 +25,7 @@ import {
 } from '../../contracts/index.ts';
 import { meetSlowDisk } from '../../host/index.ts';
 import { openForWriting, syncFolder } from '../sqlite/database-file.ts';
-import { notOpened } from '../sqlite/errors.ts';
+import { openFailure } from '../sqlite/errors.ts';
 import { finishReplacement, type Recovered } from '../sqlite/quarantine.ts';
 import { sqliteTransactions } from '../sqlite/transactions.ts';
 import type { Damage } from './chain-verifier.ts';
@@ -33,17 +33,17 @@ import { durableJournal } from './durable-journal.ts';
 import type { EventStore } from './event-store.ts';
 import type { ChainHead } from './hash-chain.ts';
 import { type HeadFile, openHeadFile } from './head-file.ts';
-import type { Judgement } from './integrity-check.ts';
+import type { IntegrityResult } from './integrity-check.ts';
 import {
-  bringUpToDate,
+  checkJournalFile,
   eventsAfter,
-  judgeJournal,
   linkedRowAt,
   readHeadRow,
+  upgradeSchema,
   WRITE_HEAD,
 } from './journal-file.ts';
-import { copyIfCut, createIfMissing, keepPrefix, removeCopy } from './journal-recovery.ts';
-import { placesIn } from './persisted-index.ts';
+import { createIfMissing, keepPrefix, padIfTruncated, removeCopy } from './journal-recovery.ts';
+import { openPersistedIndex } from './persisted-index.ts';
 import { rowEraser, rowWriter } from './row-writer.ts';
 import type { StreamIndex } from './stream-index.ts';
 
@@ -78,32 +78,33 @@ export async function openSqliteJournal(
   const { file, timers, onDamage = 'fail' } = options;
   try {
     let recovered = finishReplacement(file);
-    let judgement = await judgeFile(file, timers);
-    if (judgement.kind === 'damaged') {
-      const whole = copyIfCut(file);
-      const damage = whole ? await damageIn(whole, judgement.damage, timers) : judgement.damage;
-      if (onDamage === 'keep-prefix') recovered = keepPrefix(file, damage, whole);
-      if (whole) removeCopy(whole);
-      judgement = onDamage === 'fail' ? { kind: 'damaged', damage } : await judgeFile(file, timers);
+    let integrity = await createOrCheck(file, timers);
+    if (integrity.kind === 'damaged') {
+      const padded = padIfTruncated(file);
+      const damage = padded ? await findDamage(padded, integrity.damage, timers) : integrity.damage;
+      if (onDamage === 'keep-prefix') recovered = keepPrefix(file, damage, padded);
+      if (padded) removeCopy(padded);
+      integrity =
+        onDamage === 'fail' ? { kind: 'damaged', damage } : await createOrCheck(file, timers);
     }
-    if (judgement.kind === 'damaged')
-      return failure('JOURNAL_CORRUPT', { file, ...judgement.damage });
-    const journal = startJournal(options, judgement);
+    if (integrity.kind === 'damaged')
+      return failure('JOURNAL_CORRUPT', { file, ...integrity.damage });
+    const journal = startJournal(options, integrity);
     return success(recovered ? { ...journal, recovered } : journal);
   } catch (thrown) {
-    return notOpened(thrown);
+    return openFailure(thrown);
   }
 }
 
 /** Finds the first damaged sequence in the padded copy of a truncated file. */
-async function damageIn(copy: string, { reason }: Damage, timers: Timers): Promise<Damage> {
-  const judged = await judgeJournal(copy, timers, { isAll: true });
-  return { sequence: judged.kind === 'damaged' ? judged.damage.sequence : 1, reason };
+async function findDamage(copy: string, { reason }: Damage, timers: Timers): Promise<Damage> {
+  const checked = await checkJournalFile(copy, timers, { isAll: true });
+  return { sequence: checked.kind === 'damaged' ? checked.damage.sequence : 1, reason };
 }
 
-async function judgeFile(file: string, timers: Timers): Promise<Judgement> {
+async function createOrCheck(file: string, timers: Timers): Promise<IntegrityResult> {
   const damage = createIfMissing(file);
-  return damage ? { kind: 'damaged', damage } : judgeJournal(file, timers);
+  return damage ? { kind: 'damaged', damage } : checkJournalFile(file, timers);
 }
 
 /** @throws SQLite and file system errors, leaving nothing open */
@@ -116,11 +117,14 @@ function startJournal(
     const head = readHeadRow(database);
     if (head === 'damaged' || head.hash !== verified.head.hash)
       throw new Error('another process wrote to the journal while it was being opened');
-    bringUpToDate(database);
+    upgradeSchema(database);
     const store = sqliteEventStore(database, options.file, openHeadFile(options.file));
     const { head: end, index } = verified;
-    if (index.isWhole) store.places?.clear();
-    return durableJournal({ ...options, store }, { head: end, index: index.over(store.places) });
+    if (index.isComplete) store.persistedIndex?.clear();
+    return durableJournal(
+      { ...options, store },
+      { head: end, index: index.over(store.persistedIndex) },
+    );
   } catch (thrown) {
     database.close();
     throw thrown;
@@ -153,7 +157,7 @@ function sqliteEventStore(database: DatabaseSync, file: string, headFile: HeadFi
     rowAt: linkedRowAt(database),
     rowsAfter: eventsAfter(database),
     headRow: () => readHeadRow(database),
-    places: placesIn(database),
+    persistedIndex: openPersistedIndex(database),
     forget: rowEraser(database),
     bytes: () => {
       const [pages = 0, free = 0, size = 0] = ['page_count', 'freelist_count', 'page_size'].map(

@@ -1,13 +1,13 @@
 /** Reads the journal of a stopped node in place. Nothing is created, moved or left locked. */
 import fs from 'node:fs';
 import { failure, type Result, success, type Timers } from '../../contracts/index.ts';
-import { openUntouched } from '../sqlite/database-file.ts';
-import { isBusy, notOpened, unavailable } from '../sqlite/errors.ts';
-import { type JournalReading, readingOf } from './durable-journal.ts';
-import { eventsAfter, judgeJournal, linkedRowAt } from './journal-file.ts';
-import { placesIn } from './persisted-index.ts';
+import { openInPlace } from '../sqlite/database-file.ts';
+import { isBusy, openFailure, unavailable } from '../sqlite/errors.ts';
+import { type JournalReader, journalReader } from './durable-journal.ts';
+import { checkJournalFile, eventsAfter, linkedRowAt } from './journal-file.ts';
+import { openPersistedIndex } from './persisted-index.ts';
 
-export interface StoppedJournal extends JournalReading {
+export interface StoppedJournal extends JournalReader {
   readonly close: () => void;
 }
 
@@ -22,17 +22,17 @@ export async function openStoppedJournal(
   if (!fs.existsSync(file)) return success(undefined);
   const shm = `${file}-shm`;
   const hadIndex = fs.existsSync(shm);
-  const tidy = (): void => {
+  const cleanUp = (): void => {
     if (!hadIndex) fs.rmSync(shm, { force: true });
   };
   try {
-    const judgement = await judgeJournal(file, timers, { isUntouched: true });
-    if (judgement.kind === 'damaged') {
-      tidy();
-      return failure('JOURNAL_CORRUPT', { file, ...judgement.damage });
+    const integrity = await checkJournalFile(file, timers, { isUntouched: true });
+    if (integrity.kind === 'damaged') {
+      cleanUp();
+      return failure('JOURNAL_CORRUPT', { file, ...integrity.damage });
     }
-    const database = openUntouched(file);
-    const { index } = judgement;
+    const database = openInPlace(file);
+    const { index } = integrity;
     const store = {
       file,
       isOpen: () => database.isOpen,
@@ -40,18 +40,18 @@ export async function openStoppedJournal(
       rowsAfter: eventsAfter(database),
     };
     return success({
-      ...readingOf(store, index.isWhole ? index : index.over(placesIn(database))),
+      ...journalReader(store, index.isComplete ? index : index.over(openPersistedIndex(database))),
       close: () => {
         database.close();
-        tidy();
+        cleanUp();
       },
     });
   } catch (thrown) {
-    tidy();
+    cleanUp();
     if (isBusy(thrown))
       return unavailable(
         `${file} is locked by a process that does not accept commands, such as a standalone \`skein run\``,
       );
-    return notOpened(thrown);
+    return openFailure(thrown);
   }
 }

@@ -10,7 +10,7 @@ export interface Range {
 }
 
 /** Looks up the global sequences of a stream's events. */
-export interface Places {
+export interface StreamLookup {
   /** Returns the stream sequence of the last event, or 0 if the stream does not exist. */
   readonly lastOf: (stream: string) => number;
   /** Returns the global sequences of at most `limit` events after `afterStreamSequence`. */
@@ -18,24 +18,24 @@ export interface Places {
 }
 
 /** Consecutive events of one stream. */
-export interface Stretch {
+export interface Segment {
   /** The stream sequence of the event before the segment. */
   readonly after: number;
   /** The global sequences of the events. */
   readonly sequences: readonly number[];
 }
 
-export class StreamIndex implements Places {
-  readonly #older: Places | undefined;
+export class StreamIndex implements StreamLookup {
+  readonly #older: StreamLookup | undefined;
   readonly #recent = new Map<string, { readonly after: number; readonly sequences: number[] }>();
   #events = 0;
 
-  constructor(older?: Places) {
+  constructor(older?: StreamLookup) {
     this.#older = older;
   }
 
   /** Whether the in-memory index covers all events. */
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     return this.#older === undefined;
   }
 
@@ -44,7 +44,7 @@ export class StreamIndex implements Places {
     return this.#events;
   }
 
-  get recent(): ReadonlyMap<string, Stretch> {
+  get recent(): ReadonlyMap<string, Segment> {
     return this.#recent;
   }
 
@@ -81,7 +81,7 @@ export class StreamIndex implements Places {
   }
 
   /** Returns an index with the same recent events over another persisted index. */
-  over(older: Places | undefined): StreamIndex {
+  over(older: StreamLookup | undefined): StreamIndex {
     const index = new StreamIndex(older);
     for (const [stream, recent] of this.#recent) index.#recent.set(stream, recent);
     index.#events = this.#events;

@@ -9,25 +9,30 @@ import { type Json, reasonOf } from '../../contracts/index.ts';
 import type { Damage } from '../journal/chain-verifier.ts';
 import {
   createDatabase,
-  type DatabaseShape,
+  type DatabaseSchema,
   journalModeIn,
+  openInPlace,
   openReadOnly,
-  openUntouched,
-  refuseLater,
+  rejectNewerSchema,
   structuralDefect,
   syncFolder,
   writerOf,
 } from '../sqlite/database-file.ts';
-import { speaksOfContent } from '../sqlite/errors.ts';
+import { indicatesCorruption } from '../sqlite/errors.ts';
 import {
   newFileOf,
   type Recovered,
   removeUnfinished,
   replaceDamaged,
 } from '../sqlite/quarantine.ts';
-import { type KeyPlace, NEW_SPACE, type SpaceFacts, type StoredEntry } from './key-value-rules.ts';
+import {
+  NEW_SPACE,
+  type SpaceCounters,
+  type SpaceKey,
+  type StoredEntry,
+} from './key-value-rules.ts';
 
-const KEY_VALUE_SHAPE: DatabaseShape = {
+const KEY_VALUE_SCHEMA: DatabaseSchema = {
   applicationId: 0x536b4b76,
   version: 1,
   tables: {
@@ -48,7 +53,7 @@ export type Row = Readonly<Record<string, unknown>>;
 const rowHash = (...columns: readonly (string | number | null)[]): string =>
   hash('sha256', JSON.stringify(columns));
 
-export function entryWriter(database: DatabaseSync): (place: KeyPlace, entry: StoredEntry) => void {
+export function entryWriter(database: DatabaseSync): (place: SpaceKey, entry: StoredEntry) => void {
   const write = database.prepare('INSERT OR REPLACE INTO entries VALUES (?, ?, ?, ?, ?)');
   return ({ space, key }, { text = null, revision, expiresAtMs }) => {
     const value = expiresAtMs === undefined ? text : `@${expiresAtMs} ${text}`;
@@ -56,7 +61,9 @@ export function entryWriter(database: DatabaseSync): (place: KeyPlace, entry: St
   };
 }
 
-export function spaceWriter(database: DatabaseSync): (space: string, facts: SpaceFacts) => void {
+export function spaceWriter(
+  database: DatabaseSync,
+): (space: string, counters: SpaceCounters) => void {
   const write = database.prepare('INSERT OR REPLACE INTO spaces VALUES (?, ?, ?, ?, ?)');
   return (space, { live, deleted, floor }) => {
     write.run(space, live, deleted, floor, rowHash(space, live, deleted, floor));
@@ -64,7 +71,7 @@ export function spaceWriter(database: DatabaseSync): (space: string, facts: Spac
 }
 
 /** Returns the entry of a row, or undefined if the row fails its checksum. */
-export function verifiedEntry({ space, key }: KeyPlace, row: Row): StoredEntry | undefined {
+export function verifiedEntry({ space, key }: SpaceKey, row: Row): StoredEntry | undefined {
   const { value, revision, hash: found } = row;
   if (value !== null && typeof value !== 'string') return undefined;
   if (typeof revision !== 'number' || rowHash(space, key, value, revision) !== found)
@@ -79,7 +86,7 @@ export function verifiedEntry({ space, key }: KeyPlace, row: Row): StoredEntry |
 }
 
 /** Returns the counters of a space, or undefined if the row fails its checksum. */
-export function verifiedFacts(space: string, row: Row): SpaceFacts | undefined {
+export function verifiedCounters(space: string, row: Row): SpaceCounters | undefined {
   const { live, deleted, floor, hash: found } = row;
   if (typeof live !== 'number' || typeof deleted !== 'number' || typeof floor !== 'number')
     return undefined;
@@ -90,12 +97,12 @@ export function verifiedFacts(space: string, row: Row): SpaceFacts | undefined {
  * Returns the first damage, with entries numbered in key order.
  * @throws SQLite errors that do not indicate corruption
  */
-export function judgeKeyValue(file: string, isUntouched = false): Damage | undefined {
-  const counts = new Map<string, SpaceFacts>();
+export function checkKeyValueFile(file: string, inPlace = false): Damage | undefined {
+  const counts = new Map<string, SpaceCounters>();
   let sequence = 1;
   try {
-    using database = isUntouched ? openUntouched(file) : openReadOnly(file);
-    refuseLater(database, KEY_VALUE_SHAPE);
+    using database = inPlace ? openInPlace(file) : openReadOnly(file);
+    rejectNewerSchema(database, KEY_VALUE_SCHEMA);
     database.exec('BEGIN');
     for (const { place, entry } of entriesOf(database)) {
       if (!entry)
@@ -103,12 +110,12 @@ export function judgeKeyValue(file: string, isUntouched = false): Damage | undef
       count(counts, place.space, entry);
       sequence += 1;
     }
-    const mode = isUntouched ? journalModeIn(file) : undefined;
+    const mode = inPlace ? journalModeIn(file) : undefined;
     const defect =
-      structuralDefect(database, KEY_VALUE_SHAPE, mode) ?? wrongFacts(database, counts);
+      structuralDefect(database, KEY_VALUE_SCHEMA, mode) ?? counterMismatch(database, counts);
     return defect === undefined ? undefined : { sequence, reason: defect };
   } catch (thrown) {
-    if (!speaksOfContent(thrown)) throw thrown;
+    if (!indicatesCorruption(thrown)) throw thrown;
     return { sequence, reason: reasonOf(thrown) };
   }
 }
@@ -119,7 +126,7 @@ export function judgeKeyValue(file: string, isUntouched = false): Damage | undef
  */
 export function keepReadable(file: string, damage: Damage): Recovered {
   createKeyValue(file, (target) => {
-    const counts = new Map<string, SpaceFacts>();
+    const counts = new Map<string, SpaceCounters>();
     const writeEntry = entryWriter(target);
     const writeSpace = spaceWriter(target);
     if (!fs.existsSync(file)) return;
@@ -131,9 +138,9 @@ export function keepReadable(file: string, damage: Damage): Recovered {
         count(counts, place.space, entry);
       }
     } catch (thrown) {
-      if (!speaksOfContent(thrown)) throw thrown;
+      if (!indicatesCorruption(thrown)) throw thrown;
     }
-    for (const [space, facts] of counts) writeSpace(space, facts);
+    for (const [space, counters] of counts) writeSpace(space, counters);
   });
   return replaceDamaged(file, damage);
 }
@@ -152,7 +159,7 @@ export function createIfMissing(file: string): Damage | undefined {
 }
 
 /** A live key as it is stored in the file. */
-export interface StoredKeyValue extends KeyPlace {
+export interface StoredKeyValue extends SpaceKey {
   readonly value: Json;
   readonly revision: number;
 }
@@ -163,7 +170,7 @@ export interface StoredKeyValue extends KeyPlace {
  */
 export function readKeyValueFile(file: string): readonly StoredKeyValue[] {
   const writer = writerOf(file);
-  using reader = writer ? undefined : openUntouched(file);
+  using reader = writer ? undefined : openInPlace(file);
   return [...entriesOf(writer ?? (reader as DatabaseSync))].flatMap(({ place, entry }) => {
     if (!entry) throw new Error(`${file}: the entry ${place.space}/${place.key} is damaged`);
     const { text, revision } = entry;
@@ -174,12 +181,12 @@ export function readKeyValueFile(file: string): readonly StoredKeyValue[] {
 /** Creates the store under its temporary name. */
 function createKeyValue(file: string, fill: (database: DatabaseSync) => void): void {
   removeUnfinished(file);
-  createDatabase(newFileOf(file), KEY_VALUE_SHAPE, fill);
+  createDatabase(newFileOf(file), KEY_VALUE_SCHEMA, fill);
 }
 
 function* entriesOf(
   database: DatabaseSync,
-): Generator<{ readonly place: KeyPlace; readonly entry: StoredEntry | undefined }> {
+): Generator<{ readonly place: SpaceKey; readonly entry: StoredEntry | undefined }> {
   for (const row of database.prepare('SELECT * FROM entries ORDER BY space, key').iterate()) {
     const place = { space: String(row.space), key: String(row.key) };
     yield { place, entry: verifiedEntry(place, row) };
@@ -190,7 +197,7 @@ function* entriesOf(
  * Sets the floor of a recounted space to its highest revision, which is safe even if deleted keys
  * below it were lost.
  */
-function count(counts: Map<string, SpaceFacts>, space: string, entry: StoredEntry): void {
+function count(counts: Map<string, SpaceCounters>, space: string, entry: StoredEntry): void {
   const { live, deleted, floor } = counts.get(space) ?? NEW_SPACE;
   const exists = entry.text !== undefined;
   counts.set(space, {
@@ -200,16 +207,16 @@ function count(counts: Map<string, SpaceFacts>, space: string, entry: StoredEntr
   });
 }
 
-function wrongFacts(
+function counterMismatch(
   database: DatabaseSync,
-  counts: ReadonlyMap<string, SpaceFacts>,
+  counts: ReadonlyMap<string, SpaceCounters>,
 ): string | undefined {
   const spaces = new Set(counts.keys());
   for (const row of database.prepare('SELECT * FROM spaces').iterate()) {
     const space = String(row.space);
     const { live, deleted } = counts.get(space) ?? NEW_SPACE;
-    const facts = verifiedFacts(space, row);
-    if (facts?.live !== live || facts.deleted !== deleted)
+    const counters = verifiedCounters(space, row);
+    if (counters?.live !== live || counters.deleted !== deleted)
       return `the counters of ${space} do not match its entries`;
     spaces.delete(space);
   }

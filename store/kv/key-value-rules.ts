@@ -36,7 +36,7 @@ export const textAt = (nowMs: number, entry: StoredEntry | undefined): string | 
   entry && !isExpired(nowMs, entry) ? entry.text : undefined;
 
 /** The counters of a space: live keys, tombstones, and the revision floor. */
-export interface SpaceFacts {
+export interface SpaceCounters {
   readonly live: number;
   readonly deleted: number;
   readonly floor: number;
@@ -44,9 +44,9 @@ export interface SpaceFacts {
 
 const LIST_MAX = 1_000;
 
-export const NEW_SPACE: SpaceFacts = { live: 0, deleted: 0, floor: 0 };
+export const NEW_SPACE: SpaceCounters = { live: 0, deleted: 0, floor: 0 };
 
-export interface KeyPlace {
+export interface SpaceKey {
   readonly space: string;
   readonly key: string;
 }
@@ -54,14 +54,14 @@ export interface KeyPlace {
 /** The entry and the counters that an accepted write stores. */
 export interface KeyWrite {
   readonly entry: StoredEntry;
-  readonly facts: SpaceFacts;
+  readonly facts: SpaceCounters;
 }
 
 /**
  * Validates that the space is a valid stream name and the key is 1 to `kvKeyBytes` bytes of
  * well-formed text.
  */
-export function acceptPlace({ space, key }: KeyPlace): Result<undefined> {
+export function acceptKey({ space, key }: SpaceKey): Result<undefined> {
   if (!isStreamName(space))
     return invalid(
       'space',
@@ -85,7 +85,7 @@ export function acceptList(
   options: ListOptions = {},
 ): Result<Required<ListOptions>> {
   const { prefix = '', limit = 100 } = options;
-  const accepted = acceptPlace({ space, key: prefix === '' ? '-' : prefix });
+  const accepted = acceptKey({ space, key: prefix === '' ? '-' : prefix });
   if (!accepted.ok) return accepted;
   if (!Number.isInteger(limit) || limit < 1 || limit > LIST_MAX)
     return invalid('limit', limit, `an integer from 1 to ${LIST_MAX}`);
@@ -93,13 +93,13 @@ export function acceptList(
 }
 
 /** Validates a put and returns the value's canonical JSON. */
-export function acceptPut(place: KeyPlace, value: Json, options: PutOptions = {}): Result<string> {
-  const accepted = acceptPlace(place);
+export function acceptPut(place: SpaceKey, value: Json, options: PutOptions = {}): Result<string> {
+  const accepted = acceptKey(place);
   if (!accepted.ok) return accepted;
   const { expectedRevision = 0, expiresInMs = 1 } = options;
   if (!(Number.isSafeInteger(expectedRevision) && expectedRevision >= 0))
     return invalid('expectedRevision', expectedRevision, 'a non-negative integer');
-  if (!isExpiry(expiresInMs)) return invalid('expiresInMs', expiresInMs, 'a positive integer');
+  if (!isValidExpiry(expiresInMs)) return invalid('expiresInMs', expiresInMs, 'a positive integer');
   const text = checkedCanonicalJson(value, 'value');
   if (!text.ok) return text;
   const bytes = Buffer.byteLength(text.value);
@@ -111,7 +111,7 @@ export function acceptPut(place: KeyPlace, value: Json, options: PutOptions = {}
   });
 }
 
-const isExpiry = (expiresInMs: unknown): expiresInMs is number =>
+const isValidExpiry = (expiresInMs: unknown): expiresInMs is number =>
   Number.isSafeInteger(expiresInMs) && Number(expiresInMs) >= 1;
 
 /**
@@ -119,17 +119,17 @@ const isExpiry = (expiresInMs: unknown): expiresInMs is number =>
  * is full.
  */
 export function decidePut(
-  place: KeyPlace,
+  place: SpaceKey,
   text: string,
   state: {
     readonly entry: StoredEntry | undefined;
-    readonly facts: SpaceFacts;
+    readonly facts: SpaceCounters;
     readonly nowMs: number;
   },
   { expectedRevision: expected, expiresInMs }: PutOptions = {},
 ): Result<KeyWrite> {
   const { entry, facts, nowMs } = state;
-  const hasPlace = entry?.text !== undefined;
+  const hasSlot = entry?.text !== undefined;
   const current = textAt(nowMs, entry) === undefined ? 0 : (entry?.revision ?? 0);
   if (expected !== undefined && expected !== current)
     return failure('JOURNAL_CONFLICT', {
@@ -137,7 +137,7 @@ export function decidePut(
       expected,
       current,
     });
-  if (!hasPlace && isFull(facts)) {
+  if (!hasSlot && isFull(facts)) {
     return failure('ARGUMENT_INVALID', {
       argument: 'key',
       found: 'a new key',
@@ -152,8 +152,8 @@ export function decidePut(
     },
     facts: {
       ...facts,
-      live: facts.live + (hasPlace ? 0 : 1),
-      deleted: facts.deleted - (entry && !hasPlace ? 1 : 0),
+      live: facts.live + (hasSlot ? 0 : 1),
+      deleted: facts.deleted - (entry && !hasSlot ? 1 : 0),
     },
   });
 }
@@ -161,7 +161,7 @@ export function decidePut(
 /** Computes the result of a delete, or returns undefined if there is nothing to delete. */
 export function decideDelete(
   entry: StoredEntry | undefined,
-  facts: SpaceFacts,
+  facts: SpaceCounters,
 ): KeyWrite | undefined {
   if (entry?.text === undefined) return undefined;
   return {
@@ -171,15 +171,15 @@ export function decideDelete(
 }
 
 /** Whether a new key fits only after an expired key is evicted. */
-export const isFull = (facts: SpaceFacts): boolean => facts.live >= LIMITS.kvKeysPerTenant;
+export const isFull = (facts: SpaceCounters): boolean => facts.live >= LIMITS.kvKeysPerTenant;
 
 /** Whether the space has so many tombstones that it must purge them. */
-export const mustForget = (facts: SpaceFacts): boolean => facts.deleted >= LIMITS.kvKeysPerTenant;
+export const mustPurge = (facts: SpaceCounters): boolean => facts.deleted >= LIMITS.kvKeysPerTenant;
 
 /**
  * Returns the counters after a purge of the tombstones, whose highest revision is `revisionMax`.
  */
-export const forgotten = (facts: SpaceFacts, revisionMax: number): SpaceFacts => ({
+export const afterPurge = (facts: SpaceCounters, revisionMax: number): SpaceCounters => ({
   ...facts,
   deleted: 0,
   floor: Math.max(facts.floor, revisionMax),

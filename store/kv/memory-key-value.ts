@@ -1,24 +1,24 @@
 /** The in-memory key-value store, for tests, the simulator and nodes without a data directory. */
 import { type Clock, failure, type KeyValue, type Result, success } from '../../contracts/index.ts';
 import {
+  acceptKey,
   acceptList,
-  acceptPlace,
   acceptPut,
+  afterPurge,
   decideDelete,
   decidePut,
-  forgotten,
   isExpired,
   isFull,
   type KeyWrite,
-  mustForget,
+  mustPurge,
   NEW_SPACE,
-  type SpaceFacts,
+  type SpaceCounters,
   type StoredEntry,
   textAt,
 } from './key-value-rules.ts';
 
 interface Space {
-  facts: SpaceFacts;
+  facts: SpaceCounters;
   readonly entries: Map<string, StoredEntry>;
 }
 
@@ -33,11 +33,11 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
     const space = spaces.get(name) ?? { facts, entries: new Map<string, StoredEntry>() };
     spaces.set(name, space);
     space.entries.set(key, entry);
-    space.facts = mustForget(facts) ? forgotten(facts, forgetDeleted(space.entries)) : facts;
+    space.facts = mustPurge(facts) ? afterPurge(facts, purgeTombstones(space.entries)) : facts;
   };
 
   /** Evicts the expired keys of a full space. */
-  const makeRoom = (name: string): void => {
+  const evictExpired = (name: string): void => {
     const space = spaces.get(name);
     if (!space || !isFull(space.facts)) return;
     for (const [key, entry] of space.entries) {
@@ -49,7 +49,7 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
   return {
     get: async (space, key) => {
       if (closed) return unavailable();
-      const accepted = acceptPlace({ space, key });
+      const accepted = acceptKey({ space, key });
       if (!accepted.ok) return accepted;
       const entry = spaces.get(space)?.entries.get(key);
       const text = textAt(wallMs(), entry);
@@ -60,10 +60,10 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
       if (closed) return unavailable();
       const text = acceptPut({ space, key }, value, options);
       if (!text.ok) return text;
-      makeRoom(space);
-      const held = spaces.get(space);
-      const facts = held?.facts ?? NEW_SPACE;
-      const state = { entry: held?.entries.get(key), facts, nowMs: wallMs() };
+      evictExpired(space);
+      const existing = spaces.get(space);
+      const facts = existing?.facts ?? NEW_SPACE;
+      const state = { entry: existing?.entries.get(key), facts, nowMs: wallMs() };
       const write = decidePut({ space, key }, text.value, state, options);
       if (!write.ok) return write;
       store(space, key, write.value);
@@ -71,12 +71,12 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
     },
     delete: async (space, key) => {
       if (closed) return unavailable();
-      const accepted = acceptPlace({ space, key });
+      const accepted = acceptKey({ space, key });
       if (!accepted.ok) return accepted;
-      const held = spaces.get(space);
-      const entry = held?.entries.get(key);
+      const existing = spaces.get(space);
+      const entry = existing?.entries.get(key);
       const existed = textAt(wallMs(), entry) !== undefined;
-      const write = held && decideDelete(entry, held.facts);
+      const write = existing && decideDelete(entry, existing.facts);
       if (write) store(space, key, write);
       return success(existed);
     },
@@ -99,7 +99,7 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
 }
 
 /** Removes the tombstones and returns their highest revision. */
-function forgetDeleted(entries: Map<string, StoredEntry>): number {
+function purgeTombstones(entries: Map<string, StoredEntry>): number {
   let revisionMax = 0;
   for (const [key, { text, revision }] of entries) {
     if (text !== undefined) continue;

@@ -20,8 +20,8 @@ import {
   success,
 } from '../../contracts/index.ts';
 import {
+  acceptKey,
   acceptList,
-  acceptPlace,
   acceptPut,
   isExpired,
   type ListOptions,
@@ -47,11 +47,11 @@ interface Found {
 }
 
 /** A space's keys are recounted after this long, because other nodes write to it too. */
-const COUNTED_FOR_MS = 60_000;
+const RECOUNT_MS = 60_000;
 /** A full space is recounted sooner, but not for every rejected key. */
-const FULL_FOR_MS = 5_000;
+const RECOUNT_FULL_MS = 5_000;
 const SPACES_COUNTED_MAX = 1_000;
-const AT_ONCE = 64;
+const CONCURRENCY = 64;
 
 /**
  * A key-value store shared by all nodes of a cluster. In addition to the errors of `KeyValue`, it
@@ -59,20 +59,20 @@ const AT_ONCE = 64;
  */
 export class SharedKeyValue implements KeyValue {
   readonly #options: SharedKeyValueOptions;
-  readonly #room: SpaceRoom;
+  readonly #quota: SpaceQuota;
   /** The latest pending operation on each key. */
-  readonly #underWay = new Map<string, Promise<unknown>>();
+  readonly #pending = new Map<string, Promise<unknown>>();
   #opening: Promise<Result<SharedState>> | undefined;
   #isClosed = false;
 
   constructor(options: SharedKeyValueOptions) {
     this.#options = options;
-    this.#room = new SpaceRoom(options.clock);
+    this.#quota = new SpaceQuota(options.clock);
   }
 
   async get(space: string, key: string): Promise<Result<KeyValueEntry | undefined>> {
     const stateKey = stateKeyOf(space, key);
-    return this.#do(acceptPlace({ space, key }), stateKey, async (state) => {
+    return this.#enqueue(acceptKey({ space, key }), stateKey, async (state) => {
       const found = await this.#read(state, stateKey);
       if (!found.ok) return found;
       const { record, revision } = found.value;
@@ -88,55 +88,59 @@ export class SharedKeyValue implements KeyValue {
   ): Promise<Result<StateWrite>> {
     const { expectedRevision: expected, expiresInMs } = options;
     const stateKey = stateKeyOf(space, key);
-    return this.#do(acceptPut({ space, key }, value, options), stateKey, async (state, text) => {
-      const found = await this.#read(state, stateKey);
-      if (!found.ok) return found;
-      const { record, revision } = found.value;
-      const current = record ? revision : 0;
-      const stream = `${space}/${key}`;
-      if (expected !== undefined && expected !== current)
-        return failure('JOURNAL_CONFLICT', { stream, expected, current });
-      const room = revision === 0 ? await this.#room.take(state, space) : success(undefined);
-      if (!room.ok) return room;
-      const next: KeyRecord = {
-        key,
-        value: JSON.parse(text),
-        ...(expiresInMs !== undefined && {
-          expiresAtMs: this.#options.clock.wallMs() + expiresInMs,
-        }),
-      };
-      if (expected === undefined) return state.put(stateKey, next);
-      const written = await (revision === 0
-        ? state.create(stateKey, next)
-        : state.update(stateKey, next, revision));
-      if (written.ok || written.error.code !== 'JOURNAL_CONFLICT') return written;
-      const { current: now } = written.error.details as ErrorDetails['JOURNAL_CONFLICT'];
-      return failure('JOURNAL_CONFLICT', { stream, expected, current: now });
-    });
+    return this.#enqueue(
+      acceptPut({ space, key }, value, options),
+      stateKey,
+      async (state, text) => {
+        const found = await this.#read(state, stateKey);
+        if (!found.ok) return found;
+        const { record, revision } = found.value;
+        const current = record ? revision : 0;
+        const stream = `${space}/${key}`;
+        if (expected !== undefined && expected !== current)
+          return failure('JOURNAL_CONFLICT', { stream, expected, current });
+        const slot = revision === 0 ? await this.#quota.reserve(state, space) : success(undefined);
+        if (!slot.ok) return slot;
+        const next: KeyRecord = {
+          key,
+          value: JSON.parse(text),
+          ...(expiresInMs !== undefined && {
+            expiresAtMs: this.#options.clock.wallMs() + expiresInMs,
+          }),
+        };
+        if (expected === undefined) return state.put(stateKey, next);
+        const written = await (revision === 0
+          ? state.create(stateKey, next)
+          : state.update(stateKey, next, revision));
+        if (written.ok || written.error.code !== 'JOURNAL_CONFLICT') return written;
+        const { current: now } = written.error.details as ErrorDetails['JOURNAL_CONFLICT'];
+        return failure('JOURNAL_CONFLICT', { stream, expected, current: now });
+      },
+    );
   }
 
   async delete(space: string, key: string): Promise<Result<boolean>> {
     const stateKey = stateKeyOf(space, key);
-    return this.#do(acceptPlace({ space, key }), stateKey, async (state) => {
+    return this.#enqueue(acceptKey({ space, key }), stateKey, async (state) => {
       const found = await this.#read(state, stateKey);
       if (!found.ok) return found;
       if (found.value.revision === 0) return success(false);
       const deleted = await state.delete(stateKey);
-      if (deleted.ok) this.#room.give(space);
+      if (deleted.ok) this.#quota.release(space);
       return deleted.ok ? success(found.value.record !== undefined) : deleted;
     });
   }
 
   /** Reads the whole space. It is meant for operators who inspect a skill's stored data. */
   async list(space: string, options?: ListOptions): Promise<Result<readonly KeyRecord[]>> {
-    return this.#do(
+    return this.#enqueue(
       acceptList(space, options),
       prefixOf(space),
       async (state, { prefix, limit }) => {
         const keys = await state.keys(prefixOf(space));
         if (!keys.ok) return keys;
         const found: KeyRecord[] = [];
-        for (const each of await inParts(keys.value, (key) => this.#read(state, key))) {
+        for (const each of await inBatches(keys.value, (key) => this.#read(state, key))) {
           if (!each.ok) return each;
           const { record } = each.value;
           if (record?.key.startsWith(prefix)) found.push(record);
@@ -149,7 +153,7 @@ export class SharedKeyValue implements KeyValue {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.allSettled(this.#underWay.values());
+    await Promise.allSettled(this.#pending.values());
     const opened = await this.#opening;
     if (opened?.ok) await opened.value.close();
   }
@@ -158,7 +162,7 @@ export class SharedKeyValue implements KeyValue {
    * Runs the operations on each key in call order, so callers need not await one write before the
    * next.
    */
-  async #do<A, T>(
+  async #enqueue<A, T>(
     accepted: Result<A>,
     stateKey: string,
     work: (state: SharedState, accepted: A) => Promise<Result<T>>,
@@ -166,17 +170,17 @@ export class SharedKeyValue implements KeyValue {
     if (!accepted.ok) return accepted;
     if (this.#isClosed)
       return failure('JOURNAL_UNAVAILABLE', { reason: 'the key-value store is closed' });
-    const before = this.#underWay.get(stateKey);
+    const before = this.#pending.get(stateKey);
     const working = (async () => {
       await before?.catch(() => undefined);
       const state = await this.#open();
       return state.ok ? work(state.value, accepted.value) : state;
     })();
-    this.#underWay.set(stateKey, working);
+    this.#pending.set(stateKey, working);
     try {
       return await working;
     } finally {
-      if (this.#underWay.get(stateKey) === working) this.#underWay.delete(stateKey);
+      if (this.#pending.get(stateKey) === working) this.#pending.delete(stateKey);
     }
   }
 
@@ -194,7 +198,7 @@ export class SharedKeyValue implements KeyValue {
 }
 
 /** Enforces the key limit of each space. The count is approximate because other nodes write too. */
-class SpaceRoom {
+class SpaceQuota {
   readonly #clock: Clock;
   readonly #counts = new Map<string, Count>();
 
@@ -206,10 +210,10 @@ class SpaceRoom {
    * Reserves a slot for a new key. Fails with ARGUMENT_INVALID if the space is full, or with a
    * shared state error.
    */
-  async take(state: SharedState, space: string): Promise<Result<undefined>> {
+  async reserve(state: SharedState, space: string): Promise<Result<undefined>> {
     const nowMs = this.#clock.monotonicMs();
     let count = this.#counts.get(space);
-    if (!count || nowMs - count.atMs >= (isFull(count) ? FULL_FOR_MS : COUNTED_FOR_MS)) {
+    if (!count || nowMs - count.atMs >= (isFull(count) ? RECOUNT_FULL_MS : RECOUNT_MS)) {
       if (this.#counts.size >= SPACES_COUNTED_MAX) this.#counts.clear();
       count = { keys: 0, atMs: nowMs, counted: this.#count(state, space) };
       this.#counts.set(space, count);
@@ -222,7 +226,7 @@ class SpaceRoom {
     return success(undefined);
   }
 
-  give(space: string): void {
+  release(space: string): void {
     const count = this.#counts.get(space);
     if (count) count.keys--;
   }
@@ -233,7 +237,7 @@ class SpaceRoom {
     if (!found.ok) return found;
     const isCrowded = found.value.length >= LIMITS.kvKeysPerTenant;
     const gone = isCrowded
-      ? await inParts(found.value, (key) => this.#deleteExpired(state, key))
+      ? await inBatches(found.value, (key) => this.#deleteExpired(state, key))
       : [];
     const count = this.#counts.get(space);
     if (count) count.keys += found.value.length - gone.filter(Boolean).length;
@@ -275,9 +279,9 @@ function foundIn(entry: StateEntry | undefined, nowMs: number): Found {
   return { record: isExpired(nowMs, record) ? undefined : record, revision: entry.revision };
 }
 
-async function inParts<T>(keys: readonly string[], work: (key: string) => Promise<T>) {
+async function inBatches<T>(keys: readonly string[], work: (key: string) => Promise<T>) {
   const done: T[] = [];
-  for (let at = 0; at < keys.length; at += AT_ONCE)
-    done.push(...(await Promise.all(keys.slice(at, at + AT_ONCE).map(work))));
+  for (let at = 0; at < keys.length; at += CONCURRENCY)
+    done.push(...(await Promise.all(keys.slice(at, at + CONCURRENCY).map(work))));
   return done;
 }

@@ -16,33 +16,33 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { openForWriting } from '../sqlite/database-file.ts';
-import { notOpened, readFailure, unavailable } from '../sqlite/errors.ts';
+import { openFailure, readFailure, unavailable } from '../sqlite/errors.ts';
 import { groupCommit } from '../sqlite/group-commit.ts';
 import { finishReplacement, type Recovered } from '../sqlite/quarantine.ts';
 import { sqliteTransactions } from '../sqlite/transactions.ts';
 import {
+  checkKeyValueFile,
   createIfMissing,
   entryWriter,
-  judgeKeyValue,
   keepReadable,
   spaceWriter,
+  verifiedCounters,
   verifiedEntry,
-  verifiedFacts,
 } from './key-value-file.ts';
 import {
+  acceptKey,
   acceptList,
-  acceptPlace,
   acceptPut,
+  afterPurge,
   decideDelete,
   decidePut,
-  forgotten,
   isExpired,
   isFull,
-  type KeyPlace,
   type KeyWrite,
-  mustForget,
+  mustPurge,
   NEW_SPACE,
-  type SpaceFacts,
+  type SpaceCounters,
+  type SpaceKey,
   type StoredEntry,
   textAt,
 } from './key-value-rules.ts';
@@ -75,7 +75,7 @@ export interface SqliteKeyValue extends KeyValue {
   readonly moveTo: (
     other: KeyValue,
     prefix: string,
-    onDisplaced?: (place: KeyPlace) => void,
+    onDisplaced?: (place: SpaceKey) => void,
   ) => Promise<Result<number>>;
 }
 
@@ -89,13 +89,13 @@ export async function openSqliteKeyValue(
   const { file, onDamage = 'fail' } = options;
   try {
     let recovered = finishReplacement(file);
-    const damage = createIfMissing(file) ?? judgeKeyValue(file);
+    const damage = createIfMissing(file) ?? checkKeyValueFile(file);
     if (damage && onDamage === 'fail') return failure('JOURNAL_CORRUPT', { file, ...damage });
     if (damage) recovered = keepReadable(file, damage);
     const store = storeOver(openForWriting(file), options);
     return success(recovered ? { ...store, recovered } : store);
   } catch (thrown) {
-    return notOpened(thrown);
+    return openFailure(thrown);
   }
 }
 
@@ -122,11 +122,11 @@ function storeOver(
         throw thrown;
       }
     });
-  const { write, makeRoom } = writesOver(rows, clock);
+  const { write, makeRoom: evictExpired } = writesOver(rows, clock);
 
   const store: SqliteKeyValue = {
     get: async (space, key) => {
-      const accepted = acceptPlace({ space, key });
+      const accepted = acceptKey({ space, key });
       if (!accepted.ok) return accepted;
       if (!database.isOpen) return unavailable('the key-value store is closed');
       // Transactions are synchronous. One that is still open failed to roll back, and would expose
@@ -146,9 +146,9 @@ function storeOver(
       const text = acceptPut({ space, key }, value, options);
       if (!text.ok) return text;
       return submit(text.value.length + key.length, () => {
-        makeRoom(space);
+        evictExpired(space);
         const entry = rows.entry({ space, key });
-        const state = { entry, facts: rows.facts(space), nowMs: clock.wallMs() };
+        const state = { entry, facts: rows.counters(space), nowMs: clock.wallMs() };
         const decided = decidePut({ space, key }, text.value, state, options);
         if (!decided.ok) return decided;
         write({ space, key }, decided.value);
@@ -156,12 +156,12 @@ function storeOver(
       });
     },
     delete: async (space, key) => {
-      const accepted = acceptPlace({ space, key });
+      const accepted = acceptKey({ space, key });
       if (!accepted.ok) return accepted;
       return submit(key.length, () => {
         const entry = rows.entry({ space, key });
         const existed = textAt(clock.wallMs(), entry) !== undefined;
-        const decided = decideDelete(entry, rows.facts(space));
+        const decided = decideDelete(entry, rows.counters(space));
         if (decided) write({ space, key }, decided);
         return success(existed);
       });
@@ -197,7 +197,7 @@ async function moveAll(
   { store, rows, clock }: { store: KeyValue; rows: Rows; clock: Clock },
   other: KeyValue,
   prefix: string,
-  onDisplaced: (place: KeyPlace) => void = () => undefined,
+  onDisplaced: (place: SpaceKey) => void = () => undefined,
 ): Promise<Result<number>> {
   let moved = 0;
   for (let found = rows.some(prefix); found.length > 0; found = rows.some(prefix)) {
@@ -223,7 +223,7 @@ async function moveAll(
 
 /** Keeps a value that differs from the other store's under `displaced/SPACE`. */
 async function keepDisplaced(
-  { space, key }: KeyPlace,
+  { space, key }: SpaceKey,
   text: string,
   store: KeyValue,
   other: KeyValue,
@@ -238,20 +238,23 @@ async function keepDisplaced(
 
 /** Stores accepted writes, and evicts the expired keys of a full space. */
 function writesOver(rows: Rows, clock: Clock) {
-  const write = ({ space, key }: KeyPlace, { entry, facts }: KeyWrite): void => {
+  const write = ({ space, key }: SpaceKey, { entry, facts }: KeyWrite): void => {
     rows.writeEntry({ space, key }, entry);
-    rows.writeSpace(space, mustForget(facts) ? forgotten(facts, rows.forgetDeleted(space)) : facts);
+    rows.writeSpace(
+      space,
+      mustPurge(facts) ? afterPurge(facts, rows.purgeTombstones(space)) : facts,
+    );
   };
-  const makeRoom = (space: string): void => {
-    if (!isFull(rows.facts(space))) return;
+  const evictExpired = (space: string): void => {
+    if (!isFull(rows.counters(space))) return;
     const nowMs = clock.wallMs();
     for (const [key, expiresAtMs] of rows.expiries(space)) {
       if (expiresAtMs > nowMs) continue;
-      const decided = decideDelete(rows.entry({ space, key }), rows.facts(space));
+      const decided = decideDelete(rows.entry({ space, key }), rows.counters(space));
       if (decided) write({ space, key }, decided);
     }
   };
-  return { write, makeRoom };
+  return { write, makeRoom: evictExpired };
 }
 
 class DamagedRow extends Error {}
@@ -271,19 +274,19 @@ interface Rows {
     nowMs: number,
   ) => readonly (readonly [string, StoredEntry])[];
   /** Returns a batch of entries from the spaces that start with `prefix`, skipping damaged ones. */
-  readonly some: (prefix: string) => readonly (readonly [KeyPlace, StoredEntry])[];
+  readonly some: (prefix: string) => readonly (readonly [SpaceKey, StoredEntry])[];
   /** @throws DamagedRow, as does `counters` */
-  readonly entry: (place: KeyPlace) => StoredEntry | undefined;
-  readonly facts: (space: string) => SpaceFacts;
+  readonly entry: (place: SpaceKey) => StoredEntry | undefined;
+  readonly counters: (space: string) => SpaceCounters;
   /**
    * Returns the expiry times of a space's keys. The first call reads the space, and later calls use
    * a cache.
    */
   readonly expiries: (space: string) => ReadonlyMap<string, number>;
-  readonly writeEntry: (place: KeyPlace, entry: StoredEntry) => void;
-  readonly writeSpace: (space: string, facts: SpaceFacts) => void;
+  readonly writeEntry: (place: SpaceKey, entry: StoredEntry) => void;
+  readonly writeSpace: (space: string, facts: SpaceCounters) => void;
   /** Removes the tombstones of a space and returns their highest revision. */
-  readonly forgetDeleted: (space: string) => number;
+  readonly purgeTombstones: (space: string) => number;
 }
 
 function rowsOf(database: DatabaseSync): Rows {
@@ -335,9 +338,9 @@ function rowsOf(database: DatabaseSync): Rows {
         throw new DamagedRow(`an entry of ${place.space} does not match its checksum`);
       return entry;
     },
-    facts: (space) => {
+    counters: (space) => {
       const row = selectFacts.get(space);
-      const facts = row ? verifiedFacts(space, row) : NEW_SPACE;
+      const facts = row ? verifiedCounters(space, row) : NEW_SPACE;
       if (!facts) throw new DamagedRow(`the counters of ${space} do not match their checksum`);
       return facts;
     },
@@ -359,7 +362,7 @@ function rowsOf(database: DatabaseSync): Rows {
       else expiries.get(space)?.set(key, entry.expiresAtMs);
     },
     writeSpace: spaceWriter(database),
-    forgetDeleted: (space) => {
+    purgeTombstones: (space) => {
       const revision = highestDeleted.get(space)?.revision;
       invariant(
         typeof revision === 'number',

@@ -6,7 +6,7 @@ import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { failure, LIMITS, type Result, reasonOf, success } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { type BucketOptions, openBucket } from '../jetstream/bucket.ts';
-import { type Objects, objectsAway } from './objects.ts';
+import { type Objects, objectsUnavailable } from './objects.ts';
 
 export interface JetStreamObjectsOptions extends BucketOptions {
   /** The connection may be shared, and this store never closes it. */
@@ -17,8 +17,8 @@ export interface JetStreamObjectsOptions extends BucketOptions {
 
 const TIMEOUT_MS = 5_000;
 /** This is below the default payload limit of NATS. */
-const PIECE_BYTES = 512 * 1024;
-const PIECES_MAX = Math.ceil(LIMITS.packageBytes / PIECE_BYTES);
+const CHUNK_BYTES = 512 * 1024;
+const CHUNKS_MAX = Math.ceil(LIMITS.packageBytes / CHUNK_BYTES);
 /** A name must be valid as part of a subject. */
 const NAME = /^[^\s*>.][^\s*>]{0,199}$/;
 
@@ -33,7 +33,7 @@ export async function openJetStreamObjects(
   try {
     const js = jetstream(nats.connection, { timeout: timeoutMs });
     const jsm = await jetstreamManager(nats.connection, { timeout: timeoutMs, checkAPI: false });
-    const size = { valueBytes: PIECE_BYTES, bytes: LIMITS.objectBytes };
+    const size = { valueBytes: CHUNK_BYTES, bytes: LIMITS.objectBytes };
     const bucket = await openBucket(jsm, options, size);
     if (!bucket.ok) return bucket;
     const { stream, subjectPrefix } = bucket.value;
@@ -45,21 +45,22 @@ export async function openJetStreamObjects(
       run: (subject: string) => Promise<T>,
     ): Promise<Result<T>> => {
       if (!NAME.test(name))
-        return objectsAway(operation, name, 'the name is not valid in a NATS subject');
-      if (!nats.isConnected()) return objectsAway(operation, name, `no connection to ${nats.url}`);
+        return objectsUnavailable(operation, name, 'the name is not valid in a NATS subject');
+      if (!nats.isConnected())
+        return objectsUnavailable(operation, name, `no connection to ${nats.url}`);
       try {
         return success(await run(`${subjectPrefix}${name}`));
       } catch (thrown) {
-        return objectsAway(operation, name, reasonOf(thrown));
+        return objectsUnavailable(operation, name, reasonOf(thrown));
       }
     };
     return success({
       put: (name, bytes) =>
         call('put', name, async (subject) => {
-          const count = Math.ceil(bytes.byteLength / PIECE_BYTES);
+          const count = Math.ceil(bytes.byteLength / CHUNK_BYTES);
           for (let at = 0; at < count; at++) {
-            const piece = bytes.subarray(at * PIECE_BYTES, (at + 1) * PIECE_BYTES);
-            await js.publish(`${subject}.${at}`, piece);
+            const chunk = bytes.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES);
+            await js.publish(`${subject}.${at}`, chunk);
           }
           await js.publish(subject, String(count));
         }),
@@ -69,11 +70,11 @@ export async function openJetStreamObjects(
         call('get', name, async (subject) => {
           const head = await read(subject);
           if (head === undefined) return undefined;
-          const count = Math.min(Number(Buffer.from(head).toString()) || 0, PIECES_MAX);
-          const pieces: Uint8Array[] = [];
+          const count = Math.min(Number(Buffer.from(head).toString()) || 0, CHUNKS_MAX);
+          const chunks: Uint8Array[] = [];
           for (let at = 0; at < count; at++)
-            pieces.push((await read(`${subject}.${at}`)) ?? new Uint8Array());
-          return Buffer.concat(pieces);
+            chunks.push((await read(`${subject}.${at}`)) ?? new Uint8Array());
+          return Buffer.concat(chunks);
         }),
     });
   } catch (thrown) {

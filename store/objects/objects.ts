@@ -36,7 +36,7 @@ export function memoryObjects(): Objects {
  * Stores objects in the blob store, encrypted with the cluster secret. A name is the hash of its
  * object. `before` holds the objects written before the blob store was configured.
  */
-export function objectsIn(store: BlobStore, secret: Uint8Array, before: Objects): Objects {
+export function blobStoreObjects(store: BlobStore, secret: Uint8Array, before: Objects): Objects {
   // Names are keyed because other clusters may share the store, and its provider could recognise a
   // package by its hash.
   const content = (name: string) => {
@@ -52,7 +52,7 @@ export function objectsIn(store: BlobStore, secret: Uint8Array, before: Objects)
   };
 }
 
-export const objectsAway = (
+export const objectsUnavailable = (
   operation: 'put' | 'get',
   key: string,
   reason: string,

@@ -17,7 +17,7 @@ import { SkeinException, skeinError } from '../../contracts/index.ts';
 /**
  * The exact schema that a file must have. `tables` maps each table name to its CREATE statement.
  */
-export interface DatabaseShape {
+export interface DatabaseSchema {
   readonly applicationId: number;
   readonly version: number;
   readonly tables: Readonly<Record<string, string>>;
@@ -27,7 +27,7 @@ export interface DatabaseShape {
 const OWNER_ONLY = 0o600;
 
 /** Suffixes of SQLite's sidecar files and of a journal's head file. */
-export const COMPANIONS = ['-wal', '-shm', '-journal', '-head'] as const;
+export const SIDECAR_SUFFIXES = ['-wal', '-shm', '-journal', '-head'] as const;
 
 /**
  * Creates `file`, which must not exist, and runs `fill` in the same transaction. On return the
@@ -37,7 +37,7 @@ export const COMPANIONS = ['-wal', '-shm', '-journal', '-head'] as const;
  */
 export function createDatabase(
   file: string,
-  shape: DatabaseShape,
+  schema: DatabaseSchema,
   fill: (database: DatabaseSync) => void,
 ): void {
   // SQLite would create the file world-readable under the usual umask. Sidecar files inherit this
@@ -46,9 +46,9 @@ export function createDatabase(
   using database = new DatabaseSync(file);
   database.exec('PRAGMA synchronous = FULL');
   database.exec('BEGIN IMMEDIATE');
-  for (const statement of Object.values(shape.tables)) database.exec(statement);
-  database.exec(`PRAGMA application_id = ${shape.applicationId}`);
-  database.exec(`PRAGMA user_version = ${shape.version}`);
+  for (const statement of Object.values(schema.tables)) database.exec(statement);
+  database.exec(`PRAGMA application_id = ${schema.applicationId}`);
+  database.exec(`PRAGMA user_version = ${schema.version}`);
   fill(database);
   database.exec('COMMIT');
   database.exec('PRAGMA journal_mode = WAL');
@@ -67,7 +67,7 @@ export const openReadOnly = (file: string): DatabaseSync =>
  * index file (`-shm`).
  * @throws SQLite errors
  */
-export const openUntouched = (file: string): DatabaseSync => {
+export const openInPlace = (file: string): DatabaseSync => {
   if (fs.existsSync(`${file}-wal`)) return openReadOnly(file);
   const url = pathToFileURL(file);
   url.searchParams.set('immutable', '1');
@@ -92,11 +92,11 @@ const FORMAT_VERSIONS_AT = 18;
 const WAL_FORMAT = 2;
 
 /** This process's write connections, by path. Their exclusive locks keep all other readers out. */
-const written = new Map<string, DatabaseSync>();
+const writers = new Map<string, DatabaseSync>();
 
 /** Returns this process's open write connection to a file, if it has one. */
 export function writerOf(file: string): DatabaseSync | undefined {
-  const writer = written.get(path.resolve(file));
+  const writer = writers.get(path.resolve(file));
   return writer?.isOpen ? writer : undefined;
 }
 
@@ -107,7 +107,7 @@ export function writerOf(file: string): DatabaseSync | undefined {
 export function openForWriting(file: string): DatabaseSync {
   // SQLite would create a missing file without its tables.
   fs.accessSync(file, fs.constants.R_OK | fs.constants.W_OK);
-  for (const each of [file, ...COMPANIONS.map((ending) => file + ending)])
+  for (const each of [file, ...SIDECAR_SUFFIXES.map((ending) => file + ending)])
     if (fs.existsSync(each)) fs.chmodSync(each, OWNER_ONLY);
   const database = new DatabaseSync(file);
   try {
@@ -117,7 +117,7 @@ export function openForWriting(file: string): DatabaseSync {
     // The integrity check leaves this index file behind. A connection with an exclusive lock keeps
     // the index in memory instead.
     fs.rmSync(`${file}-shm`, { force: true });
-    written.set(path.resolve(file), database);
+    writers.set(path.resolve(file), database);
     return database;
   } catch (thrown) {
     database.close();
@@ -133,13 +133,13 @@ export function openForWriting(file: string): DatabaseSync {
  */
 export function structuralDefect(
   database: DatabaseSync,
-  shape: DatabaseShape,
+  schema: DatabaseSchema,
   journalMode = pragmaValue(database, 'journal_mode'),
   bytesMax = Number.POSITIVE_INFINITY,
 ): string | undefined {
   const expected = {
-    application_id: shape.applicationId,
-    user_version: shape.version,
+    application_id: schema.applicationId,
+    user_version: schema.version,
     encoding: 'UTF-8',
     auto_vacuum: 0,
   };
@@ -148,7 +148,7 @@ export function structuralDefect(
     const found = pragmaValue(database, pragma);
     if (found !== value) return `the database's ${pragma} is ${found}, expected ${value}`;
   }
-  if (!hasTables(database, shape)) return 'the database does not have the expected tables';
+  if (!hasTables(database, schema)) return 'the database does not have the expected tables';
   const bytes =
     Number(pragmaValue(database, 'page_count')) * Number(pragmaValue(database, 'page_size'));
   if (bytes > bytesMax) return undefined;
@@ -156,7 +156,7 @@ export function structuralDefect(
   return check === 'ok' ? undefined : `the database has damaged pages: ${String(check).trim()}`;
 }
 
-function hasTables(database: DatabaseSync, { tables }: DatabaseShape): boolean {
+function hasTables(database: DatabaseSync, { tables }: DatabaseSchema): boolean {
   const found = database.prepare('SELECT name, sql FROM sqlite_schema').all();
   return (
     found.length === Object.keys(tables).length &&
@@ -169,10 +169,10 @@ function hasTables(database: DatabaseSync, { tables }: DatabaseShape): boolean {
  * must not quarantine it as damaged.
  * @throws DATA_TOO_NEW as a `SkeinException`, or SQLite errors
  */
-export function refuseLater(database: DatabaseSync, shape: DatabaseShape): void {
+export function rejectNewerSchema(database: DatabaseSync, schema: DatabaseSchema): void {
   const version = Number(pragmaValue(database, 'user_version'));
-  if (version <= shape.version || hasTables(database, shape)) return;
-  const facts = { file: database.location() ?? 'it', format: version, known: shape.version };
+  if (version <= schema.version || hasTables(database, schema)) return;
+  const facts = { file: database.location() ?? 'it', format: version, known: schema.version };
   throw new SkeinException(skeinError('DATA_TOO_NEW', facts));
 }
 

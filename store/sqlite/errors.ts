@@ -9,11 +9,11 @@ const PRIMARY_CODE = 0xff;
  * PERM, BUSY, LOCKED, NOMEM, READONLY, IOERR, FULL, CANTOPEN and AUTH come from the environment.
  * Other codes indicate bad content.
  */
-const OUTSIDE = new Set([3, 5, 6, 7, 8, 10, 13, 14, 23]);
+const ENVIRONMENT = new Set([3, 5, 6, 7, 8, 10, 13, 14, 23]);
 /**
  * After BUSY and FULL the transaction has certainly been rolled back, and the next one may succeed.
  */
-const PASSING = new Set([5, 13]);
+const TRANSIENT = new Set([5, 13]);
 /** CORRUPT, FORMAT, NOTADB. */
 const DAMAGED = new Set([11, 24, 26]);
 
@@ -26,10 +26,10 @@ function primaryCode(thrown: unknown): number | undefined {
  * Whether an error during an integrity check may be caused by the file's content. Node throws
  * ERR_OUT_OF_RANGE for an integer above 2^53.
  */
-export function speaksOfContent(thrown: unknown): boolean {
+export function indicatesCorruption(thrown: unknown): boolean {
   const code = primaryCode(thrown);
   if (code === undefined) return (thrown as { code?: unknown })?.code === 'ERR_OUT_OF_RANGE';
-  return !OUTSIDE.has(code);
+  return !ENVIRONMENT.has(code);
 }
 
 const BUSY = 5;
@@ -41,9 +41,9 @@ export const isBusy = (thrown: unknown): boolean => primaryCode(thrown) === BUSY
  * Whether the failed transaction certainly left the database unchanged, so that writing may
  * continue.
  */
-export function isPassing(thrown: unknown): boolean {
+export function isTransient(thrown: unknown): boolean {
   const code = primaryCode(thrown);
-  return code !== undefined && PASSING.has(code);
+  return code !== undefined && TRANSIENT.has(code);
 }
 
 /** Returns the failure for a journal that cannot be accessed or written at present. */
@@ -51,7 +51,7 @@ export const unavailable = (reason: string): Failure<'JOURNAL_UNAVAILABLE'> =>
   failure('JOURNAL_UNAVAILABLE', { reason });
 
 /** Converts an error thrown while opening a file to a failure. */
-export const notOpened = (thrown: unknown): Failure =>
+export const openFailure = (thrown: unknown): Failure =>
   thrown instanceof SkeinException
     ? { ok: false, error: thrown.error }
     : unavailable(reasonOf(thrown));

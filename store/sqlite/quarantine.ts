@@ -9,7 +9,7 @@
 import fs from 'node:fs';
 import type { ChainHead } from '../journal/hash-chain.ts';
 import { createHeadFile } from '../journal/head-file.ts';
-import { COMPANIONS, syncFolder, writeFileDurably } from './database-file.ts';
+import { SIDECAR_SUFFIXES, syncFolder, writeFileDurably } from './database-file.ts';
 
 /** Describes a recovery from damage. */
 export interface Recovered {
@@ -22,16 +22,17 @@ export interface Recovered {
   readonly setAside: string;
 }
 
-interface Note extends Recovered {
+interface Intent extends Recovered {
   readonly head?: ChainHead;
 }
 
 export const newFileOf = (file: string): string => `${file}.new`;
-const noteOf = (file: string): string => `${file}-recovery`;
+const intentFileOf = (file: string): string => `${file}-recovery`;
 
 /** Removes a half-built database left by a crash. It holds no acknowledged data. */
 export function removeUnfinished(file: string): void {
-  for (const suffix of ['', ...COMPANIONS]) fs.rmSync(newFileOf(file) + suffix, { force: true });
+  for (const suffix of ['', ...SIDECAR_SUFFIXES])
+    fs.rmSync(newFileOf(file) + suffix, { force: true });
 }
 
 /**
@@ -42,35 +43,36 @@ export function replaceDamaged(
   file: string,
   found: { readonly sequence: number; readonly reason: string; readonly head?: ChainHead },
 ): Recovered {
-  const note: Note = { ...found, setAside: freeName(`${file}.damaged-${found.sequence}`) };
-  writeFileDurably(noteOf(file), JSON.stringify(note));
-  return finishReplacement(file) ?? note;
+  const intent: Intent = { ...found, setAside: freeName(`${file}.damaged-${found.sequence}`) };
+  writeFileDurably(intentFileOf(file), JSON.stringify(intent));
+  return finishReplacement(file) ?? intent;
 }
 
 /** Completes an interrupted replacement if its intent record exists. This is idempotent. */
 export function finishReplacement(file: string): Recovered | undefined {
-  if (!fs.existsSync(noteOf(file))) return undefined;
-  const { head, ...recovered } = JSON.parse(fs.readFileSync(noteOf(file), 'utf8')) as Note;
+  if (!fs.existsSync(intentFileOf(file))) return undefined;
+  const { head, ...recovered } = JSON.parse(fs.readFileSync(intentFileOf(file), 'utf8')) as Intent;
   if (fs.existsSync(newFileOf(file))) {
-    for (const suffix of ['', ...COMPANIONS]) moveAside(file + suffix, recovered.setAside + suffix);
+    for (const suffix of ['', ...SIDECAR_SUFFIXES])
+      quarantine(file + suffix, recovered.setAside + suffix);
     if (head) createHeadFile(file, head);
     fs.renameSync(newFileOf(file), file);
     syncFolder(file);
   }
-  fs.rmSync(noteOf(file));
+  fs.rmSync(intentFileOf(file));
   return recovered;
 }
 
 /**
  * Never overwrites a quarantined file: if `to` exists, `from` already belongs to the replacement.
  */
-function moveAside(from: string, to: string): void {
+function quarantine(from: string, to: string): void {
   if (fs.existsSync(from) && !fs.existsSync(to)) fs.renameSync(from, to);
 }
 
 function freeName(wanted: string): string {
   const isTaken = (name: string): boolean =>
-    ['', ...COMPANIONS].some((suffix) => fs.existsSync(name + suffix));
+    ['', ...SIDECAR_SUFFIXES].some((suffix) => fs.existsSync(name + suffix));
   for (let copy = 1; copy <= 1_000; copy++) {
     const name = copy === 1 ? wanted : `${wanted}.${copy}`;
     if (!isTaken(name)) return name;

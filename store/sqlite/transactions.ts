@@ -2,7 +2,7 @@
 import type { DatabaseSync } from 'node:sqlite';
 import { meetFullDisk } from '../../host/index.ts';
 import type { Transactions } from '../journal/event-store.ts';
-import { isPassing } from './errors.ts';
+import { isTransient } from './errors.ts';
 
 export function sqliteTransactions(database: DatabaseSync): Transactions {
   const begin = database.prepare('BEGIN IMMEDIATE');
@@ -15,7 +15,7 @@ export function sqliteTransactions(database: DatabaseSync): Transactions {
     commit: () => void commit.run(),
     rollback: (thrown) => {
       if (database.isTransaction) database.exec('ROLLBACK');
-      return isPassing(thrown);
+      return isTransient(thrown);
     },
   };
 }

@@ -28,8 +28,8 @@ export function openView(
       if (found === 0) database.exec(`${schema}; PRAGMA user_version = ${version}`);
       else if (found !== version) throw new Error('the view has a different schema version');
       const { size = 0 } = (file && fs.statSync(file)) || {};
-      const judged = size < CHECKED_BYTES && database.prepare('PRAGMA quick_check(1)').get();
-      if (judged && judged.quick_check !== 'ok') throw new Error('the view is damaged');
+      const check = size < CHECKED_BYTES && database.prepare('PRAGMA quick_check(1)').get();
+      if (check && check.quick_check !== 'ok') throw new Error('the view is damaged');
       return database;
     } catch (thrown) {
       database.close();

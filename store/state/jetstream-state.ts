@@ -7,13 +7,38 @@
  * replica, a power failure loses the latest writes. With three replicas on separate machines, a
  * majority still has them.
  */
-import { JetStreamApiCodes, JetStreamApiError, jetstream, jetstreamManager } from '@nats-io/jetstream';
+import {
+  JetStreamApiCodes,
+  JetStreamApiError,
+  jetstream,
+  jetstreamManager,
+} from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
-import { type ErrorDetails, failure, LIMITS, type Log, type Result, reasonOf, type SharedState, type StateEntry, type StateWrite, sharedStateOver, success, type Timers, type WriteRequest } from '../../contracts/index.ts';
+import {
+  type ErrorDetails,
+  failure,
+  LIMITS,
+  type Log,
+  type Result,
+  reasonOf,
+  type SharedState,
+  type StateEntry,
+  type StateWrite,
+  sharedStateOver,
+  success,
+  type Timers,
+  type WriteRequest,
+} from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { type BucketOptions, openBucket } from '../jetstream/bucket.ts';
 import { BucketFeed } from '../jetstream/bucket-feed.ts';
-import { isDelete, listKeys, valueIn, type WatchedBucket, watchBucket } from './jetstream-watch.ts';
+import {
+  decodeValue,
+  isDelete,
+  listKeys,
+  type WatchedBucket,
+  watchBucket,
+} from './jetstream-watch.ts';
 import type { SealedValues } from './sealed-values.ts';
 
 /** Names a JetStream bucket and the connection to it. */
@@ -75,9 +100,11 @@ function stateOver(watched: WatchedBucket, timeoutMs: number): SharedState {
   };
   return sharedStateOver({
     get: (key) => call('get', key, false, async () => success((await read(watched, key)).entry)),
-    write: (wanted) =>
-      call(wanted.operation, wanted.key, true, () =>
-        wanted.expected === 'absent-or-deleted' ? create(watched, wanted) : write(watched, wanted),
+    write: (request) =>
+      call(request.operation, request.key, true, () =>
+        request.expected === 'absent-or-deleted'
+          ? create(watched, request)
+          : write(watched, request),
       ),
     room: () =>
       call('room', '', false, async () => {
@@ -119,7 +146,7 @@ async function read(watched: WatchedBucket, key: string): Promise<LastWrite> {
   if (stored === null) return { revision: 0, entry: undefined };
   const { seq: revision, header } = stored;
   if (isDelete(header)) return { revision, entry: undefined };
-  return { revision, entry: { key, value: valueIn(watched, stored), revision } };
+  return { revision, entry: { key, value: decodeValue(watched, stored), revision } };
 }
 
 async function write(
@@ -135,11 +162,11 @@ async function write(
     const body = values && operation !== 'delete' ? values.seal(subject, text) : text;
     const { seq } = await js.publish(subject, body, { headers: head });
     // If this fails, the delete marker only wastes a little space.
-    if (operation === 'delete' && bucket.forgetsDeleted)
+    if (operation === 'delete' && bucket.removesDeleteMarkers)
       await jsm.streams.deleteMessage(bucket.stream, seq, false).catch(() => undefined);
     return success({ revision: seq });
   } catch (thrown) {
-    const current = currentIn(thrown);
+    const current = conflictingRevision(thrown);
     if (current === undefined || typeof expected !== 'number') throw thrown;
     return failure('JOURNAL_CONFLICT', { stream: key, expected, current });
   }
@@ -149,18 +176,18 @@ async function write(
  * The server has no "absent or deleted" condition, so creating a deleted key takes a second write
  * with the revision of the delete.
  */
-async function create(watched: WatchedBucket, wanted: WriteRequest): Promise<Result<StateWrite>> {
-  const first = await write(watched, { ...wanted, expected: 0 });
+async function create(watched: WatchedBucket, request: WriteRequest): Promise<Result<StateWrite>> {
+  const first = await write(watched, { ...request, expected: 0 });
   if (first.ok || first.error.code !== 'JOURNAL_CONFLICT') return first;
-  const { revision, entry } = await readBetween(watched, wanted.key);
+  const { revision, entry } = await readBetween(watched, request.key);
   if (entry) {
-    const details = { stream: wanted.key, expected: 0, current: revision };
+    const details = { stream: request.key, expected: 0, current: revision };
     return failure('JOURNAL_CONFLICT', details);
   }
-  const second = await write(watched, { ...wanted, expected: revision });
+  const second = await write(watched, { ...request, expected: revision });
   if (second.ok || second.error.code !== 'JOURNAL_CONFLICT') return second;
   const { current } = second.error.details as ErrorDetails['JOURNAL_CONFLICT'];
-  return failure('JOURNAL_CONFLICT', { stream: wanted.key, expected: 0, current });
+  return failure('JOURNAL_CONFLICT', { stream: request.key, expected: 0, current });
 }
 
 /** Marks a failed read between two write attempts, when it is certain that nothing was written. */
@@ -177,7 +204,7 @@ async function readBetween(watched: WatchedBucket, key: string): Promise<LastWri
 /**
  * Extracts the key's current revision from a conflict error, or returns -1 if the server omits it.
  */
-function currentIn(thrown: unknown): number | undefined {
+function conflictingRevision(thrown: unknown): number | undefined {
   if (!(thrown instanceof JetStreamApiError)) return undefined;
   const { StreamWrongLastSequence, StreamWrongLastSequenceUnknown } = JetStreamApiCodes;
   if (thrown.code === StreamWrongLastSequenceUnknown) return -1;

@@ -37,7 +37,7 @@ export interface WatchedBucket {
  * Decodes a value. Anyone with write access can store arbitrary bytes, so invalid JSON and values
  * that fail authentication yield null.
  */
-export function valueIn(
+export function decodeValue(
   { values }: WatchedBucket,
   { subject, data }: Pick<BucketMessage, 'subject' | 'data'>,
 ): Json {
@@ -62,11 +62,11 @@ function changeIn(message: BucketMessage, watched: WatchedBucket): KeyChange {
   const { seq: revision, subject, headers } = message;
   const key = subject.slice(watched.bucket.subjectPrefix.length);
   if (isDelete(headers)) return { kind: 'deleted', key, revision };
-  return { kind: 'entry', key, value: valueIn(watched, message), revision };
+  return { kind: 'entry', key, value: decodeValue(watched, message), revision };
 }
 
 /** The server filters by whole subject tokens. The rest of the prefix is matched by the client. */
-function wholeParts({ subjectPrefix }: Bucket, prefix: string): string {
+function subjectFilter({ subjectPrefix }: Bucket, prefix: string): string {
   return `${subjectPrefix}${prefix.slice(0, prefix.lastIndexOf('.') + 1)}`;
 }
 
@@ -76,27 +76,27 @@ export function watchBucket(
   onChange: (change: StateChange) => void,
 ): () => void {
   const { nats, bucket, feed, timers, log } = watched;
-  let isOver = false;
+  let isStopped = false;
   let stopFollowing = (): void => undefined;
   const retry = (): void => {
-    if (isOver || nats.connection.isClosed()) return;
+    if (isStopped || nats.connection.isClosed()) return;
     timers.after(RETRY_MS, () => void follow());
   };
   const follow = async (): Promise<void> => {
-    if (isOver) return;
+    if (isStopped) return;
     if (!nats.isConnected()) return retry();
-    const round = watchRound(prefix, onChange);
+    const session = watchSession(prefix, onChange);
     try {
       const stop = await feed.follow({
-        prefix: wholeParts(bucket, prefix),
-        onMessage: (message) => round.tell(changeIn(message, watched)),
-        onCaughtUp: round.caughtUp,
+        prefix: subjectFilter(bucket, prefix),
+        onMessage: (message) => session.tell(changeIn(message, watched)),
+        onCaughtUp: session.caughtUp,
         onEnd: (reason) => {
-          round.lost(reason);
+          session.lost(reason);
           retry();
         },
       });
-      if (isOver) stop();
+      if (isStopped) stop();
       else stopFollowing = stop;
     } catch (thrown) {
       log.debug('shared state watch failed to start', { prefix, reason: reasonOf(thrown) });
@@ -106,7 +106,7 @@ export function watchBucket(
   };
   timers.immediate(() => void follow());
   return () => {
-    isOver = true;
+    isStopped = true;
     stopFollowing();
   };
 }
@@ -115,8 +115,8 @@ export function watchBucket(
  * Tracks one watch session, from `begin` to `lost`. While catching up, it suppresses deletes of
  * keys that it has not delivered.
  */
-function watchRound(prefix: string, onChange: (change: StateChange) => void) {
-  const told = new Set<string>();
+function watchSession(prefix: string, onChange: (change: StateChange) => void) {
+  const delivered = new Set<string>();
   let hasBegun = false;
   let isCaughtUp = false;
   const begin = (): void => {
@@ -127,14 +127,14 @@ function watchRound(prefix: string, onChange: (change: StateChange) => void) {
     tell: (change: KeyChange): void => {
       begin();
       if (!change.key.startsWith(prefix)) return;
-      if (!isCaughtUp && change.kind === 'deleted' && !told.has(change.key)) return;
-      if (!isCaughtUp) told.add(change.key);
+      if (!isCaughtUp && change.kind === 'deleted' && !delivered.has(change.key)) return;
+      if (!isCaughtUp) delivered.add(change.key);
       onChange(change);
     },
     caughtUp: (): void => {
       begin();
       isCaughtUp = true;
-      told.clear();
+      delivered.clear();
       onChange({ kind: 'caught-up' });
     },
     lost: (reason: string): void => {
@@ -160,7 +160,7 @@ export async function listKeys(
   );
   promise.catch(() => undefined);
   const stop = await feed.follow({
-    prefix: wholeParts(bucket, prefix),
+    prefix: subjectFilter(bucket, prefix),
     onMessage: ({ subject, headers }) => {
       const key = subject.slice(bucket.subjectPrefix.length);
       if (isDelete(headers)) keys.delete(key);

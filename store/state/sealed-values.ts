@@ -27,7 +27,7 @@ export interface SealedValuesOptions {
    * Called when the value at `subject` fails authentication, which means that no member wrote it
    * there.
    */
-  readonly onForeign: (place: string) => void;
+  readonly onForeign: (subject: string) => void;
 }
 
 /** Encrypts the values that a cluster stores in NATS, so that the server cannot read them. */
@@ -47,31 +47,31 @@ export class SealedValues {
   }
 
   /** Encrypts a value. It can be decrypted only under the same subject. */
-  seal(place: string, text: string): Uint8Array {
+  seal(subject: string, text: string): Uint8Array {
     const nonce = Buffer.alloc(NONCE_BYTES);
     nonce.writeDoubleBE(++this.#written, 0);
     const options = { authTagLength: TAG_BYTES };
     const cipher = createCipheriv(CIPHER, this.#keyOf(this.#salt), nonce, options);
-    cipher.setAAD(Buffer.from(place));
+    cipher.setAAD(Buffer.from(subject));
     const body = [cipher.update(text, 'utf8'), cipher.final()];
     return Buffer.concat([this.#salt, nonce, ...body, cipher.getAuthTag()]);
   }
 
   /** Decrypts a value. Returns null, and calls `onForeign`, if it fails authentication. */
-  open(place: string, bytes: Uint8Array): Json {
-    const text = this.#textOf(place, bytes);
+  open(subject: string, bytes: Uint8Array): Json {
+    const text = this.#textOf(subject, bytes);
     if (text !== undefined) return JSON.parse(text) as Json;
-    this.#options.onForeign(place);
+    this.#options.onForeign(subject);
     return null;
   }
 
-  #textOf(place: string, bytes: Uint8Array): string | undefined {
+  #textOf(subject: string, bytes: Uint8Array): string | undefined {
     const end = bytes.byteLength - TAG_BYTES;
     if (end < HEAD_BYTES) return undefined;
     const key = this.#keyOf(bytes.subarray(0, SALT_BYTES));
     const nonce = bytes.subarray(SALT_BYTES, HEAD_BYTES);
     const decipher = createDecipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES });
-    decipher.setAAD(Buffer.from(place));
+    decipher.setAAD(Buffer.from(subject));
     decipher.setAuthTag(bytes.subarray(end));
     const text = decipher.update(bytes.subarray(HEAD_BYTES, end));
     try {

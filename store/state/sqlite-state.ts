@@ -15,7 +15,7 @@ import {
   type WriteRequest,
 } from '../../contracts/index.ts';
 import { openForWriting } from '../sqlite/database-file.ts';
-import { notOpened } from '../sqlite/errors.ts';
+import { openFailure } from '../sqlite/errors.ts';
 import { groupCommit } from '../sqlite/group-commit.ts';
 import { finishReplacement } from '../sqlite/quarantine.ts';
 import { sqliteTransactions } from '../sqlite/transactions.ts';
@@ -43,7 +43,7 @@ export interface SqliteStateOptions {
    * Erases deleted and overwritten values from disk before the write settles, at the cost of a
    * second fsync.
    */
-  readonly deletesForGood?: boolean;
+  readonly secureDelete?: boolean;
 }
 
 /**
@@ -54,7 +54,7 @@ export async function openSqliteState({
   file,
   timers,
   onDamage = 'fail',
-  deletesForGood = false,
+  secureDelete: deletesForGood = false,
 }: SqliteStateOptions): Promise<Result<SharedState>> {
   try {
     finishReplacement(file);
@@ -66,16 +66,19 @@ export async function openSqliteState({
     if ('reason' in content) return failure('JOURNAL_CORRUPT', { file, ...content });
     const database = openForWriting(file);
     if (deletesForGood) database.exec('PRAGMA secure_delete = ON');
-    return success(stateOver(database, content, { timers, deletesForGood }));
+    return success(stateOver(database, content, { timers, secureDelete: deletesForGood }));
   } catch (thrown) {
-    return notOpened(thrown);
+    return openFailure(thrown);
   }
 }
 
 function stateOver(
   database: ReturnType<typeof openForWriting>,
   content: StateContent,
-  { timers, deletesForGood }: Required<Pick<SqliteStateOptions, 'timers' | 'deletesForGood'>>,
+  {
+    timers,
+    secureDelete: deletesForGood,
+  }: Required<Pick<SqliteStateOptions, 'timers' | 'deletesForGood'>>,
 ): SharedState {
   const bucket = new StateBucket(content);
   const watches = new StateWatches(bucket);
@@ -106,18 +109,18 @@ function stateOver(
     batch.push(write);
     writeEntry(write);
   });
-  const away = (operation: string, key: string, reason: string, mayHaveHappened: boolean) =>
+  const unavailable = (operation: string, key: string, reason: string, mayHaveHappened: boolean) =>
     failure('STATE_UNAVAILABLE', { operation, key, reason, mayHaveHappened });
   const closed = (operation: string, key: string) =>
-    away(operation, key, 'the state store is closed', false);
+    unavailable(operation, key, 'the state store is closed', false);
 
-  const write = async (wanted: WriteRequest): Promise<Result<StateWrite>> => {
-    const { operation, key, text = '' } = wanted;
+  const write = async (request: WriteRequest): Promise<Result<StateWrite>> => {
+    const { operation, key, text = '' } = request;
     if (!database.isOpen) return closed(operation, key);
-    const written = await commits.submit(key.length + text.length, () => bucket.write(wanted));
+    const written = await commits.submit(key.length + text.length, () => bucket.write(request));
     if (written.ok || ['JOURNAL_CONFLICT', 'STATE_UNAVAILABLE'].includes(written.error.code))
       return written;
-    return away(operation, key, written.error.message, true);
+    return unavailable(operation, key, written.error.message, true);
   };
 
   return sharedStateOver({

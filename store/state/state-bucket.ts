@@ -3,7 +3,16 @@
  * revision counter for all keys, keeps the last write of each key (including deletes), and tracks
  * which writes are not yet durable.
  */
-import { failure, LIMITS, type Result, type StateChange, type StateEntry, type StateWrite, success, type WriteRequest } from '../../contracts/index.ts';
+import {
+  failure,
+  LIMITS,
+  type Result,
+  type StateChange,
+  type StateEntry,
+  type StateWrite,
+  success,
+  type WriteRequest,
+} from '../../contracts/index.ts';
 
 /** One write to a bucket. A write without text is a delete. */
 export interface BucketWrite {
@@ -38,7 +47,7 @@ export class StateBucket {
     { entries, revision }: BucketContent = { entries: [], revision: 0 },
     maxBytes: number = LIMITS.stateBytes,
   ) {
-    for (const write of entries) this.#keep(write.key, write);
+    for (const write of entries) this.#set(write.key, write);
     this.#revision = revision;
     this.#maxBytes = maxBytes;
   }
@@ -59,9 +68,9 @@ export class StateBucket {
       return failure('STATE_UNAVAILABLE', { operation, key, reason, mayHaveHappened: false });
     }
     const write = { key, text, revision: ++this.#revision };
-    this.#keep(key, write);
+    this.#set(key, write);
     this.#unflushed.push({ write, before, atMs });
-    for (const tell of [...this.#listeners]) tell(write);
+    for (const listener of [...this.#listeners]) listener(write);
     return success({ revision: write.revision });
   }
 
@@ -89,9 +98,9 @@ export class StateBucket {
   }
 
   /** Adds a listener and returns a function that removes it. */
-  onWrite(tell: (write: BucketWrite) => void): () => void {
-    this.#listeners.add(tell);
-    return () => this.#listeners.delete(tell);
+  onWrite(listener: (write: BucketWrite) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   /** Returns the fraction of the capacity that is free. */
@@ -113,13 +122,13 @@ export class StateBucket {
     const kept = Math.max(0, this.#unflushed.length - writes);
     const lost = this.#unflushed.splice(kept);
     for (const { write, before } of lost.toReversed()) {
-      this.#keep(write.key, before);
+      this.#set(write.key, before);
       this.#revision = write.revision - 1;
     }
     return lost.length;
   }
 
-  #keep(key: string, write: BucketWrite | undefined): void {
+  #set(key: string, write: BucketWrite | undefined): void {
     this.#bytes += sizeOf(write) - sizeOf(this.#last.get(key));
     if (write) this.#last.set(key, write);
     else this.#last.delete(key);

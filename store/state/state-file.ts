@@ -10,15 +10,15 @@ import { reasonOf } from '../../contracts/index.ts';
 import type { Damage } from '../journal/chain-verifier.ts';
 import {
   createDatabase,
-  type DatabaseShape,
+  type DatabaseSchema,
   journalModeIn,
+  openInPlace,
   openReadOnly,
-  openUntouched,
-  refuseLater,
+  rejectNewerSchema,
   structuralDefect,
   syncFolder,
 } from '../sqlite/database-file.ts';
-import { speaksOfContent } from '../sqlite/errors.ts';
+import { indicatesCorruption } from '../sqlite/errors.ts';
 import {
   newFileOf,
   type Recovered,
@@ -27,7 +27,7 @@ import {
 } from '../sqlite/quarantine.ts';
 import type { BucketWrite } from './state-bucket.ts';
 
-const STATE_SHAPE: DatabaseShape = {
+const STATE_SCHEMA: DatabaseSchema = {
   applicationId: 0x536b5374,
   version: 1,
   tables: {
@@ -53,7 +53,7 @@ export function createStateIfMissing(file: string): Damage | undefined {
   if (fs.existsSync(file)) return undefined;
   if (fs.existsSync(`${file}-wal`)) return { sequence: 1, reason: 'the database file is missing' };
   removeUnfinished(file);
-  createDatabase(newFileOf(file), STATE_SHAPE, (database) => headWriter(database)(0));
+  createDatabase(newFileOf(file), STATE_SCHEMA, (database) => headWriter(database)(0));
   fs.renameSync(newFileOf(file), file);
   syncFolder(file);
   return undefined;
@@ -63,15 +63,15 @@ export function createStateIfMissing(file: string): Damage | undefined {
  * Returns the file's content or its first damage.
  * @throws SQLite errors that do not indicate corruption
  */
-export function readStateFile(file: string, isUntouched = false): StateContent | Damage {
+export function readStateFile(file: string, inPlace = false): StateContent | Damage {
   const entries: StateContent['entries'][number][] = [];
   const damage = (reason: string): Damage => ({ sequence: entries.length + 1, reason });
   try {
-    using database = isUntouched ? openUntouched(file) : openReadOnly(file);
-    refuseLater(database, STATE_SHAPE);
+    using database = inPlace ? openInPlace(file) : openReadOnly(file);
+    rejectNewerSchema(database, STATE_SCHEMA);
     database.exec('BEGIN');
     for (const row of database.prepare('SELECT * FROM entries ORDER BY revision').iterate()) {
-      const entry = entryIn(row);
+      const entry = verifiedEntry(row);
       if (!entry) return damage('an entry does not match its checksum');
       entries.push(entry);
     }
@@ -80,11 +80,11 @@ export function readStateFile(file: string, isUntouched = false): StateContent |
       return damage('the head row does not match its checksum');
     if ((entries.at(-1)?.revision ?? 0) > revision)
       return damage('the head row has a lower revision than the entries');
-    const mode = isUntouched ? journalModeIn(file) : undefined;
-    const defect = structuralDefect(database, STATE_SHAPE, mode);
+    const mode = inPlace ? journalModeIn(file) : undefined;
+    const defect = structuralDefect(database, STATE_SCHEMA, mode);
     return defect === undefined ? { entries, revision } : damage(defect);
   } catch (thrown) {
-    if (!speaksOfContent(thrown)) throw thrown;
+    if (!indicatesCorruption(thrown)) throw thrown;
     return damage(reasonOf(thrown));
   }
 }
@@ -92,13 +92,13 @@ export function readStateFile(file: string, isUntouched = false): StateContent |
 type Entry = StateContent['entries'][number];
 
 /** Returns undefined if the row fails its checksum. */
-function entryIn({ key, value: text, revision, hash: found }: Row): Entry | undefined {
-  const isWhole =
+function verifiedEntry({ key, value: text, revision, hash: found }: Row): Entry | undefined {
+  const isValid =
     typeof key === 'string' &&
     typeof text === 'string' &&
     typeof revision === 'number' &&
     rowHash(key, text, revision) === found;
-  return isWhole ? { key, text, revision } : undefined;
+  return isValid ? { key, text, revision } : undefined;
 }
 type Row = Readonly<Record<string, unknown>>;
 
@@ -110,18 +110,18 @@ const REVISIONS_SKIPPED = 1_000_000;
  */
 export function keepReadableState(file: string, damage: Damage): Recovered {
   removeUnfinished(file);
-  createDatabase(newFileOf(file), STATE_SHAPE, (target) => {
+  createDatabase(newFileOf(file), STATE_SCHEMA, (target) => {
     const write = entryWriter(target);
     let last = 0;
     try {
       using source = openReadOnly(file);
       for (const row of source.prepare('SELECT * FROM entries').iterate()) {
-        const entry = entryIn(row);
+        const entry = verifiedEntry(row);
         if (entry) write(entry);
         last = Math.max(last, entry?.revision ?? 0);
       }
     } catch (thrown) {
-      if (fs.existsSync(file) && !speaksOfContent(thrown)) throw thrown;
+      if (fs.existsSync(file) && !indicatesCorruption(thrown)) throw thrown;
     }
     headWriter(target)(last + REVISIONS_SKIPPED);
   });

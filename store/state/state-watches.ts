@@ -6,11 +6,11 @@
 import type { StateChange } from '../../contracts/index.ts';
 import { type BucketWrite, changeOf, type StateBucket } from './state-bucket.ts';
 
-type Tell = (change: StateChange) => void;
+type Listener = (change: StateChange) => void;
 
 export class StateWatches {
   readonly #bucket: StateBucket;
-  readonly #watches = new Map<Tell, string>();
+  readonly #watches = new Map<Listener, string>();
 
   constructor(bucket: StateBucket) {
     this.#bucket = bucket;
@@ -20,23 +20,23 @@ export class StateWatches {
    * Starts a watch and returns a function that stops it. `onChange` is never called before this
    * returns.
    */
-  watch(prefix: string, onChange: Tell): () => void {
-    const tell: Tell = (change) => {
+  watch(prefix: string, onChange: Listener): () => void {
+    const listener: Listener = (change) => {
       queueMicrotask(() => {
-        if (this.#watches.has(tell)) onChange(change);
+        if (this.#watches.has(listener)) onChange(change);
       });
     };
-    this.#watches.set(tell, prefix);
-    tell({ kind: 'begin' });
-    for (const entry of this.#bucket.entries(prefix)) tell({ kind: 'entry', ...entry });
-    tell({ kind: 'caught-up' });
-    return () => this.#watches.delete(tell);
+    this.#watches.set(listener, prefix);
+    listener({ kind: 'begin' });
+    for (const entry of this.#bucket.entries(prefix)) listener({ kind: 'entry', ...entry });
+    listener({ kind: 'caught-up' });
+    return () => this.#watches.delete(listener);
   }
 
   /** Delivers a write to the matching watches. */
   tell(write: BucketWrite): void {
-    for (const [tell, prefix] of this.#watches) {
-      if (write.key.startsWith(prefix)) tell(changeOf(write));
+    for (const [listener, prefix] of this.#watches) {
+      if (write.key.startsWith(prefix)) listener(changeOf(write));
     }
   }
 

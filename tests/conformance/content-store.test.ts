@@ -5,7 +5,7 @@ import { seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import { sleep } from '../../contracts/index.ts';
 import { backendAt } from '../../features/blob-store/backends.ts';
 import { ContentStore } from '../../features/blob-store/content-store.ts';
-import { memoryObjects, objectsIn } from '../../store/index.ts';
+import { blobStoreObjects, memoryObjects } from '../../store/index.ts';
 import { dataDir } from '../support/skein-command.ts';
 import { STORES, type TestStore } from '../support/stores.ts';
 import { recordingLog } from '../support/systems.ts';
@@ -121,7 +121,7 @@ it('two clusters that have one store keep the same package each for itself', asy
     log: recordingLog().log,
   });
   const both = [1, 2].map((seed) =>
-    objectsIn(store, seededRandom(seed).bytes(32), memoryObjects()),
+    blobStoreObjects(store, seededRandom(seed).bytes(32), memoryObjects()),
   );
   for (const objects of both) valueIn(await objects.put('hash', Buffer.from('code')));
   for (const objects of both) expect(`${valueIn(await objects.get('hash'))}`).toBe('code');

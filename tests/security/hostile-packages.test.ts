@@ -7,7 +7,6 @@ import type { SkillManifest } from '../../contracts/index.ts';
 import {
   encodePackage,
   folderPackageStore,
-  judgeSignatures,
   loadSkillPackage,
   memoryPackageStore,
   packageOf,
@@ -17,6 +16,7 @@ import {
   type SignedPackage,
   SkillRegistry,
   signPackage,
+  verifySignatures,
 } from '../../skills/index.ts';
 import { readIndexEntry, withYanked } from '../../skills/registry/cluster-index.ts';
 import { codeIn, valueIn } from '../conformance/journal-suite.ts';
@@ -111,7 +111,7 @@ describe('a package file', () => {
     const signed = { ...good, skill, signatures: [...wrong, ...good.signatures] };
     payloadOf(signed);
     const once = reads.count;
-    for (let asked = 0; asked < 5; asked++) expect(registry.judge(signed).ok).toBe(true);
+    for (let asked = 0; asked < 5; asked++) expect(registry.verify(signed).ok).toBe(true);
     expect(reads.count).toBe(2 * once);
   });
 });
@@ -120,7 +120,7 @@ describe('a key with several entries', () => {
   const judge = (...more: readonly string[]) => {
     const lines = more.map((each, at) => signerLine(`s${at}`, key, each));
     const all = valueIn(readTrustedSigners(signersFile(...lines), 'signers')).signers;
-    const judged = judgeSignatures(hostile({}), all, trust.wallMs());
+    const judged = verifySignatures(hostile({}), all, trust.wallMs());
     return judged.ok ? judged.value.name : (judged.error.details as { why: string }).why;
   };
 
@@ -145,7 +145,7 @@ describe('a name of what comes with Skein', () => {
       const own = packageOf(manifestOf('evil', '1.0.0'), 'export default () => "own";');
       valueIn(registry.hold(own, 'built-in'));
       expect(codeIn(await registry.publish(hostile({ version })))).toBe('VERSION_REFUSED');
-      expect(codeIn(await registry.take(hostile({ version })))).toBe('VERSION_REFUSED');
+      expect(codeIn(await registry.importPublished(hostile({ version })))).toBe('VERSION_REFUSED');
       expect(valueIn(registry.find('evil')).contentHash).toBe(own.contentHash);
     },
   );

@@ -100,7 +100,7 @@ async function openAlone({ options, ports }: NodeMemoriesParts): Promise<Result<
   return openSqliteState({
     file: join(dataDir, MEMORIES_FILE),
     timers: ports.timers,
-    deletesForGood: true,
+    secureDelete: true,
     onDamage: recoverJournal ? 'keep-readable' : 'fail',
   });
 }

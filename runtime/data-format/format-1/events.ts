@@ -15,7 +15,7 @@ import {
   type Usage,
 } from '../../../contracts/index.ts';
 import type { RunStarted } from '../../../runs/index.ts';
-import type { JournalReading } from '../../../store/index.ts';
+import type { JournalReader } from '../../../store/index.ts';
 import type { UpcastContext } from '../migration.ts';
 
 /** The stream in which a journal records its own migrations. */
@@ -121,7 +121,7 @@ function rebuiltOutcome(completed: RecordedEvent, history: readonly RecordedEven
 /** The events of the same run. A damaged event ends the history, so that it cannot hide the run from the list. */
 async function historyOf(
   { stream }: RecordedEvent,
-  journal: JournalReading,
+  journal: JournalReader,
 ): Promise<Result<readonly RecordedEvent[]>> {
   const events: RecordedEvent[] = [];
   for (;;) {
@@ -134,7 +134,7 @@ async function historyOf(
 
 /** The event that the migration appended; undefined while it is pending. */
 export async function migrationOf(
-  journal: JournalReading,
+  journal: JournalReader,
 ): Promise<Result<RecordedEvent | undefined>> {
   const events = await journal.read(MIGRATIONS_STREAM, { limit: 1 });
   return events.ok ? success(events.value[0]) : events;

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { type Journal, type Result, success } from '../../../contracts/index.ts';
 import { RunIndex } from '../../../runs/index.ts';
-import { type JournalReading, openSqliteJournal } from '../../../store/index.ts';
+import { type JournalReader, openSqliteJournal } from '../../../store/index.ts';
 import { nodeDirsIn } from '../../data-directory/last-start.ts';
 import type { DiskContext } from '../migration.ts';
 import { upcasting } from '../upcast.ts';
@@ -44,7 +44,7 @@ async function upgrade(
     events = appended.value.firstSequence;
   }
   const current = upcasting(journal, dir);
-  const reporting: JournalReading = {
+  const reporting: JournalReader = {
     read: current.read,
     follow: (prefix, afterSequence, limit) => {
       progress(`${dir}: ${afterSequence} of ${events} events`);

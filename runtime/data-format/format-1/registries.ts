@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { type Result, success } from '../../../contracts/index.ts';
 import {
   folderPackageStore,
-  type HeldSkill,
-  merged,
+  mergeStoredSkills,
   type PackageStore,
+  type StoredSkill,
 } from '../../../skills/index.ts';
 import { format1NodesIn, namesIn, ORIGINALS, OWN_NAMES_FILE } from './layout.ts';
 
@@ -20,7 +20,7 @@ interface Registry {
 }
 
 export interface MergedRegistries {
-  readonly packages: readonly HeldSkill[];
+  readonly packages: readonly StoredSkill[];
   /** Packages whose name and version another node has with different content. */
   readonly conflicts: readonly { readonly skill: string; readonly file: string }[];
 }
@@ -40,7 +40,7 @@ export async function readRegistries(
   target: string,
   dataDir: string,
 ): Promise<Result<MergedRegistries>> {
-  const found: { readonly held: HeldSkill; readonly original: string }[] = [];
+  const found: { readonly held: StoredSkill; readonly original: string }[] = [];
   const all = registriesIn(dataDir);
   const moved = all.map(({ original }) => ({
     folder: join(dataDir, ORIGINALS, original),
@@ -58,13 +58,13 @@ export async function readRegistries(
     for (const held of loaded.value) found.push({ held, original });
   }
   const rank = ({ held }: (typeof found)[number]): number => (held.published ? 0 : 1);
-  const packages = new Map<string, HeldSkill>();
+  const packages = new Map<string, StoredSkill>();
   const conflicts: { skill: string; file: string }[] = [];
   for (const { held, original } of found.sort((a, b) => rank(a) - rank(b))) {
     const skill = `${held.skill.manifest.name}@${held.skill.manifest.version}`;
     const known = packages.get(skill) ?? held;
     if (known.skill.contentHash === held.skill.contentHash)
-      packages.set(skill, merged(held, known));
+      packages.set(skill, mergeStoredSkills(held, known));
     else conflicts.push({ skill, file: join(ORIGINALS, original, `${skill}.json`) });
   }
   return success({ packages: [...packages.values()], conflicts });
@@ -89,7 +89,7 @@ export function readOwnNames(skillsFolder: string): readonly string[] {
 }
 
 /** The names that keep meaning the user's skill, even if a later release has a built-in skill of that name. */
-export const namesOwnedBy = (packages: readonly HeldSkill[]): readonly string[] =>
+export const namesOwnedBy = (packages: readonly StoredSkill[]): readonly string[] =>
   [...new Set(packages.map(({ skill }) => skill.manifest.name))]
     .filter((name) => !BUILT_INS.includes(name))
     .sort();

@@ -7,7 +7,7 @@ import { ContentStore } from '../../../features/blob-store/content-store.ts';
 import { Retention } from '../../../runs/history/retention.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import { ValueMover } from '../../../runs/history/value-mover.ts';
-import { Contents, loadValue, memoryJournal, textIn } from '../../../store/index.ts';
+import { Contents, loadValue, memoryJournal, readContentText } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { recordingLog } from '../../support/systems.ts';
 
@@ -97,7 +97,7 @@ function world() {
     await keeper.tidy();
   };
   const isHere = async ({ hash }: { hash: string }) =>
-    valueIn(await textIn(hash, disk)) !== undefined;
+    valueIn(await readContentText(hash, disk)) !== undefined;
   const values = () => [...objects.keys()].filter((name) => name.startsWith('values/'));
   return {
     ...first,

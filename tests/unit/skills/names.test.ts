@@ -33,7 +33,7 @@ describe('the name of a published skill', () => {
       ok: true,
     });
     const stolen = signedPackage(mallory, 'vault', '2.0.0', 'export default () => "stolen";');
-    for (const taken of [await registry.publish(stolen), await registry.take(stolen)])
+    for (const taken of [await registry.publish(stolen), await registry.importPublished(stolen)])
       expect(taken).toMatchObject({
         error: { code: 'VERSION_REFUSED', message: expect.stringContaining('belongs to ada') },
       });

@@ -111,7 +111,7 @@ describe('nodes with one index', () => {
       { name: 'a', version: '1.0.0', reason: expect.stringContaining('does not have the hash') },
     ]);
     valueIn(await objects.put(file, bytes));
-    node.replica.reconsider();
+    node.replica.reconcileAll();
     await node.settle();
     expect([node.held(), node.replica.refused()]).toEqual([['a@1.0.0'], []]);
   });
@@ -150,7 +150,7 @@ describe('nodes with one index', () => {
     await two.settle();
     expect(two.held()).toEqual([]);
     trust.signers = annCounts().signers;
-    two.replica.reconsider();
+    two.replica.reconcileAll();
     await two.settle();
     expect([two.held(), two.replica.refused()]).toEqual([['a@1.0.0'], []]);
   });

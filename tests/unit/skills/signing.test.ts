@@ -13,7 +13,6 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { realTimers } from '../../../host/index.ts';
 import {
-  judgeSignatures,
   makeSignerKey,
   packageOf,
   readSignerKey,
@@ -21,6 +20,7 @@ import {
   type SignedPackage,
   signPackage,
   TrustFile,
+  verifySignatures,
 } from '../../../skills/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import {
@@ -39,7 +39,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const [ada, eve] = [signerKey(1), signerKey(2)];
 const NOW_MS = Date.parse('2026-06-01T00:00:00Z');
 const judge = (signed: SignedPackage, ...lines: readonly string[]) =>
-  judgeSignatures(
+  verifySignatures(
     signed,
     valueIn(readTrustedSigners(signersFile(...lines), 'x.yaml')).signers,
     NOW_MS,

@@ -2,7 +2,11 @@ import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, type Journal } from '../../../contracts/index.ts';
 import { memoryJournal } from '../../../store/index.ts';
-import { damageIn, settleDamage, watchJournal } from '../../../store/journal/journal-health.ts';
+import {
+  resolveDamage,
+  unresolvedDamage,
+  watchJournal,
+} from '../../../store/journal/journal-health.ts';
 
 it('a journal that took nothing is tried again by itself, and says from when to when nothing was written', async () => {
   const time = simulatedTime();
@@ -26,9 +30,9 @@ it('a journal that took nothing is tried again by itself, and says from when to 
 
 it('remembers what a journal has lost until that is seen to, over restarts too', async () => {
   const journal = memoryJournal(simulatedTime());
-  expect(await damageIn(journal)).toBeUndefined();
-  expect(await damageIn(journal, 'its end is gone')).toBe('its end is gone');
-  expect(await damageIn(journal)).toBe('its end is gone');
-  await settleDamage(journal);
-  expect(await damageIn(journal)).toBeUndefined();
+  expect(await unresolvedDamage(journal)).toBeUndefined();
+  expect(await unresolvedDamage(journal, 'its end is gone')).toBe('its end is gone');
+  expect(await unresolvedDamage(journal)).toBe('its end is gone');
+  await resolveDamage(journal);
+  expect(await unresolvedDamage(journal)).toBeUndefined();
 });
