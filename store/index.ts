@@ -14,7 +14,7 @@ export {
   type StoredValue,
   valuesIn,
 } from './content/contents.ts';
-export { OffloadedValues } from './content/moved-values.ts';
+export { OffloadedValues } from './content/offloaded-values.ts';
 export {
   type Inspection,
   inspectJournal,

@@ -12,7 +12,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import { readOffloadedText, type ValueSource } from './moved-values.ts';
+import { readOffloadedText, type ValueSource } from './offloaded-values.ts';
 
 /** An inline value, or a reference to a value stored under its hash. */
 export type StoredValue =
