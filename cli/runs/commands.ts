@@ -5,7 +5,7 @@ import type { ReceiptOptions, VerifyOptions } from '../../features/receipts/comm
 import { add, does } from '../shared/command.ts';
 import { oneLabel, timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
-import type { FailuresOptions } from './failures.ts';
+import type { FailuresOptions } from '../troubleshoot/failures.ts';
 import type { ForkOptions, ReplayRunOptions } from './replay.ts';
 import type { RunAction, RunActionOptions, RunsOptions } from './runs.ts';
 import type { SimulateOptions } from './simulate.ts';
@@ -111,7 +111,7 @@ export function addSimulation(program: Command): void {
 }
 
 export function addFailures(program: Command): void {
-  const commands = () => import('./failures.ts');
+  const commands = () => import('../troubleshoot/failures.ts');
   add(program, 'failures', 'Group recent run failures by cause')
     .option(
       '--since <time>',
