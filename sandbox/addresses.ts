@@ -1,7 +1,8 @@
 /**
- * Which addresses egress may dial. Numeric, by prefix: names, radixes and spellings are the URL parser's affair and are
- * gone by now. IPv6 is judged by what is global unicast (2000::/3) less the ranges in it that lead elsewhere, so mapped,
- * translated and unique local forms are out without being listed.
+ * Decides which IP addresses egress may connect to. Checks are numeric and by prefix; the URL
+ * parser has already normalized names, radixes and spellings. An IPv6 address must be global
+ * unicast (2000::/3) and outside the ranges in it that route elsewhere, which excludes mapped,
+ * translated and unique local addresses without listing them.
  */
 import { BlockList, isIP } from 'node:net';
 
@@ -14,7 +15,9 @@ const list = (ranges: readonly string[]): BlockList => {
   return blocks;
 };
 
-/** Never dialled, whatever is granted: metadata services, link-local, multicast, reserved. */
+/**
+ * Blocked regardless of grants: metadata services and link-local, multicast and reserved ranges.
+ */
 const NEVER = list([
   '0.0.0.0/8',
   '100.100.100.200/32',
@@ -37,7 +40,7 @@ const NEVER = list([
   'fd20:ce::/32',
 ]);
 
-/** Dialled only for a grant that says `privateAddresses`. */
+/** Allowed only by a grant that sets `privateAddresses`. */
 const PRIVATE = list([
   '10.0.0.0/8',
   '100.64.0.0/10',
@@ -50,20 +53,21 @@ const PRIVATE = list([
 
 const GLOBAL_V6 = list(['2000::/3']);
 
-/** @returns why `address` must not be dialled, or undefined */
+/** Returns the reason why connecting to `address` is forbidden, or undefined if it is allowed. */
 export function addressRefusal(
   address: string,
   options: { readonly privateAddresses: boolean },
 ): string | undefined {
   const version = isIP(address);
-  if (version === 0 || address.includes('%')) return `${address} is no plain IP address`;
+  if (version === 0 || address.includes('%')) return `${address} is not a plain IP address`;
   const family = version === 6 ? 'ipv6' : 'ipv4';
   if (NEVER.check(address, family)) return `${address} is a reserved address`;
   if (PRIVATE.check(address, family)) {
     return options.privateAddresses
       ? undefined
-      : `${address} is a private address, and the grant does not say privateAddresses: true`;
+      : `${address} is a private address, and the grant does not set privateAddresses: true`;
   }
-  if (version === 6 && !GLOBAL_V6.check(address, 'ipv6')) return `${address} is no global address`;
+  if (version === 6 && !GLOBAL_V6.check(address, 'ipv6'))
+    return `${address} is not a global address`;
   return undefined;
 }

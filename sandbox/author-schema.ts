@@ -1,6 +1,10 @@
 /**
- * Checks a value against a JSON Schema that a skill's author wrote. Runs in the host process only: a pattern in the schema
- * can be as hostile as any code, so its time is the host's, and the node's watchdog ends it. Interpreted, never compiled.
+ * Validates a value against a JSON Schema written by a skill's author. This runs only in the host
+ * process, where the node's watchdog can kill it, because a pattern in a schema can be as hostile
+ * as code. Schemas are interpreted, never compiled.
+ *
+ * A replay recomputes `found` and `expected` and compares them with the event history, so their
+ * wording must not change.
  */
 import { Check, Errors } from 'typebox/schema';
 
@@ -25,10 +29,14 @@ export function checkAuthorSchema(schema: unknown, value: unknown): SchemaVerdic
   }
 }
 
-/** The deepest place that differs says most: `/items/3/price` rather than "does not match anyOf" at the top. */
+/**
+ * Reports the deepest mismatch: `/items/3/price` is more useful than "does not match anyOf" at the
+ * root.
+ */
 function firstFault(schema: unknown, value: unknown): SchemaFault {
   const [, errors] = Errors(schema as never, value);
-  // That a field is unknown is told once more as "schema is false", and explains why another one is missing.
+  // An unknown field is reported a second time as "schema is false". It ranks first because it
+  // often explains a missing field.
   const telling = errors.filter(({ keyword }) => keyword !== 'boolean');
   const weight = ({ instancePath, keyword }: (typeof errors)[number]): number =>
     levels(instancePath) + (keyword === 'additionalProperties' ? 0.5 : 0);

@@ -1,4 +1,7 @@
-/** The arithmetic of a sandbox's bounds: memory classes, the process's data limit, frame sizes and the watchdog's deadline. */
+/**
+ * Derives a sandbox's limits: memory classes, the process data limit, frame sizes and watchdog
+ * timeouts.
+ */
 import { LIMITS, type ResourceContract } from '../contracts/index.ts';
 import { ARGUMENT_BOUNDS } from './host-frames.ts';
 import type { JsonBounds } from './json-measure.ts';
@@ -8,8 +11,9 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /**
- * Memory classes: a process is started for one and serves contracts up to it, since its data limit is set at its start.
- * Only the first, which covers the default contract, is kept warm. The last covers the most that a manifest may ask for.
+ * A host process is started for one memory class, because its data limit is fixed at start, and
+ * serves contracts up to that size. Only the first class, which covers the default contract, is
+ * kept warm. The last covers the largest valid manifest.
  */
 const LARGEST_CLASS_MIB = LIMITS.skillMemoryMiBMax + 256;
 export const MEMORY_CLASSES_MIB = [64, 256, LARGEST_CLASS_MIB] as const;
@@ -24,50 +28,66 @@ export function memoryClassOf(resources: ResourceContract): number {
  * the skill's, and RLIMIT_DATA counts both though neither is touched. Measured 1,129 MiB on Node 26 with isolated-vm 7.
  */
 const HOST_DATA_MIB = 1_136;
-/** What a skill may take beyond its contract before the kernel says no: twice its heap for the collector, in-flight copies. */
+/**
+ * Headroom above the contract before the kernel refuses memory: twice the heap for the garbage
+ * collector, plus in-flight copies.
+ */
 const DATA_SLACK_MIB = 128;
 
-/** Value of `prlimit --data`, in bytes: 64 MiB of contract give 1,328 MiB, of which 192 can be used. */
+/**
+ * Returns the value for `prlimit --data`. A 64 MiB contract gives 1,328 MiB, of which 192 MiB are
+ * usable.
+ */
 export const dataLimitBytes = (memoryClassMiB: number): number =>
   (HOST_DATA_MIB + DATA_SLACK_MIB + memoryClassMiB) * MIB;
 
 /**
- * The bound of a memory cgroup: an idle host holds about 80 MiB, of which the kernel counts what is its own. Above what
- * `prlimit --data` lets it use, which V8 survives with an error; this bound is met with SIGKILL.
+ * Headroom in the memory cgroup. An idle host holds about 80 MiB, of which the kernel charges its
+ * own share. The cgroup limit is set above the `prlimit --data` limit, because V8 survives that one
+ * with an error while this one causes SIGKILL.
  */
 const CGROUP_SLACK_MIB = 288;
 export const cgroupLimitBytes = (memoryClassMiB: number): number =>
   (CGROUP_SLACK_MIB + memoryClassMiB) * MIB;
 
-/** After this much more the node no longer waits for the host to report a limit itself. */
+/** How long past a limit the node waits for the host to report the limit itself. */
 const WATCHDOG_GRACE_MS = 100;
 
-/** Parsing and checking inputs and outputs, beside what the skill itself does: a modest processor does 20 MiB a second. */
+/** The assumed rate of parsing and validating inputs and outputs: 20 MiB/s on a modest CPU. */
 const DATA_BYTES_A_MS = 20 * KIB;
 
-/** Compiling a module and running its top level: a skill with large libraries takes longer for that than for its calls. */
+/**
+ * The assumed rate of compiling a module and running its top level. With large libraries this takes
+ * longer than a call.
+ */
 const MODULE_BYTES_A_MS = 2 * KIB;
-/** Processor time that the first call in a host has beyond its contract. */
+/** Returns the extra CPU time that the first call in a host gets for loading the module. */
 export const loadMsOf = (source: string): number => Math.floor(source.length / MODULE_BYTES_A_MS);
 
-/** What a host may take that always has a processor: while calls of its skill are unanswered, and in all other time. */
+/**
+ * Returns the watchdog timeouts for a host that is never starved of CPU: one for time with host
+ * calls in flight, one for all other time.
+ */
 export function patienceOf({ cpuMs, wallMs, inputBytes, outputBytes }: ResourceContract) {
   const dataMs = (inputBytes + outputBytes) / DATA_BYTES_A_MS;
   const withoutMs = cpuMs + dataMs + WATCHDOG_GRACE_MS;
   return { withoutMs, withCallsMs: withoutMs + wallMs };
 }
 
-/** One log line costs its text and this much: many empty lines are a flood too. The guest counts the same. */
+/**
+ * Each log line is charged this much on top of its text, so empty lines cannot flood the log. The
+ * guest charges the same.
+ */
 export const LOG_LINE_BYTES = 32;
 
 export interface FrameBudget {
   readonly bytes: number;
   readonly data: JsonBounds;
-  /** Calls, waits for their answers, log lines and the last word, together. */
+  /** The total number of call, wait, log and done frames. */
   readonly frames: number;
 }
 
-/** What a host may say while it is idle: `ready`. */
+/** An idle host may send only its `ready` frame. */
 export const IDLE_FRAMES: FrameBudget = {
   bytes: 4 * KIB,
   data: { depth: 2, nodes: 64 },

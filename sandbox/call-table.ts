@@ -1,6 +1,7 @@
 /**
- * Every call that `ctx` offers, by capability: how many arguments it takes at least and at most. The guest's `ctx`, the frames of a
- * host process and the test kit are made from this table; the bodies are in `capabilities/`, one file each.
+ * Every call that `ctx` offers, by capability, with its minimum and maximum argument count. The
+ * guest's `ctx`, the frame schemas and the test kit are derived from this table. Each capability is
+ * implemented in its own file in this folder.
  */
 export const CALLS = {
   http: { request: [1, 1] },
@@ -21,11 +22,11 @@ export const CALLS = {
   memory: { remember: [1, 1], recall: [1, 1], forget: [1, 1] },
   random: { bytes: [1, 1] },
   clock: { now: [0, 0] },
-  /** Lines are posted, never answered: `ctx.log` is no call. */
+  /** `ctx.log` has no host calls: log lines are sent one way. */
   log: {},
 } as const;
 
-/** What a skill may be allowed beside computing. */
+/** A capability that a skill can be granted. */
 export type CapabilityName = keyof typeof CALLS;
 type CallOf<C extends CapabilityName> = C extends CapabilityName
   ? `${C}.${keyof (typeof CALLS)[C] & string}`
@@ -34,16 +35,16 @@ type CallOf<C extends CapabilityName> = C extends CapabilityName
 export type CallName = CallOf<CapabilityName>;
 
 export const CAPABILITY_NAMES = Object.keys(CALLS) as readonly CapabilityName[];
-/** Every host call: `kv.get`, `http.request`. */
+/** The names of all host calls, such as `kv.get` and `http.request`. */
 export const CALL_NAMES = Object.entries(CALLS).flatMap(([capability, calls]) =>
   Object.keys(calls).map((call) => `${capability}.${call}`),
 ) as readonly CallName[];
 /**
- * The one call that is no capability: to wait takes nothing from anybody. Timers inside the wall share it, and a run does not wait for theirs once the skill
- * has returned.
+ * The only host call that needs no capability, because waiting affects nothing. Timers in the
+ * sandbox use it. A run does not wait for pending timers once the skill has returned.
  */
 export const WAIT = 'timer.wait';
-/** The most that any call takes. */
+/** The largest argument count of any call. */
 export const CALL_ARGUMENTS_MAX = 5;
 
 export const capabilityOf = (call: string): string => call.split('.', 1)[0] ?? '';

@@ -1,6 +1,7 @@
 /**
- * Capabilities: what a skill may do besides compute. The engine denies by default: a call is served only when the manifest
- * asked for the capability, the operator's policy granted it, and the node has a body for it.
+ * Checks host calls against grants and dispatches them to capabilities. The default is to deny: a
+ * call is served only if the manifest requests the capability, the operator's policy grants it and
+ * the node has a backend for it.
  */
 import {
   type Capabilities,
@@ -11,17 +12,13 @@ import {
   type Result,
 } from '../contracts/index.ts';
 import { CALLS, CAPABILITY_NAMES, type CapabilityName, capabilityOf } from './call-table.ts';
-import type {
-  Capability,
-  CapabilityAction,
-  CapabilityCall,
-  HostEffects,
-} from './capabilities/capability.ts';
+import type { HostEffects } from './capabilities/backends.ts';
+import type { Capability, CapabilityAction, CapabilityCall } from './capabilities/capability.ts';
 import { CAPABILITIES } from './capabilities/table.ts';
 
 export type { CapabilityCall, HostEffects };
 
-/** Manifest asks ∩ policy grants, capability by capability. */
+/** Intersects the manifest's requests with the policy's grants, per capability. */
 export function effectiveGrants(
   asked: Capabilities | undefined,
   policy: CapabilityGrants,
@@ -34,8 +31,9 @@ export function effectiveGrants(
 }
 
 /**
- * What the manifest asks for, where it is left to the policy alone, which then decides about each call. Hosts may be `*` there: the one that the policy
- * permits. Secrets are had by grant only.
+ * Turns the manifest's requests into grants, for use when the policy alone decides each call. A
+ * host may be `*`, which stands for whichever host the policy permits. Secrets always need an
+ * explicit grant.
  */
 export function askedGrants(asked: Capabilities = {}): CapabilityGrants {
   const { http, log, secret: _, ...others } = asked;
@@ -48,7 +46,7 @@ export function askedGrants(asked: Capabilities = {}): CapabilityGrants {
   };
 }
 
-/** What a refusal says where nobody says more. */
+/** The default reason for a denial. */
 export const NOT_GRANTED = 'it was not granted';
 
 const rowOf = (call: string): Capability | undefined => {
@@ -58,14 +56,17 @@ const rowOf = (call: string): Capability | undefined => {
     : undefined;
 };
 
-/** What a call would touch; undefined for a call that there is not. Never throws. */
+/**
+ * Returns the resource that a call would access, or undefined for an unknown call. Never throws.
+ */
 export const actionOf = (
   call: Pick<CapabilityCall, 'name' | 'args'>,
 ): CapabilityAction | undefined => rowOf(call.name)?.actionOf(call);
 
 /**
- * Why a call cannot be served here, whoever permits it; without `effects`, on any node. It asks nobody and changes nothing.
- * Failures: CAPABILITY_DENIED, HOST_CALL_INVALID, EGRESS_REFUSED.
+ * Returns why a call cannot be served on this node regardless of policy; without `effects`, on any
+ * node. It has no side effects. The failure is CAPABILITY_DENIED, HOST_CALL_INVALID or
+ * EGRESS_REFUSED.
  */
 export function refuseCall(
   { name, args }: Pick<CapabilityCall, 'name' | 'args'>,
@@ -81,11 +82,11 @@ export function refuseCall(
   if (!grant) return denied(NOT_GRANTED);
   if (effects && !effects[known]) return denied(`this node has no ${row.lacks}`);
   if (!Object.hasOwn(CALLS[known], name.slice(capability.length + 1)))
-    return failure('HOST_CALL_INVALID', { capability, reason: `there is no ${name}` });
+    return failure('HOST_CALL_INVALID', { capability, reason: `the call ${name} does not exist` });
   return row.refuse({ name, args }, grant as never, grants);
 }
 
-/** Serves one host call. Never rejects; every refusal has a code. */
+/** Serves one host call. Never rejects; every refusal has an error code. */
 export async function serveCall(
   call: CapabilityCall,
   grants: CapabilityGrants,
@@ -93,7 +94,7 @@ export async function serveCall(
 ): Promise<Result<Json>> {
   const refused = refuseCall(call, grants, effects);
   if (refused) return refused;
-  // The policy took its time, and the run ended meanwhile.
+  // The run ended while the policy was deciding.
   if (call.signal.aborted) return failure('RUN_CANCELLED', { reason: 'the run has ended' });
   const name = capabilityOf(call.name) as CapabilityName;
   const { serve } = CAPABILITIES[name] as Capability;

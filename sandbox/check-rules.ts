@@ -1,11 +1,14 @@
-/** Holds a value to the rules of a run, in the host process: it loads nothing of the node. */
+/**
+ * Validates a run's input and output against its schema rules. It runs in the host process, so it
+ * imports no node code.
+ */
 
 import type { Json } from '../contracts/index.ts';
 import { checkAuthorSchema, type SchemaVerdict } from './author-schema.ts';
 import type { Ending, RunFrame } from './host-frames.ts';
 import type { SchemaRule } from './run-rules.ts';
 
-/** @returns the first verdict that is not `fits` */
+/** Returns the first verdict other than `fits`, if there is one. */
 export function checkRules(rules: readonly SchemaRule[], value: unknown): SchemaVerdict {
   for (const { at, pointer, schema } of rules) {
     const part = at.reduce((whole, key) => Reflect.get(Object(whole), key), value);
@@ -17,7 +20,7 @@ export function checkRules(rules: readonly SchemaRule[], value: unknown): Schema
   return { kind: 'fits' };
 }
 
-/** How a run ends whose input does not fit; undefined: it may begin. */
+/** Returns the ending for invalid input, or undefined if the run may start. */
 export function judgeInput({
   rules,
   input,
@@ -28,7 +31,7 @@ export function judgeInput({
   return { kind: 'refused', reason: `the input schema: ${verdict.reason}` };
 }
 
-/** How a run ends that made this, as JSON. */
+/** Returns the ending of a run that produced this JSON output. */
 export function judgeOutput(
   { rules, resources }: Pick<RunFrame, 'rules' | 'resources'>,
   json: string,

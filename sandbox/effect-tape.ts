@@ -1,7 +1,7 @@
 /**
- * The effect tape: every host call of a run with its answer, in the order the answers were delivered, beside the seed and
- * the clock's start. Given the same input and tape, a run sees the same world and gives the same bytes: the guest is one
- * thread that moves only when it is entered, so the order of answers fixes everything else.
+ * The effect log of a run: its random seed, its start time, and every host call with its answer, in
+ * delivery order. The same input and effect log produce the same output bytes. The guest is
+ * single-threaded and runs only when entered, so the order of answers determines everything else.
  */
 
 import { canonicalJson, type Json, type SkeinError } from '../contracts/index.ts';
@@ -11,19 +11,21 @@ export type EffectAnswer =
   | { readonly ok: true; readonly value: Json }
   | { readonly ok: false; readonly error: SkeinError };
 
-/** One answer from outside. */
+/** One recorded host call and its answer. */
 export interface TapedEffect {
-  /** From 1, in the order the skill called. */
+  /** The call's position in the order of calls, starting at 1. */
   readonly seq: number;
   readonly name: string;
   readonly args: readonly Json[];
-  /** Absent when the run ended before the answer came; it never comes in a replay either. */
+  /**
+   * Absent if the run ended before the answer arrived. A replay then does not deliver one either.
+   */
   readonly answer?: EffectAnswer;
-  /** The guest's clock once the answer was delivered. */
+  /** The guest's virtual time after the answer was delivered. */
   readonly atMs?: number;
 }
 
-/** All that a run was told from outside: with it the run can be done again, byte for byte. */
+/** The effect log: all external input of a run, which is enough to re-execute it byte for byte. */
 export interface EffectTape {
   readonly seed: string;
   readonly startWallMs: number;
@@ -51,12 +53,12 @@ export class TapeRecorder {
     this.#answered.push({ seq, name: call.name, args: call.args, answer, atMs });
   }
 
-  /** In the order in which they came. */
+  /** The answered calls, in delivery order. */
   get answers(): readonly TapedEffect[] {
     return this.#answered;
   }
 
-  /** Whether the run has made this very call. */
+  /** Whether this exact call has already been recorded. */
   knows(call: HostCall): boolean {
     const made = this.#open.get(call.seq) ?? this.#answered.find(({ seq }) => seq === call.seq);
     return made !== undefined && textOf(made) === textOf(call);
@@ -85,7 +87,7 @@ export interface DueAnswer {
   readonly atMs: number;
 }
 
-/** Answers a run's calls from a tape, and notices the first call that differs. */
+/** Answers a run's calls from an effect log and detects the first call that diverges. */
 export class TapePlayer {
   readonly #effects: ReadonlyMap<number, TapedEffect>;
   readonly #answers: readonly TapedEffect[];
@@ -97,7 +99,7 @@ export class TapePlayer {
     this.#answers = tape.effects.filter((effect) => effect.answer !== undefined);
   }
 
-  /** @returns the answers that are due now, in the tape's order, or where the run left the tape */
+  /** Returns the answers that are now due, in recorded order, or the point of divergence. */
   call(call: HostCall): readonly DueAnswer[] | Divergence {
     const taped = this.#effects.get(call.seq);
     if (!taped || textOf(taped) !== textOf(call)) {
@@ -108,7 +110,7 @@ export class TapePlayer {
     return this.#due();
   }
 
-  /** @returns the first taped call that the run, now settled, never made */
+  /** Returns the first recorded call that the finished run did not make. */
   missing(): Divergence | undefined {
     for (const effect of this.#effects.values()) {
       if (this.#called.has(effect.seq)) continue;
@@ -132,5 +134,5 @@ type Called = Pick<HostCall, 'name' | 'args'>;
 
 const textOf = ({ name, args }: Called): string => `${name} ${canonicalJson(args)}`;
 
-/** Of arguments that a skill chose, what a person can read. */
+/** Formats a call, whose arguments the skill controls, for safe display. */
 const shown = (call: Called): string => printable(textOf(call), 300);

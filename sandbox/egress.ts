@@ -1,7 +1,8 @@
 /**
- * Egress: the decision whether a request may leave the node, before any byte or DNS query does. The URL is parsed once, by
- * the URL standard; host and port must be those of a grant, exactly; the name is resolved once, every address is checked,
- * and the address that was checked is the one that is dialled. A redirect is another request, checked as the first was.
+ * Decides whether a request may leave the node, before any byte or DNS query is sent. The URL is
+ * parsed once, by the URL standard, and its host and port must match a grant exactly. The name is
+ * resolved once, every address is checked, and the connection goes to a checked address. Each
+ * redirect is checked as a new request.
  */
 import { isIP } from 'node:net';
 import {
@@ -19,10 +20,10 @@ export type HttpGrant = NonNullable<CapabilityGrants['http']>;
 
 export interface Destination {
   readonly url: URL;
-  /** Without brackets. */
+  /** An IPv6 address has no brackets here. */
   readonly hostname: string;
   readonly port: number;
-  /** The one address that was checked. */
+  /** The checked address to connect to. */
   readonly address: string;
 }
 
@@ -31,14 +32,17 @@ export type Resolve = (hostname: string) => Promise<readonly string[]>;
 const NOT_GRANTED_HOST = ' is not granted';
 const URL_LENGTH_MAX = 8_192;
 export const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443 };
-/** Characters that parsers disagree about: blanks and controls, backslash, anything beyond ASCII. */
+/**
+ * Characters that URL parsers disagree about: whitespace, control characters, backslash and
+ * non-ASCII.
+ */
 const AMBIGUOUS = /[^\u0021-\u005b\u005d-\u007e]/;
 export const isAmbiguous = (text: string): boolean => AMBIGUOUS.test(text);
 
 const refused = (url: string, reason: string): Failure =>
   failure('EGRESS_REFUSED', { url: url.slice(0, 200), reason });
 
-/** Why no request may go there, as far as the URL alone tells. */
+/** Returns the refusal that follows from the URL alone, without a DNS query. */
 export function refuseUrl(text: string, grant: HttpGrant): Failure | undefined {
   const target = parseTarget(text, grant.hosts);
   if (typeof target === 'string') return refused(text, target);
@@ -65,8 +69,8 @@ export async function checkEgress(
     return failure('EGRESS_FAILED', { url: url.href, reason: `${hostname} cannot be resolved` });
   }
   for (const address of addresses) {
-    // Where the names of a network lead is nothing for a skill to learn.
-    const told = address === hostname ? address : `what ${hostname} leads to`;
+    // A skill must not learn which addresses internal names resolve to.
+    const told = address === hostname ? address : `the address of ${hostname}`;
     const reason = refusalOf(address, grant)?.replace(address, told);
     if (reason !== undefined) return refused(text, reason);
   }
@@ -77,18 +81,18 @@ export async function checkEgress(
   return success({ url, hostname, port, address });
 }
 
-/** @returns the target, or why there is none. Asks nobody. */
+/** Returns the target, or the reason why it is refused. Performs no I/O. */
 function parseTarget(
   text: string,
   hosts: readonly string[],
 ): Omit<Destination, 'address'> | string {
   if (text.length > URL_LENGTH_MAX) return `the URL is longer than ${URL_LENGTH_MAX} characters`;
-  if (isAmbiguous(text)) return 'the URL has characters that must be percent-encoded';
-  if (!URL.canParse(text)) return 'it is not a URL';
+  if (isAmbiguous(text)) return 'the URL contains characters that must be percent-encoded';
+  if (!URL.canParse(text)) return 'the URL is not valid';
   const url = new URL(text);
   const defaultPort = DEFAULT_PORTS[url.protocol];
   if (defaultPort === undefined) return 'only http and https may be used';
-  if (url.username || url.password) return 'a URL may not carry credentials';
+  if (url.username || url.password) return 'the URL must not contain credentials';
   const port = url.port === '' ? defaultPort : Number(url.port);
   const granted = hosts.some(
     (host) => grantedTarget(host, url.protocol) === `${url.hostname}:${port}`,
@@ -97,20 +101,25 @@ function parseTarget(
   return { url, hostname: url.hostname.replace(/^\[|\]$/g, ''), port };
 }
 
-/** A granted `host` means the scheme's own port, `host:port` exactly that port. */
+/**
+ * Returns a granted host as `host:port`. A grant without a port means the scheme's default port.
+ */
 export function grantedTarget(host: string, protocol: string): string | undefined {
   if (/[/?#@\\\s]/.test(host) || !URL.canParse(`${protocol}//${host}`)) return undefined;
   const { hostname, port } = new URL(`${protocol}//${host}`);
   return `${hostname}:${port === '' ? DEFAULT_PORTS[protocol] : port}`;
 }
 
-/** A host that is not granted is missing in `skill.json`, or with whoever runs the skill: that is told to its author. */
+/**
+ * Extends a refusal to tell the author whether the host is missing from `skill.json` or from the
+ * grant.
+ */
 export function withWhoLacksIt(refused: Failure, { capabilities }: SkillManifest): Failure {
   const { url, reason } = refused.error.details as ErrorDetails['EGRESS_REFUSED'];
   if (reason.startsWith('method '))
     return failure('EGRESS_REFUSED', {
       url,
-      reason: `${reason}: capabilities.http.methods of skill.json, and the grant, have to name it`,
+      reason: `${reason}: both the grant and capabilities.http.methods in skill.json must list it`,
     });
   if (!reason.endsWith(NOT_GRANTED_HOST) || !URL.canParse(url)) return refused;
   const target = reason.slice(0, -NOT_GRANTED_HOST.length);
@@ -118,9 +127,9 @@ export function withWhoLacksIt(refused: Failure, { capabilities }: SkillManifest
   const isAsked = hosts.some(
     (host) => host === '*' || grantedTarget(host, new URL(url).protocol) === target,
   );
-  const asked = `skill.json does not ask for it: capabilities.http.hosts has ${hosts.join(', ')}`;
+  const asked = `skill.json does not request it: capabilities.http.hosts lists ${hosts.join(', ')}`;
   const why = isAsked
-    ? 'skill.json asks for it, and whoever runs the skill does not grant it: `grants.http.hosts` of the plan has to name it'
+    ? 'skill.json requests it, but the caller does not grant it: add it to `grants.http.hosts` in the plan'
     : asked;
   return failure('EGRESS_REFUSED', { url, reason: `${reason}; ${why}` });
 }

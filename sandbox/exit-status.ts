@@ -1,15 +1,20 @@
-/** Exit codes above 128: a program around the one that died (bubblewrap, a shell) says so which signal ended it. */
+/**
+ * Decodes exit codes above 128, by which a wrapper such as bubblewrap or a shell reports the signal
+ * that killed its child.
+ */
 import { constants } from 'node:os';
 import type { ProcessExit } from '../contracts/index.ts';
 
-/** Of two names of one number the first is the usual one. */
+/** When two names share a number, the first is the common one and wins. */
 const SIGNALS = new Map(
   Object.entries(constants.signals)
     .reverse()
     .map(([name, number]) => [number, name]),
 );
 
-/** The exit with its signal, when its code stands for one: 137 is SIGKILL, 134 is SIGABRT. */
+/**
+ * Replaces an exit code with the signal that it encodes, if any: 137 is SIGKILL and 134 is SIGABRT.
+ */
 export function signalled(exit: ProcessExit): ProcessExit {
   const { exitCode, signal } = exit;
   const name = signal === null && exitCode !== null ? SIGNALS.get(exitCode - 128) : undefined;

@@ -1,11 +1,12 @@
 /**
- * Frames on the pipe between the node and a host process: four bytes of length (big endian), then that many bytes of JSON.
- * Both sides use this file. A length over the maximum is refused when its four bytes arrive, before anything is kept.
+ * Framing for the pipe between the node and a host process: a four-byte big-endian length, then
+ * that many bytes of JSON. Both sides use this file. An oversized length is refused as soon as the
+ * header arrives, before anything is buffered.
  */
 
 const HEADER_BYTES = 4;
 
-/** Puts the length before a text, for a pipe. */
+/** Encodes a JSON string as a length-prefixed frame. */
 export function encodeFrame(json: string): Uint8Array {
   const bytes = Buffer.byteLength(json);
   const frame = Buffer.allocUnsafe(HEADER_BYTES + bytes);
@@ -15,12 +16,14 @@ export function encodeFrame(json: string): Uint8Array {
 }
 
 export interface FrameReaderOptions {
-  /** Asked at each header, since the bound follows the contract of the running call. */
+  /** Called for each header, because the limit depends on the contract of the current call. */
   readonly maxBytes: () => number;
   readonly onFrame: (body: Uint8Array) => void;
 }
 
-/** Cuts a byte stream into frames, however the stream was chunked. Holds at most one frame of `maxBytes`. */
+/**
+ * Splits a byte stream into frames, however it is chunked. Buffers at most one frame of `maxBytes`.
+ */
 export class FrameReader {
   readonly #options: FrameReaderOptions;
   readonly #header = Buffer.alloc(HEADER_BYTES);
@@ -32,7 +35,10 @@ export class FrameReader {
     this.#options = options;
   }
 
-  /** @returns false when a frame announces more than `maxBytes`; the stream is then lost and must be closed. */
+  /**
+   * Returns false if a frame announces more than `maxBytes`. The stream is then unusable and must
+   * be closed.
+   */
   push(chunk: Uint8Array): boolean {
     for (let at = 0; at < chunk.length; ) {
       if (this.#headerBytes < HEADER_BYTES) {
@@ -40,7 +46,8 @@ export class FrameReader {
         if (this.#headerBytes < HEADER_BYTES) return true;
         const length = this.#header.readUInt32BE(0);
         if (length > this.#options.maxBytes()) return false;
-        // One buffer of the announced size: a frame that trickles in byte by byte costs no more than its bytes.
+        // A single preallocated buffer keeps a frame that arrives byte by byte from costing more
+        // than its size.
         this.#body = Buffer.allocUnsafe(length);
         this.#bodyBytes = 0;
       }

@@ -1,9 +1,10 @@
 /**
- * Guest code, as text: the module that stands between a run and the skill's module, for a skill and for an actor. It comes after
- * the skill's top level, which may have changed everything it uses: what that spoils is the skill's own turn, since the node
- * checks what comes out.
+ * Guest source text: the loader modules between a run and the module of a skill or actor. A loader
+ * runs after the skill's top level, which may have replaced anything it uses. That can only corrupt
+ * the skill's own turn, because the node validates the result.
  *
- * `load` gives what the run calls; undefined when the module has no such export, which `run` refuses.
+ * `load` returns the handler, or undefined if the module lacks the export, in which case `run`
+ * refuses it.
  */
 export const SKILL_LOADER = `
 import * as skill from 'skill';
@@ -11,7 +12,10 @@ export const load = () => skill.default;
 export const loaded = true;
 `;
 
-/** Defines `turnOf`: the turns of an exported `actor`, undefined of what is none. The author's kit runs the same text. */
+/**
+ * Defines `turnOf`, which returns the turn handler of an exported `actor`, or undefined for any
+ * other value. The test kit runs the same text.
+ */
 export const ACTOR_TURN = `
 const isObject = (value) => typeof value === 'object' && value !== null;
 const own = (object, name) => (Object.hasOwn(Object(object), name) ? object[name] : undefined);

@@ -1,8 +1,9 @@
 /**
- * Guest code, as text: notes when the memory limit refuses a buffer. V8 tells a skill so by a RangeError, which it may
- * catch and turn into a result: that result depends on a limit, and the run has to say so (`limitTouched`). Constructors
- * are wrapped by proxies that only watch `construct`; species and `from` lead back to them, other methods that allocate are
- * wrapped by name. An error that is not caught ends the run as what it is, a memory limit.
+ * Guest source text: records when the memory limit refuses a buffer. V8 throws a RangeError, which
+ * a skill can catch and turn into a result. That result depends on a limit, so the run must report
+ * `limitTouched`. Constructors are wrapped in proxies that only trap `construct`; species and
+ * `from` lead back to them, and other allocating methods are wrapped by name. If the error is not
+ * caught, the run fails with the memory limit.
  */
 export const GUEST_BUFFERS = `
 const { isError } = Error;

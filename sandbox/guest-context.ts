@@ -1,13 +1,15 @@
 /**
- * Guest code, as text: `ctx`, the calls through it, and the one settlement of a run. It shares a closure with the texts
- * before it; `$0` is the only way out, a callback that takes strings and returns nothing. It posts
+ * Guest source text: `ctx`, its host calls, and the settlement of a run. It shares a closure with
+ * the preceding parts of the prelude. The only way out is `$0`, a callback that takes strings and
+ * returns nothing. It posts:
  *
  *     call   name, arguments (JSON), sequence      log     line (JSON)
  *     value  output (JSON), limitTouched           failed  failure (JSON), limitTouched
- *     loaded (if that is asked for)                assembly (it has an instance or a memory of WebAssembly)
+ *     loaded (if requested)                        assembly (a WebAssembly instance or memory exists)
  *
- * The first settlement wins: from then on every call of `ctx` is refused here, and ignored by the host and the node.
- * Whatever is thrown leaves as bounded strings; a proxy or an object that is no Error is never looked into.
+ * The first settlement wins. After it, every `ctx` call is refused here and ignored by the host and
+ * the node. Thrown values leave as bounded strings; proxies and objects that are not Errors are
+ * never inspected.
  */
 import { CALLS, WAIT } from './call-table.ts';
 
@@ -33,7 +35,7 @@ let tokens = 0;
 let filledAtMs = 0;
 const pending = create(null);
 
-/* Errors of the host, as the skill sees them. */
+/* Host errors, as the skill sees them. */
 const hostError = (facts, message) => {
   const error = new ErrorClass(message);
   hide(error, 'name', 'HostError');
@@ -52,13 +54,13 @@ const refusalText = (thrown) => {
 };
 const overLimit = (code, capability, reason) => { limitTouched = true; return refused(code, capability, reason); };
 
-/* Calls that the node answers. Grants are the node's to check: what was not granted is denied there, and audited. */
+/* Host calls. The node checks grants, and denies and audits what is not granted. */
 const whyNot = (capability) => {
   if (settled) return refused('CAPABILITY_DENIED', capability, 'the run has ended');
   if (issued >= config.hostCalls) return overLimit('HOST_CALLS_EXCEEDED', capability, config.hostCalls + ' calls');
   if (issued - answered >= config.hostCallsInFlight)
     return overLimit('HOST_CALLS_EXCEEDED', capability, config.hostCallsInFlight + ' calls in flight');
-  /* The token bucket of call-rate.ts. */
+  /* This is the token bucket described in run/call-rate.ts. */
   const rate = config.hostCallsPerSecond;
   const refilled = tokens + ((nowMs - filledAtMs) * rate) / 1000;
   tokens = refilled < rate ? refilled : rate;
@@ -77,7 +79,7 @@ const call = (capability, name, args) => new PromiseClass((resolve, reject) => {
     no = overLimit('HOST_CALLS_EXCEEDED', capability, config.argumentCap.totalBytes + ' bytes of arguments');
   if (no !== null) return reject(no);
   argumentUnits += text.length;
-  /* Posted before it is counted: a stack that overflows here leaves no gap in the numbers. */
+  /* The call is posted before it is counted, so a stack overflow here leaves no gap in the sequence. */
   const seq = issued + 1;
   const waiting = { __proto__: null, resolve, reject };
   post('call', name, text, '' + seq);
@@ -85,7 +87,7 @@ const call = (capability, name, args) => new PromiseClass((resolve, reject) => {
   tokens--;
   pending[seq] = waiting;
 });
-/* For timers. What still waits when the skill has returned holds nobody up. */
+/* Timers. One that is still pending when the skill returns does not delay the result. */
 let waits = 0;
 const wait = (ms) => {
   const over = () => { waits--; };
@@ -94,7 +96,7 @@ const wait = (ms) => {
   apply(promiseThen, waiting, [over, over]);
   return waiting;
 };
-/* Calls as the table has them: [at least, at most] so many arguments; what was left out at the end is not sent. */
+/* Each call takes [min, max] arguments. Trailing undefined arguments are not sent. */
 const CALLS = ${JSON.stringify(CALLS)};
 const callOf = (capability, name) => {
   const least = CALLS[capability][name][0];
@@ -110,7 +112,7 @@ const callOf = (capability, name) => {
     return call(capability, whole, args);
   });
 };
-/* Redirects, when they are to be followed: the node writes each next request, and checks it like the first. */
+/* To follow a redirect, the node builds the next request and checks it like the first. */
 const ownValue = (object, key) => {
   const isObject = typeof object === 'object' && object !== null;
   const descriptor = isObject ? getOwnPropertyDescriptor(object, key) : undefined;
@@ -138,7 +140,7 @@ const deliver = (json) => {
     retryable: answer.retryable }, answer.message));
 };
 
-/* Log lines: posted, never answered. */
+/* Log lines are posted one way. */
 const LEVELS = ['debug', 'info', 'warn', 'error'];
 const log = (level, message, fields) => {
   if (settled) throw refused('CAPABILITY_DENIED', 'log', 'the run has ended');
@@ -168,13 +170,13 @@ const consoleLine = (level) => (...values) => {
   log(level, message);
 };
 
-/* What was thrown, as strings. */
+/* Thrown values are described as strings. */
 const dataAlong = (object, key) => {
   for (let up = object, hops = 0; up !== null && hops < 8; up = getPrototypeOf(up), hops++) {
     const descriptor = getOwnPropertyDescriptor(up, key);
     if (descriptor === undefined) continue;
     if (hasOwn(descriptor, 'value')) return descriptor.value;
-    /* Libraries have getters for messages. It is the skill's own code, still under its limits. */
+    /* Some libraries define message as a getter. It is skill code and still runs under the limits. */
     return descriptor.get === undefined ? undefined : apply(descriptor.get, object, []);
   }
   return undefined;
@@ -205,7 +207,7 @@ const statusIn = (thrown) => {
     return typeof status === 'number' && status >= 100 && status < 600 && status % 1 === 0 ? status : undefined;
   } catch { return undefined; }
 };
-/* As the author says, or by the status that clients of HTTP put into their errors. */
+/* An error is retryable if it says so or carries HTTP status 429 or 5xx. */
 const mayPass = (thrown) => {
   try {
     const status = dataAlong(thrown, 'status');
@@ -217,7 +219,7 @@ const failureOf = (thrown) => {
   return apply(weakGet, hostErrors, [thrown]) || describe(thrown);
 };
 
-/* The run. It is over when nothing of it is under way any longer: calls that the skill did not wait for are its calls too. */
+/* The run ends once nothing is in flight, including calls that the skill did not await. */
 let ended = null;
 const settle = (kind, text) => post(kind, text, limitTouched ? '1' : '0');
 const fail = (thrown) => { settled = true; settle('failed', stringify(failureOf(thrown))); };
@@ -280,7 +282,7 @@ return {
   configure,
   deliver,
   start: (load, input) => { run(load, input); },
-  /* Entered when there is nothing left to do. What has met a limit may do something else when it is done again. */
+  /* Entered when the guest is idle. A run that hit a limit might diverge if re-executed, so it is never suspended. */
   status: () => {
     if (!settled && ended !== null && issued === answered + waits) ended.finish(ended.value);
     if (settled) return 'settled';

@@ -1,13 +1,15 @@
 /**
- * Guest code, as text: how a value leaves the isolate. It is evaluated in a fresh realm before any skill code, takes its
- * builtins at once, and afterwards looks nothing up that a skill could have replaced.
+ * Guest source text: serializes values that leave the isolate. It runs in a fresh realm before any
+ * skill code, captures its builtins immediately, and never looks up anything that a skill could
+ * replace.
  *
- * `encode(value, cap)` writes JSON by reading own data properties only. It never calls a getter, `toJSON` or `toString`; a
- * proxy's traps do run, inside the isolate and its limits, each property once. What is not plain JSON data is refused by
- * name and place rather than turned into something else. `cap` bounds bytes (as UTF-16 units here, exactly in the host),
- * depth and values, each checked before the work it bounds.
+ * `encode(value, cap)` writes JSON from own data properties only. It never calls a getter, `toJSON`
+ * or `toString`. Proxy traps do run, once per property, inside the isolate and its limits. Anything
+ * that is not plain JSON data is refused with its type and location, not converted. `cap` limits
+ * size (UTF-16 units here, exact bytes in the host), depth and value count, each checked before the
+ * work that it limits.
  *
- * JSON's habits are kept for `undefined`: null at the top and in lists, left out of objects.
+ * As in JSON, `undefined` becomes null at the top level and in arrays, and is omitted from objects.
  */
 export const GUEST_ENCODE = `
 const { apply, construct, defineProperty, getOwnPropertyDescriptor, getPrototypeOf, ownKeys } = Reflect;

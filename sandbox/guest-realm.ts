@@ -1,9 +1,11 @@
 /**
- * A realm: a fresh context that has run the prelude and nothing else, and how a skill's module gets into it. One realm serves one run. Nothing of
- * isolated-vm is reachable inside: what goes in is text, what comes out is `post`.
+ * Creates realms and loads a skill's module into them. A realm is a fresh context that has run only
+ * the prelude, and it serves one run. No isolated-vm object is reachable inside: strings go in, and
+ * `post` is the only way out.
  *
- * An isolate may have one realm after the other, of one skill: what two of them share is V8's own (compiled code, the registry of symbols, whose
- * names say nothing), and no code of the earlier one ever runs again.
+ * An isolate can host successive realms of the same skill. They share only V8 internals (compiled
+ * code and the symbol registry, whose names carry no information), and code of an earlier realm
+ * never runs again.
  */
 import type ivm from 'isolated-vm';
 import { addon } from './addon.ts';
@@ -13,7 +15,7 @@ import { SKILL_FILE, type Skill, scriptOf } from './guest-script.ts';
 import type { Ending, RunFrame } from './host-frames.ts';
 import type { RunEntry } from './run-rules.ts';
 
-/** The prelude's functions, the only ways in. */
+/** The prelude's functions, which are the only entry points into the guest. */
 export type GuestEntry = 'configure' | 'start' | 'deliver' | 'status';
 
 export interface Realm {
@@ -21,40 +23,44 @@ export interface Realm {
   readonly isolate: ivm.Isolate;
   readonly guest: Readonly<Record<GuestEntry, ivm.Reference>>;
   readonly context: ivm.Context;
-  /** The skill's module, as far as it is known before its run. */
+  /** The skill's module, if it was linked ahead of the run. */
   linked: Linked | undefined;
-  /** What an isolate before this one has compiled of the skill. */
+  /** The code cache that an earlier isolate produced for the skill. */
   compiled: Compiled | undefined;
-  /** Where posts of the guest go; set by the run. */
+  /** Receives the guest's posts. The run sets it. */
   post: (kind: string, ...parts: string[]) => void;
-  /** V8 has lost the isolate; set by the run. */
+  /** Called when V8 hits a fatal error in the isolate. The run sets it. */
   catastrophe: () => void;
-  /** The next in the same isolate; nothing of this one is reachable any more. */
+  /** Releases this realm and creates the next one in the same isolate. */
   readonly next: () => Realm;
 }
 
 interface Linked extends Skill {
-  /** Of a skill that is run as a script: one for all realms of the isolate. */
+  /** Set if the skill runs as a script, which all realms of the isolate share. */
   readonly script: ivm.Script | undefined;
   readonly loader: Loader;
 }
 
 /**
- * A function that runs the skill's top level and gives what is to be called; or a module between the run and the skill's, which exports such a function as
- * `load`, and `loaded`, readable once the skill's top level has run to its end.
+ * Either a function that runs the skill's top level and returns the handler, or a loader module.
+ * The module exports such a function as `load`, and `loaded`, which becomes readable once the
+ * skill's top level has finished.
  */
 type Loader = ivm.Reference | ivm.Module;
 
-/** V8's code for a skill. It goes to isolates of this process alone: whoever could write it could do anything. */
+/**
+ * V8's code cache for a skill. It never leaves this process, because a forged cache could execute
+ * arbitrary code.
+ */
 export interface Compiled extends Skill {
   readonly data: ivm.ExternalCopy<ArrayBuffer>;
 }
 
-/** Whether both are the same code, called in the same way. */
+/** Whether both have the same source and entry point. */
 export const isSameSkill = (one: Skill, other: Skill): boolean =>
   one.source === other.source && one.entry === other.entry;
 
-/** Below this isolated-vm makes no isolate. */
+/** The smallest memory limit that isolated-vm accepts. */
 const ISOLATE_MIB_MIN = 8;
 const LOADERS = { skill: SKILL_LOADER, actor: ACTOR_LOADER };
 
@@ -99,12 +105,13 @@ export function createRealm(memoryMiB: number): Realm {
   return make();
 }
 
-/** Compiles what a run wants, unless that was done ahead. Nothing of the skill runs. */
+/** Compiles the skill unless it is already linked. No skill code runs. */
 async function linkSkill(skill: Skill, realm: Realm): Promise<Loader | Ending> {
   if (realm.linked) return realm.linked.loader;
   const { isolate, compiled } = realm;
   try {
-    // On the isolate's own thread: nobody knows yet how long it takes. What is whole as a module does not get out of the function that a script puts around it.
+    // Compilation time is unknown, so it runs on the isolate's thread. Source that parses as a
+    // module cannot break out of the script's wrapper function.
     const module = compiled ? undefined : await isolate.compileModule(skill.source, SKILL_FILE);
     const [imported] = module?.dependencySpecifiers ?? [];
     if (imported !== undefined)
@@ -122,7 +129,10 @@ async function compileScript(skill: Skill, realm: Realm): Promise<ivm.Script | u
   return script && isolate.compileScript(script.text, { ...script.origin, ...known });
 }
 
-/** Puts a skill into a realm whose isolate has compiled it before: that costs next to nothing, and is done at once. */
+/**
+ * Links a skill that the realm's isolate has already compiled. This is cheap enough to do
+ * synchronously.
+ */
 export function link({ source, entry, script }: Omit<Linked, 'loader'>, realm: Realm): Loader {
   const { isolate, context } = realm;
   const loader = script
@@ -132,7 +142,7 @@ export function link({ source, entry, script }: Omit<Linked, 'loader'>, realm: R
   return loader;
 }
 
-/** What the isolate has compiled of its skill, functions that were called included. */
+/** Returns the code cache for the isolate's skill, including lazily compiled functions. */
 export function compiledIn({ isolate, linked }: Realm): Compiled | undefined {
   const script = linked && scriptOf(linked);
   if (!script) return undefined;
@@ -153,14 +163,17 @@ function linkModule(module: ivm.Module, entry: RunEntry['kind'], realm: Realm): 
   return loader;
 }
 
-/** Compiles the skill's module, and runs its top level if it is one. @returns what `start` is given, or how the run has ended */
+/**
+ * Compiles the skill and, if it runs as a module, evaluates its top level. Returns the argument for
+ * `start`, or the run's ending.
+ */
 export async function loadSkill(
   frame: RunFrame & Skill,
   realm: Realm,
 ): Promise<{ readonly load: ivm.Reference } | Ending> {
   const loader = await linkSkill(frame, realm);
   if ('kind' in loader) return loader;
-  // Our own code, and short: it holds this thread up for no longer than it takes to go to another.
+  // This is short, trusted code, so running it synchronously costs no more than a thread switch.
   realm.guest.configure.applySync(undefined, [JSON.stringify(guestConfig(frame))]);
   if (!('evaluate' in loader)) return { load: loader };
   try {
@@ -169,12 +182,13 @@ export async function loadSkill(
     return { kind: 'threw', ...errorText(thrown) };
   }
   const { namespace } = loader;
-  // The top level may await, but nothing outside answers before the handler is called: what is not loaded now never is.
+  // The top level may await, but no host call is answered before the handler runs. A module that is
+  // not loaded now never will be.
   try {
     if (namespace.getSync('loaded') === true)
       return { load: namespace.getSync('load', { reference: true }) };
   } catch {
-    // It has no value yet.
+    // The export is still uninitialized.
   }
   return { kind: 'never-settled' };
 }
@@ -207,7 +221,7 @@ const guestConfig = ({
   },
 });
 
-/** An error as isolated-vm copied it into this realm: an Error of ours with text, or nothing at all. */
+/** Extracts bounded strings from a value that isolated-vm copied out of the guest. */
 function errorText(thrown: unknown): { name: string; message: string; stack?: string } {
   if (!(thrown instanceof Error)) {
     return { name: typeof thrown, message: `threw ${String(thrown)}`.slice(0, 1_000) };

@@ -1,14 +1,16 @@
 /**
- * One run inside the host process. Guest code runs on the isolate's own thread, entered once at a time; this thread carries
- * strings and watches the limits.
+ * Drives one run inside the host process. Guest code runs on the isolate's own thread, one entry at
+ * a time, while this thread passes strings and enforces limits.
  *
  *     load the module -> start(load, input) -> [answer -> drain]* -> settled and drained
  *
- * An entry is over when the guest's promise queue is empty, and the outcome is taken only then: code that goes on after its
- * answer is still under the limits. With the queue empty, nothing settled and no call unanswered, nothing can ever happen
- * again: that is `never-settled`. Answers are entered one by one, since what they meet depends on it, and replays rely on it.
+ * An entry ends when the guest's microtask queue is empty. The outcome is taken only then, so code
+ * that keeps running after returning is still limited. If the queue is empty, nothing has settled
+ * and no call is in flight, the run can never progress and ends as `never-settled`. Answers are
+ * delivered one at a time, because replays depend on the same interleaving.
  *
- * A run that waits can be set aside for another: it is done again from its tape when its answer is there.
+ * A waiting run can be suspended in favour of another. It is re-executed from its effect log when
+ * its answer arrives.
  */
 import type { Clock, Timers } from '../contracts/index.ts';
 import { judgeInput, judgeOutput } from './check-rules.ts';
@@ -18,14 +20,14 @@ import type { AnswerFrame, Ending, RunFrame } from './host-frames.ts';
 import { type LimitWatch, watchLimits } from './run-limits.ts';
 
 export interface RunEnd {
-  /** Undefined when it was set aside. */
+  /** Undefined if the run was suspended. */
   readonly ending: Ending | undefined;
-  /** The output's JSON, as the guest wrote it; set when the ending is `value`. */
+  /** The output JSON exactly as the guest wrote it. Set when the ending is `value`. */
   readonly outputJson?: string;
   readonly cpuMs: number;
   readonly heapBytes: number;
   readonly limitTouched: boolean;
-  /** It has had memories of WebAssembly, which lie beside the heap. */
+  /** Whether the run allocated WebAssembly memory, which lives outside the heap. */
   readonly hasAssembly?: boolean;
 }
 
@@ -33,19 +35,22 @@ export interface GuestRunOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly residentBytes: () => number;
-  /** Processor time of the whole process, never less than that of the guest. */
+  /** CPU time of the whole process, an upper bound on the guest's. */
   readonly processCpuMs: () => number;
   readonly onCall: (call: { name: string; argsJson: string; seq: number }) => void;
   readonly onLog: (lineJson: string) => void;
-  /** It has waited for so long that it is worth while to do it again later. Until its next answer nothing happens. */
+  /**
+   * Called when the run has waited long enough to be worth suspending. It does nothing until its
+   * next answer.
+   */
   readonly onWaits: (answered: number) => void;
 }
 
-/** Answers of the node itself take less. */
+/** Calls that the node answers locally take less time than this. */
 const WAITS_MS = 5;
 /**
- * A node has about so many hosts for each processor. To hold one while it waits costs the others a share of their hosts, to do the run again a share of
- * their processors: from here on the latter is less.
+ * A node has about this many hosts per CPU. A waiting run occupies a host, while re-executing it
+ * costs CPU. Suspending is cheaper once the wait exceeds this multiple of the run's CPU time.
  */
 const HOSTS_A_PROCESSOR = 4;
 
@@ -58,7 +63,10 @@ interface Settlement {
 }
 
 export class GuestRun {
-  /** Settles once. After the ending `limit` guest code may still be running: the process must be killed. */
+  /**
+   * Settles once. After a `limit` ending, guest code may still be running and the process must be
+   * killed.
+   */
   readonly end: Promise<RunEnd>;
   readonly #frame: RunFrame & Skill;
   readonly #realm: Realm;
@@ -70,16 +78,16 @@ export class GuestRun {
   readonly #watch: LimitWatch;
   readonly #options: GuestRunOptions;
   #cpuNs = 0n;
-  /** What it may take, then what it took. */
+  /** The allowance for loading the module, replaced by the actual time once it is loaded. */
   #loadMs: number;
   #answerCame = Promise.withResolvers<void>();
   #answered = 0;
   #settled = false;
   #isAside = false;
   #hasAssembly = false;
-  /** By what they said. */
+  /** Maps the error message of each failed host call to its sequence number. */
   readonly #failedCalls = new Map<string, number>();
-  /** What failed with nobody waiting for it. */
+  /** The guest's first unhandled rejection. */
   #unhandled: unknown;
 
   constructor(frame: RunFrame & Skill, realm: Realm, options: GuestRunOptions) {
@@ -91,7 +99,8 @@ export class GuestRun {
     const processAtStartMs = options.processCpuMs();
     this.#processCpuMs = () => options.processCpuMs() - processAtStartMs;
     realm.post = (kind, first = '', second = '', third = '') => {
-      // Also of what comes after its answer: until it is quiet it is the run's.
+      // WebAssembly used after settlement counts too, because the run lasts until the guest is
+      // idle.
       if (kind === 'assembly') this.#hasAssembly = true;
       if (this.#settled || kind === 'assembly') return;
       if (kind === 'call') {
@@ -107,7 +116,13 @@ export class GuestRun {
     };
     realm.catastrophe = () => this.#hit('heap');
     this.#watch = watchLimits(
-      { ...options, resources: frame.resources, cpuMs: () => this.#cpuMsAtMost() },
+      {
+        clock: options.clock,
+        timers: options.timers,
+        residentBytes: options.residentBytes,
+        resources: frame.resources,
+        cpuMs: () => this.#cpuMsAtMost(),
+      },
       (limit) => this.#hit(limit),
     );
     this.end = this.#run().finally(this.#watch.stop);
@@ -118,7 +133,7 @@ export class GuestRun {
     this.#answerCame.resolve();
   }
 
-  /** Ends it where it waits. */
+  /** Suspends the run at its current wait. */
   setAside(): void {
     this.#isAside = true;
     this.#answerCame.resolve();
@@ -148,7 +163,10 @@ export class GuestRun {
     };
   }
 
-  /** Runs the guest until it has settled and is quiet, or is set aside. @returns an ending that the guest did not post itself */
+  /**
+   * Runs the guest until it has settled and is idle, or is suspended. Returns an ending only if the
+   * guest did not post one.
+   */
   async #drive(): Promise<Ending | undefined> {
     const refusal = judgeInput(this.#frame);
     if (refusal) return refusal;
@@ -170,7 +188,10 @@ export class GuestRun {
     return undefined;
   }
 
-  /** One entry. It rejects with the first rejection that the guest leaves unhandled, or because the isolate is lost. */
+  /**
+   * Enters the guest once. The entry rejects with the guest's first unhandled rejection, or because
+   * the isolate was disposed.
+   */
   async #enter(entry: GuestEntry, ...args: unknown[]): Promise<unknown> {
     try {
       return await this.#realm.guest[entry].apply(undefined, args as never[]);
@@ -181,7 +202,7 @@ export class GuestRun {
     }
   }
 
-  /** What a skill does not wait for fails it all the same, as it ends a process of Node. */
+  /** An unhandled rejection fails the skill, just as it terminates a Node process. */
   #endingOf(thrown: unknown): Ending {
     if (!(thrown instanceof Error)) {
       const message = typeof thrown === 'string' ? thrown.slice(0, 2_000) : 'it is no Error';
@@ -194,12 +215,12 @@ export class GuestRun {
       kind: 'threw',
       name: name.slice(0, 100),
       message: message.slice(0, 2_000),
-      // What stands below the guest's own frames is this process's.
+      // Stack frames below the guest's belong to the host process.
       stack: (stack.split(BOUNDARY, 1)[0] ?? '').slice(0, 4_000),
     };
   }
 
-  /** @returns undefined when it was set aside */
+  /** Returns undefined if the run was suspended. */
   async #nextAnswer(mayBeAside: boolean): Promise<AnswerFrame | undefined> {
     const { timers, onWaits } = this.#options;
     while (this.#answers.length === 0 && !this.#isAside) {
@@ -218,20 +239,20 @@ export class GuestRun {
     this.#limit.resolve({ kind: 'limit', limit });
   }
 
-  /** To load the module counts for nothing where it is done once for many calls. */
+  /** Module load time is not charged, because it is paid once for many calls. */
   #cpuMsAtMost(): number {
     return Math.max(0, this.#usedMs() - this.#loadMs);
   }
 
   /**
-   * While an entry is on, isolated-vm counts elapsed time for it, also when a busy machine gives the thread no turn. The
-   * process's own processor time bounds what the guest can have used of it.
+   * During an entry, isolated-vm counts elapsed time even if the thread is not scheduled. The
+   * process's CPU time caps that estimate.
    */
   #usedMs(): number {
     return Math.min(this.#cpuMs(), this.#processCpuMs());
   }
 
-  /** The last figure stands once V8 has given the isolate up. */
+  /** Keeps the last reading once V8 has disposed of the isolate. */
   #cpuMs(): number {
     const { isolate } = this.#realm;
     if (!isolate.isDisposed) this.#cpuNs = isolate.cpuTime - this.#cpuAtStart;
@@ -249,7 +270,9 @@ function judgeSettlement(
   return ending.kind === 'value' ? { ending, outputJson: json } : { ending };
 }
 
-/** The guest's own account of its failure, with the fields of its kind and no other. */
+/**
+ * Converts the failure that the guest reported, keeping only the fields that belong to its kind.
+ */
 function failureEnding(said: Record<string, unknown>): Ending {
   if (said.kind === 'out-of-memory') return { kind: 'limit', limit: 'heap' };
   const { seq, code, capability, reason, unit } = said;

@@ -1,15 +1,16 @@
 /**
- * A module as a script. V8 compiles a script once for all contexts of an isolate, and can take what another isolate has compiled; a module it compiles
- * anew for each, which for a skill with large libraries takes longer than its calls. Both do the same: code of a module is strict, its top level may await,
- * and what it exports is read when that is over.
+ * Rewrites a skill's module as a script. V8 compiles a script once for all contexts of an isolate
+ * and can reuse another isolate's code cache. It recompiles a module for each context, which for
+ * large libraries takes longer than a call. The script keeps module semantics: strict mode,
+ * top-level await, and exports that are read afterwards.
  */
 import { ACTOR_TURN } from './guest-actor.ts';
 import type { ModuleFrame, RunFrame } from './host-frames.ts';
 
-/** What is to run in a realm. */
+/** The code to run in a realm. */
 export type Skill = Pick<ModuleFrame, 'source'> & Pick<RunFrame, 'entry'>;
 
-/** How esbuild ends a module. One that ends in another way runs as what it is. */
+/** The export block that esbuild appends. A module that ends differently is run as a module. */
 const END = '\nexport {\n';
 const EXPORTS = /^\nexport \{\n((?: {2}[\w$]+(?: as [\w$]+)?,?\n)+)\};\n$/;
 const OF_MODULES_ALONE = /\bimport\s*\.\s*meta\b/;
@@ -20,17 +21,17 @@ const BEFORE = {
 } as const;
 const BEHIND = { skill: '})', actor: '})()); })' } as const;
 
-/** What places in the code of a skill are called. */
+/** The file name of skill code in stack traces. */
 export const SKILL_FILE = { filename: 'skill.js' } as const;
 
 export interface SkillScript {
-  /** Evaluates to a function that runs the module and gives what is to be called. */
+  /** Evaluates to a function that runs the module and returns its handler. */
   readonly text: string;
-  /** With it, places stay those of the module. */
+  /** Keeps source positions the same as in the module. */
   readonly origin: { readonly filename: string; readonly columnOffset: number };
 }
 
-/** @returns undefined when it runs as a module */
+/** Returns undefined if the skill must run as a module. */
 export function scriptOf({ source, entry }: Skill): SkillScript | undefined {
   const end = source.lastIndexOf(END);
   const [, names] = (end >= 0 && EXPORTS.exec(source.slice(end))) || [];

@@ -1,16 +1,18 @@
 /**
- * Guest code, as text: the world a skill sees. What shows the machine's clock, its chance, its collector or memory outside
- * the counted heap is removed or replaced: SharedArrayBuffer, Atomics, WebAssembly, WeakRef and FinalizationRegistry are
- * gone, but for the WebAssembly of a skill whose manifest asks for it; `Date`, `Temporal.Now` and the "now" inside `Intl.DateTimeFormat` read the virtual clock; `Math.random` is seeded
- * (xoshiro128**). The clock stands still between answers of the host.
+ * Guest source text: makes a skill's globals deterministic. Anything that exposes the real clock,
+ * randomness, the garbage collector or uncounted memory is removed or replaced. SharedArrayBuffer,
+ * Atomics, WeakRef and FinalizationRegistry are removed, as is WebAssembly unless the manifest
+ * requests it. `Date`, `Temporal.Now` and `Intl.DateTimeFormat` read the virtual clock, which
+ * advances only when a host call is answered. `Math.random` is seeded (xoshiro128**).
  *
- * Prototypes are left writable on purpose. The realm is made for one run and dies with it, and nothing of ours looks up
- * anything in it after start-up, so freezing would protect nobody, while it breaks honest programs through the override
- * mistake (`this.name = 'MyError'` throws once Error.prototype is frozen).
+ * Prototypes are deliberately left writable. A realm serves one run, and the prelude looks nothing
+ * up in it after start-up, so freezing would add no protection. It would also break legitimate
+ * programs through the override mistake: `this.name = 'MyError'` throws once Error.prototype is
+ * frozen.
  */
 export const GUEST_WORLD = `
 const Assembly = globalThis.WebAssembly;
-/* Its memories may be shared ones, which lead to the class of their buffers. */
+/* A shared WebAssembly memory would otherwise expose the SharedArrayBuffer constructor. */
 delete SharedArrayBuffer.prototype.constructor;
 for (const name of ['SharedArrayBuffer', 'Atomics', 'WebAssembly', 'WeakRef', 'FinalizationRegistry', 'console']) {
   delete globalThis[name];
@@ -45,8 +47,8 @@ defineProperty(dateFormat, 'format', {
 });
 hide(dateFormat, 'formatToParts', { formatToParts(date) { return apply(formatToParts, this, [orNow(date)]); } }.formatToParts);
 
-/* V8 makes Temporal when it is first touched, which costs a tenth of a short run. So it is not touched here: what stands in its place is put together
-   from its classes, which values lead to, when the skill wants it. The real \`Now\` is within nobody's reach. */
+/* V8 creates Temporal on first access, which costs a tenth of a short run, so the global is never read here. A replacement is
+   built on first use from the constructors of Temporal values. The real \`Now\` stays unreachable. */
 if ('Temporal' in globalThis) {
   const { toStringTag } = Symbol;
   const named = (object, name) => {
@@ -72,13 +74,13 @@ if ('Temporal' in globalThis) {
     return temporal;
   };
   const put = (value) => hide(globalThis, 'Temporal', value);
-  /* To write over it would make it first. */
+  /* Assigning to the property would make V8 create it first. */
   delete globalThis.Temporal;
   defineProperty(globalThis, 'Temporal', { __proto__: null, configurable: true, enumerable: false,
     get() { const made = make(); put(made); return made; }, set: put });
 }
 
-/* What would be compiled or called in another turn of the engine is done at once: a run is over when it has nothing left to do. */
+/* Asynchronous compilation is made synchronous, because a run ends as soon as its microtask queue is empty. */
 const allowWebAssembly = () => {
   if (Assembly === undefined) return;
   for (const name of ['Memory', 'Instance']) wrapConstructor(Assembly, name, () => post('assembly'));

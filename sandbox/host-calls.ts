@@ -1,6 +1,7 @@
 /**
- * What a run asks of its node: each call is checked against grants and policy, served, bounded, and told to whoever follows the run. A call goes on
- * when the host that asked is gone: the run is told in its next one.
+ * Serves a run's host calls on the node. Each call is checked against grants and policy, executed,
+ * size-limited and reported to the run's listeners. A call continues if its host process dies, and
+ * the answer is delivered in the run's next host.
  */
 
 import {
@@ -22,7 +23,7 @@ import { principalOf } from './policy/policy-request.ts';
 import { printable, printableFailure } from './printable.ts';
 import type { RunRequest } from './run-request.ts';
 
-/** Longer than any run lasts. */
+/** Longer than any run can last. */
 const WAIT_MS_MAX = 3_600_000;
 
 export class HostCalls {
@@ -31,7 +32,7 @@ export class HostCalls {
   readonly #request: RunRequest;
   readonly #ports: { readonly clock: Clock; readonly timers: Timers };
   readonly #abort = new AbortController();
-  /** Those without an answer, by their number. */
+  /** Descriptions of the calls in flight, by sequence number. */
   readonly #open = new Map<number, string>();
   #mayCall: Promise<Result<null>> | undefined;
   #answerBytes = 0;
@@ -46,7 +47,7 @@ export class HostCalls {
     this.gate = { policy, principal: principalOf(skill, tenant), correlationId, clock, timers };
   }
 
-  /** The oldest that has no answer, in words. */
+  /** Describes the oldest call in flight. */
   get waitsFor(): string | null {
     const [first = null] = this.#open.values();
     return first;
@@ -103,11 +104,14 @@ export class HostCalls {
     return this.#mayCall;
   }
 
-  /** Settles after so many milliseconds; its limits end a run that waits for longer than it may. */
+  /** Resolves after the given delay. The run's wall-clock limit ends a wait that is too long. */
   #waited([ms]: readonly Json[]): Promise<Result<Json>> {
     if (typeof ms !== 'number' || !(ms >= 0))
       return Promise.resolve(
-        failure('HOST_CALL_INVALID', { capability: 'timer', reason: 'it takes milliseconds' }),
+        failure('HOST_CALL_INVALID', {
+          capability: 'timer',
+          reason: 'the delay must be a non-negative number of milliseconds',
+        }),
       );
     const { timers } = this.#ports;
     const { signal } = this.#abort;
@@ -117,7 +121,10 @@ export class HostCalls {
     });
   }
 
-  /** A refusal says who does not grant it: the manifest, the plan, a ceiling, a test. */
+  /**
+   * Extends a denial to name what withholds the grant: the manifest, the plan, the resource limits
+   * or a test.
+   */
   #explained(served: Result<Json>): Result<Json> {
     if (served.ok) return served;
     const { manifest } = this.#request.skill;
@@ -130,12 +137,15 @@ export class HostCalls {
     if (said !== NOT_GRANTED) return served;
     const { withheld = {}, skill } = this.#request;
     const isAsked = Object.hasOwn(skill.manifest.capabilities ?? {}, capability);
-    const unasked = 'skill.json does not ask for it in `capabilities`';
+    const unasked = 'skill.json does not request it in `capabilities`';
     const reason = isAsked ? withheld[capability] : unasked;
     return reason === undefined ? served : failure('CAPABILITY_DENIED', { capability, reason });
   }
 
-  /** Answers are kept on the tape; past their bound there is one more, which says so. */
+  /**
+   * Limits the total size of answers, because the effect log stores them all. Past the limit, the
+   * answer is a failure.
+   */
   #capped(result: Result<Json>): Result<Json> {
     this.#answerBytes += result.ok ? jsonBytes(result.value) : 0;
     if (this.#answerBytes <= ANSWER_BYTES_TOTAL) return result;
@@ -143,12 +153,15 @@ export class HostCalls {
   }
 }
 
-/** Listeners are the node's own, but what they are told comes from a skill: their failure must not become the node's. */
+/**
+ * Calls a listener. Listeners handle data from a skill, so an exception in one must not crash the
+ * node.
+ */
 export function tell(request: RunRequest, listener: (request: RunRequest) => void): void {
   try {
     listener(request);
   } catch {
-    // Whoever listens reports its own failures.
+    // A listener reports its own failures.
   }
 }
 

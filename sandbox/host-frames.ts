@@ -1,7 +1,7 @@
 /**
- * What the node and a host process say to each other. The node treats the host as hostile: each frame from it is measured,
- * parsed and checked against a closed schema; anything else is the end of that host (`protocol`). The host takes the node's
- * frames as they are.
+ * The protocol between the node and a host process. The node treats the host as hostile: each frame
+ * is measured, parsed and validated against a closed schema, and any violation kills the host with
+ * a `protocol` exit. The host trusts the node's frames.
  */
 
 import Type, { type Static } from 'typebox';
@@ -10,13 +10,19 @@ import { CALL_ARGUMENTS_MAX, CALL_NAMES, CAPABILITY_NAMES, WAIT } from './call-t
 import { exceededBound, type JsonBounds } from './json-measure.ts';
 import type { RunEntry, RunRules } from './run-rules.ts';
 
-/** Node to host: the module that runs from now on. It is sent once, since it may be a thousand times as long as an input. */
+/**
+ * Node to host: the module for subsequent runs. It is sent once because it can be far larger than
+ * an input.
+ */
 export interface ModuleFrame {
   readonly kind: 'module';
   readonly source: string;
 }
 
-/** Node to host: run the module. One at a time: a run that waits is given up for it. */
+/**
+ * Node to host: run the module. A host executes one run at a time, so this suspends any waiting
+ * run.
+ */
 export interface RunFrame {
   readonly kind: 'run';
   readonly run: number;
@@ -24,19 +30,22 @@ export interface RunFrame {
   readonly entry: RunEntry['kind'];
   readonly rules: RunRules;
   readonly resources: ResourceContract;
-  /** Processor time that loading the module may take beyond that: it was not compiled before in this process. */
+  /** Extra CPU time for loading a module that this process has not compiled yet. */
   readonly loadMs: number;
   readonly argumentCap: typeof ARGUMENT_BOUNDS;
-  /** Whether log lines were granted; all other grants are checked by the node, call by call. */
+  /** Whether logging is granted. The node checks all other grants on each call. */
   readonly log: boolean;
   readonly seed: readonly number[];
   readonly startWallMs: number;
   readonly webAssembly: boolean;
-  /** For a skill without the sandbox: names the call, the same each time that it is tried again. */
+  /** For an unsandboxed skill: an ID of the call that is stable across retries. */
   readonly callId?: string;
 }
 
-/** Node to host: the answer of one host call. Answers are delivered one by one, in this order. */
+/**
+ * Node to host: the answer to one host call. Answers are delivered one at a time, in the order
+ * sent.
+ */
 export type AnswerFrame = {
   readonly kind: 'answer';
   readonly run: number;
@@ -52,7 +61,7 @@ export type AnswerFrame = {
     }
 );
 
-/** What a node says to a host process. */
+/** Any frame that the node sends to a host process. */
 export type NodeFrame = ModuleFrame | RunFrame | AnswerFrame;
 
 const text = (maxLength: number) => Type.String({ maxLength });
@@ -63,7 +72,7 @@ const oneOf = <const T extends string>(...values: readonly T[]) =>
 
 const place = { pointer: text(400), found: text(200), expected: text(400) };
 
-/** How the run ended, in the host's words. `violations.ts` turns it into a result. */
+/** How the run ended, as reported by the host. `run/run-result.ts` converts it to a result. */
 export const EndingSchema = Type.Union([
   Type.Object({ kind: Type.Literal('value'), value: Type.Unsafe<Json>({}) }, closed),
   Type.Object(
@@ -72,9 +81,9 @@ export const EndingSchema = Type.Union([
       name: text(200),
       message: text(4_000),
       stack: Type.Optional(text(8_000)),
-      /** The error says that it may pass. */
+      /** Set if the error marks itself as transient. */
       retryable: Type.Optional(Type.Boolean()),
-      /** Of a service, as clients of HTTP put it into their errors. */
+      /** The HTTP status that a client library attached to the error. */
       status: Type.Optional(Type.Integer({ minimum: 100, maximum: 599 })),
     },
     closed,
@@ -99,7 +108,7 @@ export const EndingSchema = Type.Union([
   Type.Object({ kind: Type.Literal('never-settled') }, closed),
   Type.Object({ kind: Type.Literal('limit'), limit: oneOf('cpu', 'wall', 'heap') }, closed),
 ]);
-/** How a skill's code ended, as its host process says. */
+/** How a skill's code ended, as reported by its host process. */
 export type Ending = Static<typeof EndingSchema>;
 
 const HostFrameSchema = Type.Union([
@@ -108,9 +117,9 @@ const HostFrameSchema = Type.Union([
       kind: Type.Literal('ready'),
       isolatedVm: text(40),
       node: text(40),
-      /** Defences that should be in force and are not. */
+      /** Required defences that are not active. */
       missing: Type.Array(text(100), { maxItems: 20 }),
-      /** What the operating system holds it to; absent where there is nothing to read. */
+      /** The host's operating system confinement. Absent on platforms that do not expose it. */
       os: Type.Optional(
         Type.Object(
           {
@@ -136,7 +145,7 @@ const HostFrameSchema = Type.Union([
     },
     closed,
   ),
-  /** Nothing happens before its next answer; `answered`: those that it has had. */
+  /** The run is idle until its next answer. `answered` counts the answers that it has received. */
   Type.Object({ kind: Type.Literal('waits'), run: count, answered: count }, closed),
   Type.Object(
     {
@@ -156,14 +165,14 @@ const HostFrameSchema = Type.Union([
       heapBytes: amount,
       limitTouched: Type.Boolean(),
       ending: EndingSchema,
-      /** What is left of the process cannot be relied on. */
+      /** The process must not be reused. */
       isBroken: Type.Optional(Type.Boolean()),
     },
     closed,
   ),
 ]);
 export type HostFrame = Static<typeof HostFrameSchema>;
-/** A host call of a skill, as it comes from its process. */
+/** Host to node: a skill's host call. */
 export type CallFrame = Extract<HostFrame, { kind: 'call' }>;
 export type LogFrame = Extract<HostFrame, { kind: 'log' }>;
 export type DoneFrame = Extract<HostFrame, { kind: 'done' }>;
@@ -172,7 +181,7 @@ export type ReadyFrame = Extract<HostFrame, { kind: 'ready' }>;
 const isHostFrame = fits(HostFrameSchema);
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
-/** Levels and values that a frame adds around the skill's own data. */
+/** The depth and value count that a frame adds around the skill's data. */
 const ENVELOPE: JsonBounds = { depth: 4, nodes: 64 };
 
 export function parseHostFrame(
@@ -181,27 +190,28 @@ export function parseHostFrame(
 ): { readonly frame: HostFrame } | { readonly invalid: string } {
   const bounds = { depth: data.depth + ENVELOPE.depth, nodes: data.nodes + ENVELOPE.nodes };
   const exceeded = exceededBound(bytes, bounds);
-  if (exceeded) return { invalid: `a frame over its ${exceeded} bound` };
+  if (exceeded) return { invalid: `a frame over its ${exceeded} limit` };
   let text: string;
   let parsed: unknown;
   try {
     text = utf8.decode(bytes);
     parsed = JSON.parse(text);
   } catch {
-    return { invalid: 'a frame that is not JSON in UTF-8' };
+    return { invalid: 'a frame that is not valid UTF-8 JSON' };
   }
-  if (!isHostFrame(parsed)) return { invalid: 'a frame of no known shape' };
+  if (!isHostFrame(parsed)) return { invalid: 'a frame that matches no known schema' };
   if (SUSPICIOUS.test(text) && !isSound(parsed))
-    return { invalid: 'a forbidden key, half of a character or a number that JSON has not' };
+    return { invalid: 'a forbidden key, a lone surrogate or a non-finite number' };
   return { frame: parsed };
 }
 
-/** Only text with one of these can be unsound: most frames are spared the walk. */
+/** Only text that matches this can fail `isSafeJson`, so most frames skip the walk. */
 const SUSPICIOUS = /__proto__|\\u|[eE]\+?\d{3}|\d{16}/;
 
 /**
- * No key that would set a prototype, no text or number that has no canonical bytes (`1e999` is read as infinite). The guest's encoder refuses both, so a host that
- * lets one through does not run it. Depth and size are bounded by now.
+ * Rejects `__proto__` keys, and strings or numbers that have no canonical form (`1e999` parses as
+ * Infinity). The guest's encoder refuses both, so a host that sends one has bypassed it. Depth and
+ * size have already been checked.
  */
 function isSound(value: unknown): boolean {
   if (typeof value === 'string') return value.isWellFormed();
@@ -213,13 +223,13 @@ function isSound(value: unknown): boolean {
   );
 }
 
-/** What the arguments of a host call may hold. */
+/** The limits on a host call's arguments. */
 export const ARGUMENT_BOUNDS = {
   bytes: LIMITS.hostCallArgumentBytes,
   depth: 32,
   nodes: 10_000,
-  /** All calls of a run together: the tape keeps every one. */
+  /** The total for all calls of a run, because the effect log stores every one. */
   totalBytes: 8 * LIMITS.hostCallArgumentBytes,
 } as const;
-/** All answers of a run together, for the same reason. */
+/** The limit on the total size of a run's answers, which the effect log also stores. */
 export const ANSWER_BYTES_TOTAL = 32 * LIMITS.hostCallResultBytes;

@@ -1,13 +1,16 @@
 /**
- * Entry point of a sandbox host process. It carries strings between its pipe (file descriptor 3) and one isolate at a time,
- * and is meant to be killed: it keeps nothing, and the node believes nothing it says without a check.
+ * Entry point of a sandbox host process. It passes strings between its pipe (file descriptor 3) and
+ * one isolate at a time. It is disposable: it holds no state, and the node validates everything it
+ * sends.
  *
- * It starts with the permissions that start-up needs: addons and file reads to load its code, and the network scope, without which Node
- * refuses to wrap the inherited pipe in a socket. It drops all three irreversibly before it reads a frame, so no guest code runs with them.
- * It then sends `ready`, with a list of every defence that it found missing. It exits when the pipe closes.
+ * It starts with the permissions that start-up needs: addons and file reads to load its code, and
+ * the network scope, without which Node refuses to wrap the inherited pipe in a socket. It drops
+ * all three irreversibly before it reads a frame, so no guest code runs with them. It then sends
+ * `ready`, with a list of every defence that it found missing. It exits when the pipe closes.
  */
 import { Socket } from 'node:net';
-// Not through the room's index: that would load worker threads and child processes into the host.
+// These imports bypass the folder's index, which would load worker threads and child processes into
+// the host.
 import { realClock } from '../host/clock.ts';
 import { realTimers } from '../host/timers.ts';
 import { ADDON_VERSION } from './addon.ts';
@@ -20,7 +23,10 @@ import { openProcessMemory } from './process-memory.ts';
 import { RealmStock } from './realm-stock.ts';
 
 const MIB = 1024 * 1024;
-/** Input and source at their largest, escaped. The node is trusted: this only catches a broken stream. */
+/**
+ * Fits the largest input and source after escaping. The node is trusted, so this only catches a
+ * corrupt stream.
+ */
 const NODE_FRAME_BYTES_MAX = 128 * MIB;
 const DEFAULT_MEMORY_MIB = 64;
 const START_PERMISSIONS = ['addon', 'fs.read', 'fs', 'net'];
@@ -34,22 +40,25 @@ const PERMISSIONS = [
   'ffi',
 ];
 
-/** WebAssembly is told by a number that it gets no more memory, and may go on: who holds all but this much may have been told. */
+/**
+ * WebAssembly reports a failed allocation by return value and keeps running. A run that came this
+ * close to the data limit may have hit it.
+ */
 const NEAR_BYTES = 64 * MIB;
 
 interface Permission {
   readonly has: (scope: string) => boolean;
-  /** Node has it since 24.20 and 26.3. */
+  /** Available since Node 24.20 and 26.3. */
   readonly drop?: (scope: string) => void;
 }
 
-/** The first process of a namespace is spared its own SIGKILL; a trap of the processor ends it. */
+/** PID 1 of a namespace is immune to its own SIGKILL, so `abort` is the fallback. */
 const die = (): void => {
   process.kill(process.pid, 'SIGKILL');
   process.abort();
 };
 
-/** Gives up every permission. @returns the defences that are not in force */
+/** Drops all permissions and returns the defences that are not active. */
 function disarm(): string[] {
   const missing = process.execArgv.includes('--no-node-snapshot') ? [] : ['--no-node-snapshot'];
   const { permission } = process as unknown as { readonly permission?: Permission };
@@ -70,7 +79,10 @@ const pipe = new Socket({ fd: 3, readable: true, writable: true });
 const missing = disarm();
 
 for (const end of ['error', 'end', 'close']) pipe.on(end, die);
-/** Log lines: most are followed by the end of their run at once, and to wake the node costs more than to write them. */
+/**
+ * Log frames are buffered briefly, because the run's result usually follows at once and waking the
+ * node costs more than the write.
+ */
 const held: Uint8Array[] = [];
 const HELD_MS = 1;
 const flush = (): void => {
@@ -95,10 +107,13 @@ send(
 );
 
 let source = '';
-/** What the process held at its first run, and how much more is too much. V8 keeps some things for all isolates: when they have become too many, the next call has another process. */
+/**
+ * Resident memory at the first run. V8 retains some memory across isolates, so the process is
+ * retired once it has grown too far past this.
+ */
 let freshBytes: number | undefined;
 const SPENT_BYTES = 64 * MIB;
-/** Settles when the realm of the latest run is free. */
+/** Settles when the latest run has released its realm. */
 let over: Promise<void> = Promise.resolve();
 function receive(frame: NodeFrame): void {
   if (frame.kind === 'module') source = frame.source;
@@ -107,7 +122,8 @@ function receive(frame: NodeFrame): void {
     const begun = { ...frame, source };
     over = over.then(() => execute(begun));
   }
-  // The answer of an earlier run may arrive late; its numbers mean nothing to this one.
+  // A late answer for an earlier run is dropped, because its sequence number means nothing to this
+  // one.
   else if (frame.run === current?.run) current.guest.deliver(frame);
 }
 
@@ -145,30 +161,38 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
   if (ending) send(doneJson(run, { ...end, ending, limitTouched }, isBroken));
   if (ending?.kind === 'limit') return;
   if (mayGoOn(end, resources.memoryMiB)) return realms.goOn(realm);
-  // Large modules alone leave more than that, and take longest to compile.
+  // Large modules always exceed the reuse threshold and are the slowest to compile, so their code
+  // cache is kept.
   if (hasEndedWell(end)) realms.remember(realm);
   realm.isolate.dispose();
   realms.fill(resources.memoryMiB);
 }
 
-/** An isolate that holds more is given up: that costs less than to collect what its runs have left. To load a large module again costs more. */
+/**
+ * An isolate that retains more than this is discarded, which is cheaper than collecting its
+ * garbage. The threshold grows with the cost of reloading the module.
+ */
 const leftBytesMax = (): number => 12 * MIB + 8 * source.length;
 
-/** Its run has given a value or waits, and has touched no limit. */
+/** Whether the run returned a value or was suspended, without hitting a limit. */
 const hasEndedWell = ({ ending, limitTouched }: RunEnd): boolean =>
   (ending === undefined || ending.kind === 'value') && !limitTouched;
 
-/** Whether an isolate is as good as new: its run has ended well, and has left room. */
+/** Whether the isolate can be reused: its run ended cleanly and left enough free heap. */
 const mayGoOn = (end: RunEnd, memoryMiB: number): boolean =>
   hasEndedWell(end) &&
   !end.hasAssembly &&
   end.heapBytes < Math.min(leftBytesMax(), (memoryMiB * MIB) / 2);
 
-/** Text that was cut may end in half of a character, which the node takes for a lie. */
+/**
+ * Truncated text may end in a lone surrogate, which the node would treat as a protocol violation.
+ */
 const wellFormed = (_key: string, value: unknown): unknown =>
   typeof value === 'string' ? value.toWellFormed() : value;
 
-/** The output is spliced in as the guest wrote it: it was measured and checked, and stays the same bytes. */
+/**
+ * Splices in the output exactly as the guest wrote it, so the validated bytes are the ones sent.
+ */
 function doneJson(
   run: number,
   end: RunEnd & { readonly ending: Ending },

@@ -1,7 +1,7 @@
 /**
- * How long the node waits for a host that says nothing. The host ends a run at its limits by itself; this is for one that is stuck, or
- * lies. Time with unanswered calls and other time are counted apart, since an honest run may take both. A host that had no processor is
- * given more time: it cannot have been stuck while it did not run.
+ * The node's watchdog for a silent host. A host normally enforces limits itself; this catches one
+ * that is stuck or compromised. Time with calls in flight and other time are budgeted separately,
+ * because a legitimate run can use both in full. A host that was starved of CPU gets more time.
  */
 import type {
   Clock,
@@ -16,22 +16,23 @@ export interface HostPatienceOptions {
   readonly resources: ResourceContract;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Of the host process; undefined where it is not known, and then no time is added. */
+  /** Reads the host's scheduler statistics. If they are unavailable, no extra time is given. */
   readonly processorTimes: () => ProcessorTimes | undefined;
   /**
-   * `wall`: it stood still while a call of its was open, or nobody knows. `machine`: it was stopped, or had no processor, for longer than
-   * anybody waits. `cpu`: all else; without a call there is nothing to wait for.
+   * `wall`: the host was idle with a call in flight, or its state is unknown. `machine`: it was
+   * stopped or starved for longer than the maximum extension. `cpu`: any other case, since a host
+   * without calls has nothing to wait for.
    */
   readonly onEnd: (kind: 'cpu' | 'wall' | 'machine') => void;
 }
 
-/** For so long the host is watched before it is judged. */
+/** How long an overdue host is sampled before the watchdog decides. */
 const WINDOW_MS = 50;
-/** A busy machine takes so long to say that a process has ended. */
+/** How long a busy machine can take to report that a process has exited. */
 const UNSEEN_MS = 1_000;
-/** A share of the window in which it wanted a processor and had none. */
+/** A host is starved if it spends this share of the window waiting for a CPU. */
 const STARVED_RATIO = 0.2;
-/** Whatever the machine does, no run holds its host longer than this beyond its limits. */
+/** The longest that a run can hold its host beyond its limits, whatever the machine's load. */
 const ADDED_MS_MAX = 60_000;
 
 export class HostPatience {
@@ -52,7 +53,7 @@ export class HostPatience {
     this.#timer = this.#arm();
   }
 
-  /** The first call was made, or the last one answered. */
+  /** Switches budgets when the first call starts or the last one is answered. */
   callsAreOpen(areOpen: boolean): void {
     const phase = areOpen ? 'withCallsMs' : 'withoutMs';
     if (phase === this.#phase) return;
@@ -68,7 +69,7 @@ export class HostPatience {
     this.#timer.cancel();
   }
 
-  /** What the host has said meanwhile is read first: it may be that it is done. */
+  /** Lets pending frames be read first, because the host may already have finished. */
   #end(kind: 'cpu' | 'wall' | 'machine'): void {
     const { timers, onEnd } = this.#options;
     timers.immediate(() => {
@@ -76,7 +77,10 @@ export class HostPatience {
     });
   }
 
-  /** Where nobody says what it does. One that has just died says nothing either: its end, which is on its way, is another. */
+  /**
+   * Handles a host without statistics. It may have just died, so its exit gets time to arrive
+   * first.
+   */
   #endUnseen(): void {
     this.#timer = this.#options.timers.after(UNSEEN_MS, () => this.#end('wall'));
   }
@@ -86,7 +90,7 @@ export class HostPatience {
     return this.#options.timers.after(restMs, () => this.#suspect());
   }
 
-  /** It was stopped for some of its time, and nobody saw for how much. */
+  /** Restarts the budgets after the process was stopped for an unknown time. */
   #beginAnew(): void {
     this.#restMs = patienceOf(this.#options.resources);
     this.#sinceMs = this.#options.clock.monotonicMs();
@@ -111,11 +115,13 @@ export class HostPatience {
         return after.isStopped ? this.#suspect() : this.#beginAnew();
       }
       const wasDelayed = after.delayedMs - before.delayedMs > WINDOW_MS * STARVED_RATIO;
-      // The kernel counts a wait when it is over: one that lasts is seen by what the host would do and does not.
+      // The kernel accounts a run-queue wait only when it ends. An ongoing wait shows as a runnable
+      // process that barely ran.
       const isStarved = wasDelayed || (after.isRunnable === true && ranMs < WINDOW_MS / 2);
       if (this.#ranMs > resources.cpuMs) return this.#end('cpu');
       const isWaiting = this.#phase === 'withCallsMs' && ranMs <= WINDOW_MS / 2;
-      // Where this thread had no processor itself, the host may wait for it.
+      // If this thread was itself delayed, the host may be waiting for it, so the sample is
+      // repeated.
       const isJudged = !isStarved && tookMs < 2 * WINDOW_MS;
       if (isJudged) return this.#end(isWaiting ? 'wall' : 'cpu');
       this.#suspect();

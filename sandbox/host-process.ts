@@ -1,6 +1,7 @@
 /**
- * One host process, seen from the node: one tenant for its life, one run at a time, believed in nothing. Whatever it says
- * is bounded and checked; whatever it does, SIGKILL ends it. Every end has one typed `SandboxExit`, the first that happened.
+ * The node's handle on one host process. A host serves one tenant for its lifetime and one run at a
+ * time. It is untrusted: all its output is bounded and validated, and SIGKILL always ends it. Each
+ * host ends with one typed `SandboxExit`, the first cause that occurred.
  */
 import {
   type Clock,
@@ -31,13 +32,13 @@ import { startFailure } from './start-failure.ts';
 import { withoutMap } from './thrown-error.ts';
 import { exitOfDeath } from './violations.ts';
 
-/** Of processor time: most calls are over by then. */
+/** CPU time after which a call is deprioritized. Most calls finish sooner. */
 const LONG_MS = 10_000;
-/** To ask the kernel costs more than a short call does. */
+/** CPU time is polled rarely, because reading it costs more than a short call. */
 const LOOK_EVERY_MS = 1_000;
-/** Kept of what the process writes to stderr: V8's last words. */
+/** How much stderr is kept, which is enough for V8's fatal error message. */
 const STDERR_BYTES = 4_096;
-/** Read of it before the process is taken to flood. */
+/** More stderr than this is a protocol violation. */
 const STDERR_BYTES_MAX = 1024 * 1024;
 
 export interface HostProcessOptions {
@@ -46,46 +47,46 @@ export interface HostProcessOptions {
   readonly timers: Timers;
   readonly spec: ProcessSpec;
   readonly memoryClassMiB: number;
-  /** Time from the start to `ready`. */
+  /** The timeout from process start to `ready`. */
   readonly startMs: number;
-  /** Asked when the process is gone: whether the kernel killed it for its memory. */
+  /** Called after exit to learn whether the kernel's OOM killer ended the process. */
   readonly wasOutOfMemory?: () => boolean;
-  /** What may not run; default: all may. */
+  /** The kill switch check. By default, everything may run. */
   readonly halted?: HaltJudge;
 }
 
-export const NOT_READY_IN_TIME = 'it did not get ready in time';
-/** By somebody else, while it started. */
-export const KILLED_AT_START = 'it ended with SIGKILL';
+export const NOT_READY_IN_TIME = 'the host process did not become ready in time';
+/** The reason given when something else kills the process during start-up. */
+export const KILLED_AT_START = 'the host process exited with SIGKILL';
 
-/** What a lease holder may do with a host. */
+/** The operations available to the holder of a host lease. */
 export interface LeasedHost {
   readonly pid: number | undefined;
   readonly tenant: TenantId;
-  /** False once the process has ended or must end; lease another. */
+  /** False once the process has exited or is being killed. The caller must then lease another. */
   readonly isAlive: () => boolean;
-  /** Runs a skill. Never throws, never rejects. */
+  /** Runs a skill. Never throws or rejects. */
   readonly run: (request: RunRequest) => Promise<RunReport>;
-  /** Begins that run here, or goes on with it. A run that waits here goes without. */
+  /** Starts or resumes a run in this host, suspending any run that is waiting here. */
   readonly carryOut: (run: HostedRun) => void;
-  /** Called once, when the process is gone; at once if it already is. */
+  /** Calls back once when the process has exited, or immediately if it already has. */
   readonly onExit: (exited: (exit: SandboxExit) => void) => void;
-  /** Kills the process. A run in it ends with SANDBOX_DIED. */
+  /** Kills the process. Its current run fails with SANDBOX_DIED. */
   readonly dispose: () => void;
 }
 
-/** A call, and the host process that makes it. */
+/** An active skill call and the host process that executes it. */
 export interface HostAtWork extends CallUnderWay {
-  /** Null while it waits and others use its process. */
+  /** Null while the call is suspended and other calls use the process. */
   readonly pid: number | null;
-  /** Of the process, since its start. */
+  /** CPU time of the process since it started. */
   readonly cpuMs: number;
 }
 
 export class HostProcess {
-  /** Settles once: what the host reported about itself, or why it did not start. */
+  /** Settles once, with the host's `ready` frame or the reason why it failed to start. */
   readonly ready: Promise<Result<ReadyFrame>>;
-  /** Settles when the process is gone. */
+  /** Settles when the process has exited. */
   readonly gone: Promise<SandboxExit>;
   readonly memoryClassMiB: number;
   readonly #options: HostProcessOptions;
@@ -98,9 +99,9 @@ export class HostProcess {
   #tenant: TenantId | undefined;
   #current: HostedRun | undefined;
   #runs = 0;
-  /** The run that waited here when the present one came. */
+  /** The number of the run that was suspended for the current one. */
   #left: number | undefined;
-  /** Of the module that the process has. */
+  /** The source of the module that the process has loaded. */
   #source: string | undefined;
   #unread: TimerHandle | undefined;
   #long: TimerHandle | undefined;
@@ -141,7 +142,7 @@ export class HostProcess {
     return this.#exit === undefined;
   }
 
-  /** Gives the process to a tenant, for good. */
+  /** Assigns the process to a tenant permanently. */
   lease(tenant: TenantId): LeasedHost {
     this.#tenant = tenant;
     return {
@@ -163,7 +164,9 @@ export class HostProcess {
     this.#end({ kind: 'killed', signal: 'SIGKILL' });
   }
 
-  /** Kills the process if the kill switch wants what it runs, or whom it belongs to, stopped. @returns what was stopped */
+  /**
+   * Kills the process if a halt order covers its tenant or current skill. Returns what was stopped.
+   */
   halt(judge: HaltJudge): { readonly runs: number; readonly hostCalls: number } | undefined {
     if (this.#exit) return undefined;
     const current = this.#current;
@@ -175,7 +178,7 @@ export class HostProcess {
     return stopped;
   }
 
-  /** The call that it makes, and the processor time that the process has had since its start; undefined while it makes none. */
+  /** Returns the active call and the process's total CPU time, or undefined if the host is idle. */
   underWay(): HostAtWork | undefined {
     const { pid } = this;
     const call = this.#current?.underWay;
@@ -183,7 +186,7 @@ export class HostProcess {
     return call && pid !== undefined ? { ...call, pid, cpuMs: ranMs } : undefined;
   }
 
-  /** Kills the process if it makes a call of that run. */
+  /** Kills the process if it is executing a call of the given run. */
   giveUp(run: string): void {
     if (this.#exit || !this.#current?.isOf(run)) return;
     this.#current.halt(RUN_IS_OVER);
@@ -224,8 +227,9 @@ export class HostProcess {
   }
 
   /**
-   * Who has had the processor for long lets everybody else have it first; the next call begins as any other. Time that only passes counts for
-   * nothing: on a busy machine a call would be given less for having had little.
+   * Lowers the priority of a call that has used a lot of CPU, and restores it for the next call.
+   * Elapsed time is ignored, or a call that was starved on a busy machine would be penalized
+   * further.
    */
   #giveWay(): void {
     const { yieldProcessor, processorTimes } = this.#handle;
@@ -249,8 +253,9 @@ export class HostProcess {
     const halted = this.#options.halted?.({ skill: skill.manifest.name, tenant });
     if (halted) return { ok: false, error: halted };
     if (this.#exit)
-      return unavailable(`the host process ended: ${describeSandboxExit(this.#exit)}`);
-    if (this.#current?.isComputing) return unavailable('the host process runs another call');
+      return unavailable(`the host process exited: ${describeSandboxExit(this.#exit)}`);
+    if (this.#current?.isComputing)
+      return unavailable('the host process is busy with another call');
     if (tenant !== this.#tenant) return unavailable('the host process belongs to another tenant');
     if (memoryClassOf(resources) > this.memoryClassMiB) {
       return unavailable(`the host process was started for ${this.memoryClassMiB} MiB`);
@@ -263,10 +268,10 @@ export class HostProcess {
     return refuseInput(skill.manifest.name, input, resources.inputBytes);
   }
 
-  /** A host that reads nothing is ended, like one that does not start. */
+  /** Kills a host that does not read its call within the start timeout. */
   #whenRead(sent: () => void): () => void {
     const { timers, startMs } = this.#options;
-    this.#unread = timers.after(startMs, () => this.#protocol('it does not read its call'));
+    this.#unread = timers.after(startMs, () => this.#protocol('a call that the host did not read'));
     return () => {
       this.#unread?.cancel();
       sent();
@@ -301,11 +306,12 @@ export class HostProcess {
       this.#budget = { ...IDLE_FRAMES, frames: 0 };
       return;
     }
-    // It met a limit just when it was left: that ends the process, and is no doing of the run that is there now.
+    // The suspended run hit a limit just as it was replaced. The process must die, but the current
+    // run is not at fault.
     if ('run' in frame && frame.run === this.#left) return this.kill();
     const violation = this.#current
       ? this.#current.receive(frame, body.length)
-      : 'a frame out of turn';
+      : 'a frame while no run is active';
     if (violation) this.#protocol(violation);
   }
 
@@ -313,7 +319,7 @@ export class HostProcess {
     this.#end({ kind: 'protocol', reason });
   }
 
-  /** The one place that decides how this process ended; the first reason stays. */
+  /** Records how the process ended. This is the only place that does, and the first cause wins. */
   #end(exit: SandboxExit): void {
     if (this.#exit) return;
     this.#exit = exit;
@@ -340,8 +346,8 @@ export class HostProcess {
 }
 
 /**
- * Code finds the names of its data in one order, whether they come as somebody made them or from a record: what it writes of them is
- * the same text again. An actor's state keeps the order that it was made in.
+ * Serializes data with canonical key order, so a skill sees the same order live and in a replay and
+ * produces the same output. Actor state keeps its original key order.
  */
 function textOf(frame: NodeFrame): string {
   if (frame.kind === 'run' && frame.entry === 'actor') return JSON.stringify(frame);

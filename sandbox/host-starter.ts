@@ -1,7 +1,7 @@
 /**
- * Starts host processes behind the thickest wall that this machine offers. Which one that is shows when the first host is
- * started: a wall in which it does not get ready is not there, and the next is tried. From then on every host has that one;
- * a later host that cannot be walled in so does not start.
+ * Starts host processes in the strongest confinement that the machine supports. The first start
+ * probes for it: if the host does not become ready, the next weaker confinement is tried. All later
+ * hosts use the one that worked, and fail to start rather than fall back.
  */
 import {
   failure,
@@ -30,7 +30,7 @@ export interface HostStarterOptions {
   readonly level?: WantedLevel;
   readonly tools?: LaunchTools;
   readonly hostMain?: string;
-  /** What may not run; default: all may. */
+  /** The kill switch check. By default, everything may run. */
   readonly halted?: HaltJudge;
 }
 
@@ -41,7 +41,7 @@ interface FirstHost {
 }
 
 const START_MS = 60_000;
-/** Hosts that somebody kills while they start, one after the other. */
+/** How many starts are attempted when hosts keep being killed externally during start-up. */
 const KILLED_TRIES = 10;
 
 export class HostStarter {
@@ -73,7 +73,8 @@ export class HostStarter {
     });
     const host = new HostProcess({
       processes,
-      ...ports,
+      clock: ports.clock,
+      timers: ports.timers,
       spec,
       memoryClassMiB,
       startMs,
@@ -88,9 +89,12 @@ export class HostStarter {
     return host;
   }
 
-  /** Finds the wall. Failures: SANDBOX_UNAVAILABLE, why the host did not even start without one. */
+  /**
+   * Probes for a working confinement. Fails with SANDBOX_UNAVAILABLE if a host cannot start even
+   * without one.
+   */
   async startFirst(memoryClassMiB: number): Promise<Result<FirstHost>> {
-    let last: Result<never> = failure('SANDBOX_UNAVAILABLE', { reason: 'nothing was tried' });
+    let last: Result<never> = failure('SANDBOX_UNAVAILABLE', { reason: 'no start was attempted' });
     for (const { wall, cgroups } of this.#choices()) {
       this.#wall = wall;
       this.#cgroups = cgroups;
@@ -101,7 +105,8 @@ export class HostStarter {
         last = ready;
         if (!ready.error.message.includes(KILLED_AT_START)) break;
       }
-      // A busy machine, or somebody who kills hosts: no layer is missing, and a thinner wall is no answer.
+      // A timeout or an external kill does not mean that a layer is unsupported, so it must not
+      // weaken the confinement.
       const { message = '' } = last.ok ? {} : last.error;
       if (message.includes(NOT_READY_IN_TIME) || message.includes(KILLED_AT_START)) return last;
     }

@@ -1,9 +1,10 @@
 /**
- * One run, as the node sees it: serves the host's calls or plays them from a tape, counts what the run uses, holds the
- * wall-clock watchdog, and settles exactly once. After that nothing is served and nothing is recorded.
+ * The node's side of one run. It serves host calls or replays them from an effect log, tracks
+ * usage, owns the watchdog and settles exactly once. Nothing is served or recorded after that.
  *
- * A run outlives its host process. It can leave it while it waits for an answer, or lose it, and goes on in another from its own tape: its code does
- * again what it did, gets the answers that it had, and asks nobody twice.
+ * A run can outlive its host process: it may be suspended while it waits for an answer, or its host
+ * may be killed. It then resumes in another host by re-executing against its own effect log, so no
+ * host call is performed twice.
  */
 
 import { createHash } from 'node:crypto';
@@ -51,30 +52,38 @@ import { exitFailure, type RunFacts, resultOf } from './violations.ts';
 export interface HostedRunPorts {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Told when it waits and when it can go on. Without it a run ends with its host. */
+  /**
+   * Called when the run starts waiting or becomes runnable. Without it, the run ends with its host.
+   */
   readonly changed?: () => void;
 }
 
-/** A host process, as far as the run in it may use it. */
+/** A run's access to the host process that executes it. */
 export interface HostSeat {
-  /** Names the run in that process. */
+  /** The run's number within that process. */
   readonly run: number;
-  /** Whoever sends a run has seen to it that the host has the module, and that it reads. @param sent once all of it has left this process */
+  /**
+   * Sends a frame. For a run frame, the host is first given the module and must read in time.
+   * @param sent called once the whole frame has been written
+   */
   readonly send: (frame: RunFrame | AnswerFrame, sent?: () => void) => void;
-  /** Of the host process. */
+  /** Reads the scheduler statistics of the host process. */
   readonly processorTimes: () => ProcessorTimes | undefined;
-  /** Processor time that it may take to load the module. */
+  /** Extra CPU time for loading the module. */
   readonly loadMs?: number;
-  /** Ends the host process. The run is told through `hostEnded`. */
+  /** Kills the host process. The run is notified through `hostEnded`. */
   readonly endHost: (exit: SandboxExit) => void;
 }
 
-/** Hosts that a run may lose to whoever kills them, without an answer more from one to the next. */
+/** How many hosts in a row a run may lose to external kills without receiving a new answer. */
 const LOST_MAX = 3;
 export const KILLED = { kind: 'killed', signal: 'SIGKILL' } as const;
 const NOTHING_USED = { cpuMs: 0, heapBytes: 0, limitTouched: false };
 
-/** The guest counts characters, each at most three bytes in UTF-8; the node counts bytes, and what a frame adds. */
+/**
+ * The guest counts characters, each at most three bytes in UTF-8. The node counts bytes, including
+ * frame overhead.
+ */
 const UTF8_BYTES_MAX = 3;
 const CALL_FRAME_BYTES = 100;
 const argumentBytesMax = (calls: number): number =>
@@ -88,19 +97,25 @@ const LIMIT_CODES = new Set([
   'LOG_EXCEEDED',
 ]);
 
-/** A call of a skill that has not ended. */
+/** A skill call that is in progress. */
 export interface CallUnderWay {
   readonly skill: string;
   readonly version: string;
   readonly tenant: TenantId;
-  /** `run/step/index` in a run. */
+  /** The task ID, which within a run is `run/step/index`. */
   readonly task: string;
   readonly forMs: number;
-  /** What it has asked the node for and not yet got: `http.request https://api.example.com/`. Null while it computes. */
+  /**
+   * The host call that it is waiting for, such as `http.request https://api.example.com/`. Null
+   * while it computes.
+   */
   readonly waitsFor: string | null;
 }
 
-/** One run in a host process: it answers host calls, keeps the limits and reports. */
+/**
+ * Executes one run in a host process: answers its host calls, enforces its limits and reports the
+ * result.
+ */
 export class HostedRun {
   readonly report: Promise<RunReport>;
   readonly request: RunRequest;
@@ -112,11 +127,14 @@ export class HostedRun {
   readonly #startedWallMs: number;
   #latestWallMs: number;
   readonly #beginsAtMs: number;
-  /** What the policy lets it do; undefined when it denies the run. */
+  /** The policy's decision for the run as a whole. It resolves to undefined on denial. */
   #begun: Promise<{ readonly log: boolean } | undefined> | undefined;
   #seat: HostSeat | undefined;
   #patience: HostPatience | undefined;
-  /** Of the code in this host: the calls that it has made, the answers it was given, and what it wrote. */
+  /**
+   * Counters for the execution in the current host: calls made, answers delivered and log bytes
+   * written.
+   */
   #made = 0;
   #told = 0;
   #wroteBytes = 0;
@@ -124,17 +142,17 @@ export class HostedRun {
   readonly #hostCalls: HostCalls;
   #hasBegun = false;
   #settled = false;
-  /** Of the monotonic clock: since then it does nothing but wait. */
+  /** The monotonic time since which the run has been idle, waiting for an answer. */
   #waitsSinceMs: number | undefined;
   #waitedMs = 0;
-  /** Ends it when it has waited for too long while it is in no host. */
+  /** Enforces the wall-clock limit while the run is suspended. */
   #waitsNoLonger: TimerHandle | undefined;
   readonly #nobodyHears: TimerHandle | undefined;
   #canGoOn = true;
-  /** By the clock on the wall. */
+  /** The wall-clock time at which the run became runnable. */
   #canGoOnSinceMs: number;
   #lost = 0;
-  /** Answers that it had when it lost the last one. */
+  /** The number of answers that the run had when it last lost a host. */
   #lostAt = 0;
   #virtualMs: number;
   #calls = 0;
@@ -174,7 +192,10 @@ export class HostedRun {
     return { skill: name, version, tenant, task, forMs, waitsFor };
   }
 
-  /** Begins it in a host, or goes on with it there. When the policy denies the run as a whole, the report says so and nothing is sent. */
+  /**
+   * Starts or resumes the run in a host. If the policy denies the run, the report says so and
+   * nothing is sent.
+   */
   async enter(seat: HostSeat): Promise<void> {
     this.#seat = seat;
     this.#canGoOn = false;
@@ -204,7 +225,8 @@ export class HostedRun {
       webAssembly: skill.manifest.webAssembly === true,
       ...(this.#isPlain ? { callId: task ?? '' } : {}),
     };
-    // A large input takes its time where this thread is busy, which is no fault of the host.
+    // The watchdog starts once the frame is written, because a slow write of a large input is not
+    // the host's fault.
     const cpuMs = contract.cpuMs + loadMs;
     seat.send(frame, () => this.#watch(seat, { ...resources, cpuMs }));
   }
@@ -224,18 +246,19 @@ export class HostedRun {
     if (this.#settled || this.#seat !== seat) return;
     const onEnd = (kind: 'cpu' | 'wall' | 'machine') =>
       seat.endHost(kind === 'machine' ? KILLED : { kind });
+    const { clock, timers } = this.#ports;
     const { processorTimes } = seat;
-    this.#patience = new HostPatience({ ...this.#ports, processorTimes, resources, onEnd });
-    // What a skill without the sandbox waits for is not known here.
+    this.#patience = new HostPatience({ clock, timers, processorTimes, resources, onEnd });
+    // The node cannot see what an unsandboxed skill is waiting for, so it always counts as waiting.
     if (this.#isPlain || this.#made > this.#told) this.#patience.callsAreOpen(true);
   }
 
-  /** Whether its host cannot be given to another: it does something there that is not only to wait for an answer. */
+  /** Whether the run is executing, so that its host cannot be given to another run. */
   get isComputing(): boolean {
     return !this.#settled && this.isInHost && this.#waitsSinceMs === undefined;
   }
 
-  /** Whether it needs a host now. */
+  /** Whether the run needs a host now. */
   get canGoOn(): boolean {
     return this.#canGoOn && !this.#settled;
   }
@@ -244,7 +267,7 @@ export class HostedRun {
     return this.#seat !== undefined;
   }
 
-  /** Gives up its host while it waits. */
+  /** Suspends the waiting run and releases its host. */
   leave(): void {
     this.#seat = undefined;
     if (this.#settled) return;
@@ -255,22 +278,28 @@ export class HostedRun {
     this.#waitsNoLonger = timers.after(Math.max(0, restMs), () => this.endAs({ kind: 'wall' }));
   }
 
-  /** Ends it as if its host had ended like that. */
+  /** Ends the run as if its host had exited this way. */
   endAs(exit: SandboxExit): void {
     this.refuse(exitFailure(exit, this.#facts));
   }
 
-  /** Ends it with that. @param exit of the host that it was to have */
+  /**
+   * Ends the run with a failure.
+   * @param exit the exit of the host that it was assigned to
+   */
   refuse(result: Result<never>, exit?: SandboxExit): void {
     this.#finish(result, { ...NOTHING_USED, ...(exit ? { exit } : {}) });
   }
 
-  /** @returns why the host must be ended, when it says what no honest host says */
+  /**
+   * Handles a frame from the host. Returns the protocol violation, if any, for which the host must
+   * be killed.
+   */
   receive(frame: HostFrame, frameBytes: number): string | undefined {
-    if (frame.kind === 'ready') return 'a second ready';
-    if (frame.run !== this.#seat?.run) return 'a frame of another run';
-    if (!this.#hasBegun) return 'a frame before the first';
-    if (this.#settled) return 'a frame after the last';
+    if (frame.kind === 'ready') return 'a second ready frame';
+    if (frame.run !== this.#seat?.run) return 'a frame for another run';
+    if (!this.#hasBegun) return 'a frame before the run started';
+    if (this.#settled) return 'a frame after the run ended';
     switch (frame.kind) {
       case 'call':
         return this.#receiveCall(frame, frameBytes);
@@ -300,12 +329,12 @@ export class HostedRun {
     return this.#facts.skill;
   }
 
-  /** Whether it makes a call of that run of a plan. */
+  /** Whether this call belongs to the given workflow run. */
   isOf(run: string): boolean {
     return this.request.task?.startsWith(`${run}/`) ?? false;
   }
 
-  /** Ends the run as the kill switch wants it; host calls in flight are given up. @returns how many there were */
+  /** Ends the run for a halt order and aborts its in-flight host calls. Returns their number. */
   halt(error: SkeinError): number {
     const inFlight = this.#settled ? 0 : this.#inFlight;
     this.refuse({ ok: false, error });
@@ -317,7 +346,10 @@ export class HostedRun {
     this.#seat?.endHost(KILLED);
   }
 
-  /** A host that somebody killed says nothing about the run: it goes on in another. */
+  /**
+   * Handles the host's exit. An external kill is not the run's fault, so the run resumes in another
+   * host.
+   */
   hostEnded(exit: SandboxExit): void {
     if (this.#settled) return;
     const isLost = exit.kind === 'killed' && this.#ports.changed && !this.#isPlain;
@@ -370,10 +402,11 @@ export class HostedRun {
     this.#calls++;
     if (this.#calls > hostCalls) return 'more calls than the contract allows';
     if (this.#calls > callsWithin(hostCallsPerSecond, this.#elapsedWallMs()))
-      return 'more calls a second than allowed';
+      return 'more calls per second than allowed';
     this.#argumentBytes += frameBytes;
-    if (this.#argumentBytes > argumentBytesMax(hostCalls)) return 'more arguments than allowed';
-    if (this.#inFlight > hostCallsInFlight) return 'more calls at once than allowed';
+    if (this.#argumentBytes > argumentBytesMax(hostCalls))
+      return 'more argument bytes than allowed';
+    if (this.#inFlight > hostCallsInFlight) return 'more calls in flight than allowed';
     this.#recorder.called(frame);
     this.#patience?.callsAreOpen(true);
     if (this.#player) this.#replay(this.#player, frame);
@@ -381,16 +414,19 @@ export class HostedRun {
     return undefined;
   }
 
-  /** A call of which the host before this one has told. */
+  /** Handles a call that the run already made in a previous host. */
   #madeAgain(frame: CallFrame): void {
     this.#patience?.callsAreOpen(true);
     if (this.#recorder.knows(frame)) return this.#tellAnswers();
-    // Whatever made it go another way: the run was lost with its host.
+    // The re-execution diverged, so the run counts as lost with its previous host.
     this.refuse(exitFailure(KILLED, this.#facts), KILLED);
     this.#seat?.endHost(KILLED);
   }
 
-  /** By the clock that answers bear; it never goes back. A replay has no time of its own: its calls are those of the tape. */
+  /**
+   * Returns the elapsed wall-clock time, which never decreases. A replay is not rate-limited,
+   * because its calls must match the effect log.
+   */
   #elapsedWallMs(): number {
     if (this.#player) return Number.POSITIVE_INFINITY;
     this.#latestWallMs = Math.max(this.#latestWallMs, this.#ports.clock.wallMs());
@@ -398,7 +434,7 @@ export class HostedRun {
   }
 
   async #serve(call: CallFrame): Promise<void> {
-    // Whatever the clock of the node says, so much is over for the run then.
+    // A timer advances the virtual clock by its full delay, whatever the node's clock says.
     const dueMs = call.name === WAIT ? this.#virtualMs + Number(call.args[0]) : 0;
     const { result, endWallMs } = await this.#hostCalls.serve(call);
     this.#answer(call.seq, result, Math.floor(Math.max(endWallMs, dueMs || 0)));
@@ -425,7 +461,9 @@ export class HostedRun {
     else if (!this.#canGoOn) this.#wantsHost();
   }
 
-  /** Gives the code in this host what there is for it, in the order in which it came, each once it has asked. */
+  /**
+   * Delivers recorded answers in their original order, each only after the guest has made the call.
+   */
   #tellAnswers(): void {
     const { answers } = this.#recorder;
     for (
@@ -451,8 +489,8 @@ export class HostedRun {
     const { tenant, skill, correlationId, attempt, resources, task } = this.request;
     this.#wroteBytes += Buffer.byteLength(frame.message) + jsonBytes(frame.fields) + LOG_LINE_BYTES;
     if (this.#wroteBytes > UTF8_BYTES_MAX * resources.logBytes)
-      return 'more log than the contract allows';
-    // It was written before, in another host.
+      return 'more log output than the contract allows';
+    // This line was already logged in a previous host.
     if (this.#wroteBytes <= this.#logBytes) return undefined;
     this.#logBytes = this.#wroteBytes;
     if (this.#player) return undefined;
@@ -486,10 +524,11 @@ export class HostedRun {
     this.#patience?.stop();
     this.#waitsNoMore();
     this.#nobodyHears?.cancel();
-    // An abort is an error with a stack, which costs more than the rest of this.
+    // Aborting creates an error with a stack trace, which is costly, so it is skipped if there were
+    // no calls.
     if (this.#calls > 0) this.#hostCalls.giveUp();
     const { seed, startWallMs } = this.#worldStart();
-    // As many bytes as the output's JSON: only the order of keys differs.
+    // The canonical form has the same size as the output JSON; only key order differs.
     const canonical = result.ok ? canonicalJson(result.value) : undefined;
     this.#settle({
       result,

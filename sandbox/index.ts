@@ -1,13 +1,21 @@
-/** The wall around hostile skill code: host processes, isolates, limits, capabilities, the effect tape. */
+/**
+ * The sandbox for untrusted skill code: host processes, isolates, limits, capabilities, policy and
+ * the effect log.
+ */
 
 export { addressRefusal } from './addresses.ts';
 export { callRate } from './call-rate.ts';
 export { CALL_NAMES, CALLS, type CapabilityName, WAIT } from './call-table.ts';
-export type { ActorCall, Actors } from './capabilities/actor.ts';
-export type { Files } from './capabilities/fs.ts';
+export type {
+  ActorCall,
+  Actors,
+  Files,
+  LogLine,
+  Memories,
+  MemoryCall,
+  MemoryOwner,
+} from './capabilities/backends.ts';
 export { keyValueSpace } from './capabilities/kv.ts';
-export type { LogLine } from './capabilities/log.ts';
-export type { Memories, MemoryCall, MemoryOwner } from './capabilities/memory.ts';
 export {
   actionOf,
   askedGrants,
@@ -151,7 +159,8 @@ export type {
   TokenPrice,
   TokenUse,
 } from './services/models.ts';
-export { type Note, Notifier, type Notify } from './services/notifier.ts';
+export type { Note, Notify } from './services/note.ts';
+export { Notifier } from './services/notifier.ts';
 export { type SandboxSettings, type Tier, tierOf } from './settings.ts';
 export { SkillCalls } from './skill-calls.ts';
 export { insteadOf, MISSING_GLOBALS } from './thrown-error.ts';

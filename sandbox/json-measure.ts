@@ -1,6 +1,7 @@
 /**
- * Measures JSON text before it is parsed: its depth and how many values it holds. A parser builds whatever it is told to,
- * so bytes from a hostile host process pass here first. It may count too much in malformed text, never too little.
+ * Measures the depth and value count of JSON text before it is parsed. A parser allocates whatever
+ * the input describes, so frames from a hostile host are checked here first. Malformed text may be
+ * overcounted but never undercounted.
  */
 
 export interface JsonBounds {
@@ -16,7 +17,7 @@ const CLOSE_BRACKET = 0x5d;
 const OPEN_BRACE = 0x7b;
 const CLOSE_BRACE = 0x7d;
 
-/** @returns the first bound that the text goes over, or undefined when it stays inside both */
+/** Returns the first limit that the text exceeds, or undefined if it is within both. */
 export function exceededBound(json: Uint8Array, bounds: JsonBounds): keyof JsonBounds | undefined {
   let depth = 0;
   let nodes = 1;

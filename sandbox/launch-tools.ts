@@ -1,4 +1,4 @@
-/** The programs that a host process is started through, each used where it is installed. */
+/** The wrapper programs that start a host process. Each is used if it is installed. */
 import { hasProgram } from '../host/index.ts';
 
 export interface LaunchTools {

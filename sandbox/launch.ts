@@ -1,15 +1,17 @@
 /**
- * The command line of a host process, from the outside in:
+ * Builds the command line of a host process. From the outside in:
  *
  *     setpriv --pdeathsig KILL  sh (enters a memory cgroup)  prlimit --core=0 --data=N  nice -n 10
  *       bwrap … | unshare …  setpriv (drops privileges)  node --no-node-snapshot --permission … host-main
  *
- * Each is used where it is installed and works; `SandboxLevel` says which. Each replaces itself by the next but for bwrap and
- * unshare: they stay outside the host's namespaces, have the process ID that the node knows, and take every process inside with
- * them when they are killed. Without any of them a host still dies with its pipe and by its own limits.
+ * Each wrapper is used if it is installed and works; `SandboxLevel` reports which. All exec the
+ * next one, except bwrap and unshare. Those stay outside the host's namespaces, own the PID that
+ * the node sees, and take every process inside with them when killed. Without any wrapper, a host
+ * still exits when its pipe closes and enforces its own limits.
  *
- * bubblewrap dies with the node by an option of its own, which it sets once its child goes on: killed earlier, by setpriv, it would
- * leave a child that waits for it for ever. The node kills the whole process group, in which that child still is.
+ * bubblewrap uses its own option to die with the node, which it sets once its child is running. If
+ * setpriv killed it earlier, the child would wait for it forever. The node kills the whole process
+ * group, which includes that child.
  */
 
 import { fileURLToPath } from 'node:url';
@@ -23,31 +25,33 @@ import type { LaunchTools } from './launch-tools.ts';
 import type { Tier } from './settings.ts';
 import { NO_WALL, nodeFlagsBehind, type Wall, wallWords } from './wall.ts';
 
-/** Below this, known escapes are open. */
+/** Older versions have known sandbox escapes. */
 const ISOLATED_VM_MIN = '7.0.1';
-/** As `nice` has it: of the process, and of its session. */
+/** The `nice` value of a host process and its session. */
 export const HOST_PRIORITY = 10;
-/** For objects that are new, in each isolate: what a dozen runs leave. */
+/** The size of each isolate's young generation, enough for the garbage of about a dozen runs. */
 const YOUNG_MIB = 8;
-/** Of WebAssembly: one of its memories gets no more than a host may hold. */
+/** WebAssembly pages per MiB, used to cap each WebAssembly memory at the host's memory class. */
 const PAGES_A_MIB = 16;
 /** Node 24 has no network scope in its permission model, and refuses the flag. */
 const HAS_NETWORK_PERMISSION: boolean = process.allowedNodeEnvironmentFlags.has('--allow-net');
-/** A shell adds the folder it is in to the environment. */
+/** The shell would otherwise add its working directory to the environment. */
 const ENTER_CGROUP = 'unset PWD OLDPWD; echo 0 >"$0" && exec "$@"';
 
 export interface LaunchOptions {
   readonly tools: LaunchTools;
   readonly memoryClassMiB: number;
-  /** The Node binary; default the one that runs this. */
+  /** The Node binary. Defaults to the running one. */
   readonly node?: string;
-  /** Default: none. */
+  /** Defaults to no confinement. */
   readonly wall?: Wall;
-  /** Where the process writes itself into a memory cgroup. */
+  /** The `cgroup.procs` file through which the process joins its memory cgroup. */
   readonly cgroupProcsFile?: string;
-  /** V8 without its compilers: slower, and without the code of theirs that escapes have been made of. */
+  /**
+   * Disables V8's JIT compilers, which is slower but removes a common source of sandbox escapes.
+   */
   readonly isJitless?: boolean;
-  /** What a host process runs; default `host-main` as this program has it. */
+  /** The host's entry point. Defaults to this installation's `host-main`. */
   readonly hostMain?: string;
 }
 
@@ -58,7 +62,8 @@ export function launchSpec(options: LaunchOptions): ProcessSpec {
     options.node ?? process.execPath,
     ...nodeFlagsBehind(wall),
     '--no-node-snapshot',
-    // Contexts are given up with their isolate before a collector has to look at any of them.
+    // With this size, an isolate is discarded before the garbage collector has to scan its
+    // contexts.
     `--max-semi-space-size=${YOUNG_MIB}`,
     `--min-semi-space-size=${YOUNG_MIB}`,
     ...(isJitless ? ['--jitless'] : [`--wasm-max-mem-pages=${memoryClassMiB * PAGES_A_MIB}`]),
@@ -73,7 +78,10 @@ export function launchSpec(options: LaunchOptions): ProcessSpec {
   return { file, args, env: HOST_ENVIRONMENT, isGroup: true };
 }
 
-/** Of a process without the sandbox: it has what the node has, but for the settings of Skein, in which there are secrets. */
+/**
+ * Builds the command for an unsandboxed process. It inherits the node's environment except
+ * `SKEIN_*` variables, which can hold secrets.
+ */
 export function plainSpec({ tools, memoryClassMiB, node }: LaunchOptions): ProcessSpec {
   const [file = '', ...args] = [
     ...(tools.setpriv ? [tools.setpriv, '--pdeathsig', 'KILL'] : []),
@@ -86,10 +94,13 @@ export function plainSpec({ tools, memoryClassMiB, node }: LaunchOptions): Proce
   return { file, args, env, isGroup: true };
 }
 
-/** The whole environment: one time zone and one locale, so that every host computes the same. */
+/**
+ * A host's entire environment. The time zone and locale are fixed so that all hosts compute the
+ * same results.
+ */
 export const HOST_ENVIRONMENT = { TZ: 'UTC', LC_ALL: 'en_US.UTF-8' } as const;
 
-/** All that goes before Node on the command line. */
+/** Returns the part of the command line that precedes Node. */
 export function wrapperWords(options: LaunchOptions): readonly string[] {
   const { tools, memoryClassMiB, wall = NO_WALL, cgroupProcsFile } = options;
   const { setpriv, sh, prlimit, nice } = tools;
@@ -104,25 +115,28 @@ export function wrapperWords(options: LaunchOptions): readonly string[] {
   ];
 }
 
-/** @returns why this program has no hosts of that tier, or undefined when it has */
+/** Returns why this installation cannot start hosts of that tier, or undefined if it can. */
 export function tierRefusal(
   tier: Tier,
   hostMain: string = mainFile('host-main'),
 ): string | undefined {
   return tier === 'jitless' && hostMain.endsWith('.ts')
-    ? 'Node strips types by WebAssembly, which --jitless takes away: install the built package (npm pack)'
+    ? 'Node needs WebAssembly to strip types, and --jitless disables it; install the built package (npm pack)'
     : undefined;
 }
 
-/** Beside this file, in the form this file has: .ts in the repository, .js in the package. */
+/**
+ * Resolves an entry point in the parent folder: a .ts file in the repository, a .js file in the
+ * package.
+ */
 function mainFile(name: 'host-main' | 'plain-main'): string {
   return fileURLToPath(moduleBeside(import.meta.url, name));
 }
 
-/** @returns why skills must not run on what this host reported, or undefined when all is well */
+/** Returns why a host that sent this `ready` frame must not run skills, or undefined if it may. */
 export function unfitReason(ready: ReadyFrame): string | undefined {
   if (!isAtLeast(ready.isolatedVm, ISOLATED_VM_MIN)) {
-    return `isolated-vm is ${ready.isolatedVm}, ${ISOLATED_VM_MIN} is the least`;
+    return `isolated-vm is version ${ready.isolatedVm}, but at least ${ISOLATED_VM_MIN} is required`;
   }
   if (ready.missing.length > 0) return `host processes lack ${ready.missing.join(', ')}`;
   return undefined;

@@ -1,27 +1,32 @@
 /**
- * A memory cgroup for each host process, where this process may make one below its own: v2 (`memory.max`) or v1
- * (`memory.limit_in_bytes`). It counts what `prlimit --data` cannot, such as pages of files and of the kernel, and covers
- * every process in the host's namespace together. A host enters its group by itself, before it becomes Node.
+ * Creates a memory cgroup for each host process, if this process may create groups below its own:
+ * v2 (`memory.max`) or v1 (`memory.limit_in_bytes`). A cgroup counts what `prlimit --data` cannot,
+ * such as page cache and kernel memory, and covers all processes in the host's namespace. A host
+ * joins its group before it execs Node.
  *
- * Under v2 a group that holds processes gives no controller to groups below it, so the parent of the node's own group is
- * tried too: `systemd-run -p Delegate=memory -p DelegateSubgroup=node` makes such a place.
+ * Under v2, a group that contains processes cannot delegate controllers to its children, so the
+ * parent of the node's group is tried too. `systemd-run -p Delegate=memory -p
+ * DelegateSubgroup=node` creates such a layout.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Timers } from '../contracts/index.ts';
 
 export interface MemoryCgroup {
-  /** A process that writes 0 here is in it. */
+  /** A process joins the group by writing 0 to this file. */
   readonly procsFile: string;
-  /** True when the kernel has killed a process of it for its memory. */
+  /** Whether the OOM killer has killed a process in the group. */
   readonly wasOutOfMemory: () => boolean;
-  /** Call when its processes are gone. It may take the kernel some milliseconds more to let go. */
+  /**
+   * Removes the group after its processes have exited. The kernel may need a few more milliseconds
+   * to release it.
+   */
   readonly remove: () => void;
 }
 
 export interface MemoryCgroups {
   readonly version: 'v1' | 'v2';
-  /** @returns undefined when the kernel gives no more */
+  /** Returns undefined if the kernel refuses to create another group. */
   readonly make: (limitBytes: number) => MemoryCgroup | undefined;
 }
 
@@ -36,7 +41,7 @@ const REMOVE_TRIES = 100;
 const TRIAL_BYTES = 64 * 1024 * 1024;
 const MOUNTS = { v1: '/sys/fs/cgroup/memory', v2: '/sys/fs/cgroup' } as const;
 
-/** @returns undefined where no memory cgroup can be made and bounded */
+/** Returns undefined if no memory cgroup can be created and limited. */
 export function openMemoryCgroups(timers: Timers): MemoryCgroups | undefined {
   for (const { version, folder } of places(read('/proc/self/cgroup') ?? '')) {
     sweep(folder);
@@ -48,7 +53,11 @@ export function openMemoryCgroups(timers: Timers): MemoryCgroups | undefined {
   return undefined;
 }
 
-/** @param ownGroups the text of `/proc/self/cgroup`: `ID:CONTROLLERS:PATH` a line, v2 without controllers */
+/**
+ * Lists the candidate parent groups.
+ * @param ownGroups the content of `/proc/self/cgroup`: one `ID:CONTROLLERS:PATH` per line, with no
+ * controllers for v2
+ */
 export function places(ownGroups: string): readonly Place[] {
   const found: Place[] = [];
   for (const line of ownGroups.split('\n')) {
@@ -96,12 +105,14 @@ function boundV2(group: string, limitBytes: number): boolean {
 
 function boundV1(group: string, limitBytes: number): boolean {
   const isBounded = write(join(group, 'memory.limit_in_bytes'), String(limitBytes));
-  // Memory and swap together; there only where the kernel counts swap.
+  // This limits memory plus swap. The file exists only if the kernel accounts swap.
   write(join(group, 'memory.memsw.limit_in_bytes'), String(limitBytes));
   return isBounded;
 }
 
-/** Groups of nodes that were killed. One that still has a process stays: the kernel refuses to remove it. */
+/**
+ * Removes groups left by killed nodes. The kernel refuses to remove one that still has a process.
+ */
 function sweep(folder: string): void {
   for (const name of attempt(() => readdirSync(folder)) ?? []) {
     const pid = name.startsWith(PREFIX) ? Number.parseInt(name.slice(PREFIX.length), 10) : 0;
@@ -120,7 +131,7 @@ const done = (work: () => void): boolean =>
     return true;
   }) ?? false;
 
-/** These files refuse by errors of many kinds, all of which mean the same here: not to be had. */
+/** Cgroup files fail with many different errors, all of which mean "unavailable" here. */
 function attempt<T>(work: () => T): T | undefined {
   try {
     return work();

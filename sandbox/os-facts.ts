@@ -1,6 +1,6 @@
 /**
- * What the operating system holds a host process to, as the process itself finds it once it has started and before any
- * skill is near: not what was asked for on its command line. Only on Linux is there anything to read.
+ * Reads a host process's actual confinement from inside it, after start-up and before any skill
+ * runs, instead of trusting its command line. Only Linux exposes this information.
  */
 import { readFileSync, readlinkSync } from 'node:fs';
 
@@ -8,14 +8,14 @@ export const NAMESPACES = ['net', 'pid', 'ipc', 'uts', 'mnt', 'user'] as const;
 export type Namespace = (typeof NAMESPACES)[number];
 
 export interface OsFacts {
-  /** Identities of the namespaces, in the order of `NAMESPACES`; empty text where one cannot be read. */
+  /** Namespace identities in the order of `NAMESPACES`. An unreadable one is the empty string. */
   readonly namespaces: readonly string[];
-  /** Effective user; -1 where there are none. */
+  /** The effective user ID, or -1 on platforms without one. */
   readonly user: number;
   readonly noNewPrivileges: boolean;
-  /** No capability is held, and none can be gained. */
+  /** The process holds no Linux capability and cannot gain one. */
   readonly capabilityless: boolean;
-  /** Files that are nobody's business in a host can be read: the machine's list of users. */
+  /** The process can read a file that should be hidden from it, `/etc/passwd`. */
   readonly seesAllFiles: boolean;
 }
 

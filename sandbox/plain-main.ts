@@ -1,7 +1,8 @@
 /**
- * Entry point of a process that runs one skill without the sandbox: a plain module of Node, which an operator has allowed by name. It speaks with the
- * node like a host behind the wall, so that grants, limits, tape and record of its calls are the same. The module is loaded once and stays, with its
- * connections; when the pipe ends, so does the process.
+ * Entry point of a process that runs one skill unsandboxed, as a plain Node module that an operator
+ * has allowed by name. It uses the same protocol as a sandbox host, so grants, limits, the effect
+ * log and the event history work the same. The module is loaded once and keeps its connections. The
+ * process exits when the pipe closes.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -33,12 +34,13 @@ pipe.on('data', (chunk: Buffer) => {
 let current: { readonly number: number; readonly run: PlainRun } | undefined;
 let loaded: Promise<PlainHandler> | undefined;
 
-// What a module does between calls is its own affair, as in any program: there it ends the process, and the next call has a new one.
+// An unhandled rejection between calls terminates the process, as in any Node program. The next
+// call gets a new one.
 process.on('unhandledRejection', (reason) => {
   if (!current) throw reason;
   current.run.fail(reason);
 });
-/** Something was thrown that nobody caught: what is left of the module cannot be relied on. */
+/** Set after an uncaught exception, which leaves the module in an unreliable state. */
 let isBroken = false;
 process.on('uncaughtException', (thrown) => {
   if (!current) {
@@ -53,7 +55,7 @@ for (const [name, level] of Object.entries(LEVELS))
     try {
       current?.run.calls.ctx.log[level](format(...said));
     } catch {
-      // Log lines were not granted, or there are too many.
+      // Logging is not granted, or the log limit has been reached.
     }
   });
 
@@ -81,7 +83,9 @@ async function execute(frame: RunFrame): Promise<void> {
   send({ kind: 'done', run: frame.run, ...usage, limitTouched, ending, isBroken });
 }
 
-/** From a file, since Node gives places in files alone; as soon as it is read nobody needs it. */
+/**
+ * Imports the module from a temporary file, because Node reports source positions only for files.
+ */
 async function moduleOf(source: string): Promise<PlainHandler> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-module-'));
   try {

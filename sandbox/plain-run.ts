@@ -1,22 +1,25 @@
-/** One run of a skill without the sandbox, on the side of its code: the same `ctx`, limits and endings as behind the wall, in the realm of whoever calls it. */
+/**
+ * The skill's side of an unsandboxed run. It provides the same `ctx`, limits and endings as the
+ * sandbox, in the caller's realm.
+ */
 import type { Timers } from '../contracts/index.ts';
 import type { PlainHandler } from '../skill.ts';
 import { judgeInput, judgeOutput } from './check-rules.ts';
 import type { AnswerFrame, Ending, HostFrame, RunFrame } from './host-frames.ts';
 import { SkillCalls } from './skill-calls.ts';
 
-/** What became of a run; `thrown`: as it was thrown. */
+/** The outcome of an unsandboxed run. `thrown` is the original thrown value. */
 export interface PlainEnd {
   readonly ending: Ending;
   readonly limitTouched: boolean;
   readonly thrown: unknown;
 }
 
-/** Runs a plain module once. */
+/** Executes one call of an unsandboxed module. */
 export class PlainRun {
   readonly calls: SkillCalls;
   readonly end: Promise<PlainEnd>;
-  /** Told of each answer, and of what goes wrong. */
+  /** Waiters that are woken on each answer or failure. */
   #waiting: (() => void)[] = [];
   #left: { readonly reason: unknown } | undefined;
   #thrown: unknown;
@@ -48,7 +51,7 @@ export class PlainRun {
     this.#wake();
   }
 
-  /** Something went wrong that nobody has waited for. */
+  /** Fails the run with an unhandled rejection or uncaught exception. */
   fail(reason: unknown): void {
     this.#left ??= { reason };
     this.#wake();
@@ -63,7 +66,7 @@ export class PlainRun {
         handler(frame.input as never, ctx),
         this.#until(() => false),
       ]);
-      // Calls that it did not wait for are its calls too.
+      // The run also waits for calls that the skill did not await.
       await this.#until(() => calls.owed === 0);
       const output = calls.outputOf(made);
       return 'kind' in output ? output : judgeOutput(frame, output.json);
@@ -77,7 +80,7 @@ export class PlainRun {
     }
   }
 
-  /** Rejects with what nobody has waited for. */
+  /** Waits until `isDone` holds. Rejects with any unhandled error. */
   async #until(isDone: () => boolean): Promise<void> {
     while (!this.#left && !isDone())
       await new Promise<void>((resolve) => {

@@ -1,4 +1,4 @@
-/** Text from a skill, bounded and made safe to show: one record stays one line. */
+/** Truncates untrusted text and escapes it for display, so that one record stays on one line. */
 import { type Json, type Result, type SkeinError, printable as shown } from '../contracts/index.ts';
 
 export function printable(text: string, maxLength: number): string {
@@ -6,7 +6,7 @@ export function printable(text: string, maxLength: number): string {
   return shown(kept);
 }
 
-/** The same for a stack trace, whose line ends are wanted. */
+/** Like `printable`, but keeps the line breaks of a stack trace. */
 export const printableLines = (text: string, maxLength: number): string =>
   text
     .slice(0, maxLength)
@@ -14,7 +14,7 @@ export const printableLines = (text: string, maxLength: number): string =>
     .map((line) => printable(line, maxLength))
     .join('\n');
 
-/** The same for every string and key inside a value. */
+/** Applies `printable` to every string and key in a value. */
 export function printableJson(value: Json, maxLength: number): Json {
   if (typeof value === 'string') return printable(value, maxLength);
   if (typeof value !== 'object' || value === null) return value;
@@ -27,7 +27,7 @@ export function printableJson(value: Json, maxLength: number): Json {
   );
 }
 
-/** The same for a failure that tells what a skill has asked for. */
+/** Applies `printable` to a failure, which may quote a skill's arguments. */
 export function printableFailure<T>(result: Result<T>): Result<T> {
   if (result.ok) return result;
   const { error } = result;

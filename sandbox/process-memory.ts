@@ -1,6 +1,7 @@
 /**
- * What the host process holds, read from the kernel. The file is opened while files may still be read; reading an open
- * descriptor goes on working once the permission is dropped. Elsewhere than on Linux only resident memory is known.
+ * Reads the host process's memory use from the kernel. The file is opened before permissions are
+ * dropped, and the descriptor keeps working afterwards. On platforms other than Linux, only
+ * resident memory is available.
  */
 import { openSync, readSync } from 'node:fs';
 
@@ -8,7 +9,7 @@ const PAGE_BYTES = 4_096;
 
 export interface ProcessMemory {
   readonly residentBytes: () => number;
-  /** Private writable address space, what `prlimit --data` bounds; 0 where it is not known. */
+  /** Private writable address space, which `prlimit --data` limits. It is 0 if unknown. */
   readonly dataBytes: () => number;
 }
 

@@ -1,8 +1,11 @@
 /**
- * One realm is made ahead, between runs, so that a run does not wait for it: in the isolate of the one before, when the next run is most likely of the
- * same skill and that one did nothing unusual. Another isolate is made only once the one before is gone from memory: V8 reserves half a gigabyte of
- * code range for each, a second reservation would meet the process's data limit, and V8 answers that by ending the process. An isolate is torn down on
- * its own thread, so the kernel is asked.
+ * Prepares one realm between runs so that the next run does not wait. The previous isolate is
+ * reused if its run ended cleanly, since the next run is probably of the same skill.
+ *
+ * A new isolate is created only after the old one's memory is released. V8 reserves 512 MiB of code
+ * range per isolate, a second reservation would exceed the data limit, and V8 would abort the
+ * process. An isolate is torn down on its own thread, so the release is detected by polling the
+ * kernel.
  */
 import type { Timers } from '../contracts/index.ts';
 import {
@@ -17,16 +20,19 @@ import type { Skill } from './guest-script.ts';
 import type { ProcessMemory } from './process-memory.ts';
 
 const MIB = 1024 * 1024;
-/** Address space that making a realm takes: its code range, heap and thread. Measured 523 MiB. */
+/**
+ * The address space that a new realm needs for its code range, heap and thread. Measured at 523
+ * MiB.
+ */
 const REALM_DATA_BYTES = 540 * MIB;
 const LOOK_EVERY_MS = 1;
-/** Looks before it tries all the same. */
+/** After this many polls, the realm is created anyway. */
 const LOOKS_MAX = 2_000;
 
 export interface RealmStockOptions {
   readonly timers: Timers;
   readonly memory: ProcessMemory;
-  /** What `prlimit --data` was given; `Infinity` without it. */
+  /** The `prlimit --data` value, or `Infinity` if there is none. */
   readonly dataLimitBytes: number;
 }
 
@@ -39,12 +45,12 @@ export class RealmStock {
     this.#options = options;
   }
 
-  /** Makes a realm ahead. */
+  /** Prepares a realm in a new isolate. */
   fill(memoryMiB: number): void {
     this.#spare ??= this.#make(memoryMiB);
   }
 
-  /** Makes a realm ahead in the isolate of one whose run is over, for the same skill and no other. */
+  /** Prepares a realm in the isolate of a finished run. Only the same skill may use it. */
   goOn(realm: Realm): void {
     const { linked } = realm;
     try {
@@ -53,18 +59,18 @@ export class RealmStock {
       if (linked) link(linked, next);
       this.#spare = Promise.resolve(next);
     } catch {
-      // It has no room for one more, whatever its figures said.
+      // The isolate had no memory for another realm, despite its heap statistics.
       realm.isolate.dispose();
       this.fill(realm.memoryMiB);
     }
   }
 
-  /** Keeps what an isolate that is given up has compiled. */
+  /** Saves the code cache of an isolate that is about to be discarded. */
   remember(realm: Realm): void {
     try {
       this.#compiled ??= compiledIn(realm);
     } catch {
-      // It has no room for that: the next compiles for itself.
+      // There is no memory for the cache, so the next isolate compiles from source.
     }
   }
 

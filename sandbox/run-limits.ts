@@ -1,28 +1,35 @@
 /**
- * The limits of a run as the host process sees them, from the thread that no guest code can hold: processor time of the
- * isolate, time that it waits for answers to its calls, resident memory. A thread cannot use more processor time than time
- * passes, so the next look is due when the rest could be gone. Waiting for a processor is no doing of the skill and counts for
- * nothing. The node watches from outside, for the case that this process is stuck.
+ * Enforces a run's limits inside the host process, from a thread that guest code cannot block:
+ * isolate CPU time, time spent waiting for answers, and resident memory. A thread cannot use CPU
+ * faster than time passes, so the next poll is due when the remaining budget could be spent. Time
+ * spent waiting for a CPU is not charged. The node's watchdog covers the case that this process is
+ * stuck.
  */
 import type { Clock, ResourceContract, TimerHandle, Timers } from '../contracts/index.ts';
 
 const MIB = 1024 * 1024;
-/** Resident memory a run may take beyond its contract before it counts as over: buffers in flight, code, the collector. */
+/**
+ * Resident memory allowed above the contract, for in-flight buffers, code and the garbage
+ * collector.
+ */
 const RESIDENT_SLACK_MIB = 96;
 const LOOK_EVERY_MS = 10;
-/** Time is counted in pieces: of what passes while this process is stopped, or has no processor, one counts at the most. */
+/**
+ * Waiting is charged in slices, so a period in which this process is stopped or starved costs at
+ * most one slice.
+ */
 const WAIT_SLICE_MS = 500;
 
 /**
- * Memory that large inputs and outputs take outside the isolate while they are copied, parsed and checked: four times their
- * size, beyond what every run may have.
+ * Returns the extra memory for copying, parsing and validating large inputs and outputs outside the
+ * isolate: four times their size, less the allowance that every run has.
  */
 export function copyShareMiB({ inputBytes, outputBytes }: ResourceContract): number {
   return Math.max(0, Math.ceil((4 * (inputBytes + outputBytes)) / MIB) - 32);
 }
 
 export interface LimitWatch {
-  /** While the skill can do nothing but wait for this, time counts against `wallMs`. */
+  /** Charges the time until `answer` settles against `wallMs`. */
   readonly waiting: (answer: Promise<void>) => Promise<void>;
   readonly stop: () => void;
 }
@@ -63,7 +70,7 @@ export function watchLimits(
         return timers.after(Math.max(0, Math.min(restMs, WAIT_SLICE_MS)), () => {
           spend();
           if (restMs > 0) wall = wait();
-          // What has come meanwhile is read first.
+          // An answer that has already arrived is read first.
           else timers.immediate(() => !isOver && onHit('wall'));
         });
       };

@@ -1,6 +1,7 @@
 /**
- * The calls of one skill and tenant on one thread. They share a host process as threads share a processor: one is in it, and gives up its place while
- * it waits for an answer, so that ten slow services do not take ten processes.
+ * Schedules the calls of one skill and tenant on one thread. They share a host process as threads
+ * share a CPU: one executes, and it yields the host while it waits for an answer. Ten slow requests
+ * therefore do not need ten processes.
  */
 import { failure, type Ports, type Result, reasonOf } from '../contracts/index.ts';
 import type { LeasedHost } from './host-process.ts';
@@ -10,15 +11,15 @@ import { RUN_IS_OVER, type RunReport, type RunRequest } from './run-request.ts';
 
 export interface RunQueueOptions {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
-  /** Gives it a process of its own, when it has none or that has ended. */
+  /** Leases a host process when the queue has no live one. */
   readonly lease: () => Promise<Result<LeasedHost>>;
   readonly onClose: () => void;
 }
 
-/** Carries out the calls of one skill, of which one computes at a time. */
+/** Executes the calls of one skill, one at a time, in a shared host process. */
 export class RunQueue {
   readonly #options: RunQueueOptions;
-  /** Those that are not over, in the order in which they came. */
+  /** The unfinished runs, in arrival order. */
   readonly #runs = new Set<HostedRun>();
   #host: LeasedHost | undefined;
   #opening: Promise<void> | undefined;
@@ -34,9 +35,10 @@ export class RunQueue {
     return this.#host?.pid;
   }
 
-  /** Runs a skill. Never throws, never rejects. */
+  /** Runs a skill. Never throws or rejects. */
   run(request: RunRequest): Promise<RunReport> {
-    const run = new HostedRun(request, { ...this.#options.ports, changed: () => this.#next() });
+    const { clock, timers } = this.#options.ports;
+    const run = new HostedRun(request, { clock, timers, changed: () => this.#next() });
     if (this.#isClosed) run.endAs(KILLED);
     this.#runs.add(run);
     void run.report.then(() => {
@@ -47,7 +49,7 @@ export class RunQueue {
     return run.report;
   }
 
-  /** Settles when another call would begin at once. */
+  /** Settles when a new call would start immediately. */
   room(): Promise<void> {
     return new Promise((resolve) => {
       this.#wantRoom.push(resolve);
@@ -55,7 +57,10 @@ export class RunQueue {
     });
   }
 
-  /** Has a process ready for the next call. Why there is none is told to a call, when there is one. */
+  /**
+   * Prepares a host for the next call. A lease failure is reported to the first runnable call, if
+   * there is one.
+   */
   open(): Promise<void> {
     if (this.#host?.isAlive()) return Promise.resolve();
     this.#opening ??= this.#lease();
@@ -73,7 +78,10 @@ export class RunQueue {
     this.#next();
   }
 
-  /** Ends what may not run and is in no process. @returns how many runs, and how many host calls they had open */
+  /**
+   * Ends halted runs that have no host. Returns the number of runs and of their in-flight host
+   * calls.
+   */
   halt(judge: HaltJudge): { readonly runs: number; readonly hostCalls: number } {
     const stopped = { runs: 0, hostCalls: 0 };
     for (const run of this.#inNoHost()) {
@@ -86,17 +94,17 @@ export class RunQueue {
     return stopped;
   }
 
-  /** Ends the calls of that run of a plan that are in no process. */
+  /** Ends the calls of the given workflow run that have no host. */
   giveUp(run: string): void {
     for (const each of this.#inNoHost()) if (each.isOf(run)) each.halt(RUN_IS_OVER);
   }
 
-  /** The calls that are in no process now. */
+  /** Returns the calls that currently have no host. */
   underWay(): readonly CallUnderWay[] {
     return this.#inNoHost().map((run) => run.underWay);
   }
 
-  /** Ends all of its calls, and its process. */
+  /** Ends all calls and kills the host process. */
   close(): void {
     this.#isClosed = true;
     for (const run of this.#runs) run.endAs(KILLED);
@@ -112,7 +120,7 @@ export class RunQueue {
     return [...this.#runs].find((run) => run.canGoOn);
   }
 
-  /** Whatever has changed: the first that can go on gets the process, unless another computes there. */
+  /** Gives the host to the first runnable call, unless another call is executing in it. */
   #next(): void {
     if (this.#latest?.isComputing) return;
     const next = this.#first();

@@ -1,4 +1,4 @@
-/** What a caller gives for one run in a sandbox, and what it gets back. */
+/** The request and report types for one run in a sandbox. */
 import {
   type CapabilityGrants,
   type CorrelationId,
@@ -16,13 +16,13 @@ import type { EffectTape } from './effect-tape.ts';
 import type { RunPolicy } from './policy/gate.ts';
 import type { RunEntry } from './run-rules.ts';
 
-/** A host call that the node has begun to serve. */
+/** A host call that the node has started to serve. */
 export interface HostCallBegun {
-  /** Of the run, from 1. */
+  /** The call's position in the run, starting at 1. */
   readonly seq: number;
   readonly name: string;
   readonly startWallMs: number;
-  /** What is asked for. Printable. */
+  /** The call's target, sanitized for display. */
   readonly detail: string;
 }
 
@@ -30,71 +30,92 @@ export interface HostCallBegun {
 export interface HostCallEvent extends HostCallBegun {
   readonly endWallMs: number;
   readonly ok: boolean;
-  /** What was asked for and, after a failure, its code: `https://api.example.com/ EGRESS_REFUSED`. Printable. */
+  /**
+   * The call's target and any error code, sanitized for display: `https://api.example.com/
+   * EGRESS_REFUSED`.
+   */
   readonly detail: string;
-  /** For its span. */
+  /** Attributes for the call's span. */
   readonly attributes: Readonly<Record<string, string | number | boolean | readonly string[]>>;
 }
 
-/** By capability: who does not grant it, in a sentence. */
+/** Maps a capability to a sentence that explains who withholds it. */
 export type Withheld = Readonly<Record<string, string>>;
 
-/** What is run, within which limits, and what stands behind its host calls. */
+/** The skill to run, its limits, and the backends for its host calls. */
 export interface RunRequest {
   readonly skill: SkillPackage;
   /** Must be the tenant that leased the host. */
   readonly tenant: TenantId;
   readonly input: Json;
-  /** Default: the skill's default export. */
+  /** Defaults to the skill's default export. */
   readonly entry?: RunEntry;
   readonly resources: ResourceContract;
   /** The effective grants; see `effectiveGrants`. */
   readonly grants: CapabilityGrants;
   readonly withheld?: Withheld;
-  /** Decides about the run and each of its calls, within the grants. Without one everything is denied. */
+  /**
+   * Decides on the run and each of its calls, within the grants. Without a policy, everything is
+   * denied.
+   */
   readonly policy?: RunPolicy;
-  /** Seeds `Math.random` inside. A tape's own seed goes before it. */
+  /** Seeds the guest's `Math.random`. The seed in `tape` takes precedence. */
   readonly seed: string;
-  /** Where the clock inside starts, Unix epoch. A tape's own start goes before it. */
+  /**
+   * The start of the guest's clock, in milliseconds since the Unix epoch. The start time in `tape`
+   * takes precedence.
+   */
   readonly startWallMs: number;
   readonly correlationId: CorrelationId;
   readonly attempt: number;
-  /** How long its report is waited for; default: as long as it takes. */
+  /** How long the caller waits for the report. By default there is no deadline. */
   readonly timeLeftMs?: number;
-  /** Names the call through all its attempts; host calls that change something tell it to whom they change it. */
+  /** Identifies the call across attempts. Idempotency keys of host calls are derived from it. */
   readonly task?: string;
-  /** Answers the host calls instead of `effects`: a replay touches nothing and writes no log line. */
+  /**
+   * An effect log that answers host calls instead of `effects`. A replay has no side effects and
+   * writes no log lines.
+   */
   readonly tape?: EffectTape;
-  /** The tape is of a call that gave a value under another node's policy: it has every answer that is waited for, and grants alone say whether it may log. */
+  /**
+   * Marks a spot check of a call that succeeded under another node's policy. The effect log must
+   * hold every awaited answer, and grants alone decide on logging.
+   */
   readonly isAudit?: true;
   readonly effects: HostEffects;
-  /** Settles before the first host call is served; a failure is the answer of all. */
+  /** Awaited before the first host call is served. If it fails, every call fails the same way. */
   readonly beforeCalls?: () => Promise<Result<null>>;
   readonly onHostCallBegun?: (call: HostCallBegun) => void;
   readonly onHostCall?: (event: HostCallEvent) => void;
-  /** It could have gone on since then, Unix epoch, and has only now a host. */
+  /**
+   * Called when the run gets a host, with the Unix time in milliseconds since which it was
+   * runnable.
+   */
   readonly onHostWaited?: (sinceMs: number) => void;
-  /** Its host was killed; it goes on in another. */
+  /** Called when the run's host was killed and the run resumes in another. */
   readonly onHostLost?: () => void;
 }
 
-/** Of a call that is ended because its step, or its run, has ended before it. */
+/** The error for a call that outlasts the deadline of its step or run. */
 export const NOBODY_WAITS = skeinError('RUN_CANCELLED', {
-  reason: 'the time that its run gave it is over',
+  reason: 'the call exceeded the deadline set by its run',
 });
 
-/** Of a call whose run has ended before it. */
-export const RUN_IS_OVER = skeinError('RUN_CANCELLED', { reason: 'the run is over' });
+/** The error for a call whose run has already finished. */
+export const RUN_IS_OVER = skeinError('RUN_CANCELLED', { reason: 'the run has finished' });
 
-/** What a run in a sandbox gave and cost, and its tape. */
+/** The result, resource usage and effect log of a run in a sandbox. */
 export interface RunReport {
   readonly result: Result<Json>;
   readonly usage: Usage;
   readonly tape: EffectTape;
-  /** SHA-256, hex, over the canonical bytes (RFC 8785) of the output; set when the result is ok. */
+  /** The hex SHA-256 hash of the output's canonical bytes (RFC 8785). Set on success. */
   readonly outputHash?: string;
-  /** A limit was met, even if the skill caught the error: the output may depend on it, so it must not be verified by hash. */
+  /**
+   * Whether a limit was hit, even if the skill caught the error. The output may then depend on the
+   * limit and must not be verified by hash.
+   */
   readonly limitTouched: boolean;
-  /** Set when the host process is gone because of this run. Lease another. */
+  /** Set if this run ended its host process. The caller must lease another. */
   readonly exit?: SandboxExit;
 }

@@ -1,16 +1,22 @@
-/** What of a skill's module is called in a run, and the author's schemas that its input and output are held to, part by part. For the node. */
+/**
+ * Selects, on the node, a run's entry point and the author's schemas that apply to each part of its
+ * input and output.
+ */
 import type { SkillManifest } from '../contracts/index.ts';
 import { TurnOutputSchema } from '../contracts/schemas.ts';
 
-/** The default export, or one turn of the exported `actor`; a turn of a reminder has no message. */
+/**
+ * The entry point: the default export, or one turn of the exported `actor`. A reminder turn has no
+ * message.
+ */
 export type RunEntry =
   | { readonly kind: 'skill' }
   | { readonly kind: 'actor'; readonly message?: string };
 
 export interface SchemaRule {
-  /** Where the part is in the whole. */
+  /** The path to the part that the schema applies to. */
   readonly at: readonly string[];
-  /** What errors call that place. */
+  /** The JSON Pointer that errors report for that part. */
   readonly pointer: string;
   readonly schema: unknown;
 }

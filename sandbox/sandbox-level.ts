@@ -1,6 +1,6 @@
 /**
- * How thick the wall is on this machine: which of its layers are in force, and for each that is not, the one command that
- * adds it. Facts about the operating system are those that a host process found on itself.
+ * Reports which sandbox layers are active on this machine, with the command that enables each
+ * missing one. Operating system facts come from a host process's inspection of itself.
  */
 import { failure, type Result, type WantedLevel } from '../contracts/index.ts';
 import type { ReadyFrame } from './host-frames.ts';
@@ -10,7 +10,7 @@ import type { Wall } from './wall.ts';
 
 export interface MissingLayer {
   readonly layer: string;
-  /** A command, or what to do where no command does it. */
+  /** The command that enables the layer, or an instruction if no command does. */
   readonly how: string;
 }
 
@@ -23,17 +23,17 @@ export interface SandboxLevel {
   readonly permissions: boolean;
   /** The kernel ends a host when the thread that started it ends. */
   readonly diesWithParent: boolean;
-  /** The kernel bounds a host's memory. */
+  /** The kernel limits a host's memory. */
   readonly memoryCapped: boolean;
-  /** Hosts yield the processor to the node. */
+  /** Hosts run at a lower CPU priority than the node. */
   readonly lowPriority: boolean;
   readonly enclosure: Wall['enclosure'];
   /** Namespaces that a host does not share with the node. */
   readonly namespaces: readonly Namespace[];
-  /** A host sees the files that it needs, for reading, and no other. */
+  /** A host sees only the files that it needs, read-only. */
   readonly ownFiles: boolean;
   readonly noNewPrivileges: boolean;
-  /** Neither root nor any capability. */
+  /** A host is not root and holds no Linux capability. */
   readonly unprivileged: boolean;
   readonly memoryCgroup: 'v1' | 'v2' | 'none';
   /** Layers that are not in force. */
@@ -45,7 +45,7 @@ export interface Reached {
   readonly tools: LaunchTools;
   readonly wall: Wall;
   readonly memoryCgroup: 'v1' | 'v2' | 'none';
-  /** The node's own, in the order of `NAMESPACES`. */
+  /** The node's own namespaces, in the order of `NAMESPACES`. */
   readonly nodeNamespaces: readonly string[];
 }
 
@@ -70,7 +70,7 @@ export function levelOf(ready: ReadyFrame, reached: Reached): SandboxLevel {
   return { ...level, missing: missingOf(level, tools) };
 }
 
-/** One that cannot be read on either side counts as shared. */
+/** A namespace that cannot be read on either side counts as shared. */
 const ownNamespaces = (os: OsFacts | undefined, nodes: readonly string[]): readonly Namespace[] =>
   NAMESPACES.filter((_, at) => {
     const [its, ours] = [os?.namespaces[at], nodes[at]];
@@ -79,7 +79,10 @@ const ownNamespaces = (os: OsFacts | undefined, nodes: readonly string[]): reado
 
 const UTIL_LINUX = 'apt-get install -y util-linux';
 const BUBBLEWRAP = 'apt-get install -y bubblewrap';
-/** With the program there, what is in its way is the kernel's rule about user namespaces; Ubuntu has a second one. */
+/**
+ * If bubblewrap is installed, the obstacle is the kernel's restriction on user namespaces. Ubuntu
+ * adds a second one.
+ */
 const USER_NAMESPACES =
   'sysctl -w kernel.unprivileged_userns_clone=1 kernel.apparmor_restrict_unprivileged_userns=0 user.max_user_namespaces=10000';
 const DELEGATION =
@@ -103,7 +106,7 @@ function missingOf(
     [
       level.unprivileged,
       'unprivileged user',
-      setpriv ? 'start the node as another user than root' : UTIL_LINUX,
+      setpriv ? 'start the node as a user other than root' : UTIL_LINUX,
     ],
     [level.memoryCgroup !== 'none', 'memory cgroup', DELEGATION],
   ];
@@ -114,7 +117,7 @@ function missingOf(
   );
 }
 
-/** A level `strict` is kept whole or not at all. */
+/** Fails if level `strict` was requested and any layer is missing. */
 export function refuseLevel({ wanted, missing }: SandboxLevel): Result<never> | undefined {
   const [first] = missing;
   if (wanted !== 'strict' || first === undefined) return undefined;

@@ -1,7 +1,7 @@
 /**
- * The sandbox of a node: starts host processes, keeps some warm, leases each to one tenant, and kills them all at the end.
- * It fails closed: without the defences it was promised, `startSandbox` gives SANDBOX_UNSUPPORTED, below the level that the
- * operator demands SANDBOX_LEVEL_UNREACHED, and no skill runs.
+ * A node's sandbox starts host processes, keeps some warm, leases each to one tenant and kills them
+ * all on close. It fails closed: `startSandbox` fails with SANDBOX_UNSUPPORTED if a required
+ * defence is missing, and with SANDBOX_LEVEL_UNREACHED below the level that the operator demands.
  */
 import {
   failure,
@@ -33,66 +33,85 @@ import { refuseLevel, type SandboxLevel } from './sandbox-level.ts';
 import type { Tier } from './settings.ts';
 import { WarmHosts } from './warm-hosts.ts';
 
-/** What a sandbox may have. */
+/** Dependencies and limits of a sandbox. */
 export interface SandboxOptions {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly processes: Processes;
-  /** Processes kept ready; default 2. */
+  /** The number of processes kept warm. Defaults to 2. */
   readonly warmHosts?: number;
-  /** Processes that may live at once, warm ones and those that end included; default 160: more than a thread has slots. */
+  /**
+   * The maximum number of live processes, including warm and exiting ones. Defaults to 160, more
+   * than a thread has slots.
+   */
   readonly hosts?: number;
-  /** Time a process has to get ready; default 60,000. */
+  /** The timeout for a process to become ready. Defaults to 60,000. */
   readonly startMs?: number;
-  /** What the operating system is asked for; default `best`. */
+  /** The requested level of operating system confinement. Defaults to `best`. */
   readonly level?: WantedLevel;
-  /** Default: those that are installed. */
+  /** Defaults to the installed tools. */
   readonly tools?: LaunchTools;
-  /** What a host process runs; default `host-main` as this program has it. */
+  /** The host's entry point. Defaults to this installation's `host-main`. */
   readonly hostMain?: string;
 }
 
 /** Starts host processes for skills and keeps some warm. */
 export interface Sandbox {
   /**
-   * A host process for `tenant` alone, with memory for `resources` (default: the default contract). Warm if one is ready,
-   * else started now. Failures: SANDBOX_UNAVAILABLE, SANDBOX_UNSUPPORTED.
+   * Leases a host process exclusively to `tenant`, with enough memory for `resources` (by default,
+   * the default contract). A warm host is used if one is ready. Fails with SANDBOX_UNAVAILABLE or
+   * SANDBOX_UNSUPPORTED.
    */
   readonly lease: (
     tenant: TenantId,
     resources?: ResourceContract,
     tier?: Tier,
   ) => Promise<Result<LeasedHost>>;
-  /** For the calls of one skill: they share a process that is leased as `lease` does it, when they need one. */
+  /** Creates a queue whose calls, all of one skill, share a host that is leased on demand. */
   readonly queue: (tenant: TenantId, resources?: ResourceContract, tier?: Tier) => RunQueue;
   /** The defences in force. */
   readonly level: SandboxLevel;
-  /** Living processes, and those of them that are warm and unassigned. */
+  /** Counts the live processes, and those among them that are warm and unassigned. */
   readonly hostCounts: () => { readonly living: number; readonly warm: number };
-  /** Who makes a call now. */
+  /** Lists the calls in progress. */
   readonly atWork: () => readonly HostAtWork[];
   /**
-   * From now on nothing runs that `judge` does not let run; processes that run such a thing are killed in this turn, and while the node
-   * as a whole is halted none is started. @returns what was stopped, once those processes are gone
+   * Enforces `judge` from now on. Processes that run halted work are killed synchronously, and none
+   * is started while the whole node is halted. Resolves with what was stopped once those processes
+   * have exited.
    */
   readonly halt: (judge: HaltJudge) => Promise<Omit<Stopped, 'actors'>>;
-  /** A run has ended before its calls: the processes that make them are killed, and what they ask of the world is given up. */
+  /**
+   * Cancels the remaining calls of a finished run: kills their processes and aborts their host
+   * calls.
+   */
   readonly giveUp: (run: string) => void;
-  /** Kills every process and waits until they are gone, at most two seconds. Leases fail from here on. */
+  /** Kills every process and waits up to two seconds for them to exit. Later leases fail. */
   readonly close: () => Promise<void>;
 }
 
 const CLOSED = failure('SANDBOX_UNAVAILABLE', { reason: 'the sandbox is closed' });
 const CLOSE_MS = 2_000;
-/** Each takes a processor: more would take no less time together, and the calls that have a host would stand still. */
+/**
+ * Each start occupies a CPU. More parallel starts would finish no sooner and would stall running
+ * calls.
+ */
 const STARTS_AT_ONCE = 2;
-/** Hosts for one call that somebody kills while they start. */
+/** How often a start is retried when the host is killed externally during start-up. */
 const KILLED_TRIES = 3;
 
-/** Refuses where this machine cannot hold skills. */
+/** Starts the sandbox. Fails if this machine cannot confine skills. */
 export async function startSandbox(options: SandboxOptions): Promise<Result<Sandbox>> {
   const { ports, warmHosts = 2, hosts = 160 } = options;
   let halted: HaltJudge = () => undefined;
-  const starter = new HostStarter({ ...options, halted: (subject) => halted(subject) });
+  const starter = new HostStarter({
+    ports,
+    processes: options.processes,
+    startMs: options.startMs,
+    level: options.level,
+    tools: options.tools,
+    hostMain: options.hostMain,
+    halted: (subject) => halted(subject),
+  });
   const { living } = starter;
   const smallest = memoryClassOf(DEFAULT_RESOURCES);
   const stocks = new Map<Tier, WarmHosts>();
@@ -103,7 +122,7 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
     const known = stocks.get(tier);
     if (known) return known;
     const stock = new WarmHosts({
-      // What a plain module needs of the machine is not known before it is there.
+      // Unsandboxed hosts are not kept warm, because a module's needs are unknown in advance.
       size: tier === 'plain' ? 0 : warmHosts,
       start: () => starter.start(smallest, tier),
       hasRoom: () => living.size < hosts && !halted({}),

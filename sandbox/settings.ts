@@ -1,19 +1,22 @@
-/** What the operator says about the wall of a node. */
+/** The operator's sandbox settings for a node. */
 
 import type { SkillManifest, WantedLevel } from '../contracts/index.ts';
 
-/** `jitless`: V8 without its compilers, for the least trusted skills. `plain`: without the sandbox, for those that an operator has named. */
+/**
+ * How a host runs. `jitless` disables V8's compilers, for the least trusted skills. `plain` is
+ * unsandboxed, for skills that an operator has allowed by name.
+ */
 export type Tier = 'jit' | 'jitless' | 'plain';
 
-/** How strongly skills are held. */
+/** How strictly skills are confined. */
 export interface SandboxSettings {
-  /** Default: `best`, what the machine has. */
+  /** Defaults to `best`, the strongest confinement that the machine supports. */
   readonly level?: WantedLevel;
   /** Names of the skills whose hosts run with `--jitless`; `*` means all. Default: none. */
   readonly jitless?: readonly string[];
 }
 
-/** How the process of a skill is started. */
+/** Returns the tier in which a skill's process is started. */
 export function tierOf(
   { name, sandbox }: SkillManifest,
   { jitless = [] }: SandboxSettings = {},

@@ -1,6 +1,7 @@
 /**
- * The skill's end of a run where its code is in the realm of whoever calls it, as in tests and without the sandbox: its `ctx`, with the copy-out, the
- * bounds and the errors that it has behind the wall, and what it threw in the same words.
+ * Implements `ctx` for skill code that runs in the caller's realm, in tests or unsandboxed.
+ * Serialization, limits and errors match `guest/context.ts`, including their wording, which skills
+ * can observe.
  */
 import type { Json, TokenBucket } from '../contracts/index.ts';
 import type { HttpRequest, PlainContext, SkillContext, SkillLog } from '../skill.ts';
@@ -11,7 +12,7 @@ import { GUEST_ENCODE } from './guest-encode.ts';
 import type { AnswerFrame, Ending, RunFrame } from './host-frames.ts';
 
 type Cap = { readonly bytes: number; readonly depth: number; readonly nodes: number };
-/** `timer` is none: it takes no grant. */
+/** `timer` is not a real capability and needs no grant. */
 type Capability = CapabilityName | 'timer';
 type HostCallName = CallName | typeof WAIT;
 type RefusalCode =
@@ -29,7 +30,7 @@ interface Refusal {
   readonly unit: 'bytes' | 'levels' | 'values';
 }
 
-/** The very text that copies values out of an isolate: what it refuses there it refuses here. */
+/** Evaluates the same encoder that the isolate uses, so both refuse the same values. */
 const { encode, isRefusal } = new Function(
   `'use strict';${GUEST_ENCODE} return { encode, isRefusal };`,
 )() as {
@@ -50,27 +51,27 @@ export interface SkillOutlets {
 
 const LOG_DEPTH = 8;
 const LOG_NODES = 1_000;
-/** Each line counts its text and this much. */
+/** Each log line is charged this much on top of its text. */
 const LOG_LINE_UNITS = 32;
 const MESSAGE_CHARACTERS = 2_000;
 const NAME_CHARACTERS = 100;
 const cut = (text: unknown, length = MESSAGE_CHARACTERS): string =>
   String(text).slice(0, length).toWellFormed();
 
-/** For what was thrown and is no Error. */
+/** Describes a thrown value that is not an Error. */
 function wordsFor(thrown: unknown): string {
   if (typeof thrown === 'string' || typeof thrown === 'symbol') return String(thrown);
   if (typeof thrown === 'function') return 'threw a function';
   return Object(thrown) === thrown ? 'threw an object that is no Error' : `threw ${thrown}`;
 }
 
-/** As its author says, or by the status that clients of HTTP put into their errors: the same as behind the wall. */
+/** An error is retryable if it says so or carries HTTP status 429 or 5xx, as in the sandbox. */
 function mayPass(thrown: Error & { readonly status?: unknown; readonly retryable?: unknown }) {
   const { status, retryable } = thrown;
   return retryable === true || status === 429 || (Number(status) >= 500 && Number(status) < 600);
 }
 
-/** `ctx`, and the calls that a skill makes by it. */
+/** Provides a skill's `ctx` and tracks the calls made through it. */
 export class SkillCalls {
   readonly ctx: SkillContext & Partial<PlainContext>;
   limitTouched = false;
@@ -114,7 +115,7 @@ export class SkillCalls {
     this.ctx = Object.freeze(parts as SkillContext & Partial<PlainContext>);
   }
 
-  /** Follows redirects when the skill wants it: each hop is a call, written and checked by the node. */
+  /** Follows redirects on request. Each hop is a host call that the node builds and checks. */
   async #requestHttp(given: unknown): Promise<unknown> {
     let reply = await this.#call('http', 'http.request', [given]);
     for (;;) {
@@ -125,7 +126,7 @@ export class SkillCalls {
     }
   }
 
-  /** What `ctx` has of one capability; arguments that were left out at the end are not sent. */
+  /** Builds one capability's methods. Trailing undefined arguments are not sent. */
   #offered(capability: Capability, calls: Readonly<Record<string, readonly [number, number]>>) {
     const entries = Object.entries(calls).map(([name, [least, most]]) => {
       const call = (...given: readonly unknown[]): Promise<unknown> => {
@@ -138,7 +139,7 @@ export class SkillCalls {
     return Object.fromEntries(entries);
   }
 
-  /** For timers: a run does not wait for theirs. */
+  /** Backs timers. A run does not wait for pending timers. */
   readonly wait = (ms: number): Promise<unknown> => {
     this.#waits++;
     return this.#call('timer', WAIT, [ms]).finally(() => {
@@ -146,7 +147,7 @@ export class SkillCalls {
     });
   };
 
-  /** Calls that the run waits for. */
+  /** The number of in-flight calls that the run must wait for. */
   get owed(): number {
     return this.#pending.size - this.#waits;
   }
@@ -165,7 +166,7 @@ export class SkillCalls {
     waiting.reject(this.#hostError(answer, answer.message, ending));
   }
 
-  /** The JSON of what the skill gave, or why it is none. */
+  /** Returns the skill's output as JSON, or the ending if it cannot be serialized. */
   outputOf(value: unknown): { readonly json: string } | Ending {
     const { outputBytes: bytes, outputDepth: depth, outputNodes: nodes } = this.#frame.resources;
     try {
@@ -178,7 +179,7 @@ export class SkillCalls {
     }
   }
 
-  /** What let the skill end: an error of the host that it let through, or its own. */
+  /** Converts a thrown value, either an uncaught host error or the skill's own, into an ending. */
   endingOf(thrown: unknown): Ending {
     if (typeof thrown === 'object' && thrown !== null) {
       const known = this.#endings.get(thrown);

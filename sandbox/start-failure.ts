@@ -13,7 +13,7 @@ export function startFailure(exit: ProcessExit, stderr: string): string {
   const line = lines.find((each) => ERROR_LINE.test(each)) ?? lines[0];
   if (line === undefined) {
     const { exitCode, signal } = signalled(exit);
-    return `it ended with ${signal ?? `exit code ${exitCode}`}`;
+    return `the host process exited with ${signal ?? `exit code ${exitCode}`}`;
   }
   const reason = line.trim().slice(0, REASON_LENGTH_MAX);
   const code = CODE_LINE.exec(stderr)?.[1];

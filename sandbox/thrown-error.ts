@@ -1,4 +1,7 @@
-/** What a skill threw, in terms of its author: places in the files that were bundled, and where to look for a global that is not there. */
+/**
+ * Presents a skill's error to its author: maps stack positions to the original source files and
+ * adds a hint for a missing global.
+ */
 import { SourceMap, type SourceMapping } from 'node:module';
 import type { SkillPackage } from '../contracts/index.ts';
 import { printable, printableLines } from './printable.ts';
@@ -6,7 +9,7 @@ import { printable, printableLines } from './printable.ts';
 export interface ThrownError {
   readonly name: string;
   readonly message: string;
-  /** Where in the skill, as `index.ts:12:5`. */
+  /** The position in the skill's source, such as `index.ts:12:5`. */
   readonly at?: string;
   readonly stack?: string;
 }
@@ -15,11 +18,14 @@ const MAP = /^\/\/# sourceMappingURL=data:application\/json;base64,([\w+/=]+)\s*
 const FRAME = /skill\.js:(\d+):(\d+)/g;
 const OWN = /\n\s+at [^\n]*\(?skein:prelude:[^\n]*/g;
 
-/** Longer ones are not looked at: it is done on a thread that others use, and a skill may throw at each call. */
+/**
+ * These limits bound the work, which runs on a shared thread and which a skill can trigger on every
+ * call.
+ */
 const STACK_CHARACTERS = 8_000;
 const MAP_CHARACTERS = 1024 * 1024;
 
-/** What the module of the skill says of places is as little believed as the rest. */
+/** Sanitizes a thrown error. The skill's source map is as untrusted as the rest. */
 export function thrownError(
   {
     name,
@@ -45,7 +51,7 @@ export function thrownError(
   return { ...said, ...at, stack: printableLines(shown, 4_000) };
 }
 
-/** The module as it runs: places are looked up here, and nothing else needs the map, which may be the longer half. */
+/** Strips the source map, which can be larger than the code and which only the node needs. */
 export function withoutMap(source: string): string {
   const end = source.lastIndexOf('\n//# ') + 1;
   return MAP.test(source.slice(end)) ? source.slice(0, end) : source;
@@ -54,7 +60,7 @@ export function withoutMap(source: string): string {
 type PlaceOf = (line: number, column: number) => string | undefined;
 const places = new WeakMap<object, PlaceOf>();
 
-/** A package may come from anybody: a map that is none says nothing. */
+/** Parses the source map. A package is untrusted, so an invalid map yields no positions. */
 function placesIn(source: string): PlaceOf {
   const comment = source.slice(source.lastIndexOf('\n//# ') + 1);
   const [, data] = (comment.length <= MAP_CHARACTERS && MAP.exec(comment)) || [];
@@ -89,12 +95,15 @@ const INSTEAD: Readonly<Record<string, string>> = {
   localStorage: 'what lasts is kept by ctx.kv',
 };
 
-/** What Node and browsers have and the wall has not. `console` is there, for packages that write to it. */
+/**
+ * Node and browser globals that the sandbox lacks. `console` is available, for packages that write
+ * to it.
+ */
 export const MISSING_GLOBALS: readonly string[] = Object.keys(INSTEAD).filter(
   (name) => name !== 'console',
 );
 
-/** Where a skill finds what a global of Node or a browser gives elsewhere. */
+/** Returns a hint about what a skill can use instead of a missing global. */
 export const insteadOf = (global: string): string | undefined =>
   Object.hasOwn(INSTEAD, global) ? INSTEAD[global] : undefined;
 

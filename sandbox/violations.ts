@@ -1,4 +1,4 @@
-/** How the end of a run reads outside: the host's words and the process's death become typed results and exits. */
+/** Converts a host's reported ending, or the death of its process, into typed results and exits. */
 import {
   describeSandboxExit,
   type Failure,
@@ -21,7 +21,7 @@ export interface RunFacts {
   readonly skill: string;
   readonly module: Pick<SkillPackage, 'source'>;
   readonly resources: ResourceContract;
-  /** The error that the node gave to a host call of this run. */
+  /** Returns the error that the node gave to a host call of this run. */
   readonly callError: (seq: number) => SkeinError | undefined;
 }
 
@@ -63,7 +63,9 @@ const placeText = ({ pointer, found, expected }: EndingOf<'output-invalid' | 'in
   expected: printable(expected, 300),
 });
 
-/** The skill let the error of a host call through: it is that error, as the node itself knows it. */
+/**
+ * The skill did not catch a host call's error. The result uses the node's own copy of that error.
+ */
 function failedCall({ seq }: EndingOf<'call-failed'>, { skill, callError }: RunFacts): Failure {
   const error = callError(seq);
   if (error) return { ok: false, error };
@@ -83,7 +85,7 @@ function refusedCall(ending: EndingOf<'call-refused'>, { resources }: RunFacts):
   }
 }
 
-/** Which of the bounds on calls the guest met, by its unit. */
+/** Identifies which call limit the guest hit from the unit at the end of its message. */
 function callLimit(reason: string, resources: ResourceContract) {
   const { hostCalls, hostCallsInFlight, hostCallsPerSecond } = resources;
   const inFlight = 'calls in flight';
@@ -118,7 +120,7 @@ export function limitFailure(
   }
 }
 
-/** The result of a run whose process is gone. */
+/** Returns the result of a run whose process has exited. */
 export function exitFailure(exit: SandboxExit, { skill, resources }: RunFacts): Failure {
   switch (exit.kind) {
     case 'cpu':
@@ -130,17 +132,19 @@ export function exitFailure(exit: SandboxExit, { skill, resources }: RunFacts): 
   }
 }
 
-/** The list of collections comes before anything else that V8 says of it, and at times nothing else does. */
+/** V8 prints the list of recent collections first, and sometimes nothing else. */
 const OUT_OF_MEMORY =
   /out of memory|heap limit|allocation failed|Failed to reserve|bad_alloc|<--- Last few GCs --->/i;
 
-/** What went wrong, where a line says so; Node writes the place before it. */
+/**
+ * Returns the error line from stderr if there is one. Node prints the source position before it.
+ */
 const lastWords = (stderr: string): string =>
   /^(?:Uncaught )?[\w.]*(?:Error|Exception)\b.*$/m.exec(stderr)?.[0] ??
   stderr.trim().split('\n', 1)[0] ??
   '';
 
-/** Why a process that nobody killed is gone; V8 writes its last words to stderr. */
+/** Classifies the exit of a process that the node did not kill, using what V8 wrote to stderr. */
 export function exitOfDeath(exit: ProcessExit, stderr: string): SandboxExit {
   const { exitCode, signal } = signalled(exit);
   if (OUT_OF_MEMORY.test(stderr)) return { kind: 'heap' };

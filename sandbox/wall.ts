@@ -1,25 +1,29 @@
 /**
- * What the operating system can put around a host process, as command lines; which of them hold on this machine is found
- * out by starting a host in each, the strongest first (`sandbox.ts`), and what holds is read inside the host (`os-facts.ts`).
+ * Builds the command-line arguments for operating system confinement of a host process.
+ * `hosts/host-starter.ts` tries each confinement, strongest first, and `os-facts.ts` verifies the
+ * result from inside the host.
  *
- * bubblewrap gives a process namespaces of its own and a view of the files it needs, read only. `unshare` gives the
- * namespaces alone; `setpriv` of util-linux 2.40 or later restricts files by landlock. A node that is root has its hosts
- * run as nobody.
+ * bubblewrap provides separate namespaces and a read-only view of the required files. `unshare`
+ * provides only the namespaces. `setpriv` from util-linux 2.40 or later restricts file access with
+ * Landlock. A node that runs as root runs its hosts as `nobody`.
  */
 import type { HostFile } from './host-files.ts';
 import type { LaunchTools } from './launch-tools.ts';
 
 export interface Wall {
   readonly enclosure: 'bubblewrap' | 'unshare' | 'none';
-  /** Hosts are nobody (user and group 65534), in no further group. */
+  /** Hosts run as user and group 65534 (`nobody`), with no supplementary groups. */
   readonly isNobody: boolean;
-  /** Files are restricted by landlock: without a mount namespace of its own the host sees them all. */
+  /**
+   * Landlock restricts file access. Otherwise a host without its own file system view sees all
+   * files.
+   */
   readonly landlock: boolean;
-  /** Without root, namespaces are had inside a user namespace. */
+  /** Without root, the namespaces are created inside a user namespace. */
   readonly isRoot: boolean;
 }
 
-/** Only what `LaunchTools` of every version gave: no layer of the operating system but limits and death with the parent. */
+/** No operating system confinement beyond resource limits and dying with the parent. */
 export const NO_WALL: Wall = {
   enclosure: 'none',
   isNobody: false,
@@ -32,7 +36,9 @@ const DEVICES = ['/dev/null', '/dev/urandom'];
 const fileOf = (path: string, isFolder = false): HostFile => ({ real: path, at: path, isFolder });
 const PSEUDO_FILES = [fileOf('/proc', true), ...DEVICES.map((device) => fileOf(device))];
 
-/** Every wall that these tools might put up, the strongest first; the last needs none. */
+/**
+ * Lists every confinement that these tools might provide, strongest first. The last needs no tools.
+ */
 export function wallsOf(tools: LaunchTools, isRoot: boolean): readonly Wall[] {
   const { bwrap, unshare, setpriv } = tools;
   const users = isRoot && setpriv ? [true, false] : [false];
@@ -52,7 +58,9 @@ export function wallsOf(tools: LaunchTools, isRoot: boolean): readonly Wall[] {
   ];
 }
 
-/** The words that go before the command of a process to put this wall around it. `files`: what it may read. */
+/**
+ * Returns the command prefix that applies the confinement. `files` lists what the process may read.
+ */
 export function wallWords(
   wall: Wall,
   tools: LaunchTools,
@@ -70,11 +78,11 @@ export function wallWords(
   return [...enclosure, ...(wall === NO_WALL ? [] : privilegeWords(wall, tools, files))];
 }
 
-/** Node looks for a configuration of OpenSSL, and takes a refusal, unlike its absence, for a reason to stop. */
+/** Node aborts if its OpenSSL configuration is unreadable, although it tolerates a missing one. */
 export const nodeFlagsBehind = ({ landlock }: Wall): readonly string[] =>
   landlock ? ['--openssl-config=/dev/null'] : [];
 
-/** bubblewrap sets no_new_privs itself, and drops every capability unless it is root. */
+/** bubblewrap sets no_new_privs itself, and drops all capabilities unless it runs as root. */
 function bubblewrapWords(
   bwrap: string,
   { isRoot, isNobody }: Wall,
@@ -104,7 +112,10 @@ function bubblewrapWords(
   ];
 }
 
-/** Made by us, since those that bubblewrap makes on its way are open to nobody but root. */
+/**
+ * Lists the parent folders to create explicitly, because those that bubblewrap creates implicitly
+ * are accessible only to root.
+ */
 function foldersAbove(paths: readonly string[]): readonly string[] {
   const folders = new Set<string>();
   for (const path of paths) {
@@ -114,7 +125,10 @@ function foldersAbove(paths: readonly string[]): readonly string[] {
   return [...folders].sort();
 }
 
-/** The process is the first of its namespace of processes: when it ends, or `unshare` does, the kernel ends all of them. */
+/**
+ * The host becomes PID 1 of its namespace, so the kernel kills every process in it when the host or
+ * `unshare` exits.
+ */
 const unshareWords = (unshare: string, { isRoot }: Wall): readonly string[] => [
   unshare,
   ...(isRoot ? [] : ['--user', '--map-current-user']),
@@ -141,10 +155,10 @@ function privilegeWords(
   return [
     setpriv,
     ...(isNobody ? ['--reuid', NOBODY, '--regid', NOBODY, '--clear-groups'] : []),
-    // Without root there is nothing to drop, nor the right to.
+    // A process that is not root has no capabilities to drop and may not change these sets.
     ...(isRoot ? ['--bounding-set=-all', '--inh-caps=-all', '--ambient-caps=-all'] : []),
     '--no-new-privs',
-    // A change of user clears the wish to die with the parent; it is set last.
+    // Changing the user clears the parent-death signal, so it is set last.
     '--pdeathsig',
     'KILL',
     ...(landlock ? ['--landlock-access', 'fs', ...rules] : []),

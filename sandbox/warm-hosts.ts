@@ -1,6 +1,6 @@
 /**
- * Host processes that are started ahead: ready, nobody's, no skill ever run in them. Taking one refills the stock in the
- * background, one start at a time, so that starting never competes with itself for the processor.
+ * A pool of ready, unassigned host processes that have never run a skill. Taking one refills the
+ * pool in the background, one start at a time, so that starts do not compete for CPU.
  */
 import type { Timers } from '../contracts/index.ts';
 import type { HostProcess } from './host-process.ts';
@@ -14,9 +14,12 @@ export interface WarmHostsOptions {
   readonly timers: Timers;
 }
 
-/** Starting a process holds up the thread for milliseconds: the run that took the last host goes first. */
+/**
+ * Spawning a process blocks the thread for milliseconds, so the run that took the last host goes
+ * first.
+ */
 const REFILL_AFTER_MS = 25;
-/** Starts that may fail in a row before the stock is left as it is; the next `take` tries again. */
+/** Refilling stops after this many consecutive failed starts. The next `take` tries again. */
 const FAILED_STARTS_MAX = 3;
 
 export class WarmHosts {
@@ -30,13 +33,13 @@ export class WarmHosts {
     this.#options = options;
   }
 
-  /** Puts the first ready host into the stock; the rest is started in the background. */
+  /** Adds the first ready host to the pool and starts the rest in the background. */
   add(host: HostProcess): void {
     this.#keep(host);
     this.refill();
   }
 
-  /** One that is gone before anybody has taken it is replaced, unless that happens again and again. */
+  /** Adds a host to the pool. If it exits unused it is replaced, which counts as a failed start. */
   #keep(host: HostProcess): void {
     this.#ready.push(host);
     void host.gone.then(() => {
@@ -47,7 +50,7 @@ export class WarmHosts {
     });
   }
 
-  /** @returns a living host that was never used, or undefined when none is ready now */
+  /** Returns a live, unused host, or undefined if none is ready. */
   take(): HostProcess | undefined {
     this.#failedStarts = 0;
     let host = this.#ready.shift();

@@ -1,4 +1,7 @@
-/** Capability `clock`: `ctx.clock.now()` gives the node's wall clock, Unix epoch in whole ms. `Date` inside stands still meanwhile. */
+/**
+ * The `clock` capability: `ctx.clock.now()` returns the node's wall-clock time in whole
+ * milliseconds since the Unix epoch. Inside the sandbox, `Date` does not advance between answers.
+ */
 import { success } from '../../contracts/index.ts';
 import type { Capability } from './capability.ts';
 

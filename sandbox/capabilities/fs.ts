@@ -1,17 +1,11 @@
 /**
- * Capability `fs`: files in the workspace of the run, `ctx.fs.read(path)`, `write(path, data)`, `list`, `stat`, `remove`,
- * `rename(path, to)`, `mkdir`.
- * `read` allows the calls that change nothing, `write` all.
+ * The `fs` capability accesses the run's workspace: `ctx.fs.read(path)`, `write(path, data)`,
+ * `list`, `stat`, `remove`, `rename(path, to)` and `mkdir`. A `read` grant allows the read-only
+ * calls, and a `write` grant allows all.
  */
 import { posix } from 'node:path';
-import type { Json, Result } from '../../contracts/index.ts';
 import { type FileRequest, readFileRequest } from '../files/file-request.ts';
 import { type Capability, denied, malformed, resourceId } from './capability.ts';
-
-/** The workspace of one run. Never rejects. */
-export interface Files {
-  readonly serve: (request: FileRequest) => Promise<Result<Json>>;
-}
 
 const WRITING: readonly string[] = ['write', 'remove', 'rename', 'mkdir'];
 const plainPath = (path: string): string => posix.normalize(path).replace(/(?<=.)\/$/, '');
@@ -27,14 +21,14 @@ export const fs: Capability<'fs'> = {
   lacks: 'workspace for the run',
   refuse: ({ name, args }, grant) => {
     if (WRITING.includes(opOf(name)) && grant !== 'write')
-      return denied('fs', 'only reading was granted');
+      return denied('fs', 'only read access was granted');
     const request = readFileRequest(opOf(name), args);
     return typeof request === 'string' ? malformed('fs', request) : undefined;
   },
   serve: ({ name, args }, _grant, files) =>
     files.serve(readFileRequest(opOf(name), args) as FileRequest),
   actionOf: ({ name, args: [path, to] }) => ({
-    /** Without the ways around: `a/../b` is `b`, whichever a policy names. */
+    /** The path is normalized, so `a/../b` cannot bypass a policy on `b`. */
     resource: { type: 'Path', id: namedPath(path) },
     attributes: {
       op: opOf(name),

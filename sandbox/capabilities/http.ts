@@ -1,62 +1,37 @@
 /**
- * Capability `http`: `ctx.http.request({ url, method, headers, body, timeoutMs, redirect })` gives `{ status, headers, body }`. The
- * node makes the request for the skill, to the address that egress checked. Redirects come back as they are, or, to be followed,
- * with the request that comes next.
+ * The `http` capability: `ctx.http.request({ url, method, headers, body, timeoutMs, redirect })`
+ * returns `{ status, headers, body }`. The node sends the request to the address that passed the
+ * egress check. A redirect is returned as it is, together with the next request if the skill wants
+ * it followed.
  */
-import Type, { type Static } from 'typebox';
-import { failure, fits, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
+import { failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
 import type { HttpClient, HttpReply } from '../../host/index.ts';
+import { retryAfterMs } from '../egress/retry-after.ts';
 import { checkEgress, DEFAULT_PORTS, type HttpGrant, refuseUrl } from '../egress.ts';
 import { type Redact, redactor } from '../secrets/redact.ts';
 import { filledHeaders, refuseSecrets, secretsIn } from '../secrets/secret-headers.ts';
 import type { Secrets } from '../secrets/secret-store.ts';
 import { type Capability, type CapabilityCall, malformed, resourceId } from './capability.ts';
-import { nextRequest, REDIRECTS_MAX } from './redirects.ts';
+import { type GuestRequest, isGuestRequest } from './http-request.ts';
+import { nextRequest } from './redirects.ts';
 
 const TIMEOUT_MS = 10_000;
-const HEADERS_MAX = 64;
 const HEADER_NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]{1,100}$/;
 const HEADER_VALUE = /^[\t\u0020-\u007e\u00a0-\u00ff]{0,4096}$/;
-/** Headers that say where a request goes, how long it is or how the connection is used: the node's own affair. */
+/** Only the node may set headers that control routing, message length or the connection. */
 const NODE_HEADERS =
   /^(host|connection|keep-alive|te|trailer|transfer-encoding|upgrade|content-length|expect|accept-encoding|via|forwarded|x-forwarded-.*|proxy-.*)$/;
 
-const SecretValueSchema = Type.Object(
-  { secret: Type.String({ maxLength: 64 }), prefix: Type.Optional(Type.String()) },
-  { additionalProperties: false },
-);
-const RequestSchema = Type.Object(
-  {
-    url: Type.String(),
-    method: Type.Optional(Type.String()),
-    headers: Type.Optional(
-      Type.Record(Type.String(), Type.Union([Type.String(), SecretValueSchema]), {
-        maxProperties: HEADERS_MAX,
-      }),
-    ),
-    body: Type.Optional(Type.String({ maxLength: LIMITS.hostCallArgumentBytes })),
-    timeoutMs: Type.Optional(Type.Number({ minimum: 1, maximum: LIMITS.skillWallMsMax })),
-    /** An answer of a service that is unwell (429, 5xx) then is the retryable failure HTTP_STATUS. */
-    failWhenUnwell: Type.Optional(Type.Boolean()),
-    redirect: Type.Optional(Type.Union([Type.Literal('manual'), Type.Literal('follow')])),
-    /** How many redirects led here; `ctx` counts. */
-    hops: Type.Optional(Type.Integer({ minimum: 0, maximum: REDIRECTS_MAX })),
-  },
-  { additionalProperties: false },
-);
-export type GuestRequest = Static<typeof RequestSchema>;
-const isGuestRequest = fits(RequestSchema);
-
 const METHODS = ['GET', 'HEAD'];
-/** An answer is JSON text inside a frame, which may double it. */
+/** The response is JSON-escaped inside a frame, which can double its size. */
 const ANSWER_BYTES = LIMITS.hostCallResultBytes / 2;
 
 export const http: Capability<'http'> = {
   effective: (asked, granted) => {
     if (!asked || !granted) return undefined;
     const methods: readonly string[] = asked.methods ?? METHODS;
-    // A manifest that asks for `*` leaves the choice to the policy; a policy has no wildcard.
+    // A manifest that requests `*` gets the granted hosts. A grant has no wildcard.
     const hosts = asked.hosts.includes('*') ? granted.hosts : asked.hosts;
     return {
       hosts: hosts.filter((host) => granted.hosts.includes(host)),
@@ -65,11 +40,11 @@ export const http: Capability<'http'> = {
       ...(granted.privateAddresses ? { privateAddresses: true } : {}),
     };
   },
-  lacks: 'network for skills',
+  lacks: 'network access for skills',
   refuse: ({ args: [request] }, grant, { secret }) => {
     if (!isGuestRequest(request)) {
       const fields = 'url, method?, headers?, body?, timeoutMs?, redirect?, failWhenUnwell?';
-      return malformed('http', `the argument is { ${fields} }`);
+      return malformed('http', `the argument must be { ${fields} }`);
     }
     const { url, method = 'GET', headers = {}, body } = request;
     const problem = headerProblem(headers);
@@ -79,10 +54,10 @@ export const http: Capability<'http'> = {
     if (!grant.methods.includes(method))
       return refused(`method ${JSON.stringify(method.slice(0, 20))} is not granted`);
     if (body !== undefined && METHODS.includes(method))
-      return malformed('http', `${method} has no body`);
+      return malformed('http', `a ${method} request cannot have a body`);
     const { maxBytes = LIMITS.hostCallArgumentBytes } = grant;
     if (Buffer.byteLength(body ?? '') > maxBytes)
-      return refused(`the body is larger than the ${maxBytes} bytes that are granted`);
+      return refused(`the body exceeds the granted limit of ${maxBytes} bytes`);
     return refuseUrl(url, grant) ?? refuseSecrets(headers, secret);
   },
   serve: (call, grant, client, { effects }) => serveHttp(call, grant, client, effects.secret),
@@ -91,7 +66,7 @@ export const http: Capability<'http'> = {
     const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined;
     const port = url && (url.port === '' ? (DEFAULT_PORTS[url.protocol] ?? 0) : Number(url.port));
     return {
-      /** As grants name it: the scheme's own port is left out. */
+      /** The scheme's default port is omitted, as it is in grants. */
       resource: { type: 'Host', id: resourceId(url?.host) },
       attributes: {
         method: resourceId(method),
@@ -159,22 +134,18 @@ async function serveHttp(
 
 function headerProblem(headers: NonNullable<GuestRequest['headers']>): string | undefined {
   for (const [name, value] of Object.entries(headers)) {
-    if (!HEADER_NAME.test(name)) return 'a header name has characters that are not allowed';
+    if (!HEADER_NAME.test(name)) return 'a header name contains invalid characters';
     const text = typeof value === 'string' ? value : (value.prefix ?? '');
-    if (!HEADER_VALUE.test(text)) return `header ${name} has characters that are not allowed`;
+    if (!HEADER_VALUE.test(text)) return `header ${name} contains invalid characters`;
     if (NODE_HEADERS.test(name.toLowerCase())) return `header ${name} is set by the node`;
   }
   return undefined;
 }
 
-/** In seconds; services give a date too seldom to trust two clocks for it. https://www.rfc-editor.org/rfc/rfc9110#section-10.2.3 */
-export const retryAfterMs = (said: string | undefined): number | undefined =>
-  said !== undefined && /^\d{1,6}$/.test(said) ? Number(said) * 1_000 : undefined;
-
-/** Methods that RFC 9110 calls safe: they change nothing, so they need no key. */
+/** Safe methods (RFC 9110) change nothing, so they need no idempotency key. */
 const SAFE_METHODS: readonly string[] = ['GET', 'HEAD'];
 
-/** A service that knows the header does the request once, however often it comes (draft-ietf-httpapi-idempotency-key-header). */
+/** Lets a service deduplicate retries of a request (draft-ietf-httpapi-idempotency-key-header). */
 const keyFor = (method: string, key: string | undefined): Record<string, string> =>
   key === undefined || SAFE_METHODS.includes(method) ? {} : { 'idempotency-key': `"${key}"` };
 

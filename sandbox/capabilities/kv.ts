@@ -1,8 +1,14 @@
-/** Capability `kv`: a key-value space of one skill and tenant. The space's name is the node's; a skill names only keys. */
+/**
+ * The `kv` capability gives each skill and tenant a key-value namespace. The node chooses the
+ * namespace; the skill supplies only keys.
+ */
 import { failure, LIMITS, success, type TenantId } from '../../contracts/index.ts';
 import { type Capability, malformed, resourceId } from './capability.ts';
 
-/** Where the keys of a skill and tenant are. `identity`: its name, unless it is run from a folder. */
+/**
+ * Returns the namespace of a skill and tenant. `identity` is the skill's name, unless the skill
+ * runs from a folder.
+ */
 export const keyValueSpace = (tenant: TenantId, identity: string): string =>
   `skill/${tenant}/${identity}`;
 
@@ -22,14 +28,19 @@ export const kv: Capability<'kv'> = {
   lacks: 'key-value store',
   refuse: ({ name, args: [key, value = null, terms = {}] }) => {
     if (typeof key !== 'string' || key === '')
-      return malformed('kv', 'a key is a text that is not empty');
+      return malformed('kv', 'the key must be a non-empty string');
     if (Buffer.byteLength(key) > LIMITS.kvKeyBytes)
-      return malformed('kv', `a key has at most ${LIMITS.kvKeyBytes} bytes`);
+      return malformed('kv', `the key must be at most ${LIMITS.kvKeyBytes} bytes`);
     if (name === 'kv.set' && !isTerms(terms))
-      return malformed('kv', 'the third argument is { revision, expiresInMs }, whole numbers');
+      return malformed(
+        'kv',
+        'the third argument must be { revision, expiresInMs } with integer values',
+      );
     const isLong =
       name === 'kv.set' && Buffer.byteLength(JSON.stringify(value)) > LIMITS.kvValueBytes;
-    return isLong ? malformed('kv', `a value has at most ${LIMITS.kvValueBytes} bytes`) : undefined;
+    return isLong
+      ? malformed('kv', `the value must be at most ${LIMITS.kvValueBytes} bytes`)
+      : undefined;
   },
   serve: async ({ name, args, tenant, skill, identity = skill }, _, store) => {
     const [key, value = null, terms = {}] = args;

@@ -1,4 +1,7 @@
-/** Capability `llm`: `ctx.llm.complete({ model, messages, … })` and `ctx.llm.embed({ model, texts })` by models that the operator set up. */
+/**
+ * The `llm` capability calls models that the operator has configured: `ctx.llm.complete({ model,
+ * messages, … })` and `ctx.llm.embed({ model, texts })`.
+ */
 
 import Type, { type Static } from 'typebox';
 import { closed, fits, type Json, LIMITS, type Result } from '../../contracts/index.ts';
@@ -75,7 +78,8 @@ const TIMEOUT_MS = 60_000;
 const notGranted = (model: string) => denied('llm', `model ${model} was not granted`);
 
 /**
- * What a span tells of a model, by the semantic conventions for generative AI of OpenTelemetry, version 1.41: how much it was, never what was said.
+ * Returns the span attributes of a model call, following OpenTelemetry's semantic conventions for
+ * generative AI, version 1.41. They include token counts but never content.
  * https://github.com/open-telemetry/semantic-conventions/blob/v1.41.0/docs/gen-ai/gen-ai-spans.md
  */
 export function modelFacts(
@@ -114,18 +118,18 @@ export const llm: Capability<'llm'> = {
   refuse: ({ name, args: [given] }, { models, maxTokens: most = Number.POSITIVE_INFINITY }) => {
     if (name === 'llm.embed') {
       if (!isEmbedding(given))
-        return malformed('llm', 'the argument is { model, texts, dimensions?, timeoutMs? }');
+        return malformed('llm', 'the argument must be { model, texts, dimensions?, timeoutMs? }');
       return models.includes(given.model) ? undefined : notGranted(given.model);
     }
     if (!isCompletion(given)) {
       const reason =
-        'the argument is { model, messages: [{ role, content }], tools?, mayCall?, maxTokens?, temperature?, stream?, timeoutMs? }';
+        'the argument must be { model, messages: [{ role, content }], tools?, mayCall?, maxTokens?, temperature?, stream?, timeoutMs? }';
       return malformed('llm', reason);
     }
     const { model, maxTokens = 0 } = given;
     if (!models.includes(model)) return notGranted(model);
     return maxTokens > most
-      ? denied('llm', `${maxTokens} tokens are more than the ${most} granted`)
+      ? denied('llm', `${maxTokens} tokens exceed the granted limit of ${most}`)
       : undefined;
   },
   serve: ({ name, args: [given], tenant, skill }, { maxTokens: most = MAX_TOKENS }, models) => {

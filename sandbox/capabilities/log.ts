@@ -1,30 +1,22 @@
-/** Capability `log`: lines of a skill in the node's log. Written, never answered; what they say is made printable first. */
-import type { CorrelationId, Json, TenantId } from '../../contracts/index.ts';
+/**
+ * The `log` capability writes a skill's lines to the node's log. Lines are sent one way and
+ * sanitized first.
+ */
+
 import type { LogFrame } from '../host-frames.ts';
 import { printable, printableJson } from '../printable.ts';
+import type { LogLine } from './backends.ts';
 import { type Capability, malformed } from './capability.ts';
 
-/** A line that a skill has written. */
-export interface LogLine {
-  readonly level: 'debug' | 'info' | 'warn' | 'error';
-  readonly message: string;
-  readonly fields?: Json;
-  /** Set by the node; a skill cannot speak for another. */
-  readonly tenant: TenantId;
-  readonly skill: string;
-  readonly correlationId: CorrelationId;
-  readonly attempt: number;
-}
-
-export type LogSink = (line: LogLine) => void;
-
-/** Its lines come as frames of their own (`hosted-run.ts`), so there is no call to serve. */
+/**
+ * Log lines arrive as their own frames (`run/hosted-run.ts`), so this capability serves no calls.
+ */
 export const log: Capability<'log'> = {
-  /** Asked for unless the manifest says no. */
+  /** Logging is requested unless the manifest opts out. */
   effective: (asked, granted) => asked !== false && granted === true,
   lacks: 'log for skills',
-  refuse: ({ name }) => malformed('log', `there is no ${name}`),
-  serve: async ({ name }) => malformed('log', `there is no ${name}`),
+  refuse: ({ name }) => malformed('log', `the call ${name} does not exist`),
+  serve: async ({ name }) => malformed('log', `the call ${name} does not exist`),
   actionOf: () => ({ resource: { type: 'Log', id: 'node' }, attributes: {} }),
 };
 

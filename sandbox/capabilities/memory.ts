@@ -1,26 +1,9 @@
-/** Capability `memory`: `ctx.memory.remember({ agent, text, … })`, `recall({ agent, goal, … })` and `forget({ agent, ids })`: facts of one agent and tenant. */
-import type { Json, Result, TenantId } from '../../contracts/index.ts';
+/**
+ * The `memory` capability stores facts per agent and tenant: `ctx.memory.remember({ agent, text, …
+ * })`, `recall({ agent, goal, … })` and `forget({ agent, ids })`.
+ */
 import { type MemoryVerb, memoryRequestProblem } from '../../contracts/schemas.ts';
 import { type Capability, denied, grantedOf, malformed, resourceId } from './capability.ts';
-
-/** Whose memory it is: no other tenant or agent sees it. */
-export interface MemoryOwner {
-  readonly tenant: TenantId;
-  readonly agent: string;
-}
-
-/** What a skill wants of a memory, as `skein/skill` has it. */
-export interface MemoryCall {
-  readonly call: MemoryVerb;
-  readonly owner: MemoryOwner;
-  readonly asked: Json;
-}
-
-/** What agents remember, wherever it is. */
-export interface Memories {
-  /** Failures: ARGUMENT_INVALID, STATE_UNAVAILABLE, and those of the model that makes vectors. Never rejects. */
-  readonly serve: (call: MemoryCall) => Promise<Result<Json>>;
-}
 
 const verbOf = (name: string): MemoryVerb => name.slice('memory.'.length) as MemoryVerb;
 

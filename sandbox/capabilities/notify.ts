@@ -1,4 +1,7 @@
-/** Capability `notify`: `ctx.notify.send({ channel, subject, text })` to a channel that the operator set up. */
+/**
+ * The `notify` capability: `ctx.notify.send({ channel, subject, text })` posts to a channel that
+ * the operator has configured.
+ */
 import Type, { type Static } from 'typebox';
 import { fits, LIMITS } from '../../contracts/index.ts';
 import { type Capability, denied, grantedOf, malformed, resourceId } from './capability.ts';
@@ -24,7 +27,7 @@ export const notify: Capability<'notify'> = {
   refuse: ({ args: [given] }, { channels }) => {
     if (!isNote(given)) {
       const { noteSubjectLength: subject, noteTextLength: text } = LIMITS;
-      const reason = `the argument is { channel, subject, text } with at most ${subject} and ${text} characters`;
+      const reason = `the argument must be { channel, subject, text }, with at most ${subject} characters of subject and ${text} of text`;
       return malformed('notify', reason);
     }
     const { channel } = given;

@@ -1,26 +1,24 @@
 /**
- * Redirects, for a skill that wants them followed: what the next request asks for (RFC 9110, section 15.4). The loop is in the guest's
- * `ctx`, so that each hop is a host call of its own, checked, taped and told of like a first request.
+ * Builds the request that follows a redirect (RFC 9110, section 15.4). The loop runs in the guest's
+ * `ctx`, so each hop is a separate host call that is checked, recorded and audited like the first.
  */
 import { failure, type Result, success } from '../../contracts/index.ts';
 import { isAmbiguous } from '../egress.ts';
-import type { GuestRequest } from './http.ts';
+import { type GuestRequest, REDIRECTS_MAX } from './http-request.ts';
 
-export const REDIRECTS_MAX = 3;
-
-/** Where a redirect leads. */
+/** The request that follows a redirect. */
 export interface NextRequest {
   readonly request: Omit<GuestRequest, 'body'>;
-  /** Whether the body of the first request goes along; it is not sent back and forth. */
+  /** Whether the guest must attach the original body, which is not sent back to it. */
   readonly hasBody: boolean;
 }
 
 const FOLLOWED: readonly number[] = [301, 302, 303, 307, 308];
-/** What an origin was trusted with is not another's. */
+/** Credentials for one origin are never forwarded to another. */
 const OF_ORIGIN = /^(authorization|cookie|cookie2)$/;
 const OF_BODY = /^content-/;
 
-/** @returns undefined when there is nothing to follow. Failure: EGRESS_REFUSED. */
+/** Returns undefined if there is no redirect to follow. Fails with EGRESS_REFUSED. */
 export function nextRequest(
   request: GuestRequest,
   from: URL,
@@ -33,12 +31,15 @@ export function nextRequest(
   const refused = (reason: string) =>
     failure('EGRESS_REFUSED', { url: location.slice(0, 200), reason });
   const hops = (request.hops ?? 0) + 1;
-  if (hops > REDIRECTS_MAX) return refused(`it would be redirect ${hops} of ${REDIRECTS_MAX}`);
-  if (isAmbiguous(location)) return refused('the redirect has characters that must be encoded');
-  if (!URL.canParse(location, from.href)) return refused('the redirect leads to no URL');
+  if (hops > REDIRECTS_MAX)
+    return refused(`redirect ${hops} exceeds the limit of ${REDIRECTS_MAX}`);
+  if (isAmbiguous(location))
+    return refused('the redirect location contains characters that must be percent-encoded');
+  if (!URL.canParse(location, from.href))
+    return refused('the redirect location is not a valid URL');
   const to = new URL(location, from.href);
   if (from.protocol === 'https:' && to.protocol === 'http:') {
-    return refused('the redirect leads from https to http');
+    return refused('the redirect downgrades from https to http');
   }
   const { method = 'GET', body, headers: sent = {}, ...rest } = request;
   const isRead = status === 303 ? method !== 'HEAD' : status < 303 && method === 'POST';

@@ -1,7 +1,8 @@
 /**
- * Capability `secret`: secrets of the operator by name. Granted, a skill may have the node use them in headers of `http`, as
- * `{ secret: 'name' }`, for the hosts that the secret is for. `ctx.secret.get(name)` gives the value itself, and only where the grant
- * says `reveal`: from then on it is the skill's, and on the tape of the run.
+ * The `secret` capability refers to the operator's secrets by name. With a grant, a skill can have
+ * the node insert a secret into an `http` header, as `{ secret: 'name' }`, for the hosts that the
+ * secret is bound to. `ctx.secret.get(name)` returns the value only if the grant sets `reveal`; the
+ * value is then known to the skill and stored in the run's effect log.
  */
 import { success } from '../../contracts/index.ts';
 import { type Capability, denied, resourceId } from './capability.ts';
@@ -12,14 +13,14 @@ export const secret: Capability<'secret'> = {
     const names = asked.names.filter((name) => granted.names.includes(name));
     return { names, ...(asked.reveal && granted.reveal ? { reveal: true } : {}) };
   },
-  lacks: 'secrets: its operator sets them with --secrets',
+  lacks: 'secrets; the operator configures them with --secrets',
   refuse: ({ args: [name] }, grant) => {
     if (typeof name !== 'string' || !grant.names.includes(name)) {
       return denied('secret', `${resourceId(name).slice(0, 64)} was not granted`);
     }
     return grant.reveal === true
       ? undefined
-      : denied('secret', 'it was granted for use in headers, not to be read');
+      : denied('secret', 'the secret was granted for use in headers only, not for reading');
   },
   serve: async ({ args: [name] }, _grant, secrets) => {
     const found = secrets.find(String(name));

@@ -1,4 +1,7 @@
-/** The table of capabilities: all there are. A row here, one in `CALLS`, one in `ACTIONS` and one in each schema make a capability. */
+/**
+ * All capabilities. A new one needs an entry here, in `CALLS`, in `ACTIONS` and in the manifest and
+ * grant schemas.
+ */
 
 import type { CapabilityName } from '../call-table.ts';
 import { actor } from './actor.ts';

@@ -1,21 +1,22 @@
 /**
- * How the jail gets from one opened descriptor to the next. On Linux by `/proc/self/fd/N/name`, which the kernel resolves from the
- * descriptor: openat(2) in effect, so nothing that is renamed above it matters. Elsewhere by name; then the descriptor counts only if
- * its device and inode are those of its real path, before and after: a swap in between is refused, one that is undone in time is
- * not seen. Run nodes that others share a file system with on Linux.
+ * Resolves names relative to an open descriptor for the path jail. Linux uses
+ * `/proc/self/fd/N/name`, which works like openat(2), so renaming a parent folder has no effect.
+ * Other platforms resolve by name and accept a descriptor only if its device and inode match its
+ * real path before and after. That refuses a swap in between, but misses one that is undone in
+ * time. Use Linux for nodes that share a file system with other users.
  */
 import { type FileHandle, readlink, realpath, stat } from 'node:fs/promises';
 
 export interface Opened {
   readonly handle: FileHandle;
-  /** As it was opened. */
+  /** The path that was used to open it. */
   readonly path: string;
 }
 
 export interface Descriptors {
   readonly childPath: (folder: Opened, name: string) => string;
   readonly folderPath: (folder: Opened) => string;
-  /** The real path of what is open; undefined when it cannot be told. */
+  /** Returns the real path of an open descriptor, or undefined if it cannot be determined. */
   readonly locationOf: (opened: Opened) => Promise<string | undefined>;
 }
 

@@ -1,4 +1,4 @@
-/** What the file system says, as typed failures that tell nothing of what is outside a workspace. */
+/** Maps file system errors to typed failures that reveal nothing outside the workspace. */
 import type { BigIntStats } from 'node:fs';
 import { type Failure, failure, type Result, success } from '../../contracts/index.ts';
 import { printable } from '../printable.ts';
@@ -11,24 +11,24 @@ export interface Facts {
 
 const PATH_SHOWN = 200;
 
-/** To be thrown inside the jail and returned by `resultOf`. */
+/** Creates a refusal, which the jail throws and `resultOf` returns. */
 export const refuse = (path: string, reason: string): Failure =>
   failure('PATH_REFUSED', { path: printable(path, PATH_SHOWN), reason });
 
-/** A regular file with one name, or a folder; all else is refused. */
+/** Accepts a folder or a regular file with a single hard link, and refuses everything else. */
 export function factsOf(path: string, stats: BigIntStats): Facts {
   if (stats.isDirectory()) return { kind: 'folder', bytes: 0, inode: stats.ino };
-  if (!stats.isFile()) throw refuse(path, 'it is no regular file');
-  if (stats.nlink !== 1n) throw refuse(path, 'it has more than one name');
+  if (!stats.isFile()) throw refuse(path, 'it is not a regular file');
+  if (stats.nlink !== 1n) throw refuse(path, 'it has more than one hard link');
   return { kind: 'file', bytes: Number(stats.size), inode: stats.ino };
 }
 
 const NOT_THERE = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG']);
 const REFUSALS: Readonly<Record<string, string>> = {
   ELOOP: 'links are not followed',
-  ENXIO: 'it is no regular file',
+  ENXIO: 'it is not a regular file',
   EISDIR: 'it is a folder',
-  EEXIST: 'it is there already',
+  EEXIST: 'it already exists',
   ENOTEMPTY: 'the folder is not empty',
   EINVAL: 'a folder cannot be moved into itself',
 };
@@ -48,7 +48,7 @@ export async function resultOf<T>(path: string, work: () => Promise<T>): Promise
   }
 }
 
-/** A refusal names the path as the skill wrote it, whatever part of it was met. */
+/** A refusal reports the whole path as the skill wrote it, whichever component caused it. */
 const named = (refusal: Failure, path: string): Failure =>
   refusal.error.code === 'PATH_REFUSED'
     ? refuse(path, (refusal.error.details as { readonly reason: string }).reason)

@@ -1,4 +1,7 @@
-/** A call of `ctx.fs`, checked: what is asked of a workspace. Plain data: it crosses threads. */
+/**
+ * Validates `ctx.fs` calls into workspace requests. A request is plain data because it crosses
+ * threads.
+ */
 
 import Type, { type Static } from 'typebox';
 import { closed, fits, type Json } from '../../contracts/index.ts';
@@ -9,7 +12,7 @@ const isOptions = fits(OptionsSchema);
 
 export type FileEncoding = Static<typeof encoding>;
 
-/** A call for a file, checked. */
+/** A validated file operation. */
 export type FileRequest = { readonly path: string } & (
   | { readonly op: 'read'; readonly encoding: FileEncoding }
   | { readonly op: 'write'; readonly data: string; readonly encoding: FileEncoding }
@@ -19,10 +22,10 @@ export type FileRequest = { readonly path: string } & (
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
-/** @returns what is wrong with the arguments, as a text */
+/** Returns the request, or a description of what is wrong with the arguments. */
 export function readFileRequest(op: string, args: readonly Json[]): FileRequest | string {
   const [path, ...rest] = args;
-  if (typeof path !== 'string') return 'a path is a text';
+  if (typeof path !== 'string') return 'the path must be a string';
   switch (op) {
     case 'read': {
       const encoding = encodingOf(rest[0]);
@@ -31,14 +34,14 @@ export function readFileRequest(op: string, args: readonly Json[]): FileRequest 
     case 'write': {
       const [data, given] = rest;
       const encoding = encodingOf(given);
-      if (typeof data !== 'string') return 'data is a text';
+      if (typeof data !== 'string') return 'the data must be a string';
       if (!encoding) return EXPECTED;
-      if (encoding === 'base64' && !BASE64.test(data)) return 'data is no base64';
+      if (encoding === 'base64' && !BASE64.test(data)) return 'the data is not valid base64';
       return { op, path, data, encoding };
     }
     case 'rename': {
       const [to] = rest;
-      return typeof to === 'string' ? { op, path, to } : 'a path is a text';
+      return typeof to === 'string' ? { op, path, to } : 'the path must be a string';
     }
     case 'list':
     case 'stat':
@@ -46,11 +49,11 @@ export function readFileRequest(op: string, args: readonly Json[]): FileRequest 
     case 'mkdir':
       return { op, path };
     default:
-      return `there is no fs.${op}`;
+      return `the call fs.${op} does not exist`;
   }
 }
 
-const EXPECTED = 'options are { encoding?: "utf8" | "base64" }';
+const EXPECTED = 'the options must be { encoding?: "utf8" | "base64" }';
 
 const encodingOf = (given: Json | undefined): FileEncoding | undefined => {
   const checked = given ?? {};

@@ -1,8 +1,8 @@
 /**
- * The path jail: files beneath one folder and nothing else. Every decision is made on an opened descriptor. A path is walked folder
- * by folder, each opened from the one before it without following a link; what is opened last must be a regular file with one name,
- * on the root's file system, and its real location beneath the root's. Links are never followed, wherever they point, so that a
- * refusal says nothing about what is outside.
+ * Confines file access to one folder. Every check is made on an open descriptor. A path is walked
+ * one folder at a time, each opened from its parent. The final component must be a regular file
+ * with one hard link, on the root's file system and really located under the root. Symbolic links
+ * are never followed, wherever they point, so a refusal reveals nothing about the outside.
  */
 import { constants, type Dirent } from 'node:fs';
 import { mkdir, open, opendir, rename, rmdir, unlink } from 'node:fs/promises';
@@ -16,18 +16,21 @@ export interface ListedFile {
   readonly kind: 'file' | 'folder' | 'other';
 }
 
-/** What an operation would add, negative when it takes away. Answers with a failure to stop it. */
+/**
+ * The quota check. It receives what an operation would add (negative for removals) and returns a
+ * failure to stop it.
+ */
 export type Admit = (change: { readonly bytes: number; readonly files: number }) => Result<void>;
 
 export interface PathJailOptions {
   readonly random: Pick<Random, 'bytes'>;
-  /** Default: that of the platform. */
+  /** Defaults to the strategy for the current platform. */
   readonly descriptors?: Descriptors;
 }
 
 const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
 const FOLDER = O_RDONLY | O_DIRECTORY | O_NOFOLLOW;
-/** Without waiting: a pipe that nobody writes to would hold the reader for ever. */
+/** Opens without blocking, because a FIFO with no writer would block the reader forever. */
 const ANYTHING = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
 const NEW_FILE = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW;
 const FILE_MODE = 0o600;
@@ -40,7 +43,7 @@ export class PathJail {
   readonly #random: Pick<Random, 'bytes'>;
   readonly #at: Descriptors;
 
-  /** Failure: FILE_FAILED. The root's own path may have links in it. */
+  /** Fails with FILE_FAILED. The root's own path may contain symbolic links. */
   static open(root: string, options: PathJailOptions): Promise<Result<PathJail>> {
     return resultOf(root, async () => {
       const handle = await open(root, O_RDONLY | O_DIRECTORY);
@@ -56,14 +59,14 @@ export class PathJail {
     this.#at = options.descriptors ?? descriptorsOf(process.platform);
   }
 
-  /** Failures: PATH_REFUSED, FILE_NOT_FOUND, FILE_TOO_LARGE (over `maxBytes`), FILE_FAILED. */
+  /** Fails with PATH_REFUSED, FILE_NOT_FOUND, FILE_TOO_LARGE (over `maxBytes`) or FILE_FAILED. */
   read(path: string, maxBytes: number): Promise<Result<Buffer>> {
     return this.#within(path, async (use, folder, name) => {
       const { opened, facts } = await this.#probe(use, folder, name);
-      if (facts.kind !== 'file') throw refuse(path, 'it is no regular file');
+      if (facts.kind !== 'file') throw refuse(path, 'it is not a regular file');
       const tooLarge = failure('FILE_TOO_LARGE', { limit: maxBytes, unit: 'bytes' });
       if (facts.bytes > maxBytes) throw tooLarge;
-      // One more than it should have: a file may grow while it is read.
+      // The extra byte detects a file that grows while it is being read.
       const bytes = Buffer.alloc(Math.min(facts.bytes, maxBytes) + 1);
       let length = 0;
       while (length < bytes.length) {
@@ -81,12 +84,12 @@ export class PathJail {
     });
   }
 
-  /** Whole or not at all: the old content stays until the new is in its place. Failures: as of `read`, and what `admit` gives. */
+  /** Replaces the file atomically. Fails like `read`, or with the failure from `admit`. */
   write(path: string, bytes: Uint8Array, admit: Admit = ADMIT_ALL): Promise<Result<void>> {
     return this.#within(path, async (use, folder, name) => {
-      if (name === undefined) throw refuse(path, 'it is no regular file');
+      if (name === undefined) throw refuse(path, 'it is not a regular file');
       const old = await this.#probeIfAny(use, folder, name);
-      if (old && old.kind !== 'file') throw refuse(path, 'it is no regular file');
+      if (old && old.kind !== 'file') throw refuse(path, 'it is not a regular file');
       const change = { bytes: bytes.length - (old?.bytes ?? 0), files: old ? 0 : 1 };
       const admitted = admit(change);
       if (!admitted.ok) throw admitted;
@@ -99,7 +102,10 @@ export class PathJail {
     });
   }
 
-  /** At most LIMITS.workspaceFiles names, sorted. Failures: PATH_REFUSED, FILE_NOT_FOUND, FILE_FAILED. */
+  /**
+   * Returns at most LIMITS.workspaceFiles names, sorted. Fails with PATH_REFUSED, FILE_NOT_FOUND or
+   * FILE_FAILED.
+   */
   list(path: string): Promise<Result<readonly ListedFile[]>> {
     return this.#within(path, async (use, parent, name) => {
       const folder = name === undefined ? parent : await this.#enter(use, parent, name);
@@ -114,7 +120,7 @@ export class PathJail {
     });
   }
 
-  /** Failures: PATH_REFUSED, FILE_NOT_FOUND, FILE_FAILED. */
+  /** Fails with PATH_REFUSED, FILE_NOT_FOUND or FILE_FAILED. */
   stat(
     path: string,
   ): Promise<Result<{ readonly kind: 'file' | 'folder'; readonly bytes: number }>> {
@@ -124,10 +130,10 @@ export class PathJail {
     });
   }
 
-  /** A file, or a folder with nothing in it. Failures: PATH_REFUSED, FILE_NOT_FOUND, FILE_FAILED. */
+  /** Removes a file or an empty folder. Fails with PATH_REFUSED, FILE_NOT_FOUND or FILE_FAILED. */
   remove(path: string, admit: Admit = ADMIT_ALL): Promise<Result<void>> {
     return this.#within(path, async (use, folder, name) => {
-      if (name === undefined) throw refuse(path, 'it is not named by its last part');
+      if (name === undefined) throw refuse(path, 'the path must end in a name');
       const { kind, bytes } = (await this.#probe(use, folder, name)).facts;
       const child = this.#at.childPath(folder, name);
       await (kind === 'file' ? unlink(child) : rmdir(child));
@@ -135,20 +141,20 @@ export class PathJail {
     });
   }
 
-  /** A file or a folder; a file at `to` is replaced. Failures: as of `write`. */
+  /** Moves a file or folder, replacing any file at `to`. Fails like `write`. */
   async rename(path: string, to: string, admit: Admit = ADMIT_ALL): Promise<Result<void>> {
     const moved = await this.#within(path, async (use, folder, name) => {
-      if (name === undefined) throw refuse(path, 'it is not named by its last part');
+      if (name === undefined) throw refuse(path, 'the path must end in a name');
       const { facts } = await this.#probe(use, folder, name);
       const from = this.#at.childPath(folder, name);
       return this.#within(to, async (useThere, there, newName) => {
-        if (newName === undefined) throw refuse(to, 'it is not named by its last part');
+        if (newName === undefined) throw refuse(to, 'the path must end in a name');
         const old = await this.#probeIfAny(useThere, there, newName);
         if (old?.inode === facts.inode) return;
-        if (old && old.kind !== 'file') throw refuse(to, 'it is no regular file');
+        if (old && old.kind !== 'file') throw refuse(to, 'it is not a regular file');
         const target = this.#at.childPath(there, newName);
         await rename(from, target);
-        // A folder that was moved out of the workspace meanwhile takes nothing with it.
+        // If the target folder has meanwhile been moved out of the workspace, the rename is undone.
         if (there !== this.#root) {
           await this.#checked(there).catch(async (thrown) => {
             await rename(target, from);
@@ -161,7 +167,10 @@ export class PathJail {
     return moved.ok ? moved.value : moved;
   }
 
-  /** Every folder of the path that there is not. Failures: PATH_REFUSED, FILE_FAILED and what `admit` gives. */
+  /**
+   * Creates every missing folder of the path. Fails with PATH_REFUSED, FILE_FAILED or the failure
+   * from `admit`.
+   */
   mkdir(path: string, admit: Admit = ADMIT_ALL): Promise<Result<void>> {
     return this.#within(`${path}/.`, async () => undefined, admit);
   }
@@ -170,7 +179,10 @@ export class PathJail {
     return this.#root.handle.close();
   }
 
-  /** Walks to the folder of a path and works there; whatever `use` was given is closed afterwards. */
+  /**
+   * Walks to the path's parent folder and runs `work` there. Every descriptor passed to `use` is
+   * closed afterwards.
+   */
   #within<T>(
     path: string,
     work: (use: Use, folder: Opened, name: string | undefined) => Promise<T>,
@@ -211,7 +223,7 @@ export class PathJail {
     return this.#checked(await use(open(path, FOLDER), path));
   }
 
-  /** What is there, decided on its descriptor. */
+  /** Opens an entry and inspects it through its descriptor. */
   async #probe(
     use: Use,
     folder: Opened,
@@ -251,7 +263,10 @@ export class PathJail {
     }
   }
 
-  /** On the root's file system and beneath the root, wherever it was when its name was looked up. */
+  /**
+   * Verifies that the descriptor is now under the root and on its file system, wherever it was at
+   * lookup time.
+   */
   async #checked(opened: Opened): Promise<Opened> {
     const { dev } = await opened.handle.stat({ bigint: true });
     const [root, location] = await Promise.all([

@@ -1,30 +1,30 @@
 /**
- * A path as a skill writes it, taken apart without asking the file system. Names that mean something else to another system (drives,
- * streams, schemes, separators) are refused everywhere, so that a skill behaves the same wherever it runs.
+ * Parses a skill's path without touching the file system. Syntax that is special on any platform
+ * (drives, streams, schemes, separators) is refused on all, so a skill behaves the same everywhere.
  */
 import { LIMITS } from '../../contracts/index.ts';
 
 export interface PathName {
-  /** Folders to walk, in order; `..` goes back by one and never beyond the root. */
+  /** The folders to walk, in order. `..` goes up one level and never above the root. */
   readonly folders: readonly string[];
-  /** The last part; undefined when the path can only mean a folder. */
+  /** The last component, or undefined if the path can only denote a folder. */
   readonly name: string | undefined;
 }
 
-/** Of a file that is being written, beside the one that it replaces. */
+/** The prefix of a temporary file, which is written next to the file that it replaces. */
 export const TEMPORARY = '.skein-';
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern exists to find control characters
 const FORBIDDEN = /[\u0000-\u001f\u007f\\:]/;
 
-/** @returns why the path is refused, as a text */
+/** Returns the parsed path, or the reason why it is refused. */
 export function parsePath(path: string): PathName | string {
   if (path === '') return 'it is empty';
   if (path.length > LIMITS.filePathLength) {
-    return `it has more than ${LIMITS.filePathLength} characters`;
+    return `it is longer than ${LIMITS.filePathLength} characters`;
   }
-  if (!path.isWellFormed()) return 'it has half of a character';
-  if (FORBIDDEN.test(path)) return 'it has a control character, a backslash or a colon';
+  if (!path.isWellFormed()) return 'it contains a lone surrogate';
+  if (FORBIDDEN.test(path)) return 'it contains a control character, a backslash or a colon';
   if (path.startsWith('/')) return 'it is not relative';
   const parts = path.split('/');
   const last = parts.at(-1) ?? '';
@@ -38,6 +38,7 @@ export function parsePath(path: string): PathName | string {
     if (depth > LIMITS.folderDepth) return `it is deeper than ${LIMITS.folderDepth} folders`;
     folders.push(part);
   }
-  if (parts.some((part) => part.startsWith(TEMPORARY))) return `${TEMPORARY} is the node’s own`;
+  if (parts.some((part) => part.startsWith(TEMPORARY)))
+    return `the prefix ${TEMPORARY} is reserved for the node`;
   return { folders, name: isFolder ? undefined : last };
 }

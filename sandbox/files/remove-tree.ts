@@ -1,7 +1,7 @@
 /**
- * Removes a folder with all that is in it, however deep: a skill can nest folders deeper than any path may be long. Folders are taken out
- * of folders, to beneath the root, until none holds another, so that no path is longer than the root's and two names. Links are removed,
- * never followed.
+ * Removes a folder tree of any depth. A skill can nest folders beyond the maximum path length, so
+ * subfolders are hoisted to the root until none contains another, and no path exceeds the root plus
+ * two names. Symbolic links are removed, never followed.
  */
 import type { Dirent } from 'node:fs';
 import { readdir, rename, rmdir, unlink } from 'node:fs/promises';
@@ -10,10 +10,15 @@ import { TEMPORARY } from './path-name.ts';
 
 const codeOf = (thrown: unknown): string | undefined => (thrown as NodeJS.ErrnoException).code;
 
-/** Nothing when there is no such folder. @throws what the file system says */
+/**
+ * Does nothing if the folder does not exist.
+ * @throws any other file system error
+ */
 export async function removeTree(root: string): Promise<void> {
   let moved = 0;
-  /** To a name that no skill can give; one may be left of a removal that broke off. */
+  /**
+   * Moves a folder to a name that skills cannot use, skipping names left by an interrupted removal.
+   */
   const takeOut = async (folder: string): Promise<void> => {
     for (;;) {
       try {

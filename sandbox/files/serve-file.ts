@@ -1,4 +1,4 @@
-/** One request for a file, done in a jail. */
+/** Executes one file request inside a path jail. */
 import { posix } from 'node:path';
 import { failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import type { FileRequest } from './file-request.ts';
@@ -37,7 +37,7 @@ export async function serveFile(
   }
 }
 
-/** A folder of the path that is not there yet is made, as `mkdir` makes it. */
+/** Writes a file, creating missing parent folders as `mkdir` does. */
 async function writeInNewFolder(
   jail: PathJail,
   path: string,
@@ -53,13 +53,13 @@ async function writeInNewFolder(
 
 const nothing = (result: Result<void>): Result<Json> => (result.ok ? success(null) : result);
 
-/** What a skill gets of a file that it reads. Failure: HOST_CALL_INVALID. */
+/** Encodes file content for a skill. Fails with HOST_CALL_INVALID. */
 export function fileText(bytes: Buffer, encoding: 'utf8' | 'base64'): Result<Json> {
   if (encoding === 'base64') return success(bytes.toString('base64'));
   try {
     return success(new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes));
   } catch {
-    const reason = 'the file is no text in UTF-8; read it as base64';
+    const reason = 'the file is not valid UTF-8; read it as base64';
     return failure('HOST_CALL_INVALID', { capability: 'fs', reason });
   }
 }

@@ -1,7 +1,8 @@
 /**
- * The workspaces of a node: a folder for each run that uses files, made at its first call and removed when the run has succeeded, or an hour after it
- * failed. It outlives the process, as the run does. That of a run of another node, whose end is not heard here, is removed after an hour without use. The steps of a run share
- * it; what they do in it is done in order.
+ * Each run that uses files gets a workspace folder, created on its first call. The folder is
+ * removed when the run succeeds, or an hour after it fails, and it survives a restart as the run
+ * does. A workspace of another node's run, whose end is not reported here, is removed after an idle
+ * hour. All steps of a run share the workspace, and their operations are serialized.
  */
 
 import { hash } from 'node:crypto';
@@ -26,24 +27,26 @@ import { removeTree } from './remove-tree.ts';
 import { serveFile } from './serve-file.ts';
 
 export interface WorkspaceQuota {
-  /** Of all files together; default LIMITS.workspaceBytes. */
+  /** The total size of all files. Defaults to LIMITS.workspaceBytes. */
   readonly bytes: number;
-  /** Files and folders; default LIMITS.workspaceFiles. */
+  /** The number of files and folders. Defaults to LIMITS.workspaceFiles. */
   readonly files: number;
 }
 
-/** Whose files they are. */
+/** The tenant and run that own a workspace. */
 export interface WorkspaceOwner {
   readonly tenant: TenantId;
   readonly run: string;
 }
 
 export interface WorkspacesOptions {
-  /** Of this node alone. Made when first used, with mode 0700. */
+  /** A folder exclusive to this node. It is created on first use with mode 0700. */
   readonly folder: string;
   readonly quota: WorkspaceQuota;
   readonly ports: { readonly clock: Pick<Clock, 'monotonicMs'>; readonly random: Random };
-  /** The run goes on, now or when what it waits for is there. Default: none does that is idle. */
+  /**
+   * Whether the run is active or suspended. By default, an idle workspace's run counts as finished.
+   */
   readonly goesOn?: (owner: WorkspaceOwner) => Promise<boolean>;
 }
 
@@ -54,14 +57,14 @@ interface Workspace {
   readonly used: { bytes: number; files: number };
   last: Promise<unknown>;
   usedAtMs: number;
-  /** Of a run that has failed. */
+  /** Set when the run has failed and the workspace is retained for a resume. */
   isLeft: boolean;
 }
 
 const OWNER_ONLY = 0o700;
 const LEFT_MAX = 50;
 
-/** The folders in which runs have their files. */
+/** Manages the workspace folders of a node's runs. */
 export class Workspaces {
   readonly #options: WorkspacesOptions;
   readonly #byOwner = new Map<string, Workspace>();
@@ -71,7 +74,10 @@ export class Workspaces {
     this.#options = options;
   }
 
-  /** Removes what an earlier life of the node has left, but for the files of runs that go on. */
+  /**
+   * Removes workspaces left by a previous incarnation of the node, except those of the given
+   * unfinished runs.
+   */
   prepare(goOn: readonly WorkspaceOwner[] = []): Promise<Result<void>> {
     const { folder } = this.#options;
     const kept = new Map(goOn.map((owner) => [nameOf(owner), owner]));
@@ -88,7 +94,10 @@ export class Workspaces {
     });
   }
 
-  /** Failures: OVERLOADED (LIMITS.workspaces are in use, or half of them by the tenant), WORKSPACE_FULL and those of the jail. */
+  /**
+   * Fails with OVERLOADED (LIMITS.workspaces are in use, or half of them by this tenant),
+   * WORKSPACE_FULL or a path jail error.
+   */
   async serve(owner: WorkspaceOwner, request: FileRequest): Promise<Result<Json>> {
     const workspace = this.#workspaceOf(owner);
     if (!workspace) {
@@ -102,7 +111,10 @@ export class Workspaces {
     return served;
   }
 
-  /** The run has failed: somebody may let it go on from there. Of many the oldest are removed. */
+  /**
+   * Retains the workspace of a failed run so that it can be resumed. The oldest retained workspaces
+   * are evicted first.
+   */
   leave(owner: WorkspaceOwner): void {
     const workspace = this.#byOwner.get(keyOf(owner));
     if (workspace) workspace.isLeft = true;
@@ -132,7 +144,7 @@ export class Workspaces {
     return this.#byOwner.size;
   }
 
-  /** Removes those of runs that do not go on, and the folder when nothing is left in it. */
+  /** Removes the workspaces of finished runs, and the parent folder if it is then empty. */
   async close(): Promise<void> {
     const all = [...this.#byOwner.values()];
     this.#byOwner.clear();
@@ -173,7 +185,7 @@ export class Workspaces {
     return workspace;
   }
 
-  /** Whether a tenant has all that it may have: what is left is for others. */
+  /** Whether the tenant already holds its fair share of workspaces. */
   #hasShare({ tenant }: WorkspaceOwner): boolean {
     const own = [...this.#byOwner.values()].filter((each) => each.owner.tenant === tenant);
     return own.length >= LIMITS.workspaces / 2;
@@ -210,10 +222,10 @@ export class Workspaces {
 
 const keyOf = ({ tenant, run }: WorkspaceOwner): string => JSON.stringify([tenant, run]);
 
-/** Of the node's own: no tenant, run or skill has a say in it. */
+/** The name is a hash, so no tenant, run or skill controls the path. */
 const nameOf = (owner: WorkspaceOwner): string => hash('sha256', keyOf(owner)).slice(0, 32);
 
-/** What an earlier life of its run has left there. */
+/** Adds the files that the run wrote before a restart to its usage. */
 async function count(folder: string, used: Workspace['used']): Promise<void> {
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
@@ -232,6 +244,6 @@ async function closeJail({ opened, last }: Workspace): Promise<void> {
 async function remove(workspace: Workspace): Promise<void> {
   const { folder } = workspace;
   await closeJail(workspace);
-  // What cannot be removed now is when the node starts again.
+  // Anything that cannot be removed now is removed at the next start.
   await resultOf('.', () => removeTree(folder));
 }

@@ -1,6 +1,7 @@
 /**
- * Orders from node to node, and their receipts: `root/halts` takes a record that another node's operator signed and answers with this
- * node's receipt, once it has one. Whoever gave the order asks all members at once and again until the time is over.
+ * Sends halt orders between nodes and collects their acknowledgements. `root/halts` accepts a
+ * record signed by another node and replies with this node's acknowledgement. The issuer asks all
+ * members in parallel and retries until the timeout.
  */
 
 import { type Clock, type NodeId, sleep, type Timers, within } from '../../contracts/index.ts';
@@ -14,20 +15,20 @@ interface HaltsArgs {
   readonly trusts: TrustsKey;
 }
 
-/** The name of the actor that takes halt orders of other nodes. */
+/** The name of the actor that accepts halt orders from other nodes. */
 export const HALTS = 'halts';
 
-/** Takes halt orders of other nodes and answers with a receipt. */
+/** Accepts halt orders from other nodes and replies with an acknowledgement. */
 export const haltsActor = defineActor({
   kind: 'halts',
   initial: (args: HaltsArgs) => args,
   receive: {
-    /** JSON text of a record; the answer is JSON text of a receipt. */
+    /** Takes a halt record and replies with an acknowledgement, both as JSON text. */
     take: ({ killSwitch, trusts }, text: string, ctx) => {
       const record = parsed(text);
       const reason = typeof record === 'string' ? record : judgeRecord(record, trusts);
       if (typeof record === 'string' || reason !== undefined) {
-        ctx.log.error('a halt order is not to be believed', { reason });
+        ctx.log.error('untrusted halt order rejected', { reason });
         return ctx.replyLater(Promise.resolve(JSON.stringify({ refused: reason })));
       }
       return ctx.replyLater(killSwitch.take(record).then((receipt) => JSON.stringify(receipt)));
@@ -35,13 +36,13 @@ export const haltsActor = defineActor({
   },
 });
 
-/** What came of an order on one node. */
+/** The outcome of a halt order on one node. */
 export interface Confirmation {
   readonly node: NodeId;
   readonly receipt: HaltReceipt | null;
-  /** From the order to the arrival of the receipt; null without one. */
+  /** The time from the order to its acknowledgement, or null if none arrived. */
   readonly elapsedMs: number | null;
-  /** Why there is no receipt. */
+  /** The reason why no acknowledgement arrived. */
   readonly reason: string | null;
 }
 
@@ -55,9 +56,9 @@ export interface Collecting {
 }
 
 const AGAIN_MS = 50;
-const OWN = 'this node does not confirm it';
+const OWN = 'the local node has not confirmed the order';
 
-/** One a node, in the order of `nodes`; `dead` ones are told by what members say of them. */
+/** Sends the record to each node and returns one confirmation per node, in the order of `nodes`. */
 export function collectReceipts(
   record: HaltRecord,
   nodes: readonly NodeId[],
@@ -72,7 +73,7 @@ export function collectReceipts(
     return { node, receipt, elapsedMs, reason: null };
   };
   const failed = (node: NodeId, why: string): Confirmation => {
-    const reason = `no receipt within ${timeoutMs} ms: ${why}`;
+    const reason = `no acknowledgement within ${timeoutMs} ms: ${why}`;
     return { node, receipt: null, elapsedMs: null, reason };
   };
   const ofSelf = async (node: NodeId): Promise<Confirmation> => {
@@ -81,7 +82,7 @@ export function collectReceipts(
   };
   const ofPeer = async (node: NodeId): Promise<Confirmation> => {
     const ref = system.refAt(`skein://${node}/main/root/${HALTS}`);
-    let why = 'it does not answer';
+    let why = 'the node does not respond';
     for (;;) {
       const leftMs = untilMs - clock.monotonicMs();
       if (!ref.ok || leftMs < 1) return failed(node, why);
@@ -99,11 +100,12 @@ export function collectReceipts(
 }
 
 function parsed(text: unknown): HaltRecord | string {
-  if (typeof text !== 'string' || text.length > 16_384) return 'it is no text of an order';
+  if (typeof text !== 'string' || text.length > 16_384)
+    return 'the order is not a string or is too long';
   try {
     return readHaltRecord(JSON.parse(text));
   } catch {
-    return 'it is no JSON';
+    return 'the order is not valid JSON';
   }
 }
 
@@ -115,9 +117,10 @@ function receiptIn(
   try {
     const value: unknown = JSON.parse(String(answer));
     const refused = Object(value) as { readonly refused?: unknown };
-    if (typeof refused.refused === 'string') return `it refused: ${refused.refused.slice(0, 200)}`;
+    if (typeof refused.refused === 'string')
+      return `the node rejected the order: ${refused.refused.slice(0, 200)}`;
     return readReceipt(value, wanted, trusts);
   } catch {
-    return 'its answer is no receipt';
+    return 'the reply is not a halt acknowledgement';
   }
 }

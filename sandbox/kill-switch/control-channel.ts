@@ -1,7 +1,8 @@
 /**
- * The orders of a cluster, in the shared state: `order.<id>` holds what is known under an ID. A node watches them, merges what it holds
- * itself into them, and knows by the watch whether it would hear of a new one. Before the first time, and when the channel has been
- * away for longer than the lease, it has to take it that there is one: it halts itself until it has read them again.
+ * Distributes halt orders through the cluster's shared state, where `order.<id>` holds the record
+ * of each order. A node watches these keys and merges its own records into them. Until its first
+ * read, and whenever the watch has been down for longer than the lease, it must assume that it has
+ * missed an order, so it halts itself until it has caught up.
  */
 
 import {
@@ -34,33 +35,36 @@ export interface ControlChannelOptions {
   >;
   readonly openState: () => Promise<Result<SharedState>>;
   readonly trusts: TrustsKey;
-  /** 0: the node runs on without the channel for as long as it takes. */
+  /** With 0, the node keeps running indefinitely without the channel. */
   readonly leaseMs: number;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Log;
 }
 
-/** How long a node goes on without word of halt orders, unless it is told otherwise. */
+/** The default time for which a node keeps running while it cannot receive halt orders. */
 export const CONTROL_LEASE_MS = 60_000;
-/** How long the start of a node waits for the orders of its cluster. */
+/** How long node start-up waits for the cluster's halt orders. */
 const FIRST_READ_MS = 60_000;
 const AGAIN_MS = 1_000;
 const COMPLAIN_MS = 1_000;
-/** Between looks at whether the orders that stand are still there for nodes that begin later, and at those that were not believed. */
+/**
+ * The interval for republishing active orders, so that new nodes see them, and for rechecking
+ * unverified ones.
+ */
 const KEEP_MS = 5_000;
-/** Orders of nodes that are no members, or not yet. */
+/** The most orders kept from nodes that are not, or not yet, members. */
 const DOUBTED_MAX = 1_000;
 const PREFIX = 'order.';
 
-/** Hears the halt orders of the cluster, and halts its node when it would no longer hear of one. */
+/** Receives the cluster's halt orders, and halts the node when it can no longer receive them. */
 export class ControlChannel {
   readonly #options: ControlChannelOptions;
   readonly #caughtUp = Promise.withResolvers<void>();
   #state: SharedState | undefined;
   #isFresh = false;
   #hasRead = false;
-  /** Monotonic: since when nothing was heard. */
+  /** The monotonic time at which the watch was lost. */
   #lostMs: number;
   #lostWallMs: number;
   #deadline: TimerHandle | undefined;
@@ -68,9 +72,11 @@ export class ControlChannel {
   #isHalting = false;
   #isClosed = false;
   #unbelieved = 0;
-  /** Not believed when they came: whoever gave them may have been put on the list since. */
+  /**
+   * Orders that failed verification on arrival. Their issuer may have joined the member list since.
+   */
   readonly #doubted = new Map<string, HaltRecord>();
-  /** Of those, the ones that were told of. */
+  /** The IDs of unverified orders that have already been logged. */
   readonly #complainedOf = new Set<string>();
   #complainedMs = Number.NEGATIVE_INFINITY;
 
@@ -86,21 +92,24 @@ export class ControlChannel {
     this.#keepOrders();
   }
 
-  /** Whether an order that was given now would be heard of. */
+  /** Whether the watch is live, so that a new order would be received. */
   get isFresh(): boolean {
     return this.#isFresh;
   }
 
-  /** Settles when the orders of the cluster were read, or after a minute in vain: then the node is halted by its lease, if it has one. */
+  /**
+   * Settles when the cluster's orders have been read, or after a minute. In that case the lease, if
+   * any, halts the node.
+   */
   async firstRead(): Promise<void> {
     const { timers, leaseMs, log } = this.#options;
     await within(timers, FIRST_READ_MS, this.#caughtUp.promise);
     if (this.#hasRead) return;
-    log.error('the halt orders of the cluster could not be read', { leaseMs });
+    log.error('cluster halt orders could not be read', { leaseMs });
     this.#judgeLease();
   }
 
-  /** Failure: STATE_UNAVAILABLE; it is done when the channel is back. */
+  /** Fails with STATE_UNAVAILABLE. The record is then published when the channel recovers. */
   async publish(record: HaltRecord): Promise<Result<void>> {
     if (!isShared(record) || !this.#state) return success(undefined);
     return mergeInto(this.#state, `${PREFIX}${record.id}`, record, this.#options.trusts);
@@ -113,7 +122,7 @@ export class ControlChannel {
     await this.#state?.close();
   }
 
-  /** Why it could not be opened, as it was last said. */
+  /** The last logged reason why the channel could not be opened. */
   #told: string | undefined;
 
   async #open(): Promise<void> {
@@ -130,12 +139,14 @@ export class ControlChannel {
     if (this.#isClosed) return;
     const error = !state.ok ? state.error : watched && !watched.ok ? watched.error : undefined;
     if (error?.message !== this.#told)
-      log.warn('the control channel cannot be opened; trying again until it can', { error });
+      log.warn('control channel cannot be opened; retrying', { error });
     this.#told = error?.message;
     timers.after(AGAIN_MS, () => void this.#open());
   }
 
-  /** Whoever can write to the state can delete what is there: each node that knows an order puts it back. */
+  /**
+   * Republishes active orders periodically, because any writer of the shared state can delete them.
+   */
   #keepOrders(): void {
     const { timers, killSwitch } = this.#options;
     this.#keeper = timers.after(KEEP_MS, () => {
@@ -159,7 +170,8 @@ export class ControlChannel {
         this.#hasRead = true;
         this.#judgeLease();
         this.#caughtUp.resolve();
-        // What was ordered while the channel was away, and what a state that was lost no longer holds.
+        // This publishes orders issued during the outage and restores any that the shared state has
+        // lost.
         for (const record of killSwitch.records()) void this.publish(record);
         return;
       case 'lost':
@@ -178,7 +190,8 @@ export class ControlChannel {
     if (typeof record === 'string') return this.#complain(key.slice(0, 100), record);
     const reason = judgeRecord(record, trusts);
     if (reason === undefined) return void killSwitch.take(record);
-    // The list of members may be a moment behind, above all on a node that begins.
+    // The member list may lag briefly, especially on a starting node, so the order is checked again
+    // later.
     if (this.#doubted.size < DOUBTED_MAX) this.#doubted.set(record.id, record);
     else this.#complain(key.slice(0, 100), reason);
   }
@@ -198,13 +211,16 @@ export class ControlChannel {
     }
   }
 
-  /** Whoever can write to the state can write as many as he likes: a line a second, with their count. */
+  /**
+   * Logs at most one line per second, with a count, because any writer of the shared state can
+   * flood it with orders.
+   */
   #complain(key: string, reason: string | undefined): void {
     const { clock, log } = this.#options;
     this.#unbelieved++;
     if (clock.monotonicMs() - this.#complainedMs < COMPLAIN_MS) return;
     this.#complainedMs = clock.monotonicMs();
-    log.error('a halt order is not to be believed', { key, reason, orders: this.#unbelieved });
+    log.error('untrusted halt order rejected', { key, reason, orders: this.#unbelieved });
   }
 
   #leaseOrder(): HaltOrder | undefined {
@@ -212,11 +228,11 @@ export class ControlChannel {
     if (this.#isFresh) return undefined;
     if (this.#hasRead && clock.monotonicMs() - this.#lostMs < leaseMs) return undefined;
     if (!this.#hasRead) return unreadOrder(this.#lostWallMs);
-    const reason = `nothing was heard from the cluster for ${leaseMs / 1_000} s`;
+    const reason = `the node has had no contact with the cluster for ${leaseMs / 1_000} s`;
     return ownOrder(reason, this.#lostWallMs);
   }
 
-  /** Carries out what the lease says now, and looks again when it ends. */
+  /** Applies the lease's current state and schedules a check for its expiry. */
   #judgeLease(): void {
     const { timers, clock, leaseMs, killSwitch } = this.#options;
     this.#deadline?.cancel();
@@ -232,9 +248,9 @@ export class ControlChannel {
   }
 }
 
-/** Of a node that has not read the orders of its cluster yet. */
+/** Creates the order that halts a node until it has read the cluster's orders. */
 export const unreadOrder = (atMs: number): HaltOrder =>
-  ownOrder('the orders of the cluster could not be read yet', atMs);
+  ownOrder('the halt orders of the cluster have not been read yet', atMs);
 
 const ownOrder = (reason: string, atMs: number): HaltOrder => ({
   id: LEASE,

@@ -1,6 +1,5 @@
-/** What a halt order stops, in words. */
 import type { HaltScope } from './halt-order.ts';
 
-/** What an order halts, in words. */
+/** Describes the scope of a halt order for messages and logs. */
 export const describeScope = (scope: HaltScope): string =>
   scope.kind === 'all' ? 'everything' : `${scope.kind} ${scope.name}`;

@@ -1,7 +1,8 @@
 /**
- * The orders that a node holds, on its disk: one small file a record in `halts/` of the data directory, each written whole and synced.
- * A file of its own for each order lets a command write one beside a node that hangs, without either undoing the other's.
- * What cannot be read halts the node: a kill switch that forgot an order would be none.
+ * Stores a node's halt orders in `halts/` in the data directory, one atomically written and synced
+ * file per record. Separate files let a command add an order next to a hung node without either
+ * overwriting the other. An unreadable file halts the node, because the kill switch must never lose
+ * an order.
  */
 
 import { hash } from 'node:crypto';
@@ -15,7 +16,10 @@ import { mergeRecords } from './standing-orders.ts';
 
 export interface HaltFolderContent {
   readonly records: readonly HaltRecord[];
-  /** One for each file that cannot be read; it stands until the file is mended or set aside. */
+  /**
+   * One synthetic order per unreadable file. It stays active until the file is repaired or
+   * quarantined.
+   */
   readonly damage: readonly HaltOrder[];
 }
 
@@ -25,7 +29,7 @@ const FILE = /^(h-[0-9a-f]{16})\.json$/;
 const FILE_BYTES_MAX = 16 * 1024;
 const DIGEST_CHARACTERS = 16;
 
-/** The halt orders of a node on its disk, where every thread reads them. */
+/** A node's halt orders on disk, readable by every thread. */
 export class HaltFolder {
   readonly path: string;
   #seen = '';
@@ -35,7 +39,7 @@ export class HaltFolder {
     this.path = join(dataDir, HALT_FOLDER);
   }
 
-  /** Never throws: what is wrong is damage. */
+  /** Never throws. Every problem is reported as damage. */
   read(): HaltFolderContent {
     const mark = this.#mark();
     this.#isSettled = mark === this.#seen;
@@ -59,14 +63,17 @@ export class HaltFolder {
   }
 
   /**
-   * What there is now, when something may have changed since the last look. Times of files are as coarse as a tick of the kernel: what
-   * has changed is read once more at the next look, so looks have to be further apart than that.
+   * Returns the content if it may have changed since the last poll. File timestamps have the
+   * resolution of a kernel tick, so a change is read again on the next poll, and polls must be more
+   * than a tick apart.
    */
   changed(): HaltFolderContent | undefined {
     return this.#isSettled && this.#mark() === this.#seen ? undefined : this.read();
   }
 
-  /** Keeps a record beside what is there under its ID. Failure: FILE_UNREADABLE, when it could not be written. */
+  /**
+   * Merges a record into the file for its ID. Fails with FILE_UNREADABLE if it cannot be written.
+   */
   keep(record: HaltRecord): Result<void> {
     const file = join(this.path, `${record.id}.json`);
     try {
@@ -81,12 +88,15 @@ export class HaltFolder {
     }
   }
 
-  /** Forgets a released record. */
+  /** Deletes a released record. */
   forget(id: string): void {
     fs.rmSync(join(this.path, `${id}.json`), { force: true });
   }
 
-  /** Renames a damaged file, named as its order is, so that it no longer halts. @returns false when there is none */
+  /**
+   * Quarantines the damaged file behind a synthetic order, so that it no longer halts the node.
+   * Returns false if there is no such file.
+   */
   setAside(id: string): boolean {
     const name = id.slice(DAMAGED.length);
     if (!id.startsWith(DAMAGED) || !/^[\w.-]+$/.test(name)) return false;
@@ -100,21 +110,24 @@ export class HaltFolder {
 
   #readFile(name: string): HaltRecord | string {
     const [, id] = FILE.exec(name) ?? [];
-    if (id === undefined) return 'its name is not that of an order';
+    if (id === undefined) return 'the file name is not a halt order ID';
     try {
       const text = fs.readFileSync(join(this.path, name), 'utf8');
-      if (text.length > FILE_BYTES_MAX) return 'it is too large';
+      if (text.length > FILE_BYTES_MAX) return 'the file is too large';
       const [body = '', digest, ...rest] = text.split('\n');
-      if (digestOf(body) !== digest || rest.join('') !== '') return 'it is damaged';
+      if (digestOf(body) !== digest || rest.join('') !== '') return 'the file is damaged';
       const record = readHaltRecord(JSON.parse(body));
       if (typeof record === 'string') return record;
-      return record.id === id ? record : 'it holds another order';
+      return record.id === id ? record : 'the file contains a different order';
     } catch (thrown) {
       return reasonOf(thrown);
     }
   }
 
-  /** Of the folder: every file in it is written under another name first, which changes it. */
+  /**
+   * Returns a version stamp of the folder. Every write renames a temporary file, which changes the
+   * folder's timestamp.
+   */
   #mark(): string {
     try {
       const { mtimeNs, ino } = fs.statSync(this.path, { bigint: true });

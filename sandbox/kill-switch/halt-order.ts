@@ -1,6 +1,7 @@
 /**
- * What the kill switch is told: an order halts, a release of the same ID ends it for good. Each is signed by the node whose operator
- * gave it, over one canonical text with a domain of its own, so that it can be kept anywhere and passed on by anybody.
+ * Halt orders and their releases. A release ends the order with the same ID permanently. The
+ * issuing node signs each over its canonical JSON with a separate domain, so it can be stored
+ * anywhere and relayed by any node.
  */
 
 import Type from 'typebox';
@@ -8,19 +9,21 @@ import { canonicalJson, checker, closed, type NodeId } from '../../contracts/ind
 import { isSignedBy, type NodeKey, parseKeyText } from '../../transport/index.ts';
 import { signatureOf } from './signature.ts';
 
-/** What an order halts. */
+/** What a halt order applies to. */
 export type HaltScope =
   | { readonly kind: 'all' }
   | { readonly kind: 'node' | 'skill' | 'tenant'; readonly name: string };
 
 interface Said {
-  /** `h-` and 16 hex characters. */
+  /** `h-` followed by 16 hex characters. */
   readonly id: string;
   readonly reason: string;
-  /** The person, as the operator's side names him. */
+  /** The operator's name, as supplied by the client. */
   readonly by: string;
   readonly atMs: number;
-  /** Who signed; null where a node was told without running, by a file in its own data directory. */
+  /**
+   * The issuer's signature. Null if the order was written directly into a node's data directory.
+   */
   readonly signed: {
     readonly node: NodeId;
     readonly key: string;
@@ -28,16 +31,16 @@ interface Said {
   } | null;
 }
 
-/** Who halts what, and why; signed. */
+/** A signed instruction to halt a scope, with its issuer and reason. */
 export interface HaltOrder extends Said {
   readonly scope: HaltScope;
-  /** `local` stays with the node that was told. */
+  /** A `local` order is not distributed to other nodes. */
   readonly reach: 'cluster' | 'local';
 }
 
 export type HaltRelease = Said;
 
-/** Everything that is known under one ID. A release may arrive before its order. */
+/** The order and release known for one ID. A release may arrive before its order. */
 export interface HaltRecord {
   readonly id: string;
   readonly order: HaltOrder | null;
@@ -46,21 +49,24 @@ export interface HaltRecord {
 
 const ORDER_DOMAIN = 'skein halt order 1\0';
 const RELEASE_DOMAIN = 'skein halt release 1\0';
-/** The order that a node gives itself while it does not hear of those of its cluster; it ends by itself. */
+/**
+ * The ID of the order that a node issues to itself while it cannot receive the cluster's orders. It
+ * ends automatically.
+ */
 export const LEASE = 'lease';
-/** Begins the name of the order that stands for a file of orders that cannot be read. */
+/** The ID prefix of the synthetic order for an unreadable order file. */
 export const DAMAGED = 'damaged-';
-/** Whether a node gave itself the order: it says nothing about others. */
+/** Whether the node issued the order to itself. Such an order does not apply to other nodes. */
 export const isOwnOrder = (id: string): boolean => id === LEASE || id.startsWith(DAMAGED);
 
-/** What the ID of an order looks like. */
+/** The format of a halt order ID. */
 export const HALT_ID = /^h-[0-9a-f]{16}$/;
-/** Of a reason, and of a name. */
+/** The maximum length of a reason or an operator's name. */
 export const HALT_TEXT_MAX = 500;
 
 const text = Type.String({ minLength: 1, maxLength: HALT_TEXT_MAX });
 const name = Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' });
-/** What may be halted: everything, or a node, a skill or a tenant by name. */
+/** The schema of a halt scope: everything, or one node, skill or tenant. */
 export const HaltScopeSchema = Type.Union([
   Type.Object({ kind: Type.Literal('all') }, closed),
   Type.Object(
@@ -106,7 +112,7 @@ export const HaltRecordSchema = Type.Object(
 );
 const checkRecord = checker(HaltRecordSchema);
 
-/** @returns what is wrong with it, as a sentence, when it is no record */
+/** Returns the validated record, or a description of what is wrong with it. */
 export function readHaltRecord(value: unknown): HaltRecord | string {
   const checked = checkRecord(value);
   if (!checked.ok) {
@@ -115,11 +121,13 @@ export function readHaltRecord(value: unknown): HaltRecord | string {
   }
   const record = checked.value as HaltRecord;
   const isOne = [record.order, record.release].every((each) => !each || each.id === record.id);
-  if (!isOne) return 'order and release have other IDs than their record';
-  return record.order || record.release ? record : 'it holds neither an order nor a release';
+  if (!isOne) return 'the ID of the order or release differs from that of the record';
+  return record.order || record.release
+    ? record
+    : 'the record contains neither an order nor a release';
 }
 
-/** Signs an order with the key of the node that gives it. */
+/** Signs an order with the issuing node's key. */
 export const signOrder = (order: Omit<HaltOrder, 'signed'>, key: NodeKey): HaltOrder => ({
   ...order,
   signed: signatureOf(ORDER_DOMAIN, order, key),
@@ -131,12 +139,15 @@ export const signRelease = (release: Omit<HaltRelease, 'signed'>, key: NodeKey):
   signed: signatureOf(RELEASE_DOMAIN, release, key),
 });
 
-/** Whether a key is that of the node, and the node is to be believed. */
+/** Whether the key belongs to the node and the node is trusted. */
 export type TrustsKey = (key: string, node: string) => boolean;
 
-/** Whether all in it may be believed from elsewhere: of reach `cluster`, and signed. @returns the reason when it may not */
+/**
+ * Verifies a record from another node: it must have `cluster` reach and valid signatures. Returns
+ * the reason if it is rejected.
+ */
 export function judgeRecord({ order, release }: HaltRecord, trusts: TrustsKey): string | undefined {
-  if (order && order.reach !== 'cluster') return 'it is for one node alone';
+  if (order && order.reach !== 'cluster') return 'the order is local to one node';
   return (
     (order && judgeSaid(ORDER_DOMAIN, order, trusts)) ??
     (release && judgeSaid(RELEASE_DOMAIN, release, trusts)) ??
@@ -149,11 +160,14 @@ function judgeSaid(
   { signed, ...rest }: Said,
   trusts: TrustsKey,
 ): string | undefined {
-  if (!signed) return 'it is not signed';
+  if (!signed) return 'the order or release is not signed';
   return judgeSignature(domain, rest, signed, trusts);
 }
 
-/** Of orders, releases and receipts. @returns why it is not to be believed */
+/**
+ * Verifies the signature of an order, release or acknowledgement. Returns the reason if it is
+ * rejected.
+ */
 export function judgeSignature(
   domain: string,
   what: object,
@@ -161,8 +175,9 @@ export function judgeSignature(
   trusts: TrustsKey,
 ): string | undefined {
   const publicKey = parseKeyText(key);
-  if (!publicKey || !trusts(key, node)) return `${node} is not trusted, or the key is not its own`;
+  if (!publicKey || !trusts(key, node))
+    return `${node} is not trusted, or the key does not belong to it`;
   const bytes = Buffer.from(domain + canonicalJson(what));
   const isTrue = isSignedBy(publicKey, bytes, Buffer.from(signature, 'base64url'));
-  return isTrue ? undefined : `it is not signed by ${node}`;
+  return isTrue ? undefined : `the signature of ${node} is not valid`;
 }

@@ -1,4 +1,7 @@
-/** A node's word that it has carried out an order: what it stopped, and when; signed, so that whoever relays it cannot make it up. */
+/**
+ * A halt acknowledgement states what a node stopped for an order, and when. It is signed so that a
+ * relay cannot forge it.
+ */
 
 import Type from 'typebox';
 import { checker, closed } from '../../contracts/index.ts';
@@ -6,21 +9,21 @@ import { type NodeKey, nodeIdOf } from '../../transport/index.ts';
 import { judgeSignature, type TrustsKey } from './halt-order.ts';
 import { type Signed, signatureOf } from './signature.ts';
 
-/** What an order has ended on a node. */
+/** Counts of what a halt order stopped on one node. */
 export interface Stopped {
   readonly runs: number;
-  /** In flight, given up. */
+  /** In-flight host calls that were aborted. */
   readonly hostCalls: number;
   /** Host processes that were killed. */
   readonly sandboxHosts: number;
-  /** Of skills, and virtual ones. */
+  /** Skill actors and virtual actors. */
   readonly actors: number;
 }
 
-/** Of a node that did nothing when the order came. */
+/** The counts for a node that was idle when the order arrived. */
 export const NOTHING_STOPPED: Stopped = { runs: 0, hostCalls: 0, sandboxHosts: 0, actors: 0 };
 
-/** What two threads have stopped together. */
+/** Adds two sets of counts. */
 export const addStopped = (a: Stopped, b: Stopped): Stopped => ({
   runs: a.runs + b.runs,
   hostCalls: a.hostCalls + b.hostCalls,
@@ -28,13 +31,13 @@ export const addStopped = (a: Stopped, b: Stopped): Stopped => ({
   actors: a.actors + b.actors,
 });
 
-/** A node's signed word that it has carried out an order. */
+/** A node's signed acknowledgement that it has applied a halt order or release. */
 export interface HaltReceipt {
   readonly order: string;
   readonly act: 'halt' | 'release';
-  /** By the node's wall clock. */
+  /** The node's wall-clock time. */
   readonly atMs: number;
-  /** From the order's arrival at the node to the end of what it stopped. */
+  /** The time from the order's arrival until everything it covers had stopped. */
   readonly elapsedMs: number;
   readonly stopped: Stopped;
   readonly signed: Signed;
@@ -66,16 +69,19 @@ const checkReceipt = checker(
   ),
 );
 
-/** Signs a receipt with the key of the node. */
+/** Signs a halt acknowledgement with the node's key. */
 export const signReceipt = (receipt: Omit<HaltReceipt, 'signed'>, key: NodeKey): HaltReceipt => ({
   ...receipt,
   signed: signatureOf(DOMAIN, receipt, key),
 });
 
-/** Who asks for receipts need not know the members: the ID that was asked follows from the key. */
+/** A node ID is derived from its key, so acknowledgements can be verified without a member list. */
 const isItsKey: TrustsKey = (key, node) => nodeIdOf(Buffer.from(key, 'base64url')) === node;
 
-/** The receipt in `value`, when it is one of `node` for that act on that order; else the reason why not. */
+/**
+ * Validates `value` as the acknowledgement by `node` of that act and order. Returns the reason if
+ * it is not.
+ */
 export function readReceipt(
   value: unknown,
   { node, order, act }: { readonly node: string } & Pick<HaltReceipt, 'order' | 'act'>,
@@ -85,7 +91,8 @@ export function readReceipt(
   if (!checked.ok) return `${checked.mismatch.pointer}: found ${checked.mismatch.found}`;
   const receipt = checked.value as HaltReceipt;
   const { signed, ...rest } = receipt;
-  if (receipt.order !== order || receipt.act !== act) return 'it is for another order';
-  if (signed.node !== node) return `it is of ${signed.node}`;
+  if (receipt.order !== order || receipt.act !== act)
+    return 'the acknowledgement is for another order';
+  if (signed.node !== node) return `the acknowledgement is from ${signed.node}`;
   return judgeSignature(DOMAIN, rest, signed, trusts) ?? receipt;
 }

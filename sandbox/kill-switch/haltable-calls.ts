@@ -1,4 +1,7 @@
-/** What a node does for skills outside their threads: each call begins only when the kill switch lets it, and is given up when it is thrown. */
+/**
+ * Applies the kill switch to work that the node does for skills outside their threads. A call
+ * starts only if it is not halted, and a later halt aborts it.
+ */
 import type { Json, Result, SkeinError } from '../../contracts/index.ts';
 import type { HaltJudge, HaltSubject } from './standing-orders.ts';
 
@@ -7,7 +10,7 @@ interface InFlight {
   readonly giveUp: (error: SkeinError) => void;
 }
 
-/** Calls that end when an order halts them. */
+/** Tracks in-flight calls so that a halt order can abort them. */
 export class HaltableCalls {
   readonly #judge: HaltJudge;
   readonly #inFlight = new Set<InFlight>();
@@ -16,7 +19,10 @@ export class HaltableCalls {
     this.#judge = judge;
   }
 
-  /** The result of `call`, or HALTED: then its signal is aborted. Rejects when it does. */
+  /**
+   * Returns the result of `call`, or aborts its signal and fails with HALTED. Rejects if `call`
+   * rejects.
+   */
   async serve(
     { skill, tenant }: HaltSubject,
     call: (signal: AbortSignal) => Promise<Result<Json>>,
@@ -42,7 +48,7 @@ export class HaltableCalls {
     }
   }
 
-  /** Gives up what may not run any more. @returns how many calls that were */
+  /** Aborts the calls that are now halted and returns their number. */
   halt(): number {
     let count = 0;
     for (const { subject, giveUp } of this.#inFlight) {

@@ -1,6 +1,6 @@
 /**
- * The kill switch of a node. What it is told counts at once, is on the disk before it is confirmed, and is confirmed when all that it
- * ends has ended. Told the same twice, it gives the same receipt.
+ * A node's kill switch. An order takes effect immediately. It is acknowledged once it is on disk
+ * and everything it covers has stopped. Repeating an order returns the same acknowledgement.
  */
 
 import {
@@ -32,7 +32,7 @@ import {
 
 export interface KillSwitchOptions {
   readonly key: NodeKey;
-  /** Undefined: nothing outlasts the process. */
+  /** If undefined, orders are not persisted. */
   readonly dataDir: string | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -40,24 +40,27 @@ export interface KillSwitchOptions {
   readonly log: Log;
   /** Appends to the node's audit stream. */
   readonly audit: (event: { readonly type: string; readonly body: Json }) => void;
-  /** Ends what `judge` does not let run, on all threads. Fails while some thread has not said that it has. */
+  /** Stops all halted work on every thread. Fails if any thread does not confirm. */
   readonly stop: () => Promise<Result<Stopped>>;
 }
 
-/** What an operator asks for. */
+/** An operator's request for a halt order. */
 export interface HaltWish extends Pick<HaltOrder, 'scope' | 'reach' | 'reason' | 'by'> {
-  /** Default: a new one. The same order may be given to several nodes. */
+  /** Defaults to a new ID. Supplying one lets the same order be sent to several nodes. */
   readonly id?: string;
 }
 
-/** Released orders that are remembered. Whoever comes with an older one halts the node again, which is the safe side. */
+/**
+ * How many released orders are retained. Replaying an older order halts the node again, which fails
+ * safe.
+ */
 const RELEASED_KEPT = 200;
-/** Orders that stand at once. */
+/** The maximum number of active orders. */
 const STANDING_MAX = 200;
 const LOOK_MS = 250;
 const AGAIN_MS = 100;
 
-/** Knows the halt orders of a node, and carries them out. */
+/** Holds a node's halt orders and enforces them. */
 export class KillSwitch {
   readonly #options: KillSwitchOptions;
   readonly #folder: HaltFolder | undefined;
@@ -68,7 +71,7 @@ export class KillSwitch {
   #passing: () => HaltOrder | undefined = () => undefined;
   #isClosed = false;
 
-  /** Reads the orders of earlier lives: from here on `judge` knows them. */
+  /** Loads the persisted orders, which `judge` enforces from then on. */
   constructor(options: KillSwitchOptions) {
     this.#options = options;
     this.#folder = options.dataDir === undefined ? undefined : new HaltFolder(options.dataDir);
@@ -76,22 +79,25 @@ export class KillSwitch {
     for (const record of content?.records ?? []) this.#records = withRecord(this.#records, record);
     this.#damage = content?.damage ?? [];
     for (const { id, reason } of this.standing())
-      options.log.warn('the node begins under a halt order', { order: id, reason });
+      options.log.warn('node starting under a halt order', { order: id, reason });
   }
 
-  /** Asked at each use: whether this may run now, by the orders that stand. */
+  /** Returns HALTED if an active order covers the subject. Callers check on every use. */
   readonly judge: HaltJudge = (subject) => {
     const order = orderOver(this.standing(), subject, this.#options.key.id);
     return order && haltedError(order);
   };
 
-  /** Orders that stand, those that pass by themselves and damage included. */
+  /** Returns all active orders, including transient ones. */
   standing(): readonly HaltOrder[] {
     const passing = this.#passing();
     return [...(passing ? [passing] : []), ...this.#damage, ...standingIn(this.#records)];
   }
 
-  /** Orders that nobody gave and that stand only as long as their cause. */
+  /**
+   * Returns the transient orders, which no operator issued and which last only as long as their
+   * cause.
+   */
   passing(): readonly HaltOrder[] {
     const passing = this.#passing();
     return [...(passing ? [passing] : []), ...this.#damage];
@@ -101,12 +107,18 @@ export class KillSwitch {
     return [...this.#records.values()];
   }
 
-  /** Told of each record that is new, and with nothing when a passing order came or went. */
+  /**
+   * Subscribes to new records. The listener receives undefined when a transient order starts or
+   * ends.
+   */
   onChange(tell: (record: HaltRecord | undefined) => void): void {
     this.#listeners.add(tell);
   }
 
-  /** Looks into the folder until `close`: a command writes there when the node does not answer it. */
+  /**
+   * Polls the folder until `close`, because the CLI writes orders there when the node does not
+   * respond.
+   */
   watchFolder(): void {
     const look = (): void => {
       if (this.#isClosed) return;
@@ -123,31 +135,34 @@ export class KillSwitch {
     if (this.#folder) this.#options.timers.after(LOOK_MS, look);
   }
 
-  /** An order that stands while `order` gives it. */
+  /** Registers the source of the lease order, which is active whenever `order` returns one. */
   lease(order: () => HaltOrder | undefined): void {
     this.#passing = order;
   }
 
-  /** Carries out what has changed there; the operator is asked nothing. */
+  /** Applies a change in the transient orders, without operator action. */
   passingChanged(): void {
     const [order] = this.passing();
     const { log } = this.#options;
-    if (order) log.error('the node halts itself', { order: order.id, reason: order.reason });
-    else log.warn('the node is no longer halted by itself');
+    if (order) log.error('node halted itself', { order: order.id, reason: order.reason });
+    else log.warn('self-imposed halt lifted');
     this.#audit('halt.passing', { standing: order?.id ?? null, reason: order?.reason ?? null });
     this.#tell(undefined);
     void this.#options.stop();
   }
 
-  /** An order, signed by this node. Failure: OVERLOADED. */
+  /** Creates an order signed by this node. Fails with OVERLOADED. */
   order(wish: HaltWish): Result<HaltRecord> {
     if (standingIn(this.#records).length >= STANDING_MAX)
-      return failure('OVERLOADED', { reason: `${STANDING_MAX} halt orders stand` });
+      return failure('OVERLOADED', { reason: `${STANDING_MAX} halt orders are already active` });
     const order = signOrder({ ...this.#head(), ...wish }, this.#options.key);
     return success({ id: order.id, order, release: null });
   }
 
-  /** The release of an order, signed by this node. Failure: ARGUMENT_INVALID, when no such order stands here. */
+  /**
+   * Creates a release signed by this node. Fails with ARGUMENT_INVALID if no such order is active
+   * here.
+   */
   release(
     id: string,
     said: Pick<HaltOrder, 'reason' | 'by'>,
@@ -168,13 +183,15 @@ export class KillSwitch {
     return failure('ARGUMENT_INVALID', {
       argument: 'order',
       found: id.slice(0, 100),
-      expected: expected === 'one of ' ? 'nothing: no order stands that can be released' : expected,
+      expected:
+        expected === 'one of ' ? 'an active halt order, but there is none to release' : expected,
     });
   }
 
   /**
-   * Takes a record that was judged, and confirms it once it is carried out and on the disk. It counts before this returns. Settles
-   * late, or never, when a thread does not stop or the disk does not take it: then there is no receipt.
+   * Applies a verified record, which takes effect before this returns, and resolves with the
+   * acknowledgement once it is enforced and on disk. The promise stays pending while a thread does
+   * not stop or the write fails.
    */
   take(record: HaltRecord): Promise<HaltReceipt> {
     const arrivedMs = this.#options.clock.monotonicMs();
@@ -205,7 +222,7 @@ export class KillSwitch {
     const said = act === 'halt' ? order : release;
     const scope = order ? describeScope(order.scope) : 'unknown';
     const { id, reason, by } = said ?? { ...record, reason: '', by: '' };
-    this.#options.log.warn(act === 'halt' ? 'halted by an operator' : 'a halt is released', {
+    this.#options.log.warn(act === 'halt' ? 'halt ordered by an operator' : 'halt order released', {
       order: id,
       scope,
       reason,
@@ -222,7 +239,8 @@ export class KillSwitch {
   ): Promise<HaltReceipt> {
     const { clock, key } = this.#options;
     const stopping = this.#stop();
-    // Threads hear of it before the disk holds this one up.
+    // Yield first, so that threads receive the order before the synchronous disk write blocks this
+    // one.
     await this.#pause();
     const kept = this.#keep(record);
     const [stopped] = await Promise.all([stopping, kept]);
@@ -240,12 +258,15 @@ export class KillSwitch {
     return receipt;
   }
 
-  /** Until it is done: a thread that is gone comes back, one that hangs is ended by its supervisor. */
+  /**
+   * Retries until all threads confirm. A dead thread is restarted, and a hung one is terminated by
+   * its supervisor.
+   */
   async #stop(): Promise<Stopped> {
     for (;;) {
       const stopped = await this.#options.stop();
       if (stopped.ok) return stopped.value;
-      this.#warn('a thread has not confirmed that it halted', stopped.error);
+      this.#warn('thread has not confirmed the halt', stopped.error);
       await this.#later(AGAIN_MS);
     }
   }
@@ -254,7 +275,7 @@ export class KillSwitch {
     for (;;) {
       const kept = this.#folder ? this.#folder.keep(record) : success(undefined);
       if (kept.ok) break;
-      this.#warn('a halt order is not on the disk', kept.error);
+      this.#warn('halt order could not be persisted', kept.error);
       await this.#later(LOOK_MS);
     }
     for (const id of forgettable(this.#records, RELEASED_KEPT)) {

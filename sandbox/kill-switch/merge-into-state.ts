@@ -1,13 +1,16 @@
-/** Merges a record into the shared state: by compare-and-set, so that two who write at once lose nothing of each other. */
+/**
+ * Merges a halt record into the shared state by compare-and-set, so concurrent writers lose
+ * nothing.
+ */
 
 import { type Json, type Result, type SharedState, success } from '../../contracts/index.ts';
 import { type HaltRecord, judgeRecord, readHaltRecord, type TrustsKey } from './halt-order.ts';
 import { isSame, mergeRecords } from './standing-orders.ts';
 
-/** A conflict means that another node wrote; each round at least one of them is done. */
+/** Each conflict means that another writer succeeded, so every round makes progress. */
 const ROUNDS_MAX = 100;
 
-/** Failure: STATE_UNAVAILABLE, and JOURNAL_CONFLICT after a hundred others who were faster. */
+/** Fails with STATE_UNAVAILABLE, or with JOURNAL_CONFLICT after 100 conflicts. */
 export async function mergeInto(
   state: SharedState,
   key: string,
@@ -18,7 +21,7 @@ export async function mergeInto(
     const found = await state.get(key);
     if (!found.ok) return found;
     const there = found.value && readHaltRecord(found.value.value);
-    // What nobody can read or may believe is written over.
+    // A stored value that is unreadable or untrusted is overwritten.
     const isBelieved =
       there !== undefined &&
       typeof there !== 'string' &&

@@ -1,13 +1,16 @@
-/** A node's signature under what the kill switch says: over a domain and the canonical text, so that none stands for another. */
+/**
+ * Signs kill switch statements over a domain and their canonical JSON, so one kind of statement
+ * cannot pass for another.
+ */
 
 import { canonicalJson, type NodeId } from '../../contracts/index.ts';
 import { keyText, type NodeKey } from '../../transport/index.ts';
 
 export interface Signed {
   readonly node: NodeId;
-  /** The public key, from which the ID follows. */
+  /** The public key, from which the node ID is derived. */
   readonly key: string;
-  /** base64url. */
+  /** Encoded as base64url. */
   readonly signature: string;
 }
 

@@ -1,7 +1,8 @@
 /**
- * Which orders stand. What is known under an ID only grows: the order and its release each are one value that is chosen from all that
- * were ever seen by a total order, so merging is commutative, associative and idempotent, and copies agree whatever came first
- * (a join-semilattice: Shapiro et al., "Conflict-free Replicated Data Types", 2011). A release ends its order for good.
+ * Determines which halt orders are active. A record only grows: its order and its release are each
+ * chosen by a total order from all values seen. Merging is therefore commutative, associative and
+ * idempotent, and replicas converge (a join-semilattice: Shapiro et al., "Conflict-free Replicated
+ * Data Types", 2011). A release ends its order permanently.
  */
 
 import { canonicalJson, type SkeinError, skeinError } from '../../contracts/index.ts';
@@ -11,21 +12,21 @@ import type { HaltOrder, HaltRecord } from './halt-order.ts';
 /** Orders and their releases by ID. */
 export type HaltRecords = ReadonlyMap<string, HaltRecord>;
 
-/** What is about to run; without a skill or a tenant, the node's work as a whole. */
+/** The work that is about to run. Without a skill or tenant, it stands for the whole node. */
 export interface HaltSubject {
   readonly skill?: string;
   readonly tenant?: string;
 }
 
-/** Why something may not run now: HALTED, or undefined when it may. */
+/** Returns HALTED if the subject may not run now, otherwise undefined. */
 export type HaltJudge = (subject: HaltSubject) => SkeinError | undefined;
 
-/** Under one ID. */
+/** Merges two records that have the same ID. */
 export function mergeRecords(a: HaltRecord, b: HaltRecord): HaltRecord {
   return { id: a.id, order: chosen(a.order, b.order), release: chosen(a.release, b.release) };
 }
 
-/** @returns `known` itself when `record` says nothing new */
+/** Adds a record. Returns `known` itself if the record contains nothing new. */
 export function withRecord(known: HaltRecords, record: HaltRecord): HaltRecords {
   const before = known.get(record.id);
   const after = before ? mergeRecords(before, record) : record;
@@ -33,11 +34,11 @@ export function withRecord(known: HaltRecords, record: HaltRecord): HaltRecords 
   return new Map(known).set(record.id, after);
 }
 
-/** Whether two records say the same. */
+/** Whether two halt records are equal. */
 export const isSame = (a: HaltRecord, b: HaltRecord): boolean =>
   a.order === b.order && a.release === b.release ? true : canonicalJson(a) === canonicalJson(b);
 
-/** The earlier; of two of one time, that whose text comes first. */
+/** Picks the earlier value, breaking ties by canonical JSON. */
 function chosen<T extends { readonly atMs: number }>(a: T | null, b: T | null): T | null {
   if (!a || !b || a === b) return a ?? b;
   if (a.atMs !== b.atMs) return a.atMs < b.atMs ? a : b;
@@ -45,7 +46,7 @@ function chosen<T extends { readonly atMs: number }>(a: T | null, b: T | null): 
   return (textA as string) <= (textB as string) ? a : b;
 }
 
-/** Orders without a release, the oldest first. */
+/** Returns the orders that have no release, oldest first. */
 export const standingIn = (records: HaltRecords): readonly HaltOrder[] =>
   [...records.values()]
     .flatMap(({ order, release }) => (order && !release ? [order] : []))
@@ -58,7 +59,7 @@ const SHORT_NODE_ID = /^n-[a-z2-7]{8}$/;
 export const namesNode = (name: string, node: string): boolean =>
   name === node || (SHORT_NODE_ID.test(name) && node.startsWith(name));
 
-/** The oldest order under which `subject` may not run on `node`. */
+/** Returns the oldest order that forbids `subject` to run on `node`. */
 export const orderOver = (
   standing: readonly HaltOrder[],
   { skill, tenant }: HaltSubject,
@@ -78,11 +79,14 @@ export const orderOver = (
     return false;
   });
 
-/** Skill and tenant of what the order ends; both undefined: all that the node runs. */
+/** Creates the HALTED error for an order. */
 export const haltedError = ({ id, scope, reason, by, atMs }: HaltOrder): SkeinError =>
   skeinError('HALTED', { order: id, scope: describeScope(scope), reason, by, atMs });
 
-/** Released records beyond `keep`, the oldest release first: a copy that forgets one halts again rather than runs. */
+/**
+ * Returns the IDs of released records beyond the newest `keep`. Deleting one fails safe: a replayed
+ * order halts the node again.
+ */
 export const forgettable = (records: HaltRecords, keep: number): readonly string[] => {
   const released = [...records.values()].filter(({ release }) => release);
   const byAge = released.sort((a, b) => (a.release?.atMs ?? 0) - (b.release?.atMs ?? 0));

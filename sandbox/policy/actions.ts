@@ -1,22 +1,23 @@
 /**
- * Every action that a policy can speak of. A row says what the action is done
- * to, which facts of the call the policy sees in `context`, its risk unless the policy says otherwise, and whether it changes
- * something outside. An action without a row is denied. The Cedar schema is made from the rows.
+ * All actions that a policy can refer to. Each row gives the resource type, the attributes visible
+ * in `context`, the default risk, and whether the action has external effects. An action without a
+ * row is denied. The Cedar schema is generated from the rows.
  *
- * Beside their own facts all actions have `context.target`, the ID of the resource as a text, and `context.risk`, the row's.
+ * Every action also has `context.target`, the resource ID as a string, and `context.risk`, the
+ * row's risk.
  */
 import type { Risk } from './risk.ts';
 
 export type AttributeType = 'String' | 'Long' | 'Bool' | 'Strings';
 
 export interface ActionRow {
-  /** Who does it; default: a skill. */
+  /** The principal type. Defaults to a skill. */
   readonly principal?: 'Person';
-  /** Type of the resource; its ID is the call's. */
+  /** The resource type. The call supplies the resource ID. */
   readonly resource: string;
   readonly attributes: Readonly<Record<string, AttributeType>>;
   readonly risk: Risk;
-  /** Its permits are kept in the audit log too. */
+  /** The action has external effects, so permits are audited as well as denials. */
   readonly isEffect: boolean;
 }
 
@@ -75,7 +76,10 @@ export const ACTIONS: Readonly<Record<string, ActionRow>> = {
   'clock.now': row('Clock', {}),
 };
 
-/** `kv.set` is in the group `kv`; what changes something is in the group `effect` too. */
+/**
+ * Returns an action's groups: `kv.set` is in `kv` and, like every action with external effects, in
+ * `effect`.
+ */
 const groupsOf = (name: string, { isEffect }: ActionRow): readonly string[] => [
   ...(name.includes('.') ? [name.slice(0, name.indexOf('.'))] : []),
   ...(isEffect ? ['effect'] : []),
@@ -89,7 +93,10 @@ const CEDAR_TYPES = {
 } as const;
 const attribute = (type: AttributeType) => ({ ...CEDAR_TYPES[type], required: true });
 
-/** The schema in Cedar's JSON format: policies are checked against it when they are loaded, requests when they are decided. */
+/**
+ * Returns the schema in Cedar's JSON format. Policies are validated against it on load, and
+ * requests on each decision.
+ */
 export function cedarSchema(): object {
   const rows = Object.entries(ACTIONS);
   const groups = new Set(rows.flatMap(([name, action]) => groupsOf(name, action)));
@@ -110,7 +117,8 @@ export function cedarSchema(): object {
       entityTypes: {
         Tenant: {},
         Skill: { memberOfTypes: ['Tenant'], shape: { type: 'Record', attributes: SKILL } },
-        // With the same attributes: a policy that speaks of those of skills holds for all actions.
+        // A person has the same attributes as a skill, so a policy that uses them is valid for all
+        // actions.
         Person: { memberOfTypes: ['Tenant'], shape: { type: 'Record', attributes: SKILL } },
         ...Object.fromEntries([...resources].map((name) => [name, {}])),
       },

@@ -1,14 +1,13 @@
-/** The approvals of a node, for its threads, its runs and whoever approves. */
-
 import { type ActorContext, defineActor, keptAcrossRestarts } from '../../kernel/index.ts';
 import type { ApprovalEvent, Vote } from './approval.ts';
 import { ApprovalBook, type ApprovalBookParts } from './approval-book.ts';
 import type { ActionFacts } from './gate.ts';
 
-/** Keeps the approvals of a node. */
+/** Serves a node's approvals to its threads, runs and approvers. */
 export const approvalActor = defineActor({
   kind: 'approvals',
-  // One book serializes all writes. A second one could read the journal before a write of the first had landed.
+  // One store serializes all writes. A second one could read the journal before a write of the
+  // first had landed.
   initial: (parts: ApprovalBookParts, ctx: ActorContext) =>
     keptAcrossRestarts(ctx, () => new ApprovalBook(parts)),
   receive: {

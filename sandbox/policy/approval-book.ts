@@ -1,6 +1,6 @@
 /**
- * The approvals of a node: a projection of the stream `approvals` of its journal. One thing after the other, and nothing counts
- * before it is written: two claims of one approval cannot both have it.
+ * A node's approvals, projected from the `approvals` stream of its journal. Operations are
+ * serialized and take effect only once written, so two claims can never consume the same approval.
  */
 
 import { createHash } from 'node:crypto';
@@ -35,16 +35,19 @@ import type { ActionFacts } from './gate.ts';
 export const APPROVAL_STREAM = 'approvals';
 
 export interface ApprovalBookParts {
-  /** It is in the IDs of its approvals: a vote for one node is none for another that was asked for the same. */
+  /**
+   * Approval IDs are derived from the node ID, so a vote on one node is not valid for the same
+   * action on another.
+   */
   readonly node: string;
   readonly journal: Journal;
-  /** As the operator has them now. */
+  /** Returns the operator's current approval settings. */
   readonly terms: () => Promise<Result<ApprovalTerms>>;
   readonly nowMs: () => number;
   readonly onEvent: (event: ApprovalEvent) => void;
 }
 
-/** An approval as it is shown to people. */
+/** An approval as shown to approvers and operators. */
 export interface ApprovalView extends ApprovalFacts {
   readonly state: ApprovalState;
   readonly approversNeeded: number;
@@ -54,10 +57,10 @@ export interface ApprovalView extends ApprovalFacts {
   readonly usedBy: string | null;
 }
 
-/** Actions that wait at once: of all skills, and of one skill and tenant. */
+/** Limits on pending approvals: in total, and per skill and tenant. */
 const WAITING_MAX = 1_000;
 const WAITING_OF_ONE_MAX = 20;
-/** Of those that are over. */
+/** How many finished approvals are retained. */
 const KEPT_MAX = 1_000;
 const ARGUMENT_BYTES_MAX = 64 * 1024;
 
@@ -72,14 +75,14 @@ export class ApprovalBook {
     this.#parts = parts;
   }
 
-  /** Uses up the approval of an action, or asks for one. Failures: APPROVAL_*, and those of the journal. */
+  /** Consumes the action's approval, or requests one. Fails with APPROVAL_* or a journal error. */
   claim(action: ActionFacts): Promise<Result<string>> {
     return this.#next(async (terms) => {
       const released = judgeRelease(action, terms);
       if (!released.ok) return released;
       const { correlationId, idempotencyKey: key } = action;
       const [known, ...others] = this.#of(action);
-      // It was done, and nobody knows what became of it: people have approved that.
+      // A retry of an approved call whose outcome is unknown reuses its approval.
       const repeated = [known, ...others].find(
         (each) => key !== undefined && each?.usedFor === key,
       );
@@ -95,7 +98,10 @@ export class ApprovalBook {
     });
   }
 
-  /** Failures: APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED, APPROVAL_DENIED, and those of the journal. */
+  /**
+   * Fails with APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED, APPROVAL_DENIED or a journal
+   * error.
+   */
   vote(vote: Vote): Promise<Result<ApprovalView>> {
     return this.#next(async (terms) => {
       const approval = this.#approvals.get(vote.approval);
@@ -107,7 +113,7 @@ export class ApprovalBook {
     });
   }
 
-  /** What happened to an approval on another node: who voted there has signed it. */
+  /** Imports approval events from another node, verifying each vote's signature. */
   take(events: readonly ApprovalEvent[]): Promise<Result<null>> {
     return this.#next(async (terms) => {
       for (const event of events) {
@@ -124,7 +130,10 @@ export class ApprovalBook {
     });
   }
 
-  /** A run goes on elsewhere, with what was asked for and said here: nobody is to decide about it here any more. */
+  /**
+   * Drops the open approvals of a run that has moved to another node with them, so that they cannot
+   * be decided here.
+   */
   moved({
     correlationId,
     runId,
@@ -141,7 +150,7 @@ export class ApprovalBook {
     });
   }
 
-  /** Newest first; `limit` at most; of one tenant, or of all. */
+  /** Lists at most `limit` approvals, newest first, optionally for one tenant. */
   list(limit = 100, tenant?: string): Promise<Result<readonly ApprovalView[]>> {
     return this.#next(async (terms) => {
       const all = [...this.#approvals.values()].reverse();
@@ -152,7 +161,7 @@ export class ApprovalBook {
     });
   }
 
-  /** Failure: APPROVAL_NOT_FOUND. */
+  /** Fails with APPROVAL_NOT_FOUND. */
   show(approval: string): Promise<Result<ApprovalView>> {
     return this.#next(async (terms) => this.#view(approval, terms));
   }
@@ -164,7 +173,7 @@ export class ApprovalBook {
     });
   }
 
-  /** Newest first. */
+  /** Returns the approvals that match an action, newest first. */
   #of(action: ActionFacts): readonly Approval[] {
     const { hash, decision } = action;
     const asker = askerOf(action);
@@ -182,7 +191,7 @@ export class ApprovalBook {
       failure('APPROVAL_REFUSED', { approval: actionHash.slice(0, 16), reason });
     const bytes = Buffer.byteLength(canonicalJson(args));
     if (bytes > ARGUMENT_BYTES_MAX)
-      return refused(`its arguments have ${bytes} bytes, more than a person can look at`);
+      return refused(`the arguments are ${bytes} bytes, too large for an approver to review`);
     const requestedAtMs = this.#parts.nowMs();
     const waiting = [...this.#approvals.values()].filter(
       (each) => stateOf(each, terms, requestedAtMs) === 'waiting',
@@ -196,7 +205,7 @@ export class ApprovalBook {
       }) => principal.name === name && principal.tenant === tenant,
     );
     if (waiting.length >= WAITING_MAX || own.length >= WAITING_OF_ONE_MAX)
-      return refused(`${own.length} actions of ${name} wait for approval already`);
+      return refused(`${own.length} actions of ${name} are already waiting for approval`);
     const unique = `${this.#parts.node} ${actionHash} ${this.#sequence} ${requestedAtMs}`;
     const askedBy = askerOf(action);
     const facts: ApprovalFacts = {
@@ -231,7 +240,7 @@ export class ApprovalBook {
       { expectedStreamSequence },
     );
     if (!written.ok) {
-      // Whether it was written or not is read again before anything else counts.
+      // The write may still have landed, so the projection is reloaded before the next operation.
       this.#loaded = undefined;
       return written;
     }

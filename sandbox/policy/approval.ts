@@ -1,6 +1,6 @@
 /**
- * An approval: one exact action, people who sign for it, used up once. A state and events, all that a node keeps of it; what is not
- * allowed in a state is an error value. Pure.
+ * The pure state machine of an approval. An approval covers one exact action, is signed by
+ * approvers and is consumed once. An invalid transition returns a failure.
  *
  *     waiting -> approved -> used
  *     waiting | approved -> denied        waiting | approved -> expired, by the clock
@@ -18,10 +18,10 @@ import type { ActionFacts } from './gate.ts';
 import type { PolicyRequest } from './policy-request.ts';
 import type { Risk } from './risk.ts';
 
-/** What people are asked for. Plain data. */
+/** The request that approvers decide on, as plain data. */
 export interface ApprovalFacts {
   readonly approval: string;
-  /** Of the exact action; see `actionHash`. */
+  /** The hash of the exact action; see `actionHash`. */
   readonly actionHash: string;
   readonly call: string;
   readonly args: readonly Json[];
@@ -30,33 +30,36 @@ export interface ApprovalFacts {
   readonly decision: string;
   readonly policyHash: string;
   readonly correlationId: string;
-  /** The call of a run that asked, as `run/step/call`: it is for no other. Undefined: for whoever does the same, as an actor that is asked again. */
+  /**
+   * The only call that may use the approval, as `run/step/call`. If undefined, any identical action
+   * may, such as a repeated ask to an actor.
+   */
   readonly askedBy?: string;
   /** It was requested in data format 1, where a repeated run found the approval of the same action. */
   readonly isForAnyRun?: true;
   readonly requestedAtMs: number;
-  /** It has to be given and used before. */
+  /** The approval must be given and used before this time. */
   readonly expiresAtMs: number;
 }
 
-/** What a person says to an action that waits, signed. */
+/** An approver's signed verdict on a pending action. */
 export interface Vote {
   readonly approval: string;
   readonly verdict: 'approve' | 'deny';
-  /** A name of approvers.yaml. */
+  /** An approver's name from approvers.yaml. */
   readonly by: string;
   readonly reason?: string;
-  /** ed25519 over `voteBytes`, base64. */
+  /** An Ed25519 signature over `voteBytes`, in base64. */
   readonly signature: string;
 }
 
 export interface CastVote extends Vote {
   readonly atMs: number;
-  /** Whose signature it was; 43 characters of base64url. */
+  /** The signer's public key, as 43 characters of base64url. */
   readonly publicKey: string;
 }
 
-/** What happens to an approval, as the journal has it. */
+/** An event in an approval's lifecycle, as stored in the journal. */
 export type ApprovalEvent =
   | { readonly type: 'approval.requested'; readonly body: ApprovalFacts }
   | { readonly type: 'approval.approved'; readonly body: CastVote }
@@ -69,43 +72,43 @@ export type ApprovalEvent =
         readonly idempotencyKey?: string;
       };
     }
-  /** Another node goes on with its run, and has it from now on. */
+  /** Another node has taken over the run and its approval. */
   | { readonly type: 'approval.moved'; readonly body: { readonly approval: string } };
 
 export interface Approval {
   readonly facts: ApprovalFacts;
   readonly votes: readonly CastVote[];
   readonly denied?: CastVote;
-  /** The correlation ID of the run that did it. */
+  /** The correlation ID of the run that consumed the approval. */
   readonly usedBy?: string;
-  /** Under which it was done: nobody has to approve that it is said again. */
+  /** The idempotency key of the approved call. A retry with this key needs no new approval. */
   readonly usedFor?: string;
 }
 
 export type ApprovalState = 'waiting' | 'approved' | 'denied' | 'used' | 'expired';
 
-/** Who may approve, and by which key. */
+/** An approver's name and public key. */
 export interface Approver {
   readonly name: string;
   readonly publicKey: Uint8Array;
   readonly keyText: string;
 }
 
-/** What an operator says about approvals. */
+/** The operator's approval settings. */
 export interface ApprovalTerms {
   readonly approvers: readonly Approver[];
-  /** Whether anything of high risk may happen at all. */
+  /** Whether high-risk actions can be approved at all. */
   readonly allowsHigh: boolean;
   readonly expiresAfterMs: number;
 }
 
-/** The call of a run that does it, which its idempotency key begins with. */
+/** Extracts the requesting call of a run from an idempotency key. */
 export function askerOf({ idempotencyKey = '' }: Pick<ActionFacts, 'idempotencyKey'>) {
   const [run] = idempotencyKey.split('/');
   return isRunId(run) ? idempotencyKey.slice(0, idempotencyKey.lastIndexOf('/')) : undefined;
 }
 
-/** The approval after an event; undefined when the event belongs to none. */
+/** Applies an event. Returns undefined if the approval is unknown or has moved. */
 export function afterEvent(
   approval: Approval | undefined,
   event: ApprovalEvent,
@@ -128,10 +131,13 @@ export function afterEvent(
   }
 }
 
-/** How many people have to approve an action of that risk. */
+/** Returns the number of approvers that an action of this risk needs. */
 export const approversNeeded = (risk: Risk): number => (risk === 'high' ? 2 : 1);
 
-/** Votes of people who may approve now: whoever was taken out of the file, or has another key, counts no longer. */
+/**
+ * Returns the votes of current approvers. A vote stops counting if its approver is removed or
+ * changes keys.
+ */
 export const countedVotes = (
   { votes }: Approval,
   { approvers }: ApprovalTerms,
@@ -140,7 +146,7 @@ export const countedVotes = (
     approvers.some(({ name, keyText }) => name === by && keyText === publicKey),
   );
 
-/** Whether an approval waits, holds, was used, was denied or is too old. */
+/** Returns the state of an approval at the given time. */
 export function stateOf(approval: Approval, terms: ApprovalTerms, nowMs: number): ApprovalState {
   const { facts, denied, usedBy } = approval;
   if (usedBy !== undefined) return 'used';
@@ -151,7 +157,9 @@ export function stateOf(approval: Approval, terms: ApprovalTerms, nowMs: number)
   return isEnough && !isHeld ? 'approved' : 'waiting';
 }
 
-/** What a person signs: exactly this, for exactly this action, until it expires. */
+/**
+ * Returns the bytes that an approver signs, which bind the verdict to one action and expiry time.
+ */
 export const voteBytes = (
   { approval, actionHash, expiresAtMs }: ApprovalFacts,
   { by, verdict, reason = '' }: Pick<Vote, 'by' | 'verdict' | 'reason'>,
@@ -160,7 +168,10 @@ export const voteBytes = (
     `skein-approval-1\n${canonicalJson({ actionHash, approval, by, expiresAtMs, reason, verdict })}`,
   );
 
-/** Failures: APPROVAL_REFUSED, APPROVAL_EXPIRED, APPROVAL_DENIED. */
+/**
+ * Validates a vote and returns its event. Fails with APPROVAL_REFUSED, APPROVAL_EXPIRED or
+ * APPROVAL_DENIED.
+ */
 export function judgeVote(
   approval: Approval,
   vote: Vote,
@@ -173,15 +184,16 @@ export function judgeVote(
   const state = stateOf(approval, terms, nowMs);
   if (state === 'expired')
     return failure('APPROVAL_EXPIRED', { approval: id, expiresAtMs: facts.expiresAtMs });
-  if (state === 'used') return refused('it was used already');
+  if (state === 'used') return refused('it has already been used');
   if (state === 'denied') return denialOf(approval);
   if (vote.approval !== id) return refused('the vote is for another approval');
   const own = terms.approvers.filter(({ name }) => name === vote.by);
-  if (own.length === 0) return refused(`${vote.by} is no approver`);
+  if (own.length === 0) return refused(`${vote.by} is not an approver`);
   const bytes = voteBytes(facts, vote);
   const signature = Buffer.from(vote.signature, 'base64');
   const signer = own.find(({ publicKey }) => isSignedBy(publicKey, bytes, signature));
-  if (!signer) return refused(`the signature is not ${vote.by}’s for this action`);
+  if (!signer)
+    return refused(`the signature is not a valid signature by ${vote.by} for this action`);
   const { approval: _, verdict, by, reason, signature: signed } = vote;
   const cast: CastVote = {
     approval: id,
@@ -194,19 +206,19 @@ export function judgeVote(
   };
   if (verdict === 'deny') return success({ type: 'approval.denied', body: cast });
   if (facts.risk === 'high' && !terms.allowsHigh) return refused(NOT_RELEASED);
-  if (state === 'approved') return refused('it has the approvals that it needs');
+  if (state === 'approved') return refused('it already has enough approvals');
   const isSame = countedVotes(approval, terms).some(
     (each) => each.by === by || each.publicKey === signer.keyText,
   );
   return isSame
-    ? refused(`${by} has approved it already: it takes two different people`)
+    ? refused(`${by} has already approved it, and two different approvers are required`)
     : success({ type: 'approval.approved', body: cast });
 }
 
 export const NOT_RELEASED =
-  'nothing of high risk is released on this node (release.high in approvers.yaml)';
+  'high-risk actions are disabled on this node (release.high in approvers.yaml)';
 
-/** Whether anybody could ever approve an action of this risk. Failure: APPROVAL_REFUSED. */
+/** Checks that an action of this risk can be approved at all. Fails with APPROVAL_REFUSED. */
 export function judgeRelease(action: ActionFacts, terms: ApprovalTerms): Result<null> {
   const { risk } = action.decision;
   const refused = (reason: string) =>
@@ -217,12 +229,15 @@ export function judgeRelease(action: ActionFacts, terms: ApprovalTerms): Result<
   if (people >= needed) return success(null);
   return refused(
     people === 0
-      ? 'nobody can approve here: there is no approvers.yaml'
-      : `it takes ${needed} people, and approvers.yaml names ${people}`,
+      ? 'this node has no approvers because there is no approvers.yaml'
+      : `${needed} approvers are required, but approvers.yaml lists ${people}`,
   );
 }
 
-/** What an action meets whose approval is there already; undefined: it has to be asked for anew. Success: it may be used up. */
+/**
+ * Evaluates a claim on an existing approval. Success means that it may be consumed; undefined means
+ * that a new one must be requested.
+ */
 export function judgeClaim(
   approval: Approval,
   terms: ApprovalTerms,

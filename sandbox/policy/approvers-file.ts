@@ -1,4 +1,7 @@
-/** Who may approve, and for how long an approval may wait: `approvers.yaml` beside the policy file. */
+/**
+ * Reads `approvers.yaml`, next to the policy file, which lists the approvers and sets when
+ * approvals expire.
+ */
 
 import { join } from 'node:path';
 import Type from 'typebox';
@@ -17,10 +20,13 @@ export const ApproversSchema = Type.Object(
         {
           name: Type.String({
             pattern: '^[a-z0-9][a-z0-9._@-]{0,63}$',
-            description: 'One person; two keys of one name are one person.',
+            description:
+              'The name of the approver. Two keys with the same name count as one approver.',
             examples: ['ada'],
           }),
-          publicKey: Type.String({ description: 'As `skein skills keygen` prints it.' }),
+          publicKey: Type.String({
+            description: 'The public key, as printed by `skein skills keygen`.',
+          }),
         },
         closed,
       ),
@@ -31,7 +37,7 @@ export const ApproversSchema = Type.Object(
     ),
     release: Type.Optional(
       Type.Object(
-        { high: Type.Boolean({ description: 'Lets what is of high risk happen at all.' }) },
+        { high: Type.Boolean({ description: 'Allows high-risk actions to be approved.' }) },
         closed,
       ),
     ),
@@ -46,7 +52,10 @@ const NOBODY: ApprovalTerms = {
   expiresAfterMs: EXPIRES_AFTER_MS,
 };
 
-/** Reads the file when it has changed. Without one nobody can approve. Failures: FILE_UNREADABLE, CONFIG_INVALID. */
+/**
+ * Returns a reader that reloads the file when it changes. Without the file there are no approvers.
+ * The reader fails with FILE_UNREADABLE or CONFIG_INVALID.
+ */
 export function approvalTerms(folder: string | undefined): () => Promise<Result<ApprovalTerms>> {
   if (folder === undefined) return async () => success(NOBODY);
   const file = join(folder, APPROVERS_FILE);
@@ -68,8 +77,8 @@ async function readApprovers(file: string): Promise<Result<ApprovalTerms>> {
     const publicKey = parseKeyText(keyText);
     const other = approvers.find((each) => each.keyText === keyText && each.name !== name);
     const expected = other
-      ? `a key of ${name} alone: ${other.name} has it too`
-      : 'a public key, 43 characters of base64url';
+      ? `a key unique to ${name}, but ${other.name} has the same one`
+      : 'a public key of 43 base64url characters';
     if (!publicKey || other) {
       const pointer = `/approvers/${at}/publicKey`;
       return failure('CONFIG_INVALID', { file, pointer, found: keyText.slice(0, 80), expected });

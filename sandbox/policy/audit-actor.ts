@@ -1,4 +1,4 @@
-/** The audit log of a node: one durable, hash-chained stream, written in the order in which things are told. */
+/** A node's audit log: one durable, hash-chained stream, written in arrival order. */
 
 import {
   AUDIT_STREAM,
@@ -13,18 +13,18 @@ import type { AuditBatch } from './audit-window.ts';
 
 export interface AuditArgs {
   readonly journal: Journal;
-  /** Counts denials; each record stands for as many as it says. */
+  /** Counts denials. One record can represent several. */
   readonly onDenied: (count: number, code: string) => void;
-  /** Whether the log can be written. */
+  /** Reports whether each write succeeded. */
   readonly onWritten: (isWritten: boolean) => void;
 }
 
-/** Writes what was decided and done into the audit log. */
+/** Writes policy decisions and other audit events to the audit log. */
 export const auditActor = defineActor({
   kind: 'audit',
   initial: (args: AuditArgs) => args,
   receive: {
-    /** Decisions of a thread. */
+    /** Records a batch of decisions from one thread. */
     decisions: (args, { records, more }: AuditBatch, ctx: ActorContext) => {
       const events = records.map((record) => ({
         type: record.allowed ? 'policy.permitted' : 'policy.denied',
@@ -41,7 +41,10 @@ export const auditActor = defineActor({
       if (more > 0) args.onDenied(more, 'POLICY_DENIED');
       return written;
     },
-    /** Anything else that belongs here: policies that are loaded, approvals. Answers when it is written. */
+    /**
+     * Records any other audit event, such as a policy load or an approval, and replies once it is
+     * written.
+     */
     event: (args, event: JournalEvent, ctx: ActorContext) => write(args, [event], ctx),
   },
   signals: {
@@ -62,7 +65,7 @@ function write(
   const appends = events.map((event) => journal.append(AUDIT_STREAM, [storableAuditEvent(event)]));
   const written = Promise.all(appends).then((results) => {
     const failed = results.find((result) => !result.ok);
-    if (failed) log.error('the audit log was not written', { error: failed.error.message });
+    if (failed) log.error('audit log write failed', { error: failed.error.message });
     onWritten(failed === undefined);
     return failed === undefined;
   });

@@ -1,4 +1,7 @@
-/** What the audit log of a node adds up to: who did and was denied what, under which policies, approved by whom. */
+/**
+ * Summarizes a node's audit log: permits and denials by skill, the policies in force, and
+ * approvals.
+ */
 
 import { AUDIT_STREAM, type Result, success } from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
@@ -9,36 +12,39 @@ export interface SkillAudit {
   readonly tenant: string;
   permitted: number;
   denied: number;
-  /** Calls by action: permitted and denied together. */
+  /** Calls by action, both permitted and denied. */
   readonly actions: Record<string, number>;
-  /** Denials by what the skill was told. */
+  /** Denials by the error code that the skill received. */
   readonly codes: Record<string, number>;
 }
 
-/** What the audit log adds up to. */
+/** Aggregate counts over the audit log. */
 export interface AuditSummary {
-  /** Of the first and the last record that count; null: there are none. */
+  /** The times of the first and last matching record, or null if there are none. */
   readonly fromMs: number | null;
   readonly untilMs: number | null;
   readonly records: number;
-  /** Of the last record of the log: whoever notes it sees later whether the log was written anew. */
+  /**
+   * The hash of the log's last record. An operator who saves it can later detect that the log was
+   * rewritten.
+   */
   readonly lastHash: string | null;
   readonly policies: readonly { readonly atMs: number; readonly hash: string }[];
   readonly policiesRefused: number;
   readonly approvals: Readonly<Record<string, number>>;
   readonly approvedBy: Readonly<Record<string, number>>;
-  /** Records that are neither of the policy nor of approvals, by their type: halts, faults, work that was refused. */
+  /** Counts of other records by type, such as halts, injected faults and rejected work. */
   readonly others: Readonly<Record<string, number>>;
-  /** Most denials first. */
+  /** Sorted by number of denials, descending. */
   readonly skills: readonly SkillAudit[];
-  /** Denials of floods that have no record of their own, by nobody's name. */
+  /** Denials during a flood that have no record of their own and cannot be attributed. */
   readonly uncounted: number;
 }
 
 const SKILLS_MAX = 1_000;
 const POLICIES_MAX = 100;
 
-/** Failures: those of the journal, JOURNAL_CORRUPT among them. */
+/** Summarizes the audit log. Fails with a journal error, including JOURNAL_CORRUPT. */
 export async function summariseAudit(
   journal: JournalReader,
   { sinceMs = 0, untilMs = Infinity }: Pick<AuditFilter, 'sinceMs' | 'untilMs'> = {},
@@ -58,7 +64,7 @@ export async function summariseAudit(
   }
 }
 
-/** Of the logs of several nodes, as of one. Each keeps its last hash. */
+/** Combines the summaries of several nodes, keeping each node's last hash. */
 export function addSummaries(all: readonly AuditSummary[]): AuditSummary {
   const sum = (pick: (each: AuditSummary) => number): number =>
     all.reduce((before, each) => before + pick(each), 0);
@@ -128,7 +134,7 @@ class Tally {
       count(this.#approvals, what, 1);
       if (what === 'approved') count(this.#approvedBy, String(facts.by), 1);
     } else if (family !== 'policy')
-      // One record stands for all the repeats of a refusal.
+      // One `work.refused` record represents all repeats of that refusal.
       count(this.#others, entry.type, entry.type === 'work.refused' ? Number(facts.count) : 1);
     if (entry.type === 'policy.refused') this.#policiesRefused++;
     if (entry.type === 'policy.denied-more') this.#uncounted += Number(facts.count);

@@ -1,14 +1,18 @@
 /**
- * What is written down of many decisions: the first of its kind at once, equal ones within a second as one record with their count, and
- * of denials that are all different so many a second; the rest is counted. A flood costs the log a bounded number of records.
- * Pure but for what it counts.
+ * Deduplicates and rate-limits audit records. The first of a series of identical decisions is
+ * written immediately, and repeats within a second become one record with a count. Distinct denials
+ * are capped per second and the rest are only counted, so a flood produces a bounded number of
+ * records. This module performs no I/O.
  */
 
 import { printable } from '../printable.ts';
 import type { AuditFact } from './gate.ts';
 import type { Decision, PolicyRequest } from './policy-request.ts';
 
-/** One record: a decision as often as it was made between two times. Plain data: it crosses threads and is kept in the journal. */
+/**
+ * A decision and the number of times it was made in one window. It is plain data, because it
+ * crosses threads and is stored in the journal.
+ */
 export interface DecisionRecord {
   readonly decision: string;
   readonly allowed: boolean;
@@ -18,34 +22,34 @@ export interface DecisionRecord {
   readonly policyHash: string;
   readonly request: PolicyRequest;
   readonly correlationId: string;
-  /** What the skill was told. */
+  /** The error code that the skill received. */
   readonly code?: string;
-  /** The approval that was used up. */
+  /** The approval that was consumed. */
   readonly approval?: string;
   readonly count: number;
 }
 
 export interface AuditBatch {
   readonly records: readonly DecisionRecord[];
-  /** Denials that have no record of their own. */
+  /** The number of denials that have no record of their own. */
   readonly more: number;
 }
 
-/** For so long equal decisions are counted together. */
+/** The window in which identical decisions are aggregated. */
 export const WINDOW_MS = 1_000;
-/** Different denials that are written down in one window. */
+/** The most distinct denials recorded per window. */
 const DENIALS_MAX = 100;
 const TEXT_MAX = 500;
 const LIST_MAX = 20;
 
-/** Counts equal decisions of a moment instead of writing each. */
+/** Aggregates identical decisions within a time window. */
 export class AuditWindow {
   readonly #repeated = new Map<string, DecisionRecord & { count: number }>();
   #startMs = Number.NEGATIVE_INFINITY;
   #denials = 0;
   #more = 0;
 
-  /** @returns what is to be written now; what is not comes with `flush` */
+  /** Returns the records to write now. `flush` returns the rest. */
   add(fact: AuditFact, nowMs: number): AuditBatch {
     const isDenial = !fact.decision.allowed || fact.code !== undefined;
     if (!isDenial && !fact.isEffect) return NOTHING;
@@ -75,7 +79,7 @@ export class AuditWindow {
     return this.#repeated.size === 0 && this.#more === 0;
   }
 
-  /** Ends the window. */
+  /** Ends the window and returns its aggregated records. */
   flush(): AuditBatch {
     const records = [...this.#repeated.values()].filter(({ count }) => count > 0);
     const batch = { records, more: this.#more };
@@ -90,7 +94,7 @@ const NOTHING: AuditBatch = { records: [], more: 0 };
 
 const short = (text: string): string => printable(text, TEXT_MAX);
 
-/** A list that was shortened says so in its last item. */
+/** Truncates a list and notes the omission in its last item. */
 function shortList(texts: readonly string[]): readonly string[] {
   const kept = texts.slice(0, LIST_MAX).map(short);
   return texts.length > LIST_MAX ? [...kept, `… ${texts.length - LIST_MAX} more`] : kept;

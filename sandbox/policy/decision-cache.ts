@@ -1,8 +1,8 @@
-/** The decisions of late, by policy and request; who was not asked for longest falls out. */
+/** An LRU cache of decisions, keyed by policy hash and request. */
 import { keepNewest } from '../../contracts/index.ts';
 import type { Decision } from './policy-request.ts';
 
-/** Together some 4 MiB at most: longer requests are decided anew each time. */
+/** These limits cap the cache at about 4 MiB. Longer requests are not cached. */
 const DECISIONS_MAX = 2_048;
 const KEY_LENGTH_MAX = 2_000;
 

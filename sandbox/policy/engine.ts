@@ -1,7 +1,8 @@
 /**
- * The engine: Cedar's answer to a request under a set of policies. Denied unless a policy permits and none forbids; whatever goes
- * wrong is a denial with its reason: a set that cannot be read, a request that does not fit the schema, and a policy that fails while
- * it is evaluated too, since Cedar would go on without it and it may be the one that forbids.
+ * Evaluates requests against a set of Cedar policies. A request is denied unless a policy permits
+ * it and none forbids it. Every error is a denial with a reason: an unparsable set, a request that
+ * violates the schema, or a policy that fails during evaluation. Cedar would skip such a policy,
+ * although it might be the one that forbids.
  */
 import { checkedCanonicalJson, reasonOf } from '../../contracts/index.ts';
 import { ACTIONS, cedarSchema } from './actions.ts';
@@ -11,7 +12,7 @@ import { type Decision, decisionId, type PolicyRequest, requestText } from './po
 import type { NamedPolicy, PolicySource } from './policy-source.ts';
 import { highestRisk, type Risk } from './risk.ts';
 
-/** Sets that are held parsed; another takes the place of the one that was used longest ago. */
+/** How many parsed policy sets are cached. The least recently used is evicted. */
 const SETS_MAX = 32;
 const SCHEMA = 'skein';
 const RESOURCE_ID_MAX = 10_000;
@@ -21,13 +22,13 @@ interface ParsedSet {
   readonly policies: ReadonlyMap<string, NamedPolicy>;
 }
 
-/** How often decisions were made and found. */
+/** Counts of evaluated and cached decisions. */
 export interface EngineCounts {
   readonly decided: number;
   readonly cached: number;
 }
 
-/** Decides about requests by a set of Cedar policies. */
+/** Decides requests against a set of Cedar policies. */
 export class PolicyEngine {
   readonly #sets = new Map<string, ParsedSet | string>();
   readonly #cache: DecisionCache;
@@ -37,15 +38,18 @@ export class PolicyEngine {
   #decided = 0;
   #cached = 0;
 
-  /** `decisionsMax`: 0 keeps none. Each engine of a thread has sets of its own. */
+  /**
+   * A `decisionsMax` of 0 disables the decision cache. Engines on the same thread do not share
+   * parsed sets.
+   */
   constructor({ decisionsMax }: { readonly decisionsMax?: number } = {}) {
     this.#cache = new DecisionCache(decisionsMax);
     this.#prefix = `engine-${++engines}`;
     try {
-      // Before the first decision, whose time is measured.
+      // Cedar is loaded now so that loading does not count against the first decision's timeout.
       cedar();
     } catch {
-      // Each decision says so.
+      // Each decision will report the load failure.
     }
   }
 
@@ -74,13 +78,13 @@ export class PolicyEngine {
     const row = ACTIONS[request.action];
     if (!row) {
       const name = request.action.slice(0, 100);
-      return denied('high', [], `there is no action ${name} in the table of the policy engine`);
+      return denied('high', [], `the policy engine does not know the action ${name}`);
     }
     if (row.resource !== request.resource.type) {
-      return denied(row.risk, [], `${request.action} is done to a ${row.resource}`);
+      return denied(row.risk, [], `${request.action} requires a resource of type ${row.resource}`);
     }
     if (request.resource.id.length > RESOURCE_ID_MAX) {
-      return denied(row.risk, [], 'the name of what it is done to is too long');
+      return denied(row.risk, [], 'the resource ID is too long');
     }
     const unreadable = whyUnreadable(request, 'request');
     if (unreadable !== undefined) return denied(row.risk, [], unreadable);
@@ -92,7 +96,7 @@ export class PolicyEngine {
         return denied(
           row.risk,
           [],
-          `the engine failed: ${answer.errors[0]?.message ?? 'no reason'}`,
+          `the policy engine failed: ${answer.errors[0]?.message ?? 'no reason'}`,
         );
       }
       const { decision, diagnostics } = answer.response;
@@ -103,11 +107,14 @@ export class PolicyEngine {
       }
       return verdictOf(decision === 'allow', diagnostics.reason, set.policies, request, row.risk);
     } catch (thrown) {
-      return { ...denied(row.risk, [], `the engine failed: ${reasonOf(thrown)}`), isPassing: true };
+      return {
+        ...denied(row.risk, [], `the policy engine failed: ${reasonOf(thrown)}`),
+        isPassing: true,
+      };
     }
   }
 
-  /** @returns the set, or why there is none; what could not be parsed is not tried again */
+  /** Returns the parsed set or the parse error. Errors are cached too. */
   #setOf(source: PolicySource): ParsedSet | string {
     const known = this.#sets.get(source.hash);
     if (known !== undefined) {
@@ -131,14 +138,14 @@ export class PolicyEngine {
   #parse({ policies }: PolicySource, slot: string): ParsedSet | string {
     if (!this.#hasSchema) {
       const read = cedar().preparseSchema(SCHEMA, cedarSchema() as never);
-      if (read.type === 'failure') return `the schema is no schema: ${read.errors[0]?.message}`;
+      if (read.type === 'failure') return `the Cedar schema is invalid: ${read.errors[0]?.message}`;
       this.#hasSchema = true;
     }
     const staticPolicies = Object.fromEntries(policies.map(({ id, text }) => [id, text]));
     const unreadable = whyUnreadable(staticPolicies, 'policies');
     if (unreadable !== undefined) return unreadable;
     const read = cedar().preparsePolicySet(slot, { staticPolicies });
-    if (read.type === 'failure') return `the policies cannot be read: ${read.errors[0]?.message}`;
+    if (read.type === 'failure') return `the policies cannot be parsed: ${read.errors[0]?.message}`;
     return { slot, policies: new Map(policies.map((policy) => [policy.id, policy])) };
   }
 }
@@ -151,11 +158,11 @@ let engines = 0;
  */
 function whyUnreadable(value: object, argument: string): string | undefined {
   const checked = checkedCanonicalJson(value, argument);
-  return checked.ok ? undefined : `the engine failed: ${checked.error.message}`;
+  return checked.ok ? undefined : `the policy engine failed: ${checked.error.message}`;
 }
 
 type Verdict = Pick<Decision, 'allowed' | 'risk' | 'determining' | 'reasons'> & {
-  /** It may be otherwise the next time: not to be kept. */
+  /** The failure is transient, so the verdict must not be cached. */
   readonly isPassing?: boolean;
 };
 

@@ -1,6 +1,7 @@
 /**
- * The gate: the only way from a skill to what a capability does. A call passes when it can be described, the policy permits it, the
- * engine answered in time, and, above low risk, people approved exactly this. Whatever else happens is a denial; nothing is served.
+ * The policy check, which is the only path from a skill to a capability. A call is served only if
+ * it can be described to the policy, the engine permits it in time and, above low risk, approvers
+ * have approved this exact action. Every other outcome is a denial.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -27,23 +28,23 @@ import {
 import { ACTIONS } from './actions.ts';
 import { type Decision, type PolicyRequest, type Principal, refusal } from './policy-request.ts';
 
-/** Far more than a decision takes on a machine that has no time; an engine that hangs denies. */
+/** Far longer than a decision takes on an overloaded machine. A hung engine causes a denial. */
 export const DECISION_MS_MAX = 10_000;
 
-/** What was decided, for the audit log. */
+/** A policy decision, as reported to the audit log. */
 export interface AuditFact {
   readonly decision: Decision;
   readonly request: PolicyRequest;
   readonly correlationId: CorrelationId;
-  /** It changes something outside. */
+  /** Whether the action has external effects. */
   readonly isEffect: boolean;
-  /** The approval that it used up. */
+  /** The approval that the call consumed. */
   readonly approval?: string;
-  /** The code that the skill got. */
+  /** The error code that the skill received. */
   readonly code?: string;
 }
 
-/** An action that needs people: what they approve. */
+/** An action that requires approval. */
 export interface ActionFacts {
   /** SHA-256, hex, over the canonical JSON of tenant, content hash, call and arguments. */
   readonly hash: string;
@@ -52,21 +53,24 @@ export interface ActionFacts {
   readonly call: string;
   readonly args: readonly Json[];
   readonly correlationId: CorrelationId;
-  /** The same each time that a call is made again after its node was lost. */
+  /** Stays the same when the call is retried after a node failure. */
   readonly idempotencyKey?: string;
 }
 
-/** The policy as one run meets it. */
+/** The policy interface of one run. */
 export interface RunPolicy {
-  /** May reject, which denies. */
+  /** A rejection counts as a denial. */
   readonly decide: (request: PolicyRequest) => Decision | Promise<Decision>;
   readonly audit?: (fact: AuditFact) => void;
-  /** Uses up the approvals of an action, once. Success: its ID. Failures: APPROVAL_*. Without it nothing above low risk passes. */
+  /**
+   * Consumes an action's approval and returns its ID, or fails with APPROVAL_*. If absent, only
+   * low-risk actions are allowed.
+   */
   readonly claim?: (action: ActionFacts) => Promise<Result<string>>;
 }
 
 export interface GateTerms {
-  /** Absent: nothing is permitted. */
+  /** If undefined, everything is denied. */
   readonly policy: RunPolicy | undefined;
   readonly principal: Principal;
   readonly correlationId: CorrelationId;
@@ -74,7 +78,10 @@ export interface GateTerms {
   readonly timers: Timers;
 }
 
-/** Serves one host call, or says why not. Never rejects. Failures: POLICY_DENIED, APPROVAL_*, and those of the capability. */
+/**
+ * Checks and serves one host call. Fails with POLICY_DENIED, APPROVAL_* or an error of the
+ * capability. Never rejects.
+ */
 export async function guardedCall(
   call: CapabilityCall,
   grants: CapabilityGrants,
@@ -93,7 +100,7 @@ export async function guardedCall(
   };
   const permitted = withinDecision(grants, request);
   if (!decision.allowed) {
-    // Where no policy speaks of it the capability may know more exactly why it is refused.
+    // If no policy matched, the capability may be able to give a more specific reason.
     const isUnanswered = decision.determining.length === 0 && decision.policyHash !== '';
     const refused = isUnanswered ? refuseCall(call, permitted, effects) : undefined;
     const answer = refused ?? denialOf(decision, request);
@@ -108,13 +115,15 @@ export async function guardedCall(
   };
   const isLow = decision.risk === 'low';
   if (isLow && !fact.isEffect) return serve();
-  // Nobody is asked about what the capability refuses, and no approval is used up for it.
+  // The capability checks first, so that no approval is requested or consumed for a call that it
+  // would refuse.
   const refused = refuseCall(call, permitted, effects);
   if (refused) {
     tell(terms, { ...fact, code: refused.error.code });
     return refused;
   }
-  // What changes something outside is told of before it is done: a node that dies in the middle has told of it.
+  // An external effect is reported to the audit log before it is performed, in case the node dies
+  // midway.
   if (isLow) {
     tell(terms, fact);
     return serve();
@@ -129,7 +138,10 @@ export async function guardedCall(
   return serveCall(call, permitted, effects);
 }
 
-/** Nothing is decided about what is cut off or what has no row. */
+/**
+ * Describes a call for the policy. Returns undefined for an unknown action or possibly truncated
+ * text.
+ */
 function describe(call: CapabilityCall): CapabilityAction | undefined {
   const action = Object.hasOwn(ACTIONS, call.name) ? actionOf(call) : undefined;
   const texts = action ? [action.resource.id, ...Object.values(action.attributes).flat()] : [];
@@ -137,7 +149,10 @@ function describe(call: CapabilityCall): CapabilityAction | undefined {
   return action?.resource.id && isWhole ? action : undefined;
 }
 
-/** Hosts, channels, models and memories that were left to the policy: the one that it decided about now. */
+/**
+ * Narrows a wildcard grant of hosts, channels, models or memories to the resource that the policy
+ * just decided on.
+ */
 export function withinDecision(
   grants: CapabilityGrants,
   { resource: { type, id } }: Pick<PolicyRequest, 'resource'>,
@@ -154,12 +169,14 @@ export function withinDecision(
   return grants;
 }
 
-/** Whether a run may be at all, or may log: decided once a run. */
+/** Decides, once per run, whether the run may start or may log. */
 export async function guardedStart(action: 'run' | 'log', terms: GateTerms): Promise<Result<null>> {
   const request = { principal: terms.principal, action, ...WHOLE_RUN };
   const decision = await decideInTime(request, terms);
   const isLow = decision.allowed && decision.risk === 'low';
-  const reasons = [`${action} is of ${decision.risk} risk, which a run as a whole cannot be`];
+  const reasons = [
+    `${action} is marked as ${decision.risk} risk, but a whole run can only be low risk`,
+  ];
   const judged = decision.allowed && !isLow ? { ...decision, allowed: false, reasons } : decision;
   if (!judged.allowed || action === 'run') {
     const { correlationId } = terms;
@@ -168,26 +185,27 @@ export async function guardedStart(action: 'run' | 'log', terms: GateTerms): Pro
   }
   return judged.allowed ? { ok: true, value: null } : denialOf(judged, request);
 }
-/** What is decided once a run, of no single call: the policy's words for it. */
+/** The resource and attributes of decisions that apply to a whole run. */
 export const WHOLE_RUN = { resource: { type: 'Node', id: 'self' }, attributes: {} };
 
 async function decideInTime(request: PolicyRequest, terms: GateTerms): Promise<Decision> {
   const { policy, clock, timers } = terms;
   if (!policy) return refusal(request, 'no policy is loaded');
   const startMs = clock.monotonicMs();
-  const late = () => refusal(request, `the engine did not answer in ${DECISION_MS_MAX} ms`);
+  const late = () =>
+    refusal(request, `the policy engine did not respond within ${DECISION_MS_MAX} ms`);
   try {
     const answer = policy.decide(request);
     const decision =
       answer instanceof Promise ? await within(timers, DECISION_MS_MAX, answer) : answer;
     if (decision === 'late') return late();
     if (clock.monotonicMs() - startMs > DECISION_MS_MAX) return late();
-    // What is not a decision permits nothing.
+    // A malformed decision is a denial.
     return typeof decision === 'object' && decision !== null && 'allowed' in decision
       ? { ...decision, allowed: decision.allowed === true }
-      : refusal(request, 'the engine gave no decision');
+      : refusal(request, 'the policy engine returned no decision');
   } catch (thrown) {
-    return refusal(request, `the engine failed: ${reasonOf(thrown)}`);
+    return refusal(request, `the policy engine failed: ${reasonOf(thrown)}`);
   }
 }
 
@@ -199,7 +217,7 @@ async function claimFor(
 ): Promise<Result<string>> {
   const hash = actionHash(call, request.principal);
   if (!policy?.claim) {
-    const reason = `${call.name} is of ${decision.risk} risk, and nobody can approve it here`;
+    const reason = `${call.name} is ${decision.risk} risk, and approvals are not available here`;
     return failure('APPROVAL_REFUSED', { approval: hash.slice(0, 16), reason });
   }
   try {
@@ -208,15 +226,15 @@ async function claimFor(
     const claim = { hash, decision, request, call: name, args, correlationId, ...key };
     const claimed = await policy.claim(claim);
     if (claimed.ok || claimed.error.code.startsWith('APPROVAL_')) return claimed;
-    const reason = `it could not be asked for: ${claimed.error.code}`;
+    const reason = `the approval could not be requested: ${claimed.error.code}`;
     return failure('APPROVAL_REFUSED', { approval: hash.slice(0, 16), reason });
   } catch (thrown) {
-    const reason = `it could not be asked for: ${reasonOf(thrown)}`;
+    const reason = `the approval could not be requested: ${reasonOf(thrown)}`;
     return failure('APPROVAL_REFUSED', { approval: hash.slice(0, 16), reason });
   }
 }
 
-/** What an approval is bound to. SHA-256, hex. */
+/** Returns the hex SHA-256 hash that binds an approval to one exact action. */
 export function actionHash(
   { name, args }: Pick<CapabilityCall, 'name' | 'args'>,
   { tenant, contentHash }: Principal,
@@ -231,7 +249,7 @@ const EXACT: ReadonlySet<string> = new Set([
   'HOST_CALL_INVALID',
 ]);
 
-/** Of nothing a capability may pass on what it got: no answer at all. */
+/** Whether the capability refused the call, as opposed to performing it and failing. */
 const isRefusal = (answer: Result<Json>): answer is Failure =>
   !answer.ok && EXACT.has(answer.error.code);
 
@@ -242,7 +260,7 @@ function refuseUndescribed(
   terms: GateTerms,
 ): Failure {
   const [capability = ''] = call.name.split('.', 1);
-  const reason = 'the policy engine has no words for the call';
+  const reason = 'the call cannot be expressed as a policy request';
   const answer =
     refuseCall(call, grants, effects) ?? failure('CAPABILITY_DENIED', { capability, reason });
   const { principal, correlationId } = terms;
@@ -261,11 +279,11 @@ const denialOf = ({ id, reasons }: Decision, { action, resource }: PolicyRequest
     decision: id,
   });
 
-/** Whoever listens reports its own failures. */
+/** Reports a decision to the audit log, which handles its own failures. */
 function tell({ policy }: GateTerms, fact: AuditFact): void {
   try {
     policy?.audit?.(fact);
   } catch {
-    // The log is the node's own; the call must not hang on it.
+    // An exception in the audit listener must not affect the call.
   }
 }

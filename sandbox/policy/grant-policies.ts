@@ -1,6 +1,7 @@
 /**
- * Grants as Cedar policies, so that one engine decides whatever the node is told in. Names say where a policy came from. Running,
- * logging, faults that people inject and what they do by HTTP have a permit of the node's own, which a `forbid` takes away: who may run is else the matter of ceilings and registry.
+ * Translates grants into Cedar policies, so that one engine makes all decisions. A policy's ID
+ * shows its origin. Running, logging, fault injection and API calls have built-in permits that a
+ * `forbid` can override; resource limits and the registry otherwise control who may run.
  */
 import { type CapabilityGrants, keepNewest } from '../../contracts/index.ts';
 import { grantedTarget } from '../egress.ts';
@@ -9,7 +10,10 @@ import { type NamedPolicy, type PolicySource, policySource } from './policy-sour
 const HASHES_KEPT = 256;
 const known = new Map<string, PolicySource>();
 
-/** The set for a run of a node without a policy file. `grants` are the effective ones: no grant, no permit. */
+/**
+ * Returns the policy set for a run on a node without a policy file. Only the effective `grants` get
+ * a permit.
+ */
 export function grantsSource(grants: CapabilityGrants): PolicySource {
   const key = JSON.stringify(grants);
   const found = known.get(key);
@@ -19,7 +23,7 @@ export function grantsSource(grants: CapabilityGrants): PolicySource {
   return made;
 }
 
-/** Permits that stand beside an operator's file too. */
+/** Returns the built-in permits, which also apply alongside an operator's policy file. */
 export const ownPolicies = ({ log }: CapabilityGrants): readonly NamedPolicy[] => [
   permit('skein.run', 'action == Action::"run"'),
   permit('skein.faults', 'action == Action::"fault.inject"'),
@@ -28,7 +32,10 @@ export const ownPolicies = ({ log }: CapabilityGrants): readonly NamedPolicy[] =
   ...(log ? [permit('skein.log', 'action == Action::"log"')] : []),
 ];
 
-/** Of `http` host and method; of any other capability that it is granted: how far is checked by the capability itself. */
+/**
+ * An `http` permit checks host and method. Any other permit covers its whole capability, which
+ * enforces the grant's scope itself.
+ */
 function grantPolicies({ http, log, ...others }: CapabilityGrants): readonly NamedPolicy[] {
   const methods = (http?.methods ?? []).map(cedarString).join(', ');
   const hosts = [...new Set(http?.hosts ?? [])].flatMap((host) => {
@@ -51,7 +58,7 @@ function grantPolicies({ http, log, ...others }: CapabilityGrants): readonly Nam
   ];
 }
 
-/** The scheme's own port is left out, as in the resource. */
+/** Omits the scheme's default port, as the resource ID does. */
 const hostOf = (scheme: string, target: string): string => new URL(`${scheme}://${target}`).host;
 
 const permit = (id: string, action: string, when?: string): NamedPolicy => ({
@@ -60,6 +67,6 @@ const permit = (id: string, action: string, when?: string): NamedPolicy => ({
   effect: 'permit',
 });
 
-/** Grants are written by many hands: whatever a text holds, it stays one string. */
+/** Quotes untrusted text as a Cedar string literal that it cannot break out of. */
 export const cedarString = (text: string): string =>
   `"${text.replace(/[^\u0020-\u0021\u0023-\u005b\u005d-\u007e]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)}"`;

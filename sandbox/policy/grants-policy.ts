@@ -1,4 +1,4 @@
-/** The policy of a world without an operator: what was granted is permitted. For simulations, tests and the kit for authors. */
+/** A policy that permits exactly what is granted, for simulations, tests and the test kit. */
 import type { CapabilityGrants } from '../../contracts/index.ts';
 import { PolicyEngine } from './engine.ts';
 import type { RunPolicy } from './gate.ts';
@@ -6,7 +6,7 @@ import { grantsSource } from './grant-policies.ts';
 
 let engine: PolicyEngine | undefined;
 
-/** The policy of a run for which nothing but its grants counts. */
+/** Returns the policy for a run that is governed only by its grants. */
 export function grantsPolicy(grants: CapabilityGrants): RunPolicy {
   engine ??= new PolicyEngine();
   const one = engine;

@@ -1,6 +1,6 @@
 /**
- * The policy of a node, in the one place where it changes. Threads fetch it from here and hear of a change at once: each that has
- * work keeps one question open, which is answered when there is something new.
+ * The single source of a node's current policy. Threads fetch it from here, and each busy thread
+ * keeps a long poll open so that it learns of changes immediately.
  */
 
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
@@ -8,13 +8,13 @@ import type { PolicySource } from './policy-source.ts';
 
 /** A policy and its generation. It is plain data, because it crosses threads. */
 export type PolicyInForce = { readonly generation: number } & PolicyKind;
-/** What decides on a node: grants, a file, or nothing. */
+/** What governs a node: grants, a policy file, or nothing. */
 export type PolicyKind =
-  /** What a run was granted is what it may do. */
+  /** A run may do whatever it was granted. */
   | { readonly kind: 'grants' }
-  /** The operator's file decides, within the grants; the node's own permits are in the set. */
+  /** The operator's file decides, within the grants. The set includes the built-in permits. */
   | { readonly kind: 'file'; readonly set: PolicySource }
-  /** There is no policy to decide by. */
+  /** No policy is available, so everything is denied. */
   | { readonly kind: 'denied'; readonly reason: string };
 
 interface PolicyState {
@@ -22,17 +22,19 @@ interface PolicyState {
   waiting: ((inForce: PolicyInForce) => void)[];
 }
 
-/** One question a thread; the oldest is answered as things stand when there are more. */
+/**
+ * Each thread has one long poll. Beyond this limit, the oldest is answered with the current policy.
+ */
 const WAITING_MAX = 64;
 
-/** Tells every thread which policy is in force. */
+/** Serves the current policy to all threads. */
 export const policyActor = defineActor({
   kind: 'policy',
   // The owner holds the loaded policy, so a restart begins with the current one and never with an earlier generation.
   initial: (current: () => PolicyInForce): PolicyState => ({ inForce: current(), waiting: [] }),
   receive: {
     inForce: ({ inForce }): PolicyInForce => inForce,
-    /** Answers when a policy later than `generation` is in force. */
+    /** Replies once a policy newer than `generation` is in force. */
     after: (state, generation: number, ctx: ActorContext) => {
       const { promise, resolve } = Promise.withResolvers<PolicyInForce>();
       if (state.inForce.generation > generation) resolve(state.inForce);
@@ -47,7 +49,10 @@ export const policyActor = defineActor({
     },
   },
   signals: {
-    /** Threads then ask the new incarnation. Otherwise they would miss changes until their open question timed out. */
+    /**
+     * Ends the long polls so that threads ask the new incarnation. Otherwise they would miss
+     * changes until their polls timed out.
+     */
     restarting: (state) => answerWaiting(state),
   },
 });

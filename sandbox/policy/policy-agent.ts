@@ -1,7 +1,7 @@
 /**
- * The policy on one thread: the engine, the policy as the node has it now, and nothing in between. While skills run here a change
- * arrives by itself; a call that starts names the generation that it was sent under, and waits until the thread has that one. A
- * thread that cannot reach the node's policy has none, and denies.
+ * Evaluates the node's policy on one thread. While skills run, the thread follows policy changes.
+ * Each call names the generation under which it was sent and waits until the thread has it. A
+ * thread that cannot reach the node's policy denies everything.
  */
 
 import { type CapabilityGrants, LIMITS, type Result } from '../../contracts/index.ts';
@@ -16,10 +16,13 @@ import { grantsPolicy } from './grants-policy.ts';
 import type { PolicyInForce, policyActor } from './policy-actor.ts';
 import { type PolicyRequest, refusal } from './policy-request.ts';
 
-/** What a skill actor is given: the parts of a node's policy, or `grants` for a world without an operator. */
+/**
+ * The policy source for a skill actor: the node's policy actors, or `grants` if there is no
+ * operator policy.
+ */
 export type SkillPolicy = 'grants' | PolicyRefs;
 
-/** Where the policy of a node and its audit log are asked. */
+/** References to a node's policy, audit and approval actors. */
 export interface PolicyRefs {
   readonly policy: ActorRef;
   readonly audit: ActorRef;
@@ -28,16 +31,18 @@ export interface PolicyRefs {
 
 export interface PolicyTerms {
   readonly grants: CapabilityGrants;
-  /** The policy that was in force when the call was sent; default: whichever is. */
+  /** The policy generation when the call was sent. By default, any generation will do. */
   readonly policyGeneration?: number;
 }
 
 const FETCH_MS = 5_000;
 const CLAIM_MS = 10_000;
-/** How long a question for changes stays open; then it is asked again while there is work. */
+/** The timeout of the long poll for changes, which is renewed while the thread has work. */
 const FOLLOW_MS = 60_000;
 
-/** The policy of one run; undefined where none was given, which denies. */
+/**
+ * Returns the policy for one run. Without a source it returns undefined, which denies everything.
+ */
 export async function runPolicyOf(
   system: ActorSystem,
   policy: SkillPolicy | undefined,
@@ -54,7 +59,9 @@ export async function runPolicyOf(
   };
 }
 
-/** Makes a first decision that nobody waits for. It takes a tenth of a second, which the first call on a thread would have to wait otherwise. */
+/**
+ * Warms up the engine with a throwaway decision, which saves a thread's first call about 100 ms.
+ */
 export async function warmPolicy(
   system: ActorSystem,
   policy: SkillPolicy | undefined,
@@ -89,7 +96,7 @@ export class PolicyAgent {
     this.#approvals = approvals as RefOf<typeof approvalActor>;
   }
 
-  /** Settles when this thread has that policy or a later one, or knows that it cannot have it. */
+  /** Settles once this thread has that generation or a later one, or has failed to fetch it. */
   async reach(generation: number): Promise<void> {
     this.#usedAtMs = this.#system.clock.monotonicMs();
     if (this.#inForce && this.#isFollowing && this.#inForce.generation >= generation) return;
@@ -102,7 +109,7 @@ export class PolicyAgent {
   decide(request: PolicyRequest, grants: CapabilityGrants) {
     this.#usedAtMs = this.#system.clock.monotonicMs();
     const inForce = this.#inForce;
-    if (!inForce) return refusal(request, 'the node’s policy cannot be reached from this thread');
+    if (!inForce) return refusal(request, 'the node’s policy is unreachable from this thread');
     switch (inForce.kind) {
       case 'denied':
         return refusal(request, inForce.reason);
@@ -113,7 +120,10 @@ export class PolicyAgent {
     }
   }
 
-  /** Uses up the approval of an action on the node. What gets no answer is not approved, and may be used up all the same. */
+  /**
+   * Consumes an action's approval. Without a reply the action is not approved, although the
+   * approval may have been consumed.
+   */
   async claim(action: ActionFacts): Promise<Result<string>> {
     const answer = await this.#system.ask(this.#approvals, 'claim', action, {
       timeoutMs: CLAIM_MS,
@@ -121,7 +131,10 @@ export class PolicyAgent {
     return answer.kind === 'answered' ? answer.value : { ok: false, error: answer.error };
   }
 
-  /** Tells the audit log of the node: the first of its kind now, what repeats it once a second. */
+  /**
+   * Sends a decision to the audit log: the first occurrence immediately, and repeats once per
+   * second.
+   */
   audit(fact: AuditFact): void {
     const { clock, timers } = this.#system;
     this.#send(this.#window.add(fact, clock.monotonicMs()));
@@ -148,7 +161,10 @@ export class PolicyAgent {
     } else if (answer.error.code !== 'ASK_TIMEOUT') this.#inForce = undefined;
   }
 
-  /** Ends when no call can be under way here any more; the next run fetches the policy again. */
+  /**
+   * Follows policy changes until no call can still be running on this thread. The next run fetches
+   * the policy again.
+   */
   async #follow(): Promise<void> {
     const { clock } = this.#system;
     this.#isFollowing = true;

@@ -1,6 +1,6 @@
 /**
- * Reads an operator's policies: parsed, checked against the schema, named, and looked over for what is allowed by Cedar but can only
- * be a slip here. Every problem has its line and column.
+ * Parses an operator's policies, validates them against the schema, names them, and warns about
+ * likely mistakes. Every problem has a line and column.
  */
 import type { DetailedError } from '@cedar-policy/cedar-wasm/nodejs';
 import { cedarSchema } from './actions.ts';
@@ -11,7 +11,7 @@ import { isRisk, RISKS } from './risk.ts';
 export const POLICY_BYTES_MAX = 256 * 1024;
 const POLICIES_MAX = 1_000;
 const ID = /^[A-Za-z0-9][A-Za-z0-9._/-]{0,99}$/;
-/** Names of what the node itself adds. */
+/** These ID prefixes are reserved for the node's built-in policies. */
 const RESERVED = /^(grants|skein)\./;
 
 export interface PolicyProblem {
@@ -22,9 +22,9 @@ export interface PolicyProblem {
   readonly policy?: string;
 }
 
-/** The policies of a file, or what is wrong with it. */
+/** The policies in a file and any problems found. */
 export interface CheckedPolicies {
-  /** Absent when a problem is an error. */
+  /** Absent if any problem is an error. */
   readonly source?: PolicySource;
   readonly problems: readonly PolicyProblem[];
 }
@@ -35,7 +35,10 @@ interface FoundPolicy {
   readonly at: number;
 }
 
-/** `file` names the policies that have no `@id`. Never throws on what a text holds. */
+/**
+ * Validates policy text. Policies without an `@id` are named after `file`. Invalid text never
+ * causes a throw.
+ */
 export function checkPolicies(text: string, file: string): CheckedPolicies {
   const place = placeIn(text);
   const problem = (
@@ -50,7 +53,7 @@ export function checkPolicies(text: string, file: string): CheckedPolicies {
     ...(policy === undefined ? {} : { policy }),
   });
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX) {
-    return { problems: [problem('error', 0, `more than ${POLICY_BYTES_MAX} bytes`)] };
+    return { problems: [problem('error', 0, `the file is larger than ${POLICY_BYTES_MAX} bytes`)] };
   }
   const parsed = cedar().checkParsePolicySet({ staticPolicies: text });
   if (parsed.type === 'failure') {
@@ -67,10 +70,10 @@ export function checkPolicies(text: string, file: string): CheckedPolicies {
   const problems: PolicyProblem[] = [];
   if (parts.policy_templates.length > 0) {
     const at = text.indexOf(parts.policy_templates[0] ?? '');
-    problems.push(problem('error', at, 'a template: nothing here fills in its ?slots'));
+    problems.push(problem('error', at, 'policy templates with ?slots are not supported'));
   }
   if (parts.policies.length > POLICIES_MAX) {
-    problems.push(problem('error', 0, `more than ${POLICIES_MAX} policies`));
+    problems.push(problem('error', 0, `the file has more than ${POLICIES_MAX} policies`));
   }
   const policies: NamedPolicy[] = [];
   const names = new Set<string>();
@@ -83,7 +86,7 @@ export function checkPolicies(text: string, file: string): CheckedPolicies {
       problems.push(problem('error', at, named));
       continue;
     }
-    if (names.has(named.id)) problems.push(problem('error', at, `a second policy ${named.id}`));
+    if (names.has(named.id)) problems.push(problem('error', at, `duplicate policy ID ${named.id}`));
     names.add(named.id);
     nameById.set(cedarId, named.id);
     policies.push({ ...named, text: policyText, line });
@@ -111,7 +114,7 @@ export function checkPolicies(text: string, file: string): CheckedPolicies {
   );
   problems.sort((a, b) => a.line - b.line || a.column - b.column);
   const places = new Set<string>();
-  // Cedar says the same of each action that a policy is about.
+  // Cedar repeats a problem for each action that the policy covers.
   const first = problems.filter(({ severity, line, column }) => {
     const known = places.size;
     return places.add(`${severity} ${line} ${column}`).size > known;
@@ -129,7 +132,10 @@ const said = ({ message, help, sourceLocations }: DetailedError): string => {
     .slice(0, 500);
 };
 
-/** The parts come sorted by the names policy0, policy1, policy10 …: back in the order of the text, each with its place. */
+/**
+ * Restores source order and offsets. Cedar sorts policies by generated name: policy0, policy1,
+ * policy10 and so on.
+ */
 function inOrder(parts: readonly string[], text: string): readonly FoundPolicy[] {
   const ids = parts.map((_, index) => `policy${index}`).sort();
   const numbered = parts
@@ -143,22 +149,21 @@ function inOrder(parts: readonly string[], text: string): readonly FoundPolicy[]
   });
 }
 
-/** @returns the policy's name, effect and risk, or what is wrong with them */
+/** Returns the policy's ID, effect and risk, or a description of what is wrong with them. */
 function nameOf(text: string, byPlace: string): Omit<NamedPolicy, 'text' | 'line'> | string {
   const read = cedar().policyToJson(text);
   if (read.type === 'failure') return said(read.errors[0] as DetailedError);
   const { effect, annotations = {} } = read.json;
   const { id = byPlace, risk, ...others } = annotations;
   if (annotations.id !== undefined && !ID.test(id))
-    return '@id: letters, digits and . _ / -, 100 at most';
-  if (RESERVED.test(id))
-    return `@id("${id}"): names of the node itself begin with grants. and skein.`;
-  if (risk !== undefined && !isRisk(risk)) return `@risk("${risk}"): it is ${RISKS.join(', ')}`;
-  if (risk !== undefined && effect === 'forbid')
-    return '@risk is for permits: a forbid lets nothing happen';
+    return '@id must be at most 100 letters, digits or . _ / -';
+  if (RESERVED.test(id)) return `@id("${id}"): the prefixes grants. and skein. are reserved`;
+  if (risk !== undefined && !isRisk(risk))
+    return `@risk("${risk}"): the risk must be one of ${RISKS.join(', ')}`;
+  if (risk !== undefined && effect === 'forbid') return '@risk applies only to permit policies';
   const [unknown] = Object.keys(others).filter((name) => name !== 'reason');
   if (unknown !== undefined)
-    return `@${unknown} means nothing here; there are @id, @risk and @reason`;
+    return `unknown annotation @${unknown}; the supported ones are @id, @risk and @reason`;
   return { id, effect, risk };
 }
 
@@ -171,12 +176,12 @@ function* slips(
 ): Generator<{ policy: NamedPolicy; message: string }> {
   for (const policy of policies) {
     if (OPEN_TO_ALL.test(withoutAnnotations(policy.text))) {
-      yield { policy, message: 'it permits everything to everybody' };
+      yield { policy, message: 'the policy permits every action to every principal' };
     }
   }
 }
 
-/** Cedar counts bytes of UTF-8. */
+/** Converts Cedar's UTF-8 byte offset to a string index. */
 const placeOf = ({ sourceLocations: [first] = [] }: DetailedError, text: string): number =>
   first ? Buffer.from(text).subarray(0, first.start).toString().length : 0;
 

@@ -1,4 +1,4 @@
-/** What is decided and what a decision says. Plain data. */
+/** Policy requests and decisions, as plain data. */
 
 import { createHash } from 'node:crypto';
 import { canonicalJson, type SkillPackage, type TenantId } from '../../contracts/index.ts';
@@ -13,7 +13,10 @@ export interface Principal {
   readonly tenant: string;
 }
 
-/** A skill that is run from a folder is `./name`: what a policy says of a name is for whom the registry gives it to. */
+/**
+ * Returns a skill's principal. A skill run from a folder is `./name`, so it cannot inherit the
+ * permits of the registered skill with that name.
+ */
 export function principalOf(
   { manifest, contentHash, folder }: SkillPackage,
   tenant: TenantId,
@@ -22,34 +25,39 @@ export function principalOf(
   return { name, version: manifest.version, contentHash, tenant };
 }
 
-/** What a call does is in the words of its capability's `actionOf`. */
+/**
+ * A request for a decision. For a host call, the capability's `actionOf` supplies the resource and
+ * attributes.
+ */
 export interface PolicyRequest extends CapabilityAction {
   readonly principal: Principal;
   readonly action: string;
 }
 
-/** Whether something is permitted, by which policies, and at what risk. */
+/** Whether a request is permitted, by which policies, and at what risk. */
 export interface Decision {
-  /** Names the policy and the request together: equal questions under one policy have one ID. */
+  /**
+   * Derived from the policy and the request, so identical requests under one policy share an ID.
+   */
   readonly id: string;
   readonly allowed: boolean;
-  /** The highest of the permits that decided; the action's own where they say nothing. */
+  /** The highest risk among the determining permits, which default to the action's risk. */
   readonly risk: Risk;
-  /** IDs of the policies that decided: the permits of what is allowed, the forbids of what is not. */
+  /** The IDs of the determining policies: the permits if allowed, the forbids if denied. */
   readonly determining: readonly string[];
   readonly reasons: readonly string[];
   readonly policyHash: string;
   readonly cached: boolean;
 }
 
-/** The one text of a request: what the cache and the ID of a decision are made from. */
+/** Returns the canonical form of a request, used for the cache key and the decision ID. */
 export const requestText = (request: PolicyRequest): string => canonicalJson(request);
 
-/** 16 hex characters over the policy and the request. */
+/** Hashes the policy and the request to 16 hex characters. */
 export const decisionId = (policyHash: string, text: string): string =>
   createHash('sha256').update(`${policyHash}\n${text}`).digest('hex').slice(0, 16);
 
-/** Of a decision that no policy made: the engine failed, was late or is not there. */
+/** Creates a denial that no policy made, for when the engine fails, times out or is missing. */
 export const refusal = (request: PolicyRequest, reason: string, policyHash = ''): Decision => ({
   id: decisionId(policyHash, requestText(request)),
   allowed: false,

@@ -1,30 +1,36 @@
-/** A set of policies as it is kept and sent to threads: texts with names, and the hash that names the whole. Plain data. */
+/**
+ * A policy set as plain data for storage and for sending to threads: named policy texts and a hash
+ * of the whole.
+ */
 import { createHash } from 'node:crypto';
 import type { Risk } from './risk.ts';
 
-/** One policy with its place in its file. */
+/** One policy with its ID and source line. */
 export interface NamedPolicy {
-  /** `@id` of the text, else `FILE:LINE`; of a grant `grants.http.api.example.com`. */
+  /**
+   * The `@id` annotation, or else `FILE:LINE`. A grant's policy has an ID such as
+   * `grants.http.api.example.com`.
+   */
   readonly id: string;
   readonly text: string;
   readonly effect: 'permit' | 'forbid';
-  /** What `@risk` says. */
+  /** The `@risk` annotation. */
   readonly risk?: Risk;
-  /** Where it stands in the operator's file. */
+  /** The line in the operator's file. */
   readonly line?: number;
 }
 
 /** Policies that are in force together. */
 export interface PolicySource {
-  /** SHA-256, hex, over names and texts. */
+  /** The hex SHA-256 hash of the IDs, texts and risks. */
   readonly hash: string;
-  /** Whose permits count: those of the operator's file, or the grants of the run. */
+  /** Whether the permits come from the operator's file or from the run's grants. */
   readonly origin: 'file' | 'grants';
   readonly file?: string;
   readonly policies: readonly NamedPolicy[];
 }
 
-/** Puts policies together under one hash. */
+/** Builds a policy set and computes its hash. */
 export function policySource(
   policies: readonly NamedPolicy[],
   origin: PolicySource['origin'],

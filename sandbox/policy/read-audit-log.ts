@@ -1,4 +1,7 @@
-/** Reads the audit log of a node: the stream `audit` of its journal, whose chain of hashes is verified as it is read. */
+/**
+ * Reads a node's audit log, the `audit` stream of its journal, and verifies the hash chain along
+ * the way.
+ */
 
 import { AUDIT_STREAM, failure, type Json, type Result, success } from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
@@ -6,38 +9,41 @@ import type { DecisionRecord } from './audit-window.ts';
 import type { PolicyRequest } from './policy-request.ts';
 
 export interface AuditFilter {
-  /** Unix epoch. */
+  /** The inclusive start, in milliseconds since the Unix epoch. */
   readonly sinceMs?: number;
-  /** Written before. */
+  /** The exclusive end. */
   readonly untilMs?: number;
   readonly skill?: string;
-  /** What concerns one tenant alone. */
+  /** Selects records about this tenant. */
   readonly tenant?: string;
-  /** Denials alone. */
+  /** Selects denials only. */
   readonly denied?: boolean;
-  /** One decision. */
+  /** Selects the records of one decision ID. */
   readonly decision?: string;
-  /** The latest so many, 1 to 1,000; default 100. */
+  /** How many of the latest records to return, from 1 to 1,000. Defaults to 100. */
   readonly limit?: number;
 }
 
 /** One record of the audit log. */
 export interface AuditEntry {
-  /** Within the log, from 1, without gaps. */
+  /** The position in the log, starting at 1, without gaps. */
   readonly sequence: number;
   readonly atMs: number;
   readonly type: string;
   readonly body: Json;
-  /** Of the journal's chain, at this record. */
+  /** The journal's chain hash at this record. */
   readonly hash: string;
 }
 
-/** Between the pages of a long log the node does something else. */
+/** Yields between pages so that reading a long log does not block the node. */
 export type Pause = () => Promise<void>;
 
 const LIMIT_MAX = 1_000;
 
-/** Oldest first. Failures: ARGUMENT_INVALID, and those of the journal, JOURNAL_CORRUPT among them. */
+/**
+ * Returns matching records, oldest first. Fails with ARGUMENT_INVALID or a journal error, including
+ * JOURNAL_CORRUPT.
+ */
 export async function readAudit(
   journal: JournalReader,
   filter: AuditFilter,
@@ -45,7 +51,7 @@ export async function readAudit(
 ): Promise<Result<readonly AuditEntry[]>> {
   const { limit = 100 } = filter;
   if (!Number.isInteger(limit) || limit < 1 || limit > LIMIT_MAX) {
-    const expected = `a whole number from 1 to ${LIMIT_MAX}`;
+    const expected = `an integer from 1 to ${LIMIT_MAX}`;
     return failure('ARGUMENT_INVALID', { argument: 'limit', found: String(limit), expected });
   }
   const found: AuditEntry[] = [];
@@ -63,7 +69,7 @@ export async function readAudit(
   }
 }
 
-/** The record of a decision in a line of the log; undefined for what is no decision. */
+/** Returns the decision in an audit entry, or undefined for other entry types. */
 export const decisionIn = ({ type, body }: Pick<AuditEntry, 'type' | 'body'>) =>
   type === 'policy.denied' || type === 'policy.permitted'
     ? (body as unknown as DecisionRecord)

@@ -5,26 +5,32 @@ import { ownPolicies } from './grant-policies.ts';
 import { type CheckedPolicies, checkPolicies } from './policy-file.ts';
 import { type PolicySource, policySource } from './policy-source.ts';
 
-/** The name of the file in a data directory. */
+/** The name of the policy file in a data directory. */
 export const POLICY_FILE = 'policy.cedar';
 const BYTES_MAX = 256 * 1024;
 
-/** A policy of this kind goes by its ending; any other file is a ceiling. */
+/** Whether the extension marks a Cedar policy file. Any other file holds resource limits. */
 export const isPolicyFile = (file: string): boolean => file.endsWith('.cedar');
 
-/** Every problem of the file, or none. Failures: FILE_UNREADABLE; POLICY_INVALID without an engine that can say. */
+/**
+ * Returns all problems in the file. Fails with FILE_UNREADABLE, or with POLICY_INVALID if the
+ * engine itself fails.
+ */
 export async function checkPolicyFile(file: string): Promise<Result<CheckedPolicies>> {
   const text = await readBounded(file, BYTES_MAX);
   if (!text.ok) return text;
   try {
     return success(checkPolicies(text.value, file));
   } catch (thrown) {
-    const reason = `the engine cannot read it: ${reasonOf(thrown)}`;
+    const reason = `the policy engine cannot read the file: ${reasonOf(thrown)}`;
     return failure('POLICY_INVALID', { file, line: 1, column: 1, reason });
   }
 }
 
-/** With the node's own permits for running and logging. Failures: FILE_UNREADABLE, POLICY_INVALID with the place of the first error. */
+/**
+ * Loads the file and adds the built-in permits. Fails with FILE_UNREADABLE, or with POLICY_INVALID
+ * at the first error.
+ */
 export async function readPolicyFile(file: string): Promise<Result<PolicySource>> {
   const checked = await checkPolicyFile(file);
   if (!checked.ok) return checked;
@@ -32,6 +38,6 @@ export async function readPolicyFile(file: string): Promise<Result<PolicySource>
   if (source)
     return success(policySource([...source.policies, ...ownPolicies({ log: true })], 'file', file));
   const error = problems.find(({ severity }) => severity === 'error');
-  const { line = 1, column = 1, message = 'it cannot be read' } = error ?? {};
+  const { line = 1, column = 1, message = 'the file cannot be read' } = error ?? {};
   return failure('POLICY_INVALID', { file, line, column, reason: message });
 }

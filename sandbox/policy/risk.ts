@@ -1,4 +1,7 @@
-/** Tiers of risk: what is low runs, medium waits for one approval, high for two people and the leave of the release. */
+/**
+ * Risk tiers. Low-risk actions run directly, medium needs one approver, and high needs two
+ * approvers and `release.high`.
+ */
 export const RISKS = ['low', 'medium', 'high'] as const;
 export type Risk = (typeof RISKS)[number];
 

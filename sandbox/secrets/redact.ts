@@ -1,8 +1,11 @@
 /**
- * Takes secrets out of what a service answered: a skill that may use a secret has not got it, even from a service that sends back what
- * it was sent. Looked for as they are and in the codings that services use, also two of them one in the other: JSON, percent, HTML,
- * base64, hex, another case. Those leave letters and digits as they are, so a text without the longest run of them is done with at once.
- * A service that is in league with the skill can code it otherwise; hosts of a secret are those that its owner trusts with it.
+ * Redacts secrets from a service's response, so that a skill cannot learn a secret from a service
+ * that echoes its input. Secrets are matched verbatim and in common encodings, also nested two
+ * deep: JSON, percent, HTML, base64, hex and changed case. Escaping leaves letters and digits
+ * intact, so text without the longest alphanumeric run of a form is skipped quickly.
+ *
+ * A service that colludes with the skill can use another encoding. Bind a secret only to hosts that
+ * are trusted with it.
  */
 import { keepNewest, LIMITS } from '../../contracts/index.ts';
 
@@ -12,7 +15,7 @@ export type Redact = (text: string) => string;
 
 interface Form {
   readonly length: number;
-  /** Lower case; empty when the form has no letter or digit. */
+  /** The longest alphanumeric run, in lower case. It is empty if the form has none. */
   readonly anchor: string;
   readonly pattern: () => RegExp;
 }
@@ -29,7 +32,7 @@ export function redactor(values: readonly string[]): Redact {
   };
 }
 
-/** Of the values of a node, of late. */
+/** Caches the forms of recently used secrets. */
 const known = new Map<string, readonly Form[]>();
 
 function formsOf(value: string): readonly Form[] {
@@ -64,10 +67,13 @@ const NAMES: Readonly<Record<string, string>> = {
   "'": 'apos',
   ' ': 'nbsp',
 };
-/** By which one text passes for the other: base64 in URLs, blanks in forms. */
+/** Characters that encodings substitute: base64url, and spaces in form data. */
 const TWINS: Readonly<Record<string, string>> = { '+': '-', '/': '_', ' ': '+' };
 
-/** A pattern of one character in all its codings. Whatever repeats is bounded: the text is hostile. */
+/**
+ * Returns a pattern for one character in all its encodings. Every repetition is bounded, because
+ * the text is hostile.
+ */
 function codedCharacter(character: string): string {
   if (/[a-z0-9]/i.test(character)) return character;
   const own = codings(character);
@@ -83,7 +89,10 @@ function codings(character: string): string {
   return `(?:${escaped}|%(?:25){0,3}${hex}|&(?:amp;){0,3}(?:#0{0,4}${code}|#x0{0,4}${hex}|${name});)`;
 }
 
-/** Base64 of a text depends on what stands before it, by thirds; the characters at the ends that others share are left out. */
+/**
+ * Base64 output depends on the offset modulo 3, so there are three forms. Edge characters that
+ * depend on neighbouring bytes are dropped.
+ */
 function base64Forms(bytes: Buffer): readonly string[] {
   return [0, 1, 2].map((before) => {
     const padded = Buffer.concat([Buffer.alloc(before), bytes]);

@@ -1,4 +1,7 @@
-/** Headers of a request as a skill writes them, with the secrets that it names filled in: only for a destination that was checked. */
+/**
+ * Inserts named secrets into a skill's request headers, only for a destination that passed the
+ * egress check.
+ */
 import {
   type CapabilityGrants,
   type Failure,
@@ -11,15 +14,18 @@ import type { Secrets } from './secret-store.ts';
 
 export interface SecretValue {
   readonly secret: string;
-  /** Before the value: `Bearer `. */
+  /** Text to put before the value, such as `Bearer `. */
   readonly prefix?: string;
 }
 export type WrittenHeaders = Readonly<Record<string, string | SecretValue>>;
 
-/** Of a service that sends back what it was sent, they would give the secret piece by piece, and no piece is found in the answer. */
+/**
+ * With range headers, a service that echoes its input would return the secret in pieces too small
+ * to redact.
+ */
 const OF_PARTS: readonly string[] = ['range', 'if-range', 'request-range'];
 
-/** Why the secrets that headers name are not filled in, wherever the request goes. */
+/** Returns why the secrets named in the headers cannot be used, regardless of destination. */
 export function refuseSecrets(
   headers: WrittenHeaders,
   granted: CapabilityGrants['secret'],
@@ -29,7 +35,8 @@ export function refuseSecrets(
   );
   const names = Object.keys(headers).map((name) => name.toLowerCase());
   if (named.length > 0 && names.some((name) => OF_PARTS.includes(name))) {
-    const reason = 'no part of an answer is had with a secret: it may hold a part of the secret';
+    const reason =
+      'a range request cannot use a secret, because a partial response could leak part of it';
     return failure('HOST_CALL_INVALID', { capability: 'secret', reason });
   }
   const missing = named.find((name) => !granted?.names.includes(name));
@@ -38,7 +45,10 @@ export function refuseSecrets(
   return failure('CAPABILITY_DENIED', { capability: 'secret', reason });
 }
 
-/** Names in lower case; `refuseSecrets` was asked before. Failure: SECRET_UNAVAILABLE. */
+/**
+ * Returns the headers with secrets inserted and names in lower case. Call `refuseSecrets` first.
+ * Fails with SECRET_UNAVAILABLE.
+ */
 export function filledHeaders(
   headers: WrittenHeaders,
   { url, port }: Destination,
@@ -57,19 +67,21 @@ export function filledHeaders(
     if (!found.ok) return found;
     const target = `${url.hostname}:${port}`;
     if (!found.value.hosts.some((host) => grantedTarget(host, url.protocol) === target)) {
-      return refused(`it is not for ${target}`);
+      return refused(`it may not be sent to ${target}`);
     }
     if (url.protocol !== 'https:' && found.value.plain !== true) {
-      return refused('it is for https; `plain: true` in the file of secrets lets it go by http');
+      return refused(
+        'it may only be sent over https; set `plain: true` in the secrets file to allow http',
+      );
     }
     filled[header.toLowerCase()] = `${prefix}${found.value.value}`;
   }
   return success(filled);
 }
 
-/** A request with more headers than this is refused, whatever is decided about it. */
+/** A request with this many headers is refused regardless of policy. */
 const SHOWN_MAX = 65;
-/** The secrets that a request names, for whoever decides about it. */
+/** Lists the secrets that a request names, as input to the policy. */
 export const secretsIn = (headers: unknown): readonly string[] =>
   typeof headers !== 'object' || headers === null
     ? []

@@ -1,7 +1,8 @@
 /**
- * The named secrets of a node: a file that its owner alone may read, and the environment. Skills name them; the node fills them in.
- * The file is read again when it has changed, so that a secret is replaced without a restart. Each thread has a store of its own, so
- * that no message carries a value.
+ * A node's named secrets, read from the environment and from a file that only its owner can read.
+ * Skills refer to them by name and the node inserts the values. The file is reloaded when it
+ * changes, so secrets rotate without a restart. Each thread has its own store, so no message
+ * carries a value.
  *
  *     github: { value: ghp_0123456789, hosts: [api.github.com], skills: [releases] }      a file, YAML or JSON, mode 0600
  *     SKEIN_SECRET_GITHUB=ghp_0123456789 SKEIN_SECRET_GITHUB_HOSTS=api.github.com
@@ -21,7 +22,9 @@ import {
 import { readDocument } from '../../contracts/schemas.ts';
 
 const NAME = '^[a-z][a-z0-9_-]{0,63}$';
-/** What a header may carry. Shorter ones would be found in any answer. */
+/**
+ * A value must be valid in a header, and long enough that redaction does not match unrelated text.
+ */
 const VALUE = '^[\\u0021-\\u007e]([\\u0020-\\u007e]{6,4094})[\\u0021-\\u007e]$';
 
 const SecretSchema = Type.Object(
@@ -30,18 +33,21 @@ const SecretSchema = Type.Object(
     hosts: Type.Optional(
       Type.Array(Type.String({ minLength: 1, maxLength: 300 }), {
         maxItems: 50,
-        description: 'Exact `host` or `host:port` names that it may be sent to; default: none.',
+        description:
+          'The exact `host` or `host:port` names that the secret may be sent to. Default: none.',
       }),
     ),
     skills: Type.Optional(
       Type.Array(Type.String({ minLength: 1, maxLength: 100 }), {
         maxItems: 100,
         description:
-          'Names of the skills that may have it, `./name` for one that is run from a folder; default: any to which it is granted.',
+          'The skills that may use the secret; write `./name` for a skill run from a folder. Default: any skill that is granted it.',
       }),
     ),
     plain: Type.Optional(
-      Type.Boolean({ description: 'It may be sent by http too; default: https alone.' }),
+      Type.Boolean({
+        description: 'Allows the secret to be sent over plain http. Default: https only.',
+      }),
     ),
   },
   closed,
@@ -55,32 +61,37 @@ export interface Secret extends Omit<Static<typeof SecretSchema>, 'hosts'> {
   readonly hosts: readonly string[];
 }
 
-/** Secrets by name. */
+/** Looks up secrets by name. */
 export interface Secrets {
-  /** Failure: SECRET_UNAVAILABLE. */
+  /** Fails with SECRET_UNAVAILABLE. */
   readonly find: (name: string) => Result<Secret>;
-  /** Of all secrets, to be kept out of what skills are told. */
+  /** Returns all secret values, for redaction. */
   readonly values: () => readonly string[];
 }
 
-/** Those that the skill of this name may have: as the policy calls it. */
+/**
+ * Restricts the secrets to those that a skill may use. `skill` is its principal name in the policy.
+ */
 export const secretsFor = (skill: string, secrets: Secrets): Secrets => ({
   find: (name) => {
     const found = secrets.find(name);
     if (!found.ok || found.value.skills?.includes(skill) !== false) return found;
-    return unavailable(name, `the operator keeps it for other skills than ${skill}`);
+    return unavailable(name, `the operator has restricted it to skills other than ${skill}`);
   },
   values: () => secrets.values(),
 });
 
 export interface SecretSources {
   readonly file?: string;
-  /** Told when the file has changed, of names alone, or why none of them can be used. */
+  /**
+   * Called when the file changes, with the secret names (never values) or the reason why the file
+   * is unusable.
+   */
   readonly onChange?: (names: Result<readonly string[]>) => void;
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
-const VALUE_WORDS = '8 to 4,096 printable characters of ASCII';
+const VALUE_WORDS = '8 to 4,096 printable ASCII characters';
 const PREFIX = 'SKEIN_SECRET_';
 const HOSTS = '_HOSTS';
 const OTHERS = 0o077;
@@ -89,19 +100,19 @@ const check = checker(SecretsSchema);
 const isName = new RegExp(NAME);
 const isValue = new RegExp(VALUE);
 
-/** The secrets of an operator, from a file and the environment. */
+/** The operator's secrets, from a file and the environment. */
 export class SecretStore implements Secrets {
   readonly #sources: SecretSources;
   #read: Result<ReadonlyMap<string, Secret>> | undefined;
   #version = '';
-  /** Values that were secrets before a change too: what was sent to a service may come back later. */
+  /** Includes rotated values, because a service may echo an old secret later. */
   readonly #values = new Set<string>();
 
   constructor(sources: SecretSources) {
     this.#sources = sources;
   }
 
-  /** Failure: SECRETS_UNUSABLE. */
+  /** Fails with SECRETS_UNUSABLE. */
   load(): Result<void> {
     const read = this.#current();
     return read.ok ? success(undefined) : read;
@@ -109,9 +120,10 @@ export class SecretStore implements Secrets {
 
   find(name: string): Result<Secret> {
     const read = this.#current();
-    if (!read.ok) return unavailable(name, `the secrets cannot be used now: ${read.error.message}`);
+    if (!read.ok)
+      return unavailable(name, `the secrets are currently unusable: ${read.error.message}`);
     const secret = read.value.get(name);
-    return secret ? success(secret) : unavailable(name, 'the operator has set none of that name');
+    return secret ? success(secret) : unavailable(name, 'no secret with that name is configured');
   }
 
   values(): readonly string[] {
@@ -148,24 +160,27 @@ const unavailable = (name: string, reason: string) =>
 const unusable = (source: string, reason: string) =>
   failure('SECRETS_UNUSABLE', { source, reason });
 
-/** What changes with the file; a text that never was before when there is none. */
+/** Returns a stamp that changes whenever the file does, or `none` if there is no file. */
 function versionOf(file: string | undefined): string {
   const found =
     file === undefined ? undefined : fs.statSync(file, { bigint: true, throwIfNoEntry: false });
   return found ? [found.dev, found.ino, found.ctimeNs, found.mtimeNs, found.size].join() : 'none';
 }
 
-/** Decided on the opened file: what is checked is what is read. No message shows what is in it. */
+/**
+ * Checks and reads the same open descriptor, so the file cannot be swapped in between. Errors never
+ * quote its content.
+ */
 function fromFile(file: string): Result<ReadonlyMap<string, Secret>> {
   let opened: number | undefined;
   try {
     opened = fs.openSync(file, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK);
     const { mode, uid, size, isFile } = factsOf(opened);
-    if (!isFile) return unusable(file, 'it is no regular file');
+    if (!isFile) return unusable(file, 'it is not a regular file');
     if ((mode & OTHERS) !== 0) {
       return unusable(
         file,
-        `others may read or write it: its mode is ${(mode & 0o777).toString(8)}`,
+        `other users can read or write it: its mode is ${(mode & 0o777).toString(8)}`,
       );
     }
     const own = process.getuid?.();
@@ -207,9 +222,10 @@ function fromEnvironment(
   for (const [variable, value] of Object.entries(env)) {
     if (!variable.startsWith(PREFIX) || variable.endsWith(HOSTS) || value === undefined) continue;
     const name = variable.slice(PREFIX.length).toLowerCase();
-    if (!isName.test(name)) return unusable(variable, 'its end is no name of a secret');
+    if (!isName.test(name))
+      return unusable(variable, 'the variable does not end in a valid secret name');
     if (!isValue.test(value)) {
-      return unusable(variable, `a secret has ${VALUE_WORDS}`);
+      return unusable(variable, `a secret must be ${VALUE_WORDS}`);
     }
     const hosts = (env[`${variable}${HOSTS}`] ?? '').split(',').map((host) => host.trim());
     secrets.set(name, { value, hosts: hosts.filter((host) => host !== '') });

@@ -1,6 +1,7 @@
 /**
- * JSON to an endpoint that the operator set up, by the same way as requests of skills: past the egress guard, to the address that was
- * checked, with the secret filled in and kept out of the answer. Redirects are not followed.
+ * Posts JSON to an endpoint that the operator has configured. As with a skill's request, it passes
+ * the egress check, connects to the checked address, inserts the secret and redacts it from the
+ * response. Redirects are not followed.
  */
 import {
   type Clock,
@@ -11,7 +12,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { HttpClient } from '../../host/index.ts';
-import { retryAfterMs } from '../capabilities/http.ts';
+import { retryAfterMs } from '../egress/retry-after.ts';
 import { checkEgress, type Destination } from '../egress.ts';
 import { redactor } from '../secrets/redact.ts';
 import { filledHeaders } from '../secrets/secret-headers.ts';
@@ -31,18 +32,21 @@ export interface Endpoint {
 
 export interface Posted {
   readonly headers?: Readonly<Record<string, string>>;
-  /** Where the secret goes; default: `Authorization: Bearer`. */
+  /** The header that carries the secret. Defaults to `Authorization: Bearer`. */
   readonly secretIn?: { readonly name: string; readonly prefix: string };
   readonly body: string;
   readonly timeoutMs: number;
   readonly maxBytes: number;
-  /** Gives the request up. */
+  /** Aborts the request. */
   readonly signal?: AbortSignal | undefined;
-  /** Hears the answer as it comes, with its secrets. */
+  /** Receives the response body as it streams in, without redaction. */
   readonly onBody?: ((chunk: Uint8Array) => void) | undefined;
 }
 
-/** Where the host of an operator's service is now, past the egress guard. Failures: SERVICE_FAILED, SERVICE_REFUSED. */
+/**
+ * Resolves a service's host and applies the egress check. Fails with SERVICE_FAILED or
+ * SERVICE_REFUSED.
+ */
 export async function destinationOf(
   service: string,
   url: string,
@@ -54,15 +58,15 @@ export async function destinationOf(
   if (checked.ok) return checked;
   const { code, details } = checked.error;
   const { reason = code } = details as { readonly reason?: string };
-  // Nobody but the operator grants it anything.
-  const said = reason.replace('the grant does', 'its entry in the file of --effects does');
+  // A service has no grant; the operator configures it in the effects file.
+  const said = reason.replace('the grant does', 'its entry in the --effects file does');
   const why = code === 'EGRESS_FAILED' ? 'SERVICE_FAILED' : 'SERVICE_REFUSED';
   return failure(why, { service, reason: said });
 }
 
 const BEARER = { name: 'authorization', prefix: 'Bearer ' } as const;
 
-/** Nobody had the request. */
+/** Failure reasons which prove that the request was never delivered. */
 const UNSENT: ReadonlySet<string> = new Set([
   'ECONNREFUSED',
   'EHOSTUNREACH',
@@ -70,7 +74,10 @@ const UNSENT: ReadonlySet<string> = new Set([
   'given up',
 ]);
 
-/** The text of an answer with a 2xx status. Failures: SERVICE_FAILED (worth another try), SERVICE_REFUSED, SECRET_UNAVAILABLE. */
+/**
+ * Returns the body of a 2xx response. Fails with SERVICE_FAILED (retryable), SERVICE_REFUSED or
+ * SECRET_UNAVAILABLE.
+ */
 export async function postJson(
   service: string,
   { url, secret, privateAddresses }: Endpoint,
@@ -89,12 +96,13 @@ export async function postJson(
     failure('SERVICE_REFUSED', { service, reason, ...(mayCost ? { mayCost } : {}) });
   const failed = (reason: string, mayCost = false) =>
     failure('SERVICE_FAILED', { service, reason, ...(mayCost ? { mayCost } : {}) });
-  if (!URL.canParse(url)) return refused('its URL is none');
+  if (!URL.canParse(url)) return refused('its URL is not valid');
   const destination = await destinationOf(service, url, { privateAddresses }, http);
   if (!destination.ok) return destination;
   const found = secret === undefined ? undefined : secrets.find(secret);
   if (found?.ok === false) return found;
-  // One that is for some hosts is for no other; one without any is for what the operator names it beside.
+  // A secret that lists hosts is restricted to them. One that lists none may go to any endpoint
+  // that the operator names it for.
   const isBound = secret !== undefined && (found?.value.hosts.length ?? 0) > 0;
   const named = isBound ? { [header]: { secret, prefix } } : undefined;
   const filled = filledHeaders(named ?? {}, destination.value, secrets);
@@ -119,23 +127,26 @@ export async function postJson(
     onBody,
     signal,
   });
-  if (reply.kind === 'timeout') return failed(`no answer within ${timeoutMs} ms`, true);
+  if (reply.kind === 'timeout') return failed(`no response within ${timeoutMs} ms`, true);
   const redact = redactor(secrets.values());
   if (reply.kind === 'too-large')
-    return refused(`its answer is larger than ${maxBytes} bytes`, true);
+    return refused(`its response is larger than ${maxBytes} bytes`, true);
   if (reply.kind === 'failed') return failed(redact(reply.reason), !UNSENT.has(reply.reason));
   if (reply.kind === 'refused') return { ok: false, error: reply.error };
   if (reply.status >= 200 && reply.status < 300) return success(redact(reply.body));
   const restMs = retryAfterMs(reply.headers['retry-after']);
   const rest = restMs === undefined ? {} : { retryAfterMs: restMs };
   if (reply.status === 429) return failure('SERVICE_BUSY', { service, ...rest });
-  const reason = `it answered with status ${reply.status}${whyIn(redact(reply.body))}`;
+  const reason = `it responded with status ${reply.status}${whyIn(redact(reply.body))}`;
   return reply.status >= 500
     ? failure('SERVICE_FAILED', { service, reason, ...rest })
     : refused(reason);
 }
 
-/** As most services say it: `{ error: { message } }`, `{ message }` or `{ detail }`. */
+/**
+ * Extracts an error message from the common shapes: `{ error: { message } }`, `{ message }` or `{
+ * detail }`.
+ */
 function whyIn(body: string): string {
   try {
     const { error, message, detail } = Object(JSON.parse(body)) as Readonly<
@@ -148,7 +159,7 @@ function whyIn(body: string): string {
   }
 }
 
-/** So many calls in any minute. */
+/** A sliding-window rate limit on calls per minute. */
 export class RateBound {
   readonly #atMs: number[] = [];
   readonly #perMinute: number;
@@ -157,11 +168,12 @@ export class RateBound {
     this.#perMinute = perMinute;
   }
 
-  /** Counts a call. Failure: SERVICE_BUSY. */
+  /** Counts a call. Fails with SERVICE_BUSY. */
   admit(service: string, nowMs: number): Result<void> {
     while ((this.#atMs[0] ?? nowMs) <= nowMs - MINUTE_MS) this.#atMs.shift();
     if (this.#atMs.length >= this.#perMinute) {
-      // Who comes back when there is room for one finds that others have come back, too.
+      // The delay lasts until the whole window is free, because other callers would compete for a
+      // single free slot.
       const retryAfterMs = Math.ceil((this.#atMs.at(-1) ?? nowMs) + MINUTE_MS - nowMs);
       return failure('SERVICE_BUSY', { service, limit: this.#perMinute, retryAfterMs });
     }
@@ -169,7 +181,7 @@ export class RateBound {
     return success(undefined);
   }
 
-  /** Nobody had the last that was admitted. */
+  /** Refunds the last admitted call, which was never delivered. */
   takeBack(): void {
     this.#atMs.pop();
   }

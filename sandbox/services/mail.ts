@@ -1,4 +1,7 @@
-/** Notes as mail, by the SMTP server that an operator named. It dials the address that the egress guard has checked, and no other. */
+/**
+ * Sends notifications by email through the operator's SMTP server. It connects only to the address
+ * that passed the egress check.
+ */
 import {
   failure,
   type NotifyChannel,
@@ -7,14 +10,14 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { destinationOf, type ServiceParts } from './endpoint.ts';
-import type { Note } from './notifier.ts';
+import type { Note } from './note.ts';
 
 type MailChannel = Extract<NotifyChannel, { readonly smtp: string }>;
 
 const PORTS: Readonly<Record<string, number>> = { 'smtp:': 587, 'smtps:': 465 };
 const TIMEOUT_MS = 10_000;
 
-/** Failures: SERVICE_FAILED (worth another try), SERVICE_REFUSED, SECRET_UNAVAILABLE. */
+/** Fails with SERVICE_FAILED (retryable), SERVICE_REFUSED or SECRET_UNAVAILABLE. */
 export async function sendMail(
   { smtp, from, to, secret, privateAddresses }: MailChannel,
   { channel, subject, text, id }: Note,
@@ -25,7 +28,7 @@ export async function sendMail(
   const failed = (reason: string) => failure('SERVICE_FAILED', { service, reason });
   const server = URL.canParse(smtp) ? new URL(smtp) : undefined;
   const port = server && (Number(server.port) || PORTS[server.protocol]);
-  if (!server || port === undefined) return refused('its server is no smtp:// or smtps:// URL');
+  if (!server || port === undefined) return refused('its server is not an smtp:// or smtps:// URL');
   const host = `${server.hostname}:${port}`;
   const checked = await destinationOf(service, `https://${host}/`, { privateAddresses }, http);
   if (!checked.ok) return checked;
@@ -36,7 +39,10 @@ export async function sendMail(
     hosts.length > 0 &&
     !hosts.some((each) => [host, server.hostname].includes(each.toLowerCase()))
   )
-    return failure('SECRET_UNAVAILABLE', { name: secret ?? '', reason: `it is not for ${host}` });
+    return failure('SECRET_UNAVAILABLE', {
+      name: secret ?? '',
+      reason: `it may not be sent to ${host}`,
+    });
   const { createTransport } = await import('nodemailer');
   const transport = createTransport({
     host: checked.value.address,
@@ -53,7 +59,7 @@ export async function sendMail(
     disableUrlAccess: true,
   });
   try {
-    // A second mail of the same name is the first again, to whoever keeps them.
+    // A stable Message-ID lets mail systems deduplicate retries.
     const messageId = id === undefined ? {} : { messageId: `<${id.replaceAll('/', '.')}@skein>` };
     await transport.sendMail({ from, to: [...to], subject, text, ...messageId });
     return success(null);

@@ -1,7 +1,7 @@
 /** The interface through which the `llm` capability reaches language models. The `ai` feature implements it. */
 import type { Json, LlmModel, Result, TenantId } from '../../contracts/index.ts';
 
-/** One of a conversation, as skills have it. */
+/** One message in a conversation, as skills write it. */
 interface Message {
   readonly role: string;
   readonly content: string;
@@ -13,7 +13,7 @@ interface Message {
   readonly call?: string;
 }
 
-/** What a model is asked, whoever provides it. */
+/** A provider-independent model request. */
 export interface ModelRequest {
   readonly model: string;
   readonly messages: readonly Message[];
@@ -22,14 +22,14 @@ export interface ModelRequest {
     readonly description: string;
     readonly input: object;
   }[];
-  /** False: it is to answer without them. */
+  /** If false, the model must answer without calling tools. */
   readonly mayCall: boolean;
   readonly maxTokens: number;
   readonly temperature: number | undefined;
   readonly stream: boolean;
 }
 
-/** What a skill asks of a language model. */
+/** A skill's completion request. */
 export interface Completion {
   readonly model: string;
   readonly messages: ModelRequest['messages'];
@@ -37,43 +37,43 @@ export interface Completion {
   readonly mayCall?: boolean;
   readonly maxTokens: number;
   readonly temperature?: number;
-  /** Whoever follows the run hears the text as it comes. */
+  /** Streams the text to clients that follow the run. */
   readonly stream?: boolean;
   readonly timeoutMs: number;
   readonly tenant: TenantId;
   readonly skill: string;
 }
 
-/** Texts that somebody wants to compare by what they mean. */
+/** A skill's request to embed texts as vectors. */
 export interface Embedding {
   readonly model: string;
   readonly texts: readonly string[];
-  /** Of each vector; default: the model's own. */
+  /** The length of each vector. Defaults to the model's own. */
   readonly dimensions?: number;
   readonly timeoutMs: number;
   readonly tenant: TenantId;
   readonly skill: string;
 }
 
-/** What a million tokens cost. */
+/** The price per million tokens. */
 export type TokenPrice = NonNullable<LlmModel['price']>;
 
-/** Language models by name. */
+/** Calls language models by their configured names. */
 export interface Models {
-  /** Undefined: they cost nothing that is counted. */
+  /** Resolves with undefined if the model has no configured price. */
   readonly price: (model: string) => Promise<TokenPrice | undefined>;
-  /** Failures: SERVICE_UNKNOWN, SERVICE_BUSY and those of `postJson`. Never rejects. */
+  /** Fails with SERVICE_UNKNOWN, SERVICE_BUSY or an error of `postJson`. Never rejects. */
   readonly complete: (
     asked: Completion,
     signal?: AbortSignal,
-    /** With `stream`: each piece, and how many characters came before. */
+    /** With `stream`, receives each chunk and its character offset. */
     onText?: (text: string, at: number) => void,
   ) => Promise<Result<Json>>;
-  /** Failures: as of `complete`. */
+  /** Fails like `complete`. */
   readonly embed: (asked: Embedding, signal?: AbortSignal) => Promise<Result<Json>>;
 }
 
-/** Tokens as the provider counted them. */
+/** Token usage as reported by the provider. */
 export interface TokenUse {
   readonly model: string;
   readonly tenant: TenantId;

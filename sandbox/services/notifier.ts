@@ -1,4 +1,7 @@
-/** The channels of a node, for capability `notify`: webhooks, Slack, mail and the node's own log, each with a bound a minute. */
+/**
+ * The channels behind the `notify` capability: webhooks, Slack, email and the node's log. Each has
+ * a per-minute rate limit.
+ */
 import { createHmac } from 'node:crypto';
 import {
   failure,
@@ -6,27 +9,10 @@ import {
   type NotifyChannel,
   type Result,
   success,
-  type TenantId,
 } from '../../contracts/index.ts';
 import { postJson, RateBound, type ServiceParts } from './endpoint.ts';
 import { sendMail } from './mail.ts';
-
-/** What a skill writes to a channel. */
-export interface Note {
-  readonly channel: string;
-  readonly subject: string;
-  readonly text: string;
-  readonly tenant: TenantId;
-  readonly skill: string;
-  /** The same each time that it is sent again: receivers know by it which they have had. */
-  readonly id?: string;
-}
-
-/** Channels by name. */
-export interface Notify {
-  /** Null once it was taken. Failures: SERVICE_UNKNOWN, SERVICE_BUSY and those of `postJson`. Never rejects. */
-  readonly send: (note: Note, signal?: AbortSignal) => Promise<Result<Json>>;
-}
+import type { Note, Notify } from './note.ts';
 
 export interface NotifierParts extends ServiceParts {
   readonly channels: Readonly<Record<string, NotifyChannel>>;
@@ -41,7 +27,7 @@ const nothing = (posted: Result<string>): Result<null> => (posted.ok ? success(n
 const escaped = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
-/** Writes to the channels that an operator has set up. */
+/** Sends notifications to the channels that the operator has configured. */
 export class Notifier implements Notify {
   readonly #parts: NotifierParts;
   readonly #bounds: ReadonlyMap<string, RateBound>;

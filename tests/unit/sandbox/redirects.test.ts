@@ -1,6 +1,6 @@
 /** What a redirect makes of a request. */
 import { describe, expect, it } from 'vitest';
-import type { GuestRequest } from '../../../sandbox/capabilities/http.ts';
+import type { GuestRequest } from '../../../sandbox/capabilities/http-request.ts';
 import { nextRequest } from '../../../sandbox/capabilities/redirects.ts';
 
 const FROM = new URL('https://api.example.com/a/b?c=1');

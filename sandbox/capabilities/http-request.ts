@@ -1,0 +1,32 @@
+/** The schema of the argument to `ctx.http.request`. */
+import Type, { type Static } from 'typebox';
+import { fits, LIMITS } from '../../contracts/index.ts';
+
+export const REDIRECTS_MAX = 3;
+const HEADERS_MAX = 64;
+
+const SecretValueSchema = Type.Object(
+  { secret: Type.String({ maxLength: 64 }), prefix: Type.Optional(Type.String()) },
+  { additionalProperties: false },
+);
+const RequestSchema = Type.Object(
+  {
+    url: Type.String(),
+    method: Type.Optional(Type.String()),
+    headers: Type.Optional(
+      Type.Record(Type.String(), Type.Union([Type.String(), SecretValueSchema]), {
+        maxProperties: HEADERS_MAX,
+      }),
+    ),
+    body: Type.Optional(Type.String({ maxLength: LIMITS.hostCallArgumentBytes })),
+    timeoutMs: Type.Optional(Type.Number({ minimum: 1, maximum: LIMITS.skillWallMsMax })),
+    /** Turns a 429 or 5xx response into the retryable failure HTTP_STATUS. */
+    failWhenUnwell: Type.Optional(Type.Boolean()),
+    redirect: Type.Optional(Type.Union([Type.Literal('manual'), Type.Literal('follow')])),
+    /** The number of redirects followed so far, maintained by `ctx`. */
+    hops: Type.Optional(Type.Integer({ minimum: 0, maximum: REDIRECTS_MAX })),
+  },
+  { additionalProperties: false },
+);
+export type GuestRequest = Static<typeof RequestSchema>;
+export const isGuestRequest = fits(RequestSchema);

@@ -1,0 +1,22 @@
+/** The interface through which the `notify` capability reaches its channels. */
+import type { Json, Result, TenantId } from '../../contracts/index.ts';
+
+/** A notification from a skill to a channel. */
+export interface Note {
+  readonly channel: string;
+  readonly subject: string;
+  readonly text: string;
+  readonly tenant: TenantId;
+  readonly skill: string;
+  /** Stays the same across retries, so that receivers can deduplicate. */
+  readonly id?: string;
+}
+
+/** Sends notifications to named channels. */
+export interface Notify {
+  /**
+   * Resolves with null once the channel accepts the note. Fails with SERVICE_UNKNOWN, SERVICE_BUSY
+   * or an error of `postJson`. Never rejects.
+   */
+  readonly send: (note: Note, signal?: AbortSignal) => Promise<Result<Json>>;
+}
