@@ -35,10 +35,10 @@ export {
   equalNodes,
   type RunningGroup,
   type StartGroupOptions,
-  startNodeGroup,
 } from './ops/index.ts';
 export { type ExecuteRequest, type Goal, planFor } from './runs/index.ts';
-export { type NodeOptions, type Query, type SkeinNode, startNode } from './runtime/index.ts';
+export { type NodeOptions, type Query, type SkeinNode } from './runtime/index.ts';
+export { startNode, startNodeGroup } from './start.ts';
 export {
   type ChildSpec,
   type GroupEvent,

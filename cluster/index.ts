@@ -22,6 +22,7 @@ export {
   readInvitation,
   ticketOf,
 } from './join/invitation.ts';
+export type { Applicant, JoinGuard, JoinRefusal, ReadJoinGuard } from './join/join-guard.ts';
 export type { TrustedKeysOptions } from './join/trusted-keys.ts';
 export { listTrustedKeys } from './join/trusted-keys.ts';
 export { isTellable, MemberLists, membersBy, readSigned, signed } from './member-lists.ts';

@@ -2,19 +2,15 @@
  * A copy of a data directory that is in use. It is a data directory itself: what was under way goes on from there, as it does after a loss of power.
  * Each database is copied as of one moment, the nodes of a group before what they share; everything else is written whole or not at all.
  */
+
 import { constants, existsSync } from 'node:fs';
 import { copyFile, readdir, rm, stat } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { failure, type Result, reasonOf, success } from '../contracts/index.ts';
 import { makeFolder, pidIn, whilePaused } from '../host/index.ts';
+import type { BackedUp } from '../runtime/index.ts';
 import { refuseNewerData } from '../runtime/index.ts';
 import { copyDatabase } from '../store/index.ts';
-
-/** What came of it. */
-export interface BackedUp {
-  readonly files: number;
-  readonly bytes: number;
-}
 
 /** One node of a group: whoever may read its databases copies them. */
 export interface NodeBackup {

@@ -1,6 +1,5 @@
 /** Operating a cluster: node groups, diagnostics, validation, backups and alerts. */
 
-export type { StandingAlert } from './alerts/alerts.ts';
 export type { Ends } from './alerts/service-levels.ts';
 export {
   causesIn,
@@ -9,7 +8,6 @@ export {
   levelOf,
   prometheusRules,
 } from './alerts/service-levels.ts';
-export type { BackedUp } from './backup.ts';
 export { backUp, stoppedNodes } from './backup.ts';
 export type { CheckReport } from './doctor/check.ts';
 export { examine } from './doctor/examine.ts';
@@ -19,11 +17,12 @@ export { GroupOperator } from './groups/group-operator.ts';
 export type { StartGroupOptions } from './groups/group-options.ts';
 export { equalNodes } from './groups/group-options.ts';
 export type { RunningGroup } from './groups/start-group.ts';
-export { startNodeGroup } from './groups/start-group.ts';
+export { startGroupWith } from './groups/start-group.ts';
 export type { Nuked } from './nuke/index.ts';
 export { dataDirsIn, nuke, refuseInUse } from './nuke/index.ts';
 export type { NukePlan } from './nuke/plan.ts';
 export { planNuke } from './nuke/plan.ts';
 export type { OperatorReport, ReportFiles } from './operator-report.ts';
 export type { GateReport } from './validate/gate.ts';
+export { failed, type Gate, pass, skip } from './validate/gate.ts';
 export { validate } from './validate/index.ts';

@@ -5,6 +5,7 @@ export type { WayIn } from './cluster/join-cluster.ts';
 export { nodeLine, openWayIn, placeBefore } from './cluster/join-cluster.ts';
 export { NodeCluster } from './cluster/node-cluster.ts';
 export { type Cluster, cannotInvite } from './cluster/open-cluster.ts';
+export { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 export { readCeiling } from './config/ceiling-file.ts';
 export { readEffects } from './config/effects-file.ts';
 export { membershipOf, nodeOptionsOf, settingFields } from './config/settings.ts';
@@ -28,6 +29,26 @@ export type { Stores } from './data-directory/stores.ts';
 export { describeFormat } from './data-format/describe.ts';
 export { readMarker, refuseNewerData, writeMarker } from './data-format/marker.ts';
 export { prepareDataDir, underLock } from './data-format/migrate.ts';
+export type {
+  AttachedFeature,
+  FeatureContext,
+  FeatureEntry,
+  FeatureModule,
+  Membership,
+} from './features/feature.ts';
+export type {
+  Alert,
+  BackedUp,
+  Fact,
+  NewFact,
+  Recalled,
+  RecallQuery,
+  Receipt,
+  ReceiptQuery,
+  StandingAlert,
+} from './features/feature-types.ts';
+export type { AccountsApi, AlertsApi, MemoriesApi } from './features/hooks.ts';
+export { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts';
 export type { EffectSettings, NodeOptions } from './node-options.ts';
 export { termsIn } from './node-options.ts';
@@ -57,7 +78,5 @@ export {
 } from './services/node-faults.ts';
 export type { RegistryReport } from './services/node-skills.ts';
 export { openRegistry, SIGNERS_FILE, skillsFolderOf } from './services/open-registry.ts';
-export type { PromotionParts } from './services/promotions.ts';
-export { revokePromotion } from './services/promotions.ts';
 export type { NodeStatus, SkeinNode } from './skein-node.ts';
-export { startNode } from './start-node.ts';
+export { startNodeWith } from './start-node.ts';

@@ -34,7 +34,7 @@ export class NodeLifecycle {
     if (!prepared.ok) return prepared;
     phase(`threads ${main.names.join(', ')}`);
     await services.rules.begin();
-    await parts.accounts.open();
+    await parts.features.start();
     const joined = await place?.join();
     if (joined?.ok === false) return joined;
     if (place) phase('its place in the cluster');
@@ -59,7 +59,7 @@ export class NodeLifecycle {
       if (!opened.ok) return opened;
     }
     await this.#startExport();
-    return this.#resumeRuns().finally(() => void parts.accounts.sweep());
+    return this.#resumeRuns().finally(() => parts.features.ready());
   }
 
   async stop(): Promise<void> {
@@ -68,21 +68,20 @@ export class NodeLifecycle {
     const { ports, main } = parts.base;
     const { skills, metrics, cluster, stores, values } = parts.base.opened;
     const { rules, halts, effects } = parts.services;
-    parts.isClosing = true;
+    parts.stopping.abort();
     // Other nodes stop sending work. What they have already delegated is finished first, if that is quick.
     place?.describe('draining');
     const idle = place?.delegation.idle();
     if (idle) await within(ports.timers, DRAIN_MS, idle);
     rules.close();
     await parts.runs.close(CALLS_MS);
-    parts.peers.close();
     await parts.traces.settle();
     await this.#endExport();
     await parts.virtual?.close();
     await halts.close();
     await parts.homes?.close();
     await main.system.shutdown({ drainMs: DRAIN_MS * 2 });
-    await parts.accounts.close();
+    await parts.features.stop();
     await skills.close();
     await place?.leave();
     await metrics?.close();
@@ -175,9 +174,8 @@ export class NodeLifecycle {
 
   /** Resumes the runs that were unfinished when the node last stopped. */
   async #resumeRuns(): Promise<Result<void>> {
-    const { peers, index, homes, runs, base } = this.#parts;
+    const { index, homes, runs, base } = this.#parts;
     if (base.options.resumesRuns === false) return success(undefined);
-    void peers.withdrawAll(index);
     const { damage: reason } = base.opened;
     // If the journal has lost its tail, it is unknown what such a run has already done.
     const damage = reason && skeinError('RUN_INTERRUPTED', { runId: 'the run', reason });

@@ -4,9 +4,7 @@ import { join } from 'node:path';
 import { VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
 import type { MemberReport } from '../cluster/index.ts';
 import type { NodeId, Result, RunId } from '../contracts/index.ts';
-import { NodeAccounts } from '../features/accounts/node-accounts.ts';
-import { Forwarder } from '../features/federation/forwarder.ts';
-import { Witnesses } from '../features/receipts/witnesses.ts';
+import { success } from '../contracts/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
 import type { NodeApprovals, PrepareParts, ScheduledRuns } from '../runs/index.ts';
 import {
@@ -28,15 +26,19 @@ import { OWN_OPERATOR } from '../transport/index.ts';
 import { NodeCluster } from './cluster/node-cluster.ts';
 import type { NodeVirtual } from './cluster/node-virtual.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
+import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 import { groupDirOf } from './data-directory/last-start.ts';
+import type { FeatureContext } from './features/feature.ts';
+import { FeatureHost } from './features/feature-host.ts';
 import { countRuns } from './observability/node-metrics.ts';
 import { startTraces, type Trace } from './observability/node-traces.ts';
 import { hearApprovals } from './policy/node-approvals.ts';
-import { answerQuery, type Query, type QueryAnswers, type QueryParts } from './queries/query.ts';
+import { answerQuery, type Query, type QueryAnswers } from './queries/query.ts';
 import type { NodeActors } from './services/node-actors.ts';
 import { NodeFaults } from './services/node-faults.ts';
 import { type NodeBase, type NodeServices, startServices } from './services/node-services.ts';
 import { keepersGiveUp } from './services/sandbox-keepers.ts';
+import type { SkeinNode } from './skein-node.ts';
 
 /** The run index. It is rebuilt from the journal when it is missing. */
 const RUNS_FILE = 'runs.db';
@@ -52,13 +54,12 @@ export class NodeParts {
   readonly services: NodeServices;
   readonly faults: NodeFaults;
   readonly gate: RunGate;
-  readonly accounts: NodeAccounts;
+  readonly features: FeatureHost;
   /** Undefined for a node that is in no cluster, as are `runsOfAll` and `homes`. */
   readonly place: NodeCluster | undefined;
   readonly index: RunIndex;
   readonly trace: Trace;
   readonly traces: KeptTraces;
-  readonly peers: Forwarder;
   readonly runs: NodeRuns;
   readonly runsOfAll: RunsOfAll | undefined;
   /** Reaches the runs of the whole cluster, as does `approvals`. */
@@ -70,14 +71,14 @@ export class NodeParts {
   virtual: NodeVirtual | undefined;
   actors: NodeActors | undefined;
   schedules: ScheduledRuns | undefined;
-  isClosing = false;
-  readonly #node: QueryParts['node'];
+  /** Aborted as soon as the node begins to stop. */
+  readonly stopping = new AbortController();
+  readonly #node: SkeinNode;
   readonly #contents: Contents;
   readonly #prepare: PrepareParts;
   readonly #ownControl: RunController;
-  readonly #witnesses: Witnesses;
 
-  constructor(base: NodeBase, node: QueryParts['node']) {
+  constructor(base: NodeBase, node: SkeinNode) {
     const { options, ports, opened } = base;
     const { system } = base.main;
     const { dataDir } = options;
@@ -87,7 +88,14 @@ export class NodeParts {
     this.base = base;
     this.#node = node;
     this.durability = dataDir === 'memory' ? 'memory' : 'fsynced';
+    this.features = new FeatureHost({
+      features: opened.features,
+      options,
+      journal,
+      context: () => this.#featureContext(),
+    });
     this.services = startServices(base, {
+      features: this.features,
       members,
       actors: () => this.actors,
       runs: () => this.index,
@@ -103,7 +111,6 @@ export class NodeParts {
       onWork: () => this.advertise(),
       hasRoom: () => this.homes?.hasRoom() ?? true,
     });
-    this.accounts = new NodeAccounts({ system, options, opened, runs: () => this.#ownControl });
     this.place = opened.cluster && this.#openPlace(opened.cluster);
     const file = dataDir === 'memory' ? undefined : join(dataDir, RUNS_FILE);
     this.index = new RunIndex(journal, timers, file);
@@ -112,20 +119,20 @@ export class NodeParts {
     const { trace, collect } = startTraces({ system, members, live: base.main.spans, kept });
     this.trace = trace;
     this.traces = new KeptTraces({ journal, timers, log: system.log, collect });
-    this.peers = this.#openPeers();
     this.#prepare = {
       registry: opened.skills.registry,
       policy: options.policy,
       hasPolicyFile: () => rules.hasFile,
       findElsewhere: this.place?.delegation.find,
-      peers: () => this.peers,
+      peers: () => this.features.configured('remoteSteps'),
     };
     this.runs = this.#openRuns();
     this.#ownControl = this.#openControl();
     this.runsOfAll = opened.cluster && this.#openRunsOfAll(opened.cluster);
     this.control = this.runsOfAll ?? this.#ownControl;
     this.approvals = this.runsOfAll?.approvals ?? rules.approvals;
-    this.#witnesses = new Witnesses({ system, members, key: opened.secret.key, clock, dataDir });
+    const receipts = () => this.features.load('receipts');
+    base.main.tree.start('peers', WITNESS, witnessActor, { receipts });
     this.retention = this.#openRetention();
     this.homes = opened.cluster && this.#openHomes(opened.cluster);
   }
@@ -152,7 +159,7 @@ export class NodeParts {
       node: this.#node,
       runs: this.index,
       simulated: { ...this.#prepare, journal, rules, runs: this.index, options },
-      witnesses: this.#witnesses,
+      features: this.features,
       awaitsNats: (run: RunId) =>
         this.place?.isConnected() === false && this.homes?.shared()?.isBehind(run) === true,
     });
@@ -174,7 +181,12 @@ export class NodeParts {
       timers: ports.timers,
       tasksMax: ports.tasksMax,
       labels: options.cluster?.labels ?? {},
-      jobs: this.accounts.jobs,
+      guards: {
+        active: () => this.features.active('delegationGuard'),
+        load: () => this.features.load('delegationGuard'),
+      },
+      key: opened.secret.key,
+      operatorOf: cluster.operatorOf,
       activeRuns: () => this.gate.active,
       onChange: () => {
         this.virtual?.actors.reconsider();
@@ -185,19 +197,30 @@ export class NodeParts {
     return place;
   }
 
-  #openPeers(): Forwarder {
-    const { options, ports, opened, main } = this.base;
-    return new Forwarder({
-      dataDir: options.dataDir,
-      clock: ports.clock,
-      timers: ports.timers,
-      random: ports.random,
-      http: ports.http,
-      log: main.system.log,
+  #featureContext(): FeatureContext {
+    const { options, ports, opened } = this.base;
+    const { pool, halts, rules, effects } = this.services;
+    return {
+      node: this.#node,
+      options,
+      ports,
+      key: opened.secret.key,
+      stopping: this.stopping.signal,
       journal: opened.stores.journal,
-      halted: this.services.halts.judge,
-      permit: this.services.rules.permitForward,
-    });
+      values: opened.values,
+      registry: opened.skills.registry,
+      metrics: opened.metrics,
+      cluster: opened.cluster,
+      membership: this.place,
+      pool,
+      runIndex: this.index,
+      runControl: this.#ownControl,
+      halted: halts.judge,
+      policy: rules,
+      tenants: effects.tenants,
+      secrets: effects.secrets,
+      notify: effects.notify,
+    };
   }
 
   #startVerifiers(pool: ActorRef): ActorRef {
@@ -220,7 +243,7 @@ export class NodeParts {
       verifier: this.#startVerifiers(pool),
       approvals: rules.refs.approvals,
       effects: effects.poolArgs.effects,
-      peers: () => this.peers,
+      peers: () => this.features.configured('remoteSteps'),
       journal: opened.stores.journal,
       contents: this.#contents,
       index: this.index,
@@ -247,7 +270,10 @@ export class NodeParts {
       index: this.index,
       halted: this.services.halts.judge,
       runs: this.runs,
-      accounts: this.accounts,
+      accounts: {
+        wrongStepsOf: async (run) =>
+          this.features.active('accounts')?.wrongStepsOf(run) ?? success([]),
+      },
       durability: this.durability,
       resumesRuns: options.resumesRuns,
     });
@@ -308,7 +334,7 @@ export class NodeParts {
       unfinished: () => listOf(this.index.unfinished()),
       control: () => this.control,
       openState: () => cluster.openState('runs', system.log),
-      takesWork: () => this.gate.work === 'ready' && !this.isClosing,
+      takesWork: () => this.gate.work === 'ready' && !this.stopping.signal.aborted,
       // A node already declared dead is not probed: that would delay failover of its runs.
       answers: async (node) =>
         !this.place?.dead().includes(node) && ((await this.runsOfAll?.answers(node)) ?? false),

@@ -9,8 +9,6 @@ import {
   unknownOption,
 } from '../contracts/index.ts';
 import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
-import { Alerts, lookAround } from '../ops/alerts/alerts.ts';
-import { backUp } from '../ops/backup.ts';
 import type { ScheduledRuns } from '../runs/index.ts';
 import { loadSkillPackage } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
@@ -46,10 +44,7 @@ export class RunningNode implements SkeinNode {
   readonly halts: SkeinNode['halts'];
   readonly trace: SkeinNode['trace'];
   readonly runs: SkeinNode['runs'];
-  readonly accounts: SkeinNode['accounts'];
   readonly faults: SkeinNode['faults'];
-  readonly memories: SkeinNode['memories'];
-  readonly alerts: Alerts;
   readonly #options: NodeOptions;
   readonly #opened: OpenedNode;
   readonly #parts: NodeParts;
@@ -75,10 +70,7 @@ export class RunningNode implements SkeinNode {
     this.halts = parts.services.halts;
     this.trace = parts.trace;
     this.runs = parts.control;
-    this.accounts = parts.accounts;
     this.faults = parts.faults;
-    this.memories = parts.services.effects.memories;
-    this.alerts = this.#openAlerts();
     this.#observe();
   }
 
@@ -87,6 +79,18 @@ export class RunningNode implements SkeinNode {
     const started = await this.#lifecycle.start(this, phase);
     if (started.ok) void this.#closeAfterFailure();
     return started;
+  }
+
+  get accounts(): SkeinNode['accounts'] {
+    return this.#parts.features.load('accounts');
+  }
+
+  get memories(): SkeinNode['memories'] {
+    return this.#parts.features.load('memories');
+  }
+
+  get alerts(): SkeinNode['alerts'] {
+    return this.#parts.features.load('alerts');
   }
 
   get virtual(): VirtualActors {
@@ -124,7 +128,12 @@ export class RunningNode implements SkeinNode {
   readonly yank: SkeinNode['yank'] = (name, version, reason) =>
     this.#opened.skills.yank(name, version, reason);
   readonly promote: SkeinNode['promote'] = (promotion) =>
-    promote(promotion, { system: this.system, options: this.#options, opened: this.#opened });
+    promote(promotion, {
+      registry: this.#opened.skills.registry,
+      key: this.#opened.secret.key,
+      clock: this.system.clock,
+      receipts: this.#parts.features.load('receipts'),
+    });
   readonly registry: SkeinNode['registry'] = () => this.#opened.skills.report();
   readonly skills: SkeinNode['skills'] = () => this.#opened.skills.registry.list();
 
@@ -147,7 +156,7 @@ export class RunningNode implements SkeinNode {
 
   readonly status: SkeinNode['status'] = () => statusOf(this.#parts);
   readonly facts: SkeinNode['facts'] = () => factsOf(this.#parts);
-  readonly backUp: SkeinNode['backUp'] = (folder) => backUp(this.#options.dataDir, folder);
+  readonly backUp: SkeinNode['backUp'] = (folder) => this.#parts.features.load('backUp')(folder);
 
   readonly activity: SkeinNode['activity'] = () => {
     const { base, services, gate, faults } = this.#parts;
@@ -184,7 +193,6 @@ export class RunningNode implements SkeinNode {
     this.#opened.cluster?.invite(name) ?? cannotInvite('a node in no cluster');
 
   readonly close: SkeinNode['close'] = () => {
-    if (!this.#closing) this.alerts.close();
     this.#closing ??= this.#lifecycle.stop();
     return this.#closing;
   };
@@ -196,20 +204,6 @@ export class RunningNode implements SkeinNode {
     await this.close().catch((thrown: unknown) =>
       this.system.log.error('the failed node did not close', { reason: reasonOf(thrown) }),
     );
-  }
-
-  #openAlerts(): Alerts {
-    const { base, place, services } = this.#parts;
-    const { clock, timers } = base.ports;
-    return new Alerts({
-      node: this.id,
-      clock,
-      timers,
-      log: this.system.log,
-      notify: services.effects.notify,
-      channel: this.#options.alertsTo,
-      look: lookAround({ node: this, clock, place, dataDir: this.#options.dataDir }),
-    });
   }
 
   #observe(): void {

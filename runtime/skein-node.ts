@@ -9,11 +9,7 @@ import type {
   SkillPackage,
   StructuredOutcome,
 } from '../contracts/index.ts';
-import type { NodeAccounts } from '../features/accounts/node-accounts.ts';
-import type { AgentMemories } from '../features/ai/memory/agent-memories.ts';
 import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
-import type { Alerts } from '../ops/alerts/alerts.ts';
-import type { BackedUp } from '../ops/backup.ts';
 import type {
   ExecuteRequest,
   NodeApprovals,
@@ -30,6 +26,8 @@ import type {
   TreeReport,
 } from '../supervisor/index.ts';
 import type { ClusterStatus } from './cluster/open-cluster.ts';
+import type { BackedUp } from './features/feature-types.ts';
+import type { AccountsApi, AlertsApi, MemoriesApi } from './features/hooks.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
 import type { NodeActivity } from './observability/node-activity.ts';
 import type { Trace } from './observability/node-traces.ts';
@@ -97,13 +95,13 @@ export interface SkeinNode {
   /** Runs that were begun: followed, cancelled, paused, tried again. */
   readonly runs: RunControl;
   /** What is wrong with the node, or with its cluster, for people. */
-  readonly alerts: Pick<Alerts, 'list' | 'test' | 'hear'>;
+  readonly alerts: AlertsApi;
   /** The books in which it pays other nodes, and its disputes with them. */
-  readonly accounts: Omit<NodeAccounts, 'jobs' | 'open' | 'sweep' | 'close'>;
+  readonly accounts: AccountsApi;
   /** What people break on purpose. */
   readonly faults: Pick<NodeFaults, 'inject' | 'reach'>;
   /** What agents remember, of all tenants. */
-  readonly memories: Pick<AgentMemories, 'remember' | 'recall' | 'forget' | 'agents'>;
+  readonly memories: MemoriesApi;
   /** Plans that run by themselves. */
   readonly schedules: Pick<ScheduledRuns, 'list' | 'steer'>;
   readonly describe: (skill: string) => Promise<Result<SkillPackage>>;

@@ -11,7 +11,6 @@ import {
   unknownOption,
 } from '../contracts/index.ts';
 import { checkTerms } from '../contracts/schemas.ts';
-import { ContentStore } from '../features/blob-store/content-store.ts';
 import { VERSION } from '../host/index.ts';
 import { unresolvedDamage } from '../store/index.ts';
 import {
@@ -28,6 +27,8 @@ import { hasOwnValues, keyValueOfCluster, shareOwnValues } from './cluster/clust
 import type { Cluster } from './cluster/open-cluster.ts';
 import type { NodeSecret } from './data-directory/node-key-file.ts';
 import { closeStores, type Stores } from './data-directory/stores.ts';
+import type { FeatureEntry } from './features/feature.ts';
+import { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 import { inheritOrders } from './halt/kin-orders.ts';
 import { START_NODE_OPTIONS } from './node-option-names.ts';
 import type { NodeOptions } from './node-options.ts';
@@ -38,6 +39,7 @@ import type { SkeinNode } from './skein-node.ts';
 
 /** What a node has before it begins to work. */
 export interface OpenedNode {
+  readonly features: readonly FeatureEntry[];
   readonly startedMs: number;
   readonly secret: NodeSecret & { readonly key: NodeKey };
   readonly log: Log;
@@ -98,7 +100,8 @@ async function openMetrics(
 }
 
 /** `ports` are those of this machine, unless somebody simulates one. */
-export async function startNode(
+export async function startNodeWith(
+  features: readonly FeatureEntry[],
   options: NodeOptions,
   ports: NodePorts = realNode,
 ): Promise<Result<SkeinNode>> {
@@ -132,7 +135,9 @@ export async function startNode(
   const bindings = { node: secret.value.key.id, thread: 'main' };
   const log = ports.createLog({ ...logging, bindings });
   const store =
-    options.store === undefined ? undefined : new ContentStore(options.store, { ...ports, log });
+    options.store === undefined
+      ? undefined
+      : standaloneHook(features, 'openBlobStore')(options.store, { timers: ports.timers, log });
   const skills = await NodeSkills.open(options, ports, log);
   if (!skills.ok) return failed(skills);
   opened.push(() => skills.value.close());
@@ -141,7 +146,7 @@ export async function startNode(
   if (!metrics.ok) return failed(metrics);
   opened.push(async () => metrics.value?.close());
   const cluster = options.cluster
-    ? await ports.openCluster(options, secret.value, log)
+    ? await ports.openCluster(options, secret.value, log, joinGuardReader(features))
     : success(undefined);
   if (!cluster.ok) return failed(cluster);
   const { keyValue } = stores.value;
@@ -152,6 +157,7 @@ export async function startNode(
   if (cluster.value && hasOwnValues(keyValue)) await shareOwnValues(values, log);
   if (cluster.value) phase(`NATS at ${withoutPassword(cluster.value.options.natsUrl)}`);
   const node = new RunningNode(options, ports, {
+    features,
     startedMs,
     log,
     logging,

@@ -24,6 +24,8 @@ const ENTRIES = [
   'actors/verification/verifier-worker.ts',
   'cluster/membership/gossip-thread.ts',
   'chaos/sweep/sweep-thread.ts',
+  'ops/node-operations.ts',
+  'features/*/index.ts',
   'features/ai/memory/text-thread.ts',
   'cli/authoring/testing/*.ts',
 ];

@@ -15,7 +15,6 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
-import type { Audits } from '../../features/accounts/spot-checks.ts';
 import {
   type ActorContext,
   type ActorRef,
@@ -26,6 +25,7 @@ import {
 import { type Execution, failedExecution } from '../execution.ts';
 import { contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
+import type { DelegationGuards } from './guard.ts';
 import {
   checkOffer,
   type Offer,
@@ -48,7 +48,7 @@ export interface HeldSkills {
 export interface DelegateArgs {
   readonly pool: ActorRef;
   readonly skills: HeldSkills;
-  readonly audits: Audits;
+  readonly guards: DelegationGuards;
   /** This node's ceiling over what others have done here. */
   readonly policy: Ceiling | undefined;
   /** False while the node drains. */
@@ -113,16 +113,16 @@ export const delegateActor = defineActor({
       const { askedFrom: keeper } = ctx;
       const answer = perform(state, task, ctx).then((execution) => {
         if (!task.job || !keeper) return execution;
-        return { execution, claim: state.audits.jobs.sign(keeper, task, JSON.parse(execution)) };
+        return { execution, claim: state.guards.load().sign(keeper, task, JSON.parse(execution)) };
       });
       return ctx.replyLater(answer);
     },
 
-    card: ({ audits }, day: unknown, ctx): unknown => audits.jobs.cardFor(ctx.askedFrom, day),
+    card: ({ guards }, day: unknown, ctx): unknown => guards.load().cardFor(ctx.askedFrom, day),
 
     /** The node that asks has caught another with a wrong answer. */
-    warn: ({ audits }, node: unknown, { askedFrom }) => {
-      if (askedFrom) audits.warned(askedFrom, node);
+    warn: ({ guards }, node: unknown, { askedFrom }) => {
+      if (askedFrom) guards.load().warned(askedFrom, node);
     },
 
     ended: (state, task: Active) => {
@@ -150,7 +150,7 @@ function judgeOffer(state: DelegateState, offered: unknown, ctx: ActorContext): 
   }
   if (state.active.size + state.reserved.size >= (state.tasksMax ?? LIMITS.delegatedTasks))
     return refuse(node, `it does ${state.active.size} tasks for others`);
-  const tooMuch = ctx.askedFrom && state.audits.jobs.refusalTo(ctx.askedFrom);
+  const tooMuch = ctx.askedFrom && state.guards.active()?.refusalTo(ctx.askedFrom);
   if (tooMuch) return refuse(node, tooMuch);
   state.reserved.delete(offer.task);
   state.reserved.set(offer.task, nowMs + RESERVED_MS);

@@ -13,11 +13,10 @@ import {
   type SkeinError,
   type StepPlace,
   skeinError,
+  success,
   type TraceContext,
   within,
 } from '../../contracts/index.ts';
-import { type Job, termsOf } from '../../features/accounts/jobs.ts';
-import type { Audits, Verifiers } from '../../features/accounts/spot-checks.ts';
 import {
   type ActorRef,
   type ActorSystem,
@@ -32,6 +31,7 @@ import { announce } from '../effects/announce.ts';
 import { type Execution, failedExecution, hashOf, type Invocation } from '../execution.ts';
 import { isOnce } from '../side-effects.ts';
 import { delegateOf } from './delegate-ref.ts';
+import type { DelegationGuards, GuardedJob, Verifiers } from './guard.ts';
 import type { Losses } from './losses.ts';
 import type { PeerSkills } from './peer-skills.ts';
 import { purseGate } from './purse-gate.ts';
@@ -63,7 +63,7 @@ export interface DelegationWorld {
   readonly counts: Omit<DelegationCounts, 'checked'>;
   /** Does it on this node. */
   readonly here: () => Promise<Execution>;
-  readonly audits: Audits;
+  readonly guards: DelegationGuards;
 }
 
 const OFFER_MS = 2_000;
@@ -100,7 +100,7 @@ async function give(
   parent: TraceContext | undefined,
   world: DelegationWorld,
 ): Promise<Execution> {
-  const { system, counts, peers, audits } = world;
+  const { system, counts, peers, guards } = world;
   const why: string[] = [];
   let lost: SkeinError | undefined;
   if (Buffer.byteLength(JSON.stringify(task.request)) > TASK_BYTES_MAX) {
@@ -122,7 +122,9 @@ async function give(
     }
     // Where one has lied another may: it is a call that is worth it.
     const closely = lost?.code === 'ANSWER_DOUBTED' ? { confidence: 1 } : {};
-    const job = await audits.jobs.open(node, { ...invocation, ...closely });
+    const call = { ...invocation, ...closely };
+    const guard = call.confidence ? guards.load() : guards.active();
+    const job = guard ? await guard.open(node, call) : success(undefined);
     if (!job.ok) {
       // What the books refuse for one node they refuse for all.
       if (job.error.code !== 'DELEGATION_REFUSED')
@@ -210,7 +212,7 @@ async function offer(
 interface Giving {
   readonly task: Task;
   readonly invocation: Invocation;
-  readonly job: Job | undefined;
+  readonly job: GuardedJob | undefined;
   readonly parent: TraceContext | undefined;
 }
 
@@ -220,12 +222,12 @@ async function giveTo(
   giving: Giving,
   world: DelegationWorld,
 ): Promise<AskResult<Execution> | { readonly kind: 'refused'; readonly error: SkeinError }> {
-  const { counts, system, audits } = world;
+  const { counts, system } = world;
   const { invocation, job, parent } = giving;
-  const task = job ? { ...giving.task, job: termsOf(job, 'work') } : giving.task;
+  const task = job ? { ...giving.task, job: job.termsFor('work') } : giving.task;
   const facts = { peer: node, skill: task.skill.name, task: task.task };
   const unpaid = async <const T>({ code }: SkeinError, answer: T): Promise<T> => {
-    await audits.jobs.release(job, Object.hasOwn(ERROR_TABLE, code) ? code : 'it has failed');
+    await job?.release(Object.hasOwn(ERROR_TABLE, code) ? code : 'it has failed');
     return answer;
   };
   const refusal = await offer(task, node, parent, world);
@@ -251,9 +253,9 @@ async function giveTo(
     counts.completed++;
     return result.ok ? answered(execution) : unpaid(result.error, answered(execution));
   }
-  const work = audits.jobs.signed(node, task, execution, claim);
+  const work = job.verify(node, task, execution, claim);
   const taken = work
-    ? await audits.judge(job, work, verifiersOf(job, giving, world))
+    ? await job.judge(work, verifiersOf(job, giving, world))
     : failure('ANSWER_DOUBTED', { node, skill: task.skill.name, found: 'unsigned' });
   counts[taken.ok ? 'completed' : 'doubted']++;
   if (taken.ok) return answered({ ...execution, ...taken.value });
@@ -262,8 +264,12 @@ async function giveTo(
   return work ? unknown(taken.error) : unpaid(taken.error, unknown(taken.error));
 }
 
-function verifiersOf(job: Job, { task: given, parent }: Giving, world: DelegationWorld): Verifiers {
-  const { system, peers, audits } = world;
+function verifiersOf(
+  job: GuardedJob,
+  { task: given, parent }: Giving,
+  world: DelegationWorld,
+): Verifiers {
+  const { system, peers } = world;
   const { skill, tenant } = given;
   const ask: Verifiers['ask'] = async (node, { tape, resources }) => {
     // All that it needs is on the tape: it gets neither stored data nor a budget.
@@ -272,7 +278,7 @@ function verifiersOf(job: Job, { task: given, parent }: Giving, world: Delegatio
       skill,
       tenant,
       kv: world.noKv(),
-      job: termsOf(job, 'vote'),
+      job: job.termsFor('vote'),
       request: { ...given.request, tape },
     };
     const isTooLarge = Buffer.byteLength(JSON.stringify(task.request)) > TASK_BYTES_MAX;
@@ -282,7 +288,7 @@ function verifiersOf(job: Job, { task: given, parent }: Giving, world: Delegatio
     if (answer === 'late' || answer.kind !== 'answered') return undefined;
     const { execution: said, claim } = Object(answer.value);
     const execution = checkedExecution(said, node, job.invocation);
-    return execution.result.ok ? audits.jobs.signed(node, task, execution, claim) : undefined;
+    return execution.result.ok ? job.verify(node, task, execution, claim) : undefined;
   };
   return { ask, holdsSkill: (node) => peers.holds(node, skill), trace: parent };
 }

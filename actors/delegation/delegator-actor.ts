@@ -6,8 +6,6 @@
 import type { MemberReport } from '../../cluster/index.ts';
 import { LIMITS, type NodeId, sleep } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
-import type { Distrust } from '../../features/accounts/jobs.ts';
-import type { Audits } from '../../features/accounts/spot-checks.ts';
 import {
   type ActorContext,
   type ActorRef,
@@ -18,9 +16,11 @@ import {
 } from '../../kernel/index.ts';
 import { keyValueSpace } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
+import type { NodeKey } from '../../transport/index.ts';
 import { type Execution, executionOf, type Invocation } from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { type DelegationCounts, delegate } from './delegation.ts';
+import type { DelegationGuards, Distrust } from './guard.ts';
 import { kvGate } from './kv-gate.ts';
 import { Losses } from './losses.ts';
 import { PeerSkills } from './peer-skills.ts';
@@ -33,7 +33,11 @@ export interface DelegatorArgs {
   readonly members: () => readonly MemberReport[];
   /** Calls that this node does at once. */
   readonly capacity: number;
-  readonly audits: Audits;
+  readonly guards: DelegationGuards;
+  /** Signs the lot that chooses the nodes for replicas, so that no other node can predict it. */
+  readonly key: NodeKey;
+  /** The operator of a node, or undefined when the node is not on a member list. */
+  readonly operatorOf: (node: NodeId) => string | undefined;
 }
 
 interface DelegatorState extends DelegatorArgs {
@@ -70,7 +74,7 @@ export const delegatorActor = defineActor({
       const { system, self, trace } = ctx;
       const { ask } = ctx.detached();
       state.firstCallMs ??= system.clock.monotonicMs();
-      const { peers, losses, counts, audits } = state;
+      const { peers, losses, counts, guards } = state;
       const here = async (): Promise<Execution> => {
         const active = {};
         state.activeHere.add(active);
@@ -87,7 +91,7 @@ export const delegatorActor = defineActor({
         ctx,
       );
       const noKv = () => gateTo(state, NO_SPACE, ctx);
-      const world = { system, kv, noKv, peers, losses, counts, here, audits };
+      const world = { system, kv, noKv, peers, losses, counts, here, guards };
       const give = (to: readonly NodeId[]) => delegate(invocation, to, trace, world);
       return ctx.replyLater(
         nodes.length > 0 ? give(nodes) : nodesSoon(state, invocation, system).then(give),
@@ -108,14 +112,13 @@ export const delegatorActor = defineActor({
     /** Membership has given a node up: nobody waits for it any longer. */
     memberGone: (state, node: NodeId) => {
       state.peers.forget(node);
-      state.audits.forget(node);
+      state.guards.active()?.forget(node);
       state.losses.lost(node, 'as the members say it is dead, has left, or lives another life');
     },
 
-    counts: ({ counts, audits }): DelegationCounts & { readonly wrong: readonly Distrust[] } => ({
+    counts: ({ counts, guards }): DelegationCounts & { readonly wrong: readonly Distrust[] } => ({
       ...counts,
-      checked: audits.checked,
-      wrong: audits.jobs.barred,
+      ...(guards.active()?.status() ?? { checked: 0, wrong: [] }),
     }),
   },
   mailbox: { capacity: LIMITS.waitingCalls },
@@ -148,7 +151,7 @@ function nodesOf(state: DelegatorState, invocation: Invocation, self: NodeId): r
     avoid: avoidThreads.filter((thread) => thread.includes('/')).map(nodeOf),
   });
   if (replica === undefined || nodes[0] === self) return nodes;
-  const { key, operatorOf } = state.audits.jobs.parts;
+  const { key, operatorOf } = state;
   const [first = ''] = avoidThreads;
   const worker = first.includes('/') ? nodeOf(first) : self;
   const lot = Buffer.from(key.sign(Buffer.from(`skein lot 1\0${seed}`))).toString('base64');

@@ -1,4 +1,5 @@
 /** How a group answers what its nodes know: from any, from all, or from the one that has it. */
+
 import {
   assertNever,
   failure,
@@ -8,15 +9,9 @@ import {
   success,
   within,
 } from '../../contracts/index.ts';
+import { NODE_FEATURES } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
-import {
-  type BackedUp,
-  backUp,
-  type Ends,
-  type GroupOperator,
-  type GroupStatus,
-  type StandingAlert,
-} from '../../ops/index.ts';
+import { backUp, type Ends, type GroupOperator, type GroupStatus } from '../../ops/index.ts';
 import {
   addedCounts,
   asTheyAre,
@@ -28,6 +23,7 @@ import {
   type RunReport,
   type RunSummary,
 } from '../../runs/index.ts';
+import type { BackedUp, StandingAlert } from '../../runtime/index.ts';
 import {
   type ActiveActor,
   askStoppedNode,
@@ -260,7 +256,9 @@ export type Asked = Pick<ControlClient, 'post'>;
 /** Answers from the disk of a node that does not run. */
 export const stoppedNode = (dataDir: string): Asked => ({
   post: <T>(_path: string, query: object) =>
-    askStoppedNode(dataDir, query as JournalQuery, realPorts.timers) as Promise<Result<T>>,
+    askStoppedNode(dataDir, query as JournalQuery, realPorts.timers, NODE_FEATURES) as Promise<
+      Result<T>
+    >,
 });
 
 const JOURNAL_QUERIES: ReadonlySet<unknown> = new Set<JournalQuery['kind']>([

@@ -22,7 +22,6 @@ import {
   PlanSchema,
   StandingFaultsSchema,
 } from '../../contracts/schemas.ts';
-import type { Order } from '../../features/accounts/ledger/orders.ts';
 import type { ExecuteRequest, ForkRun, RetryRun, RunEvent } from '../../runs/index.ts';
 import type { Query, SkeinNode } from '../../runtime/index.ts';
 import type { HaltWish } from '../../sandbox/index.ts';
@@ -207,7 +206,9 @@ const ofNode = <S extends TSchema>(
 const Id = closed({ id: text(300) });
 const after = Type.Integer({ minimum: 0 });
 /** The books look at the rest. */
-const OperatorOrder = Type.Unsafe<Order>(Type.Object({ kind: Type.Enum(['transfer', 'dismiss']) }));
+const OperatorOrder = Type.Unsafe<Parameters<SkeinNode['accounts']['order']>[0]>(
+  Type.Object({ kind: Type.Enum(['transfer', 'dismiss']) }),
+);
 
 export const ROUTES: readonly Route[] = [
   get('/v1/status', {

@@ -24,7 +24,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import { makeFolder, realPorts } from '../../host/index.ts';
-import type { StandingAlert } from '../../ops/index.ts';
+import type { StandingAlert } from '../../runtime/index.ts';
 import { ControlClient, type ControlRun } from '../control/client.ts';
 
 import type { ExperimentWanted, ReadyExperiment } from './prepare-experiment.ts';

@@ -3,8 +3,14 @@
 import Type, { type Static } from 'typebox';
 import { closed, failure, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { GroupStatus, StandingAlert } from '../../ops/index.ts';
-import type { HaltAnswer, HaltReleased, HaltStatus, NodeStatus } from '../../runtime/index.ts';
+import type { GroupStatus } from '../../ops/index.ts';
+import type {
+  HaltAnswer,
+  HaltReleased,
+  HaltStatus,
+  NodeStatus,
+  StandingAlert,
+} from '../../runtime/index.ts';
 import type { NodeLook } from '../control/group-queries.ts';
 import { type Asked, type Operation, operation } from './operation.ts';
 import { nameOf, withNodeNames } from './tenant-runs.ts';

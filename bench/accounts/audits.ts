@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Terms, valueIn } from '../../contracts/index.ts';
-import { startNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { contest } from '../harness/contest.ts';
 
 const RUNS = 200;

@@ -4,8 +4,9 @@
  *
  *     node bench/agents/documents.ts
  */
-import { startNode } from '../../runtime/index.ts';
+
 import parseFile from '../../skills/file_parse/index.ts';
+import { startNode } from '../../start.ts';
 import { docxOf, pageOf, paragraph, stream, written } from '../../tests/support/documents.ts';
 import { contest, type Question } from '../harness/contest.ts';
 import type { Measured } from '../harness/statistics.ts';

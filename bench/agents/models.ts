@@ -6,7 +6,7 @@
  */
 import { type ModelServer, startModelServer } from '../../chaos/test-kit/index.ts';
 import type { LlmModel } from '../../contracts/index.ts';
-import { startNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { contest, type Question } from '../harness/contest.ts';
 import { percentile } from '../harness/statistics.ts';
 

@@ -26,6 +26,7 @@ import {
   success,
   type ThreadName,
 } from '../../contracts/index.ts';
+import { NODE_FEATURES } from '../../features.ts';
 import { breakableServices, type DriftingClock, type ThreadStart } from '../../host/index.ts';
 import { type ActorSystem, joinBus, provideModule } from '../../kernel/index.ts';
 import {
@@ -34,7 +35,7 @@ import {
   type NodePorts,
   type SkeinNode,
   type Stores,
-  startNode,
+  startNodeWith,
 } from '../../runtime/index.ts';
 import { memoryPackageStore, SkillRegistry } from '../../skills/index.ts';
 import { memoryKeyValue, watchJournal } from '../../store/index.ts';
@@ -307,7 +308,8 @@ export class SimulatedNode {
     const { id, life } = this;
     const { cluster, onReady, onEnd } = this.#world;
     const { lease: terms, patienceMs, handOverAfterMs } = cluster;
-    const started = await startNode(
+    const started = await startNodeWith(
+      NODE_FEATURES,
       {
         dataDir: 'memory',
         threads: this.threadNames.length,

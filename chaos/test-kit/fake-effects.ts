@@ -1,12 +1,13 @@
 /** Fake implementations of a skill's capabilities, configured by the test. */
 
 import { type Clock, type Json, type KeyValue, sleep } from '../../contracts/index.ts';
+import { NODE_FEATURES } from '../../features.ts';
 import type { HttpClient } from '../../host/index.ts';
+import { standaloneHook } from '../../runtime/index.ts';
 import type { HostEffects, LogLine } from '../../sandbox/index.ts';
 import { memoryKeyValue } from '../../store/index.ts';
 import { seededRandom } from '../environment/index.ts';
 import { requireArgument } from './expectation.ts';
-import { fakeMemory } from './fake-memory.ts';
 import { type FakeServices, fakeServices } from './fake-services.ts';
 import { type MemoryFiles, memoryFiles } from './memory-files.ts';
 import type { SteppedTime } from './stepped-time.ts';
@@ -97,7 +98,7 @@ export async function fakeEffects(
     ...fakeServices(fakes, faults),
     fs: files,
     kv: store,
-    memory: await fakeMemory(fakes.memory ?? {}, time),
+    memory: await standaloneHook(NODE_FEATURES, 'openFakeMemory')(fakes.memory ?? {}, time),
     random: seededRandom(random),
     clock: time.clock,
     log: (line: LogLine) => void lines.push(line),

@@ -1,6 +1,6 @@
 /** `skein backup`: copies a data directory, whether or not a node is running on it. */
 import { resolve } from 'node:path';
-import type { BackedUp } from '../../ops/index.ts';
+import type { BackedUp } from '../../runtime/index.ts';
 import { type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
 import { clientOf, findRunning } from '../shared/running.ts';
 

@@ -2,8 +2,9 @@
 
 import { invite, readPlace, urlToDial } from '../../cluster/index.ts';
 import { failure, type Result } from '../../contracts/index.ts';
+import { NODE_FEATURES } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
-import { groupDirOf, inspectNodeKey } from '../../runtime/index.ts';
+import { groupDirOf, inspectNodeKey, joinGuardReader } from '../../runtime/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
 import { dialNats, keyText, nodeKeyOf } from '../../transport/index.ts';
 import {
@@ -40,7 +41,15 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
   // An invitation is useless if NATS is unreachable.
   if (!asked.ok) return reportError(asked.error, json);
   await asked.value.close();
-  const invited = invite({ dataDir, cluster, by, nats, name, ports: realPorts });
+  const invited = invite({
+    dataDir,
+    cluster,
+    by,
+    nats,
+    name,
+    ports: realPorts,
+    readGuard: joinGuardReader(NODE_FEATURES),
+  });
   if (!invited.ok) return reportError(invited.error, json);
   if (json) printJson({ invitation: invited.value, cluster, nats, name });
   else {

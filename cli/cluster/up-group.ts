@@ -11,6 +11,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { watchCohorts } from '../../features/cohorts/commands/cohort.ts';
+import { NODE_FEATURES } from '../../features.ts';
 import {
   endNoted,
   isProcessAlive,
@@ -27,7 +28,7 @@ import {
   type RunningGroup,
   readClusterFile,
   type StartGroupOptions,
-  startNodeGroup,
+  startGroupWith,
 } from '../../ops/index.ts';
 import type { GroupEvent } from '../../supervisor/index.ts';
 import { startGatewayProcess } from '../gateway/gateway-process.ts';
@@ -168,7 +169,7 @@ async function start(
   timeline: Timeline,
 ): Promise<Result<RunningGroup>> {
   const isPlain = !options.json && process.stderr.isTTY === true;
-  const group = await startNodeGroup({
+  const group = await startGroupWith(NODE_FEATURES, {
     ...plan,
     dataDir: options.data,
     logFormat: isPlain ? 'plain' : 'json',

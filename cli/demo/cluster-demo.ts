@@ -6,8 +6,9 @@
 import { join } from 'node:path';
 import { ControlClient, type RunAnswer } from '../../api/index.ts';
 import { type Result, sleep } from '../../contracts/index.ts';
+import { NODE_FEATURES } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
-import { type RunningGroup, startNodeGroup } from '../../ops/index.ts';
+import { type RunningGroup, startGroupWith } from '../../ops/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import type { GroupEvent } from '../../supervisor/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
@@ -48,7 +49,7 @@ interface Demo {
 export async function clusterDemo(options: DemoOptions & { nodes: number }): Promise<number> {
   const say = options.json ? () => undefined : printLine;
   const startedMs = realPorts.clock.monotonicMs();
-  const started = await startNodeGroup({
+  const started = await startGroupWith(NODE_FEATURES, {
     dataDir: join(options.data, 'demo'),
     settings: { cluster: 'demo', threads: 1 },
     nodes: Array.from({ length: options.nodes }, (_, at) => ({

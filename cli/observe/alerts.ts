@@ -1,5 +1,5 @@
 /** `skein alerts`: lists active alerts and sends a test notification. */
-import type { StandingAlert } from '../../ops/index.ts';
+import type { StandingAlert } from '../../runtime/index.ts';
 import {
   bold,
   dim,

@@ -10,6 +10,7 @@ import {
   type Settings,
   success,
 } from '../../contracts/index.ts';
+import { NODE_FEATURES } from '../../features.ts';
 import {
   keepLastStart,
   lastingOf,
@@ -18,7 +19,7 @@ import {
   type NodeStatus,
   nodeOptionsOf,
   type SkeinNode,
-  startNode,
+  startNodeWith,
 } from '../../runtime/index.ts';
 import { printNote } from './output.ts';
 import { onStopSignal, type StopSignal } from './stop-signals.ts';
@@ -88,7 +89,14 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
   }
   const cluster = isMember ? membershipOf(settings) : undefined;
   const removeHandler = onStopSignal(stop, options.isSupervised ? ['SIGTERM'] : undefined);
-  const started = await startNode({ ...told.value, dataDir, cluster, log, onPhase, resumesRuns });
+  const started = await startNodeWith(NODE_FEATURES, {
+    ...told.value,
+    dataDir,
+    cluster,
+    log,
+    onPhase,
+    resumesRuns,
+  });
   if (!started.ok) {
     removeHandler();
     return started;

@@ -6,8 +6,8 @@ import { hash } from 'node:crypto';
 import { checkProof, verifyReceipt } from '../../bin/verify-receipt.mjs';
 import { canonicalJson, errorOf, failure, valueIn } from '../../contracts/index.ts';
 import { disputesOf } from '../../features/accounts/commands/disputes.ts';
-import type { Receipt } from '../../features/receipts/run-receipt.ts';
 import { isCutOff, type RunSummary } from '../../runs/index.ts';
+import type { Receipt } from '../../runtime/index.ts';
 import { skillsFolderOf } from '../../runtime/index.ts';
 import {
   type Comparison,

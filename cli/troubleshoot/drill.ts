@@ -17,7 +17,7 @@ import {
   runProgram,
   signalProcess,
 } from '../../host/index.ts';
-import type { StandingAlert } from '../../ops/index.ts';
+import type { StandingAlert } from '../../runtime/index.ts';
 import {
   bold,
   dim,

@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { printable } from '../../contracts/index.ts';
+import { loadChecks } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
 import { type GateReport, validate } from '../../ops/index.ts';
@@ -41,16 +42,24 @@ export async function validateCommand(options: ValidateOptions): Promise<number>
     const facts = node === undefined ? { clusterFile } : { clusterFile: undefined };
     const target = { dataDir, policyFile, version: VERSION, status, ...facts };
     if (node !== undefined && !json) printLine(`\n${bold(node)}`);
-    await validate({ ...target, deadLettersMax: deadLetters, ports: realPorts }, (gate) => {
-      const { id, result, why } = gate;
-      const of = node === undefined ? '' : `${node} `;
-      const detail = `${result}: ${why}`;
-      steps.push({ name: of + id, elapsedMs: elapsedMs(), ok: result !== 'fail', detail });
-      gates.push(node === undefined ? gate : { ...gate, node });
-      // Node checks do not apply to a group's own directory, so those skips are not printed.
-      const isOfNodes = node === undefined && names.length > 0 && result === 'skip';
-      if (!json && !isOfNodes) show(gate);
-    });
+    await validate(
+      {
+        ...target,
+        deadLettersMax: deadLetters,
+        ports: realPorts,
+        featureChecks: await loadChecks(),
+      },
+      (gate) => {
+        const { id, result, why } = gate;
+        const of = node === undefined ? '' : `${node} `;
+        const detail = `${result}: ${why}`;
+        steps.push({ name: of + id, elapsedMs: elapsedMs(), ok: result !== 'fail', detail });
+        gates.push(node === undefined ? gate : { ...gate, node });
+        // Node checks do not apply to a group's own directory, so those skips are not printed.
+        const isOfNodes = node === undefined && names.length > 0 && result === 'skip';
+        if (!json && !isOfNodes) show(gate);
+      },
+    );
   }
   const failed = steps.filter(({ ok }) => !ok).map(({ name }) => name);
   const outcome = { failed, gates, groupNodes: names.length > 0 ? names : null };

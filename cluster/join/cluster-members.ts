@@ -14,13 +14,6 @@ import {
   type TimerHandle,
   within,
 } from '../../contracts/index.ts';
-import {
-  type Applicant,
-  afterApplicant,
-  judgeApplicant,
-  keepSeen,
-  readCohorts,
-} from '../../features/cohorts/cohorts.ts';
 import { fingerprintOf } from '../../host/index.ts';
 import { openJetStreamState, writeFileDurably } from '../../store/index.ts';
 import {
@@ -54,6 +47,7 @@ import {
   OWN_HEAD,
   OWN_LIST,
 } from './invitation.ts';
+import type { Applicant, ReadJoinGuard } from './join-guard.ts';
 import { Door, takeInvitation } from './join-handshake.ts';
 
 export const ALL_HEAD =
@@ -70,6 +64,7 @@ export interface ClusterMembersOptions {
   readonly keySeed: Uint8Array;
   /** Servers that keep a copy of what is shared. */
   readonly replicas?: number;
+  readonly readGuard: ReadJoinGuard;
   readonly ports: Ports;
   readonly log: Log;
 }
@@ -233,9 +228,9 @@ export class ClusterMembers {
 
   /** Text for whoever is to join with a group or a node of his own. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE. */
   invite(name: string, nats: string): Result<string> {
-    const { dataDir, cluster, keySeed, ports } = this.#options;
+    const { dataDir, cluster, keySeed, ports, readGuard } = this.#options;
     const by = keyText(nodeKeyOf(keySeed).publicKey);
-    return invite({ dataDir, cluster, by, nats, name, ports });
+    return invite({ dataDir, cluster, by, nats, name, ports, readGuard });
   }
 
   /** Uses an invitation. @returns the secret of the cluster. Failures: INVITATION_REFUSED, NATS_FAILED, FILE_UNWRITABLE. */
@@ -291,20 +286,20 @@ export class ClusterMembers {
 
   /** Undefined: there is room, or there are no cohorts. The invitation of who is refused stays as it is. */
   #refusalOf(invitation: MemberLine, applicant: Applicant): string | undefined {
-    const { dataDir, log } = this.#options;
-    const cohorts = readCohorts(dataDir);
-    if (!cohorts.ok) log.error('nobody is let in', { reason: cohorts.error.message });
-    if (!cohorts.ok) return TO_MEND;
-    if (!cohorts.value) return undefined;
+    const { dataDir, log, readGuard } = this.#options;
+    const guard = readGuard(dataDir);
+    if (!guard.ok) log.error('nobody is let in', { reason: guard.error.message });
+    if (!guard.ok) return TO_MEND;
+    if (!guard.value) return undefined;
     // Who was let in a moment ago counts.
-    const { own } = memberListsOf(dataDir);
-    const refusal = judgeApplicant(applicant, cohorts.value, { own, all: this.#all });
+    const members = { own: memberListsOf(dataDir).own, all: this.#all };
+    const refusal = guard.value.judge(applicant, members);
     const told = `${invitation.key} ${refusal?.rule}`;
     if (refusal && this.#toldOf.has(told)) return refusal.reason;
     if (refusal) log.warn('a guest is refused', { name: invitation.name, ...refusal });
     if (this.#toldOf.size > MEMBERS_MAX) this.#toldOf.clear();
     this.#toldOf.add(told);
-    const kept = keepSeen(dataDir, afterApplicant(cohorts.value.seen, applicant, { refusal, own }));
+    const kept = guard.value.record(applicant, refusal, members);
     return refusal?.reason ?? (kept.ok ? undefined : TO_MEND);
   }
 

@@ -16,7 +16,6 @@ import {
   reasonOf,
   success,
 } from '../../contracts/index.ts';
-import { asksForDevice, readCohorts } from '../../features/cohorts/cohorts.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import {
   keyText,
@@ -30,6 +29,7 @@ import {
   writeMemberLine,
 } from '../../transport/index.ts';
 import { isTellable } from '../member-lists.ts';
+import type { ReadJoinGuard } from './join-guard.ts';
 
 const PREFIX = 'skein-invitation-';
 const key = Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' });
@@ -113,10 +113,12 @@ export interface InviteOptions {
   readonly nats: string;
   readonly name: string;
   readonly ports: Ports;
+  readonly readGuard: ReadJoinGuard;
 }
 
-/** Writes the line of an invitation into the list of a group. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE, INVITATION_REFUSED, and those of `readCohorts`. */
-export function invite({ dataDir, cluster, by, nats, name, ports }: InviteOptions): Result<string> {
+/** Writes the line of an invitation into the list of a group. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE, INVITATION_REFUSED, and those of `readGuard`. */
+export function invite(options: InviteOptions): Result<string> {
+  const { dataDir, cluster, by, nats, name, ports, readGuard } = options;
   if (!isSafeName(name)) {
     const expected = 'a name for who comes: up to 64 letters, digits and "._-"';
     return failure('ARGUMENT_INVALID', { argument: 'name', found: name.slice(0, 100), expected });
@@ -126,9 +128,9 @@ export function invite({ dataDir, cluster, by, nats, name, ports }: InviteOption
   const nowMs = ports.clock.wallMs();
   const line = writeMemberLine({ kind: 'invited', key, name, untilMs: nowMs + INVITED_MS });
   const isOver = (text: string): boolean => (readMemberLine(text)?.untilMs ?? nowMs) < nowMs;
-  const cohorts = readCohorts(dataDir);
-  if (!cohorts.ok) return cohorts;
-  const asks = cohorts.value && (asksForDevice(cohorts.value.file) ? 'device' : 'nodes');
+  const guard = readGuard(dataDir);
+  if (!guard.ok) return guard;
+  const asks = guard.value?.asks;
   const { own, all } = memberListsOf(dataDir);
   if (all.some((each) => each.key === by && each.seats !== undefined))
     return failure('INVITATION_REFUSED', { reason: 'a guest that has seats lets nobody in' });

@@ -12,7 +12,6 @@ import {
   success,
   TokenBucket,
 } from '../../contracts/index.ts';
-import type { Applicant } from '../../features/cohorts/cohorts.ts';
 import { SealedValues } from '../../store/index.ts';
 import {
   type ExchangeKey,
@@ -31,6 +30,7 @@ import {
   writeMemberLine,
 } from '../../transport/index.ts';
 import { readSigned, signed } from '../member-lists.ts';
+import type { Applicant } from './join-guard.ts';
 
 const JOIN_MS = 20_000;
 const ASK_MS = 250;

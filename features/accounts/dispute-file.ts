@@ -1,14 +1,8 @@
 /** A dispute as a file, by which a stranger judges it again. It takes nobody's word but that of the accused, who has signed question and answer. */
+
 import Type from 'typebox';
-import {
-  type Evidence,
-  findOut,
-  hashOf,
-  type Question,
-  QuestionSchema,
-  resourcesOf,
-  revealsSecret,
-} from '../../actors/index.ts';
+import type { Question } from '../../actors/index.ts';
+import { hashOf, QuestionSchema, resourcesOf, revealsSecret } from '../../actors/index.ts';
 import {
   type Clock,
   type CorrelationId,
@@ -26,8 +20,10 @@ import { grantsPolicy, type Sandbox } from '../../sandbox/index.ts';
 import { packageOf } from '../../skills/index.ts';
 import { Contents, loadValue, type StoredValue } from '../../store/index.ts';
 import { nodeIdOf } from '../../transport/index.ts';
+import type { Evidence } from './jobs.ts';
 import { type Claim, ClaimSchema, isGenuine } from './ledger/claims.ts';
 import type { Dispute } from './ledger/tables.ts';
+import { findOut } from './spot-checks.ts';
 
 /** What `skein dispute ID` writes. */
 export interface DisputeFile extends Pick<SkillPackage, 'manifest' | 'source'> {

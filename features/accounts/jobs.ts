@@ -2,12 +2,35 @@
  * A job is a call that another node does on terms: it signs what it answers, and may be paid. This is both sides of that: who is admitted, what is
  * held and paid in the books of the node that asks, and what the worker signs. Whether an answer is right is left to `audits.ts`.
  */
+
 import { hash } from 'node:crypto';
-import { delegateOf } from '../../actors/delegation/delegate-ref.ts';
-import { costOf, forSkill, type Quote, quoteOf } from '../../actors/delegation/quote.ts';
-import type { JobTerms, SkillName, Task } from '../../actors/delegation/task.ts';
-import { type Execution, type Invocation, hashOf } from '../../actors/execution.ts';
-import { failure, fits, type Json, type NodeId, type Result, success, type Terms } from '../../contracts/index.ts';
+import Type, { type Static } from 'typebox';
+import type {
+  Distrust,
+  JobTerms,
+  Question,
+  SignedResult,
+  SkillName,
+  Task,
+} from '../../actors/index.ts';
+import {
+  costOf,
+  delegateOf,
+  type Execution,
+  forSkill,
+  hashOf,
+  type Invocation,
+  type Quote,
+  quoteOf,
+} from '../../actors/index.ts';
+import {
+  failure,
+  fits,
+  type NodeId,
+  type Result,
+  success,
+  type Terms,
+} from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type Identity, keyText, OWN_OPERATOR, parseKeyText } from '../../transport/index.ts';
 import { CLAIM_SKEW_MS, type Claim, ClaimSchema, isGenuine, signClaim } from './ledger/claims.ts';
@@ -16,7 +39,6 @@ import type { Order } from './ledger/orders.ts';
 import { disputeIdOf, type Entry } from './ledger/postings.ts';
 import type { Dispute } from './ledger/tables.ts';
 import { RateLimits } from './rate-limits.ts';
-import Type, { type Static } from 'typebox';
 
 /** What a node deals with others by. */
 export interface JobParts extends Identity {
@@ -39,24 +61,12 @@ export interface Job {
   readonly quote: Quote;
 }
 
-/** All that decides what a call gives. A claim has its hash. */
-export type Question = Pick<Invocation, 'input' | 'grants' | 'resources'> &
-  Pick<Execution, 'tape'> & { readonly package: string };
-
-export interface SignedAnswer {
+export interface SignedAnswer extends SignedResult {
   readonly claim: Claim;
-  readonly question: Question;
-  readonly value: Json;
 }
 
 /** What it takes to judge an answer again. */
 export type Evidence = SignedAnswer & Pick<Invocation, 'skill'>;
-
-/** A node that answered a skill wrongly. */
-export interface Distrust {
-  readonly node: NodeId;
-  readonly skill: string;
-}
 
 const word = Type.String({ maxLength: 64 });
 const CardSchema = Type.Object({

@@ -1,6 +1,6 @@
 /** The books of a node, in which it pays for the calls that it gives away, and what its operator may ask of them. */
+
 import { join } from 'node:path';
-import { type Evidence, Jobs } from '../../actors/index.ts';
 import {
   failure,
   type NodeId,
@@ -9,16 +9,18 @@ import {
   type TimerHandle,
 } from '../../contracts/index.ts';
 import { fingerprintOf } from '../../host/index.ts';
-import type { RunController } from '../../runs/index.ts';
-import { auditTo, type PromotionParts, revokePromotion, termsIn } from '../../runtime/index.ts';
+import type { FeatureContext } from '../../runtime/index.ts';
+import { auditTo, termsIn } from '../../runtime/index.ts';
 import { OWN_OPERATOR } from '../../transport/index.ts';
 import { Bills } from './bills.ts';
 import { type DisputeFile, disputeFileOf, keepEvidence } from './dispute-file.ts';
+import { type Evidence, Jobs } from './jobs.ts';
 import { Ledger } from './ledger/ledger.ts';
 import type { Entry } from './ledger/postings.ts';
 import { type Seal, sealOf } from './ledger/settlement.ts';
 import type { Dispute } from './ledger/tables.ts';
 import { Refusals } from './refusals.ts';
+import { revokePromotion } from './revoke-promotion.ts';
 
 /** One account in the books of one node. */
 export interface Balance {
@@ -28,9 +30,10 @@ export interface Balance {
   readonly operator?: string | undefined;
 }
 
-export interface AccountParts extends PromotionParts {
-  readonly runs: () => Pick<RunController, 'revoke'>;
-}
+export type AccountParts = Pick<
+  FeatureContext,
+  'node' | 'options' | 'key' | 'journal' | 'registry' | 'cluster' | 'runControl'
+>;
 
 const SWEEP_MS = 60_000;
 
@@ -47,9 +50,8 @@ export class NodeAccounts {
   #isClosed = false;
 
   constructor(parts: AccountParts) {
-    const { system, options, opened } = parts;
-    const { cluster, secret, stores } = opened;
-    const { journal } = stores;
+    const { options, cluster, key, journal } = parts;
+    const { system } = parts.node;
     const { node: keeper, clock, timers, log } = system;
     const file = options.dataDir === 'memory' ? undefined : join(options.dataDir, 'accounts.db');
     this.#parts = parts;
@@ -61,7 +63,7 @@ export class NodeAccounts {
       terms: termsIn(options),
       ledger: this.ledger,
       fingerprint: fingerprintOf,
-      key: secret.key,
+      key,
       book: cluster?.book ?? { accepts: () => false },
       operatorOf: (node) => cluster?.operatorOf(node),
       onRefused: (node, reason) => this.#refusals.count(node, reason),
@@ -74,9 +76,9 @@ export class NodeAccounts {
   async open(): Promise<void> {
     const { prices, fines } = this.jobs.parts.terms;
     for (const skill of Object.keys({ ...prices, ...fines }).filter((name) => name !== '*')) {
-      const found = this.#parts.opened.skills.registry.find(skill);
+      const found = this.#parts.registry.find(skill);
       if (!found.ok)
-        this.#parts.system.log.warn('the terms name a skill that this node lacks', {
+        this.#parts.node.system.log.warn('the terms name a skill that this node lacks', {
           reason: found.error.message,
         });
     }
@@ -86,14 +88,16 @@ export class NodeAccounts {
     await this.ledger.releaseDue(Number.POSITIVE_INFINITY);
     const standing = await this.jobs.recall();
     if (!standing.ok)
-      return this.#parts.system.log.error('the books cannot be read', { error: standing.error });
+      return this.#parts.node.system.log.error('the books cannot be read', {
+        error: standing.error,
+      });
     for (const dispute of standing.value)
       if (dispute.isLate) this.#unrevoked.set(dispute.id, dispute);
   }
 
   /** Makes up for what a crash or a full disk has left undone, now and from now on. */
   async sweep(): Promise<void> {
-    const { clock, timers } = this.#parts.system;
+    const { clock, timers } = this.#parts.node.system;
     if (this.#parts.options.resumesRuns === false) return;
     const { prices, audit } = this.jobs.parts.terms;
     for (const dispute of this.#unrevoked.values()) await this.#revoke(dispute);
@@ -130,7 +134,7 @@ export class NodeAccounts {
   /** Books what the operator orders. Answers as `Ledger.book`. */
   async order(order: Parameters<Ledger['book']>[0]): Promise<Result<Entry | null>> {
     const booked = await this.ledger.book(order);
-    if (!booked.ok) this.#refusals.count(this.#parts.system.node, booked.error.message);
+    if (!booked.ok) this.#refusals.count(this.#parts.node.system.node, booked.error.message);
     else if (order.kind === 'dismiss') {
       this.#unrevoked.delete(order.dispute);
       await this.jobs.recall();
@@ -146,7 +150,7 @@ export class NodeAccounts {
   }
 
   seal(): Promise<Result<Seal>> {
-    return this.ledger.read((books) => sealOf(books, this.#parts.opened.secret.key));
+    return this.ledger.read((books) => sealOf(books, this.#parts.key));
   }
 
   disputes(): Promise<Result<readonly Dispute[]>> {
@@ -167,24 +171,29 @@ export class NodeAccounts {
   async disputeFile(id: string): Promise<Result<DisputeFile>> {
     const found = await this.ledger.read(({ tables }) => tables.get('dispute', id));
     if (!found.ok) return found;
-    const { journal } = this.#parts.opened.stores;
+    const { journal } = this.#parts;
     return found.value ? disputeFileOf(found.value, journal) : failure('DISPUTE_NOT_FOUND', { id });
   }
 
   async #disputed(dispute: Dispute, evidence: Evidence): Promise<void> {
-    const { opened, system } = this.#parts;
+    const { journal, node } = this.#parts;
     this.#refusals.count(dispute.claim.node, `it answered ${dispute.skill} wrongly`);
-    await keepEvidence(dispute.id, evidence, opened.stores.journal, system.clock);
+    await keepEvidence(dispute.id, evidence, journal, node.system.clock);
     if (dispute.isLate) await this.#revoke(dispute);
   }
 
   async #revoke(dispute: Dispute): Promise<void> {
     if (this.#isClosed || dispute.claim.role !== 'work') return;
-    const ofRun = await this.#parts.runs().revoke(dispute);
-    const revoked = ofRun.ok ? revokePromotion(dispute, this.#parts) : ofRun;
+    const ofRun = await this.#parts.runControl.revoke(dispute);
+    const revoked = ofRun.ok
+      ? revokePromotion(dispute, this.#parts.registry, this.#parts.node)
+      : ofRun;
     if (revoked.ok) return void this.#unrevoked.delete(dispute.id);
     this.#unrevoked.set(dispute.id, dispute);
     const facts = { dispute: dispute.id, reason: revoked.error.message };
-    this.#parts.system.log.error('what followed from a wrong answer is not taken back yet', facts);
+    this.#parts.node.system.log.error(
+      'what followed from a wrong answer is not taken back yet',
+      facts,
+    );
   }
 }

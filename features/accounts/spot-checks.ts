@@ -3,16 +3,17 @@
  * signed answer is there. Verifiers can spare this node the work, and cannot accuse anybody: where one objects or is silent it does the call itself.
  */
 
-import { delegateOf } from '../../actors/delegation/delegate-ref.ts';
-import { hasLabels } from '../../actors/delegation/place.ts';
+import type { Question, SpotCheckResult, skillPoolActor, Verifiers } from '../../actors/index.ts';
 import {
   ATTEMPT_MS,
+  delegateOf,
   type Execution,
   failedExecution,
+  hasLabels,
+  outcomeOf,
+  PATIENCE,
   revealsSecret,
-} from '../../actors/execution.ts';
-import type { skillPoolActor } from '../../actors/skill/skill-pool-actor.ts';
-import { outcomeOf, PATIENCE } from '../../actors/verification/verification.ts';
+} from '../../actors/index.ts';
 import type { MemberReport } from '../../cluster/index.ts';
 import {
   failure,
@@ -25,16 +26,8 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorRef, RefOf } from '../../kernel/index.ts';
 import { CONTESTED } from '../../transport/index.ts';
-import type { Job, Jobs, Question, SignedAnswer } from './jobs.ts';
+import type { Job, Jobs, SignedAnswer } from './jobs.ts';
 import { KEPT_MAX } from './rate-limits.ts';
-
-/** How the verifiers of one job are reached. */
-export interface Verifiers {
-  readonly holdsSkill: (node: NodeId) => Promise<boolean>;
-  /** It is told the tape, and not the result. Undefined: it says nothing that counts. */
-  readonly ask: (node: NodeId, question: Question) => Promise<SignedAnswer | undefined>;
-  readonly trace: TraceContext | undefined;
-}
 
 /** An answer that was used though this node has not done its call; the worker's is the first, then those of its verifiers. */
 interface Taken {
@@ -42,9 +35,6 @@ interface Taken {
   readonly answers: readonly [SignedAnswer, ...SignedAnswer[]];
   readonly length: number;
 }
-
-/** Who has done a call again, and got the same. */
-type Checks = Pick<Execution, 'isAudited' | 'verifiedBy'>;
 
 /** So many answers are all checked of a node that was caught, here or elsewhere. */
 const SUSPECT_CALLS = 100;
@@ -78,7 +68,11 @@ export class Audits {
   }
 
   /** Takes the answer or not, and ends its job. Failure: ANSWER_DOUBTED. */
-  async judge(job: Job, work: SignedAnswer, verifiers: Verifiers): Promise<Result<Checks>> {
+  async judge(
+    job: Job,
+    work: SignedAnswer,
+    verifiers: Verifiers<SignedAnswer>,
+  ): Promise<Result<SpotCheckResult>> {
     const { system, terms } = this.jobs.parts;
     const { auditRatio, confidence } = job.quote;
     const { claim } = work;
@@ -144,7 +138,7 @@ export class Audits {
     if (left && isRight) this.#suspectFor.set(node, left - 1);
   }
 
-  async #take(job: Job, answers: Taken['answers']): Promise<Result<Checks>> {
+  async #take(job: Job, answers: Taken['answers']): Promise<Result<SpotCheckResult>> {
     const closed = this.jobs.close(job, answers);
     if (job.quote.confidence > 0) {
       const length = JSON.stringify(answers).length;
@@ -164,7 +158,7 @@ export class Audits {
   }
 
   /** Each operator has the same chance, however many nodes it has. None are asked where there are too few. */
-  async #votesOn(job: Job, { claim, question }: SignedAnswer, verifiers: Verifiers) {
+  async #votesOn(job: Job, { claim, question }: SignedAnswer, verifiers: Verifiers<SignedAnswer>) {
     const { system, operatorOf } = this.jobs.parts;
     const { quote, invocation } = job;
     if (quote.verifiers === 0 || question.tape.effects.some(revealsSecret)) return [];
@@ -250,7 +244,7 @@ export class Audits {
 
 const keyOf = ({ claim, question }: SignedAnswer): string => `${claim.node} ${question.package}`;
 
-function agreeing([work, ...votes]: Taken['answers']): Checks {
+function agreeing([work, ...votes]: Taken['answers']): SpotCheckResult {
   const same = votes.filter(({ claim }) => claim.result === work.claim.result);
   return same.length > 0 ? { verifiedBy: same.map(({ claim }) => claim.node) } : {};
 }

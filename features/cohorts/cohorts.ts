@@ -6,6 +6,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
+import type { Applicant, JoinRefusal } from '../../cluster/index.ts';
 import {
   type Checked,
   checker,
@@ -17,7 +18,7 @@ import {
   timeSpan,
 } from '../../contracts/index.ts';
 import { readConfigSync } from '../../host/index.ts';
-import { type Ends, levelOf } from '../../ops/alerts/service-levels.ts';
+import { type Ends, levelOf } from '../../ops/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import type { MemberLine } from '../../transport/index.ts';
 
@@ -122,17 +123,9 @@ export function seatsTaken(own: readonly MemberLine[], all: readonly MemberLine[
   return seats + new Set(others.map(({ key }) => key)).size;
 }
 
-/** Who comes with an invitation, by their own word. `place`: salted hashes, where they have agreed to tell them. */
-export interface Applicant {
-  readonly key: string;
-  readonly seats: number | undefined;
-  readonly place: Seen['places'][string] | undefined;
-}
-
 /** Why somebody is not let in. */
-export interface Refusal {
+export interface Refusal extends JoinRefusal {
   readonly rule: 'size' | 'device' | 'network' | 'untold';
-  readonly reason: string;
 }
 
 /** Whether it is told where its guests are. */
@@ -245,7 +238,10 @@ export function keepSeen(dataDir: string, seen: Seen): Result<void> {
 export function afterApplicant(
   seen: Seen,
   { key, place }: Applicant,
-  { refusal, own }: { readonly refusal: Refusal | undefined; readonly own: readonly MemberLine[] },
+  {
+    refusal,
+    own,
+  }: { readonly refusal: JoinRefusal | undefined; readonly own: readonly MemberLine[] },
 ): Seen {
   if (refusal) {
     const { rule } = refusal;

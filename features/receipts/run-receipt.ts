@@ -1,4 +1,5 @@
 /** The receipt of a run: what it did, in hashes, signed by the node that did it. Whoever has the data can check it, and nobody learns the data from it. */
+
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import type { PeerAnswered } from '../../actors/index.ts';
@@ -19,31 +20,11 @@ import {
   readRun,
   recordingOf,
 } from '../../runs/index.ts';
+import type { Receipt, ReceiptQuery } from '../../runtime/index.ts';
 import { keyIdOf, preAuthentication } from '../../skills/index.ts';
 import { keyText, type NodeKey } from '../../transport/index.ts';
 import { TransparencyLog } from './transparency-log.ts';
 import { logNameOf, type Witnesses } from './witnesses.ts';
-
-/** As `skein receipt` writes it: an envelope of DSSE, and beside it the proof that it is in the log of its node. */
-export interface Receipt {
-  readonly payloadType: typeof IN_TOTO;
-  /** An in-toto statement, base64. */
-  readonly payload: string;
-  readonly signatures: readonly { readonly keyid: string; readonly sig: string }[];
-  /** A node whose data is in memory has no log. */
-  readonly proof?: string;
-  /** The keys of other nodes that have signed for that log. */
-  readonly witnesses?: readonly string[];
-  /** Why nobody has signed for it, though there are others. */
-  readonly lacks?: string;
-}
-
-export interface ReceiptQuery {
-  /** Its ID or its correlation ID. */
-  readonly run: string;
-  /** Of this step alone. */
-  readonly step?: string;
-}
 
 export interface ReceiptParts {
   readonly journal: Journal;

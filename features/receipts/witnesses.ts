@@ -9,9 +9,9 @@ import Type from 'typebox';
 import type { MemberReport } from '../../cluster/index.ts';
 import { type Clock, checker, type NodeId } from '../../contracts/index.ts';
 import { makeFolder } from '../../host/index.ts';
-import { type ActorSystem, defineActor, type RefOf } from '../../kernel/index.ts';
+import type { ActorSystem, RefOf } from '../../kernel/index.ts';
+import { WITNESS, type witnessActor } from '../../runtime/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
-import { treeOf } from '../../supervisor/index.ts';
 import {
   isSignedBy,
   keyText,
@@ -41,20 +41,12 @@ export interface WitnessParts {
   readonly dataDir: string;
 }
 
-interface Shown {
-  readonly publicKey: string;
-  readonly checkpoint: string;
-  /** Of the state that `proof` begins with. */
-  readonly from: number;
-  readonly proof: readonly string[];
-}
 type Answer =
   | { readonly kind: 'signed'; readonly by: Cosignature }
   /** It remembers a log of this size: the proof has to begin there. */
   | { readonly kind: 'seen'; readonly size: number }
   | { readonly kind: 'refused'; readonly reason: string };
 
-const WITNESS = 'witness';
 const ASK_MS = 2_000;
 /** Nodes that are asked: who shows two logs has to deceive all of them. */
 const ASKED = 3;
@@ -68,12 +60,6 @@ const isShown = checker(
   }),
 );
 
-const witnessActor = defineActor({
-  kind: WITNESS,
-  initial: (own: Witnesses) => own,
-  receive: { look: (own, shown: Shown) => own.look(shown) },
-});
-
 /** Has the others look at the log of this node, and looks at theirs. */
 export class Witnesses {
   readonly #parts: WitnessParts;
@@ -84,7 +70,6 @@ export class Witnesses {
 
   constructor(parts: WitnessParts) {
     this.#parts = parts;
-    treeOf(parts.system).start('peers', WITNESS, witnessActor, this);
   }
 
   /** Of this node. */
@@ -148,10 +133,12 @@ export class Witnesses {
   }
 
   /** Signs what has grown out of what it has seen. */
-  look(given: Shown): Answer {
+  look(request: unknown): Answer {
     const { system, key, members, clock } = this.#parts;
     const refused = (reason: string): Answer => ({ kind: 'refused', reason });
-    if (!isShown(given).ok) return refused('this is no state of a log');
+    const checked = isShown(request);
+    if (!checked.ok) return refused('this is no state of a log');
+    const given = checked.value;
     const publicKey = parseKeyText(given.publicKey);
     const node = publicKey && nodeIdOf(publicKey);
     if (!node || !members().some((each) => each.node === node)) return refused('it is no member');

@@ -2,6 +2,7 @@
  * Wakes people without Prometheus: every node looks at itself, and one of the cluster at what they have in common, and tells a channel of the operator's
  * what is wrong, together in one note, and when it is over.
  */
+
 import { hash } from 'node:crypto';
 import type { Distrust } from '../../actors/index.ts';
 import {
@@ -17,28 +18,11 @@ import {
 } from '../../contracts/index.ts';
 import type { BusyActor } from '../../kernel/index.ts';
 import { rulesInForce } from '../../runs/index.ts';
-import type { NodeCluster, SkeinNode } from '../../runtime/index.ts';
+import type { Alert, Membership, SkeinNode, StandingAlert } from '../../runtime/index.ts';
 import { groupDirOf, JOURNAL_STANDS, NATS_AWAY, readTenants } from '../../runtime/index.ts';
 import type { Notify } from '../../sandbox/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 import { causesIn, DAYS, type Ends, FAST_BURN, type Level, levelOf } from './service-levels.ts';
-
-/** Something that somebody has to look after. */
-export interface Alert {
-  /** Whom or what it is about: stays the same as long as it lasts. */
-  readonly name: string;
-  readonly summary: string;
-  /** What to do first. */
-  readonly advice: string;
-}
-
-/** An alert that stands. */
-export interface StandingAlert extends Alert {
-  readonly node: NodeId;
-  readonly sinceMs: number;
-  /** It has lasted for so long that people were told, where a channel is named. */
-  readonly isTold: boolean;
-}
 
 /** What alerts are judged by. */
 export interface AlertFacts {
@@ -231,7 +215,7 @@ interface Surroundings {
   readonly node: Pick<SkeinNode, 'id' | 'approvals' | 'query' | 'activity' | 'status'>;
   readonly clock: Clock;
   /** Undefined: a node by itself. */
-  readonly place: Pick<NodeCluster, 'members' | 'isConnected' | 'dead'> | undefined;
+  readonly place: Membership | undefined;
   readonly dataDir: string;
 }
 

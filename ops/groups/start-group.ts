@@ -1,4 +1,5 @@
 /** A group of node processes on this machine: a NATS that somebody runs or one of their own, and a supervisor over them. */
+
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import type { ClusterMembers } from '../../cluster/index.ts';
@@ -26,6 +27,8 @@ import {
   SUPERVISOR_FILE,
 } from '../../host/index.ts';
 import {
+  type FeatureEntry,
+  joinGuardReader,
   KEY_FILE,
   keepLastStart,
   keySeedOf,
@@ -116,7 +119,10 @@ async function takeDirectory(
 }
 
 /** Settles once the nodes are being started; `supervisor.ready()` tells when they are. Failures: those of `readGroupOptions` and `openWayIn`, and NODE_KEY_UNUSABLE. */
-export async function startNodeGroup(options: StartGroupOptions): Promise<Result<RunningGroup>> {
+export async function startGroupWith(
+  features: readonly FeatureEntry[],
+  options: StartGroupOptions,
+): Promise<Result<RunningGroup>> {
   const plan = readGroupOptions(options);
   if (!plan.ok) return plan;
   const { nodes, settings, logFormat: format = 'plain' } = plan.value;
@@ -148,6 +154,7 @@ export async function startNodeGroup(options: StartGroupOptions): Promise<Result
   const way = await openWayIn({
     ...membershipOf(settings),
     cluster: settings.cluster,
+    readGuard: joinGuardReader(features),
     dataDir,
     keySeed: keySeed.value,
     log,

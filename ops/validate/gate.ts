@@ -1,5 +1,7 @@
 /** What a gate is: one thing that has to be so before a node is relied on. */
+
 import type { Ports } from '../../contracts/index.ts';
+import { ERROR_TABLE, type SkeinError } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 
 export interface GateResult {
@@ -27,14 +29,23 @@ export interface GateWorld {
   /** Of the node that runs on the data directory; undefined: none answers. */
   readonly status: () => Promise<NodeStatus | undefined>;
   readonly ports: Ports;
+  /** The checks of the optional features. */
+  readonly featureChecks: readonly Gate[];
 }
 
+/** One check of `skein validate`. */
 export interface Gate {
   readonly id: string;
   /** Nothing that it does changes a file of the node. */
   readonly look: (world: GateWorld) => Promise<GateResult>;
 }
 
+/** The result of a check that has passed. */
 export const pass = (why: string): GateResult => ({ result: 'pass', why });
+/** The result of a check that does not apply. */
 export const skip = (why: string): GateResult => ({ result: 'skip', why });
 export const fail = (why: string, advice: string): GateResult => ({ result: 'fail', why, advice });
+
+/** The result of a check that has found an error, with the advice of the error's code. */
+export const failed = ({ code, message }: SkeinError): GateResult =>
+  fail(message, ERROR_TABLE[code].advice);

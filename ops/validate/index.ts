@@ -13,7 +13,6 @@ import {
 import {
   actorsGate,
   clusterFileGate,
-  cohortsGate,
   dataDirectoryGate,
   failureRulesGate,
   journalGate,
@@ -23,7 +22,6 @@ import {
   memoriesGate,
   natsConfigGate,
   nodeKeyGate,
-  peersGate,
   policyGate,
   signersGate,
   skillsGate,
@@ -33,7 +31,7 @@ import {
 
 export type { GateReport, GateWorld } from './gate.ts';
 
-const GATES: readonly Gate[] = [
+const allChecks = (featureChecks: readonly Gate[]): readonly Gate[] => [
   dataDirectoryGate,
   journalGate,
   keyValueGate,
@@ -44,8 +42,7 @@ const GATES: readonly Gate[] = [
   failureRulesGate,
   tenantsGate,
   termsGate,
-  peersGate,
-  cohortsGate,
+  ...featureChecks,
   lineageGate,
   nodeKeyGate,
   memberKeysGate,
@@ -68,7 +65,7 @@ export async function validate(
 ): Promise<readonly GateReport[]> {
   const { clock } = world.ports;
   const reports: GateReport[] = [];
-  for (const { id, look } of GATES) {
+  for (const { id, look } of allChecks(world.featureChecks)) {
     const sinceMs = clock.monotonicMs();
     const result = await look(world).catch((thrown: unknown) =>
       fail(`the gate itself failed: ${reasonOf(thrown)}`, 'Please report it.'),

@@ -3,10 +3,8 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { OWN_LIST } from '../../cluster/index.ts';
-import { ERROR_TABLE, LIMITS, type Result, type SkeinError } from '../../contracts/index.ts';
+import { LIMITS, type Result } from '../../contracts/index.ts';
 import { checkTerms } from '../../contracts/schemas.ts';
-import { COHORTS_FILE, readCohorts } from '../../features/cohorts/cohorts.ts';
-import { readFederation } from '../../features/federation/peers-file.ts';
 import {
   fileStamp,
   findProgram,
@@ -41,12 +39,9 @@ import {
 } from '../../store/index.ts';
 import { CONFIG_FILE, nodeKeyOf, openMemberList } from '../../transport/index.ts';
 import { readClusterFile } from '../groups/cluster-file.ts';
-import { fail, type Gate, type GateResult, type GateWorld, pass, skip } from './gate.ts';
+import { fail, failed, type Gate, type GateResult, type GateWorld, pass, skip } from './gate.ts';
 
 const CONFIG_TEST_MS = 10_000;
-
-const failed = ({ code, message }: SkeinError): GateResult =>
-  fail(message, ERROR_TABLE[code].advice);
 
 export const dataDirectoryGate: Gate = {
   id: 'data-directory',
@@ -230,24 +225,6 @@ export const termsGate: Gate = {
     if (file === undefined) return skip('none were named with --terms');
     const read = await readConfig(file, checkTerms);
     return read.ok ? pass(`${file} can be read`) : failed(read.error);
-  },
-};
-
-export const peersGate: Gate = {
-  id: 'peers',
-  look: async ({ dataDir }) => {
-    const read = readFederation(dataDir);
-    if (!read.ok) return failed(read.error);
-    return read.value ? pass(`${read.value.peers.length} are named`) : skip('there are none');
-  },
-};
-
-export const cohortsGate: Gate = {
-  id: 'cohorts',
-  look: async ({ dataDir }) => {
-    const read = readCohorts(dataDir);
-    if (!read.ok) return failed(read.error);
-    return read.value ? pass(`${COHORTS_FILE} can be read`) : skip('there are none');
   },
 };
 

@@ -1,6 +1,8 @@
 /** The way into a cluster, for a node by itself and for a group: who belongs to it, and the NATS that its members meet through. */
+
 import fs from 'node:fs';
 import { join } from 'node:path';
+import type { ReadJoinGuard } from '../../cluster/index.ts';
 import {
   ALL_MEMBERS,
   ClusterMembers,
@@ -31,6 +33,7 @@ import { migrateClusterState } from '../data-format/migrate-cluster.ts';
 import { agreeOnSecret } from './trusted-secret.ts';
 
 export interface WayInOptions {
+  readonly readGuard: ReadJoinGuard;
   readonly dataDir: string;
   /** Default: that of the invitation, else the one that the directory was in, else `default`. */
   readonly cluster?: string;
@@ -95,6 +98,7 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
       keySeed,
       log,
       ports: realPorts,
+      readGuard: options.readGuard,
       ...(replicas === undefined ? {} : { replicas }),
     },
     nodes,

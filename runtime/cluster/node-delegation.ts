@@ -1,13 +1,7 @@
 /** A node's part in the work of the others: what it does for them, and what it has done by them. */
 
-import {
-  Audits,
-  type DelegationCounts,
-  type Distrust,
-  delegateActor,
-  delegatorActor,
-  type Jobs,
-} from '../../actors/index.ts';
+import type { DelegationGuards, Distrust } from '../../actors/index.ts';
+import { type DelegationCounts, delegateActor, delegatorActor } from '../../actors/index.ts';
 import type { MemberReport } from '../../cluster/index.ts';
 import {
   type Ceiling,
@@ -19,6 +13,7 @@ import {
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
+import type { NodeKey } from '../../transport/index.ts';
 
 export interface DelegationParts {
   readonly system: ActorSystem;
@@ -33,7 +28,9 @@ export interface DelegationParts {
   readonly takesWork: () => boolean;
   /** Tasks for others at once. Default LIMITS.delegatedTasks. */
   readonly tasksMax?: number;
-  readonly jobs: Jobs;
+  readonly guards: DelegationGuards;
+  readonly key: NodeKey;
+  readonly operatorOf: (node: NodeId) => string | undefined;
 }
 
 export interface DelegationStatus extends DelegationCounts {
@@ -78,7 +75,6 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
     for (const tell of onIdle) tell();
     onIdle = [];
   };
-  const audits = new Audits(parts.jobs, pool, members);
   const tree = treeOf(system);
   const delegate = tree.start('peers', 'delegate', delegateActor, {
     pool,
@@ -86,7 +82,7 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
     policy,
     takesWork,
     onActive,
-    audits,
+    guards: parts.guards,
     tasksMax,
   });
   const delegator = tree.start('services', 'delegator', delegatorActor, {
@@ -94,7 +90,9 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
     kv,
     members,
     capacity,
-    audits,
+    guards: parts.guards,
+    key: parts.key,
+    operatorOf: parts.operatorOf,
   });
   return {
     delegator,

@@ -3,7 +3,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import type { MemberReport, PeerHealthReport } from '../../cluster/index.ts';
+import type { MemberReport, PeerHealthReport, ReadJoinGuard } from '../../cluster/index.ts';
 import { openClusterState, placeOf, type SharedBucket } from '../../cluster/index.ts';
 import {
   failure,
@@ -112,6 +112,7 @@ export async function openCluster(
   { cluster = {}, dataDir, virtual }: NodeOptions,
   { seed: keySeed, life }: NodeSecret,
   log: Log,
+  readGuard: ReadJoinGuard,
 ): Promise<Result<Cluster>> {
   const { natsCredsFile, natsCaFile, directHost, whileAway, memberKeysFile } = cluster;
   const label = labelFault(cluster.labels ?? {});
@@ -151,6 +152,7 @@ export async function openCluster(
     replicas: virtual?.replicas,
     log,
     trustedKeys: cluster.trustedKeys,
+    readGuard,
   });
   if (!way.ok) {
     await remove();

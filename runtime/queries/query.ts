@@ -14,34 +14,28 @@ import {
   success,
   type TenantId,
 } from '../../contracts/index.ts';
-import type { RecallQuery } from '../../features/ai/memory/agent-memories.ts';
-import type { Recalled } from '../../features/ai/memory/packing.ts';
-import { spentOn } from '../../features/ai/tenant-quotas.ts';
-import { type Receipt, type ReceiptQuery, receiptOf } from '../../features/receipts/run-receipt.ts';
-import type { Witnesses } from '../../features/receipts/witnesses.ts';
-import type {
-  ExecuteRequest,
-  RunFilter,
-  RunIndex,
-  RunQuery,
-  RunSummary,
-} from '../../runs/index.ts';
 import {
   type BudgetReport,
+  type ExecuteRequest,
   outcomeOf,
   type ReportWish,
+  type RunFilter,
+  type RunIndex,
+  type RunQuery,
   type RunRecording,
   type RunReport,
+  type RunSummary,
   readRequest,
   recordingOf,
   reportRun,
   traceIn,
 } from '../../runs/index.ts';
-import type { Decision, MemoryOwner } from '../../sandbox/index.ts';
 import {
   type AuditEntry,
   type AuditFilter,
   type AuditSummary,
+  type Decision,
+  type MemoryOwner,
   type Pause,
   readAudit,
   summariseAudit,
@@ -54,6 +48,8 @@ import {
   readLogs,
   type SpanRecord,
 } from '../../telemetry/index.ts';
+import type { FeatureHost } from '../features/feature-host.ts';
+import type { Recalled, RecallQuery, Receipt, ReceiptQuery } from '../features/feature-types.ts';
 import {
   type ExplainParts,
   type ExplainQuery,
@@ -155,7 +151,7 @@ export interface QueryParts {
   readonly node: ExplainParts['node'] & Pick<SkeinNode, 'skills' | 'memories'>;
   readonly runs: RunIndex;
   readonly simulated: SimulateParts;
-  readonly witnesses: Witnesses;
+  readonly features: Pick<FeatureHost, 'load'>;
   /** Whether its record waits for NATS. */
   readonly awaitsNats: (run: RunId) => boolean;
 }
@@ -266,9 +262,9 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
       return request.ok ? simulate(request.value, parts.simulated) : request;
     }
     case 'receipt':
-      return receiptOf(query, parts);
+      return parts.features.load('receipts').receiptOf(query);
     case 'spent':
-      return spentOn(query.day, parts.keyValue);
+      return parts.features.load('modelSpend')(query.day);
     case 'permit': {
       const { kind: _, ...call } = query;
       return parts.rules.permit(call);

@@ -1,7 +1,6 @@
 /** What the disk of a node that does not run can answer. Nothing is made or changed for it, not even where there is no data directory. */
 import { join } from 'node:path';
 import { type Result, success, type Timers } from '../../contracts/index.ts';
-import { ContentStore } from '../../features/blob-store/content-store.ts';
 import { realClock } from '../../host/index.ts';
 import { RunIndex, type RunSummary } from '../../runs/index.ts';
 import { type JournalReader, openStoppedJournal } from '../../store/index.ts';
@@ -9,6 +8,8 @@ import { type SpanRecord, silentLog } from '../../telemetry/index.ts';
 import { readLastStart } from '../data-directory/last-start.ts';
 import { refuseNewerData } from '../data-format/marker.ts';
 import { upcasting } from '../data-format/upcast.ts';
+import type { FeatureEntry } from '../features/feature.ts';
+import { standaloneHook } from '../features/standalone-hooks.ts';
 import { answerFromJournal, type JournalQuery } from './query.ts';
 
 /** Failures: as of a running node; JOURNAL_UNAVAILABLE also while a process has the journal that answers no command. */
@@ -16,6 +17,8 @@ export async function askStoppedNode(
   dataDir: string,
   query: JournalQuery,
   timers: Timers,
+  /** Without them, values that have moved to the blob store cannot be read. */
+  features?: readonly FeatureEntry[],
 ): Promise<Result<unknown>> {
   const accepted = refuseNewerData(dataDir);
   if (!accepted.ok) return accepted;
@@ -24,9 +27,9 @@ export async function askStoppedNode(
   const last = readLastStart(dataDir);
   const address = last.ok ? last.value?.store : undefined;
   const store =
-    address === undefined
+    address === undefined || !features
       ? undefined
-      : new ContentStore(address, { timers, log: silentLog(realClock) });
+      : standaloneHook(features, 'openBlobStore')(address, { timers, log: silentLog(realClock) });
   const journal = { ...upcasting(opened.value ?? NOTHING, dataDir), store };
   const runs = new RunIndex(journal, timers);
   try {

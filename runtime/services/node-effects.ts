@@ -3,12 +3,10 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Meter } from '@opentelemetry/api';
 import type { Passing } from '../../actors/index.ts';
 import { ActorWaits, effectsActor, linesActor } from '../../actors/index.ts';
 import {
   type Json,
-  type KeyValue,
   LIMITS,
   type NodeId,
   type Ports,
@@ -16,14 +14,9 @@ import {
   type RunId,
   success,
 } from '../../contracts/index.ts';
-import type { AgentMemories } from '../../features/ai/memory/agent-memories.ts';
-import { openNodeMemories, withOffline } from '../../features/ai/memory/node-memories.ts';
-import { openTextWork } from '../../features/ai/memory/text-work.ts';
-import { ModelService } from '../../features/ai/models/model-service.ts';
-import { modelsWithin } from '../../features/ai/tenant-quotas.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
-import type { TokenUse } from '../../sandbox/index.ts';
+import type { Models } from '../../sandbox/index.ts';
 import {
   HaltableCalls,
   type HaltJudge,
@@ -34,11 +27,9 @@ import {
   Workspaces,
 } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import type { Metrics } from '../../telemetry/index.ts';
-import { METRICS } from '../../telemetry/index.ts';
-import type { Cluster } from '../cluster/open-cluster.ts';
 import { TenantTerms } from '../config/tenants-file.ts';
 import { groupDirOf } from '../data-directory/last-start.ts';
+import type { FeatureHost } from '../features/feature-host.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
 import { actorCalls } from './actor-calls.ts';
@@ -47,15 +38,12 @@ import type { NodeActors } from './node-actors.ts';
 export interface NodeEffectsParts {
   readonly system: ActorSystem;
   readonly ports: Ports & Pick<NodePorts, 'http'>;
-  readonly options: Pick<NodeOptions, 'dataDir' | 'effects' | 'recoverJournal'>;
-  readonly metrics: Metrics | undefined;
+  readonly options: Pick<NodeOptions, 'dataDir' | 'effects'>;
+  readonly features: Pick<FeatureHost, 'load'>;
   readonly halted: HaltJudge;
   readonly runs: () => Pick<RunIndex, 'open' | 'find'>;
   /** Tells whoever follows a run. */
   readonly hear: (run: RunId, event: Passing) => void;
-  /** Of the whole cluster, where the node is in one. */
-  readonly values: KeyValue;
-  readonly cluster: Pick<Cluster, 'openState'> | undefined;
   /** Undefined until the node is ready. */
   readonly actors: () => NodeActors | undefined;
   /** Whoever is in the cluster. */
@@ -69,7 +57,7 @@ export interface OpenedEffects {
     readonly secretsFile?: string;
   };
   readonly tenants: TenantTerms;
-  readonly memories: AgentMemories;
+  readonly secrets: SecretStore;
   /** The channels of the operator. */
   readonly notify: Notify;
   /** Before the first run. Failures: FILE_FAILED, SECRETS_UNUSABLE. */
@@ -81,8 +69,8 @@ const SECRETS_EVERY_MS = 2_000;
 
 /** What skills reach beside computing, as the operator has set it up. */
 export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
-  const { system, options, ports, cluster } = parts;
-  const { dataDir, effects: { secretsFile, notify = {}, llm = {}, memory } = {} } = options;
+  const { system, options, ports, features } = parts;
+  const { dataDir, effects: { secretsFile, notify = {} } = {} } = options;
   const file = secretsFile === undefined ? {} : { secretsFile };
   const workspaces = new Workspaces({
     folder: workspaceFolder(dataDir, ports),
@@ -115,35 +103,27 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   const tenants = new TenantTerms(home, ({ message: error }) =>
     system.log.error('tenants.yaml cannot be read: what it said before holds', { error }),
   );
-  const services = { http: ports.http, secrets, clock: ports.clock };
   const notifier = new Notifier({
-    ...services,
+    http: ports.http,
+    secrets,
+    clock: ports.clock,
     channels: notify,
     log: ({ channel, subject, text, skill, tenant }) =>
       system.log.info(`note to ${channel}: ${subject}`, { text, skill, tenant }),
   });
-  const texts = openTextWork();
-  const bounded = modelsWithin(
-    new ModelService({ ...services, models: llm, onUse: tokenCounter(parts.metrics?.meter) }),
-    { tenants, values: parts.values, clock: ports.clock, timers: ports.timers },
-  );
-  const models = withOffline(bounded, texts, llm);
-  const kept = openNodeMemories({
-    cluster,
-    options,
-    ports,
-    log: system.log,
-    models,
-    texts,
-    embeddings: memory?.embeddings,
-  });
+  const models: Models = {
+    price: (model) => features.load('models').price(model),
+    complete: (request, signal, onText) =>
+      features.load('models').complete(request, signal, onText),
+    embed: (request, signal) => features.load('models').embed(request, signal),
+  };
   const effects = {
     workspaces,
     notify: notifier,
     models,
     memories: {
       serve: ({ call, owner, asked }: MemoryCall): Promise<Result<Json>> =>
-        kept.memories[call](owner, asked as never),
+        features.load('memories')[call](owner, asked as never),
     },
     actors: actorCalls(parts.actors, new ActorWaits({ system, members: parts.members })),
     hear: parts.hear,
@@ -153,13 +133,12 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   const lines = treeOf(system).start('services', 'lines', linesActor, parts.hear);
   return {
     tenants,
-    memories: kept.memories,
+    secrets,
     notify: notifier,
     poolArgs: { effects: ref, lines, ...file },
     prepare: async () => {
       const loaded = secrets.load();
       lookAtSecrets();
-      kept.begin();
       // A node that keeps nothing has had no earlier life.
       if (!loaded.ok || dataDir === 'memory') return loaded;
       const isUsed = existsSync(workspaceFolder(dataDir, ports));
@@ -168,7 +147,6 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     },
     close: async () => {
       isClosed = true;
-      await kept.close();
       await workspaces.close();
     },
   };
@@ -178,13 +156,3 @@ const workspaceFolder = (dataDir: string | 'memory', { random }: Ports): string 
   dataDir === 'memory'
     ? join(tmpdir(), `skein-workspaces-${Buffer.from(random.bytes(12)).toString('hex')}`)
     : join(dataDir, 'workspaces');
-
-function tokenCounter(meter: Meter | undefined): (use: TokenUse) => void {
-  const tokens = meter?.createCounter('skein_llm_tokens_total', {
-    description: METRICS.skein_llm_tokens_total.help,
-  });
-  return ({ model, inputTokens, outputTokens }) => {
-    tokens?.add(inputTokens, { model, direction: 'input' });
-    tokens?.add(outputTokens, { model, direction: 'output' });
-  };
-}

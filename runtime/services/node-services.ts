@@ -22,7 +22,8 @@ export interface NodeBase {
 }
 
 /** The parts that are built after the services. The services call them only once the node has started. */
-export interface LaterParts extends Pick<NodeEffectsParts, 'members' | 'actors' | 'runs' | 'hear'> {
+export interface LaterParts
+  extends Pick<NodeEffectsParts, 'features' | 'members' | 'actors' | 'runs' | 'hear'> {
   readonly onApproval: (event: ApprovalEvent) => void;
 }
 
@@ -51,9 +52,7 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     system,
     ports,
     options,
-    metrics,
-    values,
-    cluster,
+    features: later.features,
     halted: halts.judge,
     members: later.members,
     actors: later.actors,

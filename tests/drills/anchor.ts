@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { valueIn } from '../../contracts/index.ts';
-import { startNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { LedgerWorld, STORY } from '../support/ledger-harness.ts';
 import { rootBy } from '../support/merkle-inclusion.ts';
 import { root } from '../support/skein-command.ts';

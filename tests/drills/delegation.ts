@@ -14,8 +14,9 @@ import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { type RunningGroup, startNodeGroup } from '../../ops/groups/start-group.ts';
+import type { RunningGroup } from '../../ops/groups/start-group.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
+import { startNodeGroup } from '../../start.ts';
 
 const { values } = parseArgs({
   options: {

@@ -1,6 +1,6 @@
 /** `npm run drill -- turncoat DATA [INVITATION]`: a real node that joins your cluster, and answers `hello` wrongly for names that begin with Eve. */
 import { valueIn } from '../../contracts/index.ts';
-import { startNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { FALSE_HELLO, turncoat } from '../support/tampered-node.ts';
 
 const [dataDir = 'memory', join] = process.argv.slice(2);

@@ -8,7 +8,7 @@ import { valueIn } from '../../contracts/index.ts';
 import { readDispute } from '../../features/accounts/dispute-file.ts';
 import { findProgram } from '../../host/index.ts';
 import type { RunReport } from '../../runs/history/run-report.ts';
-import { startNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
 import { skillFolders } from '../support/skill-folder.ts';
 import { FALSE_HELLO, turncoat } from '../support/tampered-node.ts';

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, expect, it } from 'vitest';
 import type { StructuredOutcome, ThreadName } from '../../contracts/index.ts';
-import { type SkeinNode, startNode } from '../../runtime/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { processesWith } from '../support/processes.ts';
 import { until } from '../support/until.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
 import type { ExecuteRequest } from '../../runs/engine/prepare-run.ts';
-import { startNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 
 const RUNS = 1_000;

@@ -17,7 +17,8 @@ import type {
 } from '../../contracts/index.ts';
 import { grantsFrom } from '../../contracts/schemas.ts';
 import { CapabilitySchema } from '../../contracts/skill.ts';
-import { type SkeinNode, startNode } from '../../runtime/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { handlerOf } from '../support/sandbox.ts';
 import { skein } from '../support/skein-command.ts';
 import { FULL } from '../support/tiers.ts';

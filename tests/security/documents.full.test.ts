@@ -1,6 +1,7 @@
 /** Documents that are to hurt whoever reads them: each comes to a text or a typed error within its limits, and the node reads the next one. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type SkeinNode, startNode } from '../../runtime/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import {
   docxOf,

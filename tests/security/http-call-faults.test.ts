@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Json, StructuredOutcome } from '../../contracts/index.ts';
 import type { RunEvent } from '../../runs/history/events.ts';
-import { type SkeinNode, startNode } from '../../runtime/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { type FaultServer, startFaultServer } from '../support/fault-server.ts';
 import { refusingHost } from '../support/own-addresses.ts';
 

@@ -2,7 +2,8 @@
 import { readFile } from 'node:fs/promises';
 import { crc32, deflateSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type SkeinNode, startNode } from '../../runtime/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { pdfOf } from '../support/documents.ts';
 

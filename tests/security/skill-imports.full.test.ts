@@ -7,7 +7,7 @@ import { ControlClient, startControlServer } from '../../api/index.ts';
 import { packSkill } from '../../cli/authoring/index.ts';
 import { valueIn } from '../../contracts/index.ts';
 import { withWorkingDir } from '../../host/index.ts';
-import { startNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { type FileTree, writeTree } from '../support/file-tree.ts';
 import { manifestOf } from '../support/packages.ts';
 

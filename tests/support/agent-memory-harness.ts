@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { type ModelServer, startModelServer } from '../../chaos/test-kit/index.ts';
 import { type Json, type TenantId, valueIn } from '../../contracts/index.ts';
-import { type SkeinNode, startNode } from '../../runtime/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 
 export interface MemoryWorld {
   readonly dataDir: string;

@@ -1,13 +1,11 @@
 /** Nodes that do calls for each other: real pools, skill actors and delegates on virtual time, with hosts that are simulated. */
 
 import {
-  Audits,
   type DelegateArgs,
   delegateActor,
   delegatorActor,
   httpClientOf,
   type Invocation,
-  Jobs,
   kvActor,
   processesOf,
   SKILL_ACTOR,
@@ -32,8 +30,10 @@ import type {
   Terms,
 } from '../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
+import { Jobs } from '../../features/accounts/jobs.ts';
 import { Ledger } from '../../features/accounts/ledger/ledger.ts';
 import type { Dispute } from '../../features/accounts/ledger/tables.ts';
+import { Audits } from '../../features/accounts/spot-checks.ts';
 import type { HttpClient } from '../../host/index.ts';
 import { type ActorRef, provideModule, type RefOf } from '../../kernel/index.ts';
 import { memoryPackageStore, packageOf, SkillRegistry } from '../../skills/index.ts';

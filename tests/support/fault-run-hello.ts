@@ -1,5 +1,5 @@
 /** A program: starts a node in memory, runs `hello`, prints what came of it as JSON. For tests that take something away. */
-import { startNode } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 
 const started = await startNode({
   dataDir: 'memory',

@@ -14,7 +14,8 @@ import { loadHttpExtensions } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
 import type { ExecuteRequest } from '../../runs/engine/prepare-run.ts';
 import type { RunEvent } from '../../runs/history/events.ts';
-import { keySeedOf, startNode } from '../../runtime/index.ts';
+import { keySeedOf } from '../../runtime/index.ts';
+import { startNode } from '../../start.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import { peerKeyOf } from '../../transport/index.ts';
 

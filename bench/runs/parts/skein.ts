@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import type { Runner } from './load.ts';
 
 /** `isTrusted`: its skill runs without the sandbox, as Restate's steps do. */

@@ -18,10 +18,11 @@ import {
   within,
 } from '../../../contracts/index.ts';
 import { type MemoryVerb, memoryRequestProblem } from '../../../contracts/schemas.ts';
+import type { Fact, MemoriesApi, NewFact, Recalled, RecallQuery } from '../../../runtime/index.ts';
 import type { MemoryOwner } from '../../../sandbox/index.ts';
 import { type FactRecord, MemoryCopy } from './memory-copy.ts';
-import { type Fact, packedVector, wholeText } from './memory-index.ts';
-import { lineOf, packFacts, type Recalled } from './packing.ts';
+import { packedVector, wholeText } from './memory-index.ts';
+import { lineOf, packFacts } from './packing.ts';
 
 /** Makes vectors that lie near each other when texts mean the same. */
 export interface Embedder {
@@ -32,22 +33,6 @@ export interface Embedder {
     texts: readonly string[],
     owner: MemoryOwner,
   ) => Promise<Result<readonly ArrayLike<number>[]>>;
-}
-
-/** Something to be remembered. */
-export interface NewFact {
-  readonly text: string;
-  /** What was remembered about the same is replaced. */
-  readonly about?: string;
-  /** IDs of facts that are true no longer. */
-  readonly replaces?: readonly string[];
-}
-
-/** What is to be recalled: what matters for a goal, or without one the newest. */
-export interface RecallQuery {
-  readonly goal?: string;
-  readonly maxTokens?: number;
-  readonly limit?: number;
 }
 
 export interface MemoryParts {
@@ -70,7 +55,7 @@ const RENEWED_AT_ONCE = 10;
 const LOAD_MS = 20_000;
 
 /** The memories of all agents. Nothing rejects. Failure of every function: STATE_UNAVAILABLE. Without its embedder facts are found by their words alone. */
-export class AgentMemories {
+export class AgentMemories implements MemoriesApi {
   readonly #parts: MemoryParts;
   readonly #open = new Map<string, MemoryCopy>();
   #state: Promise<Result<SharedState>> | undefined;

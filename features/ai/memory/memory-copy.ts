@@ -7,7 +7,8 @@ import {
   type StateWrite,
   type Timers,
 } from '../../../contracts/index.ts';
-import { type Fact, MemoryIndex } from './memory-index.ts';
+import type { Fact } from '../../../runtime/index.ts';
+import { MemoryIndex } from './memory-index.ts';
 
 export type FactRecord = Fact & {
   readonly tenant: string;

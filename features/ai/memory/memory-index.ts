@@ -2,18 +2,9 @@
  * The facts of one agent as they are searched: by their words (full text of SQLite) and by what they mean (vectors), fused by rank. In memory;
  * what is kept is elsewhere.
  */
-import { DatabaseSync, type StatementSync } from 'node:sqlite';
 
-/** One thing that an agent remembers. */
-export type Fact = {
-  readonly id: string;
-  readonly text: string;
-  /** A newer fact about the same replaces it. */
-  readonly about?: string;
-  readonly atMs: number;
-  /** That it takes in a prompt. */
-  readonly tokens: number;
-};
+import { DatabaseSync, type StatementSync } from 'node:sqlite';
+import type { Fact } from '../../../runtime/index.ts';
 
 interface Held {
   readonly row: number;

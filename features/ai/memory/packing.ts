@@ -1,14 +1,6 @@
 /** Facts as a model reads them, a line for each, in no more tokens than there is room for. */
-import { type Fact, wholeText } from './memory-index.ts';
-
-/** What is given of a memory. */
-export type Recalled = {
-  readonly text: string;
-  readonly tokens: number;
-  readonly facts: readonly Fact[];
-  /** They had no room. */
-  readonly leftOut: readonly Fact[];
-};
+import type { Fact, Recalled } from '../../../runtime/index.ts';
+import { wholeText } from './memory-index.ts';
 
 /** No fact can look like two. */
 export const lineOf = (fact: Pick<Fact, 'text' | 'about'>): string =>

@@ -13,7 +13,7 @@ import {
   reportError,
 } from '../../../cli/shared/output.ts';
 import { failure, type Result, reasonOf, success } from '../../../contracts/index.ts';
-import type { Receipt } from '../run-receipt.ts';
+import type { Receipt } from '../../../runtime/index.ts';
 
 export interface ReceiptOptions extends GlobalOptions {
   readonly step?: string;

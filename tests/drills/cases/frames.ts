@@ -3,7 +3,7 @@ import { seededRandom } from '../../../chaos/environment/index.ts';
 import { decodeGossip } from '../../../cluster/membership/gossip-codec.ts';
 import { reasonOf } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
-import { startNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { createLog } from '../../../telemetry/index.ts';
 import { connectNats, decodeForeign } from '../../../transport/index.ts';
 import { type FrameWorld, frameWorld, WAYS, type Way } from '../../support/frame-harness.ts';

@@ -9,7 +9,7 @@
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type ActorRef, defineActor } from '../../../kernel/index.ts';
-import { startNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { enlist } from '../../support/enlist.ts';
 import type { Command, MachineReport } from './commands.ts';
 import { Ledger } from './ledger.ts';

@@ -16,8 +16,9 @@ import { SkeinClient, SkeinHttpError, type TraceView } from '../../../client.ts'
 import { checker, type RunId } from '../../../contracts/index.ts';
 import { loadHttpExtensions } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
-import { type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
+import { startNode } from '../../../start.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { FULL } from '../../support/tiers.ts';

@@ -1,7 +1,8 @@
 /** Actors of packages on real nodes around a real nats-server: asked from a node without the package, going on when their node is gone. */
 import { afterAll, expect } from 'vitest';
 import type { Json } from '../../../contracts/index.ts';
-import { type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { counterModule } from '../../support/counter-module.ts';
 import { until } from '../../support/until.ts';

@@ -3,7 +3,8 @@
 import { afterEach, expect, it } from 'vitest';
 import { place } from '../../../cluster/index.ts';
 import type { AskResult } from '../../../kernel/index.ts';
-import { type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { counterOf } from '../../drills/activation/counter.ts';
 import { FULL } from '../../support/tiers.ts';

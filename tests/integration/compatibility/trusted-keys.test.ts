@@ -1,13 +1,16 @@
 /** Nodes that name each other's keys are members of one cluster and share its secret, over a real NATS. */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readPlace } from '../../../cluster/join/cluster-state.ts';
 import { BUCKETS, valueIn } from '../../../contracts/index.ts';
+import { NODE_FEATURES } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
 import { startNode } from '../../../index.ts';
 import { nodeLine, openWayIn } from '../../../runtime/cluster/join-cluster.ts';
+import { joinGuardReader } from '../../../runtime/index.ts';
 import { openJetStreamState, SealedValues } from '../../../store/index.ts';
 import { MemberKeys, newSeed } from '../../../transport/index.ts';
 import { dialTest } from '../../support/jetstream.ts';
@@ -39,7 +42,11 @@ withNats.describe('trustedKeys', () => {
       enter: async (...trusted: { key: string }[]) => {
         const trustedKeys = trusted.map(({ key }) => key);
         const options = { dataDir, keySeed, cluster, natsUrl: nats.url, nodes: [line], log };
-        const way = await openWayIn({ ...options, trustedKeys });
+        const way = await openWayIn({
+          readGuard: joinGuardReader(NODE_FEATURES),
+          ...options,
+          trustedKeys,
+        });
         if (way.ok) await way.value.close();
         return way;
       },

@@ -4,7 +4,7 @@ import { afterAll, expect, it } from 'vitest';
 import { costsIn } from '../../../cli/observe/profile.ts';
 import { topLines } from '../../../cli/observe/top.ts';
 import { type ActorContext, type ActorRef, defineActor } from '../../../kernel/index.ts';
-import { startNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { busySkill, startArrivals } from '../../support/busy-skills.ts';
 import { dataDir } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';

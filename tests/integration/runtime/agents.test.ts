@@ -12,8 +12,9 @@ import {
 import type { Json, RunId } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { Replay } from '../../../runs/history/replay.ts';
-import { readEffects, type SkeinNode, startNode } from '../../../runtime/index.ts';
+import { readEffects, type SkeinNode } from '../../../runtime/index.ts';
 import { startSandbox } from '../../../sandbox/index.ts';
+import { startNode } from '../../../start.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 

@@ -7,9 +7,10 @@ import { approvalsOfAll, askAll, ofWhoeverHas } from '../../../api/control/group
 import { ControlClient, startControlServer } from '../../../api/index.ts';
 import { voteCommand } from '../../../cli/policy/approvals.ts';
 import { realPorts } from '../../../host/index.ts';
-import { type NodeOptions, type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
 import type { AuditEntry } from '../../../sandbox/policy/read-audit-log.ts';
 import { makeSignerKey } from '../../../skills/index.ts';
+import { startNode } from '../../../start.ts';
 import { keyText } from '../../../transport/index.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { handlerOf } from '../../support/sandbox.ts';

@@ -2,7 +2,8 @@
 import { join } from 'node:path';
 import { afterAll, expect } from 'vitest';
 import { verifyReceipt } from '../../../bin/verify-receipt.mjs';
-import { type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { skillFolders } from '../../support/skill-folder.ts';

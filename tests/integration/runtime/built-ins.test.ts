@@ -1,7 +1,8 @@
 /** What comes with Skein does what its own examples say, on a node as users start it. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
 import { loadBuiltIns } from '../../../skills/index.ts';
+import { startNode } from '../../../start.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 
 let node: SkeinNode;

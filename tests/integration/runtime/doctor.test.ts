@@ -10,7 +10,8 @@ import { Gossip } from '../../../cluster/index.ts';
 import { realClock, realPorts } from '../../../host/index.ts';
 import { type Diagnosis, type DoctorOptions, examine } from '../../../ops/doctor/examine.ts';
 import { keySeedOf } from '../../../runtime/data-directory/node-key-file.ts';
-import { inspectNodeKey, type SkeinNode, startNode } from '../../../runtime/index.ts';
+import { inspectNodeKey, type SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import {
   connectNats,
   dialNats,

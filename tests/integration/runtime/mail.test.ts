@@ -2,7 +2,8 @@
 import type { AddressInfo } from 'node:net';
 import { SMTPServer } from 'smtp-server';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 
 const inbox: string[] = [];

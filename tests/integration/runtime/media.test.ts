@@ -11,7 +11,8 @@ import {
 } from 'mediabunny';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import { type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 
 let node: SkeinNode;

@@ -18,7 +18,7 @@ import { ApiKeys, ROLES } from '../../../api/http/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { nuke, refuseInUse } from '../../../ops/nuke/index.ts';
 import { planNuke } from '../../../ops/nuke/plan.ts';
-import { startNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { beginNode, tempFolder, use } from '../../support/used-data-dir.ts';
 import { withNats } from '../../support/with-nats.ts';

@@ -16,7 +16,6 @@ import { backUp } from '../../../ops/backup.ts';
 import type { Patient } from '../../../ops/doctor/check.ts';
 import { storesCheck } from '../../../ops/doctor/stores.ts';
 import { equalNodes } from '../../../ops/groups/group-options.ts';
-import { startNodeGroup } from '../../../ops/groups/start-group.ts';
 import { planNuke } from '../../../ops/nuke/plan.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import { closeStores, openStores } from '../../../runtime/data-directory/stores.ts';
@@ -29,9 +28,9 @@ import {
   type NodeOptions,
   openRegistry,
   type SkeinNode,
-  startNode,
 } from '../../../runtime/index.ts';
 import { realNode } from '../../../runtime/node-ports.ts';
+import { startNode, startNodeGroup } from '../../../start.ts';
 import { inspectJournal, memoryJournal, openSqliteJournal } from '../../../store/index.ts';
 import {
   type Answer,

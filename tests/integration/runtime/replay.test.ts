@@ -11,9 +11,10 @@ import type { Json, RunId, StructuredOutcome } from '../../../contracts/index.ts
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { type RunRecording, readRecording } from '../../../runs/history/recording.ts';
 import { firstDifference, Replay } from '../../../runs/history/replay.ts';
-import { askStoppedNode, type SkeinNode, startNode } from '../../../runtime/index.ts';
+import { askStoppedNode, type SkeinNode } from '../../../runtime/index.ts';
 import { type Sandbox, startSandbox, type TapedEffect } from '../../../sandbox/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
+import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-replay-'));

@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type Forecast, type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { Forecast, SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-simulate-'));

@@ -1,7 +1,8 @@
 /** Two real nodes work for each other while their cluster actors are killed. */
 import { afterAll, expect } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
-import { type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { treeOf } from '../../../supervisor/index.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';

@@ -1,4 +1,5 @@
 /** Each gate passes on what a real node left or is, and fails on its own when just that is broken. */
+
 import {
   chmod,
   cp,
@@ -12,10 +13,12 @@ import {
 } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { loadChecks } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { GateReport, GateWorld } from '../../../ops/validate/gate.ts';
 import { validate } from '../../../ops/validate/index.ts';
-import { type NodeStatus, type SkeinNode, startNode } from '../../../runtime/index.ts';
+import type { NodeStatus, SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
 import { openSqliteState } from '../../../store/index.ts';
 import { dialNats } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
@@ -26,6 +29,7 @@ import { until } from '../../support/until.ts';
 import { beginNode, tempFolder, use } from '../../support/used-data-dir.ts';
 import { withNats } from '../../support/with-nats.ts';
 
+const featureChecks = await loadChecks();
 const open: (() => Promise<unknown>)[] = [];
 afterEach(async () => {
   for (const close of open.splice(0).reverse()) await close();
@@ -41,7 +45,7 @@ const pass = (dataDir: string, world: Partial<GateWorld> = {}): Promise<readonly
     status,
     ports: realPorts,
   };
-  return validate({ dataDir, ...defaults, ...world });
+  return validate({ dataDir, featureChecks, ...defaults, ...world });
 };
 const idsOf = (gates: readonly GateReport[], result: string): readonly string[] =>
   gates.filter((gate) => gate.result === result).map(({ id }) => id);

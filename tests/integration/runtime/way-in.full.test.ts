@@ -1,4 +1,5 @@
 /** Groups that begin a cluster, invite others to it, and come back to it, around a nats-server of the first. */
+
 import { once } from 'node:events';
 import {
   chmodSync,
@@ -13,10 +14,12 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
+import { NODE_FEATURES } from '../../../features.ts';
 import { realRandom } from '../../../host/index.ts';
 import { nodeLine, openWayIn, type WayIn } from '../../../runtime/cluster/join-cluster.ts';
 import { makeDataDir } from '../../../runtime/data-directory/create-directory.ts';
 import { keySeedOf } from '../../../runtime/data-directory/node-key-file.ts';
+import { joinGuardReader } from '../../../runtime/index.ts';
 import { HaltFolder, signOrder } from '../../../sandbox/index.ts';
 import { nodeKeyOf } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
@@ -40,7 +43,14 @@ async function start(name: string, options: { cluster?: string; join?: string } 
   const keySeed = valueIn(keySeedOf(at(name), realRandom));
   const nodes = [nodeLine(keySeed, name)];
   const { log } = recordingLog();
-  const way = await openWayIn({ ...options, dataDir: at(name), keySeed, nodes, log });
+  const way = await openWayIn({
+    readGuard: joinGuardReader(NODE_FEATURES),
+    ...options,
+    dataDir: at(name),
+    keySeed,
+    nodes,
+    log,
+  });
   if (way.ok) open.set(name, way.value);
   return way;
 }

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { nodesForReplica } from '../../../actors/delegation/place.ts';
-import { findOut, type Invocation, quoteOf } from '../../../actors/index.ts';
+import { type Invocation, quoteOf } from '../../../actors/index.ts';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import { failure, type NodeId, success, type Terms, valueIn } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { type Claim, signClaim } from '../../../features/accounts/ledger/claims.ts';
+import { findOut } from '../../../features/accounts/spot-checks.ts';
 import { packageOf } from '../../../skills/index.ts';
 import { unavailable } from '../../../store/index.ts';
 import { settled } from '../../../testing.ts';

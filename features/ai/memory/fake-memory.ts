@@ -1,8 +1,8 @@
 /** What agents remember in a test: found by its words alone. */
-import { type Clock, DEFAULT_TENANT, success, type Timers } from '../../contracts/index.ts';
-import { AgentMemories } from '../../features/ai/memory/agent-memories.ts';
-import type { Memories } from '../../sandbox/index.ts';
-import { memoryState } from '../../store/index.ts';
+import { type Clock, DEFAULT_TENANT, success, type Timers } from '../../../contracts/index.ts';
+import type { Memories } from '../../../sandbox/index.ts';
+import { memoryState } from '../../../store/index.ts';
+import { AgentMemories } from './agent-memories.ts';
 
 const quiet = () => undefined;
 

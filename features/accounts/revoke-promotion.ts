@@ -1,0 +1,22 @@
+import { type Result, success } from '../../contracts/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import type { SkillRegistry } from '../../skills/index.ts';
+import type { Dispute } from './ledger/tables.ts';
+
+/** Goes back one generation when the one in use was chosen by a run that has turned out to have a wrong answer. */
+export function revokePromotion(
+  { id, skill, task }: Dispute,
+  registry: SkillRegistry,
+  node: Pick<SkeinNode, 'promote'>,
+): Result<void> {
+  const [[name = ''], [run = '']] = [skill.split('@'), task.split('/')];
+  const lineage = registry.lineages?.of(name) ?? success([]);
+  if (!lineage.ok) return lineage;
+  const [before, last] = [lineage.value.at(-2), lineage.value.at(-1)];
+  if (!before || !last || !Object.hasOwn(last.said.receipts, run)) return success(undefined);
+  const { version, contentHash } = before.said;
+  const why = `${id} contradicts a receipt that ${last.said.version} was chosen by`;
+  const back = { name, version, contentHash, parent: last.hash, by: 'an audit', why, receipts: {} };
+  const promoted = node.promote(back);
+  return promoted.ok ? success(undefined) : promoted;
+}

@@ -1,0 +1,13 @@
+import { failed, type Gate, pass, skip } from '../../ops/index.ts';
+import { COHORTS_FILE, readCohorts } from './cohorts.ts';
+
+export const checks: readonly Gate[] = [
+  {
+    id: 'cohorts',
+    look: async ({ dataDir }) => {
+      const read = readCohorts(dataDir);
+      if (!read.ok) return failed(read.error);
+      return read.value ? pass(`${COHORTS_FILE} is valid`) : skip('no cohorts are configured');
+    },
+  },
+];

@@ -1,0 +1,19 @@
+/** Cohorts: a cluster that admits new nodes in stages, each after the last has proved healthy. */
+import { success } from '../../contracts/index.ts';
+import type { FeatureModule } from '../../runtime/index.ts';
+import { afterApplicant, asksForDevice, judgeApplicant, keepSeen, readCohorts } from './cohorts.ts';
+
+export const feature: FeatureModule = {
+  readJoinGuard: (dataDir) => {
+    const read = readCohorts(dataDir);
+    if (!read.ok) return read;
+    const cohorts = read.value;
+    if (!cohorts) return success(undefined);
+    return success({
+      asks: asksForDevice(cohorts.file) ? 'device' : 'nodes',
+      judge: (applicant, members) => judgeApplicant(applicant, cohorts, members),
+      record: (applicant, refusal, { own }) =>
+        keepSeen(dataDir, afterApplicant(cohorts.seen, applicant, { refusal, own })),
+    });
+  },
+};

@@ -1,0 +1,14 @@
+import { failed, type Gate, pass, skip } from '../../ops/index.ts';
+import { readFederation } from './peers-file.ts';
+
+export const checks: readonly Gate[] = [
+  {
+    id: 'peers',
+    look: async ({ dataDir }) => {
+      const read = readFederation(dataDir);
+      if (!read.ok) return failed(read.error);
+      if (!read.value) return skip('no peer clusters are configured');
+      return pass(`${read.value.peers.length} peer clusters are configured`);
+    },
+  },
+];

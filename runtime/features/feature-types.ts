@@ -1,0 +1,83 @@
+/** Data that features return through a node's public methods and queries. */
+import type { NodeId } from '../../contracts/index.ts';
+
+/** A signed statement of what a run did: a DSSE envelope, with a proof that it is in the node's log. */
+export interface Receipt {
+  readonly payloadType: 'application/vnd.in-toto+json';
+  /** An in-toto statement, in base64. */
+  readonly payload: string;
+  readonly signatures: readonly { readonly keyid: string; readonly sig: string }[];
+  /** The inclusion proof. A node without a data directory has no log, and gives none. */
+  readonly proof?: string;
+  /** The public keys of the other nodes that have cosigned the log. */
+  readonly witnesses?: readonly string[];
+  /** Why no node has cosigned the log although the cluster has others. */
+  readonly lacks?: string;
+}
+
+/** Selects the run that a receipt covers. */
+export interface ReceiptQuery {
+  /** The run ID or the correlation ID. */
+  readonly run: string;
+  /** Restricts the receipt to one step. */
+  readonly step?: string;
+}
+
+/** A fact to add to an agent's memory. */
+export interface NewFact {
+  readonly text: string;
+  /** The subject of the fact. An earlier fact about the same subject is replaced. */
+  readonly about?: string;
+  /** The IDs of facts that are no longer true. */
+  readonly replaces?: readonly string[];
+}
+
+/** A fact in an agent's memory. */
+export type Fact = {
+  readonly id: string;
+  readonly text: string;
+  /** The subject of the fact. A newer fact about the same subject replaces it. */
+  readonly about?: string;
+  readonly atMs: number;
+  /** The size of the fact in a prompt. */
+  readonly tokens: number;
+};
+
+/** Selects the facts that are most relevant to a goal, or the newest when there is no goal. */
+export interface RecallQuery {
+  readonly goal?: string;
+  readonly maxTokens?: number;
+  readonly limit?: number;
+}
+
+/** Recalled facts, and their text for a prompt. */
+export type Recalled = {
+  readonly text: string;
+  readonly tokens: number;
+  readonly facts: readonly Fact[];
+  /** The facts that did not fit into `maxTokens`. */
+  readonly leftOut: readonly Fact[];
+};
+
+/** A condition that needs an operator's attention. */
+export interface Alert {
+  /** Identifies the alert. It stays the same for as long as the condition lasts. */
+  readonly name: string;
+  readonly summary: string;
+  /** The first step to take. */
+  readonly advice: string;
+}
+
+/** An alert that is firing. */
+export interface StandingAlert extends Alert {
+  readonly node: NodeId;
+  readonly sinceMs: number;
+  /** Whether it has lasted long enough to be sent to the alert channel, if there is one. */
+  readonly isTold: boolean;
+}
+
+/** The size of a backup. */
+export interface BackedUp {
+  readonly files: number;
+  readonly bytes: number;
+}

@@ -1,0 +1,102 @@
+/** The interface between a node and an optional feature. The list of features is `features.ts`. */
+import type { MemberReport, ReadJoinGuard } from '../../cluster/index.ts';
+import type { Clock, Journal, KeyValue, Log, NodeId, Timers } from '../../contracts/index.ts';
+import type { ActorRef } from '../../kernel/index.ts';
+import type { RunController, RunIndex } from '../../runs/index.ts';
+import type { HaltJudge, Memories, Notify, SecretStore } from '../../sandbox/index.ts';
+import type { SkillRegistry } from '../../skills/index.ts';
+import type { BlobStore } from '../../store/index.ts';
+import type { Metrics } from '../../telemetry/index.ts';
+import type { NodeKey } from '../../transport/index.ts';
+import type { Cluster } from '../cluster/open-cluster.ts';
+import type { TenantTerms } from '../config/tenants-file.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { NodePorts } from '../node-ports.ts';
+import type { NodePolicy } from '../policy/node-policy.ts';
+import type { SkeinNode } from '../skein-node.ts';
+import type { NodeHooks } from './hooks.ts';
+
+/** Describes a feature without loading it. */
+export interface FeatureEntry {
+  readonly name: string;
+  /** The node loads the feature when it first needs one of these hooks. */
+  readonly provides: readonly HookName[];
+  /** The node loads the feature at startup when any of these conditions holds. */
+  readonly neededBy?: {
+    readonly options?: (options: NodeOptions) => boolean;
+    /** Files in the data directory of the node or of its group. */
+    readonly files?: readonly string[];
+    /** Streams of the journal that have events. */
+    readonly streams?: readonly string[];
+  };
+  /** Loading is synchronous, so that a hook can be needed at any point without a race. */
+  readonly load: () => FeatureModule;
+}
+
+/** The name of any hook that a feature can provide. */
+export type HookName = keyof NodeHooks | keyof StandaloneHooks;
+
+/** Hooks that work without a running node. */
+export interface StandaloneHooks {
+  readonly openBlobStore: (
+    address: string,
+    ports: { readonly timers: Timers; readonly log: Log },
+  ) => BlobStore;
+  readonly readJoinGuard: ReadJoinGuard;
+  /** Creates agent memories for the test kit, from the facts that each agent starts with. */
+  readonly openFakeMemory: (
+    facts: Readonly<Record<string, readonly string[]>>,
+    time: { readonly clock: Clock; readonly timers: Timers },
+  ) => Promise<Memories>;
+}
+
+/** What `features/<name>/index.ts` exports as `feature`. */
+export interface FeatureModule extends Partial<StandaloneHooks> {
+  /** Creates the feature's part of one node. It must not begin any work before `start`. */
+  readonly attach?: (context: FeatureContext) => AttachedFeature;
+}
+
+/** A feature's part of one node. */
+export interface AttachedFeature {
+  readonly hooks: Partial<NodeHooks>;
+  /** Runs before the node joins its cluster or accepts a run. */
+  readonly start?: () => Promise<void> | void;
+  /** Runs once the node has resumed its unfinished runs. */
+  readonly ready?: () => void;
+  /** Runs after the node's actors have stopped, while its stores are still open. */
+  readonly stop?: () => Promise<void> | void;
+}
+
+/** Everything of a node that a feature may use. */
+export interface FeatureContext {
+  readonly node: SkeinNode;
+  readonly options: NodeOptions;
+  readonly ports: NodePorts;
+  readonly key: NodeKey;
+  /** Aborted as soon as the node begins to stop. */
+  readonly stopping: AbortSignal;
+  readonly journal: Journal;
+  /** The key-value store, which is shared when the node is in a cluster. */
+  readonly values: KeyValue;
+  readonly registry: SkillRegistry;
+  readonly metrics: Metrics | undefined;
+  /** Undefined when the node is in no cluster, as is `membership`. */
+  readonly cluster: Cluster | undefined;
+  readonly membership: Membership | undefined;
+  /** The skill pool of this node. */
+  readonly pool: ActorRef;
+  readonly runIndex: RunIndex;
+  readonly runControl: Pick<RunController, 'revoke'>;
+  readonly halted: HaltJudge;
+  readonly policy: Pick<NodePolicy, 'permitForward'>;
+  readonly tenants: TenantTerms;
+  readonly secrets: SecretStore;
+  readonly notify: Notify;
+}
+
+/** This node's view of its cluster. */
+export interface Membership {
+  members(): readonly MemberReport[];
+  dead(): readonly NodeId[];
+  isConnected(): boolean;
+}

@@ -1,0 +1,82 @@
+/** The points at which a running node calls into its features. */
+import type { DelegationGuard, ModelCost } from '../../actors/index.ts';
+import type { Json, Result, TenantId } from '../../contracts/index.ts';
+import type { RemoteSteps } from '../../runs/index.ts';
+import type { MemoryOwner, Models } from '../../sandbox/index.ts';
+import type { DownNode } from '../../supervisor/index.ts';
+import type {
+  BackedUp,
+  Fact,
+  NewFact,
+  Recalled,
+  RecallQuery,
+  Receipt,
+  ReceiptQuery,
+  StandingAlert,
+} from './feature-types.ts';
+
+/** Each hook is provided by one feature. */
+export interface NodeHooks {
+  /** Executes steps in peer clusters. */
+  readonly remoteSteps: RemoteSteps;
+  /** Checks and pays for calls that other nodes execute. */
+  readonly delegationGuard: DelegationGuard;
+  readonly accounts: AccountsApi;
+  /** Serves the host calls of the `llm` capability. */
+  readonly models: Models;
+  /** Returns what each tenant has spent on models on a UTC day. */
+  readonly modelSpend: (day: string) => Promise<Result<Readonly<Record<string, ModelCost>>>>;
+  /** Serves the host calls of the `memory` capability. */
+  readonly memories: MemoriesApi;
+  readonly receipts: ReceiptsHook;
+  readonly alerts: AlertsApi;
+  /** Copies the data directory into a new folder. */
+  readonly backUp: (folder: string) => Promise<Result<BackedUp>>;
+}
+
+/**
+ * The ledger in which a node pays other nodes, and its disputes with them. The core needs only this
+ * method; the `accounts` feature adds the rest of the public type.
+ */
+export interface AccountsApi {
+  /** Returns the steps of a run that used a result which was later found to be wrong. */
+  wrongStepsOf(run: string): Promise<Result<readonly string[]>>;
+}
+
+/** The memories of all agents. No method rejects; each can fail with STATE_UNAVAILABLE. */
+export interface MemoriesApi {
+  /** Adds a fact, idempotently. Fails with ARGUMENT_INVALID when the memory is full. */
+  remember(
+    owner: MemoryOwner,
+    fact: NewFact,
+  ): Promise<Result<{ readonly id: string; readonly replaced: readonly Fact[] }>>;
+  /** Returns the most relevant facts that fit into a token budget. */
+  recall(owner: MemoryOwner, query?: RecallQuery): Promise<Result<Recalled>>;
+  /** Deletes the facts with these IDs, or all facts of the agent. */
+  forget(
+    owner: MemoryOwner,
+    wanted: { readonly ids: readonly string[] | 'all' },
+  ): Promise<Result<number>>;
+  /** Lists the agents that remember anything, for one tenant or for all. */
+  agents(tenant?: TenantId): Promise<Result<readonly (MemoryOwner & { readonly facts: number })[]>>;
+}
+
+/** Signs statements and enters them into the node's transparency log. */
+export interface ReceiptsHook {
+  /** Fails with RUN_NOT_FOUND, RUN_CONFLICT, ARGUMENT_INVALID, or a journal or file error. */
+  receiptOf(query: ReceiptQuery): Promise<Result<Receipt>>;
+  /** Appends a hash to the log and returns its inclusion proof. */
+  prove(hash: Buffer): Result<string>;
+  /** Answers another node that asks this one to cosign its log. */
+  cosign(request: unknown): unknown;
+}
+
+/** The alerts of a node. */
+export interface AlertsApi {
+  /** Lists the alerts that are firing, oldest first, whether or not they have been sent. */
+  readonly list: () => Promise<readonly StandingAlert[]>;
+  /** Sends a test notification. Fails with SERVICE_UNKNOWN when there is no alert channel. */
+  readonly test: () => Promise<Result<Json>>;
+  /** Receives the nodes of the group that are down, from the group's supervisor. */
+  readonly hear: (down: readonly DownNode[]) => void;
+}
