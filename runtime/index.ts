@@ -1,6 +1,6 @@
 /** Runs: the node that carries them out, plans, and `execute`. */
 
-export type { Confirmation, HaltWish } from '../sandbox/index.ts';
+export type { Confirmation, HaltRequest } from '../sandbox/index.ts';
 export type { WayIn } from './cluster/join-cluster.ts';
 export { nodeLine, openWayIn, placeBefore } from './cluster/join-cluster.ts';
 export { NodeCluster } from './cluster/node-cluster.ts';

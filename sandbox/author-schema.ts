@@ -8,7 +8,7 @@
  */
 import { Check, Errors } from 'typebox/schema';
 
-export interface SchemaFault {
+export interface SchemaMismatch {
   readonly pointer: string;
   readonly found: string;
   readonly expected: string;
@@ -16,13 +16,13 @@ export interface SchemaFault {
 
 export type SchemaVerdict =
   | { readonly kind: 'fits' }
-  | ({ readonly kind: 'differs' } & SchemaFault)
+  | ({ readonly kind: 'differs' } & SchemaMismatch)
   | { readonly kind: 'unusable'; readonly reason: string };
 
 export function checkAuthorSchema(schema: unknown, value: unknown): SchemaVerdict {
   try {
     if (Check(schema as never, value)) return { kind: 'fits' };
-    return { kind: 'differs', ...firstFault(schema, value) };
+    return { kind: 'differs', ...firstMismatch(schema, value) };
   } catch (thrown) {
     const reason = thrown instanceof Error ? thrown.message : 'it cannot be evaluated';
     return { kind: 'unusable', reason: reason.slice(0, 300) };
@@ -33,14 +33,14 @@ export function checkAuthorSchema(schema: unknown, value: unknown): SchemaVerdic
  * Reports the deepest mismatch: `/items/3/price` is more useful than "does not match anyOf" at the
  * root.
  */
-function firstFault(schema: unknown, value: unknown): SchemaFault {
+function firstMismatch(schema: unknown, value: unknown): SchemaMismatch {
   const [, errors] = Errors(schema as never, value);
   // An unknown field is reported a second time as "schema is false". It ranks first because it
   // often explains a missing field.
-  const telling = errors.filter(({ keyword }) => keyword !== 'boolean');
+  const relevant = errors.filter(({ keyword }) => keyword !== 'boolean');
   const weight = ({ instancePath, keyword }: (typeof errors)[number]): number =>
     levels(instancePath) + (keyword === 'additionalProperties' ? 0.5 : 0);
-  const [first] = telling.toSorted((a, b) => weight(b) - weight(a));
+  const [first] = relevant.toSorted((a, b) => weight(b) - weight(a));
   if (!first) return { pointer: '', found: describeAt(value, ''), expected: 'another value' };
   const pointer = first.instancePath.slice(0, 200);
   const { additionalProperties: [unknown] = [], requiredProperties: [missing] = [] } =

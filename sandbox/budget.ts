@@ -54,22 +54,22 @@ export const cgroupLimitBytes = (memoryClassMiB: number): number =>
 const WATCHDOG_GRACE_MS = 100;
 
 /** The assumed rate of parsing and validating inputs and outputs: 20 MiB/s on a modest CPU. */
-const DATA_BYTES_A_MS = 20 * KIB;
+const DATA_BYTES_PER_MS = 20 * KIB;
 
 /**
  * The assumed rate of compiling a module and running its top level. With large libraries this takes
  * longer than a call.
  */
-const MODULE_BYTES_A_MS = 2 * KIB;
+const MODULE_BYTES_PER_MS = 2 * KIB;
 /** Returns the extra CPU time that the first call in a host gets for loading the module. */
-export const loadMsOf = (source: string): number => Math.floor(source.length / MODULE_BYTES_A_MS);
+export const loadMsOf = (source: string): number => Math.floor(source.length / MODULE_BYTES_PER_MS);
 
 /**
  * Returns the watchdog timeouts for a host that is never starved of CPU: one for time with host
  * calls in flight, one for all other time.
  */
-export function patienceOf({ cpuMs, wallMs, inputBytes, outputBytes }: ResourceContract) {
-  const dataMs = (inputBytes + outputBytes) / DATA_BYTES_A_MS;
+export function watchdogTimeouts({ cpuMs, wallMs, inputBytes, outputBytes }: ResourceContract) {
+  const dataMs = (inputBytes + outputBytes) / DATA_BYTES_PER_MS;
   const withoutMs = cpuMs + dataMs + WATCHDOG_GRACE_MS;
   return { withoutMs, withCallsMs: withoutMs + wallMs };
 }

@@ -49,7 +49,7 @@ export function askedGrants(asked: Capabilities = {}): CapabilityGrants {
 /** The default reason for a denial. */
 export const NOT_GRANTED = 'it was not granted';
 
-const rowOf = (call: string): Capability | undefined => {
+const capabilityFor = (call: string): Capability | undefined => {
   const name = capabilityOf(call);
   return Object.hasOwn(CAPABILITIES, name)
     ? (CAPABILITIES[name as CapabilityName] as Capability)
@@ -61,7 +61,7 @@ const rowOf = (call: string): Capability | undefined => {
  */
 export const actionOf = (
   call: Pick<CapabilityCall, 'name' | 'args'>,
-): CapabilityAction | undefined => rowOf(call.name)?.actionOf(call);
+): CapabilityAction | undefined => capabilityFor(call.name)?.actionOf(call);
 
 /**
  * Returns why a call cannot be served on this node regardless of policy; without `effects`, on any
@@ -75,7 +75,7 @@ export function refuseCall(
 ): Failure | undefined {
   const capability = capabilityOf(name);
   const denied = (reason: string) => failure('CAPABILITY_DENIED', { capability, reason });
-  const row = rowOf(name);
+  const row = capabilityFor(name);
   if (!row) return denied('there is no such capability');
   const known = capability as CapabilityName;
   const grant = grants[known];

@@ -38,7 +38,7 @@ export interface HostCall {
   readonly args: readonly Json[];
 }
 
-export class TapeRecorder {
+export class EffectRecorder {
   readonly #answered: TapedEffect[] = [];
   readonly #open = new Map<number, HostCall>();
 
@@ -88,7 +88,7 @@ export interface DueAnswer {
 }
 
 /** Answers a run's calls from an effect log and detects the first call that diverges. */
-export class TapePlayer {
+export class EffectReplayer {
   readonly #effects: ReadonlyMap<number, TapedEffect>;
   readonly #answers: readonly TapedEffect[];
   readonly #called = new Set<number>();
@@ -101,10 +101,10 @@ export class TapePlayer {
 
   /** Returns the answers that are now due, in recorded order, or the point of divergence. */
   call(call: HostCall): readonly DueAnswer[] | Divergence {
-    const taped = this.#effects.get(call.seq);
-    if (!taped || textOf(taped) !== textOf(call)) {
-      const expected = taped ? shown(taped) : 'no further call';
-      return { at: call.seq, found: shown(call), expected };
+    const recorded = this.#effects.get(call.seq);
+    if (!recorded || textOf(recorded) !== textOf(call)) {
+      const expected = recorded ? formatCall(recorded) : 'no further call';
+      return { at: call.seq, found: formatCall(call), expected };
     }
     this.#called.add(call.seq);
     return this.#due();
@@ -114,7 +114,7 @@ export class TapePlayer {
   missing(): Divergence | undefined {
     for (const effect of this.#effects.values()) {
       if (this.#called.has(effect.seq)) continue;
-      return { at: effect.seq, found: 'the end of the run', expected: shown(effect) };
+      return { at: effect.seq, found: 'the end of the run', expected: formatCall(effect) };
     }
     return undefined;
   }
@@ -135,4 +135,4 @@ type Called = Pick<HostCall, 'name' | 'args'>;
 const textOf = ({ name, args }: Called): string => `${name} ${canonicalJson(args)}`;
 
 /** Formats a call, whose arguments the skill controls, for safe display. */
-const shown = (call: Called): string => printable(textOf(call), 300);
+const formatCall = (call: Called): string => printable(textOf(call), 300);

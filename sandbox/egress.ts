@@ -70,8 +70,8 @@ export async function checkEgress(
   }
   for (const address of addresses) {
     // A skill must not learn which addresses internal names resolve to.
-    const told = address === hostname ? address : `the address of ${hostname}`;
-    const reason = refusalOf(address, grant)?.replace(address, told);
+    const label = address === hostname ? address : `the address of ${hostname}`;
+    const reason = refusalOf(address, grant)?.replace(address, label);
     if (reason !== undefined) return refused(text, reason);
   }
   const [address] = addresses;
@@ -114,7 +114,7 @@ export function grantedTarget(host: string, protocol: string): string | undefine
  * Extends a refusal to tell the author whether the host is missing from `skill.json` or from the
  * grant.
  */
-export function withWhoLacksIt(refused: Failure, { capabilities }: SkillManifest): Failure {
+export function explainEgressRefusal(refused: Failure, { capabilities }: SkillManifest): Failure {
   const { url, reason } = refused.error.details as ErrorDetails['EGRESS_REFUSED'];
   if (reason.startsWith('method '))
     return failure('EGRESS_REFUSED', {

@@ -30,7 +30,7 @@ export interface Realm {
   /** Receives the guest's posts. The run sets it. */
   post: (kind: string, ...parts: string[]) => void;
   /** Called when V8 hits a fatal error in the isolate. The run sets it. */
-  catastrophe: () => void;
+  onFatalError: () => void;
   /** Releases this realm and creates the next one in the same isolate. */
   readonly next: () => Realm;
 }
@@ -68,7 +68,7 @@ export function createRealm(memoryMiB: number): Realm {
   let current: Realm | undefined;
   const isolate = new addon.Isolate({
     memoryLimit: Math.max(memoryMiB, ISOLATE_MIB_MIN),
-    onCatastrophicError: () => current?.catastrophe(),
+    onCatastrophicError: () => current?.onFatalError(),
   });
   const prelude = isolate.compileScriptSync(`(function ($0) {${GUEST_PRELUDE}})`, {
     filename: 'skein:prelude',

@@ -52,7 +52,7 @@ const WAITS_MS = 5;
  * A node has about this many hosts per CPU. A waiting run occupies a host, while re-executing it
  * costs CPU. Suspending is cheaper once the wait exceeds this multiple of the run's CPU time.
  */
-const HOSTS_A_PROCESSOR = 4;
+const HOSTS_PER_CPU = 4;
 
 const BOUNDARY = '\n    at (<isolated-vm boundary>)';
 
@@ -80,10 +80,10 @@ export class GuestRun {
   #cpuNs = 0n;
   /** The allowance for loading the module, replaced by the actual time once it is loaded. */
   #loadMs: number;
-  #answerCame = Promise.withResolvers<void>();
+  #answerArrived = Promise.withResolvers<void>();
   #answered = 0;
   #settled = false;
-  #isAside = false;
+  #isSuspended = false;
   #hasAssembly = false;
   /** Maps the error message of each failed host call to its sequence number. */
   readonly #failedCalls = new Map<string, number>();
@@ -114,7 +114,7 @@ export class GuestRun {
         this.#settlement.resolve({ kind, json: first, limitTouched: second === '1' });
       }
     };
-    realm.catastrophe = () => this.#hit('heap');
+    realm.onFatalError = () => this.#hit('heap');
     this.#watch = watchLimits(
       {
         clock: options.clock,
@@ -130,13 +130,13 @@ export class GuestRun {
 
   deliver(answer: AnswerFrame): void {
     this.#answers.push(answer);
-    this.#answerCame.resolve();
+    this.#answerArrived.resolve();
   }
 
   /** Suspends the run at its current wait. */
-  setAside(): void {
-    this.#isAside = true;
-    this.#answerCame.resolve();
+  suspend(): void {
+    this.#isSuspended = true;
+    this.#answerArrived.resolve();
   }
 
   async #run(): Promise<RunEnd> {
@@ -148,14 +148,14 @@ export class GuestRun {
     const heap = this.#realm.isolate.getHeapStatisticsSync();
     const heapBytes = heap.total_heap_size + heap.externally_allocated_size;
     const hasAssembly = this.#hasAssembly;
-    if (this.#isAside)
+    if (this.#isSuspended)
       return { ending: undefined, cpuMs: 0, heapBytes, limitTouched: false, hasAssembly };
     const { kind, json, limitTouched } = await this.#settlement.promise;
-    const isLeft = kind === 'value' && this.#unhandled !== undefined;
+    const hasUnhandled = kind === 'value' && this.#unhandled !== undefined;
     return {
-      ...(isLeft
+      ...(hasUnhandled
         ? { ending: this.#endingOf(this.#unhandled) }
-        : judgeSettlement(this.#frame, kind, json)),
+        : endingOfSettlement(this.#frame, kind, json)),
       cpuMs: this.#cpuMsAtMost(),
       heapBytes,
       limitTouched,
@@ -221,14 +221,14 @@ export class GuestRun {
   }
 
   /** Returns undefined if the run was suspended. */
-  async #nextAnswer(mayBeAside: boolean): Promise<AnswerFrame | undefined> {
+  async #nextAnswer(maySuspend: boolean): Promise<AnswerFrame | undefined> {
     const { timers, onWaits } = this.#options;
-    while (this.#answers.length === 0 && !this.#isAside) {
-      const worthMs = Math.max(WAITS_MS, HOSTS_A_PROCESSOR * this.#cpuMsAtMost());
-      const notice = timers.after(worthMs, () => mayBeAside && onWaits(this.#answered));
-      await this.#watch.waiting(this.#answerCame.promise);
+    while (this.#answers.length === 0 && !this.#isSuspended) {
+      const thresholdMs = Math.max(WAITS_MS, HOSTS_PER_CPU * this.#cpuMsAtMost());
+      const notice = timers.after(thresholdMs, () => maySuspend && onWaits(this.#answered));
+      await this.#watch.waiting(this.#answerArrived.promise);
       notice.cancel();
-      this.#answerCame = Promise.withResolvers();
+      this.#answerArrived = Promise.withResolvers();
     }
     this.#answered++;
     return this.#answers.shift();
@@ -260,7 +260,7 @@ export class GuestRun {
   }
 }
 
-function judgeSettlement(
+function endingOfSettlement(
   frame: RunFrame,
   kind: string,
   json: string,
@@ -273,10 +273,10 @@ function judgeSettlement(
 /**
  * Converts the failure that the guest reported, keeping only the fields that belong to its kind.
  */
-function failureEnding(said: Record<string, unknown>): Ending {
-  if (said.kind === 'out-of-memory') return { kind: 'limit', limit: 'heap' };
-  const { seq, code, capability, reason, unit } = said;
-  const { pointer, found, expected, name, message, stack, retryable, status } = said;
+function failureEnding(reported: Record<string, unknown>): Ending {
+  if (reported.kind === 'out-of-memory') return { kind: 'limit', limit: 'heap' };
+  const { seq, code, capability, reason, unit } = reported;
+  const { pointer, found, expected, name, message, stack, retryable, status } = reported;
   const fieldsOf: Record<string, object> = {
     'call-failed': { seq },
     'call-refused': { code, capability, reason },
@@ -285,5 +285,5 @@ function failureEnding(said: Record<string, unknown>): Ending {
     'output-invalid': { pointer, found, expected },
     threw: { name, message, stack, retryable, status },
   };
-  return { kind: said.kind, ...fieldsOf[String(said.kind)] } as Ending;
+  return { kind: reported.kind, ...fieldsOf[String(reported.kind)] } as Ending;
 }

@@ -13,13 +13,13 @@ export type Skill = Pick<ModuleFrame, 'source'> & Pick<RunFrame, 'entry'>;
 /** The export block that esbuild appends. A module that ends differently is run as a module. */
 const END = '\nexport {\n';
 const EXPORTS = /^\nexport \{\n((?: {2}[\w$]+(?: as [\w$]+)?,?\n)+)\};\n$/;
-const OF_MODULES_ALONE = /\bimport\s*\.\s*meta\b/;
+const MODULE_ONLY_SYNTAX = /\bimport\s*\.\s*meta\b/;
 const EXPORTED = { skill: 'default', actor: 'actor' } as const;
-const BEFORE = {
+const PREFIX = {
   skill: "(async function () {'use strict';",
   actor: `(async function () { return ((actor) => {${ACTOR_TURN} return turnOf(actor); })(await (async function () {'use strict';`,
 } as const;
-const BEHIND = { skill: '})', actor: '})()); })' } as const;
+const SUFFIX = { skill: '})', actor: '})()); })' } as const;
 
 /** The file name of skill code in stack traces. */
 export const SKILL_FILE = { filename: 'skill.js' } as const;
@@ -35,10 +35,10 @@ export interface SkillScript {
 export function scriptOf({ source, entry }: Skill): SkillScript | undefined {
   const end = source.lastIndexOf(END);
   const [, names] = (end >= 0 && EXPORTS.exec(source.slice(end))) || [];
-  if (names === undefined || OF_MODULES_ALONE.test(source)) return undefined;
+  if (names === undefined || MODULE_ONLY_SYNTAX.test(source)) return undefined;
   const exported = names.split(/,?\n/).map((each) => each.trim().split(' as '));
   const [name = 'undefined'] = exported.find((each) => each.at(-1) === EXPORTED[entry]) ?? [];
-  const before = BEFORE[entry].replaceAll('\n', ' ');
-  const text = `${before}${source.slice(0, end)}\nreturn ${name};\n${BEHIND[entry]}`;
+  const before = PREFIX[entry].replaceAll('\n', ' ');
+  const text = `${before}${source.slice(0, end)}\nreturn ${name};\n${SUFFIX[entry]}`;
   return { text, origin: { ...SKILL_FILE, columnOffset: -before.length } };
 }

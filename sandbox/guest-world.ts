@@ -10,7 +10,7 @@
  * programs through the override mistake: `this.name = 'MyError'` throws once Error.prototype is
  * frozen.
  */
-export const GUEST_WORLD = `
+export const GUEST_GLOBALS = `
 const Assembly = globalThis.WebAssembly;
 /* A shared WebAssembly memory would otherwise expose the SharedArrayBuffer constructor. */
 delete SharedArrayBuffer.prototype.constructor;

@@ -14,11 +14,11 @@ import {
 } from '../contracts/index.ts';
 import { identityOf } from '../contracts/schemas.ts';
 import { WAIT } from './call-table.ts';
-import { modelFacts } from './capabilities/llm.ts';
+import { modelSpanAttributes } from './capabilities/llm.ts';
 import { NOT_GRANTED } from './capability.ts';
-import { withWhoLacksIt } from './egress.ts';
+import { explainEgressRefusal } from './egress.ts';
 import { ANSWER_BYTES_TOTAL, type CallFrame } from './host-frames.ts';
-import { type GateTerms, guardedCall } from './policy/gate.ts';
+import { guardedCall, type PolicyCheckContext } from './policy/gate.ts';
 import { principalOf } from './policy/policy-request.ts';
 import { printable, printableFailure } from './printable.ts';
 import type { RunRequest } from './run-request.ts';
@@ -27,7 +27,7 @@ import type { RunRequest } from './run-request.ts';
 const WAIT_MS_MAX = 3_600_000;
 
 export class HostCalls {
-  readonly gate: GateTerms;
+  readonly gate: PolicyCheckContext;
   egressBytes = 0;
   readonly #request: RunRequest;
   readonly #ports: { readonly clock: Clock; readonly timers: Timers };
@@ -53,7 +53,7 @@ export class HostCalls {
     return first;
   }
 
-  giveUp(): void {
+  abort(): void {
     this.#abort.abort();
   }
 
@@ -77,23 +77,23 @@ export class HostCalls {
     };
     const begun = { seq, name, startWallMs, detail: subjectOf(args) };
     this.#open.set(seq, `${name} ${begun.detail}`.trim());
-    tell(this.#request, ({ onHostCallBegun }) => onHostCallBegun?.(begun));
+    notifyListener(this.#request, ({ onHostCallBegun }) => onHostCallBegun?.(begun));
     const served = await (name === WAIT
-      ? this.#waited(args)
+      ? this.#sleep(args)
       : this.#allowed().then((allowed) =>
           allowed.ok ? guardedCall(call, grants, effects, this.gate) : allowed,
         ));
     this.#open.delete(seq);
-    const result = this.#capped(printableFailure(this.#explained(served)));
+    const result = this.#limitSize(printableFailure(this.#explainDenial(served)));
     const endWallMs = this.#ports.clock.wallMs();
     const detail = `${begun.detail} ${result.ok ? '' : result.error.code}`.trim();
-    tell(this.#request, ({ onHostCall }) =>
+    notifyListener(this.#request, ({ onHostCall }) =>
       onHostCall?.({
         ...begun,
         endWallMs,
         ok: result.ok,
         detail,
-        attributes: modelFacts(name, args, result),
+        attributes: modelSpanAttributes(name, args, result),
       }),
     );
     return { result, endWallMs };
@@ -105,7 +105,7 @@ export class HostCalls {
   }
 
   /** Resolves after the given delay. The run's wall-clock limit ends a wait that is too long. */
-  #waited([ms]: readonly Json[]): Promise<Result<Json>> {
+  #sleep([ms]: readonly Json[]): Promise<Result<Json>> {
     if (typeof ms !== 'number' || !(ms >= 0))
       return Promise.resolve(
         failure('HOST_CALL_INVALID', {
@@ -125,16 +125,16 @@ export class HostCalls {
    * Extends a denial to name what withholds the grant: the manifest, the plan, the resource limits
    * or a test.
    */
-  #explained(served: Result<Json>): Result<Json> {
+  #explainDenial(served: Result<Json>): Result<Json> {
     if (served.ok) return served;
     const { manifest } = this.#request.skill;
-    if (served.error.code === 'EGRESS_REFUSED') return withWhoLacksIt(served, manifest);
+    if (served.error.code === 'EGRESS_REFUSED') return explainEgressRefusal(served, manifest);
     if (served.error.code !== 'CAPABILITY_DENIED') return served;
-    const { capability, reason: said } = served.error.details as {
+    const { capability, reason: deniedBecause } = served.error.details as {
       readonly capability: string;
       readonly reason: string;
     };
-    if (said !== NOT_GRANTED) return served;
+    if (deniedBecause !== NOT_GRANTED) return served;
     const { withheld = {}, skill } = this.#request;
     const isAsked = Object.hasOwn(skill.manifest.capabilities ?? {}, capability);
     const unasked = 'skill.json does not request it in `capabilities`';
@@ -146,7 +146,7 @@ export class HostCalls {
    * Limits the total size of answers, because the effect log stores them all. Past the limit, the
    * answer is a failure.
    */
-  #capped(result: Result<Json>): Result<Json> {
+  #limitSize(result: Result<Json>): Result<Json> {
     this.#answerBytes += result.ok ? jsonBytes(result.value) : 0;
     if (this.#answerBytes <= ANSWER_BYTES_TOTAL) return result;
     return failure('HOST_CALLS_EXCEEDED', { limit: ANSWER_BYTES_TOTAL, unit: 'bytes of answers' });
@@ -157,7 +157,7 @@ export class HostCalls {
  * Calls a listener. Listeners handle data from a skill, so an exception in one must not crash the
  * node.
  */
-export function tell(request: RunRequest, listener: (request: RunRequest) => void): void {
+export function notifyListener(request: RunRequest, listener: (request: RunRequest) => void): void {
   try {
     listener(request);
   } catch {

@@ -19,7 +19,7 @@ const LINKER_CACHE = '/etc/ld.so.cache';
 /**
  * The folders that `host-main` imports from. `chunks` holds the shared code of the built package.
  */
-const HOST_ROOMS = ['sandbox', 'host', 'chunks'];
+const HOST_FOLDERS = ['sandbox', 'host', 'chunks'];
 /** The packages that `host-main` loads. `node-gyp-build` locates the isolated-vm addon. */
 export const HOST_PACKAGES = ['isolated-vm', 'typebox', 'node-gyp-build'];
 
@@ -27,7 +27,10 @@ export const HOST_PACKAGES = ['isolated-vm', 'typebox', 'node-gyp-build'];
 export function hostFiles(node: string): readonly HostFile[] {
   // This is the repository root, or dist/ in the package.
   const code = fileURLToPath(new URL('..', import.meta.url)).replace(/\/$/, '');
-  const own = [...HOST_ROOMS.map((room) => join(code, room)), nearest('package.json', code)];
+  const own = [
+    ...HOST_FOLDERS.map((folderName) => join(code, folderName)),
+    nearest('package.json', code),
+  ];
   const whole = [...LIBRARIES, LINKER_CACHE, node, ...own];
   return [
     ...whole.filter((path) => existsSync(path)).map((path) => fileAt(path)),

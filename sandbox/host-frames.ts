@@ -200,7 +200,7 @@ export function parseHostFrame(
     return { invalid: 'a frame that is not valid UTF-8 JSON' };
   }
   if (!isHostFrame(parsed)) return { invalid: 'a frame that matches no known schema' };
-  if (SUSPICIOUS.test(text) && !isSound(parsed))
+  if (SUSPICIOUS.test(text) && !isSafeJson(parsed))
     return { invalid: 'a forbidden key, a lone surrogate or a non-finite number' };
   return { frame: parsed };
 }
@@ -213,13 +213,13 @@ const SUSPICIOUS = /__proto__|\\u|[eE]\+?\d{3}|\d{16}/;
  * Infinity). The guest's encoder refuses both, so a host that sends one has bypassed it. Depth and
  * size have already been checked.
  */
-function isSound(value: unknown): boolean {
+function isSafeJson(value: unknown): boolean {
   if (typeof value === 'string') return value.isWellFormed();
   if (typeof value === 'number') return Number.isFinite(value);
   if (typeof value !== 'object' || value === null) return true;
-  if (Array.isArray(value)) return value.every(isSound);
+  if (Array.isArray(value)) return value.every(isSafeJson);
   return Object.entries(value).every(
-    ([key, item]) => key !== '__proto__' && key.isWellFormed() && isSound(item),
+    ([key, item]) => key !== '__proto__' && key.isWellFormed() && isSafeJson(item),
   );
 }
 

@@ -20,7 +20,7 @@ import type { Skill } from './guest-script.ts';
 import type { Ending, NodeFrame, RunFrame } from './host-frames.ts';
 import { readOsFacts } from './os-facts.ts';
 import { openProcessMemory } from './process-memory.ts';
-import { RealmStock } from './realm-stock.ts';
+import { RealmPool } from './realm-stock.ts';
 
 const MIB = 1024 * 1024;
 /**
@@ -59,7 +59,7 @@ const die = (): void => {
 };
 
 /** Drops all permissions and returns the defences that are not active. */
-function disarm(): string[] {
+function dropPermissions(): string[] {
   const missing = process.execArgv.includes('--no-node-snapshot') ? [] : ['--no-node-snapshot'];
   const { permission } = process as unknown as { readonly permission?: Permission };
   if (!permission) return [...missing, '--permission'];
@@ -71,12 +71,12 @@ function disarm(): string[] {
 
 const memory = openProcessMemory();
 const dataLimitBytes = Number(process.argv[2] ?? Number.POSITIVE_INFINITY);
-const realms = new RealmStock({ timers: realTimers, memory, dataLimitBytes });
+const realms = new RealmPool({ timers: realTimers, memory, dataLimitBytes });
 realms.fill(DEFAULT_MEMORY_MIB);
 let current: { readonly run: number; readonly guest: GuestRun } | undefined;
 const os = process.platform === 'linux' ? readOsFacts() : undefined;
 const pipe = new Socket({ fd: 3, readable: true, writable: true });
-const missing = disarm();
+const missing = dropPermissions();
 
 for (const end of ['error', 'end', 'close']) pipe.on(end, die);
 /**
@@ -84,7 +84,7 @@ for (const end of ['error', 'end', 'close']) pipe.on(end, die);
  * node costs more than the write.
  */
 const held: Uint8Array[] = [];
-const HELD_MS = 1;
+const BUFFER_MS = 1;
 const flush = (): void => {
   if (held.length > 0) pipe.write(Buffer.concat(held.splice(0)));
 };
@@ -93,7 +93,7 @@ const send = (json: string): void => {
   flush();
 };
 const sendSoon = (json: string): void => {
-  if (held.push(encodeFrame(json)) === 1) realTimers.after(HELD_MS, flush);
+  if (held.push(encodeFrame(json)) === 1) realTimers.after(BUFFER_MS, flush);
 };
 const reader = new FrameReader({
   maxBytes: () => NODE_FRAME_BYTES_MAX,
@@ -112,15 +112,15 @@ let source = '';
  * retired once it has grown too far past this.
  */
 let freshBytes: number | undefined;
-const SPENT_BYTES = 64 * MIB;
+const GROWTH_BYTES_MAX = 64 * MIB;
 /** Settles when the latest run has released its realm. */
-let over: Promise<void> = Promise.resolve();
+let previousRun: Promise<void> = Promise.resolve();
 function receive(frame: NodeFrame): void {
   if (frame.kind === 'module') source = frame.source;
   else if (frame.kind === 'run') {
-    current?.guest.setAside();
+    current?.guest.suspend();
     const begun = { ...frame, source };
-    over = over.then(() => execute(begun));
+    previousRun = previousRun.then(() => execute(begun));
   }
   // A late answer for an earlier run is dropped, because its sequence number means nothing to this
   // one.
@@ -132,13 +132,13 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
   const realm = await realms.take(resources.memoryMiB, frame);
   const atStartBytes = memory.residentBytes();
   freshBytes ??= atStartBytes;
-  let mostDataBytes = 0;
+  let peakDataBytes = 0;
   const head = (kind: string): string => `{"kind":"${kind}","run":${run}`;
   const guest = new GuestRun(frame, realm, {
     clock: realClock,
     timers: realTimers,
     residentBytes: () => {
-      if (frame.webAssembly) mostDataBytes = Math.max(mostDataBytes, memory.dataBytes());
+      if (frame.webAssembly) peakDataBytes = Math.max(peakDataBytes, memory.dataBytes());
       return memory.residentBytes();
     },
     processCpuMs: () => {
@@ -154,16 +154,16 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
   const end = await guest.end;
   current = undefined;
   const { ending } = end;
-  const mostBytes = Math.max(mostDataBytes, memory.dataBytes());
-  const isNear = end.hasAssembly === true && mostBytes > dataLimitBytes - NEAR_BYTES;
+  const peakBytes = Math.max(peakDataBytes, memory.dataBytes());
+  const isNear = end.hasAssembly === true && peakBytes > dataLimitBytes - NEAR_BYTES;
   const limitTouched = end.limitTouched || isNear;
-  const isBroken = atStartBytes > freshBytes + leftBytesMax() + SPENT_BYTES;
+  const isBroken = atStartBytes > freshBytes + retainedBytesMax() + GROWTH_BYTES_MAX;
   if (ending) send(doneJson(run, { ...end, ending, limitTouched }, isBroken));
   if (ending?.kind === 'limit') return;
-  if (mayGoOn(end, resources.memoryMiB)) return realms.goOn(realm);
+  if (isReusable(end, resources.memoryMiB)) return realms.reuse(realm);
   // Large modules always exceed the reuse threshold and are the slowest to compile, so their code
   // cache is kept.
-  if (hasEndedWell(end)) realms.remember(realm);
+  if (endedCleanly(end)) realms.saveCodeCache(realm);
   realm.isolate.dispose();
   realms.fill(resources.memoryMiB);
 }
@@ -172,17 +172,17 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
  * An isolate that retains more than this is discarded, which is cheaper than collecting its
  * garbage. The threshold grows with the cost of reloading the module.
  */
-const leftBytesMax = (): number => 12 * MIB + 8 * source.length;
+const retainedBytesMax = (): number => 12 * MIB + 8 * source.length;
 
 /** Whether the run returned a value or was suspended, without hitting a limit. */
-const hasEndedWell = ({ ending, limitTouched }: RunEnd): boolean =>
+const endedCleanly = ({ ending, limitTouched }: RunEnd): boolean =>
   (ending === undefined || ending.kind === 'value') && !limitTouched;
 
 /** Whether the isolate can be reused: its run ended cleanly and left enough free heap. */
-const mayGoOn = (end: RunEnd, memoryMiB: number): boolean =>
-  hasEndedWell(end) &&
+const isReusable = (end: RunEnd, memoryMiB: number): boolean =>
+  endedCleanly(end) &&
   !end.hasAssembly &&
-  end.heapBytes < Math.min(leftBytesMax(), (memoryMiB * MIB) / 2);
+  end.heapBytes < Math.min(retainedBytesMax(), (memoryMiB * MIB) / 2);
 
 /**
  * Truncated text may end in a lone surrogate, which the node would treat as a protocol violation.

@@ -10,9 +10,9 @@ import type {
   TimerHandle,
   Timers,
 } from '../contracts/index.ts';
-import { patienceOf } from './budget.ts';
+import { watchdogTimeouts } from './budget.ts';
 
-export interface HostPatienceOptions {
+export interface HostWatchdogOptions {
   readonly resources: ResourceContract;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -29,26 +29,26 @@ export interface HostPatienceOptions {
 /** How long an overdue host is sampled before the watchdog decides. */
 const WINDOW_MS = 50;
 /** How long a busy machine can take to report that a process has exited. */
-const UNSEEN_MS = 1_000;
+const EXIT_NOTICE_MS = 1_000;
 /** A host is starved if it spends this share of the window waiting for a CPU. */
 const STARVED_RATIO = 0.2;
 /** The longest that a run can hold its host beyond its limits, whatever the machine's load. */
 const ADDED_MS_MAX = 60_000;
 
-export class HostPatience {
-  readonly #options: HostPatienceOptions;
-  #restMs: { withCallsMs: number; withoutMs: number };
+export class HostWatchdog {
+  readonly #options: HostWatchdogOptions;
+  #remainingMs: { withCallsMs: number; withoutMs: number };
   #phase: 'withCallsMs' | 'withoutMs' = 'withoutMs';
   #sinceMs: number;
   #timer: TimerHandle;
   #addedMs = 0;
   #ranMs = 0;
   #wasStopped = false;
-  #isOver = false;
+  #isStopped = false;
 
-  constructor(options: HostPatienceOptions) {
+  constructor(options: HostWatchdogOptions) {
     this.#options = options;
-    this.#restMs = patienceOf(options.resources);
+    this.#remainingMs = watchdogTimeouts(options.resources);
     this.#sinceMs = options.clock.monotonicMs();
     this.#timer = this.#arm();
   }
@@ -58,14 +58,14 @@ export class HostPatience {
     const phase = areOpen ? 'withCallsMs' : 'withoutMs';
     if (phase === this.#phase) return;
     const nowMs = this.#options.clock.monotonicMs();
-    this.#restMs[this.#phase] -= nowMs - this.#sinceMs;
+    this.#remainingMs[this.#phase] -= nowMs - this.#sinceMs;
     [this.#phase, this.#sinceMs] = [phase, nowMs];
     this.#timer.cancel();
     this.#timer = this.#arm();
   }
 
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#timer.cancel();
   }
 
@@ -73,7 +73,7 @@ export class HostPatience {
   #end(kind: 'cpu' | 'wall' | 'machine'): void {
     const { timers, onEnd } = this.#options;
     timers.immediate(() => {
-      if (!this.#isOver) onEnd(kind);
+      if (!this.#isStopped) onEnd(kind);
     });
   }
 
@@ -81,38 +81,38 @@ export class HostPatience {
    * Handles a host without statistics. It may have just died, so its exit gets time to arrive
    * first.
    */
-  #endUnseen(): void {
-    this.#timer = this.#options.timers.after(UNSEEN_MS, () => this.#end('wall'));
+  #endWithoutStats(): void {
+    this.#timer = this.#options.timers.after(EXIT_NOTICE_MS, () => this.#end('wall'));
   }
 
   #arm(): TimerHandle {
-    const restMs = Math.max(0, this.#restMs[this.#phase]);
-    return this.#options.timers.after(restMs, () => this.#suspect());
+    const remainingMs = Math.max(0, this.#remainingMs[this.#phase]);
+    return this.#options.timers.after(remainingMs, () => this.#sample());
   }
 
   /** Restarts the budgets after the process was stopped for an unknown time. */
-  #beginAnew(): void {
-    this.#restMs = patienceOf(this.#options.resources);
+  #restart(): void {
+    this.#remainingMs = watchdogTimeouts(this.#options.resources);
     this.#sinceMs = this.#options.clock.monotonicMs();
     this.#timer = this.#arm();
   }
 
-  #suspect(): void {
+  #sample(): void {
     const { processorTimes, clock, timers, resources } = this.#options;
     const before = processorTimes();
-    if (!before) return this.#endUnseen();
+    if (!before) return this.#endWithoutStats();
     if (this.#addedMs >= ADDED_MS_MAX) return this.#end('machine');
     const sinceMs = clock.monotonicMs();
     this.#timer = timers.after(WINDOW_MS, () => {
       const after = processorTimes();
-      if (!after) return this.#endUnseen();
+      if (!after) return this.#endWithoutStats();
       const ranMs = after.ranMs - before.ranMs;
       const tookMs = clock.monotonicMs() - sinceMs;
       this.#addedMs += tookMs;
       this.#ranMs += ranMs;
       if (after.isStopped || this.#wasStopped) {
         this.#wasStopped = after.isStopped;
-        return after.isStopped ? this.#suspect() : this.#beginAnew();
+        return after.isStopped ? this.#sample() : this.#restart();
       }
       const wasDelayed = after.delayedMs - before.delayedMs > WINDOW_MS * STARVED_RATIO;
       // The kernel accounts a run-queue wait only when it ends. An ongoing wait shows as a runnable
@@ -122,9 +122,9 @@ export class HostPatience {
       const isWaiting = this.#phase === 'withCallsMs' && ranMs <= WINDOW_MS / 2;
       // If this thread was itself delayed, the host may be waiting for it, so the sample is
       // repeated.
-      const isJudged = !isStarved && tookMs < 2 * WINDOW_MS;
-      if (isJudged) return this.#end(isWaiting ? 'wall' : 'cpu');
-      this.#suspect();
+      const isConclusive = !isStarved && tookMs < 2 * WINDOW_MS;
+      if (isConclusive) return this.#end(isWaiting ? 'wall' : 'cpu');
+      this.#sample();
     });
   }
 }

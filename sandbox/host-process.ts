@@ -25,17 +25,17 @@ import { type FrameBudget, frameBudget, IDLE_FRAMES, loadMsOf, memoryClassOf } f
 import { encodeFrame, FrameReader } from './frame-codec.ts';
 import { type NodeFrame, parseHostFrame, type ReadyFrame } from './host-frames.ts';
 import { type CallUnderWay, HostedRun } from './hosted-run.ts';
-import type { HaltJudge } from './kill-switch/standing-orders.ts';
+import type { HaltCheck } from './kill-switch/standing-orders.ts';
 import { HOST_PRIORITY } from './launch.ts';
-import { RUN_IS_OVER, type RunReport, type RunRequest } from './run-request.ts';
+import { RUN_FINISHED, type RunReport, type RunRequest } from './run-request.ts';
 import { startFailure } from './start-failure.ts';
 import { withoutMap } from './thrown-error.ts';
-import { exitOfDeath } from './violations.ts';
+import { classifyExit } from './violations.ts';
 
 /** CPU time after which a call is deprioritized. Most calls finish sooner. */
-const LONG_MS = 10_000;
+const LONG_CALL_CPU_MS = 10_000;
 /** CPU time is polled rarely, because reading it costs more than a short call. */
-const LOOK_EVERY_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 /** How much stderr is kept, which is enough for V8's fatal error message. */
 const STDERR_BYTES = 4_096;
 /** More stderr than this is a protocol violation. */
@@ -52,7 +52,7 @@ export interface HostProcessOptions {
   /** Called after exit to learn whether the kernel's OOM killer ended the process. */
   readonly wasOutOfMemory?: () => boolean;
   /** The kill switch check. By default, everything may run. */
-  readonly halted?: HaltJudge;
+  readonly halted?: HaltCheck;
 }
 
 export const NOT_READY_IN_TIME = 'the host process did not become ready in time';
@@ -68,7 +68,7 @@ export interface LeasedHost {
   /** Runs a skill. Never throws or rejects. */
   readonly run: (request: RunRequest) => Promise<RunReport>;
   /** Starts or resumes a run in this host, suspending any run that is waiting here. */
-  readonly carryOut: (run: HostedRun) => void;
+  readonly execute: (run: HostedRun) => void;
   /** Calls back once when the process has exited, or immediately if it already has. */
   readonly onExit: (exited: (exit: SandboxExit) => void) => void;
   /** Kills the process. Its current run fails with SANDBOX_DIED. */
@@ -100,12 +100,12 @@ export class HostProcess {
   #current: HostedRun | undefined;
   #runs = 0;
   /** The number of the run that was suspended for the current one. */
-  #left: number | undefined;
+  #suspendedRun: number | undefined;
   /** The source of the module that the process has loaded. */
   #source: string | undefined;
-  #unread: TimerHandle | undefined;
-  #long: TimerHandle | undefined;
-  #givesWay = false;
+  #readDeadline: TimerHandle | undefined;
+  #priorityPoll: TimerHandle | undefined;
+  #isDeprioritized = false;
   #budget: FrameBudget = IDLE_FRAMES;
   #frames = 0;
   #stderr = '';
@@ -151,10 +151,10 @@ export class HostProcess {
       isAlive: () => this.isAlive(),
       run: (request) => {
         const run = new HostedRun(request, this.#options);
-        this.#carryOut(run);
+        this.#execute(run);
         return run.report;
       },
-      carryOut: (run) => this.#carryOut(run),
+      execute: (run) => this.#execute(run),
       onExit: (exited) => void this.gone.then(exited),
       dispose: () => this.kill(),
     };
@@ -167,7 +167,7 @@ export class HostProcess {
   /**
    * Kills the process if a halt order covers its tenant or current skill. Returns what was stopped.
    */
-  halt(judge: HaltJudge): { readonly runs: number; readonly hostCalls: number } | undefined {
+  halt(judge: HaltCheck): { readonly runs: number; readonly hostCalls: number } | undefined {
     if (this.#exit) return undefined;
     const current = this.#current;
     const tenant = this.#tenant === undefined ? {} : { tenant: this.#tenant };
@@ -189,22 +189,22 @@ export class HostProcess {
   /** Kills the process if it is executing a call of the given run. */
   giveUp(run: string): void {
     if (this.#exit || !this.#current?.isOf(run)) return;
-    this.#current.halt(RUN_IS_OVER);
+    this.#current.halt(RUN_FINISHED);
     this.kill();
   }
 
-  #carryOut(run: HostedRun): void {
+  #execute(run: HostedRun): void {
     const { request } = run;
     const refusal = this.#refuse(request);
     if (refusal) return run.refuse(refusal, this.#exit);
     const { source } = request.skill;
     const module = source === this.#source ? undefined : withoutMap(source);
-    this.#left = this.#current && this.#runs;
-    this.#current?.leave();
+    this.#suspendedRun = this.#current && this.#runs;
+    this.#current?.suspend();
     this.#current = run;
     this.#budget = frameBudget(request.resources);
     this.#frames = 0;
-    this.#giveWay();
+    this.#deprioritizeWhenLong();
     void run.enter({
       run: ++this.#runs,
       send: (frame, sent) => {
@@ -221,7 +221,7 @@ export class HostProcess {
     void run.report.then(() => {
       if (this.#current !== run) return;
       this.#current = undefined;
-      this.#long?.cancel();
+      this.#priorityPoll?.cancel();
       this.#budget = { ...IDLE_FRAMES, frames: 0 };
     });
   }
@@ -231,21 +231,22 @@ export class HostProcess {
    * Elapsed time is ignored, or a call that was starved on a busy machine would be penalized
    * further.
    */
-  #giveWay(): void {
+  #deprioritizeWhenLong(): void {
     const { yieldProcessor, processorTimes } = this.#handle;
     if (!yieldProcessor || !processorTimes) return;
-    if (this.#givesWay) yieldProcessor(0);
-    this.#givesWay = false;
-    this.#long?.cancel();
-    const look = (firstRanMs?: number): void => {
-      this.#long = this.#options.timers.after(LOOK_EVERY_MS, () => {
+    if (this.#isDeprioritized) yieldProcessor(0);
+    this.#isDeprioritized = false;
+    this.#priorityPoll?.cancel();
+    const poll = (firstRanMs?: number): void => {
+      this.#priorityPoll = this.#options.timers.after(POLL_INTERVAL_MS, () => {
         const { ranMs } = processorTimes() ?? {};
-        this.#givesWay = ranMs !== undefined && ranMs - (firstRanMs ?? ranMs) >= LONG_MS;
-        if (this.#givesWay) yieldProcessor(HOST_PRIORITY);
-        else look(firstRanMs ?? ranMs);
+        this.#isDeprioritized =
+          ranMs !== undefined && ranMs - (firstRanMs ?? ranMs) >= LONG_CALL_CPU_MS;
+        if (this.#isDeprioritized) yieldProcessor(HOST_PRIORITY);
+        else poll(firstRanMs ?? ranMs);
       });
     };
-    look();
+    poll();
   }
 
   #refuse({ tenant, skill, input, resources }: RunRequest): Result<never> | undefined {
@@ -271,15 +272,17 @@ export class HostProcess {
   /** Kills a host that does not read its call within the start timeout. */
   #whenRead(sent: () => void): () => void {
     const { timers, startMs } = this.#options;
-    this.#unread = timers.after(startMs, () => this.#protocol('a call that the host did not read'));
+    this.#readDeadline = timers.after(startMs, () =>
+      this.#protocol('a call that the host did not read'),
+    );
     return () => {
-      this.#unread?.cancel();
+      this.#readDeadline?.cancel();
       sent();
     };
   }
 
   #send(frame: NodeFrame, sent?: () => void): void {
-    if (!this.#exit) this.#handle.write(encodeFrame(textOf(frame)), sent);
+    if (!this.#exit) this.#handle.write(encodeFrame(serializeFrame(frame)), sent);
   }
 
   #read(bytes: Uint8Array): void {
@@ -308,7 +311,7 @@ export class HostProcess {
     }
     // The suspended run hit a limit just as it was replaced. The process must die, but the current
     // run is not at fault.
-    if ('run' in frame && frame.run === this.#left) return this.kill();
+    if ('run' in frame && frame.run === this.#suspendedRun) return this.kill();
     const violation = this.#current
       ? this.#current.receive(frame, body.length)
       : 'a frame while no run is active';
@@ -323,8 +326,8 @@ export class HostProcess {
   #end(exit: SandboxExit): void {
     if (this.#exit) return;
     this.#exit = exit;
-    this.#unread?.cancel();
-    this.#long?.cancel();
+    this.#readDeadline?.cancel();
+    this.#priorityPoll?.cancel();
     this.#handle.kill();
     this.#current?.hostEnded(exit);
     const reason = describeSandboxExit(exit);
@@ -339,7 +342,7 @@ export class HostProcess {
     this.#end(
       this.#settleReady
         ? { kind: 'start-failed', reason: startFailure(exit, this.#stderr) }
-        : exitOfDeath(exit, this.#stderr),
+        : classifyExit(exit, this.#stderr),
     );
     this.#settleGone(this.#exit ?? { kind: 'killed', signal: 'SIGKILL' });
   }
@@ -349,7 +352,7 @@ export class HostProcess {
  * Serializes data with canonical key order, so a skill sees the same order live and in a replay and
  * produces the same output. Actor state keeps its original key order.
  */
-function textOf(frame: NodeFrame): string {
+function serializeFrame(frame: NodeFrame): string {
   if (frame.kind === 'run' && frame.entry === 'actor') return JSON.stringify(frame);
   const name = frame.kind === 'run' ? 'input' : 'value';
   const { [name]: data, ...head } = frame as NodeFrame & Readonly<Record<string, Json>>;

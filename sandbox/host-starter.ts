@@ -14,14 +14,14 @@ import {
 import { cgroupLimitBytes } from './budget.ts';
 import type { ReadyFrame } from './host-frames.ts';
 import { HostProcess, KILLED_AT_START, NOT_READY_IN_TIME } from './host-process.ts';
-import type { HaltJudge } from './kill-switch/standing-orders.ts';
+import type { HaltCheck } from './kill-switch/standing-orders.ts';
 import { launchSpec, plainSpec } from './launch.ts';
 import { findLaunchTools, type LaunchTools } from './launch-tools.ts';
 import { type MemoryCgroups, openMemoryCgroups } from './memory-cgroup.ts';
 import { readNamespaces } from './os-facts.ts';
 import { levelOf, type SandboxLevel } from './sandbox-level.ts';
 import type { Tier } from './settings.ts';
-import { NO_WALL, type Wall, wallsOf } from './wall.ts';
+import { type Confinement, confinementsOf, NO_CONFINEMENT } from './wall.ts';
 
 export interface HostStarterOptions {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
@@ -31,7 +31,7 @@ export interface HostStarterOptions {
   readonly tools?: LaunchTools;
   readonly hostMain?: string;
   /** The kill switch check. By default, everything may run. */
-  readonly halted?: HaltJudge;
+  readonly halted?: HaltCheck;
 }
 
 interface FirstHost {
@@ -49,7 +49,7 @@ export class HostStarter {
   readonly #options: HostStarterOptions;
   readonly #tools: LaunchTools;
   readonly #wanted: WantedLevel;
-  #wall: Wall = NO_WALL;
+  #confinement: Confinement = NO_CONFINEMENT;
   #cgroups: MemoryCgroups | undefined;
 
   constructor(options: HostStarterOptions) {
@@ -66,7 +66,7 @@ export class HostStarter {
     const spec = launch({
       tools: this.#tools,
       memoryClassMiB,
-      wall: this.#wall,
+      confinement: this.#confinement,
       isJitless: tier === 'jitless',
       hostMain,
       ...(cgroup ? { cgroupProcsFile: cgroup.procsFile } : {}),
@@ -95,8 +95,8 @@ export class HostStarter {
    */
   async startFirst(memoryClassMiB: number): Promise<Result<FirstHost>> {
     let last: Result<never> = failure('SANDBOX_UNAVAILABLE', { reason: 'no start was attempted' });
-    for (const { wall, cgroups } of this.#choices()) {
-      this.#wall = wall;
+    for (const { wall: confinement, cgroups } of this.#choices()) {
+      this.#confinement = confinement;
       this.#cgroups = cgroups;
       for (let tries = KILLED_TRIES; tries > 0; tries--) {
         const host = this.start(memoryClassMiB, 'jit');
@@ -113,12 +113,15 @@ export class HostStarter {
     return last;
   }
 
-  #choices(): readonly { readonly wall: Wall; readonly cgroups: MemoryCgroups | undefined }[] {
-    if (this.#wanted === 'process') return [{ wall: NO_WALL, cgroups: undefined }];
-    const walls = wallsOf(this.#tools, process.geteuid?.() === 0);
+  #choices(): readonly {
+    readonly wall: Confinement;
+    readonly cgroups: MemoryCgroups | undefined;
+  }[] {
+    if (this.#wanted === 'process') return [{ wall: NO_CONFINEMENT, cgroups: undefined }];
+    const confinements = confinementsOf(this.#tools, process.geteuid?.() === 0);
     const cgroups = this.#tools.sh ? openMemoryCgroups(this.#options.ports.timers) : undefined;
     return (cgroups ? [cgroups, undefined] : [undefined]).flatMap((each) =>
-      walls.map((wall) => ({ wall, cgroups: each })),
+      confinements.map((confinement) => ({ wall: confinement, cgroups: each })),
     );
   }
 
@@ -126,7 +129,7 @@ export class HostStarter {
     return levelOf(ready, {
       wanted: this.#wanted,
       tools: this.#tools,
-      wall: this.#wall,
+      confinement: this.#confinement,
       memoryCgroup: this.#cgroups?.version ?? 'none',
       nodeNamespaces: readNamespaces(),
     });

@@ -28,12 +28,12 @@ import { WAIT } from './call-table.ts';
 import { logLine } from './capabilities/log.ts';
 import {
   type EffectAnswer,
+  EffectRecorder,
+  EffectReplayer,
   type EffectTape,
   type TapedEffect,
-  TapePlayer,
-  TapeRecorder,
 } from './effect-tape.ts';
-import { HostCalls, jsonBytes, tell } from './host-calls.ts';
+import { HostCalls, jsonBytes, notifyListener } from './host-calls.ts';
 import {
   type AnswerFrame,
   ARGUMENT_BOUNDS,
@@ -43,9 +43,9 @@ import {
   type LogFrame,
   type RunFrame,
 } from './host-frames.ts';
-import { HostPatience } from './host-patience.ts';
+import { HostWatchdog } from './host-patience.ts';
 import { guardedStart } from './policy/gate.ts';
-import { NOBODY_WAITS, type RunReport, type RunRequest } from './run-request.ts';
+import { CALL_DEADLINE_PASSED, type RunReport, type RunRequest } from './run-request.ts';
 import { rulesOf } from './run-rules.ts';
 import { exitFailure, type RunFacts, resultOf } from './violations.ts';
 
@@ -59,7 +59,7 @@ export interface HostedRunPorts {
 }
 
 /** A run's access to the host process that executes it. */
-export interface HostSeat {
+export interface HostSlot {
   /** The run's number within that process. */
   readonly run: number;
   /**
@@ -76,7 +76,7 @@ export interface HostSeat {
 }
 
 /** How many hosts in a row a run may lose to external kills without receiving a new answer. */
-const LOST_MAX = 3;
+const HOSTS_LOST_MAX = 3;
 export const KILLED = { kind: 'killed', signal: 'SIGKILL' } as const;
 const NOTHING_USED = { cpuMs: 0, heapBytes: 0, limitTouched: false };
 
@@ -121,23 +121,23 @@ export class HostedRun {
   readonly request: RunRequest;
   readonly #ports: HostedRunPorts;
   readonly #settle: (report: RunReport) => void;
-  readonly #recorder = new TapeRecorder();
-  readonly #player: TapePlayer | undefined;
+  readonly #recorder = new EffectRecorder();
+  readonly #replayer: EffectReplayer | undefined;
   readonly #startMs: number;
   readonly #startedWallMs: number;
   #latestWallMs: number;
   readonly #beginsAtMs: number;
   /** The policy's decision for the run as a whole. It resolves to undefined on denial. */
   #begun: Promise<{ readonly log: boolean } | undefined> | undefined;
-  #seat: HostSeat | undefined;
-  #patience: HostPatience | undefined;
+  #slot: HostSlot | undefined;
+  #watchdog: HostWatchdog | undefined;
   /**
    * Counters for the execution in the current host: calls made, answers delivered and log bytes
    * written.
    */
-  #made = 0;
-  #told = 0;
-  #wroteBytes = 0;
+  #callsInHost = 0;
+  #answersInHost = 0;
+  #logBytesInHost = 0;
   readonly #facts: RunFacts;
   readonly #hostCalls: HostCalls;
   #hasBegun = false;
@@ -146,14 +146,14 @@ export class HostedRun {
   #waitsSinceMs: number | undefined;
   #waitedMs = 0;
   /** Enforces the wall-clock limit while the run is suspended. */
-  #waitsNoLonger: TimerHandle | undefined;
-  readonly #nobodyHears: TimerHandle | undefined;
-  #canGoOn = true;
+  #suspendedDeadline: TimerHandle | undefined;
+  readonly #callerDeadline: TimerHandle | undefined;
+  #isRunnable = true;
   /** The wall-clock time at which the run became runnable. */
-  #canGoOnSinceMs: number;
-  #lost = 0;
+  #runnableSinceMs: number;
+  #hostsLost = 0;
   /** The number of answers that the run had when it last lost a host. */
-  #lostAt = 0;
+  #answersAtLastLoss = 0;
   #virtualMs: number;
   #calls = 0;
   #argumentBytes = 0;
@@ -165,8 +165,8 @@ export class HostedRun {
     this.#settle = resolve;
     this.request = request;
     this.#ports = ports;
-    this.#player = request.tape ? new TapePlayer(request.tape) : undefined;
-    this.#beginsAtMs = Math.floor(this.#worldStart().startWallMs);
+    this.#replayer = request.tape ? new EffectReplayer(request.tape) : undefined;
+    this.#beginsAtMs = Math.floor(this.#initialState().startWallMs);
     this.#virtualMs = this.#beginsAtMs;
     this.#facts = {
       skill: request.skill.manifest.name,
@@ -177,16 +177,16 @@ export class HostedRun {
     this.#hostCalls = new HostCalls(request, ports);
     const { timeLeftMs = Number.POSITIVE_INFINITY } = request;
     if (timeLeftMs !== Number.POSITIVE_INFINITY)
-      this.#nobodyHears = ports.timers.after(timeLeftMs, () => this.#giveUp());
+      this.#callerDeadline = ports.timers.after(timeLeftMs, () => this.#abandon());
     this.#startMs = ports.clock.monotonicMs();
     this.#startedWallMs = ports.clock.wallMs();
     this.#latestWallMs = this.#startedWallMs;
-    this.#canGoOnSinceMs = this.#startedWallMs;
+    this.#runnableSinceMs = this.#startedWallMs;
   }
 
   get underWay(): CallUnderWay {
     const { skill, tenant, task = '' } = this.request;
-    const waitsFor = this.#hostCalls.waitsFor ?? (this.canGoOn ? 'a host process' : null);
+    const waitsFor = this.#hostCalls.waitsFor ?? (this.isRunnable ? 'a host process' : null);
     const forMs = this.#ports.clock.monotonicMs() - this.#startMs;
     const { name, version } = skill.manifest;
     return { skill: name, version, tenant, task, forMs, waitsFor };
@@ -196,23 +196,23 @@ export class HostedRun {
    * Starts or resumes the run in a host. If the policy denies the run, the report says so and
    * nothing is sent.
    */
-  async enter(seat: HostSeat): Promise<void> {
-    this.#seat = seat;
-    this.#canGoOn = false;
-    tell(this.request, ({ onHostWaited }) => onHostWaited?.(this.#canGoOnSinceMs));
+  async enter(slot: HostSlot): Promise<void> {
+    this.#slot = slot;
+    this.#isRunnable = false;
+    notifyListener(this.request, ({ onHostWaited }) => onHostWaited?.(this.#runnableSinceMs));
     this.#hasBegun = false;
-    [this.#made, this.#told, this.#wroteBytes] = [0, 0, 0];
+    [this.#callsInHost, this.#answersInHost, this.#logBytesInHost] = [0, 0, 0];
     this.#begun ??= this.#begin();
     const begun = await this.#begun;
-    if (!begun || this.#settled || this.#seat !== seat) return;
+    if (!begun || this.#settled || this.#slot !== slot) return;
     const { skill, input, entry = { kind: 'skill' }, resources: contract, task } = this.request;
-    const { loadMs = 0 } = seat;
+    const { loadMs = 0 } = slot;
     const wallMs = Math.max(1, Math.ceil(contract.wallMs - this.#waitedMs));
     const resources = { ...contract, wallMs };
     this.#hasBegun = true;
     const frame: RunFrame = {
       kind: 'run',
-      run: seat.run,
+      run: slot.run,
       input,
       entry: entry.kind,
       rules: rulesOf(skill.manifest, entry),
@@ -220,7 +220,7 @@ export class HostedRun {
       loadMs,
       argumentCap: ARGUMENT_BOUNDS,
       log: begun.log,
-      seed: seedWords(this.#worldStart().seed),
+      seed: seedWords(this.#initialState().seed),
       startWallMs: this.#beginsAtMs,
       webAssembly: skill.manifest.webAssembly === true,
       ...(this.#isPlain ? { callId: task ?? '' } : {}),
@@ -228,7 +228,7 @@ export class HostedRun {
     // The watchdog starts once the frame is written, because a slow write of a large input is not
     // the host's fault.
     const cpuMs = contract.cpuMs + loadMs;
-    seat.send(frame, () => this.#watch(seat, { ...resources, cpuMs }));
+    slot.send(frame, () => this.#watch(slot, { ...resources, cpuMs }));
   }
 
   async #begin(): Promise<{ readonly log: boolean } | undefined> {
@@ -242,15 +242,15 @@ export class HostedRun {
     return { log: isAudit ?? (await guardedStart('log', this.#hostCalls.gate)).ok };
   }
 
-  #watch(seat: HostSeat, resources: ResourceContract): void {
-    if (this.#settled || this.#seat !== seat) return;
+  #watch(slot: HostSlot, resources: ResourceContract): void {
+    if (this.#settled || this.#slot !== slot) return;
     const onEnd = (kind: 'cpu' | 'wall' | 'machine') =>
-      seat.endHost(kind === 'machine' ? KILLED : { kind });
+      slot.endHost(kind === 'machine' ? KILLED : { kind });
     const { clock, timers } = this.#ports;
-    const { processorTimes } = seat;
-    this.#patience = new HostPatience({ clock, timers, processorTimes, resources, onEnd });
+    const { processorTimes } = slot;
+    this.#watchdog = new HostWatchdog({ clock, timers, processorTimes, resources, onEnd });
     // The node cannot see what an unsandboxed skill is waiting for, so it always counts as waiting.
-    if (this.#isPlain || this.#made > this.#told) this.#patience.callsAreOpen(true);
+    if (this.#isPlain || this.#callsInHost > this.#answersInHost) this.#watchdog.callsAreOpen(true);
   }
 
   /** Whether the run is executing, so that its host cannot be given to another run. */
@@ -259,23 +259,25 @@ export class HostedRun {
   }
 
   /** Whether the run needs a host now. */
-  get canGoOn(): boolean {
-    return this.#canGoOn && !this.#settled;
+  get isRunnable(): boolean {
+    return this.#isRunnable && !this.#settled;
   }
 
   get isInHost(): boolean {
-    return this.#seat !== undefined;
+    return this.#slot !== undefined;
   }
 
   /** Suspends the waiting run and releases its host. */
-  leave(): void {
-    this.#seat = undefined;
+  suspend(): void {
+    this.#slot = undefined;
     if (this.#settled) return;
-    this.#patience?.stop();
+    this.#watchdog?.stop();
     const { clock, timers } = this.#ports;
     const waitsForMs = clock.monotonicMs() - (this.#waitsSinceMs ?? 0);
-    const restMs = this.request.resources.wallMs - this.#waitedMs - waitsForMs;
-    this.#waitsNoLonger = timers.after(Math.max(0, restMs), () => this.endAs({ kind: 'wall' }));
+    const remainingMs = this.request.resources.wallMs - this.#waitedMs - waitsForMs;
+    this.#suspendedDeadline = timers.after(Math.max(0, remainingMs), () =>
+      this.endAs({ kind: 'wall' }),
+    );
   }
 
   /** Ends the run as if its host had exited this way. */
@@ -297,7 +299,7 @@ export class HostedRun {
    */
   receive(frame: HostFrame, frameBytes: number): string | undefined {
     if (frame.kind === 'ready') return 'a second ready frame';
-    if (frame.run !== this.#seat?.run) return 'a frame for another run';
+    if (frame.run !== this.#slot?.run) return 'a frame for another run';
     if (!this.#hasBegun) return 'a frame before the run started';
     if (this.#settled) return 'a frame after the run ended';
     switch (frame.kind) {
@@ -306,11 +308,11 @@ export class HostedRun {
       case 'log':
         return this.#receiveLog(frame);
       case 'waits':
-        if (frame.answered !== this.#told) return undefined;
-        if (!this.#player) this.#waits();
+        if (frame.answered !== this.#answersInHost) return undefined;
+        if (!this.#replayer) this.#startWaiting();
         else if (this.request.isAudit)
           this.#diverged({
-            at: this.#made,
+            at: this.#callsInHost,
             found: 'a wait for an answer',
             expected: 'the end of the run',
           });
@@ -341,9 +343,9 @@ export class HostedRun {
     return inFlight;
   }
 
-  #giveUp(): void {
-    this.halt(NOBODY_WAITS);
-    this.#seat?.endHost(KILLED);
+  #abandon(): void {
+    this.halt(CALL_DEADLINE_PASSED);
+    this.#slot?.endHost(KILLED);
   }
 
   /**
@@ -354,20 +356,20 @@ export class HostedRun {
     if (this.#settled) return;
     const isLost = exit.kind === 'killed' && this.#ports.changed && !this.#isPlain;
     if (!isLost) return this.refuse(exitFailure(exit, this.#facts), exit);
-    if (this.#waitsSinceMs !== undefined) return this.leave();
+    if (this.#waitsSinceMs !== undefined) return this.suspend();
     const { length } = this.#recorder.answers;
-    this.#lost = length > this.#lostAt ? 1 : this.#lost + 1;
-    this.#lostAt = length;
-    if (this.#lost > LOST_MAX) return this.refuse(exitFailure(exit, this.#facts), exit);
-    tell(this.request, ({ onHostLost }) => onHostLost?.());
-    this.#seat = undefined;
-    this.#patience?.stop();
-    this.#wantsHost();
+    this.#hostsLost = length > this.#answersAtLastLoss ? 1 : this.#hostsLost + 1;
+    this.#answersAtLastLoss = length;
+    if (this.#hostsLost > HOSTS_LOST_MAX) return this.refuse(exitFailure(exit, this.#facts), exit);
+    notifyListener(this.request, ({ onHostLost }) => onHostLost?.());
+    this.#slot = undefined;
+    this.#watchdog?.stop();
+    this.#markRunnable();
   }
 
-  #wantsHost(): void {
-    this.#canGoOn = true;
-    this.#canGoOnSinceMs = this.#ports.clock.wallMs();
+  #markRunnable(): void {
+    this.#isRunnable = true;
+    this.#runnableSinceMs = this.#ports.clock.wallMs();
     this.#ports.changed?.();
   }
 
@@ -375,28 +377,28 @@ export class HostedRun {
     return this.#calls - this.#recorder.answers.length;
   }
 
-  #waits(): void {
+  #startWaiting(): void {
     this.#waitsSinceMs = this.#ports.clock.monotonicMs();
     this.#ports.changed?.();
   }
 
-  #waitsNoMore(): void {
-    this.#waitsNoLonger?.cancel();
+  #stopWaiting(): void {
+    this.#suspendedDeadline?.cancel();
     if (this.#waitsSinceMs === undefined) return;
     this.#waitedMs += this.#ports.clock.monotonicMs() - this.#waitsSinceMs;
     this.#waitsSinceMs = undefined;
   }
 
-  #worldStart(): Pick<EffectTape, 'seed' | 'startWallMs'> {
+  #initialState(): Pick<EffectTape, 'seed' | 'startWallMs'> {
     return this.request.tape ?? this.request;
   }
 
   #receiveCall(frame: CallFrame, frameBytes: number): string | undefined {
     const { hostCalls, hostCallsInFlight, hostCallsPerSecond } = this.request.resources;
-    this.#made++;
-    if (frame.seq !== this.#made) return 'a call out of order';
-    if (this.#made <= this.#calls) {
-      this.#madeAgain(frame);
+    this.#callsInHost++;
+    if (frame.seq !== this.#callsInHost) return 'a call out of order';
+    if (this.#callsInHost <= this.#calls) {
+      this.#receiveRepeatedCall(frame);
       return undefined;
     }
     this.#calls++;
@@ -408,19 +410,19 @@ export class HostedRun {
       return 'more argument bytes than allowed';
     if (this.#inFlight > hostCallsInFlight) return 'more calls in flight than allowed';
     this.#recorder.called(frame);
-    this.#patience?.callsAreOpen(true);
-    if (this.#player) this.#replay(this.#player, frame);
+    this.#watchdog?.callsAreOpen(true);
+    if (this.#replayer) this.#replay(this.#replayer, frame);
     else void this.#serve(frame);
     return undefined;
   }
 
   /** Handles a call that the run already made in a previous host. */
-  #madeAgain(frame: CallFrame): void {
-    this.#patience?.callsAreOpen(true);
-    if (this.#recorder.knows(frame)) return this.#tellAnswers();
+  #receiveRepeatedCall(frame: CallFrame): void {
+    this.#watchdog?.callsAreOpen(true);
+    if (this.#recorder.knows(frame)) return this.#deliverAnswers();
     // The re-execution diverged, so the run counts as lost with its previous host.
     this.refuse(exitFailure(KILLED, this.#facts), KILLED);
-    this.#seat?.endHost(KILLED);
+    this.#slot?.endHost(KILLED);
   }
 
   /**
@@ -428,7 +430,7 @@ export class HostedRun {
    * because its calls must match the effect log.
    */
   #elapsedWallMs(): number {
-    if (this.#player) return Number.POSITIVE_INFINITY;
+    if (this.#replayer) return Number.POSITIVE_INFINITY;
     this.#latestWallMs = Math.max(this.#latestWallMs, this.#ports.clock.wallMs());
     return this.#latestWallMs - this.#startedWallMs;
   }
@@ -440,8 +442,8 @@ export class HostedRun {
     this.#answer(call.seq, result, Math.floor(Math.max(endWallMs, dueMs || 0)));
   }
 
-  #replay(player: TapePlayer, call: CallFrame): void {
-    const due = player.call(call);
+  #replay(replayer: EffectReplayer, call: CallFrame): void {
+    const due = replayer.call(call);
     if ('found' in due) return this.#diverged(due);
     for (const { seq, answer, atMs } of due) this.#answer(seq, answer, atMs);
   }
@@ -449,51 +451,53 @@ export class HostedRun {
   #diverged(at: { at: number; found: string; expected: string }): void {
     const error = skeinError('TAPE_DIVERGED', { skill: this.#facts.skill, ...at });
     this.refuse({ ok: false, error }, KILLED);
-    this.#seat?.endHost(KILLED);
+    this.#slot?.endHost(KILLED);
   }
 
   #answer(seq: number, answer: EffectAnswer, atMs: number): void {
     if (this.#settled) return;
     this.#virtualMs = Math.max(this.#virtualMs, atMs);
     this.#recorder.answered(seq, answer, this.#virtualMs);
-    this.#waitsNoMore();
-    if (this.#seat) this.#tellAnswers();
-    else if (!this.#canGoOn) this.#wantsHost();
+    this.#stopWaiting();
+    if (this.#slot) this.#deliverAnswers();
+    else if (!this.#isRunnable) this.#markRunnable();
   }
 
   /**
    * Delivers recorded answers in their original order, each only after the guest has made the call.
    */
-  #tellAnswers(): void {
+  #deliverAnswers(): void {
     const { answers } = this.#recorder;
     for (
-      let next = answers[this.#told];
-      next && next.seq <= this.#made;
-      next = answers[this.#told]
+      let next = answers[this.#answersInHost];
+      next && next.seq <= this.#callsInHost;
+      next = answers[this.#answersInHost]
     ) {
-      this.#told++;
-      this.#tellAnswer(next);
+      this.#answersInHost++;
+      this.#deliverAnswer(next);
     }
-    if (this.#told === this.#made && !this.#isPlain) this.#patience?.callsAreOpen(false);
+    if (this.#answersInHost === this.#callsInHost && !this.#isPlain)
+      this.#watchdog?.callsAreOpen(false);
   }
 
-  #tellAnswer({ seq, answer, atMs = 0 }: TapedEffect): void {
-    if (!this.#seat || !answer) return;
-    const head = { kind: 'answer', run: this.#seat.run, seq, atMs } as const;
-    if (answer.ok) return this.#seat.send({ ...head, ok: true, value: answer.value });
+  #deliverAnswer({ seq, answer, atMs = 0 }: TapedEffect): void {
+    if (!this.#slot || !answer) return;
+    const head = { kind: 'answer', run: this.#slot.run, seq, atMs } as const;
+    if (answer.ok) return this.#slot.send({ ...head, ok: true, value: answer.value });
     const { code, message, retryable } = answer.error;
-    this.#seat.send({ ...head, ok: false, code, message, retryable });
+    this.#slot.send({ ...head, ok: false, code, message, retryable });
   }
 
   #receiveLog(frame: LogFrame): string | undefined {
     const { tenant, skill, correlationId, attempt, resources, task } = this.request;
-    this.#wroteBytes += Buffer.byteLength(frame.message) + jsonBytes(frame.fields) + LOG_LINE_BYTES;
-    if (this.#wroteBytes > UTF8_BYTES_MAX * resources.logBytes)
+    this.#logBytesInHost +=
+      Buffer.byteLength(frame.message) + jsonBytes(frame.fields) + LOG_LINE_BYTES;
+    if (this.#logBytesInHost > UTF8_BYTES_MAX * resources.logBytes)
       return 'more log output than the contract allows';
     // This line was already logged in a previous host.
-    if (this.#wroteBytes <= this.#logBytes) return undefined;
-    this.#logBytes = this.#wroteBytes;
-    if (this.#player) return undefined;
+    if (this.#logBytesInHost <= this.#logBytes) return undefined;
+    this.#logBytes = this.#logBytesInHost;
+    if (this.#replayer) return undefined;
     const origin = {
       tenant,
       skill: skill.manifest.name,
@@ -501,18 +505,18 @@ export class HostedRun {
       attempt,
       ...(task === undefined ? {} : { task }),
     };
-    tell(this.request, ({ effects }) => effects.log?.(logLine(frame, origin)));
+    notifyListener(this.request, ({ effects }) => effects.log?.(logLine(frame, origin)));
     return undefined;
   }
 
   #receiveDone({ ending, cpuMs, heapBytes, limitTouched, isBroken }: DoneFrame): void {
     const result = resultOf(ending, this.#facts);
-    const missing = ending.kind === 'limit' ? undefined : this.#player?.missing();
+    const missing = ending.kind === 'limit' ? undefined : this.#replayer?.missing();
     if (missing) return this.#diverged(missing);
     const exit = ending.kind === 'limit' ? { exit: { kind: ending.limit } } : {};
     this.#finish(result, { ...exit, cpuMs, heapBytes, limitTouched });
-    if (isBroken) this.#seat?.endHost(KILLED);
-    if (ending.kind === 'limit') this.#seat?.endHost({ kind: ending.limit });
+    if (isBroken) this.#slot?.endHost(KILLED);
+    if (ending.kind === 'limit') this.#slot?.endHost({ kind: ending.limit });
   }
 
   #finish(
@@ -521,13 +525,13 @@ export class HostedRun {
   ): void {
     if (this.#settled) return;
     this.#settled = true;
-    this.#patience?.stop();
-    this.#waitsNoMore();
-    this.#nobodyHears?.cancel();
+    this.#watchdog?.stop();
+    this.#stopWaiting();
+    this.#callerDeadline?.cancel();
     // Aborting creates an error with a stack trace, which is costly, so it is skipped if there were
     // no calls.
-    if (this.#calls > 0) this.#hostCalls.giveUp();
-    const { seed, startWallMs } = this.#worldStart();
+    if (this.#calls > 0) this.#hostCalls.abort();
+    const { seed, startWallMs } = this.#initialState();
     // The canonical form has the same size as the output JSON; only key order differs.
     const canonical = result.ok ? canonicalJson(result.value) : undefined;
     this.#settle({

@@ -54,11 +54,11 @@ export {
   type HaltScope,
   HaltScopeSchema,
   isOwnOrder,
-  judgeRecord,
   LEASE,
   readHaltRecord,
   signOrder,
   signRelease,
+  verifyHaltRecord,
 } from './kill-switch/halt-order.ts';
 export {
   addStopped,
@@ -69,17 +69,17 @@ export {
   signReceipt,
 } from './kill-switch/halt-receipt.ts';
 export { HaltableCalls } from './kill-switch/haltable-calls.ts';
-export { type HaltWish, KillSwitch } from './kill-switch/kill-switch.ts';
+export { type HaltRequest, KillSwitch } from './kill-switch/kill-switch.ts';
 export {
-  forgettable,
-  type HaltJudge,
+  activeOrders,
+  expiredRecordIds,
+  type HaltCheck,
   type HaltRecords,
   haltedError,
   isSame,
   mergeRecords,
   namesNode,
-  orderOver,
-  standingIn,
+  orderCovering,
   withRecord,
 } from './kill-switch/standing-orders.ts';
 export { PlainRun } from './plain-run.ts';
@@ -88,7 +88,7 @@ export {
   type ApprovalTerms,
   type Approver,
   approversNeeded,
-  judgeClaim,
+  evaluateClaim,
   stateOf,
   type Vote,
   voteBytes,
@@ -137,9 +137,9 @@ export {
 } from './policy/read-policy-file.ts';
 export type { RunQueue } from './run-queue.ts';
 export {
+  CALL_DEADLINE_PASSED,
   type HostCallBegun,
   type HostCallEvent,
-  NOBODY_WAITS,
   type RunReport,
   type RunRequest,
   type Withheld,
@@ -150,7 +150,7 @@ export type { SandboxLevel } from './sandbox-level.ts';
 export { redactor } from './secrets/redact.ts';
 export { SecretStore, type Secrets, secretsFor } from './secrets/secret-store.ts';
 export type { ServiceParts } from './services/endpoint.ts';
-export { postJson, RateBound } from './services/endpoint.ts';
+export { postJson, RateLimiter } from './services/endpoint.ts';
 export type {
   Completion,
   Embedding,

@@ -23,7 +23,7 @@ import { hostFiles } from './host-files.ts';
 import type { ReadyFrame } from './host-frames.ts';
 import type { LaunchTools } from './launch-tools.ts';
 import type { Tier } from './settings.ts';
-import { NO_WALL, nodeFlagsBehind, type Wall, wallWords } from './wall.ts';
+import { type Confinement, confinementArgs, NO_CONFINEMENT, nodeFlagsFor } from './wall.ts';
 
 /** Older versions have known sandbox escapes. */
 const ISOLATED_VM_MIN = '7.0.1';
@@ -32,7 +32,7 @@ export const HOST_PRIORITY = 10;
 /** The size of each isolate's young generation, enough for the garbage of about a dozen runs. */
 const YOUNG_MIB = 8;
 /** WebAssembly pages per MiB, used to cap each WebAssembly memory at the host's memory class. */
-const PAGES_A_MIB = 16;
+const PAGES_PER_MIB = 16;
 /** Node 24 has no network scope in its permission model, and refuses the flag. */
 const HAS_NETWORK_PERMISSION: boolean = process.allowedNodeEnvironmentFlags.has('--allow-net');
 /** The shell would otherwise add its working directory to the environment. */
@@ -44,7 +44,7 @@ export interface LaunchOptions {
   /** The Node binary. Defaults to the running one. */
   readonly node?: string;
   /** Defaults to no confinement. */
-  readonly wall?: Wall;
+  readonly confinement?: Confinement;
   /** The `cgroup.procs` file through which the process joins its memory cgroup. */
   readonly cgroupProcsFile?: string;
   /**
@@ -56,17 +56,22 @@ export interface LaunchOptions {
 }
 
 export function launchSpec(options: LaunchOptions): ProcessSpec {
-  const { tools, memoryClassMiB, wall = NO_WALL, isJitless = false } = options;
+  const {
+    tools,
+    memoryClassMiB,
+    confinement: confinement = NO_CONFINEMENT,
+    isJitless = false,
+  } = options;
   const [file = '', ...args] = [
-    ...wrapperWords(options),
+    ...wrapperArgs(options),
     options.node ?? process.execPath,
-    ...nodeFlagsBehind(wall),
+    ...nodeFlagsFor(confinement),
     '--no-node-snapshot',
     // With this size, an isolate is discarded before the garbage collector has to scan its
     // contexts.
     `--max-semi-space-size=${YOUNG_MIB}`,
     `--min-semi-space-size=${YOUNG_MIB}`,
-    ...(isJitless ? ['--jitless'] : [`--wasm-max-mem-pages=${memoryClassMiB * PAGES_A_MIB}`]),
+    ...(isJitless ? ['--jitless'] : [`--wasm-max-mem-pages=${memoryClassMiB * PAGES_PER_MIB}`]),
     '--permission',
     '--allow-addons',
     '--allow-fs-read=*',
@@ -101,17 +106,22 @@ export function plainSpec({ tools, memoryClassMiB, node }: LaunchOptions): Proce
 export const HOST_ENVIRONMENT = { TZ: 'UTC', LC_ALL: 'en_US.UTF-8' } as const;
 
 /** Returns the part of the command line that precedes Node. */
-export function wrapperWords(options: LaunchOptions): readonly string[] {
-  const { tools, memoryClassMiB, wall = NO_WALL, cgroupProcsFile } = options;
+export function wrapperArgs(options: LaunchOptions): readonly string[] {
+  const {
+    tools,
+    memoryClassMiB,
+    confinement: confinement = NO_CONFINEMENT,
+    cgroupProcsFile,
+  } = options;
   const { setpriv, sh, prlimit, nice } = tools;
   return [
-    ...(setpriv && wall.enclosure !== 'bubblewrap' ? [setpriv, '--pdeathsig', 'KILL'] : []),
+    ...(setpriv && confinement.enclosure !== 'bubblewrap' ? [setpriv, '--pdeathsig', 'KILL'] : []),
     ...(sh && cgroupProcsFile ? [sh, '-c', ENTER_CGROUP, cgroupProcsFile] : []),
     ...(prlimit ? [prlimit, '--core=0', `--data=${dataLimitBytes(memoryClassMiB)}`] : []),
     ...(nice ? [nice, '-n', String(HOST_PRIORITY)] : []),
-    ...(wall === NO_WALL
+    ...(confinement === NO_CONFINEMENT
       ? []
-      : wallWords(wall, tools, hostFiles(options.node ?? process.execPath))),
+      : confinementArgs(confinement, tools, hostFiles(options.node ?? process.execPath))),
   ];
 }
 
@@ -142,9 +152,9 @@ export function unfitReason(ready: ReadyFrame): string | undefined {
   return undefined;
 }
 
-function isAtLeast(version: string, least: string): boolean {
+function isAtLeast(version: string, minimum: string): boolean {
   try {
-    return gte(version, least);
+    return gte(version, minimum);
   } catch {
     return false;
   }

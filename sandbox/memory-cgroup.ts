@@ -30,20 +30,20 @@ export interface MemoryCgroups {
   readonly make: (limitBytes: number) => MemoryCgroup | undefined;
 }
 
-interface Place {
+interface CgroupParent {
   readonly version: 'v1' | 'v2';
   readonly folder: string;
 }
 
 const PREFIX = 'skein-';
-const REMOVE_AGAIN_MS = 20;
+const REMOVE_RETRY_MS = 20;
 const REMOVE_TRIES = 100;
 const TRIAL_BYTES = 64 * 1024 * 1024;
 const MOUNTS = { v1: '/sys/fs/cgroup/memory', v2: '/sys/fs/cgroup' } as const;
 
 /** Returns undefined if no memory cgroup can be created and limited. */
 export function openMemoryCgroups(timers: Timers): MemoryCgroups | undefined {
-  for (const { version, folder } of places(read('/proc/self/cgroup') ?? '')) {
+  for (const { version, folder } of cgroupParents(read('/proc/self/cgroup') ?? '')) {
     sweep(folder);
     const make = (limitBytes: number) => makeGroup({ version, folder }, limitBytes, timers);
     const trial = make(TRIAL_BYTES);
@@ -58,8 +58,8 @@ export function openMemoryCgroups(timers: Timers): MemoryCgroups | undefined {
  * @param ownGroups the content of `/proc/self/cgroup`: one `ID:CONTROLLERS:PATH` per line, with no
  * controllers for v2
  */
-export function places(ownGroups: string): readonly Place[] {
-  const found: Place[] = [];
+export function cgroupParents(ownGroups: string): readonly CgroupParent[] {
+  const found: CgroupParent[] = [];
   for (const line of ownGroups.split('\n')) {
     const [, controllers = '', path] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
     if (path === undefined) continue;
@@ -74,7 +74,7 @@ export function places(ownGroups: string): readonly Place[] {
 }
 
 function makeGroup(
-  { version, folder }: Place,
+  { version, folder }: CgroupParent,
   limitBytes: number,
   timers: Timers,
 ): MemoryCgroup | undefined {
@@ -83,8 +83,8 @@ function makeGroup(
   if (group === undefined) return undefined;
   const isBounded = version === 'v2' ? boundV2(group, limitBytes) : boundV1(group, limitBytes);
   const remove = (triesLeft = REMOVE_TRIES): void => {
-    if (done(() => rmdirSync(group)) || triesLeft === 0) return;
-    timers.after(REMOVE_AGAIN_MS, () => remove(triesLeft - 1));
+    if (succeeds(() => rmdirSync(group)) || triesLeft === 0) return;
+    timers.after(REMOVE_RETRY_MS, () => remove(triesLeft - 1));
   };
   if (!isBounded) {
     remove(0);
@@ -123,9 +123,9 @@ function sweep(folder: string): void {
 
 const read = (file: string): string | undefined => attempt(() => readFileSync(file, 'utf8'));
 
-const write = (file: string, text: string): boolean => done(() => writeFileSync(file, text));
+const write = (file: string, text: string): boolean => succeeds(() => writeFileSync(file, text));
 
-const done = (work: () => void): boolean =>
+const succeeds = (work: () => void): boolean =>
   attempt(() => {
     work();
     return true;

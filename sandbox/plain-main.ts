@@ -51,9 +51,9 @@ process.on('uncaughtException', (thrown) => {
   current.run.fail(thrown);
 });
 for (const [name, level] of Object.entries(LEVELS))
-  Reflect.set(console, name, (...said: readonly unknown[]) => {
+  Reflect.set(console, name, (...values: readonly unknown[]) => {
     try {
-      current?.run.calls.ctx.log[level](format(...said));
+      current?.run.calls.ctx.log[level](format(...values));
     } catch {
       // Logging is not granted, or the log limit has been reached.
     }

@@ -21,7 +21,7 @@ export class PlainRun {
   readonly end: Promise<PlainEnd>;
   /** Waiters that are woken on each answer or failure. */
   #waiting: (() => void)[] = [];
-  #left: { readonly reason: unknown } | undefined;
+  #unhandled: { readonly reason: unknown } | undefined;
   #thrown: unknown;
 
   constructor(
@@ -35,11 +35,11 @@ export class PlainRun {
       call: (call) => send({ kind: 'call', run, ...call }),
       log: (line) => send({ kind: 'log', run, ...line }),
     });
-    const { promise: isLate, resolve } = Promise.withResolvers<Ending>();
+    const { promise: timedOut, resolve } = Promise.withResolvers<Ending>();
     const wall = timers.after(resources.wallMs, () => resolve({ kind: 'limit', limit: 'wall' }));
     const refused = judgeInput(frame);
-    const ended = refused ? Promise.resolve(refused) : this.#called(frame, load);
-    this.end = Promise.race([ended, isLate]).then((ending) => {
+    const ended = refused ? Promise.resolve(refused) : this.#invoke(frame, load);
+    this.end = Promise.race([ended, timedOut]).then((ending) => {
       wall.cancel();
       this.calls.isSettled = true;
       return { ending, limitTouched: this.calls.limitTouched, thrown: this.#thrown };
@@ -53,22 +53,22 @@ export class PlainRun {
 
   /** Fails the run with an unhandled rejection or uncaught exception. */
   fail(reason: unknown): void {
-    this.#left ??= { reason };
+    this.#unhandled ??= { reason };
     this.#wake();
   }
 
-  async #called(frame: RunFrame, load: () => Promise<PlainHandler>): Promise<Ending> {
+  async #invoke(frame: RunFrame, load: () => Promise<PlainHandler>): Promise<Ending> {
     const { calls } = this;
     try {
       const handler = await load();
       const ctx = calls.ctx as Parameters<PlainHandler>[1];
-      const made = await Promise.race([
+      const returned = await Promise.race([
         handler(frame.input as never, ctx),
         this.#until(() => false),
       ]);
       // The run also waits for calls that the skill did not await.
       await this.#until(() => calls.owed === 0);
-      const output = calls.outputOf(made);
+      const output = calls.outputOf(returned);
       return 'kind' in output ? output : judgeOutput(frame, output.json);
     } catch (thrown) {
       this.#thrown = thrown;
@@ -82,11 +82,11 @@ export class PlainRun {
 
   /** Waits until `isDone` holds. Rejects with any unhandled error. */
   async #until(isDone: () => boolean): Promise<void> {
-    while (!this.#left && !isDone())
+    while (!this.#unhandled && !isDone())
       await new Promise<void>((resolve) => {
         this.#waiting.push(resolve);
       });
-    if (this.#left) throw this.#left.reason;
+    if (this.#unhandled) throw this.#unhandled.reason;
   }
 
   #wake(): void {

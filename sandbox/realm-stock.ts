@@ -25,23 +25,23 @@ const MIB = 1024 * 1024;
  * MiB.
  */
 const REALM_DATA_BYTES = 540 * MIB;
-const LOOK_EVERY_MS = 1;
+const POLL_INTERVAL_MS = 1;
 /** After this many polls, the realm is created anyway. */
-const LOOKS_MAX = 2_000;
+const POLLS_MAX = 2_000;
 
-export interface RealmStockOptions {
+export interface RealmPoolOptions {
   readonly timers: Timers;
   readonly memory: ProcessMemory;
   /** The `prlimit --data` value, or `Infinity` if there is none. */
   readonly dataLimitBytes: number;
 }
 
-export class RealmStock {
-  readonly #options: RealmStockOptions;
+export class RealmPool {
+  readonly #options: RealmPoolOptions;
   #spare: Promise<Realm> | undefined;
   #compiled: Compiled | undefined;
 
-  constructor(options: RealmStockOptions) {
+  constructor(options: RealmPoolOptions) {
     this.#options = options;
   }
 
@@ -51,7 +51,7 @@ export class RealmStock {
   }
 
   /** Prepares a realm in the isolate of a finished run. Only the same skill may use it. */
-  goOn(realm: Realm): void {
+  reuse(realm: Realm): void {
     const { linked } = realm;
     try {
       this.#compiled ??= compiledIn(realm);
@@ -66,7 +66,7 @@ export class RealmStock {
   }
 
   /** Saves the code cache of an isolate that is about to be discarded. */
-  remember(realm: Realm): void {
+  saveCodeCache(realm: Realm): void {
     try {
       this.#compiled ??= compiledIn(realm);
     } catch {
@@ -88,10 +88,10 @@ export class RealmStock {
 
   async #make(memoryMiB: number): Promise<Realm> {
     const { memory, dataLimitBytes, timers } = this.#options;
-    const hasRoom = (): boolean => memory.dataBytes() + REALM_DATA_BYTES <= dataLimitBytes;
-    for (let looks = 0; !hasRoom() && looks < LOOKS_MAX; looks++) {
+    const hasCapacity = (): boolean => memory.dataBytes() + REALM_DATA_BYTES <= dataLimitBytes;
+    for (let polls = 0; !hasCapacity() && polls < POLLS_MAX; polls++) {
       await new Promise<void>((resolve) => {
-        timers.after(LOOK_EVERY_MS, resolve);
+        timers.after(POLL_INTERVAL_MS, resolve);
       });
     }
     return createRealm(memoryMiB);

@@ -13,7 +13,7 @@ const MIB = 1024 * 1024;
  * collector.
  */
 const RESIDENT_SLACK_MIB = 96;
-const LOOK_EVERY_MS = 10;
+const POLL_INTERVAL_MS = 10;
 /**
  * Waiting is charged in slices, so a period in which this process is stopped or starved costs at
  * most one slice.
@@ -50,13 +50,13 @@ export function watchLimits(
   const { cpuMs, wallMs, memoryMiB } = resources;
   const allowedMiB = memoryMiB + RESIDENT_SLACK_MIB + copyShareMiB(resources);
   const residentMax = residentBytes() + allowedMiB * MIB;
-  const look = (): void => {
-    const restMs = cpuMs - run.cpuMs();
-    if (restMs <= 0) return onHit('cpu');
+  const poll = (): void => {
+    const remainingMs = cpuMs - run.cpuMs();
+    if (remainingMs <= 0) return onHit('cpu');
     if (residentBytes() > residentMax) return onHit('heap');
-    next = timers.after(Math.max(1, Math.min(restMs, LOOK_EVERY_MS)), look);
+    next = timers.after(Math.max(1, Math.min(remainingMs, POLL_INTERVAL_MS)), poll);
   };
-  let next = timers.after(Math.min(cpuMs, LOOK_EVERY_MS), look);
+  let next = timers.after(Math.min(cpuMs, POLL_INTERVAL_MS), poll);
   let restMs = wallMs;
   return {
     waiting: async (answer) => {

@@ -6,8 +6,8 @@
 import { failure, type Ports, type Result, reasonOf } from '../contracts/index.ts';
 import type { LeasedHost } from './host-process.ts';
 import { type CallUnderWay, HostedRun, KILLED } from './hosted-run.ts';
-import type { HaltJudge } from './kill-switch/standing-orders.ts';
-import { RUN_IS_OVER, type RunReport, type RunRequest } from './run-request.ts';
+import type { HaltCheck } from './kill-switch/standing-orders.ts';
+import { RUN_FINISHED, type RunReport, type RunRequest } from './run-request.ts';
 
 export interface RunQueueOptions {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
@@ -24,7 +24,7 @@ export class RunQueue {
   #host: LeasedHost | undefined;
   #opening: Promise<void> | undefined;
   #latest: HostedRun | undefined;
-  #wantRoom: (() => void)[] = [];
+  #capacityWaiters: (() => void)[] = [];
   #isClosed = false;
 
   constructor(options: RunQueueOptions) {
@@ -38,22 +38,22 @@ export class RunQueue {
   /** Runs a skill. Never throws or rejects. */
   run(request: RunRequest): Promise<RunReport> {
     const { clock, timers } = this.#options.ports;
-    const run = new HostedRun(request, { clock, timers, changed: () => this.#next() });
+    const run = new HostedRun(request, { clock, timers, changed: () => this.#schedule() });
     if (this.#isClosed) run.endAs(KILLED);
     this.#runs.add(run);
     void run.report.then(() => {
       this.#runs.delete(run);
-      this.#next();
+      this.#schedule();
     });
-    this.#next();
+    this.#schedule();
     return run.report;
   }
 
   /** Settles when a new call would start immediately. */
   room(): Promise<void> {
     return new Promise((resolve) => {
-      this.#wantRoom.push(resolve);
-      this.#next();
+      this.#capacityWaiters.push(resolve);
+      this.#schedule();
     });
   }
 
@@ -73,18 +73,18 @@ export class RunQueue {
       .catch((thrown) => failure('SANDBOX_UNAVAILABLE', { reason: reasonOf(thrown) }));
     this.#opening = undefined;
     if (leased.ok) this.#host = leased.value;
-    else this.#first()?.refuse(leased);
+    else this.#firstRunnable()?.refuse(leased);
     if (this.#isClosed) this.#host?.dispose();
-    this.#next();
+    this.#schedule();
   }
 
   /**
    * Ends halted runs that have no host. Returns the number of runs and of their in-flight host
    * calls.
    */
-  halt(judge: HaltJudge): { readonly runs: number; readonly hostCalls: number } {
+  halt(judge: HaltCheck): { readonly runs: number; readonly hostCalls: number } {
     const stopped = { runs: 0, hostCalls: 0 };
-    for (const run of this.#inNoHost()) {
+    for (const run of this.#withoutHost()) {
       const { tenant } = run.request;
       const error = judge({ tenant, skill: run.skill });
       if (!error) continue;
@@ -96,12 +96,12 @@ export class RunQueue {
 
   /** Ends the calls of the given workflow run that have no host. */
   giveUp(run: string): void {
-    for (const each of this.#inNoHost()) if (each.isOf(run)) each.halt(RUN_IS_OVER);
+    for (const each of this.#withoutHost()) if (each.isOf(run)) each.halt(RUN_FINISHED);
   }
 
   /** Returns the calls that currently have no host. */
   underWay(): readonly CallUnderWay[] {
-    return this.#inNoHost().map((run) => run.underWay);
+    return this.#withoutHost().map((run) => run.underWay);
   }
 
   /** Ends all calls and kills the host process. */
@@ -112,23 +112,23 @@ export class RunQueue {
     this.#options.onClose();
   }
 
-  #inNoHost(): readonly HostedRun[] {
+  #withoutHost(): readonly HostedRun[] {
     return [...this.#runs].filter((run) => !run.isInHost);
   }
 
-  #first(): HostedRun | undefined {
-    return [...this.#runs].find((run) => run.canGoOn);
+  #firstRunnable(): HostedRun | undefined {
+    return [...this.#runs].find((run) => run.isRunnable);
   }
 
   /** Gives the host to the first runnable call, unless another call is executing in it. */
-  #next(): void {
+  #schedule(): void {
     if (this.#latest?.isComputing) return;
-    const next = this.#first();
+    const next = this.#firstRunnable();
     if (!next) {
-      for (const resolve of this.#wantRoom.splice(0)) resolve();
+      for (const resolve of this.#capacityWaiters.splice(0)) resolve();
     } else if (this.#host?.isAlive()) {
       this.#latest = next;
-      this.#host.carryOut(next);
+      this.#host.execute(next);
     } else void this.open();
   }
 }

@@ -97,12 +97,12 @@ export interface RunRequest {
 }
 
 /** The error for a call that outlasts the deadline of its step or run. */
-export const NOBODY_WAITS = skeinError('RUN_CANCELLED', {
+export const CALL_DEADLINE_PASSED = skeinError('RUN_CANCELLED', {
   reason: 'the call exceeded the deadline set by its run',
 });
 
 /** The error for a call whose run has already finished. */
-export const RUN_IS_OVER = skeinError('RUN_CANCELLED', { reason: 'the run has finished' });
+export const RUN_FINISHED = skeinError('RUN_CANCELLED', { reason: 'the run has finished' });
 
 /** The result, resource usage and effect log of a run in a sandbox. */
 export interface RunReport {

@@ -6,7 +6,7 @@ import { failure, type Result, type WantedLevel } from '../contracts/index.ts';
 import type { ReadyFrame } from './host-frames.ts';
 import type { LaunchTools } from './launch-tools.ts';
 import { NAMESPACES, type Namespace, type OsFacts } from './os-facts.ts';
-import type { Wall } from './wall.ts';
+import type { Confinement } from './wall.ts';
 
 export interface MissingLayer {
   readonly layer: string;
@@ -27,7 +27,7 @@ export interface SandboxLevel {
   readonly memoryCapped: boolean;
   /** Hosts run at a lower CPU priority than the node. */
   readonly lowPriority: boolean;
-  readonly enclosure: Wall['enclosure'];
+  readonly enclosure: Confinement['enclosure'];
   /** Namespaces that a host does not share with the node. */
   readonly namespaces: readonly Namespace[];
   /** A host sees only the files that it needs, read-only. */
@@ -40,17 +40,17 @@ export interface SandboxLevel {
   readonly missing: readonly MissingLayer[];
 }
 
-export interface Reached {
+export interface LaunchOutcome {
   readonly wanted: WantedLevel;
   readonly tools: LaunchTools;
-  readonly wall: Wall;
+  readonly confinement: Confinement;
   readonly memoryCgroup: 'v1' | 'v2' | 'none';
   /** The node's own namespaces, in the order of `NAMESPACES`. */
   readonly nodeNamespaces: readonly string[];
 }
 
-export function levelOf(ready: ReadyFrame, reached: Reached): SandboxLevel {
-  const { wanted, tools, wall, memoryCgroup, nodeNamespaces } = reached;
+export function levelOf(ready: ReadyFrame, outcome: LaunchOutcome): SandboxLevel {
+  const { wanted, tools, confinement, memoryCgroup, nodeNamespaces } = outcome;
   const { os } = ready;
   const level = {
     wanted,
@@ -60,7 +60,7 @@ export function levelOf(ready: ReadyFrame, reached: Reached): SandboxLevel {
     diesWithParent: tools.setpriv !== undefined,
     memoryCapped: tools.prlimit !== undefined,
     lowPriority: tools.nice !== undefined,
-    enclosure: wall.enclosure,
+    enclosure: confinement.enclosure,
     namespaces: ownNamespaces(os, nodeNamespaces),
     ownFiles: os !== undefined && !os.seesAllFiles,
     noNewPrivileges: os?.noNewPrivileges === true,

@@ -25,7 +25,7 @@ import {
 } from './host-process.ts';
 import { HostStarter } from './host-starter.ts';
 import { NOTHING_STOPPED, type Stopped } from './kill-switch/halt-receipt.ts';
-import type { HaltJudge } from './kill-switch/standing-orders.ts';
+import type { HaltCheck } from './kill-switch/standing-orders.ts';
 import { tierRefusal, unfitReason } from './launch.ts';
 import type { LaunchTools } from './launch-tools.ts';
 import { RunQueue } from './run-queue.ts';
@@ -79,7 +79,7 @@ export interface Sandbox {
    * is started while the whole node is halted. Resolves with what was stopped once those processes
    * have exited.
    */
-  readonly halt: (judge: HaltJudge) => Promise<Omit<Stopped, 'actors'>>;
+  readonly halt: (judge: HaltCheck) => Promise<Omit<Stopped, 'actors'>>;
   /**
    * Cancels the remaining calls of a finished run: kills their processes and aborts their host
    * calls.
@@ -95,14 +95,14 @@ const CLOSE_MS = 2_000;
  * Each start occupies a CPU. More parallel starts would finish no sooner and would stall running
  * calls.
  */
-const STARTS_AT_ONCE = 2;
+const CONCURRENT_STARTS = 2;
 /** How often a start is retried when the host is killed externally during start-up. */
 const KILLED_TRIES = 3;
 
 /** Starts the sandbox. Fails if this machine cannot confine skills. */
 export async function startSandbox(options: SandboxOptions): Promise<Result<Sandbox>> {
   const { ports, warmHosts = 2, hosts = 160 } = options;
-  let halted: HaltJudge = () => undefined;
+  let halted: HaltCheck = () => undefined;
   const starter = new HostStarter({
     ports,
     processes: options.processes,
@@ -114,22 +114,22 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
   });
   const { living } = starter;
   const smallest = memoryClassOf(DEFAULT_RESOURCES);
-  const stocks = new Map<Tier, WarmHosts>();
+  const pools = new Map<Tier, WarmHosts>();
   const queues = new Set<RunQueue>();
   let closed = false;
 
-  const stockOf = (tier: Tier): WarmHosts => {
-    const known = stocks.get(tier);
+  const poolOf = (tier: Tier): WarmHosts => {
+    const known = pools.get(tier);
     if (known) return known;
-    const stock = new WarmHosts({
+    const pool = new WarmHosts({
       // Unsandboxed hosts are not kept warm, because a module's needs are unknown in advance.
       size: tier === 'plain' ? 0 : warmHosts,
       start: () => starter.start(smallest, tier),
-      hasRoom: () => living.size < hosts && !halted({}),
+      hasCapacity: () => living.size < hosts && !halted({}),
       timers: ports.timers,
     });
-    stocks.set(tier, stock);
-    return stock;
+    pools.set(tier, pool);
+    return pool;
   };
   const first = await starter.startFirst(smallest);
   if (!first.ok) return first;
@@ -140,9 +140,9 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
     host.kill();
     return refusal;
   }
-  stockOf('jit').add(host);
+  poolOf('jit').add(host);
 
-  const inTurn = limitConcurrency(STARTS_AT_ONCE);
+  const limitStarts = limitConcurrency(CONCURRENT_STARTS);
   const freshHost = async (memoryClassMiB: number, tier: Tier): Promise<Result<HostProcess>> => {
     if (closed) return CLOSED;
     if (living.size >= hosts) {
@@ -163,10 +163,10 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
     const isHalted = halted({ tenant });
     if (isHalted) return { ok: false, error: isHalted };
     const memoryClassMiB = memoryClassOf(resources);
-    const prepared = memoryClassMiB === smallest ? stockOf(tier).take() : undefined;
+    const prepared = memoryClassMiB === smallest ? poolOf(tier).take() : undefined;
     const leased = prepared
       ? success(prepared)
-      : await inTurn(() => freshHost(memoryClassMiB, tier));
+      : await limitStarts(() => freshHost(memoryClassMiB, tier));
     if (!leased.ok) return leased;
     if (closed || halted({ tenant })) leased.value.kill();
     return success(leased.value.lease(tenant));
@@ -176,7 +176,7 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
     level,
     hostCounts: () => ({
       living: living.size,
-      warm: [...stocks.values()].reduce((sum, { readyCount }) => sum + readyCount, 0),
+      warm: [...pools.values()].reduce((sum, { readyCount }) => sum + readyCount, 0),
     }),
     atWork: () => [
       ...[...living].flatMap((host) => host.underWay() ?? []),
@@ -198,9 +198,9 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
       halted = judge;
       const stopped = { ...NOTHING_STOPPED };
       for (const queue of queues) {
-        const inNone = queue.halt(judge);
-        stopped.runs += inNone.runs;
-        stopped.hostCalls += inNone.hostCalls;
+        const queued = queue.halt(judge);
+        stopped.runs += queued.runs;
+        stopped.hostCalls += queued.hostCalls;
       }
       for (const host of living) {
         const here = host.halt(judge);
@@ -209,7 +209,7 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
         stopped.runs += here.runs;
         stopped.hostCalls += here.hostCalls;
       }
-      for (const stock of stocks.values()) stock.refill();
+      for (const pool of pools.values()) pool.refill();
       await Promise.all([...living].filter((host) => !host.isAlive()).map((host) => host.gone));
       const { actors: _, ...counts } = stopped;
       return counts;
@@ -220,7 +220,7 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
     },
     close: async () => {
       closed = true;
-      for (const stock of stocks.values()) stock.close();
+      for (const pool of pools.values()) pool.close();
       for (const queue of queues) queue.close();
       const gone = [...living].map((each) => each.gone);
       for (const each of living) each.kill();

@@ -59,14 +59,14 @@ const cut = (text: unknown, length = MESSAGE_CHARACTERS): string =>
   String(text).slice(0, length).toWellFormed();
 
 /** Describes a thrown value that is not an Error. */
-function wordsFor(thrown: unknown): string {
+function describeThrown(thrown: unknown): string {
   if (typeof thrown === 'string' || typeof thrown === 'symbol') return String(thrown);
   if (typeof thrown === 'function') return 'threw a function';
   return Object(thrown) === thrown ? 'threw an object that is no Error' : `threw ${thrown}`;
 }
 
 /** An error is retryable if it says so or carries HTTP status 429 or 5xx, as in the sandbox. */
-function mayPass(thrown: Error & { readonly status?: unknown; readonly retryable?: unknown }) {
+function isRetryable(thrown: Error & { readonly status?: unknown; readonly retryable?: unknown }) {
   const { status, retryable } = thrown;
   return retryable === true || status === 429 || (Number(status) >= 500 && Number(status) < 600);
 }
@@ -96,7 +96,7 @@ export class SkillCalls {
       this.#log(level, message, fields);
     const offered = Object.entries(CALLS).map(([capability, calls]) => [
       capability,
-      Object.freeze(this.#offered(capability as Capability, calls)),
+      Object.freeze(this.#methodsOf(capability as Capability, calls)),
     ]);
     const lines = {
       debug: log('debug'),
@@ -127,7 +127,7 @@ export class SkillCalls {
   }
 
   /** Builds one capability's methods. Trailing undefined arguments are not sent. */
-  #offered(capability: Capability, calls: Readonly<Record<string, readonly [number, number]>>) {
+  #methodsOf(capability: Capability, calls: Readonly<Record<string, readonly [number, number]>>) {
     const entries = Object.entries(calls).map(([name, [least, most]]) => {
       const call = (...given: readonly unknown[]): Promise<unknown> => {
         const args = Array.from({ length: most }, (_, at) => given[at]);
@@ -186,14 +186,14 @@ export class SkillCalls {
       if (known) return known;
     }
     if (!(thrown instanceof Error)) {
-      return { kind: 'threw', name: typeof thrown, message: cut(wordsFor(thrown)) };
+      return { kind: 'threw', name: typeof thrown, message: cut(describeThrown(thrown)) };
     }
     const message = cut(thrown.message);
-    const retryable = mayPass(thrown) ? { retryable: true } : {};
+    const retryable = isRetryable(thrown) ? { retryable: true } : {};
     const { status } = thrown as { readonly status?: unknown };
     const isStatus = Number.isInteger(status) && Number(status) >= 100 && Number(status) < 600;
-    const told = { ...retryable, ...(isStatus ? { status: Number(status) } : {}) };
-    return { kind: 'threw', name: cut(thrown.name, NAME_CHARACTERS), message, ...told };
+    const extras = { ...retryable, ...(isStatus ? { status: Number(status) } : {}) };
+    return { kind: 'threw', name: cut(thrown.name, NAME_CHARACTERS), message, ...extras };
   }
 
   #call(capability: Capability, name: HostCallName, args: readonly unknown[]): Promise<unknown> {

@@ -34,21 +34,24 @@ export function thrownError(
   }: { readonly name: string; readonly message: string; readonly stack?: string },
   skill: Pick<SkillPackage, 'source'>,
 ): ThrownError {
-  const said = { name: printable(name, 100), message: withHint(name, printable(message, 2_000)) };
-  if (stack === undefined) return said;
-  const placeOf = places.get(skill) ?? placesIn(skill.source);
-  places.set(skill, placeOf);
+  const summary = {
+    name: printable(name, 100),
+    message: withHint(name, printable(message, 2_000)),
+  };
+  if (stack === undefined) return summary;
+  const positionOf = sourceMaps.get(skill) ?? positionsIn(skill.source);
+  sourceMaps.set(skill, positionOf);
   let first: string | undefined;
   const shown = stack
     .slice(0, STACK_CHARACTERS)
     .replaceAll(OWN, '')
     .replaceAll(FRAME, (frame, line, column) => {
-      const place = printable(placeOf(Number(line), Number(column)) ?? frame, 300);
+      const place = printable(positionOf(Number(line), Number(column)) ?? frame, 300);
       first ??= place;
       return place;
     });
   const at = first === undefined ? {} : { at: first };
-  return { ...said, ...at, stack: printableLines(shown, 4_000) };
+  return { ...summary, ...at, stack: printableLines(shown, 4_000) };
 }
 
 /** Strips the source map, which can be larger than the code and which only the node needs. */
@@ -57,11 +60,11 @@ export function withoutMap(source: string): string {
   return MAP.test(source.slice(end)) ? source.slice(0, end) : source;
 }
 
-type PlaceOf = (line: number, column: number) => string | undefined;
-const places = new WeakMap<object, PlaceOf>();
+type PositionOf = (line: number, column: number) => string | undefined;
+const sourceMaps = new WeakMap<object, PositionOf>();
 
 /** Parses the source map. A package is untrusted, so an invalid map yields no positions. */
-function placesIn(source: string): PlaceOf {
+function positionsIn(source: string): PositionOf {
   const comment = source.slice(source.lastIndexOf('\n//# ') + 1);
   const [, data] = (comment.length <= MAP_CHARACTERS && MAP.exec(comment)) || [];
   if (data === undefined) return () => undefined;
@@ -80,7 +83,7 @@ function placesIn(source: string): PlaceOf {
 
 const NETWORK = 'the network is had by fetch and ctx.http.request';
 const NO_MEMORY = 'no memory is shared inside the wall';
-const INSTEAD: Readonly<Record<string, string>> = {
+const HINTS: Readonly<Record<string, string>> = {
   XMLHttpRequest: NETWORK,
   WebSocket: NETWORK,
   EventSource: NETWORK,
@@ -99,13 +102,13 @@ const INSTEAD: Readonly<Record<string, string>> = {
  * Node and browser globals that the sandbox lacks. `console` is available, for packages that write
  * to it.
  */
-export const MISSING_GLOBALS: readonly string[] = Object.keys(INSTEAD).filter(
+export const MISSING_GLOBALS: readonly string[] = Object.keys(HINTS).filter(
   (name) => name !== 'console',
 );
 
 /** Returns a hint about what a skill can use instead of a missing global. */
 export const insteadOf = (global: string): string | undefined =>
-  Object.hasOwn(INSTEAD, global) ? INSTEAD[global] : undefined;
+  Object.hasOwn(HINTS, global) ? HINTS[global] : undefined;
 
 function withHint(name: string, message: string): string {
   const [, missing = ''] = /^(\w+) is not defined$/.exec(message) ?? [];

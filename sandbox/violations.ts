@@ -34,8 +34,8 @@ export function resultOf(ending: Ending, facts: RunFacts): Result<Json> {
       return success(ending.value);
     case 'threw': {
       const status = ending.status === undefined ? {} : { status: ending.status };
-      const told = { skill, ...thrownError(ending, facts.module), ...status };
-      const { error } = failure('SKILL_THREW', told);
+      const details = { skill, ...thrownError(ending, facts.module), ...status };
+      const { error } = failure('SKILL_THREW', details);
       return { ok: false, error: { ...error, retryable: ending.retryable === true } };
     }
     case 'call-failed':
@@ -89,10 +89,10 @@ function refusedCall(ending: EndingOf<'call-refused'>, { resources }: RunFacts):
 function callLimit(reason: string, resources: ResourceContract) {
   const { hostCalls, hostCallsInFlight, hostCallsPerSecond } = resources;
   const inFlight = 'calls in flight';
-  const aSecond = 'calls a second';
+  const perSecond = 'calls a second';
   const ofArguments = 'bytes of arguments';
   if (reason.endsWith(inFlight)) return { limit: hostCallsInFlight, unit: inFlight };
-  if (reason.endsWith(aSecond)) return { limit: hostCallsPerSecond, unit: aSecond };
+  if (reason.endsWith(perSecond)) return { limit: hostCallsPerSecond, unit: perSecond };
   if (reason.endsWith(ofArguments)) return { limit: ARGUMENT_BOUNDS.totalBytes, unit: ofArguments };
   return { limit: hostCalls, unit: 'calls' };
 }
@@ -139,16 +139,16 @@ const OUT_OF_MEMORY =
 /**
  * Returns the error line from stderr if there is one. Node prints the source position before it.
  */
-const lastWords = (stderr: string): string =>
+const fatalErrorLine = (stderr: string): string =>
   /^(?:Uncaught )?[\w.]*(?:Error|Exception)\b.*$/m.exec(stderr)?.[0] ??
   stderr.trim().split('\n', 1)[0] ??
   '';
 
 /** Classifies the exit of a process that the node did not kill, using what V8 wrote to stderr. */
-export function exitOfDeath(exit: ProcessExit, stderr: string): SandboxExit {
+export function classifyExit(exit: ProcessExit, stderr: string): SandboxExit {
   const { exitCode, signal } = signalled(exit);
   if (OUT_OF_MEMORY.test(stderr)) return { kind: 'heap' };
   if (signal === 'SIGKILL' || signal === 'SIGTERM') return { kind: 'killed', signal };
-  const note = printable(lastWords(stderr), 200);
+  const note = printable(fatalErrorLine(stderr), 200);
   return { kind: 'native-abort', signal, exitCode, note };
 }

@@ -10,7 +10,7 @@
 import type { HostFile } from './host-files.ts';
 import type { LaunchTools } from './launch-tools.ts';
 
-export interface Wall {
+export interface Confinement {
   readonly enclosure: 'bubblewrap' | 'unshare' | 'none';
   /** Hosts run as user and group 65534 (`nobody`), with no supplementary groups. */
   readonly isNobody: boolean;
@@ -24,7 +24,7 @@ export interface Wall {
 }
 
 /** No operating system confinement beyond resource limits and dying with the parent. */
-export const NO_WALL: Wall = {
+export const NO_CONFINEMENT: Confinement = {
   enclosure: 'none',
   isNobody: false,
   landlock: false,
@@ -39,14 +39,14 @@ const PSEUDO_FILES = [fileOf('/proc', true), ...DEVICES.map((device) => fileOf(d
 /**
  * Lists every confinement that these tools might provide, strongest first. The last needs no tools.
  */
-export function wallsOf(tools: LaunchTools, isRoot: boolean): readonly Wall[] {
+export function confinementsOf(tools: LaunchTools, isRoot: boolean): readonly Confinement[] {
   const { bwrap, unshare, setpriv } = tools;
   const users = isRoot && setpriv ? [true, false] : [false];
   const restrictions = setpriv ? [true, false] : [false];
   const ownFiles = users.map(
-    (isNobody): Wall => ({ enclosure: 'bubblewrap', isNobody, landlock: false, isRoot }),
+    (isNobody): Confinement => ({ enclosure: 'bubblewrap', isNobody, landlock: false, isRoot }),
   );
-  const allFiles = (enclosure: 'unshare' | 'none'): Wall[] =>
+  const allFiles = (enclosure: 'unshare' | 'none'): Confinement[] =>
     users.flatMap((isNobody) =>
       restrictions.map((landlock) => ({ enclosure, isNobody, landlock, isRoot })),
     );
@@ -54,38 +54,43 @@ export function wallsOf(tools: LaunchTools, isRoot: boolean): readonly Wall[] {
     ...(bwrap ? ownFiles : []),
     ...(unshare ? allFiles('unshare') : []),
     ...(setpriv ? allFiles('none') : []),
-    NO_WALL,
+    NO_CONFINEMENT,
   ];
 }
 
 /**
  * Returns the command prefix that applies the confinement. `files` lists what the process may read.
  */
-export function wallWords(
-  wall: Wall,
+export function confinementArgs(
+  confinement: Confinement,
   tools: LaunchTools,
   files: readonly HostFile[],
 ): readonly string[] {
-  if (wall.enclosure === 'bubblewrap' && tools.bwrap) {
-    const own = wall.isNobody && tools.setpriv ? [fileOf(tools.setpriv)] : [];
+  if (confinement.enclosure === 'bubblewrap' && tools.bwrap) {
+    const own = confinement.isNobody && tools.setpriv ? [fileOf(tools.setpriv)] : [];
     return [
-      ...bubblewrapWords(tools.bwrap, wall, [...files, ...own]),
-      ...(wall.isNobody ? privilegeWords(wall, tools, files) : []),
+      ...bubblewrapArgs(tools.bwrap, confinement, [...files, ...own]),
+      ...(confinement.isNobody ? privilegeArgs(confinement, tools, files) : []),
     ];
   }
   const enclosure =
-    wall.enclosure === 'unshare' && tools.unshare ? unshareWords(tools.unshare, wall) : [];
-  return [...enclosure, ...(wall === NO_WALL ? [] : privilegeWords(wall, tools, files))];
+    confinement.enclosure === 'unshare' && tools.unshare
+      ? unshareArgs(tools.unshare, confinement)
+      : [];
+  return [
+    ...enclosure,
+    ...(confinement === NO_CONFINEMENT ? [] : privilegeArgs(confinement, tools, files)),
+  ];
 }
 
 /** Node aborts if its OpenSSL configuration is unreadable, although it tolerates a missing one. */
-export const nodeFlagsBehind = ({ landlock }: Wall): readonly string[] =>
+export const nodeFlagsFor = ({ landlock }: Confinement): readonly string[] =>
   landlock ? ['--openssl-config=/dev/null'] : [];
 
 /** bubblewrap sets no_new_privs itself, and drops all capabilities unless it runs as root. */
-function bubblewrapWords(
+function bubblewrapArgs(
   bwrap: string,
-  { isRoot, isNobody }: Wall,
+  { isRoot, isNobody }: Confinement,
   files: readonly HostFile[],
 ): readonly string[] {
   return [
@@ -129,7 +134,7 @@ function foldersAbove(paths: readonly string[]): readonly string[] {
  * The host becomes PID 1 of its namespace, so the kernel kills every process in it when the host or
  * `unshare` exits.
  */
-const unshareWords = (unshare: string, { isRoot }: Wall): readonly string[] => [
+const unshareArgs = (unshare: string, { isRoot }: Confinement): readonly string[] => [
   unshare,
   ...(isRoot ? [] : ['--user', '--map-current-user']),
   '--net',
@@ -142,8 +147,8 @@ const unshareWords = (unshare: string, { isRoot }: Wall): readonly string[] => [
   '--mount-proc',
 ];
 
-function privilegeWords(
-  { isRoot, isNobody, landlock }: Wall,
+function privilegeArgs(
+  { isRoot, isNobody, landlock }: Confinement,
   { setpriv }: LaunchTools,
   files: readonly HostFile[],
 ): readonly string[] {

@@ -10,7 +10,7 @@ export interface WarmHostsOptions {
   readonly size: number;
   readonly start: () => HostProcess;
   /** False while the sandbox may start no more processes. */
-  readonly hasRoom: () => boolean;
+  readonly hasCapacity: () => boolean;
   readonly timers: Timers;
 }
 
@@ -65,7 +65,7 @@ export class WarmHosts {
 
   refill(): void {
     if (this.#closed || this.#starting || this.readyCount >= this.#options.size) return;
-    if (this.#failedStarts >= FAILED_STARTS_MAX || !this.#options.hasRoom()) return;
+    if (this.#failedStarts >= FAILED_STARTS_MAX || !this.#options.hasCapacity()) return;
     this.#starting = true;
     this.#options.timers.after(REFILL_AFTER_MS, () => void this.#startOne());
   }
@@ -77,7 +77,7 @@ export class WarmHosts {
   }
 
   async #startOne(): Promise<void> {
-    if (!this.#closed && this.#options.hasRoom()) {
+    if (!this.#closed && this.#options.hasCapacity()) {
       const host = this.#options.start();
       const ready = await host.ready;
       if (!ready.ok) this.#failedStarts++;

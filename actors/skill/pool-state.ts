@@ -3,7 +3,7 @@
 import { type Failure, failure, type SkillPackage } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import type { ActorRef, RefOf } from '../../kernel/index.ts';
-import type { HaltJudge, SandboxSettings, SkillPolicy } from '../../sandbox/index.ts';
+import type { HaltCheck, SandboxSettings, SkillPolicy } from '../../sandbox/index.ts';
 import { type Execution, failedExecution, type Invocation } from '../execution.ts';
 import type { skillActor } from './skill-actor.ts';
 
@@ -28,7 +28,7 @@ export interface SkillPoolArgs {
   /** Why no host process may get this skill now; asked before each call. Default: every skill runs. */
   readonly refusal?: (skill: SkillPackage) => Failure | undefined;
   /** What the kill switch lets run; default: all. */
-  readonly halted?: HaltJudge;
+  readonly halted?: HaltCheck;
 }
 
 export interface Slot {

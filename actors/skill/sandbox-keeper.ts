@@ -13,21 +13,21 @@ import {
   keptAcrossRestarts,
 } from '../../kernel/index.ts';
 import {
+  activeOrders,
+  type HaltCheck,
   HaltFolder,
-  type HaltJudge,
   type HaltOrder,
   type HaltRecord,
   type HaltRecords,
   type HostAtWork,
   haltedError,
   NOTHING_STOPPED,
-  orderOver,
+  orderCovering,
   type Sandbox,
   type SandboxLevel,
   type SandboxSettings,
   type SkillPolicy,
   type Stopped,
-  standingIn,
   warmPolicy,
   withRecord,
 } from '../../sandbox/index.ts';
@@ -152,9 +152,9 @@ function look(state: KeeperState): void {
 }
 
 async function carryOut(state: KeeperState): Promise<Stopped> {
-  const standing = [...state.passing, ...state.damage, ...standingIn(state.records)];
-  const judge: HaltJudge = (subject) => {
-    const order = orderOver(standing, subject, state.node);
+  const standing = [...state.passing, ...state.damage, ...activeOrders(state.records)];
+  const judge: HaltCheck = (subject) => {
+    const order = orderCovering(standing, subject, state.node);
     return order && haltedError(order);
   };
   if (!state.started.ok) return NOTHING_STOPPED;

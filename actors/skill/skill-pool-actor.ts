@@ -17,7 +17,7 @@ import {
   keptAcrossRestarts,
   recordPause,
 } from '../../kernel/index.ts';
-import { NOBODY_WAITS } from '../../sandbox/index.ts';
+import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import {
   type Execution,
   executionOf,
@@ -167,7 +167,7 @@ export const skillPoolActor = defineActor({
     giveUp: (state, run: string) => {
       state.waiting = state.waiting.filter(({ invocation, refuse }) => {
         const isOver = runOf(invocation) === run;
-        if (isOver) refuse(failedWith(NOBODY_WAITS, invocation));
+        if (isOver) refuse(failedWith(CALL_DEADLINE_PASSED, invocation));
         return !isOver;
       });
     },

@@ -3,7 +3,7 @@
 import { describeExit, type ExitReason, LIMITS, type ThreadName } from '../../contracts/index.ts';
 import { moduleBeside } from '../../host/index.ts';
 import type { ActorContext } from '../../kernel/index.ts';
-import { NOBODY_WAITS } from '../../sandbox/index.ts';
+import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { failedWith, type Invocation } from '../execution.ts';
 import {
   GRACE_MS,
@@ -72,7 +72,7 @@ function refuseLate(state: PoolState, nowMs: number): void {
   const late = state.waiting.filter(({ untilMs }) => untilMs <= nowMs);
   if (late.length === 0) return;
   state.waiting = state.waiting.filter((each) => !late.includes(each));
-  for (const { refuse, invocation } of late) refuse(failedWith(NOBODY_WAITS, invocation));
+  for (const { refuse, invocation } of late) refuse(failedWith(CALL_DEADLINE_PASSED, invocation));
 }
 
 /** Those that the call does not avoid; all of them when it avoids them all, as a verification does on a node with one thread. */

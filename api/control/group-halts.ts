@@ -15,7 +15,7 @@ import {
   type HaltStatus,
   inspectNodeKey,
 } from '../../runtime/index.ts';
-import type { Confirmation, HaltWish } from '../../sandbox/index.ts';
+import type { Confirmation, HaltRequest } from '../../sandbox/index.ts';
 import { nodeKeyOf } from '../../transport/index.ts';
 import { ControlClient } from './client.ts';
 import type { Call, Group } from './group-queries.ts';
@@ -43,7 +43,7 @@ export async function groupHalts(group: Group): Promise<Result<unknown>> {
 
 export async function haltGroup(
   group: Group,
-  { path, body }: Call<HaltWish & { readonly timeoutMs: number }>,
+  { path, body }: Call<HaltRequest & { readonly timeoutMs: number }>,
 ): Promise<Result<HaltAnswer>> {
   const nodes = running(group);
   const scope = scopeIn(group.operator, body.scope);

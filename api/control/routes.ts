@@ -24,7 +24,7 @@ import {
 } from '../../contracts/schemas.ts';
 import type { ExecuteRequest, ForkRun, RetryRun, RunEvent } from '../../runs/index.ts';
 import type { Query, SkeinNode } from '../../runtime/index.ts';
-import type { HaltWish } from '../../sandbox/index.ts';
+import type { HaltRequest } from '../../sandbox/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../../sandbox/index.ts';
 import { loadForRegistry, PromotionSchema } from '../../skills/index.ts';
 import type { ControlRun } from './client.ts';
@@ -365,7 +365,8 @@ export const ROUTES: readonly Route[] = [
 
   get('/v1/halts', { node: ({ halts }) => success(halts.status()), group: groupHalts }),
   post('/v1/halts', Halt, {
-    node: ({ halts }, { body: { timeoutMs, ...wish } }) => halts.order(wish as HaltWish, timeoutMs),
+    node: ({ halts }, { body: { timeoutMs, ...wish } }) =>
+      halts.order(wish as HaltRequest, timeoutMs),
     group: haltGroup,
   }),
   /** Of one order, or of `all`. */

@@ -14,9 +14,9 @@ import {
   type HaltOrder,
   type HaltRecord,
   type HaltRecords,
-  type HaltWish,
+  type HaltRequest,
   NOTHING_STOPPED,
-  standingIn as ordersStandingIn,
+  activeOrders as ordersStandingIn,
   signOrder,
   signReceipt,
   signRelease,
@@ -38,7 +38,7 @@ const LIVENESS_MS = 500;
  */
 export async function orderToEach(
   dataDir: string,
-  request: HaltWish & { readonly id: string },
+  request: HaltRequest & { readonly id: string },
   timeoutMs: number,
 ): Promise<Result<HaltAnswer>> {
   const [own = dataDir, ...ofGroup] = nodeDirsIn(dataDir);
@@ -71,7 +71,7 @@ export async function orderToEach(
  */
 async function orderWithoutNode(
   dataDir: string,
-  request: HaltWish & { readonly id: string },
+  request: HaltRequest & { readonly id: string },
 ): Promise<Result<HaltAnswer>> {
   const confirmations: Confirmation[] = [];
   let record: HaltRecord | undefined;

@@ -31,7 +31,7 @@ import {
   serves,
   skillsIn,
 } from '../../runs/index.ts';
-import type { HaltJudge } from '../../sandbox/index.ts';
+import type { HaltCheck } from '../../sandbox/index.ts';
 import { isSignedBy } from '../../transport/index.ts';
 import { checkNews, claimOf, HOLD_MS, type PeerNews, type PeerQuestion } from './messages.ts';
 import { askPeer, type LinePorts } from './peer-client.ts';
@@ -41,7 +41,7 @@ export interface ForwarderParts extends LinePorts {
   readonly dataDir: string;
   readonly timers: Timers;
   readonly journal: Journal;
-  readonly halted: HaltJudge;
+  readonly halted: HaltCheck;
   /** Asks the policy, which is on the audit log from then on. Failure: POLICY_DENIED. */
   readonly permit: (skill: string, forward: Forward) => Promise<Result<unknown>>;
 }

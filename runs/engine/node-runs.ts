@@ -28,7 +28,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
-import type { ApprovalEvent, approvalActor, HaltJudge } from '../../sandbox/index.ts';
+import type { ApprovalEvent, approvalActor, HaltCheck } from '../../sandbox/index.ts';
 import type { Contents } from '../../store/index.ts';
 import { resolveDamage } from '../../store/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
@@ -59,7 +59,7 @@ export interface NodeRunsParts extends PrepareParts, RunParts {
   /** Told of the end of each run, so that nothing of it stays. */
   readonly effects?: ActorRef;
   /** What the kill switch lets run; default: all. */
-  readonly halted?: HaltJudge;
+  readonly halted?: HaltCheck;
   /** How many run at once. */
   readonly gate: Pick<RunGate, 'admit' | 'enter' | 'leave'>;
   readonly index: Pick<RunIndex, 'find' | 'due'>;
@@ -224,7 +224,7 @@ export class NodeRuns {
   }
 
   /** The kill switch was thrown. Runs end; where the node halted itself they stand still. @returns how many */
-  halt(judge: HaltJudge): number {
+  halt(judge: HaltCheck): number {
     let ended = 0;
     for (const { ref, tenant } of this.#runs.values()) {
       const error = judge({ tenant });

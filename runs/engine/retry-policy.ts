@@ -9,7 +9,7 @@ import {
   skeinError,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { NOBODY_WAITS } from '../../sandbox/index.ts';
+import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
 import { type CallRecord, isLost } from '../history/run-record.ts';
 import type { Attempt } from './attempt.ts';
@@ -33,7 +33,7 @@ export const ofBudget = (
 ): SkeinError => {
   if (error.code === 'SKILL_CPU_EXCEEDED' && short) return short.error;
   // The pool may see that the time is over before the run does.
-  const isLate = error.message === NOBODY_WAITS.message && budget.callLeftMs <= 1;
+  const isLate = error.message === CALL_DEADLINE_PASSED.message && budget.callLeftMs <= 1;
   return isLate ? budget.outOfTime() : error;
 };
 

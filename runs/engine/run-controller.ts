@@ -19,7 +19,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import type { HaltJudge } from '../../sandbox/index.ts';
+import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
 import { isPassing, type RunEvent } from '../history/events.ts';
 import { type ForkRun, forkRun } from '../history/fork-run.ts';
@@ -36,7 +36,7 @@ import { toolsOf } from './tool-calls.ts';
 
 export interface RunControlParts extends PrepareParts {
   /** What the kill switch lets run; default: all. */
-  readonly halted?: HaltJudge;
+  readonly halted?: HaltCheck;
   readonly runs: NodeRuns;
   readonly accounts: { readonly wrongStepsOf: (run: RunId) => Promise<Result<readonly string[]>> };
   readonly system: ActorSystem;

@@ -21,10 +21,10 @@ import {
   ControlChannel,
   collectReceipts,
   HALTS,
-  type HaltJudge,
+  type HaltCheck,
   type HaltOrder,
   type HaltRecord,
-  type HaltWish,
+  type HaltRequest,
   haltsActor,
   KillSwitch,
   LEASE,
@@ -67,7 +67,7 @@ export interface HaltReleased {
 export interface HaltControl {
   readonly status: () => HaltStatus;
   /** Gives an order to the members of the cluster, or to this node alone. Failure: OVERLOADED. */
-  readonly order: (wish: HaltWish, timeoutMs: number) => Promise<Result<HaltAnswer>>;
+  readonly order: (wish: HaltRequest, timeoutMs: number) => Promise<Result<HaltAnswer>>;
   /** Releases an order that this node knows, or all that stand. Failure: ARGUMENT_INVALID. */
   readonly release: (
     order: string | 'all',
@@ -120,7 +120,7 @@ export class NodeHalts implements HaltControl {
     if (parts.cluster) this.#killSwitch.lease(() => unreadOrder(0));
   }
 
-  get judge(): HaltJudge {
+  get judge(): HaltCheck {
     return this.#killSwitch.judge;
   }
 
@@ -167,7 +167,7 @@ export class NodeHalts implements HaltControl {
     return { haltedBy, standing, channel: channel ?? null };
   }
 
-  async order(wish: HaltWish, timeoutMs: number): Promise<Result<HaltAnswer>> {
+  async order(wish: HaltRequest, timeoutMs: number): Promise<Result<HaltAnswer>> {
     const record = this.#killSwitch.order(wish);
     if (!record.ok) return record;
     return success(await this.#giveOut(record.value, timeoutMs));

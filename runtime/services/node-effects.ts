@@ -3,29 +3,11 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Passing } from '../../actors/index.ts';
-import { ActorWaits, effectsActor, linesActor } from '../../actors/index.ts';
-import {
-  type Json,
-  LIMITS,
-  type NodeId,
-  type Ports,
-  type Result,
-  type RunId,
-  success,
-} from '../../contracts/index.ts';
+import { type Passing, ActorWaits, effectsActor, linesActor } from '../../actors/index.ts';
+import { type Json, LIMITS, type NodeId, type Ports, type Result, type RunId, success } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
-import type { Models } from '../../sandbox/index.ts';
-import {
-  HaltableCalls,
-  type HaltJudge,
-  type MemoryCall,
-  Notifier,
-  type Notify,
-  SecretStore,
-  Workspaces,
-} from '../../sandbox/index.ts';
+import { type Models, HaltableCalls, type MemoryCall, Notifier, type Notify, SecretStore, Workspaces, type HaltCheck } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { TenantTerms } from '../config/tenants-file.ts';
 import { groupDirOf } from '../data-directory/last-start.ts';
@@ -40,7 +22,7 @@ export interface NodeEffectsParts {
   readonly ports: Ports & Pick<NodePorts, 'http'>;
   readonly options: Pick<NodeOptions, 'dataDir' | 'effects'>;
   readonly features: Pick<FeatureHost, 'load'>;
-  readonly halted: HaltJudge;
+  readonly halted: HaltCheck;
   readonly runs: () => Pick<RunIndex, 'open' | 'find'>;
   /** Tells whoever follows a run. */
   readonly hear: (run: RunId, event: Passing) => void;

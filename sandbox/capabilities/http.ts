@@ -121,9 +121,9 @@ async function serveHttp(
     case 'answered': {
       const { status, headers, body } = redacted(reply, redact);
       if (request.failWhenUnwell && (status === 429 || status >= 500)) {
-        const restMs = retryAfterMs(headers['retry-after']);
-        const rest = restMs === undefined ? {} : { retryAfterMs: restMs };
-        return failure('HTTP_STATUS', { url: target.href, status, ...rest });
+        const delayMs = retryAfterMs(headers['retry-after']);
+        const retryAfter = delayMs === undefined ? {} : { retryAfterMs: delayMs };
+        return failure('HTTP_STATUS', { url: target.href, status, ...retryAfter });
       }
       const next = nextRequest(request, target, { status, headers });
       if (!next.ok) return next;

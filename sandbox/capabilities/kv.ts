@@ -12,26 +12,26 @@ import { type Capability, malformed, resourceId } from './capability.ts';
 export const keyValueSpace = (tenant: TenantId, identity: string): string =>
   `skill/${tenant}/${identity}`;
 
-interface Terms {
+interface SetOptions {
   readonly revision?: number;
   readonly expiresInMs?: number;
 }
 
-const isTerms = (terms: unknown): boolean => {
-  const { revision = 0, expiresInMs = 1, ...others }: Terms = Object(terms);
-  const isWhole = Number.isSafeInteger(revision) && Number.isSafeInteger(expiresInMs);
-  return isWhole && revision >= 0 && expiresInMs >= 1 && Object.keys(others).length === 0;
+const isSetOptions = (options: unknown): boolean => {
+  const { revision = 0, expiresInMs = 1, ...others }: SetOptions = Object(options);
+  const areIntegers = Number.isSafeInteger(revision) && Number.isSafeInteger(expiresInMs);
+  return areIntegers && revision >= 0 && expiresInMs >= 1 && Object.keys(others).length === 0;
 };
 
 export const kv: Capability<'kv'> = {
   effective: (asked, granted) => asked === true && granted === true,
   lacks: 'key-value store',
-  refuse: ({ name, args: [key, value = null, terms = {}] }) => {
+  refuse: ({ name, args: [key, value = null, options = {}] }) => {
     if (typeof key !== 'string' || key === '')
       return malformed('kv', 'the key must be a non-empty string');
     if (Buffer.byteLength(key) > LIMITS.kvKeyBytes)
       return malformed('kv', `the key must be at most ${LIMITS.kvKeyBytes} bytes`);
-    if (name === 'kv.set' && !isTerms(terms))
+    if (name === 'kv.set' && !isSetOptions(options))
       return malformed(
         'kv',
         'the third argument must be { revision, expiresInMs } with integer values',
@@ -43,18 +43,18 @@ export const kv: Capability<'kv'> = {
       : undefined;
   },
   serve: async ({ name, args, tenant, skill, identity = skill }, _, store) => {
-    const [key, value = null, terms = {}] = args;
+    const [key, value = null, options = {}] = args;
     const space = keyValueSpace(tenant, identity);
     if (name === 'kv.delete') return store.delete(space, String(key));
     if (name === 'kv.set') {
-      const { revision, expiresInMs } = terms as Terms;
+      const { revision, expiresInMs } = options as SetOptions;
       const written = await store.put(space, String(key), value, {
         ...(revision !== undefined && { expectedRevision: revision }),
         ...(expiresInMs !== undefined && { expiresInMs }),
       });
       if (written.ok) return success(null);
-      const isLate = revision !== undefined && written.error.code === 'JOURNAL_CONFLICT';
-      return isLate ? failure('KEY_CHANGED', { key: String(key), revision }) : written;
+      const isStale = revision !== undefined && written.error.code === 'JOURNAL_CONFLICT';
+      return isStale ? failure('KEY_CHANGED', { key: String(key), revision }) : written;
     }
     const found = await store.get(space, String(key));
     if (name === 'kv.entry' && found.ok)

@@ -82,7 +82,7 @@ const notGranted = (model: string) => denied('llm', `model ${model} was not gran
  * generative AI, version 1.41. They include token counts but never content.
  * https://github.com/open-telemetry/semantic-conventions/blob/v1.41.0/docs/gen-ai/gen-ai-spans.md
  */
-export function modelFacts(
+export function modelSpanAttributes(
   name: string,
   [given]: readonly Json[],
   result: Result<Json>,
@@ -115,7 +115,7 @@ export const llm: Capability<'llm'> = {
         }
       : undefined,
   lacks: 'models',
-  refuse: ({ name, args: [given] }, { models, maxTokens: most = Number.POSITIVE_INFINITY }) => {
+  refuse: ({ name, args: [given] }, { models, maxTokens: limit = Number.POSITIVE_INFINITY }) => {
     if (name === 'llm.embed') {
       if (!isEmbedding(given))
         return malformed('llm', 'the argument must be { model, texts, dimensions?, timeoutMs? }');
@@ -128,17 +128,17 @@ export const llm: Capability<'llm'> = {
     }
     const { model, maxTokens = 0 } = given;
     if (!models.includes(model)) return notGranted(model);
-    return maxTokens > most
-      ? denied('llm', `${maxTokens} tokens exceed the granted limit of ${most}`)
+    return maxTokens > limit
+      ? denied('llm', `${maxTokens} tokens exceed the granted limit of ${limit}`)
       : undefined;
   },
-  serve: ({ name, args: [given], tenant, skill }, { maxTokens: most = MAX_TOKENS }, models) => {
+  serve: ({ name, args: [given], tenant, skill }, { maxTokens: limit = MAX_TOKENS }, models) => {
     if (name === 'llm.embed') {
-      const wanted = given as Static<typeof EmbeddingSchema>;
-      return models.embed({ timeoutMs: TIMEOUT_MS, ...wanted, tenant, skill });
+      const request = given as Static<typeof EmbeddingSchema>;
+      return models.embed({ timeoutMs: TIMEOUT_MS, ...request, tenant, skill });
     }
     const wanted = {
-      maxTokens: Math.min(MAX_TOKENS, most),
+      maxTokens: Math.min(MAX_TOKENS, limit),
       timeoutMs: TIMEOUT_MS,
       ...(given as Static<typeof CompletionSchema>),
     };

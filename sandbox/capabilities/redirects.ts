@@ -15,8 +15,8 @@ export interface NextRequest {
 
 const FOLLOWED: readonly number[] = [301, 302, 303, 307, 308];
 /** Credentials for one origin are never forwarded to another. */
-const OF_ORIGIN = /^(authorization|cookie|cookie2)$/;
-const OF_BODY = /^content-/;
+const CREDENTIAL_HEADERS = /^(authorization|cookie|cookie2)$/;
+const BODY_HEADERS = /^content-/;
 
 /** Returns undefined if there is no redirect to follow. Fails with EGRESS_REFUSED. */
 export function nextRequest(
@@ -42,20 +42,23 @@ export function nextRequest(
     return refused('the redirect downgrades from https to http');
   }
   const { method = 'GET', body, headers: sent = {}, ...rest } = request;
-  const isRead = status === 303 ? method !== 'HEAD' : status < 303 && method === 'POST';
+  const becomesGet = status === 303 ? method !== 'HEAD' : status < 303 && method === 'POST';
   const kept = Object.entries(sent).filter(([name, value]) => {
     const lower = name.toLowerCase();
-    if (to.origin !== from.origin && (OF_ORIGIN.test(lower) || typeof value !== 'string')) {
+    if (
+      to.origin !== from.origin &&
+      (CREDENTIAL_HEADERS.test(lower) || typeof value !== 'string')
+    ) {
       return false;
     }
-    return !(isRead && OF_BODY.test(lower));
+    return !(becomesGet && BODY_HEADERS.test(lower));
   });
   const next = {
     ...rest,
     url: to.href,
-    method: isRead ? 'GET' : method,
+    method: becomesGet ? 'GET' : method,
     headers: Object.fromEntries(kept),
     hops,
   };
-  return success({ request: next, hasBody: body !== undefined && !isRead });
+  return success({ request: next, hasBody: body !== undefined && !becomesGet });
 }

@@ -3,7 +3,7 @@ import type { BigIntStats } from 'node:fs';
 import { type Failure, failure, type Result, success } from '../../contracts/index.ts';
 import { printable } from '../printable.ts';
 
-export interface Facts {
+export interface FileInfo {
   readonly kind: 'file' | 'folder';
   readonly bytes: number;
   readonly inode: bigint;
@@ -16,14 +16,14 @@ export const refuse = (path: string, reason: string): Failure =>
   failure('PATH_REFUSED', { path: printable(path, PATH_SHOWN), reason });
 
 /** Accepts a folder or a regular file with a single hard link, and refuses everything else. */
-export function factsOf(path: string, stats: BigIntStats): Facts {
+export function fileInfoOf(path: string, stats: BigIntStats): FileInfo {
   if (stats.isDirectory()) return { kind: 'folder', bytes: 0, inode: stats.ino };
   if (!stats.isFile()) throw refuse(path, 'it is not a regular file');
   if (stats.nlink !== 1n) throw refuse(path, 'it has more than one hard link');
   return { kind: 'file', bytes: Number(stats.size), inode: stats.ino };
 }
 
-const NOT_THERE = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG']);
+const NOT_FOUND_CODES = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG']);
 const REFUSALS: Readonly<Record<string, string>> = {
   ELOOP: 'links are not followed',
   ENXIO: 'it is not a regular file',
@@ -40,7 +40,7 @@ export async function resultOf<T>(path: string, work: () => Promise<T>): Promise
     if (isFailure(thrown)) return named(thrown, path);
     const { code = 'unknown' } = thrown as NodeJS.ErrnoException;
     const shown = printable(path, PATH_SHOWN);
-    if (NOT_THERE.has(code)) return failure('FILE_NOT_FOUND', { path: shown });
+    if (NOT_FOUND_CODES.has(code)) return failure('FILE_NOT_FOUND', { path: shown });
     const reason = REFUSALS[code];
     return reason === undefined
       ? failure('FILE_FAILED', { path: shown, reason: code })

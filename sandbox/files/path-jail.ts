@@ -8,7 +8,7 @@ import { constants, type Dirent } from 'node:fs';
 import { mkdir, open, opendir, rename, rmdir, unlink } from 'node:fs/promises';
 import { failure, LIMITS, type Random, type Result, success } from '../../contracts/index.ts';
 import { type Descriptors, descriptorsOf, type Opened } from './descriptors.ts';
-import { type Facts, factsOf, refuse, resultOf } from './file-errors.ts';
+import { type FileInfo, fileInfoOf, refuse, resultOf } from './file-errors.ts';
 import { parsePath, TEMPORARY } from './path-name.ts';
 
 export interface ListedFile {
@@ -228,14 +228,14 @@ export class PathJail {
     use: Use,
     folder: Opened,
     name: string | undefined,
-  ): Promise<{ readonly opened: Opened; readonly facts: Facts }> {
+  ): Promise<{ readonly opened: Opened; readonly facts: FileInfo }> {
     const path = name === undefined ? folder.path : this.#at.childPath(folder, name);
     const opened =
       name === undefined ? folder : await this.#checked(await use(open(path, ANYTHING), path));
-    return { opened, facts: factsOf(name ?? '.', await opened.handle.stat({ bigint: true })) };
+    return { opened, facts: fileInfoOf(name ?? '.', await opened.handle.stat({ bigint: true })) };
   }
 
-  async #probeIfAny(use: Use, folder: Opened, name: string): Promise<Facts | undefined> {
+  async #probeIfAny(use: Use, folder: Opened, name: string): Promise<FileInfo | undefined> {
     try {
       return (await this.#probe(use, folder, name)).facts;
     } catch (thrown) {

@@ -19,7 +19,7 @@ export async function removeTree(root: string): Promise<void> {
   /**
    * Moves a folder to a name that skills cannot use, skipping names left by an interrupted removal.
    */
-  const takeOut = async (folder: string): Promise<void> => {
+  const hoist = async (folder: string): Promise<void> => {
     for (;;) {
       try {
         return await rename(folder, join(root, `${TEMPORARY}${++moved}`));
@@ -40,7 +40,7 @@ export async function removeTree(root: string): Promise<void> {
       }
       for (const inner of (await entriesOf(path)) ?? []) {
         const innerPath = join(path, inner.name);
-        await (inner.isDirectory() ? takeOut(innerPath) : unlink(innerPath));
+        await (inner.isDirectory() ? hoist(innerPath) : unlink(innerPath));
       }
       await rmdir(path);
     }

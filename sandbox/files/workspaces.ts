@@ -58,11 +58,11 @@ interface Workspace {
   last: Promise<unknown>;
   usedAtMs: number;
   /** Set when the run has failed and the workspace is retained for a resume. */
-  isLeft: boolean;
+  isRetained: boolean;
 }
 
 const OWNER_ONLY = 0o700;
-const LEFT_MAX = 50;
+const RETAINED_MAX = 50;
 
 /** Manages the workspace folders of a node's runs. */
 export class Workspaces {
@@ -78,9 +78,9 @@ export class Workspaces {
    * Removes workspaces left by a previous incarnation of the node, except those of the given
    * unfinished runs.
    */
-  prepare(goOn: readonly WorkspaceOwner[] = []): Promise<Result<void>> {
+  prepare(unfinished: readonly WorkspaceOwner[] = []): Promise<Result<void>> {
     const { folder } = this.#options;
-    const kept = new Map(goOn.map((owner) => [nameOf(owner), owner]));
+    const kept = new Map(unfinished.map((owner) => [nameOf(owner), owner]));
     return resultOf('.', async () => {
       if (kept.size === 0) return removeTree(folder);
       for (const entry of existsSync(folder)
@@ -117,9 +117,9 @@ export class Workspaces {
    */
   leave(owner: WorkspaceOwner): void {
     const workspace = this.#byOwner.get(keyOf(owner));
-    if (workspace) workspace.isLeft = true;
-    const left = [...this.#byOwner.values()].filter(({ isLeft }) => isLeft);
-    for (const oldest of left.slice(0, Math.max(0, left.length - LEFT_MAX)))
+    if (workspace) workspace.isRetained = true;
+    const left = [...this.#byOwner.values()].filter(({ isRetained: isLeft }) => isLeft);
+    for (const oldest of left.slice(0, Math.max(0, left.length - RETAINED_MAX)))
       void this.end(oldest.owner);
   }
 
@@ -134,7 +134,7 @@ export class Workspaces {
   async endIdle(): Promise<void> {
     const oldestMs = this.#options.ports.clock.monotonicMs() - LIMITS.workspaceIdleMs;
     for (const [key, workspace] of [...this.#byOwner]) {
-      if (workspace.usedAtMs >= oldestMs || (await this.#goesOn(workspace))) continue;
+      if (workspace.usedAtMs >= oldestMs || (await this.#isRunActive(workspace))) continue;
       this.#byOwner.delete(key);
       await remove(workspace);
     }
@@ -150,13 +150,13 @@ export class Workspaces {
     this.#byOwner.clear();
     await Promise.all(
       all.map(async (workspace) =>
-        (await this.#goesOn(workspace)) ? closeJail(workspace) : remove(workspace),
+        (await this.#isRunActive(workspace)) ? closeJail(workspace) : remove(workspace),
       ),
     );
     if (this.#made) await rmdir(this.#options.folder).catch(() => undefined);
   }
 
-  async #goesOn({ owner }: Workspace): Promise<boolean> {
+  async #isRunActive({ owner }: Workspace): Promise<boolean> {
     return (await this.#options.goesOn?.(owner)) ?? false;
   }
 
@@ -166,10 +166,10 @@ export class Workspaces {
     const known = this.#byOwner.get(key);
     if (known) {
       known.usedAtMs = clock.monotonicMs();
-      known.isLeft = false;
+      known.isRetained = false;
       return known;
     }
-    if (this.#byOwner.size >= LIMITS.workspaces || this.#hasShare(owner)) return undefined;
+    if (this.#byOwner.size >= LIMITS.workspaces || this.#isTenantAtLimit(owner)) return undefined;
     const folder = join(this.#options.folder, nameOf(owner));
     const used = { bytes: 0, files: 0 };
     const workspace: Workspace = {
@@ -179,14 +179,14 @@ export class Workspaces {
       opened: this.#open(folder, used),
       last: Promise.resolve(),
       usedAtMs: clock.monotonicMs(),
-      isLeft: false,
+      isRetained: false,
     };
     this.#byOwner.set(key, workspace);
     return workspace;
   }
 
   /** Whether the tenant already holds its fair share of workspaces. */
-  #hasShare({ tenant }: WorkspaceOwner): boolean {
+  #isTenantAtLimit({ tenant }: WorkspaceOwner): boolean {
     const own = [...this.#byOwner.values()].filter((each) => each.owner.tenant === tenant);
     return own.length >= LIMITS.workspaces / 2;
   }

@@ -6,7 +6,7 @@
 
 import { type Clock, type NodeId, sleep, type Timers, within } from '../../contracts/index.ts';
 import { type ActorSystem, defineActor, type RefOf } from '../../kernel/index.ts';
-import { type HaltRecord, judgeRecord, readHaltRecord, type TrustsKey } from './halt-order.ts';
+import { type HaltRecord, readHaltRecord, type TrustsKey, verifyHaltRecord } from './halt-order.ts';
 import { type HaltReceipt, readReceipt } from './halt-receipt.ts';
 import type { KillSwitch } from './kill-switch.ts';
 
@@ -26,7 +26,7 @@ export const haltsActor = defineActor({
     /** Takes a halt record and replies with an acknowledgement, both as JSON text. */
     take: ({ killSwitch, trusts }, text: string, ctx) => {
       const record = parsed(text);
-      const reason = typeof record === 'string' ? record : judgeRecord(record, trusts);
+      const reason = typeof record === 'string' ? record : verifyHaltRecord(record, trusts);
       if (typeof record === 'string' || reason !== undefined) {
         ctx.log.error('untrusted halt order rejected', { reason });
         return ctx.replyLater(Promise.resolve(JSON.stringify({ refused: reason })));
@@ -46,7 +46,7 @@ export interface Confirmation {
   readonly reason: string | null;
 }
 
-export interface Collecting {
+export interface CollectOptions {
   readonly system: ActorSystem;
   readonly killSwitch: Pick<KillSwitch, 'take'>;
   readonly clock: Clock;
@@ -55,16 +55,16 @@ export interface Collecting {
   readonly trusts: TrustsKey;
 }
 
-const AGAIN_MS = 50;
-const OWN = 'the local node has not confirmed the order';
+const RETRY_MS = 50;
+const LOCAL_TIMEOUT = 'the local node has not confirmed the order';
 
 /** Sends the record to each node and returns one confirmation per node, in the order of `nodes`. */
 export function collectReceipts(
   record: HaltRecord,
   nodes: readonly NodeId[],
-  world: Collecting,
+  options: CollectOptions,
 ): Promise<readonly Confirmation[]> {
-  const { clock, system, killSwitch, timers, timeoutMs, trusts } = world;
+  const { clock, system, killSwitch, timers, timeoutMs, trusts } = options;
   const startedMs = clock.monotonicMs();
   const untilMs = startedMs + timeoutMs;
   const act = record.release ? 'release' : 'halt';
@@ -76,11 +76,11 @@ export function collectReceipts(
     const reason = `no acknowledgement within ${timeoutMs} ms: ${why}`;
     return { node, receipt: null, elapsedMs: null, reason };
   };
-  const ofSelf = async (node: NodeId): Promise<Confirmation> => {
+  const confirmLocal = async (node: NodeId): Promise<Confirmation> => {
     const receipt = await within(timers, timeoutMs, killSwitch.take(record));
-    return receipt && receipt !== 'late' ? confirmed(node, receipt) : failed(node, OWN);
+    return receipt && receipt !== 'late' ? confirmed(node, receipt) : failed(node, LOCAL_TIMEOUT);
   };
-  const ofPeer = async (node: NodeId): Promise<Confirmation> => {
+  const confirmRemote = async (node: NodeId): Promise<Confirmation> => {
     const ref = system.refAt(`skein://${node}/main/root/${HALTS}`);
     let why = 'the node does not respond';
     for (;;) {
@@ -93,10 +93,12 @@ export function collectReceipts(
         return typeof receipt === 'string' ? failed(node, receipt) : confirmed(node, receipt);
       }
       why = answer.error.message;
-      await sleep(timers, AGAIN_MS);
+      await sleep(timers, RETRY_MS);
     }
   };
-  return Promise.all(nodes.map((node) => (node === system.node ? ofSelf(node) : ofPeer(node))));
+  return Promise.all(
+    nodes.map((node) => (node === system.node ? confirmLocal(node) : confirmRemote(node))),
+  );
 }
 
 function parsed(text: unknown): HaltRecord | string {

@@ -20,10 +20,10 @@ import {
 import {
   type HaltOrder,
   type HaltRecord,
-  judgeRecord,
   LEASE,
   readHaltRecord,
   type TrustsKey,
+  verifyHaltRecord,
 } from './halt-order.ts';
 import type { KillSwitch } from './kill-switch.ts';
 import { mergeInto } from './merge-into-state.ts';
@@ -46,15 +46,15 @@ export interface ControlChannelOptions {
 export const CONTROL_LEASE_MS = 60_000;
 /** How long node start-up waits for the cluster's halt orders. */
 const FIRST_READ_MS = 60_000;
-const AGAIN_MS = 1_000;
-const COMPLAIN_MS = 1_000;
+const RETRY_MS = 1_000;
+const LOG_INTERVAL_MS = 1_000;
 /**
  * The interval for republishing active orders, so that new nodes see them, and for rechecking
  * unverified ones.
  */
-const KEEP_MS = 5_000;
+const REPUBLISH_MS = 5_000;
 /** The most orders kept from nodes that are not, or not yet, members. */
-const DOUBTED_MAX = 1_000;
+const UNVERIFIED_MAX = 1_000;
 const PREFIX = 'order.';
 
 /** Receives the cluster's halt orders, and halts the node when it can no longer receive them. */
@@ -68,17 +68,17 @@ export class ControlChannel {
   #lostMs: number;
   #lostWallMs: number;
   #deadline: TimerHandle | undefined;
-  #keeper: TimerHandle | undefined;
+  #republishTimer: TimerHandle | undefined;
   #isHalting = false;
   #isClosed = false;
-  #unbelieved = 0;
+  #rejectedCount = 0;
   /**
    * Orders that failed verification on arrival. Their issuer may have joined the member list since.
    */
-  readonly #doubted = new Map<string, HaltRecord>();
+  readonly #unverified = new Map<string, HaltRecord>();
   /** The IDs of unverified orders that have already been logged. */
-  readonly #complainedOf = new Set<string>();
-  #complainedMs = Number.NEGATIVE_INFINITY;
+  readonly #loggedIds = new Set<string>();
+  #loggedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ControlChannelOptions) {
     this.#options = options;
@@ -89,7 +89,7 @@ export class ControlChannel {
       if (record) void this.publish(record);
     });
     void this.#open();
-    this.#keepOrders();
+    this.#scheduleRepublish();
   }
 
   /** Whether the watch is live, so that a new order would be received. */
@@ -106,7 +106,7 @@ export class ControlChannel {
     await within(timers, FIRST_READ_MS, this.#caughtUp.promise);
     if (this.#hasRead) return;
     log.error('cluster halt orders could not be read', { leaseMs });
-    this.#judgeLease();
+    this.#applyLease();
   }
 
   /** Fails with STATE_UNAVAILABLE. The record is then published when the channel recovers. */
@@ -118,18 +118,18 @@ export class ControlChannel {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#deadline?.cancel();
-    this.#keeper?.cancel();
+    this.#republishTimer?.cancel();
     await this.#state?.close();
   }
 
   /** The last logged reason why the channel could not be opened. */
-  #told: string | undefined;
+  #lastOpenError: string | undefined;
 
   async #open(): Promise<void> {
     const { openState, timers, log } = this.#options;
     const state = await openState();
     const watched = state.ok
-      ? state.value.watch(PREFIX, (change) => this.#heard(change))
+      ? state.value.watch(PREFIX, (change) => this.#onChange(change))
       : undefined;
     if (state.ok && watched?.ok) {
       this.#state = state.value;
@@ -138,26 +138,26 @@ export class ControlChannel {
     }
     if (this.#isClosed) return;
     const error = !state.ok ? state.error : watched && !watched.ok ? watched.error : undefined;
-    if (error?.message !== this.#told)
+    if (error?.message !== this.#lastOpenError)
       log.warn('control channel cannot be opened; retrying', { error });
-    this.#told = error?.message;
-    timers.after(AGAIN_MS, () => void this.#open());
+    this.#lastOpenError = error?.message;
+    timers.after(RETRY_MS, () => void this.#open());
   }
 
   /**
    * Republishes active orders periodically, because any writer of the shared state can delete them.
    */
-  #keepOrders(): void {
+  #scheduleRepublish(): void {
     const { timers, killSwitch } = this.#options;
-    this.#keeper = timers.after(KEEP_MS, () => {
-      const standing = killSwitch.records().filter(({ release }) => !release);
-      if (this.#isFresh) for (const record of standing) void this.publish(record);
-      this.#judgeDoubted();
-      this.#keepOrders();
+    this.#republishTimer = timers.after(REPUBLISH_MS, () => {
+      const active = killSwitch.records().filter(({ release }) => !release);
+      if (this.#isFresh) for (const record of active) void this.publish(record);
+      this.#recheckUnverified();
+      this.#scheduleRepublish();
     });
   }
 
-  #heard(change: StateChange): void {
+  #onChange(change: StateChange): void {
     const { clock, killSwitch } = this.#options;
     switch (change.kind) {
       case 'begin':
@@ -168,7 +168,7 @@ export class ControlChannel {
       case 'caught-up':
         this.#isFresh = true;
         this.#hasRead = true;
-        this.#judgeLease();
+        this.#applyLease();
         this.#caughtUp.resolve();
         // This publishes orders issued during the outage and restores any that the shared state has
         // lost.
@@ -180,33 +180,33 @@ export class ControlChannel {
           this.#lostWallMs = clock.wallMs();
         }
         this.#isFresh = false;
-        this.#judgeLease();
+        this.#applyLease();
     }
   }
 
   #read(key: string, value: Json): void {
     const { killSwitch, trusts } = this.#options;
     const record = readHaltRecord(value);
-    if (typeof record === 'string') return this.#complain(key.slice(0, 100), record);
-    const reason = judgeRecord(record, trusts);
+    if (typeof record === 'string') return this.#logRejected(key.slice(0, 100), record);
+    const reason = verifyHaltRecord(record, trusts);
     if (reason === undefined) return void killSwitch.take(record);
     // The member list may lag briefly, especially on a starting node, so the order is checked again
     // later.
-    if (this.#doubted.size < DOUBTED_MAX) this.#doubted.set(record.id, record);
-    else this.#complain(key.slice(0, 100), reason);
+    if (this.#unverified.size < UNVERIFIED_MAX) this.#unverified.set(record.id, record);
+    else this.#logRejected(key.slice(0, 100), reason);
   }
 
-  #judgeDoubted(): void {
+  #recheckUnverified(): void {
     const { killSwitch, trusts } = this.#options;
-    for (const [id, record] of this.#doubted) {
-      const reason = judgeRecord(record, trusts);
+    for (const [id, record] of this.#unverified) {
+      const reason = verifyHaltRecord(record, trusts);
       if (reason === undefined) {
-        this.#doubted.delete(id);
-        this.#complainedOf.delete(id);
+        this.#unverified.delete(id);
+        this.#loggedIds.delete(id);
         void killSwitch.take(record);
-      } else if (!this.#complainedOf.has(id)) {
-        this.#complainedOf.add(id);
-        this.#complain(id, reason);
+      } else if (!this.#loggedIds.has(id)) {
+        this.#loggedIds.add(id);
+        this.#logRejected(id, reason);
       }
     }
   }
@@ -215,12 +215,12 @@ export class ControlChannel {
    * Logs at most one line per second, with a count, because any writer of the shared state can
    * flood it with orders.
    */
-  #complain(key: string, reason: string | undefined): void {
+  #logRejected(key: string, reason: string | undefined): void {
     const { clock, log } = this.#options;
-    this.#unbelieved++;
-    if (clock.monotonicMs() - this.#complainedMs < COMPLAIN_MS) return;
-    this.#complainedMs = clock.monotonicMs();
-    log.error('untrusted halt order rejected', { key, reason, orders: this.#unbelieved });
+    this.#rejectedCount++;
+    if (clock.monotonicMs() - this.#loggedAtMs < LOG_INTERVAL_MS) return;
+    this.#loggedAtMs = clock.monotonicMs();
+    log.error('untrusted halt order rejected', { key, reason, orders: this.#rejectedCount });
   }
 
   #leaseOrder(): HaltOrder | undefined {
@@ -233,18 +233,18 @@ export class ControlChannel {
   }
 
   /** Applies the lease's current state and schedules a check for its expiry. */
-  #judgeLease(): void {
+  #applyLease(): void {
     const { timers, clock, leaseMs, killSwitch } = this.#options;
     this.#deadline?.cancel();
     if (leaseMs === 0 || this.#isClosed) return;
     const isHalting = this.#leaseOrder() !== undefined;
     if (isHalting !== this.#isHalting) {
       this.#isHalting = isHalting;
-      killSwitch.passingChanged();
+      killSwitch.transientOrdersChanged();
     }
     if (this.#isFresh || isHalting) return;
     const leftMs = Math.max(1, this.#lostMs + leaseMs - clock.monotonicMs());
-    this.#deadline = timers.after(leftMs, () => this.#judgeLease());
+    this.#deadline = timers.after(leftMs, () => this.#applyLease());
   }
 }
 

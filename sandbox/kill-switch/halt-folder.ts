@@ -41,9 +41,9 @@ export class HaltFolder {
 
   /** Never throws. Every problem is reported as damage. */
   read(): HaltFolderContent {
-    const mark = this.#mark();
-    this.#isSettled = mark === this.#seen;
-    this.#seen = mark;
+    const version = this.#version();
+    this.#isSettled = version === this.#seen;
+    this.#seen = version;
     const records: HaltRecord[] = [];
     const damage: HaltOrder[] = [];
     let names: readonly string[] = [];
@@ -68,7 +68,7 @@ export class HaltFolder {
    * than a tick apart.
    */
   changed(): HaltFolderContent | undefined {
-    return this.#isSettled && this.#mark() === this.#seen ? undefined : this.read();
+    return this.#isSettled && this.#version() === this.#seen ? undefined : this.read();
   }
 
   /**
@@ -97,7 +97,7 @@ export class HaltFolder {
    * Quarantines the damaged file behind a synthetic order, so that it no longer halts the node.
    * Returns false if there is no such file.
    */
-  setAside(id: string): boolean {
+  quarantine(id: string): boolean {
     const name = id.slice(DAMAGED.length);
     if (!id.startsWith(DAMAGED) || !/^[\w.-]+$/.test(name)) return false;
     try {
@@ -128,7 +128,7 @@ export class HaltFolder {
    * Returns a version stamp of the folder. Every write renames a temporary file, which changes the
    * folder's timestamp.
    */
-  #mark(): string {
+  #version(): string {
     try {
       const { mtimeNs, ino } = fs.statSync(this.path, { bigint: true });
       return `${ino} ${mtimeNs}`;

@@ -14,7 +14,7 @@ export type HaltScope =
   | { readonly kind: 'all' }
   | { readonly kind: 'node' | 'skill' | 'tenant'; readonly name: string };
 
-interface Said {
+interface HaltStatement {
   /** `h-` followed by 16 hex characters. */
   readonly id: string;
   readonly reason: string;
@@ -32,13 +32,13 @@ interface Said {
 }
 
 /** A signed instruction to halt a scope, with its issuer and reason. */
-export interface HaltOrder extends Said {
+export interface HaltOrder extends HaltStatement {
   readonly scope: HaltScope;
   /** A `local` order is not distributed to other nodes. */
   readonly reach: 'cluster' | 'local';
 }
 
-export type HaltRelease = Said;
+export type HaltRelease = HaltStatement;
 
 /** The order and release known for one ID. A release may arrive before its order. */
 export interface HaltRecord {
@@ -77,7 +77,7 @@ export const HaltScopeSchema = Type.Union([
     closed,
   ),
 ]);
-const said = {
+const statementFields = {
   id: Type.String({ pattern: HALT_ID.source }),
   reason: text,
   by: text,
@@ -96,7 +96,7 @@ const said = {
 };
 const OrderSchema = Type.Object(
   {
-    ...said,
+    ...statementFields,
     scope: HaltScopeSchema,
     reach: Type.Union([Type.Literal('cluster'), Type.Literal('local')]),
   },
@@ -104,9 +104,9 @@ const OrderSchema = Type.Object(
 );
 export const HaltRecordSchema = Type.Object(
   {
-    id: said.id,
+    id: statementFields.id,
     order: Type.Union([Type.Null(), OrderSchema]),
-    release: Type.Union([Type.Null(), Type.Object(said, closed)]),
+    release: Type.Union([Type.Null(), Type.Object(statementFields, closed)]),
   },
   closed,
 );
@@ -120,8 +120,8 @@ export function readHaltRecord(value: unknown): HaltRecord | string {
     return `${pointer}: found ${found}, expected ${expected}`;
   }
   const record = checked.value as HaltRecord;
-  const isOne = [record.order, record.release].every((each) => !each || each.id === record.id);
-  if (!isOne) return 'the ID of the order or release differs from that of the record';
+  const idsMatch = [record.order, record.release].every((each) => !each || each.id === record.id);
+  if (!idsMatch) return 'the ID of the order or release differs from that of the record';
   return record.order || record.release
     ? record
     : 'the record contains neither an order nor a release';
@@ -146,38 +146,41 @@ export type TrustsKey = (key: string, node: string) => boolean;
  * Verifies a record from another node: it must have `cluster` reach and valid signatures. Returns
  * the reason if it is rejected.
  */
-export function judgeRecord({ order, release }: HaltRecord, trusts: TrustsKey): string | undefined {
+export function verifyHaltRecord(
+  { order, release }: HaltRecord,
+  trusts: TrustsKey,
+): string | undefined {
   if (order && order.reach !== 'cluster') return 'the order is local to one node';
   return (
-    (order && judgeSaid(ORDER_DOMAIN, order, trusts)) ??
-    (release && judgeSaid(RELEASE_DOMAIN, release, trusts)) ??
+    (order && verifyStatement(ORDER_DOMAIN, order, trusts)) ??
+    (release && verifyStatement(RELEASE_DOMAIN, release, trusts)) ??
     undefined
   );
 }
 
-function judgeSaid(
+function verifyStatement(
   domain: string,
-  { signed, ...rest }: Said,
+  { signed, ...rest }: HaltStatement,
   trusts: TrustsKey,
 ): string | undefined {
   if (!signed) return 'the order or release is not signed';
-  return judgeSignature(domain, rest, signed, trusts);
+  return verifySignature(domain, rest, signed, trusts);
 }
 
 /**
  * Verifies the signature of an order, release or acknowledgement. Returns the reason if it is
  * rejected.
  */
-export function judgeSignature(
+export function verifySignature(
   domain: string,
   what: object,
-  { node, key, signature }: NonNullable<Said['signed']>,
+  { node, key, signature }: NonNullable<HaltStatement['signed']>,
   trusts: TrustsKey,
 ): string | undefined {
   const publicKey = parseKeyText(key);
   if (!publicKey || !trusts(key, node))
     return `${node} is not trusted, or the key does not belong to it`;
   const bytes = Buffer.from(domain + canonicalJson(what));
-  const isTrue = isSignedBy(publicKey, bytes, Buffer.from(signature, 'base64url'));
-  return isTrue ? undefined : `the signature of ${node} is not valid`;
+  const isValid = isSignedBy(publicKey, bytes, Buffer.from(signature, 'base64url'));
+  return isValid ? undefined : `the signature of ${node} is not valid`;
 }

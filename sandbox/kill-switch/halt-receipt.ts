@@ -6,7 +6,7 @@
 import Type from 'typebox';
 import { checker, closed } from '../../contracts/index.ts';
 import { type NodeKey, nodeIdOf } from '../../transport/index.ts';
-import { judgeSignature, type TrustsKey } from './halt-order.ts';
+import { type TrustsKey, verifySignature } from './halt-order.ts';
 import { type Signed, signatureOf } from './signature.ts';
 
 /** Counts of what a halt order stopped on one node. */
@@ -94,5 +94,5 @@ export function readReceipt(
   if (receipt.order !== order || receipt.act !== act)
     return 'the acknowledgement is for another order';
   if (signed.node !== node) return `the acknowledgement is from ${signed.node}`;
-  return judgeSignature(DOMAIN, rest, signed, trusts) ?? receipt;
+  return verifySignature(DOMAIN, rest, signed, trusts) ?? receipt;
 }

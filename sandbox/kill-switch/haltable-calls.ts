@@ -3,7 +3,7 @@
  * starts only if it is not halted, and a later halt aborts it.
  */
 import type { Json, Result, SkeinError } from '../../contracts/index.ts';
-import type { HaltJudge, HaltSubject } from './standing-orders.ts';
+import type { HaltCheck, HaltSubject } from './standing-orders.ts';
 
 interface InFlight {
   readonly subject: HaltSubject;
@@ -12,10 +12,10 @@ interface InFlight {
 
 /** Tracks in-flight calls so that a halt order can abort them. */
 export class HaltableCalls {
-  readonly #judge: HaltJudge;
+  readonly #judge: HaltCheck;
   readonly #inFlight = new Set<InFlight>();
 
-  constructor(judge: HaltJudge) {
+  constructor(judge: HaltCheck) {
     this.#judge = judge;
   }
 

@@ -21,12 +21,12 @@ import { HaltFolder } from './halt-folder.ts';
 import { DAMAGED, type HaltOrder, type HaltRecord, signOrder, signRelease } from './halt-order.ts';
 import { type HaltReceipt, type Stopped, signReceipt } from './halt-receipt.ts';
 import {
-  forgettable,
-  type HaltJudge,
+  activeOrders,
+  expiredRecordIds,
+  type HaltCheck,
   type HaltRecords,
   haltedError,
-  orderOver,
-  standingIn,
+  orderCovering,
   withRecord,
 } from './standing-orders.ts';
 
@@ -45,7 +45,7 @@ export interface KillSwitchOptions {
 }
 
 /** An operator's request for a halt order. */
-export interface HaltWish extends Pick<HaltOrder, 'scope' | 'reach' | 'reason' | 'by'> {
+export interface HaltRequest extends Pick<HaltOrder, 'scope' | 'reach' | 'reason' | 'by'> {
   /** Defaults to a new ID. Supplying one lets the same order be sent to several nodes. */
   readonly id?: string;
 }
@@ -56,9 +56,9 @@ export interface HaltWish extends Pick<HaltOrder, 'scope' | 'reach' | 'reason' |
  */
 const RELEASED_KEPT = 200;
 /** The maximum number of active orders. */
-const STANDING_MAX = 200;
-const LOOK_MS = 250;
-const AGAIN_MS = 100;
+const ACTIVE_MAX = 200;
+const POLL_MS = 250;
+const RETRY_MS = 100;
 
 /** Holds a node's halt orders and enforces them. */
 export class KillSwitch {
@@ -68,7 +68,7 @@ export class KillSwitch {
   readonly #listeners = new Set<(record: HaltRecord | undefined) => void>();
   #records: HaltRecords = new Map();
   #damage: readonly HaltOrder[] = [];
-  #passing: () => HaltOrder | undefined = () => undefined;
+  #leaseOrder: () => HaltOrder | undefined = () => undefined;
   #isClosed = false;
 
   /** Loads the persisted orders, which `judge` enforces from then on. */
@@ -83,15 +83,15 @@ export class KillSwitch {
   }
 
   /** Returns HALTED if an active order covers the subject. Callers check on every use. */
-  readonly judge: HaltJudge = (subject) => {
-    const order = orderOver(this.standing(), subject, this.#options.key.id);
+  readonly judge: HaltCheck = (subject) => {
+    const order = orderCovering(this.standing(), subject, this.#options.key.id);
     return order && haltedError(order);
   };
 
   /** Returns all active orders, including transient ones. */
   standing(): readonly HaltOrder[] {
-    const passing = this.#passing();
-    return [...(passing ? [passing] : []), ...this.#damage, ...standingIn(this.#records)];
+    const passing = this.#leaseOrder();
+    return [...(passing ? [passing] : []), ...this.#damage, ...activeOrders(this.#records)];
   }
 
   /**
@@ -99,7 +99,7 @@ export class KillSwitch {
    * cause.
    */
   passing(): readonly HaltOrder[] {
-    const passing = this.#passing();
+    const passing = this.#leaseOrder();
     return [...(passing ? [passing] : []), ...this.#damage];
   }
 
@@ -111,8 +111,8 @@ export class KillSwitch {
    * Subscribes to new records. The listener receives undefined when a transient order starts or
    * ends.
    */
-  onChange(tell: (record: HaltRecord | undefined) => void): void {
-    this.#listeners.add(tell);
+  onChange(listener: (record: HaltRecord | undefined) => void): void {
+    this.#listeners.add(listener);
   }
 
   /**
@@ -120,7 +120,7 @@ export class KillSwitch {
    * respond.
    */
   watchFolder(): void {
-    const look = (): void => {
+    const poll = (): void => {
       if (this.#isClosed) return;
       const content = this.#folder?.changed();
       for (const record of content?.records ?? []) {
@@ -128,34 +128,34 @@ export class KillSwitch {
       }
       if (content && content.damage.length !== this.#damage.length) {
         this.#damage = content.damage;
-        this.passingChanged();
+        this.transientOrdersChanged();
       }
-      this.#options.timers.after(LOOK_MS, look);
+      this.#options.timers.after(POLL_MS, poll);
     };
-    if (this.#folder) this.#options.timers.after(LOOK_MS, look);
+    if (this.#folder) this.#options.timers.after(POLL_MS, poll);
   }
 
   /** Registers the source of the lease order, which is active whenever `order` returns one. */
   lease(order: () => HaltOrder | undefined): void {
-    this.#passing = order;
+    this.#leaseOrder = order;
   }
 
   /** Applies a change in the transient orders, without operator action. */
-  passingChanged(): void {
+  transientOrdersChanged(): void {
     const [order] = this.passing();
     const { log } = this.#options;
     if (order) log.error('node halted itself', { order: order.id, reason: order.reason });
     else log.warn('self-imposed halt lifted');
     this.#audit('halt.passing', { standing: order?.id ?? null, reason: order?.reason ?? null });
-    this.#tell(undefined);
+    this.#notify(undefined);
     void this.#options.stop();
   }
 
   /** Creates an order signed by this node. Fails with OVERLOADED. */
-  order(wish: HaltWish): Result<HaltRecord> {
-    if (standingIn(this.#records).length >= STANDING_MAX)
-      return failure('OVERLOADED', { reason: `${STANDING_MAX} halt orders are already active` });
-    const order = signOrder({ ...this.#head(), ...wish }, this.#options.key);
+  order(request: HaltRequest): Result<HaltRecord> {
+    if (activeOrders(this.#records).length >= ACTIVE_MAX)
+      return failure('OVERLOADED', { reason: `${ACTIVE_MAX} halt orders are already active` });
+    const order = signOrder({ ...this.#head(), ...request }, this.#options.key);
     return success({ id: order.id, order, release: null });
   }
 
@@ -165,19 +165,19 @@ export class KillSwitch {
    */
   release(
     id: string,
-    said: Pick<HaltOrder, 'reason' | 'by'>,
+    statement: Pick<HaltOrder, 'reason' | 'by'>,
   ): Result<HaltRecord | { readonly setAside: string }> {
-    if (id.startsWith(DAMAGED) && this.#folder?.setAside(id)) {
+    if (id.startsWith(DAMAGED) && this.#folder?.quarantine(id)) {
       this.#damage = this.#folder.read().damage;
-      this.passingChanged();
+      this.transientOrdersChanged();
       return success({ setAside: id });
     }
     const known = this.#records.get(id);
     if (known?.order && !known.release) {
-      const head = { ...this.#head(), id, reason: said.reason, by: said.by };
+      const head = { ...this.#head(), id, reason: statement.reason, by: statement.by };
       return success({ ...known, release: signRelease(head, this.#options.key) });
     }
-    const expected = `one of ${standingIn(this.#records)
+    const expected = `one of ${activeOrders(this.#records)
       .map((order) => order.id)
       .join(', ')}`;
     return failure('ARGUMENT_INVALID', {
@@ -202,7 +202,7 @@ export class KillSwitch {
     const known = this.#receipts.get(`${act} ${record.id}`);
     if (known && this.#records === before) return known;
     if (this.#records !== before) this.#note(merged, act);
-    const receipt = this.#carryOut(merged, act, arrivedMs);
+    const receipt = this.#apply(merged, act, arrivedMs);
     this.#receipts.set(`${act} ${record.id}`, receipt);
     return receipt;
   }
@@ -219,9 +219,9 @@ export class KillSwitch {
 
   #note(record: HaltRecord, act: 'halt' | 'release'): void {
     const { order, release } = record;
-    const said = act === 'halt' ? order : release;
+    const statement = act === 'halt' ? order : release;
     const scope = order ? describeScope(order.scope) : 'unknown';
-    const { id, reason, by } = said ?? { ...record, reason: '', by: '' };
+    const { id, reason, by } = statement ?? { ...record, reason: '', by: '' };
     this.#options.log.warn(act === 'halt' ? 'halt ordered by an operator' : 'halt order released', {
       order: id,
       scope,
@@ -229,10 +229,10 @@ export class KillSwitch {
       by,
     });
     this.#audit(act === 'halt' ? 'halt.ordered' : 'halt.released', record as unknown as Json);
-    this.#tell(record);
+    this.#notify(record);
   }
 
-  async #carryOut(
+  async #apply(
     record: HaltRecord,
     act: 'halt' | 'release',
     arrivedMs: number,
@@ -242,7 +242,7 @@ export class KillSwitch {
     // Yield first, so that threads receive the order before the synchronous disk write blocks this
     // one.
     await this.#pause();
-    const kept = this.#keep(record);
+    const kept = this.#persist(record);
     const [stopped] = await Promise.all([stopping, kept]);
     const receipt = signReceipt(
       {
@@ -267,18 +267,18 @@ export class KillSwitch {
       const stopped = await this.#options.stop();
       if (stopped.ok) return stopped.value;
       this.#warn('thread has not confirmed the halt', stopped.error);
-      await this.#later(AGAIN_MS);
+      await this.#retryDelay(RETRY_MS);
     }
   }
 
-  async #keep(record: HaltRecord): Promise<void> {
+  async #persist(record: HaltRecord): Promise<void> {
     for (;;) {
       const kept = this.#folder ? this.#folder.keep(record) : success(undefined);
       if (kept.ok) break;
       this.#warn('halt order could not be persisted', kept.error);
-      await this.#later(LOOK_MS);
+      await this.#retryDelay(POLL_MS);
     }
-    for (const id of forgettable(this.#records, RELEASED_KEPT)) {
+    for (const id of expiredRecordIds(this.#records, RELEASED_KEPT)) {
       const records = new Map(this.#records);
       records.delete(id);
       this.#records = records;
@@ -296,15 +296,15 @@ export class KillSwitch {
     this.#options.audit({ type, body });
   }
 
-  #tell(record: HaltRecord | undefined): void {
-    for (const tell of this.#listeners) tell(record);
+  #notify(record: HaltRecord | undefined): void {
+    for (const listener of this.#listeners) listener(record);
   }
 
   #pause(): Promise<void> {
     return new Promise((resolve) => this.#options.timers.immediate(resolve));
   }
 
-  async #later(delayMs: number): Promise<void> {
+  async #retryDelay(delayMs: number): Promise<void> {
     if (this.#isClosed) await new Promise(() => undefined);
     await sleep(this.#options.timers, delayMs);
   }

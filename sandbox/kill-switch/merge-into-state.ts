@@ -4,7 +4,7 @@
  */
 
 import { type Json, type Result, type SharedState, success } from '../../contracts/index.ts';
-import { type HaltRecord, judgeRecord, readHaltRecord, type TrustsKey } from './halt-order.ts';
+import { type HaltRecord, readHaltRecord, type TrustsKey, verifyHaltRecord } from './halt-order.ts';
 import { isSame, mergeRecords } from './standing-orders.ts';
 
 /** Each conflict means that another writer succeeded, so every round makes progress. */
@@ -20,15 +20,15 @@ export async function mergeInto(
   for (let round = 1; ; round++) {
     const found = await state.get(key);
     if (!found.ok) return found;
-    const there = found.value && readHaltRecord(found.value.value);
+    const stored = found.value && readHaltRecord(found.value.value);
     // A stored value that is unreadable or untrusted is overwritten.
-    const isBelieved =
-      there !== undefined &&
-      typeof there !== 'string' &&
-      there.id === record.id &&
-      judgeRecord(there, trusts) === undefined;
-    const merged = isBelieved ? mergeRecords(there, record) : record;
-    if (isBelieved && isSame(there, merged)) return success(undefined);
+    const isTrusted =
+      stored !== undefined &&
+      typeof stored !== 'string' &&
+      stored.id === record.id &&
+      verifyHaltRecord(stored, trusts) === undefined;
+    const merged = isTrusted ? mergeRecords(stored, record) : record;
+    if (isTrusted && isSame(stored, merged)) return success(undefined);
     const revision = found.value?.revision;
     const value = merged as unknown as Json;
     const written =

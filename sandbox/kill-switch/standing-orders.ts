@@ -19,7 +19,7 @@ export interface HaltSubject {
 }
 
 /** Returns HALTED if the subject may not run now, otherwise undefined. */
-export type HaltJudge = (subject: HaltSubject) => SkeinError | undefined;
+export type HaltCheck = (subject: HaltSubject) => SkeinError | undefined;
 
 /** Merges two records that have the same ID. */
 export function mergeRecords(a: HaltRecord, b: HaltRecord): HaltRecord {
@@ -47,7 +47,7 @@ function chosen<T extends { readonly atMs: number }>(a: T | null, b: T | null): 
 }
 
 /** Returns the orders that have no release, oldest first. */
-export const standingIn = (records: HaltRecords): readonly HaltOrder[] =>
+export const activeOrders = (records: HaltRecords): readonly HaltOrder[] =>
   [...records.values()]
     .flatMap(({ order, release }) => (order && !release ? [order] : []))
     .sort((a, b) => a.atMs - b.atMs || (a.id < b.id ? -1 : 1));
@@ -60,7 +60,7 @@ export const namesNode = (name: string, node: string): boolean =>
   name === node || (SHORT_NODE_ID.test(name) && node.startsWith(name));
 
 /** Returns the oldest order that forbids `subject` to run on `node`. */
-export const orderOver = (
+export const orderCovering = (
   standing: readonly HaltOrder[],
   { skill, tenant }: HaltSubject,
   node: string,
@@ -87,7 +87,7 @@ export const haltedError = ({ id, scope, reason, by, atMs }: HaltOrder): SkeinEr
  * Returns the IDs of released records beyond the newest `keep`. Deleting one fails safe: a replayed
  * order halts the node again.
  */
-export const forgettable = (records: HaltRecords, keep: number): readonly string[] => {
+export const expiredRecordIds = (records: HaltRecords, keep: number): readonly string[] => {
   const released = [...records.values()].filter(({ release }) => release);
   const byAge = released.sort((a, b) => (a.release?.atMs ?? 0) - (b.release?.atMs ?? 0));
   return byAge.slice(0, Math.max(0, byAge.length - keep)).map(({ id }) => id);

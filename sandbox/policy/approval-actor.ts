@@ -1,6 +1,6 @@
 import { type ActorContext, defineActor, keptAcrossRestarts } from '../../kernel/index.ts';
 import type { ApprovalEvent, Vote } from './approval.ts';
-import { ApprovalBook, type ApprovalBookParts } from './approval-book.ts';
+import { ApprovalStore, type ApprovalStoreParts } from './approval-book.ts';
 import type { ActionFacts } from './gate.ts';
 
 /** Serves a node's approvals to its threads, runs and approvers. */
@@ -8,21 +8,21 @@ export const approvalActor = defineActor({
   kind: 'approvals',
   // One store serializes all writes. A second one could read the journal before a write of the
   // first had landed.
-  initial: (parts: ApprovalBookParts, ctx: ActorContext) =>
-    keptAcrossRestarts(ctx, () => new ApprovalBook(parts)),
+  initial: (parts: ApprovalStoreParts, ctx: ActorContext) =>
+    keptAcrossRestarts(ctx, () => new ApprovalStore(parts)),
   receive: {
-    claim: (book, action: ActionFacts, ctx: ActorContext) => ctx.replyLater(book.claim(action)),
-    take: (book, events: readonly ApprovalEvent[], ctx: ActorContext) =>
-      ctx.replyLater(book.take(events)),
-    moved: (book, run: Parameters<ApprovalBook['moved']>[0], ctx: ActorContext) =>
-      ctx.replyLater(book.moved(run)),
-    vote: (book, vote: Vote, ctx: ActorContext) => ctx.replyLater(book.vote(vote)),
+    claim: (store, action: ActionFacts, ctx: ActorContext) => ctx.replyLater(store.claim(action)),
+    take: (store, events: readonly ApprovalEvent[], ctx: ActorContext) =>
+      ctx.replyLater(store.take(events)),
+    moved: (store, run: Parameters<ApprovalStore['moved']>[0], ctx: ActorContext) =>
+      ctx.replyLater(store.moved(run)),
+    vote: (store, vote: Vote, ctx: ActorContext) => ctx.replyLater(store.vote(vote)),
     list: (
-      book,
+      store,
       { most, tenant }: { readonly most: number; readonly tenant?: string | undefined },
       ctx: ActorContext,
-    ) => ctx.replyLater(book.list(most, tenant)),
-    show: (book, approval: string, ctx: ActorContext) => ctx.replyLater(book.show(approval)),
+    ) => ctx.replyLater(store.list(most, tenant)),
+    show: (store, approval: string, ctx: ActorContext) => ctx.replyLater(store.show(approval)),
   },
-  signals: { restarting: (book) => book.reload() },
+  signals: { restarting: (store) => store.reload() },
 });

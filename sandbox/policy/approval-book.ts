@@ -21,20 +21,20 @@ import {
   type ApprovalTerms,
   afterEvent,
   approversNeeded,
-  askerOf,
+  checkApprovable,
   countedVotes,
-  judgeClaim,
-  judgeRelease,
-  judgeVote,
+  evaluateClaim,
+  requesterOf,
   requiredFor,
   stateOf,
   type Vote,
+  validateVote,
 } from './approval.ts';
 import type { ActionFacts } from './gate.ts';
 
 export const APPROVAL_STREAM = 'approvals';
 
-export interface ApprovalBookParts {
+export interface ApprovalStoreParts {
   /**
    * Approval IDs are derived from the node ID, so a vote on one node is not valid for the same
    * action on another.
@@ -59,35 +59,35 @@ export interface ApprovalView extends ApprovalFacts {
 
 /** Limits on pending approvals: in total, and per skill and tenant. */
 const WAITING_MAX = 1_000;
-const WAITING_OF_ONE_MAX = 20;
+const WAITING_PER_SKILL_MAX = 20;
 /** How many finished approvals are retained. */
-const KEPT_MAX = 1_000;
+const RETAINED_MAX = 1_000;
 const ARGUMENT_BYTES_MAX = 64 * 1024;
 
-export class ApprovalBook {
-  readonly #parts: ApprovalBookParts;
+export class ApprovalStore {
+  readonly #parts: ApprovalStoreParts;
   readonly #approvals = new Map<string, Approval>();
   #sequence = 0;
   #loaded: Promise<Result<null>> | undefined;
-  readonly #inTurn = limitConcurrency(1);
+  readonly #serialize = limitConcurrency(1);
 
-  constructor(parts: ApprovalBookParts) {
+  constructor(parts: ApprovalStoreParts) {
     this.#parts = parts;
   }
 
   /** Consumes the action's approval, or requests one. Fails with APPROVAL_* or a journal error. */
   claim(action: ActionFacts): Promise<Result<string>> {
-    return this.#next(async (terms) => {
-      const released = judgeRelease(action, terms);
+    return this.#enqueue(async (terms) => {
+      const released = checkApprovable(action, terms);
       if (!released.ok) return released;
       const { correlationId, idempotencyKey: key } = action;
-      const [known, ...others] = this.#of(action);
+      const [known, ...others] = this.#matching(action);
       // A retry of an approved call whose outcome is unknown reuses its approval.
       const repeated = [known, ...others].find(
         (each) => key !== undefined && each?.usedFor === key,
       );
       if (repeated) return success(repeated.facts.approval);
-      const judged = known && judgeClaim(known, terms, this.#parts.nowMs());
+      const judged = known && evaluateClaim(known, terms, this.#parts.nowMs());
       if (!judged) return this.#request(action, terms);
       if (!judged.ok) return judged;
       const { approval } = judged.value;
@@ -103,10 +103,10 @@ export class ApprovalBook {
    * error.
    */
   vote(vote: Vote): Promise<Result<ApprovalView>> {
-    return this.#next(async (terms) => {
+    return this.#enqueue(async (terms) => {
       const approval = this.#approvals.get(vote.approval);
       if (!approval) return failure('APPROVAL_NOT_FOUND', { approval: vote.approval });
-      const event = judgeVote(approval, vote, terms, this.#parts.nowMs());
+      const event = validateVote(approval, vote, terms, this.#parts.nowMs());
       if (!event.ok) return event;
       const written = await this.#write(event.value);
       return written.ok ? this.#view(vote.approval, terms) : written;
@@ -115,12 +115,14 @@ export class ApprovalBook {
 
   /** Imports approval events from another node, verifying each vote's signature. */
   take(events: readonly ApprovalEvent[]): Promise<Result<null>> {
-    return this.#next(async (terms) => {
+    return this.#enqueue(async (terms) => {
       for (const event of events) {
         const known = this.#approvals.get(event.body.approval);
         const isVote = event.type === 'approval.approved' || event.type === 'approval.denied';
         const judged =
-          known && isVote ? judgeVote(known, event.body, terms, event.body.atMs) : success(event);
+          known && isVote
+            ? validateVote(known, event.body, terms, event.body.atMs)
+            : success(event);
         const isOver = known === undefined || known.usedBy !== undefined;
         const isNew = event.type === 'approval.requested' ? !known : !isOver;
         const written = judged.ok && isNew ? await this.#write(judged.value, false) : success(null);
@@ -138,7 +140,7 @@ export class ApprovalBook {
     correlationId,
     runId,
   }: Record<'correlationId' | 'runId', string>): Promise<Result<null>> {
-    return this.#next(async () => {
+    return this.#enqueue(async () => {
       for (const { facts, usedBy } of [...this.#approvals.values()]) {
         if (facts.correlationId !== correlationId || usedBy !== undefined) continue;
         if (facts.askedBy?.startsWith(`${runId}/`) === false) continue;
@@ -152,7 +154,7 @@ export class ApprovalBook {
 
   /** Lists at most `limit` approvals, newest first, optionally for one tenant. */
   list(limit = 100, tenant?: string): Promise<Result<readonly ApprovalView[]>> {
-    return this.#next(async (terms) => {
+    return this.#enqueue(async (terms) => {
       const all = [...this.#approvals.values()].reverse();
       const views = all
         .filter(({ facts }) => !tenant || facts.request.principal.tenant === tenant)
@@ -163,25 +165,25 @@ export class ApprovalBook {
 
   /** Fails with APPROVAL_NOT_FOUND. */
   show(approval: string): Promise<Result<ApprovalView>> {
-    return this.#next(async (terms) => this.#view(approval, terms));
+    return this.#enqueue(async (terms) => this.#view(approval, terms));
   }
 
   /** Rebuilds the projection from the journal, after the operations that are already queued. */
   reload(): void {
-    void this.#inTurn(async () => {
+    void this.#serialize(async () => {
       this.#loaded = undefined;
     });
   }
 
   /** Returns the approvals that match an action, newest first. */
-  #of(action: ActionFacts): readonly Approval[] {
+  #matching(action: ActionFacts): readonly Approval[] {
     const { hash, decision } = action;
-    const asker = askerOf(action);
+    const requester = requesterOf(action);
     return [...this.#approvals.values()]
       .reverse()
       .filter(
         ({ facts: { actionHash, risk, askedBy, isForAnyRun } }) =>
-          actionHash === hash && risk === decision.risk && (isForAnyRun || askedBy === asker),
+          actionHash === hash && risk === decision.risk && (isForAnyRun || askedBy === requester),
       );
   }
 
@@ -204,10 +206,10 @@ export class ApprovalBook {
         },
       }) => principal.name === name && principal.tenant === tenant,
     );
-    if (waiting.length >= WAITING_MAX || own.length >= WAITING_OF_ONE_MAX)
+    if (waiting.length >= WAITING_MAX || own.length >= WAITING_PER_SKILL_MAX)
       return refused(`${own.length} actions of ${name} are already waiting for approval`);
     const unique = `${this.#parts.node} ${actionHash} ${this.#sequence} ${requestedAtMs}`;
-    const askedBy = askerOf(action);
+    const askedBy = requesterOf(action);
     const facts: ApprovalFacts = {
       approval: `a-${createHash('sha256').update(unique).digest('hex').slice(0, 12)}`,
       actionHash,
@@ -255,14 +257,14 @@ export class ApprovalBook {
     const after = afterEvent(this.#approvals.get(approval), event);
     if (!after) return void this.#approvals.delete(approval);
     this.#approvals.set(approval, after);
-    if (this.#approvals.size <= WAITING_MAX + KEPT_MAX) return;
+    if (this.#approvals.size <= WAITING_MAX + RETAINED_MAX) return;
     const nowMs = this.#parts.nowMs();
-    const over = [...this.#approvals].find(([, { facts }]) => facts.expiresAtMs < nowMs);
-    if (over) this.#approvals.delete(over[0]);
+    const expired = [...this.#approvals].find(([, { facts }]) => facts.expiresAtMs < nowMs);
+    if (expired) this.#approvals.delete(expired[0]);
   }
 
-  #next<T>(work: (terms: ApprovalTerms) => Promise<Result<T>>): Promise<Result<T>> {
-    return this.#inTurn(async () => {
+  #enqueue<T>(work: (terms: ApprovalTerms) => Promise<Result<T>>): Promise<Result<T>> {
+    return this.#serialize(async () => {
       this.#loaded ??= this.#load();
       const loaded = await this.#loaded;
       if (!loaded.ok) {

@@ -103,7 +103,7 @@ export interface ApprovalTerms {
 }
 
 /** Extracts the requesting call of a run from an idempotency key. */
-export function askerOf({ idempotencyKey = '' }: Pick<ActionFacts, 'idempotencyKey'>) {
+export function requesterOf({ idempotencyKey = '' }: Pick<ActionFacts, 'idempotencyKey'>) {
   const [run] = idempotencyKey.split('/');
   return isRunId(run) ? idempotencyKey.slice(0, idempotencyKey.lastIndexOf('/')) : undefined;
 }
@@ -152,9 +152,9 @@ export function stateOf(approval: Approval, terms: ApprovalTerms, nowMs: number)
   if (usedBy !== undefined) return 'used';
   if (denied) return 'denied';
   if (nowMs >= facts.expiresAtMs) return 'expired';
-  const isHeld = facts.risk === 'high' && !terms.allowsHigh;
+  const isDisabled = facts.risk === 'high' && !terms.allowsHigh;
   const isEnough = countedVotes(approval, terms).length >= approversNeeded(facts.risk);
-  return isEnough && !isHeld ? 'approved' : 'waiting';
+  return isEnough && !isDisabled ? 'approved' : 'waiting';
 }
 
 /**
@@ -172,7 +172,7 @@ export const voteBytes = (
  * Validates a vote and returns its event. Fails with APPROVAL_REFUSED, APPROVAL_EXPIRED or
  * APPROVAL_DENIED.
  */
-export function judgeVote(
+export function validateVote(
   approval: Approval,
   vote: Vote,
   terms: ApprovalTerms,
@@ -205,7 +205,7 @@ export function judgeVote(
     ...(reason === undefined ? {} : { reason }),
   };
   if (verdict === 'deny') return success({ type: 'approval.denied', body: cast });
-  if (facts.risk === 'high' && !terms.allowsHigh) return refused(NOT_RELEASED);
+  if (facts.risk === 'high' && !terms.allowsHigh) return refused(HIGH_RISK_DISABLED);
   if (state === 'approved') return refused('it already has enough approvals');
   const isSame = countedVotes(approval, terms).some(
     (each) => each.by === by || each.publicKey === signer.keyText,
@@ -215,22 +215,22 @@ export function judgeVote(
     : success({ type: 'approval.approved', body: cast });
 }
 
-export const NOT_RELEASED =
+export const HIGH_RISK_DISABLED =
   'high-risk actions are disabled on this node (release.high in approvers.yaml)';
 
 /** Checks that an action of this risk can be approved at all. Fails with APPROVAL_REFUSED. */
-export function judgeRelease(action: ActionFacts, terms: ApprovalTerms): Result<null> {
+export function checkApprovable(action: ActionFacts, terms: ApprovalTerms): Result<null> {
   const { risk } = action.decision;
   const refused = (reason: string) =>
     failure('APPROVAL_REFUSED', { approval: action.hash.slice(0, 16), reason });
-  if (risk === 'high' && !terms.allowsHigh) return refused(NOT_RELEASED);
-  const people = new Set(terms.approvers.map(({ name }) => name)).size;
+  if (risk === 'high' && !terms.allowsHigh) return refused(HIGH_RISK_DISABLED);
+  const approverCount = new Set(terms.approvers.map(({ name }) => name)).size;
   const needed = approversNeeded(risk);
-  if (people >= needed) return success(null);
+  if (approverCount >= needed) return success(null);
   return refused(
-    people === 0
+    approverCount === 0
       ? 'this node has no approvers because there is no approvers.yaml'
-      : `${needed} approvers are required, but approvers.yaml lists ${people}`,
+      : `${needed} approvers are required, but approvers.yaml lists ${approverCount}`,
   );
 }
 
@@ -238,7 +238,7 @@ export function judgeRelease(action: ActionFacts, terms: ApprovalTerms): Result<
  * Evaluates a claim on an existing approval. Success means that it may be consumed; undefined means
  * that a new one must be requested.
  */
-export function judgeClaim(
+export function evaluateClaim(
   approval: Approval,
   terms: ApprovalTerms,
   nowMs: number,

@@ -46,7 +46,7 @@ export const ApproversSchema = Type.Object(
 );
 const check = checker(ApproversSchema);
 
-const NOBODY: ApprovalTerms = {
+const NO_APPROVERS: ApprovalTerms = {
   approvers: [],
   allowsHigh: false,
   expiresAfterMs: EXPIRES_AFTER_MS,
@@ -57,12 +57,12 @@ const NOBODY: ApprovalTerms = {
  * The reader fails with FILE_UNREADABLE or CONFIG_INVALID.
  */
 export function approvalTerms(folder: string | undefined): () => Promise<Result<ApprovalTerms>> {
-  if (folder === undefined) return async () => success(NOBODY);
+  if (folder === undefined) return async () => success(NO_APPROVERS);
   const file = join(folder, APPROVERS_FILE);
   let known: { readonly stamp: string; readonly terms: Result<ApprovalTerms> } | undefined;
   return async () => {
     const stamp = fileStamp(file);
-    if (stamp === undefined) return success(NOBODY);
+    if (stamp === undefined) return success(NO_APPROVERS);
     if (known?.stamp !== stamp) known = { stamp, terms: await readApprovers(file) };
     return known.terms;
   };

@@ -8,27 +8,27 @@ const KEY_LENGTH_MAX = 2_000;
 
 export class DecisionCache {
   readonly #max: number;
-  readonly #held = new Map<string, Decision>();
+  readonly #entries = new Map<string, Decision>();
 
   constructor(max = DECISIONS_MAX) {
     this.#max = max;
   }
 
   get size(): number {
-    return this.#held.size;
+    return this.#entries.size;
   }
 
   get(policyHash: string, request: string): Decision | undefined {
     const key = `${policyHash} ${request}`;
-    const found = this.#held.get(key);
+    const found = this.#entries.get(key);
     if (!found) return undefined;
-    this.#held.delete(key);
-    this.#held.set(key, found);
+    this.#entries.delete(key);
+    this.#entries.set(key, found);
     return found;
   }
 
   set(policyHash: string, request: string, decision: Decision): void {
     if (request.length > KEY_LENGTH_MAX || this.#max === 0) return;
-    keepNewest(this.#held, `${policyHash} ${request}`, { ...decision, cached: true }, this.#max);
+    keepNewest(this.#entries, `${policyHash} ${request}`, { ...decision, cached: true }, this.#max);
   }
 }

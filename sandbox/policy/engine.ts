@@ -68,10 +68,10 @@ export class PolicyEngine {
     this.#decided++;
     const verdict = this.#evaluate(source, request);
     const decision = { id: decisionId(source.hash, text), policyHash: source.hash, cached: false };
-    const { isPassing = false, ...rest } = verdict;
-    const made: Decision = { ...decision, ...rest };
-    if (!isPassing) this.#cache.set(source.hash, text, made);
-    return made;
+    const { isTransient: isPassing = false, ...rest } = verdict;
+    const result: Decision = { ...decision, ...rest };
+    if (!isPassing) this.#cache.set(source.hash, text, result);
+    return result;
   }
 
   #evaluate(source: PolicySource, request: PolicyRequest): Verdict {
@@ -109,7 +109,7 @@ export class PolicyEngine {
     } catch (thrown) {
       return {
         ...denied(row.risk, [], `the policy engine failed: ${reasonOf(thrown)}`),
-        isPassing: true,
+        isTransient: true,
       };
     }
   }
@@ -163,7 +163,7 @@ function whyUnreadable(value: object, argument: string): string | undefined {
 
 type Verdict = Pick<Decision, 'allowed' | 'risk' | 'determining' | 'reasons'> & {
   /** The failure is transient, so the verdict must not be cached. */
-  readonly isPassing?: boolean;
+  readonly isTransient?: boolean;
 };
 
 const denied = (risk: Risk, determining: readonly string[], reason: string): Verdict => ({
@@ -196,18 +196,18 @@ function verdictOf(
 
 function authorizationCall(request: PolicyRequest, slot: string, risk: Risk) {
   const { principal, action, resource, attributes } = request;
-  const who = { type: ACTIONS[action]?.principal ?? 'Skill', id: principal.name };
+  const uid = { type: ACTIONS[action]?.principal ?? 'Skill', id: principal.name };
   const { name, version, contentHash, tenant } = principal;
   const attrs = { name, version, contentHash, tenant };
   return {
-    principal: who,
+    principal: uid,
     action: { type: 'Action', id: action },
     resource,
     context: { ...contextOf(attributes), target: resource.id, risk },
     preparsedSchemaName: SCHEMA,
     validateRequest: true,
     preparsedPolicySetId: slot,
-    entities: [{ uid: who, attrs, parents: [{ type: 'Tenant', id: tenant }] }],
+    entities: [{ uid, attrs, parents: [{ type: 'Tenant', id: tenant }] }],
   };
 }
 

@@ -69,7 +69,7 @@ export interface RunPolicy {
   readonly claim?: (action: ActionFacts) => Promise<Result<string>>;
 }
 
-export interface GateTerms {
+export interface PolicyCheckContext {
   /** If undefined, everything is denied. */
   readonly policy: RunPolicy | undefined;
   readonly principal: Principal;
@@ -86,31 +86,31 @@ export async function guardedCall(
   call: CapabilityCall,
   grants: CapabilityGrants,
   effects: HostEffects,
-  terms: GateTerms,
+  context: PolicyCheckContext,
 ): Promise<Result<Json>> {
   const described = describe(call);
-  if (!described) return refuseUndescribed(call, grants, effects, terms);
-  const request = { principal: terms.principal, action: call.name, ...described };
-  const decision = await decideInTime(request, terms);
+  if (!described) return refuseUndescribed(call, grants, effects, context);
+  const request = { principal: context.principal, action: call.name, ...described };
+  const decision = await decideInTime(request, context);
   const fact = {
     decision,
     request,
-    correlationId: terms.correlationId,
+    correlationId: context.correlationId,
     isEffect: ACTIONS[call.name]?.isEffect ?? true,
   };
   const permitted = withinDecision(grants, request);
   if (!decision.allowed) {
     // If no policy matched, the capability may be able to give a more specific reason.
-    const isUnanswered = decision.determining.length === 0 && decision.policyHash !== '';
-    const refused = isUnanswered ? refuseCall(call, permitted, effects) : undefined;
+    const isUnmatched = decision.determining.length === 0 && decision.policyHash !== '';
+    const refused = isUnmatched ? refuseCall(call, permitted, effects) : undefined;
     const answer = refused ?? denialOf(decision, request);
-    tell(terms, { ...fact, code: answer.error.code });
+    audit(context, { ...fact, code: answer.error.code });
     return answer;
   }
   const serve = async (): Promise<Result<Json>> => {
     const answer = await serveCall(call, permitted, effects);
-    if (isRefusal(answer)) tell(terms, { ...fact, code: answer.error.code });
-    else if (!fact.isEffect) tell(terms, fact);
+    if (isRefusal(answer)) audit(context, { ...fact, code: answer.error.code });
+    else if (!fact.isEffect) audit(context, fact);
     return answer;
   };
   const isLow = decision.risk === 'low';
@@ -119,22 +119,22 @@ export async function guardedCall(
   // would refuse.
   const refused = refuseCall(call, permitted, effects);
   if (refused) {
-    tell(terms, { ...fact, code: refused.error.code });
+    audit(context, { ...fact, code: refused.error.code });
     return refused;
   }
   // An external effect is reported to the audit log before it is performed, in case the node dies
   // midway.
   if (isLow) {
-    tell(terms, fact);
+    audit(context, fact);
     return serve();
   }
-  const claimed = await claimFor(call, request, decision, terms);
+  const claimed = await claimFor(call, request, decision, context);
   if (!claimed.ok) {
     const held = { ...decision, allowed: false, reasons: [claimed.error.message] };
-    tell(terms, { ...fact, decision: held, code: claimed.error.code });
+    audit(context, { ...fact, decision: held, code: claimed.error.code });
     return claimed;
   }
-  tell(terms, { ...fact, approval: claimed.value });
+  audit(context, { ...fact, approval: claimed.value });
   return serveCall(call, permitted, effects);
 }
 
@@ -145,8 +145,10 @@ export async function guardedCall(
 function describe(call: CapabilityCall): CapabilityAction | undefined {
   const action = Object.hasOwn(ACTIONS, call.name) ? actionOf(call) : undefined;
   const texts = action ? [action.resource.id, ...Object.values(action.attributes).flat()] : [];
-  const isWhole = texts.every((text) => typeof text !== 'string' || text.length < RESOURCE_ID_MAX);
-  return action?.resource.id && isWhole ? action : undefined;
+  const isUntruncated = texts.every(
+    (text) => typeof text !== 'string' || text.length < RESOURCE_ID_MAX,
+  );
+  return action?.resource.id && isUntruncated ? action : undefined;
 }
 
 /**
@@ -170,26 +172,32 @@ export function withinDecision(
 }
 
 /** Decides, once per run, whether the run may start or may log. */
-export async function guardedStart(action: 'run' | 'log', terms: GateTerms): Promise<Result<null>> {
-  const request = { principal: terms.principal, action, ...WHOLE_RUN };
-  const decision = await decideInTime(request, terms);
+export async function guardedStart(
+  action: 'run' | 'log',
+  context: PolicyCheckContext,
+): Promise<Result<null>> {
+  const request = { principal: context.principal, action, ...WHOLE_RUN };
+  const decision = await decideInTime(request, context);
   const isLow = decision.allowed && decision.risk === 'low';
   const reasons = [
     `${action} is marked as ${decision.risk} risk, but a whole run can only be low risk`,
   ];
   const judged = decision.allowed && !isLow ? { ...decision, allowed: false, reasons } : decision;
   if (!judged.allowed || action === 'run') {
-    const { correlationId } = terms;
+    const { correlationId } = context;
     const code = judged.allowed ? {} : { code: 'POLICY_DENIED' };
-    tell(terms, { decision: judged, request, correlationId, isEffect: false, ...code });
+    audit(context, { decision: judged, request, correlationId, isEffect: false, ...code });
   }
   return judged.allowed ? { ok: true, value: null } : denialOf(judged, request);
 }
 /** The resource and attributes of decisions that apply to a whole run. */
 export const WHOLE_RUN = { resource: { type: 'Node', id: 'self' }, attributes: {} };
 
-async function decideInTime(request: PolicyRequest, terms: GateTerms): Promise<Decision> {
-  const { policy, clock, timers } = terms;
+async function decideInTime(
+  request: PolicyRequest,
+  context: PolicyCheckContext,
+): Promise<Decision> {
+  const { policy, clock, timers } = context;
   if (!policy) return refusal(request, 'no policy is loaded');
   const startMs = clock.monotonicMs();
   const late = () =>
@@ -213,7 +221,7 @@ async function claimFor(
   call: CapabilityCall,
   request: PolicyRequest,
   decision: Decision,
-  { policy, correlationId }: GateTerms,
+  { policy, correlationId }: PolicyCheckContext,
 ): Promise<Result<string>> {
   const hash = actionHash(call, request.principal);
   if (!policy?.claim) {
@@ -243,7 +251,7 @@ export function actionHash(
   return createHash('sha256').update(`skein-action-1\n${action}`).digest('hex');
 }
 
-const EXACT: ReadonlySet<string> = new Set([
+const REFUSAL_CODES: ReadonlySet<string> = new Set([
   'CAPABILITY_DENIED',
   'EGRESS_REFUSED',
   'HOST_CALL_INVALID',
@@ -251,23 +259,23 @@ const EXACT: ReadonlySet<string> = new Set([
 
 /** Whether the capability refused the call, as opposed to performing it and failing. */
 const isRefusal = (answer: Result<Json>): answer is Failure =>
-  !answer.ok && EXACT.has(answer.error.code);
+  !answer.ok && REFUSAL_CODES.has(answer.error.code);
 
 function refuseUndescribed(
   call: CapabilityCall,
   grants: CapabilityGrants,
   effects: HostEffects,
-  terms: GateTerms,
+  context: PolicyCheckContext,
 ): Failure {
   const [capability = ''] = call.name.split('.', 1);
   const reason = 'the call cannot be expressed as a policy request';
   const answer =
     refuseCall(call, grants, effects) ?? failure('CAPABILITY_DENIED', { capability, reason });
-  const { principal, correlationId } = terms;
+  const { principal, correlationId } = context;
   const resource = { type: 'Unknown', id: '' };
   const request = { principal, action: call.name, resource, attributes: {} };
   const decision = refusal(request, answer.error.message);
-  tell(terms, { decision, request, correlationId, isEffect: true, code: answer.error.code });
+  audit(context, { decision, request, correlationId, isEffect: true, code: answer.error.code });
   return answer;
 }
 
@@ -280,7 +288,7 @@ const denialOf = ({ id, reasons }: Decision, { action, resource }: PolicyRequest
   });
 
 /** Reports a decision to the audit log, which handles its own failures. */
-function tell({ policy }: GateTerms, fact: AuditFact): void {
+function audit({ policy }: PolicyCheckContext, fact: AuditFact): void {
   try {
     policy?.audit?.(fact);
   } catch {

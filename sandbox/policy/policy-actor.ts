@@ -58,5 +58,5 @@ export const policyActor = defineActor({
 });
 
 function answerWaiting({ waiting, inForce }: PolicyState): void {
-  for (const tell of waiting.splice(0)) tell(inForce);
+  for (const resolve of waiting.splice(0)) resolve(inForce);
 }

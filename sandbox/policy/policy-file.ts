@@ -40,7 +40,7 @@ interface FoundPolicy {
  * causes a throw.
  */
 export function checkPolicies(text: string, file: string): CheckedPolicies {
-  const place = placeIn(text);
+  const place = positionIn(text);
   const problem = (
     severity: PolicyProblem['severity'],
     at: number,
@@ -58,13 +58,17 @@ export function checkPolicies(text: string, file: string): CheckedPolicies {
   const parsed = cedar().checkParsePolicySet({ staticPolicies: text });
   if (parsed.type === 'failure') {
     return {
-      problems: parsed.errors.map((error) => problem('error', placeOf(error, text), said(error))),
+      problems: parsed.errors.map((error) =>
+        problem('error', offsetOf(error, text), describeError(error)),
+      ),
     };
   }
   const parts = cedar().policySetTextToParts(text);
   if (parts.type === 'failure') {
     return {
-      problems: parts.errors.map((error) => problem('error', placeOf(error, text), said(error))),
+      problems: parts.errors.map((error) =>
+        problem('error', offsetOf(error, text), describeError(error)),
+      ),
     };
   }
   const problems: PolicyProblem[] = [];
@@ -96,19 +100,21 @@ export function checkPolicies(text: string, file: string): CheckedPolicies {
     policies: { staticPolicies: text },
   });
   if (checked.type === 'failure') {
-    problems.push(...checked.errors.map((error) => problem('error', 0, said(error))));
+    problems.push(...checked.errors.map((error) => problem('error', 0, describeError(error))));
   } else {
     for (const [severity, list] of [
       ['error', checked.validationErrors],
       ['warning', checked.validationWarnings],
     ] as const) {
       for (const { policyId, error } of list) {
-        problems.push(problem(severity, placeOf(error, text), said(error), nameById.get(policyId)));
+        problems.push(
+          problem(severity, offsetOf(error, text), describeError(error), nameById.get(policyId)),
+        );
       }
     }
   }
   problems.push(
-    ...[...slips(policies)].map(({ policy, message }) =>
+    ...[...likelyMistakes(policies)].map(({ policy, message }) =>
       problem('warning', text.indexOf(policy.text), message, policy.id),
     ),
   );
@@ -124,7 +130,7 @@ export function checkPolicies(text: string, file: string): CheckedPolicies {
 }
 
 const PREFIX = /^(failed to parse policies from string: |for policy `policy\d+`, )/;
-const said = ({ message, help, sourceLocations }: DetailedError): string => {
+const describeError = ({ message, help, sourceLocations }: DetailedError): string => {
   const label = sourceLocations?.find((each) => each.label)?.label;
   return [message.replace(PREFIX, ''), label, help]
     .filter((part) => part)
@@ -152,7 +158,7 @@ function inOrder(parts: readonly string[], text: string): readonly FoundPolicy[]
 /** Returns the policy's ID, effect and risk, or a description of what is wrong with them. */
 function nameOf(text: string, byPlace: string): Omit<NamedPolicy, 'text' | 'line'> | string {
   const read = cedar().policyToJson(text);
-  if (read.type === 'failure') return said(read.errors[0] as DetailedError);
+  if (read.type === 'failure') return describeError(read.errors[0] as DetailedError);
   const { effect, annotations = {} } = read.json;
   const { id = byPlace, risk, ...others } = annotations;
   if (annotations.id !== undefined && !ID.test(id))
@@ -171,7 +177,7 @@ const OPEN_TO_ALL = /^permit\s*\(\s*principal\s*,\s*action\s*,\s*resource\s*,?\s
 const withoutAnnotations = (text: string): string =>
   text.replace(/^(\s*@\w+\s*\("[^"]*"\))*\s*/, '');
 
-function* slips(
+function* likelyMistakes(
   policies: readonly NamedPolicy[],
 ): Generator<{ policy: NamedPolicy; message: string }> {
   for (const policy of policies) {
@@ -182,10 +188,10 @@ function* slips(
 }
 
 /** Converts Cedar's UTF-8 byte offset to a string index. */
-const placeOf = ({ sourceLocations: [first] = [] }: DetailedError, text: string): number =>
+const offsetOf = ({ sourceLocations: [first] = [] }: DetailedError, text: string): number =>
   first ? Buffer.from(text).subarray(0, first.start).toString().length : 0;
 
-const placeIn = (text: string) => (at: number) => {
+const positionIn = (text: string) => (at: number) => {
   const before = text.slice(0, Math.max(0, at));
   return { line: before.split('\n').length, column: at - before.lastIndexOf('\n') };
 };

@@ -53,7 +53,7 @@ function formOf(text: string): Form {
     length: text.length,
     anchor,
     pattern: () => {
-      made ??= new RegExp([...text].map(codedCharacter).join(''), 'gi');
+      made ??= new RegExp([...text].map(characterPattern).join(''), 'gi');
       return made;
     },
   };
@@ -68,20 +68,20 @@ const NAMES: Readonly<Record<string, string>> = {
   ' ': 'nbsp',
 };
 /** Characters that encodings substitute: base64url, and spaces in form data. */
-const TWINS: Readonly<Record<string, string>> = { '+': '-', '/': '_', ' ': '+' };
+const SUBSTITUTES: Readonly<Record<string, string>> = { '+': '-', '/': '_', ' ': '+' };
 
 /**
  * Returns a pattern for one character in all its encodings. Every repetition is bounded, because
  * the text is hostile.
  */
-function codedCharacter(character: string): string {
+function characterPattern(character: string): string {
   if (/[a-z0-9]/i.test(character)) return character;
-  const own = codings(character);
-  const twin = TWINS[character];
-  return twin === undefined ? own : `(?:${own}|${codings(twin)})`;
+  const own = encodings(character);
+  const substitute = SUBSTITUTES[character];
+  return substitute === undefined ? own : `(?:${own}|${encodings(substitute)})`;
 }
 
-function codings(character: string): string {
+function encodings(character: string): string {
   const code = character.codePointAt(0) ?? 0;
   const hex = code.toString(16).padStart(2, '0');
   const name = NAMES[character] ?? 'none';

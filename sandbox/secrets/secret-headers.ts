@@ -23,7 +23,7 @@ export type WrittenHeaders = Readonly<Record<string, string | SecretValue>>;
  * With range headers, a service that echoes its input would return the secret in pieces too small
  * to redact.
  */
-const OF_PARTS: readonly string[] = ['range', 'if-range', 'request-range'];
+const RANGE_HEADERS: readonly string[] = ['range', 'if-range', 'request-range'];
 
 /** Returns why the secrets named in the headers cannot be used, regardless of destination. */
 export function refuseSecrets(
@@ -34,7 +34,7 @@ export function refuseSecrets(
     typeof value === 'string' ? [] : [value.secret],
   );
   const names = Object.keys(headers).map((name) => name.toLowerCase());
-  if (named.length > 0 && names.some((name) => OF_PARTS.includes(name))) {
+  if (named.length > 0 && names.some((name) => RANGE_HEADERS.includes(name))) {
     const reason =
       'a range request cannot use a secret, because a partial response could leak part of it';
     return failure('HOST_CALL_INVALID', { capability: 'secret', reason });

@@ -91,7 +91,7 @@ export interface SecretSources {
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
-const VALUE_WORDS = '8 to 4,096 printable ASCII characters';
+const VALUE_FORMAT = '8 to 4,096 printable ASCII characters';
 const PREFIX = 'SKEIN_SECRET_';
 const HOSTS = '_HOSTS';
 const OTHERS = 0o077;
@@ -175,7 +175,7 @@ function fromFile(file: string): Result<ReadonlyMap<string, Secret>> {
   let opened: number | undefined;
   try {
     opened = fs.openSync(file, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK);
-    const { mode, uid, size, isFile } = factsOf(opened);
+    const { mode, uid, size, isFile } = statOf(opened);
     if (!isFile) return unusable(file, 'it is not a regular file');
     if ((mode & OTHERS) !== 0) {
       return unusable(
@@ -192,7 +192,7 @@ function fromFile(file: string): Result<ReadonlyMap<string, Secret>> {
     if (!document.ok) {
       const { line, pointer } = document.error;
       const isValue = pointer?.endsWith('/value');
-      const expected = isValue ? VALUE_WORDS : document.error.expected;
+      const expected = isValue ? VALUE_FORMAT : document.error.expected;
       return unusable(file, `line ${line ?? 1}, ${pointer}: expected ${expected}`);
     }
     return success(
@@ -210,7 +210,7 @@ function fromFile(file: string): Result<ReadonlyMap<string, Secret>> {
   }
 }
 
-const factsOf = (opened: number) => {
+const statOf = (opened: number) => {
   const stats = fs.fstatSync(opened);
   return { mode: stats.mode, uid: stats.uid, size: stats.size, isFile: stats.isFile() };
 };
@@ -225,7 +225,7 @@ function fromEnvironment(
     if (!isName.test(name))
       return unusable(variable, 'the variable does not end in a valid secret name');
     if (!isValue.test(value)) {
-      return unusable(variable, `a secret must be ${VALUE_WORDS}`);
+      return unusable(variable, `a secret must be ${VALUE_FORMAT}`);
     }
     const hosts = (env[`${variable}${HOSTS}`] ?? '').split(',').map((host) => host.trim());
     secrets.set(name, { value, hosts: hosts.filter((host) => host !== '') });

@@ -30,7 +30,7 @@ export interface Endpoint {
   readonly privateAddresses?: boolean;
 }
 
-export interface Posted {
+export interface PostOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** The header that carries the secret. Defaults to `Authorization: Bearer`. */
   readonly secretIn?: { readonly name: string; readonly prefix: string };
@@ -59,9 +59,9 @@ export async function destinationOf(
   const { code, details } = checked.error;
   const { reason = code } = details as { readonly reason?: string };
   // A service has no grant; the operator configures it in the effects file.
-  const said = reason.replace('the grant does', 'its entry in the --effects file does');
+  const explanation = reason.replace('the grant does', 'its entry in the --effects file does');
   const why = code === 'EGRESS_FAILED' ? 'SERVICE_FAILED' : 'SERVICE_REFUSED';
-  return failure(why, { service, reason: said });
+  return failure(why, { service, reason: explanation });
 }
 
 const BEARER = { name: 'authorization', prefix: 'Bearer ' } as const;
@@ -89,7 +89,7 @@ export async function postJson(
     onBody,
     secretIn: { name: header, prefix } = BEARER,
     signal = new AbortController().signal,
-  }: Posted,
+  }: PostOptions,
   { http, secrets }: ServiceParts,
 ): Promise<Result<string>> {
   const refused = (reason: string, mayCost = false) =>
@@ -134,12 +134,12 @@ export async function postJson(
   if (reply.kind === 'failed') return failed(redact(reply.reason), !UNSENT.has(reply.reason));
   if (reply.kind === 'refused') return { ok: false, error: reply.error };
   if (reply.status >= 200 && reply.status < 300) return success(redact(reply.body));
-  const restMs = retryAfterMs(reply.headers['retry-after']);
-  const rest = restMs === undefined ? {} : { retryAfterMs: restMs };
-  if (reply.status === 429) return failure('SERVICE_BUSY', { service, ...rest });
-  const reason = `it responded with status ${reply.status}${whyIn(redact(reply.body))}`;
+  const delayMs = retryAfterMs(reply.headers['retry-after']);
+  const retryAfter = delayMs === undefined ? {} : { retryAfterMs: delayMs };
+  if (reply.status === 429) return failure('SERVICE_BUSY', { service, ...retryAfter });
+  const reason = `it responded with status ${reply.status}${errorMessageIn(redact(reply.body))}`;
   return reply.status >= 500
-    ? failure('SERVICE_FAILED', { service, reason, ...rest })
+    ? failure('SERVICE_FAILED', { service, reason, ...retryAfter })
     : refused(reason);
 }
 
@@ -147,20 +147,20 @@ export async function postJson(
  * Extracts an error message from the common shapes: `{ error: { message } }`, `{ message }` or `{
  * detail }`.
  */
-function whyIn(body: string): string {
+function errorMessageIn(body: string): string {
   try {
     const { error, message, detail } = Object(JSON.parse(body)) as Readonly<
       Record<string, unknown>
     >;
-    const said = Object(error).message ?? error ?? message ?? detail;
-    return typeof said === 'string' ? `: ${printable(said).slice(0, 300)}` : '';
+    const explanation = Object(error).message ?? error ?? message ?? detail;
+    return typeof explanation === 'string' ? `: ${printable(explanation).slice(0, 300)}` : '';
   } catch {
     return '';
   }
 }
 
 /** A sliding-window rate limit on calls per minute. */
-export class RateBound {
+export class RateLimiter {
   readonly #atMs: number[] = [];
   readonly #perMinute: number;
 
@@ -182,7 +182,7 @@ export class RateBound {
   }
 
   /** Refunds the last admitted call, which was never delivered. */
-  takeBack(): void {
+  refund(): void {
     this.#atMs.pop();
   }
 }

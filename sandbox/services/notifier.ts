@@ -10,7 +10,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import { postJson, RateBound, type ServiceParts } from './endpoint.ts';
+import { postJson, RateLimiter, type ServiceParts } from './endpoint.ts';
 import { sendMail } from './mail.ts';
 import type { Note, Notify } from './note.ts';
 
@@ -30,14 +30,14 @@ const escaped = (text: string): string =>
 /** Sends notifications to the channels that the operator has configured. */
 export class Notifier implements Notify {
   readonly #parts: NotifierParts;
-  readonly #bounds: ReadonlyMap<string, RateBound>;
+  readonly #limiters: ReadonlyMap<string, RateLimiter>;
 
   constructor(parts: NotifierParts) {
     this.#parts = parts;
-    this.#bounds = new Map(
+    this.#limiters = new Map(
       Object.entries(parts.channels).map(([name, { perMinute }]) => [
         name,
-        new RateBound(perMinute),
+        new RateLimiter(perMinute),
       ]),
     );
   }
@@ -45,10 +45,10 @@ export class Notifier implements Notify {
   async send(note: Note, signal?: AbortSignal): Promise<Result<Json>> {
     const { channels, clock, log } = this.#parts;
     const service = `notify ${note.channel}`;
-    const bound = this.#bounds.get(note.channel);
-    const channel = bound && channels[note.channel];
+    const limiter = this.#limiters.get(note.channel);
+    const channel = limiter && channels[note.channel];
     if (!channel) return failure('SERVICE_UNKNOWN', { service, section: 'notify' });
-    const admitted = bound.admit(service, clock.monotonicMs());
+    const admitted = limiter.admit(service, clock.monotonicMs());
     if (!admitted.ok) return admitted;
     if ('log' in channel) {
       log(note);

@@ -12,11 +12,16 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ProcessExit, TenantId } from '../../contracts/index.ts';
 import { realClock, realProcesses, realTimers } from '../../host/index.ts';
 import { startSandbox } from '../../sandbox/index.ts';
-import { HOST_ENVIRONMENT, launchSpec, wrapperWords } from '../../sandbox/launch.ts';
+import { HOST_ENVIRONMENT, launchSpec, wrapperArgs } from '../../sandbox/launch.ts';
 import { findLaunchTools } from '../../sandbox/launch-tools.ts';
 import { openMemoryCgroups } from '../../sandbox/memory-cgroup.ts';
 import { NAMESPACES, readNamespaces } from '../../sandbox/os-facts.ts';
-import { NO_WALL, nodeFlagsBehind, type Wall, wallsOf } from '../../sandbox/wall.ts';
+import {
+  type Confinement,
+  confinementsOf,
+  NO_CONFINEMENT,
+  nodeFlagsFor,
+} from '../../sandbox/wall.ts';
 import { isRunning } from '../support/sandbox.ts';
 import { until } from '../support/until.ts';
 
@@ -48,7 +53,7 @@ interface Ended {
 }
 
 interface Outside {
-  readonly wall: Wall;
+  readonly wall: Confinement;
   readonly cgroupProcsFile?: string;
 }
 
@@ -56,14 +61,14 @@ interface Outside {
 function startBehind(script: string, { wall, cgroupProcsFile }: Outside) {
   const [file = '', ...args] = [
     // The limit on data is another layer, which is left out here.
-    ...wrapperWords({
+    ...wrapperArgs({
       tools: unlimited,
       memoryClassMiB: 64,
-      wall,
+      confinement: wall,
       ...(cgroupProcsFile ? { cgroupProcsFile } : {}),
     }),
     process.execPath,
-    ...nodeFlagsBehind(wall),
+    ...nodeFlagsFor(wall),
     '-e',
     script,
   ];
@@ -123,7 +128,7 @@ interface Seen {
 
 const SOURCES = fileURLToPath(new URL('../..', import.meta.url));
 
-async function attackFrom(wall: Wall): Promise<Seen | undefined> {
+async function attackFrom(wall: Confinement): Promise<Seen | undefined> {
   const facts = {
     CANARY: canary,
     FOLDER: folder,
@@ -151,7 +156,7 @@ async function attackFrom(wall: Wall): Promise<Seen | undefined> {
 }
 
 /** Asked of the tools themselves, by the shortest command that needs what the wall needs. */
-function isOffered({ enclosure, isNobody, landlock, isRoot }: Wall): boolean {
+function isOffered({ enclosure, isNobody, landlock, isRoot }: Confinement): boolean {
   const { bwrap = '', unshare = '', setpriv = '', sh = '' } = tools;
   const works = (...words: string[]) => spawnSync(words[0] ?? '', words.slice(1)).status === 0;
   // In folders that their owner alone may enter, nobody sees anything but by bind mounts.
@@ -168,12 +173,12 @@ function isOffered({ enclosure, isNobody, landlock, isRoot }: Wall): boolean {
   return works(setpriv, '--no-new-privs', sh, '-c', 'exit');
 }
 
-const nameOf = ({ enclosure, isNobody, landlock }: Wall): string =>
+const nameOf = ({ enclosure, isNobody, landlock }: Confinement): string =>
   `${enclosure}${isNobody ? ', as nobody' : ''}${landlock ? ', landlock' : ''}`;
 
 describe('a program that is not walled in', () => {
   test('reaches the network, other files and other processes', async () => {
-    const seen = await attackFrom(NO_WALL);
+    const seen = await attackFrom(NO_CONFINEMENT);
     expect(seen).toMatchObject({ connects: true, signals: 2, readsItsOwn: true });
     expect(seen?.reads).toContain(canary);
     expect(seen?.writes).toContain(folder);
@@ -182,7 +187,9 @@ describe('a program that is not walled in', () => {
   });
 });
 
-const walls = wallsOf(tools, process.geteuid?.() === 0).filter((wall) => wall !== NO_WALL);
+const walls = confinementsOf(tools, process.geteuid?.() === 0).filter(
+  (wall) => wall !== NO_CONFINEMENT,
+);
 describe.each(walls.map((wall) => [nameOf(wall), wall] as const))('behind %s', (_name, wall) => {
   test('a program does nothing that this wall stops, or does not start at all', async () => {
     const seen = await attackFrom(wall);
@@ -219,7 +226,10 @@ describe('a memory cgroup', () => {
 
   test('ends a program at its bound, and says that it was its memory', async () => {
     const cgroup = cgroups?.make(256 * 1024 * 1024);
-    const outside = { wall: NO_WALL, ...(cgroup ? { cgroupProcsFile: cgroup.procsFile } : {}) };
+    const outside = {
+      wall: NO_CONFINEMENT,
+      ...(cgroup ? { cgroupProcsFile: cgroup.procsFile } : {}),
+    };
     const { exit } = await runBehind(HUNGRY, outside);
     // Where no group can be made the program has its gigabyte, and the level says that this layer is missing.
     expect(exit).toEqual(
@@ -316,10 +326,10 @@ describe('a process that is killed', () => {
 });
 
 test('hosts have the thickest wall behind which a program starts at all', async () => {
-  const works = async (wall: Wall): Promise<boolean> =>
+  const works = async (wall: Confinement): Promise<boolean> =>
     (await runBehind("require('node:fs').writeSync(3, 'here')", { wall })).said === 'here';
-  let thickest: Wall = NO_WALL;
-  for (const wall of wallsOf(tools, process.geteuid?.() === 0)) {
+  let thickest: Confinement = NO_CONFINEMENT;
+  for (const wall of confinementsOf(tools, process.geteuid?.() === 0)) {
     if (!(await works(wall))) continue;
     thickest = wall;
     break;
@@ -355,9 +365,9 @@ await new Promise((resolve) => started.onExit(resolve));
 
 describe.runIf(tools.bwrap ?? tools.unshare)('a host that is killed while it starts', () => {
   // Not every kernel has Landlock, and behind a wall that it has not, a host ends before it has begun.
-  const walls = wallsOf(tools, process.geteuid?.() === 0);
-  const wall = walls.find(({ landlock }) => !landlock) ?? NO_WALL;
-  const spec = JSON.stringify(launchSpec({ tools, memoryClassMiB: 64, wall }));
+  const walls = confinementsOf(tools, process.geteuid?.() === 0);
+  const wall = walls.find(({ landlock }) => !landlock) ?? NO_CONFINEMENT;
+  const spec = JSON.stringify(launchSpec({ tools, memoryClassMiB: 64, confinement: wall }));
   const processes = new URL('../../host/processes.ts', import.meta.url).href;
 
   test.each(['host', 'node'])('leaves nothing behind: by the end of the %s', async (what) => {

@@ -2,9 +2,9 @@
 
 import { realClock, realProcesses, realTimers } from '../../host/index.ts';
 import { startSandbox } from '../../sandbox/index.ts';
-import { HOST_ENVIRONMENT, wrapperWords } from '../../sandbox/launch.ts';
+import { HOST_ENVIRONMENT, wrapperArgs } from '../../sandbox/launch.ts';
 import { findLaunchTools } from '../../sandbox/launch-tools.ts';
-import { NO_WALL, wallsOf } from '../../sandbox/wall.ts';
+import { confinementsOf, NO_CONFINEMENT } from '../../sandbox/wall.ts';
 
 const started = await startSandbox({
   ports: { clock: realClock, timers: realTimers },
@@ -15,11 +15,11 @@ if (!started.ok) throw new Error(started.error.message);
 const { enclosure, unprivileged } = started.value.level;
 const tools = findLaunchTools();
 const wall =
-  wallsOf(tools, process.geteuid?.() === 0).find(
+  confinementsOf(tools, process.geteuid?.() === 0).find(
     (each) => each.enclosure === enclosure && each.isNobody === unprivileged && !each.landlock,
-  ) ?? NO_WALL;
+  ) ?? NO_CONFINEMENT;
 const [file = '', ...args] = [
-  ...wrapperWords({ tools, memoryClassMiB: 64, wall }),
+  ...wrapperArgs({ tools, memoryClassMiB: 64, confinement: wall }),
   process.execPath,
   '-e',
   "require('node:fs').writeSync(3, 'on'); for (;;);",

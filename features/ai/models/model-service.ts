@@ -18,7 +18,7 @@ import type {
   TokenPrice,
   TokenUse,
 } from '../../../sandbox/index.ts';
-import { postJson, RateBound, redactor, type ServiceParts } from '../../../sandbox/index.ts';
+import { postJson, RateLimiter, redactor, type ServiceParts } from '../../../sandbox/index.ts';
 import { WIRES, type Wire } from './providers.ts';
 import { AnswerStream } from './response-stream.ts';
 
@@ -70,12 +70,15 @@ const STREAM_BYTES = 32 * ANSWER_BYTES;
 /** Asks the models that an operator has set up. */
 export class ModelService implements Models {
   readonly #parts: ModelsParts;
-  readonly #bounds: ReadonlyMap<string, RateBound>;
+  readonly #bounds: ReadonlyMap<string, RateLimiter>;
 
   constructor(parts: ModelsParts) {
     this.#parts = parts;
     this.#bounds = new Map(
-      Object.entries(parts.models).map(([name, { perMinute }]) => [name, new RateBound(perMinute)]),
+      Object.entries(parts.models).map(([name, { perMinute }]) => [
+        name,
+        new RateLimiter(perMinute),
+      ]),
     );
   }
 
@@ -181,7 +184,7 @@ export class ModelService implements Models {
   /** A request that has reached nobody does not count against the bound. */
   #failed(model: string, failed: Failure): Failure {
     const { mayCost } = failed.error.details as { readonly mayCost?: true };
-    if (failed.error.code === 'SERVICE_FAILED' && !mayCost) this.#bounds.get(model)?.takeBack();
+    if (failed.error.code === 'SERVICE_FAILED' && !mayCost) this.#bounds.get(model)?.refund();
     return failed;
   }
 

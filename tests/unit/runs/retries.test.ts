@@ -17,7 +17,7 @@ import {
   ruleFor,
 } from '../../../runs/engine/failure-rules.ts';
 import { ofBudget, retryDelayMs, unknownIfOnce } from '../../../runs/engine/retry-policy.ts';
-import { NOBODY_WAITS } from '../../../sandbox/index.ts';
+import { CALL_DEADLINE_PASSED } from '../../../sandbox/index.ts';
 import { root } from '../../support/skein-command.ts';
 
 const died = (exit: string) => skeinError('SANDBOX_DIED', { skill: 'hello', exit });
@@ -67,8 +67,8 @@ it('what the kill switch has ended after it had reached outside is not to be don
 it('a call for which nobody waits any longer failed of the budget, when the time of its run is over', () => {
   const over = skeinError('BUDGET_EXCEEDED', { budget: 'of elapsed time', limit: 1, unit: 'ms' });
   const budget = (callLeftMs: number) => ({ callLeftMs, outOfTime: () => over });
-  expect(ofBudget(NOBODY_WAITS, {}, budget(1))).toBe(over);
-  expect(ofBudget(NOBODY_WAITS, {}, budget(500))).toBe(NOBODY_WAITS);
+  expect(ofBudget(CALL_DEADLINE_PASSED, {}, budget(1))).toBe(over);
+  expect(ofBudget(CALL_DEADLINE_PASSED, {}, budget(500))).toBe(CALL_DEADLINE_PASSED);
   expect(ofBudget(over, {}, budget(1))).toBe(over);
 });
 

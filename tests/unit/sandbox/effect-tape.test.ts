@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type TapedEffect, TapePlayer, TapeRecorder } from '../../../sandbox/effect-tape.ts';
+import { EffectRecorder, EffectReplayer, type TapedEffect } from '../../../sandbox/effect-tape.ts';
 
 const call = (seq: number, key = `k${seq}`) => ({ seq, name: 'kv.get', args: [key] });
 const effect = (seq: number): TapedEffect => ({
@@ -8,10 +8,10 @@ const effect = (seq: number): TapedEffect => ({
   atMs: seq,
 });
 const player = (...effects: TapedEffect[]) =>
-  new TapePlayer({ seed: 's', startWallMs: 0, effects });
+  new EffectReplayer({ seed: 's', startWallMs: 0, effects });
 
 test('a tape holds the answers in the order they were given, then the calls left open', () => {
-  const recorder = new TapeRecorder();
+  const recorder = new EffectRecorder();
   for (const seq of [1, 2, 3]) recorder.called(call(seq));
   recorder.answered(3, { ok: true, value: 'c' }, 10);
   recorder.answered(1, { ok: true, value: 'a' }, 11);

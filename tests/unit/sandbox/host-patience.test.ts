@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
-import { HostPatience } from '../../../sandbox/host-patience.ts';
+import { HostWatchdog } from '../../../sandbox/host-patience.ts';
 
 /** A host whose scheduler gives it a share of a processor; what it wants and does not get is a delay. */
 function world({ ran = 0, delayed = 0 }) {
@@ -22,7 +22,7 @@ function world({ ran = 0, delayed = 0 }) {
     isRunnable: false,
     onLook: (): void => undefined,
   };
-  const patience = new HostPatience({
+  const patience = new HostWatchdog({
     resources,
     clock: time.clock,
     timers: time.timers,

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { dataLimitBytes, memoryClassOf } from '../../../sandbox/budget.ts';
-import { launchSpec, unfitReason, wrapperWords } from '../../../sandbox/launch.ts';
+import { launchSpec, unfitReason, wrapperArgs } from '../../../sandbox/launch.ts';
 import { findLaunchTools } from '../../../sandbox/launch-tools.ts';
-import { type Wall, wallsOf } from '../../../sandbox/wall.ts';
+import { type Confinement, confinementsOf } from '../../../sandbox/wall.ts';
 
 const ready = (isolatedVm: string, missing: string[] = []) =>
   ({ kind: 'ready', isolatedVm, node: 'v26.0.0', missing }) as const;
@@ -55,10 +55,11 @@ test('a contract gets the smallest memory class that holds it and its copies', (
 
 test('a host is a process group of its own, and bubblewrap alone says when it dies with the node', () => {
   const tools = findLaunchTools(() => true);
-  const [bubblewrap, ...others] = wallsOf(tools, true);
-  const words = (wall: Wall) => wrapperWords({ tools, memoryClassMiB: 64, wall });
-  expect(words(bubblewrap as Wall)[0]).toMatch(/prlimit$/);
-  const unshare = others.find(({ enclosure }) => enclosure === 'unshare') as Wall;
+  const [bubblewrap, ...others] = confinementsOf(tools, true);
+  const words = (wall: Confinement) =>
+    wrapperArgs({ tools, memoryClassMiB: 64, confinement: wall });
+  expect(words(bubblewrap as Confinement)[0]).toMatch(/prlimit$/);
+  const unshare = others.find(({ enclosure }) => enclosure === 'unshare') as Confinement;
   expect(words(unshare).slice(0, 3).join(' ')).toMatch(/setpriv --pdeathsig KILL$/);
   expect(launchSpec({ tools, memoryClassMiB: 64 }).isGroup).toBe(true);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { failure, success } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
-import { exitFailure, exitOfDeath, resultOf } from '../../../sandbox/violations.ts';
+import { classifyExit, exitFailure, resultOf } from '../../../sandbox/violations.ts';
 import { classify } from '../../support/verdicts.ts';
 
 const module = { source: '' };
@@ -41,23 +41,23 @@ describe('the end of a run', () => {
   });
 
   test('behind a program that tells of signals by exit codes is the same', () => {
-    expect(exitOfDeath({ exitCode: 137, signal: null }, '')).toEqual({
+    expect(classifyExit({ exitCode: 137, signal: null }, '')).toEqual({
       kind: 'killed',
       signal: 'SIGKILL',
     });
-    expect(exitOfDeath({ exitCode: 134, signal: null }, '')).toMatchObject({ signal: 'SIGABRT' });
-    expect(exitOfDeath({ exitCode: 1, signal: null }, '')).toMatchObject({ exitCode: 1 });
+    expect(classifyExit({ exitCode: 134, signal: null }, '')).toMatchObject({ signal: 'SIGABRT' });
+    expect(classifyExit({ exitCode: 1, signal: null }, '')).toMatchObject({ exitCode: 1 });
   });
 
   test('by the death of the host says what the process said last, made printable', () => {
-    expect(exitOfDeath({ exitCode: null, signal: 'SIGSEGV' }, 'a\u001b[2J\nsecond line')).toEqual({
+    expect(classifyExit({ exitCode: null, signal: 'SIGSEGV' }, 'a\u001b[2J\nsecond line')).toEqual({
       kind: 'native-abort',
       signal: 'SIGSEGV',
       exitCode: null,
       note: 'a\\u001b[2J',
     });
     expect(
-      exitOfDeath({ exitCode: null, signal: 'SIGABRT' }, 'FATAL ERROR: Reached heap limit'),
+      classifyExit({ exitCode: null, signal: 'SIGABRT' }, 'FATAL ERROR: Reached heap limit'),
     ).toEqual({
       kind: 'heap',
     });

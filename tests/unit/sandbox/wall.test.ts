@@ -2,25 +2,25 @@ import { describe, expect, test } from 'vitest';
 import { hostFiles } from '../../../sandbox/host-files.ts';
 import type { ReadyFrame } from '../../../sandbox/host-frames.ts';
 import { findLaunchTools } from '../../../sandbox/launch-tools.ts';
-import { places } from '../../../sandbox/memory-cgroup.ts';
+import { cgroupParents } from '../../../sandbox/memory-cgroup.ts';
 import { levelOf, refuseLevel } from '../../../sandbox/sandbox-level.ts';
-import { NO_WALL, wallsOf, wallWords } from '../../../sandbox/wall.ts';
+import { confinementArgs, confinementsOf, NO_CONFINEMENT } from '../../../sandbox/wall.ts';
 
 const tools = findLaunchTools(() => true);
 const { bwrap: _, ...withoutBubblewrap } = tools;
-const textOf = (wall: Parameters<typeof wallWords>[0]): string =>
-  wallWords(wall, tools, [{ real: '/r/code', at: '/a/code', isFolder: true }]).join(' ');
+const textOf = (wall: Parameters<typeof confinementArgs>[0]): string =>
+  confinementArgs(wall, tools, [{ real: '/r/code', at: '/a/code', isFolder: true }]).join(' ');
 
 describe('the walls of a machine', () => {
   test('begin with bubblewrap as nobody for root, and end with none', () => {
-    const walls = wallsOf(tools, true);
+    const walls = confinementsOf(tools, true);
     expect(walls[0]).toMatchObject({ enclosure: 'bubblewrap', isNobody: true });
-    expect(walls.at(-1)).toBe(NO_WALL);
-    expect(wallsOf(tools, false).some(({ isNobody }) => isNobody)).toBe(false);
+    expect(walls.at(-1)).toBe(NO_CONFINEMENT);
+    expect(confinementsOf(tools, false).some(({ isNobody }) => isNobody)).toBe(false);
   });
 
   test('without bubblewrap are those of util-linux, with landlock before without', () => {
-    const walls = wallsOf(withoutBubblewrap, false);
+    const walls = confinementsOf(withoutBubblewrap, false);
     expect(walls.slice(0, 2)).toMatchObject([
       { enclosure: 'unshare', landlock: true },
       { enclosure: 'unshare', landlock: false },
@@ -28,19 +28,19 @@ describe('the walls of a machine', () => {
   });
 
   test('are none where no tool is', () => {
-    expect(wallsOf({}, true)).toEqual([NO_WALL]);
-    expect(wallWords(NO_WALL, tools, [])).toEqual([]);
+    expect(confinementsOf({}, true)).toEqual([NO_CONFINEMENT]);
+    expect(confinementArgs(NO_CONFINEMENT, tools, [])).toEqual([]);
   });
 
   test('show a host its own files, read only, in folders that anybody may enter', () => {
-    const [wall] = wallsOf(tools, true);
-    const words = textOf(wall ?? NO_WALL);
+    const [wall] = confinementsOf(tools, true);
+    const words = textOf(wall ?? NO_CONFINEMENT);
     expect(words).toContain('--unshare-net --unshare-pid --unshare-ipc --unshare-uts');
     expect(words).toContain('--dir /a --dir /dev');
     expect(words).toContain('--ro-bind /r/code /a/code');
     expect(words).toMatch(/--remount-ro \/ \S+setpriv --reuid 65534 --regid 65534 --clear-groups/);
     expect(words).not.toContain('--unshare-user');
-    expect(textOf({ ...(wall ?? NO_WALL), isRoot: false })).toContain('--unshare-user');
+    expect(textOf({ ...(wall ?? NO_CONFINEMENT), isRoot: false })).toContain('--unshare-user');
   });
 
   test('of landlock name what may be read, and nothing that may be written', () => {
@@ -59,11 +59,11 @@ test('the files of a host are Node, libraries, the code of Skein and three packa
 });
 
 test('the places of memory cgroups are the node’s own and, of version 2, the one above', () => {
-  expect(places('4:memory:/a/b\n3:cpuset:/\n0::/\n')).toEqual([
+  expect(cgroupParents('4:memory:/a/b\n3:cpuset:/\n0::/\n')).toEqual([
     { version: 'v1', folder: '/sys/fs/cgroup/memory/a/b' },
     { version: 'v2', folder: '/sys/fs/cgroup/' },
   ]);
-  expect(places('0::/system.slice/skein.service/node\n')).toEqual([
+  expect(cgroupParents('0::/system.slice/skein.service/node\n')).toEqual([
     { version: 'v2', folder: '/sys/fs/cgroup/system.slice/skein.service/node' },
     { version: 'v2', folder: '/sys/fs/cgroup/system.slice/skein.service' },
   ]);
@@ -88,7 +88,7 @@ describe('the level', () => {
   const reached = {
     wanted: 'strict' as const,
     tools,
-    wall: wallsOf(tools, true)[0] ?? NO_WALL,
+    wall: confinementsOf(tools, true)[0] ?? NO_CONFINEMENT,
     memoryCgroup: 'v2' as const,
     nodeNamespaces: ours,
   };

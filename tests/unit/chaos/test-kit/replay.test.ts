@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { GUEST_ENCODE } from '../../../../sandbox/guest-encode.ts';
-import { GUEST_WORLD } from '../../../../sandbox/guest-world.ts';
+import { GUEST_GLOBALS } from '../../../../sandbox/guest-world.ts';
 import type { SkillContext } from '../../../../skill.ts';
 import { ReplayDiffered, replayTape, testSkill } from '../../../../testing.ts';
 
@@ -85,7 +85,7 @@ describe('replayTape', () => {
     );
     const seed = [0, 4, 8, 12].map((at) => digest.readUInt32BE(at));
     const drawn = runInNewContext(
-      `(() => { 'use strict'; ${GUEST_ENCODE} ${GUEST_WORLD}
+      `(() => { 'use strict'; ${GUEST_ENCODE} ${GUEST_GLOBALS}
         [s0, s1, s2, s3] = ${JSON.stringify(seed)}; s3 |= 1;
         return JSON.stringify(Array.from({ length: 5 }, () => Math.random())); })()`,
     );

@@ -9,7 +9,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { HaltFolder, orderOver } from '../../../../sandbox/index.ts';
+import { HaltFolder, orderCovering } from '../../../../sandbox/index.ts';
 import { idNumber, recordOf, releasedOf } from '../../../support/halt-records.ts';
 
 let dataDir = '';
@@ -62,7 +62,7 @@ describe('the folder of halt orders', () => {
     damage();
     const { damage: found } = new HaltFolder(dataDir).read();
     expect(found).toHaveLength(1);
-    expect(orderOver(found, { skill: 'other', tenant: 'acme' }, 'n-any')?.reason).toContain(
+    expect(orderCovering(found, { skill: 'other', tenant: 'acme' }, 'n-any')?.reason).toContain(
       join(dataDir, 'halts'),
     );
   });
@@ -78,9 +78,9 @@ describe('the folder of halt orders', () => {
     folder.keep(recordOf());
     truncateSync(fileOf(1), 40);
     const [order] = folder.read().damage;
-    expect(folder.setAside(order?.id ?? '')).toBe(true);
+    expect(folder.quarantine(order?.id ?? '')).toBe(true);
     expect(folder.read()).toEqual({ records: [], damage: [] });
     expect(readdirSync(join(dataDir, 'halts'))).toEqual([`${idNumber(1)}.json.damaged`]);
-    expect(folder.setAside('damaged-../../etc/passwd')).toBe(false);
+    expect(folder.quarantine('damaged-../../etc/passwd')).toBe(false);
   });
 });

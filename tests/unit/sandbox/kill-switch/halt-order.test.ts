@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import {
-  judgeRecord,
   readHaltRecord,
   readReceipt,
   signReceipt,
+  verifyHaltRecord,
 } from '../../../../sandbox/index.ts';
 import { nodeIdOf } from '../../../../transport/index.ts';
 import {
@@ -20,9 +20,11 @@ const anybody = (key: string, node: string): boolean =>
 
 describe('a record from elsewhere', () => {
   it('is believed when a node signed it whose ID follows from its key', () => {
-    expect(judgeRecord(recordOf(), anybody)).toBeUndefined();
-    expect(judgeRecord(releasedOf(), anybody)).toBeUndefined();
-    expect(judgeRecord({ ...recordOf(), release: releasedOf().release }, anybody)).toBeUndefined();
+    expect(verifyHaltRecord(recordOf(), anybody)).toBeUndefined();
+    expect(verifyHaltRecord(releasedOf(), anybody)).toBeUndefined();
+    expect(
+      verifyHaltRecord({ ...recordOf(), release: releasedOf().release }, anybody),
+    ).toBeUndefined();
   });
 
   it.each([
@@ -37,20 +39,20 @@ describe('a record from elsewhere', () => {
   ])('is not believed with another %s', (_what, change) => {
     const record = recordOf();
     const order = { ...record.order, ...change } as typeof record.order;
-    expect(judgeRecord({ ...record, order }, anybody)).toBeTypeOf('string');
+    expect(verifyHaltRecord({ ...record, order }, anybody)).toBeTypeOf('string');
   });
 
   it('is not believed of a node that is not trusted', () => {
     const trusts = (key: string) => key !== recordOf().order?.signed?.key;
-    expect(judgeRecord(recordOf(), trusts)).toContain('not trusted');
-    expect(judgeRecord(recordOf({ key: keyNumber(2) }), trusts)).toBeUndefined();
+    expect(verifyHaltRecord(recordOf(), trusts)).toContain('not trusted');
+    expect(verifyHaltRecord(recordOf({ key: keyNumber(2) }), trusts)).toBeUndefined();
   });
 
   it('does not pass a release off as an order, nor the other way round', () => {
     const { order } = recordOf();
     const { release } = releasedOf();
     const swapped = { ...recordOf(), release: { ...release, signed: order?.signed } } as never;
-    expect(judgeRecord(swapped, anybody)).toContain('not signed by');
+    expect(verifyHaltRecord(swapped, anybody)).toContain('not signed by');
   });
 
   it.each([

@@ -9,7 +9,7 @@ import {
   type HaltOrder,
   haltedError,
   Notifier,
-  orderOver,
+  orderCovering,
   SecretStore,
 } from '../../../../sandbox/index.ts';
 import { orderOf } from '../../../support/halt-records.ts';
@@ -20,7 +20,7 @@ const NOTE = { channel: 'ops', subject: 's', text: 't', tenant: TENANT, skill: '
 function world() {
   let standing: readonly HaltOrder[] = [];
   const calls = new HaltableCalls((subject) => {
-    const order = orderOver(standing, subject, 'n-here');
+    const order = orderCovering(standing, subject, 'n-here');
     return order && haltedError(order);
   });
   const signals: AbortSignal[] = [];

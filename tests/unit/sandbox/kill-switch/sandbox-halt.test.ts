@@ -4,15 +4,20 @@ import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../../chaos/environment/index.ts';
 import type { TenantId } from '../../../../contracts/index.ts';
 import type { HttpClient } from '../../../../host/index.ts';
-import { type HaltJudge, haltedError, orderOver, startSandbox } from '../../../../sandbox/index.ts';
+import {
+  type HaltCheck,
+  haltedError,
+  orderCovering,
+  startSandbox,
+} from '../../../../sandbox/index.ts';
 import { orderOf } from '../../../support/halt-records.ts';
 import { runRequest } from '../../../support/sandbox.ts';
 import { playedProcesses } from '../../../support/sandbox-fakes.ts';
 
 const judgeOf =
-  (...orders: readonly ReturnType<typeof orderOf>[]): HaltJudge =>
+  (...orders: readonly ReturnType<typeof orderOf>[]): HaltCheck =>
   (subject) => {
-    const order = orderOver(orders, subject, 'n-here');
+    const order = orderCovering(orders, subject, 'n-here');
     return order && haltedError(order);
   };
 

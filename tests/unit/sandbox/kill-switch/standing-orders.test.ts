@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  forgettable,
+  activeOrders,
+  expiredRecordIds,
   type HaltRecord,
   type HaltRecords,
   type HaltScope,
   mergeRecords,
-  orderOver,
-  standingIn,
+  orderCovering,
   withRecord,
 } from '../../../../sandbox/index.ts';
 import {
@@ -96,14 +96,14 @@ describe('records that copies exchange', () => {
   });
 
   it('keep an order released, though the order comes after its release', () => {
-    expect(standingIn(gathered([releasedOf(), recordOf()]))).toEqual([]);
-    expect(standingIn(gathered([recordOf()]))).toHaveLength(1);
+    expect(activeOrders(gathered([releasedOf(), recordOf()]))).toEqual([]);
+    expect(activeOrders(gathered([recordOf()]))).toHaveLength(1);
   });
 });
 
 describe('an order', () => {
   const over = (scope: HaltScope, subject: { skill?: string; tenant?: string }, node = 'n-other') =>
-    orderOver([orderOf({ scope })], subject, node) !== undefined;
+    orderCovering([orderOf({ scope })], subject, node) !== undefined;
 
   it.each([
     [{ kind: 'all' }, { skill: 'mail', tenant: 'acme' }, true],
@@ -130,6 +130,6 @@ it('forgets the oldest releases alone, never an order that stands', () => {
     ...recordOf({ id: idNumber(at) }),
     release: at === 2 ? null : releasedOf({ id: idNumber(at), atMs: 100 - at }).release,
   }));
-  expect(forgettable(gathered(records), 1)).toEqual([idNumber(4), idNumber(3)]);
-  expect(forgettable(gathered(records), 3)).toEqual([]);
+  expect(expiredRecordIds(gathered(records), 1)).toEqual([idNumber(4), idNumber(3)]);
+  expect(expiredRecordIds(gathered(records), 3)).toEqual([]);
 });

@@ -17,7 +17,7 @@ import {
   type Vote,
   voteBytes,
 } from '../../../../sandbox/index.ts';
-import { ApprovalBook, type ApprovalView } from '../../../../sandbox/policy/approval-book.ts';
+import { ApprovalStore, type ApprovalView } from '../../../../sandbox/policy/approval-book.ts';
 import { memoryJournal } from '../../../../store/index.ts';
 import { keyText, nodeKeyOf } from '../../../../transport/index.ts';
 
@@ -61,7 +61,7 @@ class World {
   terms: Result<ApprovalTerms> = success(TERMS);
   readonly events: ApprovalEvent[] = [];
   readonly journal: Journal;
-  book: ApprovalBook;
+  book: ApprovalStore;
 
   constructor(eventsMax = 1_000) {
     this.journal = memoryJournal({
@@ -71,8 +71,8 @@ class World {
     this.book = this.open();
   }
 
-  open(node = 'n-1'): ApprovalBook {
-    return new ApprovalBook({
+  open(node = 'n-1'): ApprovalStore {
+    return new ApprovalStore({
       node,
       journal: this.journal,
       terms: async () => this.terms,
