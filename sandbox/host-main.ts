@@ -14,13 +14,13 @@ import { Socket } from 'node:net';
 import { realClock } from '../host/clock.ts';
 import { realTimers } from '../host/timers.ts';
 import { ADDON_VERSION } from './addon.ts';
-import { encodeFrame, FrameReader } from './frame-codec.ts';
-import { GuestRun, type RunEnd } from './guest-run.ts';
-import type { Skill } from './guest-script.ts';
-import type { Ending, NodeFrame, RunFrame } from './host-frames.ts';
-import { readOsFacts } from './os-facts.ts';
-import { openProcessMemory } from './process-memory.ts';
-import { RealmPool } from './realm-stock.ts';
+import { readOsFacts } from './confinement/os-facts.ts';
+import { GuestRun, type RunEnd } from './isolate/guest-run.ts';
+import type { Skill } from './isolate/module-as-script.ts';
+import { openProcessMemory } from './isolate/process-memory.ts';
+import { RealmPool } from './isolate/realm-pool.ts';
+import { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
+import type { Ending, NodeFrame, RunFrame } from './protocol/frames.ts';
 
 const MIB = 1024 * 1024;
 /**

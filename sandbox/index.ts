@@ -3,9 +3,6 @@
  * the effect log.
  */
 
-export { addressRefusal } from './addresses.ts';
-export { callRate } from './call-rate.ts';
-export { CALL_NAMES, CALLS, type CapabilityName, WAIT } from './call-table.ts';
 export type {
   ActorCall,
   Actors,
@@ -15,7 +12,7 @@ export type {
   MemoryCall,
   MemoryOwner,
 } from './capabilities/backends.ts';
-export { keyValueSpace } from './capabilities/kv.ts';
+export { CALL_NAMES, CALLS, type CapabilityName, WAIT } from './capabilities/call-table.ts';
 export {
   actionOf,
   askedGrants,
@@ -23,27 +20,45 @@ export {
   type HostEffects,
   refuseCall,
   serveCall,
-} from './capability.ts';
-export { judgeInput, judgeOutput } from './check-rules.ts';
-export type { EffectTape, TapedEffect } from './effect-tape.ts';
+} from './capabilities/dispatch.ts';
+export { keyValueSpace } from './capabilities/kv.ts';
+export type { SandboxLevel } from './confinement/sandbox-level.ts';
+export { addressRefusal } from './egress/addresses.ts';
 export type { FileRequest } from './files/file-request.ts';
 export { parsePath } from './files/path-name.ts';
 export { fileText } from './files/serve-file.ts';
 export { type WorkspaceOwner, Workspaces } from './files/workspaces.ts';
-export { encodeFrame, FrameReader } from './frame-codec.ts';
-export { ACTOR_TURN } from './guest-actor.ts';
-export { GUEST_ENCODE } from './guest-encode.ts';
-export type { AnswerFrame, CallFrame, Ending, NodeFrame, RunFrame } from './host-frames.ts';
-export type { HostAtWork, LeasedHost as HostProcess } from './host-process.ts';
-export { HostedRun } from './hosted-run.ts';
+export { GUEST_ENCODE } from './guest/encode.ts';
+export { ACTOR_TURN } from './guest/loaders.ts';
+export type { HostAtWork, LeasedHost as HostProcess } from './hosts/host-process.ts';
+export {
+  activeOrders,
+  expiredRecordIds,
+  type HaltCheck,
+  type HaltRecords,
+  haltedError,
+  isSame,
+  mergeRecords,
+  namesNode,
+  orderCovering,
+  withRecord,
+} from './kill-switch/active-orders.ts';
 export {
   type Confirmation,
   collectReceipts,
   HALTS,
   haltsActor,
-} from './kill-switch/collect-receipts.ts';
+} from './kill-switch/collect-acknowledgements.ts';
 export { CONTROL_LEASE_MS, ControlChannel, unreadOrder } from './kill-switch/control-channel.ts';
 export { describeScope } from './kill-switch/describe-scope.ts';
+export {
+  addStopped,
+  type HaltReceipt,
+  NOTHING_STOPPED,
+  readReceipt,
+  type Stopped,
+  signReceipt,
+} from './kill-switch/halt-acknowledgement.ts';
 export { HaltFolder } from './kill-switch/halt-folder.ts';
 export {
   DAMAGED,
@@ -60,29 +75,10 @@ export {
   signRelease,
   verifyHaltRecord,
 } from './kill-switch/halt-order.ts';
-export {
-  addStopped,
-  type HaltReceipt,
-  NOTHING_STOPPED,
-  readReceipt,
-  type Stopped,
-  signReceipt,
-} from './kill-switch/halt-receipt.ts';
 export { HaltableCalls } from './kill-switch/haltable-calls.ts';
 export { type HaltRequest, KillSwitch } from './kill-switch/kill-switch.ts';
-export {
-  activeOrders,
-  expiredRecordIds,
-  type HaltCheck,
-  type HaltRecords,
-  haltedError,
-  isSame,
-  mergeRecords,
-  namesNode,
-  orderCovering,
-  withRecord,
-} from './kill-switch/standing-orders.ts';
-export { PlainRun } from './plain-run.ts';
+export { PlainRun } from './plain/plain-run.ts';
+export { SkillCalls } from './plain/skill-calls.ts';
 export {
   type ApprovalEvent,
   type ApprovalTerms,
@@ -94,7 +90,7 @@ export {
   voteBytes,
 } from './policy/approval.ts';
 export { approvalActor } from './policy/approval-actor.ts';
-export type { ApprovalView } from './policy/approval-book.ts';
+export type { ApprovalView } from './policy/approval-store.ts';
 export { approvalTerms } from './policy/approvers-file.ts';
 export { auditActor } from './policy/audit-actor.ts';
 export { storableAuditEvent } from './policy/audit-event.ts';
@@ -102,14 +98,6 @@ export type { AuditSummary } from './policy/audit-summary.ts';
 export { addSummaries, summariseAudit } from './policy/audit-summary.ts';
 export { AuditWindow, type DecisionRecord, WINDOW_MS } from './policy/audit-window.ts';
 export { PolicyEngine } from './policy/engine.ts';
-export {
-  type ActionFacts,
-  type AuditFact,
-  actionHash,
-  type RunPolicy,
-  WHOLE_RUN,
-  withinDecision,
-} from './policy/gate.ts';
 export { grantsSource, ownPolicies } from './policy/grant-policies.ts';
 export { grantsPolicy } from './policy/grants-policy.ts';
 export { type PolicyInForce, type PolicyKind, policyActor } from './policy/policy-actor.ts';
@@ -119,6 +107,14 @@ export {
   type SkillPolicy,
   warmPolicy,
 } from './policy/policy-agent.ts';
+export {
+  type ActionFacts,
+  type AuditFact,
+  actionHash,
+  type RunPolicy,
+  WHOLE_RUN,
+  withinDecision,
+} from './policy/policy-check.ts';
 export { type CheckedPolicies, checkPolicies } from './policy/policy-file.ts';
 export {
   type Decision,
@@ -135,7 +131,12 @@ export {
   POLICY_FILE,
   readPolicyFile,
 } from './policy/read-policy-file.ts';
-export type { RunQueue } from './run-queue.ts';
+export { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
+export type { AnswerFrame, CallFrame, Ending, NodeFrame, RunFrame } from './protocol/frames.ts';
+export { callRate } from './run/call-rate.ts';
+export type { EffectTape, TapedEffect } from './run/effect-log.ts';
+export { HostedRun } from './run/hosted-run.ts';
+export type { RunQueue } from './run/run-queue.ts';
 export {
   CALL_DEADLINE_PASSED,
   type HostCallBegun,
@@ -143,10 +144,11 @@ export {
   type RunReport,
   type RunRequest,
   type Withheld,
-} from './run-request.ts';
-export type { RunEntry } from './run-rules.ts';
+} from './run/run-request.ts';
+export type { RunEntry } from './run/schema-rules.ts';
+export { insteadOf, MISSING_GLOBALS } from './run/thrown-error.ts';
+export { judgeInput, judgeOutput } from './run/validate-io.ts';
 export { type Sandbox, type SandboxOptions, startSandbox } from './sandbox.ts';
-export type { SandboxLevel } from './sandbox-level.ts';
 export { redactor } from './secrets/redact.ts';
 export { SecretStore, type Secrets, secretsFor } from './secrets/secret-store.ts';
 export type { ServiceParts } from './services/endpoint.ts';
@@ -162,5 +164,3 @@ export type {
 export type { Note, Notify } from './services/note.ts';
 export { Notifier } from './services/notifier.ts';
 export { type SandboxSettings, type Tier, tierOf } from './settings.ts';
-export { SkillCalls } from './skill-calls.ts';
-export { insteadOf, MISSING_GLOBALS } from './thrown-error.ts';

@@ -12,9 +12,9 @@ import { pathToFileURL } from 'node:url';
 import { format } from 'node:util';
 import { realTimers } from '../host/timers.ts';
 import type { PlainHandler } from '../skill.ts';
-import { encodeFrame, FrameReader } from './frame-codec.ts';
-import type { HostFrame, NodeFrame, RunFrame } from './host-frames.ts';
-import { PlainRun } from './plain-run.ts';
+import { PlainRun } from './plain/plain-run.ts';
+import { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
+import type { HostFrame, NodeFrame, RunFrame } from './protocol/frames.ts';
 
 const FRAME_BYTES_MAX = 128 * 1024 * 1024;
 const LEVELS = { log: 'info', debug: 'debug', info: 'info', warn: 'warn', error: 'error' } as const;

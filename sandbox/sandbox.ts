@@ -16,22 +16,22 @@ import {
   within,
 } from '../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../contracts/schemas.ts';
-import { memoryClassOf } from './budget.ts';
+import { tierRefusal, unfitReason } from './confinement/launch.ts';
+import type { LaunchTools } from './confinement/launch-tools.ts';
+import { refuseLevel, type SandboxLevel } from './confinement/sandbox-level.ts';
+import { memoryClassOf } from './hosts/host-limits.ts';
 import {
   type HostAtWork,
   type HostProcess,
   KILLED_AT_START,
   type LeasedHost,
-} from './host-process.ts';
-import { HostStarter } from './host-starter.ts';
-import { NOTHING_STOPPED, type Stopped } from './kill-switch/halt-receipt.ts';
-import type { HaltCheck } from './kill-switch/standing-orders.ts';
-import { tierRefusal, unfitReason } from './launch.ts';
-import type { LaunchTools } from './launch-tools.ts';
-import { RunQueue } from './run-queue.ts';
-import { refuseLevel, type SandboxLevel } from './sandbox-level.ts';
+} from './hosts/host-process.ts';
+import { HostStarter } from './hosts/host-starter.ts';
+import { WarmHosts } from './hosts/warm-hosts.ts';
+import type { HaltCheck } from './kill-switch/active-orders.ts';
+import { NOTHING_STOPPED, type Stopped } from './kill-switch/halt-acknowledgement.ts';
+import { RunQueue } from './run/run-queue.ts';
 import type { Tier } from './settings.ts';
-import { WarmHosts } from './warm-hosts.ts';
 
 /** Dependencies and limits of a sandbox. */
 export interface SandboxOptions {

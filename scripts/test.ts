@@ -13,7 +13,7 @@ import { root } from './run.ts';
 import { type FileResult, TestReport } from './test-report.ts';
 import { FULL_TAG, fastStages, fullStages, namedStages, type Stage } from './test-tiers.ts';
 
-/** What `host/find-program.ts`, `sandbox/launch-tools.ts` and the tests look for. */
+/** What `host/find-program.ts`, `sandbox/confinement/launch-tools.ts` and the tests look for. */
 const OPTIONAL_PROGRAMS =
   'apt-get,bwrap,chromium,ffmpeg,hledger,ipfs,nats-server,nice,prlimit,prometheus,promtool,setpriv,unshare';
 const VITEST = join(root, 'node_modules/vitest/vitest.mjs');

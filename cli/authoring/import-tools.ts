@@ -19,7 +19,7 @@ import {
 } from '../../contracts/index.ts';
 import { checkManifest } from '../../contracts/schemas.ts';
 import { makeFolder, realHttpClient } from '../../host/index.ts';
-import { serveCall } from '../../sandbox/capability.ts';
+import { serveCall } from '../../sandbox/capabilities/dispatch.ts';
 import { SecretStore } from '../../sandbox/index.ts';
 import type { HttpRequest, HttpResponse } from '../../skill.ts';
 import { loadBuiltIns } from '../../skills/built-ins.ts';

@@ -8,8 +8,8 @@ import {
   type Result,
   type TenantId,
 } from '../../contracts/index.ts';
-import type { CapabilityName } from '../call-table.ts';
 import type { Effects, HostEffects } from './backends.ts';
+import type { CapabilityName } from './call-table.ts';
 
 export interface CapabilityCall {
   readonly name: string;

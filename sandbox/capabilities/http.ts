@@ -7,8 +7,8 @@
 import { failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
 import type { HttpClient, HttpReply } from '../../host/index.ts';
+import { checkEgress, DEFAULT_PORTS, type HttpGrant, refuseUrl } from '../egress/egress.ts';
 import { retryAfterMs } from '../egress/retry-after.ts';
-import { checkEgress, DEFAULT_PORTS, type HttpGrant, refuseUrl } from '../egress.ts';
 import { type Redact, redactor } from '../secrets/redact.ts';
 import { filledHeaders, refuseSecrets, secretsIn } from '../secrets/secret-headers.ts';
 import type { Secrets } from '../secrets/secret-store.ts';

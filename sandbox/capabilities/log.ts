@@ -3,8 +3,8 @@
  * sanitized first.
  */
 
-import type { LogFrame } from '../host-frames.ts';
 import { printable, printableJson } from '../printable.ts';
+import type { LogFrame } from '../protocol/frames.ts';
 import type { LogLine } from './backends.ts';
 import { type Capability, malformed } from './capability.ts';
 

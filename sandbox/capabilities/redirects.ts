@@ -3,7 +3,7 @@
  * `ctx`, so each hop is a separate host call that is checked, recorded and audited like the first.
  */
 import { failure, type Result, success } from '../../contracts/index.ts';
-import { isAmbiguous } from '../egress.ts';
+import { isAmbiguous } from '../egress/egress.ts';
 import { type GuestRequest, REDIRECTS_MAX } from './http-request.ts';
 
 /** The request that follows a redirect. */

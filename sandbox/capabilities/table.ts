@@ -3,8 +3,8 @@
  * grant schemas.
  */
 
-import type { CapabilityName } from '../call-table.ts';
 import { actor } from './actor.ts';
+import type { CapabilityName } from './call-table.ts';
 import type { Capability } from './capability.ts';
 import { clock } from './clock.ts';
 import { fs } from './fs.ts';

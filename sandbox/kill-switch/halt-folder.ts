@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import { canonicalJson, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { makeFolder } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
+import { mergeRecords } from './active-orders.ts';
 import { DAMAGED, type HaltOrder, type HaltRecord, readHaltRecord } from './halt-order.ts';
-import { mergeRecords } from './standing-orders.ts';
 
 export interface HaltFolderContent {
   readonly records: readonly HaltRecord[];

@@ -3,7 +3,7 @@
  * starts only if it is not halted, and a later halt aborts it.
  */
 import type { Json, Result, SkeinError } from '../../contracts/index.ts';
-import type { HaltCheck, HaltSubject } from './standing-orders.ts';
+import type { HaltCheck, HaltSubject } from './active-orders.ts';
 
 interface InFlight {
   readonly subject: HaltSubject;

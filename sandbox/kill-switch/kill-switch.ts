@@ -16,10 +16,6 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import type { NodeKey } from '../../transport/index.ts';
-import { describeScope } from './describe-scope.ts';
-import { HaltFolder } from './halt-folder.ts';
-import { DAMAGED, type HaltOrder, type HaltRecord, signOrder, signRelease } from './halt-order.ts';
-import { type HaltReceipt, type Stopped, signReceipt } from './halt-receipt.ts';
 import {
   activeOrders,
   expiredRecordIds,
@@ -28,7 +24,11 @@ import {
   haltedError,
   orderCovering,
   withRecord,
-} from './standing-orders.ts';
+} from './active-orders.ts';
+import { describeScope } from './describe-scope.ts';
+import { type HaltReceipt, type Stopped, signReceipt } from './halt-acknowledgement.ts';
+import { HaltFolder } from './halt-folder.ts';
+import { DAMAGED, type HaltOrder, type HaltRecord, signOrder, signRelease } from './halt-order.ts';
 
 export interface KillSwitchOptions {
   readonly key: NodeKey;

@@ -4,8 +4,8 @@
  */
 
 import { type Json, type Result, type SharedState, success } from '../../contracts/index.ts';
+import { isSame, mergeRecords } from './active-orders.ts';
 import { type HaltRecord, readHaltRecord, type TrustsKey, verifyHaltRecord } from './halt-order.ts';
-import { isSame, mergeRecords } from './standing-orders.ts';
 
 /** Each conflict means that another writer succeeded, so every round makes progress. */
 const ROUNDS_MAX = 100;

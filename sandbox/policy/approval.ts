@@ -14,7 +14,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { isSignedBy } from '../../transport/index.ts';
-import type { ActionFacts } from './gate.ts';
+import type { ActionFacts } from './policy-check.ts';
 import type { PolicyRequest } from './policy-request.ts';
 import type { Risk } from './risk.ts';
 

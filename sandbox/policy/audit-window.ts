@@ -6,7 +6,7 @@
  */
 
 import { printable } from '../printable.ts';
-import type { AuditFact } from './gate.ts';
+import type { AuditFact } from './policy-check.ts';
 import type { Decision, PolicyRequest } from './policy-request.ts';
 
 /**

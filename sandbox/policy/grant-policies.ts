@@ -4,7 +4,7 @@
  * `forbid` can override; resource limits and the registry otherwise control who may run.
  */
 import { type CapabilityGrants, keepNewest } from '../../contracts/index.ts';
-import { grantedTarget } from '../egress.ts';
+import { grantedTarget } from '../egress/egress.ts';
 import { type NamedPolicy, type PolicySource, policySource } from './policy-source.ts';
 
 const HASHES_KEPT = 256;

@@ -10,10 +10,10 @@ import type { approvalActor } from './approval-actor.ts';
 import type { auditActor } from './audit-actor.ts';
 import { type AuditBatch, AuditWindow, WINDOW_MS } from './audit-window.ts';
 import { PolicyEngine } from './engine.ts';
-import { type ActionFacts, type AuditFact, type RunPolicy, WHOLE_RUN } from './gate.ts';
 import { grantsSource } from './grant-policies.ts';
 import { grantsPolicy } from './grants-policy.ts';
 import type { PolicyInForce, policyActor } from './policy-actor.ts';
+import { type ActionFacts, type AuditFact, type RunPolicy, WHOLE_RUN } from './policy-check.ts';
 import { type PolicyRequest, refusal } from './policy-request.ts';
 
 /**

@@ -9,7 +9,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import { type Destination, grantedTarget } from '../egress.ts';
+import { type Destination, grantedTarget } from '../egress/egress.ts';
 import type { Secrets } from './secret-store.ts';
 
 export interface SecretValue {

@@ -12,8 +12,8 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { HttpClient } from '../../host/index.ts';
+import { checkEgress, type Destination } from '../egress/egress.ts';
 import { retryAfterMs } from '../egress/retry-after.ts';
-import { checkEgress, type Destination } from '../egress.ts';
 import { redactor } from '../secrets/redact.ts';
 import { filledHeaders } from '../secrets/secret-headers.ts';
 import type { Secrets } from '../secrets/secret-store.ts';

@@ -1,6 +1,6 @@
 /** A small run of each fuzzer; `npm run drill -- fuzz` makes large ones. And: a fuzzer finds what is wrong, where something is. */
 import { expect, test } from 'vitest';
-import { CALL_NAMES } from '../../sandbox/call-table.ts';
+import { CALL_NAMES } from '../../sandbox/capabilities/call-table.ts';
 import { fuzzHostCalls } from '../support/fuzz/fuzz-host-calls.ts';
 import { fuzzManifest } from '../support/fuzz/fuzz-manifest.ts';
 import { fuzzPlan } from '../support/fuzz/fuzz-plan.ts';

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { realPorts, realProcesses } from '../../host/index.ts';
+import { launchSpec } from '../../sandbox/confinement/launch.ts';
 import { startSandbox } from '../../sandbox/index.ts';
-import { launchSpec } from '../../sandbox/launch.ts';
 import { until } from '../support/until.ts';
 
 describe('a host without any isolation by the operating system', () => {

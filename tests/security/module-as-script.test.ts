@@ -1,7 +1,7 @@
 /** What esbuild has written runs as a script, any other module as a module: nobody can tell which, and no text gets out of the function around it. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { scriptOf } from '../../sandbox/guest-script.ts';
 import type { HostProcess } from '../../sandbox/index.ts';
+import { scriptOf } from '../../sandbox/isolate/module-as-script.ts';
 import { runRequest, sandboxWorld } from '../support/sandbox.ts';
 
 const END = '\nexport {\n  it as default\n};\n';

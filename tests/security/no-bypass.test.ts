@@ -118,7 +118,7 @@ const RUNS_TEXT: readonly Rule[] = [
       'host/run-program.ts':
         'the TypeScript and the tests of an author, for `skein skills`; no node runs it',
       'host/processes.ts':
-        'starts sandbox hosts (sandbox/launch.ts), nodes (node-settings.ts) and nats-server',
+        'starts sandbox hosts (sandbox/confinement/launch.ts), nodes (node-settings.ts) and nats-server',
     },
   },
 ];
@@ -221,19 +221,19 @@ describe('what serves a call of a capability', () => {
     expect(callers(/\bserveCall\b/).sort()).toEqual([
       // A command that asks a server for its tools, for the person at the terminal; no node loads it.
       'cli/authoring/import-tools.ts',
-      'sandbox/capability.ts',
-      'sandbox/policy/gate.ts',
+      'sandbox/capabilities/dispatch.ts',
+      'sandbox/policy/policy-check.ts',
     ]);
     expect(callers(/\bCAPABILITIES\b/).sort()).toEqual([
       'sandbox/capabilities/table.ts',
-      'sandbox/capability.ts',
+      'sandbox/capabilities/dispatch.ts',
     ]);
   });
 
   it('is asked of that gate by the run of a host alone', () => {
     expect(callers(/\bguardedCall\b/).sort()).toEqual([
-      'sandbox/host-calls.ts',
-      'sandbox/policy/gate.ts',
+      'sandbox/run/host-calls.ts',
+      'sandbox/policy/policy-check.ts',
     ]);
   });
 });
@@ -268,12 +268,15 @@ describe('the module that compiles a skill', () => {
       /(?<!import type .*)'isolated-vm['/]/.test(text),
     );
     // The second only lists the packages that a host may see.
-    expect(loaders.map(([file]) => file)).toEqual(['sandbox/addon.ts', 'sandbox/host-files.ts']);
-    expect(importers.map(([file]) => file)).toEqual(['sandbox/guest-realm.ts']);
+    expect(loaders.map(([file]) => file)).toEqual([
+      'sandbox/addon.ts',
+      'sandbox/confinement/host-files.ts',
+    ]);
+    expect(importers.map(([file]) => file)).toEqual(['sandbox/isolate/realm.ts']);
   });
 
   it('is loaded by host processes and by nothing that runs in a node', () => {
-    expect(loadedBy('sandbox/host-main.ts')).toContain('sandbox/guest-realm.ts');
+    expect(loadedBy('sandbox/host-main.ts')).toContain('sandbox/isolate/realm.ts');
     const node = loadedBy(
       'index.ts',
       'testing.ts',
@@ -284,7 +287,7 @@ describe('the module that compiles a skill', () => {
       'actors/skill/sandbox-keeper.ts',
     );
     expect(node.size).toBeGreaterThan(100);
-    expect(node).toContain('sandbox/host-process.ts');
+    expect(node).toContain('sandbox/hosts/host-process.ts');
     expect(
       [...node].filter((file) => /sandbox\/(addon|guest-(realm|run|world)|host-main)/.test(file)),
     ).toEqual([]);

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { TenantId } from '../../contracts/index.ts';
 import { type HttpSend, realHttpClient } from '../../host/http-client.ts';
-import { serveCall } from '../../sandbox/capability.ts';
+import { serveCall } from '../../sandbox/capabilities/dispatch.ts';
 import { codeIn } from '../conformance/journal-suite.ts';
 
 const SMUGGLED = 'POST /admin HTTP/1.1\r\nhost: internal.test\r\ncontent-length: 0\r\n\r\n';

@@ -9,8 +9,8 @@ import { seededRandom } from '../../chaos/environment/index.ts';
 import type { CapabilityGrants, TenantId } from '../../contracts/index.ts';
 import type { HttpSend } from '../../host/http-client.ts';
 import { type HttpClient, realHttpClient } from '../../host/index.ts';
-import { actionOf, serveCall } from '../../sandbox/capability.ts';
-import { checkEgress } from '../../sandbox/egress.ts';
+import { actionOf, serveCall } from '../../sandbox/capabilities/dispatch.ts';
+import { checkEgress } from '../../sandbox/egress/egress.ts';
 import { mutatedUrl } from './url-mutations.ts';
 
 export interface AgreementReport {

@@ -1,10 +1,10 @@
 /** A program that holds a spinning process behind the best wall of this machine, until somebody kills it. */
 
 import { realClock, realProcesses, realTimers } from '../../host/index.ts';
+import { confinementsOf, NO_CONFINEMENT } from '../../sandbox/confinement/confinement.ts';
+import { HOST_ENVIRONMENT, wrapperArgs } from '../../sandbox/confinement/launch.ts';
+import { findLaunchTools } from '../../sandbox/confinement/launch-tools.ts';
 import { startSandbox } from '../../sandbox/index.ts';
-import { HOST_ENVIRONMENT, wrapperArgs } from '../../sandbox/launch.ts';
-import { findLaunchTools } from '../../sandbox/launch-tools.ts';
-import { confinementsOf, NO_CONFINEMENT } from '../../sandbox/wall.ts';
 
 const started = await startSandbox({
   ports: { clock: realClock, timers: realTimers },

@@ -1,6 +1,6 @@
 /** A host process that a test plays: what it writes reaches the node, what the node does to it can be read. */
 import type { ProcessExit, Processes, ProcessHandle, ProcessSpec } from '../../contracts/index.ts';
-import { encodeFrame } from '../../sandbox/frame-codec.ts';
+import { encodeFrame } from '../../sandbox/protocol/frame-codec.ts';
 
 export interface PlayedHost {
   readonly spec: ProcessSpec;

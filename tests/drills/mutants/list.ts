@@ -178,13 +178,13 @@ const ACTORS: readonly Mutant[] = [
   },
   {
     name: 'a replay asks the world instead of the tape',
-    file: 'sandbox/hosted-run.ts',
+    file: 'sandbox/run/hosted-run.ts',
     from: 'if (this.#player) this.#replay(this.#player, frame);\n    else void this.#serve(frame);',
     to: 'void this.#serve(frame);',
   },
   {
     name: 'a host that ran into a limit is leased again',
-    file: 'sandbox/hosted-run.ts',
+    file: 'sandbox/run/hosted-run.ts',
     from: "if (ending.kind === 'limit') this.#seat?.endHost({ kind: ending.limit });",
     to: '',
   },

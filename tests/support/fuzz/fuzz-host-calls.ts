@@ -14,7 +14,7 @@ import {
 } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { realTimers } from '../../../host/index.ts';
-import { HostProcess } from '../../../sandbox/host-process.ts';
+import { HostProcess } from '../../../sandbox/hosts/host-process.ts';
 import {
   type EffectTape,
   grantsPolicy,

@@ -1,8 +1,8 @@
 /** What a host process may say in a run: valid frames of every kind, for a fuzzer to change, cut and mix. */
 import type { Json } from '../../../contracts/index.ts';
-import { CALL_NAMES, CAPABILITY_NAMES } from '../../../sandbox/call-table.ts';
-import { encodeFrame } from '../../../sandbox/frame-codec.ts';
+import { CALL_NAMES, CAPABILITY_NAMES } from '../../../sandbox/capabilities/call-table.ts';
 import type { Ending } from '../../../sandbox/index.ts';
+import { encodeFrame } from '../../../sandbox/protocol/frame-codec.ts';
 import { mutated } from '../frame-mutations.ts';
 import type { Draw } from './draw.ts';
 import { hostileValue, mutatedValue, textOf } from './mutate-json.ts';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
-import { WAIT } from '../../../sandbox/call-table.ts';
+import { WAIT } from '../../../sandbox/capabilities/call-table.ts';
 import { settled } from '../../../testing.ts';
 import { delegationWorld } from '../../support/delegation-harness.ts';
 

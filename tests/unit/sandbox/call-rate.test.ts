@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TokenBucket } from '../../../contracts/index.ts';
-import { callRate, callsWithin } from '../../../sandbox/call-rate.ts';
+import { callRate, callsWithin } from '../../../sandbox/run/call-rate.ts';
 import '../../support/property-seed.ts';
 
 function takenAt(rate: TokenBucket, nowMs: number, wanted: number): number {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { CALLS, type CapabilityName } from '../../../sandbox/call-table.ts';
+import { CALLS, type CapabilityName } from '../../../sandbox/capabilities/call-table.ts';
 import { ACTIONS } from '../../../sandbox/policy/actions.ts';
 
 const page = readFileSync(

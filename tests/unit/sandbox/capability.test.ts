@@ -12,7 +12,7 @@ import {
   effectiveGrants,
   type HostEffects,
   serveCall,
-} from '../../../sandbox/capability.ts';
+} from '../../../sandbox/capabilities/dispatch.ts';
 
 const call = (name: string, args: readonly Json[]) => ({
   name,

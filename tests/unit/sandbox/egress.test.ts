@@ -1,7 +1,7 @@
 /** The egress guard with a resolver that is played: nothing here is looked up or dialled. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { checkEgress, type HttpGrant } from '../../../sandbox/egress.ts';
+import { checkEgress, type HttpGrant } from '../../../sandbox/egress/egress.ts';
 
 const GRANT: HttpGrant = { hosts: ['api.example.com', 'other.example.com:8443'], methods: ['GET'] };
 const PUBLIC = '93.184.215.14';

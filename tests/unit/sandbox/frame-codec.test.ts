@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { encodeFrame, FrameReader } from '../../../sandbox/frame-codec.ts';
+import { encodeFrame, FrameReader } from '../../../sandbox/protocol/frame-codec.ts';
 
 const readAll = (chunks: readonly Uint8Array[], maxBytes = 1_000_000) => {
   const texts: string[] = [];

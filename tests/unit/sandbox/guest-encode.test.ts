@@ -1,7 +1,7 @@
 /** The copy-out of the guest, run in this realm: the same text that is evaluated in an isolate. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { GUEST_ENCODE } from '../../../sandbox/guest-encode.ts';
+import { GUEST_ENCODE } from '../../../sandbox/guest/encode.ts';
 
 interface Cap {
   readonly bytes: number;

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { HOST_PACKAGES } from '../../../sandbox/host-files.ts';
+import { HOST_PACKAGES } from '../../../sandbox/confinement/host-files.ts';
 import { ROOT } from '../../support/sources.ts';
 
 const IMPORT = /^(?:import|export)\s(?!type\b)[^;]*?from\s+'([^']+)'|^import\s+'([^']+)'/gm;

@@ -8,9 +8,9 @@ import {
   type Result,
   type TenantId,
 } from '../../../contracts/index.ts';
-import { encodeFrame } from '../../../sandbox/frame-codec.ts';
-import { HostProcess } from '../../../sandbox/host-process.ts';
+import { HostProcess } from '../../../sandbox/hosts/host-process.ts';
 import type { RunReport } from '../../../sandbox/index.ts';
+import { encodeFrame } from '../../../sandbox/protocol/frame-codec.ts';
 import { type AttackOptions, runRequest } from '../../support/sandbox.ts';
 import { playedProcesses, READY } from '../../support/sandbox-fakes.ts';
 

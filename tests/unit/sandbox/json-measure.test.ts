@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { exceededBound } from '../../../sandbox/json-measure.ts';
+import { exceededBound } from '../../../sandbox/protocol/json-measure.ts';
 
 const measure = (text: string, depth: number, nodes: number) =>
   exceededBound(Buffer.from(text), { depth, nodes });

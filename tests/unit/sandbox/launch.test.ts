@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
-import { dataLimitBytes, memoryClassOf } from '../../../sandbox/budget.ts';
-import { launchSpec, unfitReason, wrapperArgs } from '../../../sandbox/launch.ts';
-import { findLaunchTools } from '../../../sandbox/launch-tools.ts';
-import { type Confinement, confinementsOf } from '../../../sandbox/wall.ts';
+import { type Confinement, confinementsOf } from '../../../sandbox/confinement/confinement.ts';
+import { launchSpec, unfitReason, wrapperArgs } from '../../../sandbox/confinement/launch.ts';
+import { findLaunchTools } from '../../../sandbox/confinement/launch-tools.ts';
+import { dataLimitBytes, memoryClassOf } from '../../../sandbox/hosts/host-limits.ts';
 
 const ready = (isolatedVm: string, missing: string[] = []) =>
   ({ kind: 'ready', isolatedVm, node: 'v26.0.0', missing }) as const;

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { TenantId } from '../../../contracts/index.ts';
 import type { HttpClient } from '../../../host/index.ts';
-import { serveCall } from '../../../sandbox/capability.ts';
+import { serveCall } from '../../../sandbox/capabilities/dispatch.ts';
 
 const PUBLIC = '93.184.215.14';
 const METADATA = '169.254.169.254';

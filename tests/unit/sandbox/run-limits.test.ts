@@ -1,7 +1,7 @@
 /** Time that a skill waits counts towards its limit, but not the time in which its process stood still. */
 import { expect, it } from 'vitest';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
-import { watchLimits } from '../../../sandbox/run-limits.ts';
+import { watchLimits } from '../../../sandbox/isolate/run-limits.ts';
 
 function stoppable() {
   let nowMs = 0;

@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { type Json, skeinError, type TenantId } from '../../../contracts/index.ts';
-import { HostProcess } from '../../../sandbox/host-process.ts';
-import { RunQueue } from '../../../sandbox/run-queue.ts';
+import { HostProcess } from '../../../sandbox/hosts/host-process.ts';
+import { RunQueue } from '../../../sandbox/run/run-queue.ts';
 import { type AttackOptions, runRequest } from '../../support/sandbox.ts';
 import { type PlayedHost, playedProcesses } from '../../support/sandbox-fakes.ts';
 

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { CapabilityGrants, Json, TenantId } from '../../../contracts/index.ts';
 import type { HttpSend } from '../../../host/http-client.ts';
-import { actionOf, serveCall } from '../../../sandbox/capability.ts';
+import { actionOf, serveCall } from '../../../sandbox/capabilities/dispatch.ts';
 import { SecretStore, type Secrets } from '../../../sandbox/secrets/secret-store.ts';
 
 const VALUE = 'a value of a secret';

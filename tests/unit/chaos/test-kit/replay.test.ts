@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { GUEST_ENCODE } from '../../../../sandbox/guest-encode.ts';
-import { GUEST_GLOBALS } from '../../../../sandbox/guest-world.ts';
+import { GUEST_ENCODE } from '../../../../sandbox/guest/encode.ts';
+import { GUEST_GLOBALS } from '../../../../sandbox/guest/globals.ts';
 import type { SkillContext } from '../../../../skill.ts';
 import { ReplayDiffered, replayTape, testSkill } from '../../../../testing.ts';
 

@@ -1,8 +1,8 @@
 /** The table of actions against the calls that there are: a capability that comes without a row can only be denied. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { CALL_NAMES } from '../../../../sandbox/call-table.ts';
-import { actionOf } from '../../../../sandbox/capability.ts';
+import { CALL_NAMES } from '../../../../sandbox/capabilities/call-table.ts';
+import { actionOf } from '../../../../sandbox/capabilities/dispatch.ts';
 import { ACTIONS } from '../../../../sandbox/policy/actions.ts';
 
 const TYPES = { String: 'string', Long: 'number', Bool: 'boolean', Strings: 'object' } as const;

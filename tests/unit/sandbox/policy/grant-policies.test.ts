@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CapabilityGrants } from '../../../../contracts/index.ts';
-import { actionOf } from '../../../../sandbox/capability.ts';
+import { actionOf } from '../../../../sandbox/capabilities/dispatch.ts';
 import { PolicyEngine } from '../../../../sandbox/policy/engine.ts';
 import { cedarString, grantsSource } from '../../../../sandbox/policy/grant-policies.ts';
 

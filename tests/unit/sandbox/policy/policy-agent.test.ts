@@ -1,9 +1,9 @@
 /** How a change of policy reaches the calls of a thread. */
 import { expect, it } from 'vitest';
 import { LIMITS } from '../../../../contracts/index.ts';
-import { WHOLE_RUN } from '../../../../sandbox/policy/gate.ts';
 import { policyActor } from '../../../../sandbox/policy/policy-actor.ts';
 import { runPolicyOf } from '../../../../sandbox/policy/policy-agent.ts';
+import { WHOLE_RUN } from '../../../../sandbox/policy/policy-check.ts';
 import { settled, testSystem } from '../../../../testing.ts';
 
 it('a change reaches a call that has lasted as long as calls may', async () => {

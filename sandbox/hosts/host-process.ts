@@ -1,0 +1,383 @@
+/**
+ * The node's handle on one host process. A host serves one tenant for its lifetime and one run at a
+ * time. It is untrusted: all its output is bounded and validated, and SIGKILL always ends it. Each
+ * host ends with one typed `SandboxExit`, the first cause that occurred.
+ */
+import {
+  type Clock,
+  canonicalJson,
+  describeSandboxExit,
+  failure,
+  type Json,
+  LIMITS,
+  type ProcessExit,
+  type Processes,
+  type ProcessHandle,
+  type ProcessSpec,
+  type Result,
+  type SandboxExit,
+  success,
+  type TenantId,
+  type TimerHandle,
+  type Timers,
+} from '../../contracts/index.ts';
+import { HOST_PRIORITY } from '../confinement/launch.ts';
+import type { HaltCheck } from '../kill-switch/active-orders.ts';
+import { encodeFrame, FrameReader } from '../protocol/frame-codec.ts';
+import { type NodeFrame, parseHostFrame, type ReadyFrame } from '../protocol/frames.ts';
+import { type CallUnderWay, HostedRun } from '../run/hosted-run.ts';
+import { RUN_FINISHED, type RunReport, type RunRequest } from '../run/run-request.ts';
+import { classifyExit } from '../run/run-result.ts';
+import { withoutMap } from '../run/thrown-error.ts';
+import {
+  type FrameBudget,
+  frameBudget,
+  IDLE_FRAMES,
+  loadMsOf,
+  memoryClassOf,
+} from './host-limits.ts';
+import { startFailure } from './start-failure.ts';
+
+/** CPU time after which a call is deprioritized. Most calls finish sooner. */
+const LONG_CALL_CPU_MS = 10_000;
+/** CPU time is polled rarely, because reading it costs more than a short call. */
+const POLL_INTERVAL_MS = 1_000;
+/** How much stderr is kept, which is enough for V8's fatal error message. */
+const STDERR_BYTES = 4_096;
+/** More stderr than this is a protocol violation. */
+const STDERR_BYTES_MAX = 1024 * 1024;
+
+export interface HostProcessOptions {
+  readonly processes: Processes;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly spec: ProcessSpec;
+  readonly memoryClassMiB: number;
+  /** The timeout from process start to `ready`. */
+  readonly startMs: number;
+  /** Called after exit to learn whether the kernel's OOM killer ended the process. */
+  readonly wasOutOfMemory?: () => boolean;
+  /** The kill switch check. By default, everything may run. */
+  readonly halted?: HaltCheck;
+}
+
+export const NOT_READY_IN_TIME = 'the host process did not become ready in time';
+/** The reason given when something else kills the process during start-up. */
+export const KILLED_AT_START = 'the host process exited with SIGKILL';
+
+/** The operations available to the holder of a host lease. */
+export interface LeasedHost {
+  readonly pid: number | undefined;
+  readonly tenant: TenantId;
+  /** False once the process has exited or is being killed. The caller must then lease another. */
+  readonly isAlive: () => boolean;
+  /** Runs a skill. Never throws or rejects. */
+  readonly run: (request: RunRequest) => Promise<RunReport>;
+  /** Starts or resumes a run in this host, suspending any run that is waiting here. */
+  readonly execute: (run: HostedRun) => void;
+  /** Calls back once when the process has exited, or immediately if it already has. */
+  readonly onExit: (exited: (exit: SandboxExit) => void) => void;
+  /** Kills the process. Its current run fails with SANDBOX_DIED. */
+  readonly dispose: () => void;
+}
+
+/** An active skill call and the host process that executes it. */
+export interface HostAtWork extends CallUnderWay {
+  /** Null while the call is suspended and other calls use the process. */
+  readonly pid: number | null;
+  /** CPU time of the process since it started. */
+  readonly cpuMs: number;
+}
+
+export class HostProcess {
+  /** Settles once, with the host's `ready` frame or the reason why it failed to start. */
+  readonly ready: Promise<Result<ReadyFrame>>;
+  /** Settles when the process has exited. */
+  readonly gone: Promise<SandboxExit>;
+  readonly memoryClassMiB: number;
+  readonly #options: HostProcessOptions;
+  readonly #handle: ProcessHandle;
+  readonly #reader: FrameReader;
+  #settleReady: ((ready: Result<ReadyFrame>) => void) | undefined;
+  #settleGone: (exit: SandboxExit) => void;
+  #exit: SandboxExit | undefined;
+  #isGone = false;
+  #tenant: TenantId | undefined;
+  #current: HostedRun | undefined;
+  #runs = 0;
+  /** The number of the run that was suspended for the current one. */
+  #suspendedRun: number | undefined;
+  /** The source of the module that the process has loaded. */
+  #source: string | undefined;
+  #readDeadline: TimerHandle | undefined;
+  #priorityPoll: TimerHandle | undefined;
+  #isDeprioritized = false;
+  #budget: FrameBudget = IDLE_FRAMES;
+  #frames = 0;
+  #stderr = '';
+  #stderrBytes = 0;
+
+  constructor(options: HostProcessOptions) {
+    const ready = Promise.withResolvers<Result<ReadyFrame>>();
+    const gone = Promise.withResolvers<SandboxExit>();
+    this.ready = ready.promise;
+    this.gone = gone.promise;
+    this.#settleReady = ready.resolve;
+    this.#settleGone = gone.resolve;
+    this.#options = options;
+    this.memoryClassMiB = options.memoryClassMiB;
+    this.#reader = new FrameReader({
+      maxBytes: () => this.#budget.bytes,
+      onFrame: (body) => this.#receive(body),
+    });
+    this.#handle = options.processes.start(options.spec);
+    this.#handle.onData((bytes) => this.#read(bytes));
+    this.#handle.onStderr((bytes) => this.#readStderr(bytes));
+    this.#handle.onExit((exit) => this.#died(exit));
+    const deadline = options.timers.after(options.startMs, () =>
+      this.#end({ kind: 'start-failed', reason: NOT_READY_IN_TIME }),
+    );
+    void this.ready.then(deadline.cancel);
+  }
+
+  get pid(): number | undefined {
+    return this.#handle.pid;
+  }
+
+  isAlive(): boolean {
+    return this.#exit === undefined;
+  }
+
+  /** Assigns the process to a tenant permanently. */
+  lease(tenant: TenantId): LeasedHost {
+    this.#tenant = tenant;
+    return {
+      pid: this.pid,
+      tenant,
+      isAlive: () => this.isAlive(),
+      run: (request) => {
+        const run = new HostedRun(request, this.#options);
+        this.#execute(run);
+        return run.report;
+      },
+      execute: (run) => this.#execute(run),
+      onExit: (exited) => void this.gone.then(exited),
+      dispose: () => this.kill(),
+    };
+  }
+
+  kill(): void {
+    this.#end({ kind: 'killed', signal: 'SIGKILL' });
+  }
+
+  /**
+   * Kills the process if a halt order covers its tenant or current skill. Returns what was stopped.
+   */
+  halt(judge: HaltCheck): { readonly runs: number; readonly hostCalls: number } | undefined {
+    if (this.#exit) return undefined;
+    const current = this.#current;
+    const tenant = this.#tenant === undefined ? {} : { tenant: this.#tenant };
+    const error = judge({ ...tenant, ...(current ? { skill: current.skill } : {}) });
+    if (!error) return undefined;
+    const stopped = { runs: current ? 1 : 0, hostCalls: current?.halt(error) ?? 0 };
+    this.kill();
+    return stopped;
+  }
+
+  /** Returns the active call and the process's total CPU time, or undefined if the host is idle. */
+  underWay(): HostAtWork | undefined {
+    const { pid } = this;
+    const call = this.#current?.underWay;
+    const { ranMs = 0 } = this.#handle.processorTimes?.() ?? {};
+    return call && pid !== undefined ? { ...call, pid, cpuMs: ranMs } : undefined;
+  }
+
+  /** Kills the process if it is executing a call of the given run. */
+  giveUp(run: string): void {
+    if (this.#exit || !this.#current?.isOf(run)) return;
+    this.#current.halt(RUN_FINISHED);
+    this.kill();
+  }
+
+  #execute(run: HostedRun): void {
+    const { request } = run;
+    const refusal = this.#refuse(request);
+    if (refusal) return run.refuse(refusal, this.#exit);
+    const { source } = request.skill;
+    const module = source === this.#source ? undefined : withoutMap(source);
+    this.#suspendedRun = this.#current && this.#runs;
+    this.#current?.suspend();
+    this.#current = run;
+    this.#budget = frameBudget(request.resources);
+    this.#frames = 0;
+    this.#deprioritizeWhenLong();
+    void run.enter({
+      run: ++this.#runs,
+      send: (frame, sent) => {
+        if (module !== undefined && frame.kind === 'run') {
+          this.#source = source;
+          this.#send({ kind: 'module', source: module });
+        }
+        this.#send(frame, sent && this.#whenRead(sent));
+      },
+      processorTimes: () => this.#handle.processorTimes?.(),
+      ...(module === undefined ? {} : { loadMs: loadMsOf(module) }),
+      endHost: (exit) => this.#end(exit),
+    });
+    void run.report.then(() => {
+      if (this.#current !== run) return;
+      this.#current = undefined;
+      this.#priorityPoll?.cancel();
+      this.#budget = { ...IDLE_FRAMES, frames: 0 };
+    });
+  }
+
+  /**
+   * Lowers the priority of a call that has used a lot of CPU, and restores it for the next call.
+   * Elapsed time is ignored, or a call that was starved on a busy machine would be penalized
+   * further.
+   */
+  #deprioritizeWhenLong(): void {
+    const { yieldProcessor, processorTimes } = this.#handle;
+    if (!yieldProcessor || !processorTimes) return;
+    if (this.#isDeprioritized) yieldProcessor(0);
+    this.#isDeprioritized = false;
+    this.#priorityPoll?.cancel();
+    const poll = (firstRanMs?: number): void => {
+      this.#priorityPoll = this.#options.timers.after(POLL_INTERVAL_MS, () => {
+        const { ranMs } = processorTimes() ?? {};
+        this.#isDeprioritized =
+          ranMs !== undefined && ranMs - (firstRanMs ?? ranMs) >= LONG_CALL_CPU_MS;
+        if (this.#isDeprioritized) yieldProcessor(HOST_PRIORITY);
+        else poll(firstRanMs ?? ranMs);
+      });
+    };
+    poll();
+  }
+
+  #refuse({ tenant, skill, input, resources }: RunRequest): Result<never> | undefined {
+    const unavailable = (reason: string) => failure('SANDBOX_UNAVAILABLE', { reason });
+    const halted = this.#options.halted?.({ skill: skill.manifest.name, tenant });
+    if (halted) return { ok: false, error: halted };
+    if (this.#exit)
+      return unavailable(`the host process exited: ${describeSandboxExit(this.#exit)}`);
+    if (this.#current?.isComputing)
+      return unavailable('the host process is busy with another call');
+    if (tenant !== this.#tenant) return unavailable('the host process belongs to another tenant');
+    if (memoryClassOf(resources) > this.memoryClassMiB) {
+      return unavailable(`the host process was started for ${this.memoryClassMiB} MiB`);
+    }
+    const isKnown = skill.source === this.#source;
+    if (!isKnown && Buffer.byteLength(skill.source) > LIMITS.skillSourceBytes) {
+      const reason = `its source is larger than ${LIMITS.skillSourceBytes} bytes`;
+      return failure('SKILL_REFUSED', { skill: skill.manifest.name, reason });
+    }
+    return refuseInput(skill.manifest.name, input, resources.inputBytes);
+  }
+
+  /** Kills a host that does not read its call within the start timeout. */
+  #whenRead(sent: () => void): () => void {
+    const { timers, startMs } = this.#options;
+    this.#readDeadline = timers.after(startMs, () =>
+      this.#protocol('a call that the host did not read'),
+    );
+    return () => {
+      this.#readDeadline?.cancel();
+      sent();
+    };
+  }
+
+  #send(frame: NodeFrame, sent?: () => void): void {
+    if (!this.#exit) this.#handle.write(encodeFrame(serializeFrame(frame)), sent);
+  }
+
+  #read(bytes: Uint8Array): void {
+    if (this.#exit) return;
+    if (!this.#reader.push(bytes)) this.#protocol('a frame over its size limit');
+  }
+
+  #readStderr(bytes: Uint8Array): void {
+    this.#stderrBytes += bytes.length;
+    if (this.#stderrBytes > STDERR_BYTES_MAX) return this.#protocol('a flood on stderr');
+    if (this.#stderr.length >= STDERR_BYTES) return;
+    this.#stderr += Buffer.from(bytes).toString('utf8', 0, STDERR_BYTES);
+  }
+
+  #receive(body: Uint8Array): void {
+    if (this.#exit) return;
+    if (++this.#frames > this.#budget.frames) return this.#protocol('more frames than allowed');
+    const parsed = parseHostFrame(body, this.#budget.data);
+    if ('invalid' in parsed) return this.#protocol(parsed.invalid);
+    const { frame } = parsed;
+    if (this.#settleReady && frame.kind === 'ready') {
+      this.#settleReady(success(frame));
+      this.#settleReady = undefined;
+      this.#budget = { ...IDLE_FRAMES, frames: 0 };
+      return;
+    }
+    // The suspended run hit a limit just as it was replaced. The process must die, but the current
+    // run is not at fault.
+    if ('run' in frame && frame.run === this.#suspendedRun) return this.kill();
+    const violation = this.#current
+      ? this.#current.receive(frame, body.length)
+      : 'a frame while no run is active';
+    if (violation) this.#protocol(violation);
+  }
+
+  #protocol(reason: string): void {
+    this.#end({ kind: 'protocol', reason });
+  }
+
+  /** Records how the process ended. This is the only place that does, and the first cause wins. */
+  #end(exit: SandboxExit): void {
+    if (this.#exit) return;
+    this.#exit = exit;
+    this.#readDeadline?.cancel();
+    this.#priorityPoll?.cancel();
+    this.#handle.kill();
+    this.#current?.hostEnded(exit);
+    const reason = describeSandboxExit(exit);
+    this.#settleReady?.(failure('SANDBOX_UNAVAILABLE', { reason }));
+    this.#settleReady = undefined;
+  }
+
+  #died(exit: ProcessExit): void {
+    if (this.#isGone) return;
+    this.#isGone = true;
+    if (!this.#exit && this.#options.wasOutOfMemory?.()) this.#end({ kind: 'heap' });
+    this.#end(
+      this.#settleReady
+        ? { kind: 'start-failed', reason: startFailure(exit, this.#stderr) }
+        : classifyExit(exit, this.#stderr),
+    );
+    this.#settleGone(this.#exit ?? { kind: 'killed', signal: 'SIGKILL' });
+  }
+}
+
+/**
+ * Serializes data with canonical key order, so a skill sees the same order live and in a replay and
+ * produces the same output. Actor state keeps its original key order.
+ */
+function serializeFrame(frame: NodeFrame): string {
+  if (frame.kind === 'run' && frame.entry === 'actor') return JSON.stringify(frame);
+  const name = frame.kind === 'run' ? 'input' : 'value';
+  const { [name]: data, ...head } = frame as NodeFrame & Readonly<Record<string, Json>>;
+  if (data === undefined) return JSON.stringify(frame);
+  return `${JSON.stringify(head).slice(0, -1)},"${name}":${canonicalJson(data)}}`;
+}
+
+function refuseInput(skill: string, input: unknown, limit: number): Result<never> | undefined {
+  let bytes: number;
+  try {
+    bytes = Buffer.byteLength(JSON.stringify(input) ?? 'null');
+  } catch {
+    return failure('INPUT_INVALID', {
+      of: skill,
+      found: 'a value that is no JSON',
+      expected: 'JSON data',
+    });
+  }
+  return bytes > limit
+    ? failure('SKILL_INPUT_TOO_LARGE', { limit, unit: 'bytes', used: bytes })
+    : undefined;
+}

@@ -1,0 +1,137 @@
+/**
+ * Starts host processes in the strongest confinement that the machine supports. The first start
+ * probes for it: if the host does not become ready, the next weaker confinement is tried. All later
+ * hosts use the one that worked, and fail to start rather than fall back.
+ */
+import {
+  failure,
+  type Ports,
+  type Processes,
+  type Result,
+  success,
+  type WantedLevel,
+} from '../../contracts/index.ts';
+import { type Confinement, confinementsOf, NO_CONFINEMENT } from '../confinement/confinement.ts';
+import { launchSpec, plainSpec } from '../confinement/launch.ts';
+import { findLaunchTools, type LaunchTools } from '../confinement/launch-tools.ts';
+import { type MemoryCgroups, openMemoryCgroups } from '../confinement/memory-cgroup.ts';
+import { readNamespaces } from '../confinement/os-facts.ts';
+import { levelOf, type SandboxLevel } from '../confinement/sandbox-level.ts';
+import type { HaltCheck } from '../kill-switch/active-orders.ts';
+import type { ReadyFrame } from '../protocol/frames.ts';
+import type { Tier } from '../settings.ts';
+import { cgroupLimitBytes } from './host-limits.ts';
+import { HostProcess, KILLED_AT_START, NOT_READY_IN_TIME } from './host-process.ts';
+
+export interface HostStarterOptions {
+  readonly ports: Pick<Ports, 'clock' | 'timers'>;
+  readonly processes: Processes;
+  readonly startMs?: number;
+  readonly level?: WantedLevel;
+  readonly tools?: LaunchTools;
+  readonly hostMain?: string;
+  /** The kill switch check. By default, everything may run. */
+  readonly halted?: HaltCheck;
+}
+
+interface FirstHost {
+  readonly host: HostProcess;
+  readonly ready: ReadyFrame;
+  readonly level: SandboxLevel;
+}
+
+const START_MS = 60_000;
+/** How many starts are attempted when hosts keep being killed externally during start-up. */
+const KILLED_TRIES = 10;
+
+export class HostStarter {
+  readonly living = new Set<HostProcess>();
+  readonly #options: HostStarterOptions;
+  readonly #tools: LaunchTools;
+  readonly #wanted: WantedLevel;
+  #confinement: Confinement = NO_CONFINEMENT;
+  #cgroups: MemoryCgroups | undefined;
+
+  constructor(options: HostStarterOptions) {
+    this.#options = options;
+    this.#tools = options.tools ?? findLaunchTools();
+    this.#wanted = options.level ?? 'best';
+  }
+
+  start(memoryClassMiB: number, tier: Tier): HostProcess {
+    const { processes, ports, startMs = START_MS, halted, hostMain } = this.#options;
+    const cgroup =
+      tier === 'plain' ? undefined : this.#cgroups?.make(cgroupLimitBytes(memoryClassMiB));
+    const launch = tier === 'plain' ? plainSpec : launchSpec;
+    const spec = launch({
+      tools: this.#tools,
+      memoryClassMiB,
+      confinement: this.#confinement,
+      isJitless: tier === 'jitless',
+      hostMain,
+      ...(cgroup ? { cgroupProcsFile: cgroup.procsFile } : {}),
+    });
+    const host = new HostProcess({
+      processes,
+      clock: ports.clock,
+      timers: ports.timers,
+      spec,
+      memoryClassMiB,
+      startMs,
+      ...(cgroup ? { wasOutOfMemory: cgroup.wasOutOfMemory } : {}),
+      ...(halted ? { halted } : {}),
+    });
+    this.living.add(host);
+    void host.gone.then(() => {
+      this.living.delete(host);
+      cgroup?.remove();
+    });
+    return host;
+  }
+
+  /**
+   * Probes for a working confinement. Fails with SANDBOX_UNAVAILABLE if a host cannot start even
+   * without one.
+   */
+  async startFirst(memoryClassMiB: number): Promise<Result<FirstHost>> {
+    let last: Result<never> = failure('SANDBOX_UNAVAILABLE', { reason: 'no start was attempted' });
+    for (const { wall: confinement, cgroups } of this.#choices()) {
+      this.#confinement = confinement;
+      this.#cgroups = cgroups;
+      for (let tries = KILLED_TRIES; tries > 0; tries--) {
+        const host = this.start(memoryClassMiB, 'jit');
+        const ready = await host.ready;
+        if (ready.ok) return success({ host, ready: ready.value, level: this.#level(ready.value) });
+        last = ready;
+        if (!ready.error.message.includes(KILLED_AT_START)) break;
+      }
+      // A timeout or an external kill does not mean that a layer is unsupported, so it must not
+      // weaken the confinement.
+      const { message = '' } = last.ok ? {} : last.error;
+      if (message.includes(NOT_READY_IN_TIME) || message.includes(KILLED_AT_START)) return last;
+    }
+    return last;
+  }
+
+  #choices(): readonly {
+    readonly wall: Confinement;
+    readonly cgroups: MemoryCgroups | undefined;
+  }[] {
+    if (this.#wanted === 'process') return [{ wall: NO_CONFINEMENT, cgroups: undefined }];
+    const confinements = confinementsOf(this.#tools, process.geteuid?.() === 0);
+    const cgroups = this.#tools.sh ? openMemoryCgroups(this.#options.ports.timers) : undefined;
+    return (cgroups ? [cgroups, undefined] : [undefined]).flatMap((each) =>
+      confinements.map((confinement) => ({ wall: confinement, cgroups: each })),
+    );
+  }
+
+  #level(ready: ReadyFrame): SandboxLevel {
+    return levelOf(ready, {
+      wanted: this.#wanted,
+      tools: this.#tools,
+      confinement: this.#confinement,
+      memoryCgroup: this.#cgroups?.version ?? 'none',
+      nodeNamespaces: readNamespaces(),
+    });
+  }
+}

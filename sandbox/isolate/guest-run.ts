@@ -1,0 +1,289 @@
+/**
+ * Drives one run inside the host process. Guest code runs on the isolate's own thread, one entry at
+ * a time, while this thread passes strings and enforces limits.
+ *
+ *     load the module -> start(load, input) -> [answer -> drain]* -> settled and drained
+ *
+ * An entry ends when the guest's microtask queue is empty. The outcome is taken only then, so code
+ * that keeps running after returning is still limited. If the queue is empty, nothing has settled
+ * and no call is in flight, the run can never progress and ends as `never-settled`. Answers are
+ * delivered one at a time, because replays depend on the same interleaving.
+ *
+ * A waiting run can be suspended in favour of another. It is re-executed from its effect log when
+ * its answer arrives.
+ */
+import type { Clock, Timers } from '../../contracts/index.ts';
+import type { AnswerFrame, Ending, RunFrame } from '../protocol/frames.ts';
+import { judgeInput, judgeOutput } from '../run/validate-io.ts';
+import type { Skill } from './module-as-script.ts';
+import { type GuestEntry, loadSkill, type Realm } from './realm.ts';
+import { type LimitWatch, watchLimits } from './run-limits.ts';
+
+export interface RunEnd {
+  /** Undefined if the run was suspended. */
+  readonly ending: Ending | undefined;
+  /** The output JSON exactly as the guest wrote it. Set when the ending is `value`. */
+  readonly outputJson?: string;
+  readonly cpuMs: number;
+  readonly heapBytes: number;
+  readonly limitTouched: boolean;
+  /** Whether the run allocated WebAssembly memory, which lives outside the heap. */
+  readonly hasAssembly?: boolean;
+}
+
+export interface GuestRunOptions {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly residentBytes: () => number;
+  /** CPU time of the whole process, an upper bound on the guest's. */
+  readonly processCpuMs: () => number;
+  readonly onCall: (call: { name: string; argsJson: string; seq: number }) => void;
+  readonly onLog: (lineJson: string) => void;
+  /**
+   * Called when the run has waited long enough to be worth suspending. It does nothing until its
+   * next answer.
+   */
+  readonly onWaits: (answered: number) => void;
+}
+
+/** Calls that the node answers locally take less time than this. */
+const WAITS_MS = 5;
+/**
+ * A node has about this many hosts per CPU. A waiting run occupies a host, while re-executing it
+ * costs CPU. Suspending is cheaper once the wait exceeds this multiple of the run's CPU time.
+ */
+const HOSTS_PER_CPU = 4;
+
+const BOUNDARY = '\n    at (<isolated-vm boundary>)';
+
+interface Settlement {
+  readonly kind: string;
+  readonly json: string;
+  readonly limitTouched: boolean;
+}
+
+export class GuestRun {
+  /**
+   * Settles once. After a `limit` ending, guest code may still be running and the process must be
+   * killed.
+   */
+  readonly end: Promise<RunEnd>;
+  readonly #frame: RunFrame & Skill;
+  readonly #realm: Realm;
+  readonly #answers: AnswerFrame[] = [];
+  readonly #settlement = Promise.withResolvers<Settlement>();
+  readonly #limit = Promise.withResolvers<Ending>();
+  readonly #cpuAtStart: bigint;
+  readonly #processCpuMs: () => number;
+  readonly #watch: LimitWatch;
+  readonly #options: GuestRunOptions;
+  #cpuNs = 0n;
+  /** The allowance for loading the module, replaced by the actual time once it is loaded. */
+  #loadMs: number;
+  #answerArrived = Promise.withResolvers<void>();
+  #answered = 0;
+  #settled = false;
+  #isSuspended = false;
+  #hasAssembly = false;
+  /** Maps the error message of each failed host call to its sequence number. */
+  readonly #failedCalls = new Map<string, number>();
+  /** The guest's first unhandled rejection. */
+  #unhandled: unknown;
+
+  constructor(frame: RunFrame & Skill, realm: Realm, options: GuestRunOptions) {
+    this.#frame = frame;
+    this.#realm = realm;
+    this.#options = options;
+    this.#loadMs = frame.loadMs;
+    this.#cpuAtStart = realm.isolate.cpuTime;
+    const processAtStartMs = options.processCpuMs();
+    this.#processCpuMs = () => options.processCpuMs() - processAtStartMs;
+    realm.post = (kind, first = '', second = '', third = '') => {
+      // WebAssembly used after settlement counts too, because the run lasts until the guest is
+      // idle.
+      if (kind === 'assembly') this.#hasAssembly = true;
+      if (this.#settled || kind === 'assembly') return;
+      if (kind === 'call') {
+        options.onCall({ name: first, argsJson: second, seq: Number(third) });
+      } else if (kind === 'log') {
+        options.onLog(first);
+      } else if (kind === 'loaded') {
+        this.#loadMs = Math.min(this.#loadMs, this.#usedMs());
+      } else {
+        this.#settled = true;
+        this.#settlement.resolve({ kind, json: first, limitTouched: second === '1' });
+      }
+    };
+    realm.onFatalError = () => this.#hit('heap');
+    this.#watch = watchLimits(
+      {
+        clock: options.clock,
+        timers: options.timers,
+        residentBytes: options.residentBytes,
+        resources: frame.resources,
+        cpuMs: () => this.#cpuMsAtMost(),
+      },
+      (limit) => this.#hit(limit),
+    );
+    this.end = this.#run().finally(this.#watch.stop);
+  }
+
+  deliver(answer: AnswerFrame): void {
+    this.#answers.push(answer);
+    this.#answerArrived.resolve();
+  }
+
+  /** Suspends the run at its current wait. */
+  suspend(): void {
+    this.#isSuspended = true;
+    this.#answerArrived.resolve();
+  }
+
+  async #run(): Promise<RunEnd> {
+    const early = await Promise.race([this.#drive(), this.#limit.promise]);
+    if (early) {
+      const limitTouched = early.kind === 'limit';
+      return { ending: early, cpuMs: this.#cpuMsAtMost(), heapBytes: 0, limitTouched };
+    }
+    const heap = this.#realm.isolate.getHeapStatisticsSync();
+    const heapBytes = heap.total_heap_size + heap.externally_allocated_size;
+    const hasAssembly = this.#hasAssembly;
+    if (this.#isSuspended)
+      return { ending: undefined, cpuMs: 0, heapBytes, limitTouched: false, hasAssembly };
+    const { kind, json, limitTouched } = await this.#settlement.promise;
+    const hasUnhandled = kind === 'value' && this.#unhandled !== undefined;
+    return {
+      ...(hasUnhandled
+        ? { ending: this.#endingOf(this.#unhandled) }
+        : endingOfSettlement(this.#frame, kind, json)),
+      cpuMs: this.#cpuMsAtMost(),
+      heapBytes,
+      limitTouched,
+      hasAssembly,
+    };
+  }
+
+  /**
+   * Runs the guest until it has settled and is idle, or is suspended. Returns an ending only if the
+   * guest did not post one.
+   */
+  async #drive(): Promise<Ending | undefined> {
+    const refusal = judgeInput(this.#frame);
+    if (refusal) return refusal;
+    const loaded = await loadSkill(this.#frame, this.#realm);
+    if (this.#realm.isolate.isDisposed) this.#hit('heap');
+    if ('kind' in loaded) return loaded;
+    const { load } = loaded;
+    await this.#enter('start', load.derefInto(), JSON.stringify(this.#frame.input));
+    load.release();
+    while (!this.#settled) {
+      const status = await this.#enter('status');
+      if (status === 'settled') break;
+      if (status === 'stuck') return { kind: 'never-settled' };
+      const answer = await this.#nextAnswer(status === 'waits');
+      if (!answer) break;
+      if (!answer.ok) this.#failedCalls.set(answer.message, answer.seq);
+      await this.#enter('deliver', JSON.stringify(answer));
+    }
+    return undefined;
+  }
+
+  /**
+   * Enters the guest once. The entry rejects with the guest's first unhandled rejection, or because
+   * the isolate was disposed.
+   */
+  async #enter(entry: GuestEntry, ...args: unknown[]): Promise<unknown> {
+    try {
+      return await this.#realm.guest[entry].apply(undefined, args as never[]);
+    } catch (thrown) {
+      if (this.#realm.isolate.isDisposed) this.#hit('heap');
+      else this.#unhandled ??= thrown;
+      return undefined;
+    }
+  }
+
+  /** An unhandled rejection fails the skill, just as it terminates a Node process. */
+  #endingOf(thrown: unknown): Ending {
+    if (!(thrown instanceof Error)) {
+      const message = typeof thrown === 'string' ? thrown.slice(0, 2_000) : 'it is no Error';
+      return { kind: 'threw', name: typeof thrown, message };
+    }
+    const { name, message, stack = '' } = thrown;
+    const failed = this.#failedCalls.get(message);
+    if (failed !== undefined) return { kind: 'call-failed', seq: failed };
+    return {
+      kind: 'threw',
+      name: name.slice(0, 100),
+      message: message.slice(0, 2_000),
+      // Stack frames below the guest's belong to the host process.
+      stack: (stack.split(BOUNDARY, 1)[0] ?? '').slice(0, 4_000),
+    };
+  }
+
+  /** Returns undefined if the run was suspended. */
+  async #nextAnswer(maySuspend: boolean): Promise<AnswerFrame | undefined> {
+    const { timers, onWaits } = this.#options;
+    while (this.#answers.length === 0 && !this.#isSuspended) {
+      const thresholdMs = Math.max(WAITS_MS, HOSTS_PER_CPU * this.#cpuMsAtMost());
+      const notice = timers.after(thresholdMs, () => maySuspend && onWaits(this.#answered));
+      await this.#watch.waiting(this.#answerArrived.promise);
+      notice.cancel();
+      this.#answerArrived = Promise.withResolvers();
+    }
+    this.#answered++;
+    return this.#answers.shift();
+  }
+
+  #hit(limit: 'cpu' | 'wall' | 'heap'): void {
+    this.#settled = true;
+    this.#limit.resolve({ kind: 'limit', limit });
+  }
+
+  /** Module load time is not charged, because it is paid once for many calls. */
+  #cpuMsAtMost(): number {
+    return Math.max(0, this.#usedMs() - this.#loadMs);
+  }
+
+  /**
+   * During an entry, isolated-vm counts elapsed time even if the thread is not scheduled. The
+   * process's CPU time caps that estimate.
+   */
+  #usedMs(): number {
+    return Math.min(this.#cpuMs(), this.#processCpuMs());
+  }
+
+  /** Keeps the last reading once V8 has disposed of the isolate. */
+  #cpuMs(): number {
+    const { isolate } = this.#realm;
+    if (!isolate.isDisposed) this.#cpuNs = isolate.cpuTime - this.#cpuAtStart;
+    return Number(this.#cpuNs) / 1e6;
+  }
+}
+
+function endingOfSettlement(
+  frame: RunFrame,
+  kind: string,
+  json: string,
+): Pick<RunEnd, 'ending' | 'outputJson'> {
+  if (kind !== 'value') return { ending: failureEnding(JSON.parse(json)) };
+  const ending = judgeOutput(frame, json);
+  return ending.kind === 'value' ? { ending, outputJson: json } : { ending };
+}
+
+/**
+ * Converts the failure that the guest reported, keeping only the fields that belong to its kind.
+ */
+function failureEnding(reported: Record<string, unknown>): Ending {
+  if (reported.kind === 'out-of-memory') return { kind: 'limit', limit: 'heap' };
+  const { seq, code, capability, reason, unit } = reported;
+  const { pointer, found, expected, name, message, stack, retryable, status } = reported;
+  const fieldsOf: Record<string, object> = {
+    'call-failed': { seq },
+    'call-refused': { code, capability, reason },
+    refused: { reason },
+    'output-too-large': { unit },
+    'output-invalid': { pointer, found, expected },
+    threw: { name, message, stack, retryable, status },
+  };
+  return { kind: reported.kind, ...fieldsOf[String(reported.kind)] } as Ending;
+}

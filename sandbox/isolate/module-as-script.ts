@@ -1,0 +1,44 @@
+/**
+ * Rewrites a skill's module as a script. V8 compiles a script once for all contexts of an isolate
+ * and can reuse another isolate's code cache. It recompiles a module for each context, which for
+ * large libraries takes longer than a call. The script keeps module semantics: strict mode,
+ * top-level await, and exports that are read afterwards.
+ */
+import { ACTOR_TURN } from '../guest/loaders.ts';
+import type { ModuleFrame, RunFrame } from '../protocol/frames.ts';
+
+/** The code to run in a realm. */
+export type Skill = Pick<ModuleFrame, 'source'> & Pick<RunFrame, 'entry'>;
+
+/** The export block that esbuild appends. A module that ends differently is run as a module. */
+const END = '\nexport {\n';
+const EXPORTS = /^\nexport \{\n((?: {2}[\w$]+(?: as [\w$]+)?,?\n)+)\};\n$/;
+const MODULE_ONLY_SYNTAX = /\bimport\s*\.\s*meta\b/;
+const EXPORTED = { skill: 'default', actor: 'actor' } as const;
+const PREFIX = {
+  skill: "(async function () {'use strict';",
+  actor: `(async function () { return ((actor) => {${ACTOR_TURN} return turnOf(actor); })(await (async function () {'use strict';`,
+} as const;
+const SUFFIX = { skill: '})', actor: '})()); })' } as const;
+
+/** The file name of skill code in stack traces. */
+export const SKILL_FILE = { filename: 'skill.js' } as const;
+
+export interface SkillScript {
+  /** Evaluates to a function that runs the module and returns its handler. */
+  readonly text: string;
+  /** Keeps source positions the same as in the module. */
+  readonly origin: { readonly filename: string; readonly columnOffset: number };
+}
+
+/** Returns undefined if the skill must run as a module. */
+export function scriptOf({ source, entry }: Skill): SkillScript | undefined {
+  const end = source.lastIndexOf(END);
+  const [, names] = (end >= 0 && EXPORTS.exec(source.slice(end))) || [];
+  if (names === undefined || MODULE_ONLY_SYNTAX.test(source)) return undefined;
+  const exported = names.split(/,?\n/).map((each) => each.trim().split(' as '));
+  const [name = 'undefined'] = exported.find((each) => each.at(-1) === EXPORTED[entry]) ?? [];
+  const before = PREFIX[entry].replaceAll('\n', ' ');
+  const text = `${before}${source.slice(0, end)}\nreturn ${name};\n${SUFFIX[entry]}`;
+  return { text, origin: { ...SKILL_FILE, columnOffset: -before.length } };
+}

@@ -1,0 +1,92 @@
+/**
+ * Prepares one realm between runs so that the next run does not wait. The previous isolate is
+ * reused if its run ended cleanly, since the next run is probably of the same skill.
+ *
+ * A new isolate is created only after the old one's memory is released. V8 reserves 512 MiB of code
+ * range per isolate, a second reservation would exceed the data limit, and V8 would abort the
+ * process. An isolate is torn down on its own thread, so the release is detected by polling the
+ * kernel.
+ */
+import type { Timers } from '../../contracts/index.ts';
+import type { Skill } from './module-as-script.ts';
+import type { ProcessMemory } from './process-memory.ts';
+import { type Compiled, compiledIn, createRealm, isSameSkill, link, type Realm } from './realm.ts';
+
+const MIB = 1024 * 1024;
+/**
+ * The address space that a new realm needs for its code range, heap and thread. Measured at 523
+ * MiB.
+ */
+const REALM_DATA_BYTES = 540 * MIB;
+const POLL_INTERVAL_MS = 1;
+/** After this many polls, the realm is created anyway. */
+const POLLS_MAX = 2_000;
+
+export interface RealmPoolOptions {
+  readonly timers: Timers;
+  readonly memory: ProcessMemory;
+  /** The `prlimit --data` value, or `Infinity` if there is none. */
+  readonly dataLimitBytes: number;
+}
+
+export class RealmPool {
+  readonly #options: RealmPoolOptions;
+  #spare: Promise<Realm> | undefined;
+  #compiled: Compiled | undefined;
+
+  constructor(options: RealmPoolOptions) {
+    this.#options = options;
+  }
+
+  /** Prepares a realm in a new isolate. */
+  fill(memoryMiB: number): void {
+    this.#spare ??= this.#make(memoryMiB);
+  }
+
+  /** Prepares a realm in the isolate of a finished run. Only the same skill may use it. */
+  reuse(realm: Realm): void {
+    const { linked } = realm;
+    try {
+      this.#compiled ??= compiledIn(realm);
+      const next = realm.next();
+      if (linked) link(linked, next);
+      this.#spare = Promise.resolve(next);
+    } catch {
+      // The isolate had no memory for another realm, despite its heap statistics.
+      realm.isolate.dispose();
+      this.fill(realm.memoryMiB);
+    }
+  }
+
+  /** Saves the code cache of an isolate that is about to be discarded. */
+  saveCodeCache(realm: Realm): void {
+    try {
+      this.#compiled ??= compiledIn(realm);
+    } catch {
+      // There is no memory for the cache, so the next isolate compiles from source.
+    }
+  }
+
+  async take(memoryMiB: number, skill: Skill): Promise<Realm> {
+    const spare = await this.#spare;
+    this.#spare = undefined;
+    const { linked } = spare ?? {};
+    if (this.#compiled && !isSameSkill(this.#compiled, skill)) this.#compiled = undefined;
+    const isFit = spare?.memoryMiB === memoryMiB && (!linked || isSameSkill(linked, skill));
+    if (!isFit) spare?.isolate.dispose();
+    const realm = isFit ? spare : await this.#make(memoryMiB);
+    realm.compiled = this.#compiled;
+    return realm;
+  }
+
+  async #make(memoryMiB: number): Promise<Realm> {
+    const { memory, dataLimitBytes, timers } = this.#options;
+    const hasCapacity = (): boolean => memory.dataBytes() + REALM_DATA_BYTES <= dataLimitBytes;
+    for (let polls = 0; !hasCapacity() && polls < POLLS_MAX; polls++) {
+      await new Promise<void>((resolve) => {
+        timers.after(POLL_INTERVAL_MS, resolve);
+      });
+    }
+    return createRealm(memoryMiB);
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * Enforces a run's limits inside the host process, from a thread that guest code cannot block:
+ * isolate CPU time, time spent waiting for answers, and resident memory. A thread cannot use CPU
+ * faster than time passes, so the next poll is due when the remaining budget could be spent. Time
+ * spent waiting for a CPU is not charged. The node's watchdog covers the case that this process is
+ * stuck.
+ */
+import type { Clock, ResourceContract, TimerHandle, Timers } from '../../contracts/index.ts';
+
+const MIB = 1024 * 1024;
+/**
+ * Resident memory allowed above the contract, for in-flight buffers, code and the garbage
+ * collector.
+ */
+const RESIDENT_SLACK_MIB = 96;
+const POLL_INTERVAL_MS = 10;
+/**
+ * Waiting is charged in slices, so a period in which this process is stopped or starved costs at
+ * most one slice.
+ */
+const WAIT_SLICE_MS = 500;
+
+/**
+ * Returns the extra memory for copying, parsing and validating large inputs and outputs outside the
+ * isolate: four times their size, less the allowance that every run has.
+ */
+export function copyShareMiB({ inputBytes, outputBytes }: ResourceContract): number {
+  return Math.max(0, Math.ceil((4 * (inputBytes + outputBytes)) / MIB) - 32);
+}
+
+export interface LimitWatch {
+  /** Charges the time until `answer` settles against `wallMs`. */
+  readonly waiting: (answer: Promise<void>) => Promise<void>;
+  readonly stop: () => void;
+}
+
+export interface LimitedRun {
+  readonly resources: ResourceContract;
+  readonly cpuMs: () => number;
+  readonly residentBytes: () => number;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+export function watchLimits(
+  run: LimitedRun,
+  onHit: (limit: 'cpu' | 'wall' | 'heap') => void,
+): LimitWatch {
+  const { clock, timers, resources, residentBytes } = run;
+  const { cpuMs, wallMs, memoryMiB } = resources;
+  const allowedMiB = memoryMiB + RESIDENT_SLACK_MIB + copyShareMiB(resources);
+  const residentMax = residentBytes() + allowedMiB * MIB;
+  const poll = (): void => {
+    const remainingMs = cpuMs - run.cpuMs();
+    if (remainingMs <= 0) return onHit('cpu');
+    if (residentBytes() > residentMax) return onHit('heap');
+    next = timers.after(Math.max(1, Math.min(remainingMs, POLL_INTERVAL_MS)), poll);
+  };
+  let next = timers.after(Math.min(cpuMs, POLL_INTERVAL_MS), poll);
+  let restMs = wallMs;
+  return {
+    waiting: async (answer) => {
+      let isOver = false;
+      let sinceMs = 0;
+      const spend = (): void => {
+        restMs -= Math.min(clock.monotonicMs() - sinceMs, WAIT_SLICE_MS);
+      };
+      const wait = (): TimerHandle => {
+        sinceMs = clock.monotonicMs();
+        return timers.after(Math.max(0, Math.min(restMs, WAIT_SLICE_MS)), () => {
+          spend();
+          if (restMs > 0) wall = wait();
+          // An answer that has already arrived is read first.
+          else timers.immediate(() => !isOver && onHit('wall'));
+        });
+      };
+      let wall = wait();
+      await answer;
+      isOver = true;
+      wall.cancel();
+      if (restMs > 0) spend();
+    },
+    stop: () => next.cancel(),
+  };
+}

@@ -1,0 +1,308 @@
+/**
+ * Implements `ctx` for skill code that runs in the caller's realm, in tests or unsandboxed.
+ * Serialization, limits and errors match `guest/context.ts`, including their wording, which skills
+ * can observe.
+ */
+import type { Json, TokenBucket } from '../../contracts/index.ts';
+import type { HttpRequest, PlainContext, SkillContext, SkillLog } from '../../skill.ts';
+import { CALLS, type CallName, type CapabilityName, WAIT } from '../capabilities/call-table.ts';
+import type { NextRequest } from '../capabilities/redirects.ts';
+import { GUEST_ENCODE } from '../guest/encode.ts';
+import type { AnswerFrame, Ending, RunFrame } from '../protocol/frames.ts';
+import { callRate } from '../run/call-rate.ts';
+
+type Cap = { readonly bytes: number; readonly depth: number; readonly nodes: number };
+/** `timer` is not a real capability and needs no grant. */
+type Capability = CapabilityName | 'timer';
+type HostCallName = CallName | typeof WAIT;
+type RefusalCode =
+  | 'CAPABILITY_DENIED'
+  | 'HOST_CALL_INVALID'
+  | 'HOST_CALLS_EXCEEDED'
+  | 'LOG_EXCEEDED';
+type Level = keyof SkillLog;
+
+interface Refusal {
+  readonly kind: 'invalid' | 'large';
+  readonly pointer: string;
+  readonly found: string;
+  readonly expected: string;
+  readonly unit: 'bytes' | 'levels' | 'values';
+}
+
+/** Evaluates the same encoder that the isolate uses, so both refuse the same values. */
+const { encode, isRefusal } = new Function(
+  `'use strict';${GUEST_ENCODE} return { encode, isRefusal };`,
+)() as {
+  readonly encode: (value: unknown, cap: Cap) => string;
+  readonly isRefusal: (thrown: unknown) => thrown is Refusal;
+};
+
+export interface SkillOutlets {
+  readonly call: (
+    call: { readonly seq: number; readonly name: HostCallName; readonly args: readonly Json[] },
+    bytes: number,
+  ) => void;
+  readonly log: (
+    line: { readonly level: Level; readonly message: string; readonly fields?: Json },
+    bytes: number,
+  ) => void;
+}
+
+const LOG_DEPTH = 8;
+const LOG_NODES = 1_000;
+/** Each log line is charged this much on top of its text. */
+const LOG_LINE_UNITS = 32;
+const MESSAGE_CHARACTERS = 2_000;
+const NAME_CHARACTERS = 100;
+const cut = (text: unknown, length = MESSAGE_CHARACTERS): string =>
+  String(text).slice(0, length).toWellFormed();
+
+/** Describes a thrown value that is not an Error. */
+function describeThrown(thrown: unknown): string {
+  if (typeof thrown === 'string' || typeof thrown === 'symbol') return String(thrown);
+  if (typeof thrown === 'function') return 'threw a function';
+  return Object(thrown) === thrown ? 'threw an object that is no Error' : `threw ${thrown}`;
+}
+
+/** An error is retryable if it says so or carries HTTP status 429 or 5xx, as in the sandbox. */
+function isRetryable(thrown: Error & { readonly status?: unknown; readonly retryable?: unknown }) {
+  const { status, retryable } = thrown;
+  return retryable === true || status === 429 || (Number(status) >= 500 && Number(status) < 600);
+}
+
+/** Provides a skill's `ctx` and tracks the calls made through it. */
+export class SkillCalls {
+  readonly ctx: SkillContext & Partial<PlainContext>;
+  limitTouched = false;
+  isSettled = false;
+  readonly #frame: RunFrame;
+  readonly #outlets: SkillOutlets;
+  readonly #pending = new Map<number, PromiseWithResolvers<unknown>>();
+  readonly #endings = new WeakMap<object, Ending>();
+  readonly #rate: TokenBucket;
+  #nowMs: number;
+  #issued = 0;
+  #waits = 0;
+  #argumentUnits = 0;
+  #logUnits = 0;
+
+  constructor(frame: RunFrame, outlets: SkillOutlets) {
+    this.#frame = frame;
+    this.#outlets = outlets;
+    this.#nowMs = frame.startWallMs;
+    this.#rate = callRate(frame.resources.hostCallsPerSecond, this.#nowMs);
+    const log = (level: Level) => (message: string, fields?: object) =>
+      this.#log(level, message, fields);
+    const offered = Object.entries(CALLS).map(([capability, calls]) => [
+      capability,
+      Object.freeze(this.#methodsOf(capability as Capability, calls)),
+    ]);
+    const lines = {
+      debug: log('debug'),
+      info: log('info'),
+      warn: log('warn'),
+      error: log('error'),
+    };
+    const http = Object.freeze({ request: (request: unknown) => this.#requestHttp(request) });
+    const { callId } = frame;
+    const parts = {
+      ...Object.fromEntries(offered),
+      http,
+      log: Object.freeze(lines),
+      ...(callId === undefined ? {} : { callId }),
+    };
+    this.ctx = Object.freeze(parts as SkillContext & Partial<PlainContext>);
+  }
+
+  /** Follows redirects on request. Each hop is a host call that the node builds and checks. */
+  async #requestHttp(given: unknown): Promise<unknown> {
+    let reply = await this.#call('http', 'http.request', [given]);
+    for (;;) {
+      const { next } = reply as { readonly next?: NextRequest };
+      if (!next) return reply;
+      const body = next.hasBody ? { body: (given as HttpRequest).body } : {};
+      reply = await this.#call('http', 'http.request', [{ ...next.request, ...body }]);
+    }
+  }
+
+  /** Builds one capability's methods. Trailing undefined arguments are not sent. */
+  #methodsOf(capability: Capability, calls: Readonly<Record<string, readonly [number, number]>>) {
+    const entries = Object.entries(calls).map(([name, [least, most]]) => {
+      const call = (...given: readonly unknown[]): Promise<unknown> => {
+        const args = Array.from({ length: most }, (_, at) => given[at]);
+        while (args.length > least && args.at(-1) === undefined) args.pop();
+        return this.#call(capability, `${capability}.${name}` as CallName, args);
+      };
+      return [name, call] as const;
+    });
+    return Object.fromEntries(entries);
+  }
+
+  /** Backs timers. A run does not wait for pending timers. */
+  readonly wait = (ms: number): Promise<unknown> => {
+    this.#waits++;
+    return this.#call('timer', WAIT, [ms]).finally(() => {
+      this.#waits--;
+    });
+  };
+
+  /** The number of in-flight calls that the run must wait for. */
+  get owed(): number {
+    return this.#pending.size - this.#waits;
+  }
+
+  get inFlight(): number {
+    return this.#pending.size;
+  }
+
+  deliver(answer: AnswerFrame): void {
+    const waiting = this.#pending.get(answer.seq);
+    if (!waiting) return;
+    this.#pending.delete(answer.seq);
+    this.#nowMs = Math.max(this.#nowMs, answer.atMs);
+    if (answer.ok) return waiting.resolve(structuredClone(answer.value));
+    const ending = { kind: 'call-failed', seq: answer.seq } as const;
+    waiting.reject(this.#hostError(answer, answer.message, ending));
+  }
+
+  /** Returns the skill's output as JSON, or the ending if it cannot be serialized. */
+  outputOf(value: unknown): { readonly json: string } | Ending {
+    const { outputBytes: bytes, outputDepth: depth, outputNodes: nodes } = this.#frame.resources;
+    try {
+      return { json: encode(value, { bytes, depth, nodes }) };
+    } catch (thrown) {
+      if (!isRefusal(thrown)) return { kind: 'output-invalid', ...UNREADABLE };
+      if (thrown.kind === 'large') return { kind: 'output-too-large', unit: thrown.unit };
+      const { pointer, found, expected } = thrown;
+      return { kind: 'output-invalid', pointer, found, expected };
+    }
+  }
+
+  /** Converts a thrown value, either an uncaught host error or the skill's own, into an ending. */
+  endingOf(thrown: unknown): Ending {
+    if (typeof thrown === 'object' && thrown !== null) {
+      const known = this.#endings.get(thrown);
+      if (known) return known;
+    }
+    if (!(thrown instanceof Error)) {
+      return { kind: 'threw', name: typeof thrown, message: cut(describeThrown(thrown)) };
+    }
+    const message = cut(thrown.message);
+    const retryable = isRetryable(thrown) ? { retryable: true } : {};
+    const { status } = thrown as { readonly status?: unknown };
+    const isStatus = Number.isInteger(status) && Number(status) >= 100 && Number(status) < 600;
+    const extras = { ...retryable, ...(isStatus ? { status: Number(status) } : {}) };
+    return { kind: 'threw', name: cut(thrown.name, NAME_CHARACTERS), message, ...extras };
+  }
+
+  #call(capability: Capability, name: HostCallName, args: readonly unknown[]): Promise<unknown> {
+    const waiting = Promise.withResolvers<unknown>();
+    try {
+      const seq = this.#issued + 1;
+      const text = this.#argumentsOf(capability, args);
+      this.#issued = seq;
+      this.#rate.take(this.#nowMs);
+      this.#pending.set(seq, waiting);
+      this.#outlets.call({ seq, name, args: JSON.parse(text) }, Buffer.byteLength(text));
+    } catch (thrown) {
+      waiting.reject(thrown);
+    }
+    return waiting.promise;
+  }
+
+  #argumentsOf(capability: Capability, args: readonly unknown[]): string {
+    const { resources, argumentCap } = this.#frame;
+    if (this.isSettled) throw this.#refused('CAPABILITY_DENIED', capability, 'the run has ended');
+    if (this.#issued >= resources.hostCalls)
+      throw this.#overLimit('HOST_CALLS_EXCEEDED', capability, `${resources.hostCalls} calls`);
+    if (this.inFlight >= resources.hostCallsInFlight) {
+      const reason = `${resources.hostCallsInFlight} calls in flight`;
+      throw this.#overLimit('HOST_CALLS_EXCEEDED', capability, reason);
+    }
+    if (!this.#rate.has(this.#nowMs)) {
+      const reason = `${resources.hostCallsPerSecond} calls a second`;
+      throw this.#overLimit('HOST_CALLS_EXCEEDED', capability, reason);
+    }
+    const text = this.#encoded(capability, args, argumentCap);
+    if (this.#argumentUnits + text.length > argumentCap.totalBytes) {
+      const reason = `${argumentCap.totalBytes} bytes of arguments`;
+      throw this.#overLimit('HOST_CALLS_EXCEEDED', capability, reason);
+    }
+    this.#argumentUnits += text.length;
+    return text;
+  }
+
+  #asMessage(value: unknown, cap: Cap): string {
+    if (typeof value === 'string' || typeof value === 'symbol') return String(value).toWellFormed();
+    if (value instanceof Error) return cut(value.message);
+    try {
+      return this.#encoded('log', value, cap);
+    } catch {
+      return '[a value that is no JSON data]';
+    }
+  }
+
+  #log(level: Level, message: unknown, fields: object | undefined): void {
+    if (this.isSettled) throw this.#refused('CAPABILITY_DENIED', 'log', 'the run has ended');
+    if (!this.#frame.log) throw this.#refused('CAPABILITY_DENIED', 'log', 'it was not granted');
+    const { logBytes } = this.#frame.resources;
+    const cap = { bytes: logBytes, depth: LOG_DEPTH, nodes: LOG_NODES };
+    const line = { level, message: this.#asMessage(message, cap), fields };
+    const text = this.#encoded('log', line, cap);
+    this.#logUnits += text.length + LOG_LINE_UNITS;
+    if (this.#logUnits > logBytes) {
+      throw this.#overLimit('LOG_EXCEEDED', 'log', `${logBytes} bytes`);
+    }
+    this.#outlets.log(JSON.parse(text), Buffer.byteLength(text));
+  }
+
+  #encoded(capability: Capability, value: unknown, cap: Cap): string {
+    try {
+      return encode(value, cap);
+    } catch (thrown) {
+      if (!isRefusal(thrown))
+        throw this.#refused('HOST_CALL_INVALID', capability, 'an argument cannot be read');
+      const { kind, unit, pointer, found, expected } = thrown;
+      if (kind === 'large' && capability === 'log' && unit === 'bytes')
+        throw this.#overLimit('LOG_EXCEEDED', 'log', 'the line is too long');
+      const reason =
+        kind === 'large'
+          ? `the arguments have too many ${unit}`
+          : `${pointer || '/'}: found ${found}, expected ${expected}`;
+      throw this.#refused('HOST_CALL_INVALID', capability, reason);
+    }
+  }
+
+  #overLimit(code: RefusalCode, capability: Capability, reason: string): Error {
+    this.limitTouched = true;
+    return this.#refused(code, capability, reason);
+  }
+
+  #refused(code: RefusalCode, capability: Capability, reason: string): Error {
+    const ending = { kind: 'call-refused', code, capability, reason } as const;
+    const facts = { code, retryable: false };
+    return this.#hostError(facts, `${code}: ${capability}: ${reason}`, ending);
+  }
+
+  #hostError(
+    { code, retryable }: { readonly code: string; readonly retryable: boolean },
+    message: string,
+    ending: Ending,
+  ): Error {
+    const hidden = (value: unknown) => ({ value, writable: true, configurable: true });
+    const error = Object.defineProperties(new Error(message), {
+      name: hidden('HostError'),
+      code: hidden(code),
+      retryable: hidden(retryable),
+    });
+    this.#endings.set(error, ending);
+    return error;
+  }
+}
+
+const UNREADABLE = {
+  pointer: '',
+  found: 'a value that cannot be read',
+  expected: 'plain JSON data',
+};

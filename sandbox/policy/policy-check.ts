@@ -1,0 +1,297 @@
+/**
+ * The policy check, which is the only path from a skill to a capability. A call is served only if
+ * it can be described to the policy, the engine permits it in time and, above low risk, approvers
+ * have approved this exact action. Every other outcome is a denial.
+ */
+import { createHash } from 'node:crypto';
+import {
+  type CapabilityGrants,
+  type Clock,
+  type CorrelationId,
+  canonicalJson,
+  type Failure,
+  failure,
+  type Json,
+  type Result,
+  reasonOf,
+  type Timers,
+  within,
+} from '../../contracts/index.ts';
+import { type CapabilityAction, RESOURCE_ID_MAX } from '../capabilities/capability.ts';
+import {
+  actionOf,
+  type CapabilityCall,
+  type HostEffects,
+  refuseCall,
+  serveCall,
+} from '../capabilities/dispatch.ts';
+import { ACTIONS } from './actions.ts';
+import { type Decision, type PolicyRequest, type Principal, refusal } from './policy-request.ts';
+
+/** Far longer than a decision takes on an overloaded machine. A hung engine causes a denial. */
+export const DECISION_MS_MAX = 10_000;
+
+/** A policy decision, as reported to the audit log. */
+export interface AuditFact {
+  readonly decision: Decision;
+  readonly request: PolicyRequest;
+  readonly correlationId: CorrelationId;
+  /** Whether the action has external effects. */
+  readonly isEffect: boolean;
+  /** The approval that the call consumed. */
+  readonly approval?: string;
+  /** The error code that the skill received. */
+  readonly code?: string;
+}
+
+/** An action that requires approval. */
+export interface ActionFacts {
+  /** SHA-256, hex, over the canonical JSON of tenant, content hash, call and arguments. */
+  readonly hash: string;
+  readonly decision: Decision;
+  readonly request: PolicyRequest;
+  readonly call: string;
+  readonly args: readonly Json[];
+  readonly correlationId: CorrelationId;
+  /** Stays the same when the call is retried after a node failure. */
+  readonly idempotencyKey?: string;
+}
+
+/** The policy interface of one run. */
+export interface RunPolicy {
+  /** A rejection counts as a denial. */
+  readonly decide: (request: PolicyRequest) => Decision | Promise<Decision>;
+  readonly audit?: (fact: AuditFact) => void;
+  /**
+   * Consumes an action's approval and returns its ID, or fails with APPROVAL_*. If absent, only
+   * low-risk actions are allowed.
+   */
+  readonly claim?: (action: ActionFacts) => Promise<Result<string>>;
+}
+
+export interface PolicyCheckContext {
+  /** If undefined, everything is denied. */
+  readonly policy: RunPolicy | undefined;
+  readonly principal: Principal;
+  readonly correlationId: CorrelationId;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+/**
+ * Checks and serves one host call. Fails with POLICY_DENIED, APPROVAL_* or an error of the
+ * capability. Never rejects.
+ */
+export async function guardedCall(
+  call: CapabilityCall,
+  grants: CapabilityGrants,
+  effects: HostEffects,
+  context: PolicyCheckContext,
+): Promise<Result<Json>> {
+  const described = describe(call);
+  if (!described) return refuseUndescribed(call, grants, effects, context);
+  const request = { principal: context.principal, action: call.name, ...described };
+  const decision = await decideInTime(request, context);
+  const fact = {
+    decision,
+    request,
+    correlationId: context.correlationId,
+    isEffect: ACTIONS[call.name]?.isEffect ?? true,
+  };
+  const permitted = withinDecision(grants, request);
+  if (!decision.allowed) {
+    // If no policy matched, the capability may be able to give a more specific reason.
+    const isUnmatched = decision.determining.length === 0 && decision.policyHash !== '';
+    const refused = isUnmatched ? refuseCall(call, permitted, effects) : undefined;
+    const answer = refused ?? denialOf(decision, request);
+    audit(context, { ...fact, code: answer.error.code });
+    return answer;
+  }
+  const serve = async (): Promise<Result<Json>> => {
+    const answer = await serveCall(call, permitted, effects);
+    if (isRefusal(answer)) audit(context, { ...fact, code: answer.error.code });
+    else if (!fact.isEffect) audit(context, fact);
+    return answer;
+  };
+  const isLow = decision.risk === 'low';
+  if (isLow && !fact.isEffect) return serve();
+  // The capability checks first, so that no approval is requested or consumed for a call that it
+  // would refuse.
+  const refused = refuseCall(call, permitted, effects);
+  if (refused) {
+    audit(context, { ...fact, code: refused.error.code });
+    return refused;
+  }
+  // An external effect is reported to the audit log before it is performed, in case the node dies
+  // midway.
+  if (isLow) {
+    audit(context, fact);
+    return serve();
+  }
+  const claimed = await claimFor(call, request, decision, context);
+  if (!claimed.ok) {
+    const held = { ...decision, allowed: false, reasons: [claimed.error.message] };
+    audit(context, { ...fact, decision: held, code: claimed.error.code });
+    return claimed;
+  }
+  audit(context, { ...fact, approval: claimed.value });
+  return serveCall(call, permitted, effects);
+}
+
+/**
+ * Describes a call for the policy. Returns undefined for an unknown action or possibly truncated
+ * text.
+ */
+function describe(call: CapabilityCall): CapabilityAction | undefined {
+  const action = Object.hasOwn(ACTIONS, call.name) ? actionOf(call) : undefined;
+  const texts = action ? [action.resource.id, ...Object.values(action.attributes).flat()] : [];
+  const isUntruncated = texts.every(
+    (text) => typeof text !== 'string' || text.length < RESOURCE_ID_MAX,
+  );
+  return action?.resource.id && isUntruncated ? action : undefined;
+}
+
+/**
+ * Narrows a wildcard grant of hosts, channels, models or memories to the resource that the policy
+ * just decided on.
+ */
+export function withinDecision(
+  grants: CapabilityGrants,
+  { resource: { type, id } }: Pick<PolicyRequest, 'resource'>,
+): CapabilityGrants {
+  const { http, notify, llm, memory } = grants;
+  if (type === 'Host' && http?.hosts.includes('*'))
+    return { ...grants, http: { ...http, hosts: [id] } };
+  if (type === 'Channel' && notify?.channels.includes('*'))
+    return { ...grants, notify: { channels: [id] } };
+  if (type === 'Model' && llm?.models.includes('*'))
+    return { ...grants, llm: { ...llm, models: [id] } };
+  if (type === 'Memory' && memory?.agents.includes('*'))
+    return { ...grants, memory: { agents: [id] } };
+  return grants;
+}
+
+/** Decides, once per run, whether the run may start or may log. */
+export async function guardedStart(
+  action: 'run' | 'log',
+  context: PolicyCheckContext,
+): Promise<Result<null>> {
+  const request = { principal: context.principal, action, ...WHOLE_RUN };
+  const decision = await decideInTime(request, context);
+  const isLow = decision.allowed && decision.risk === 'low';
+  const reasons = [
+    `${action} is marked as ${decision.risk} risk, but a whole run can only be low risk`,
+  ];
+  const judged = decision.allowed && !isLow ? { ...decision, allowed: false, reasons } : decision;
+  if (!judged.allowed || action === 'run') {
+    const { correlationId } = context;
+    const code = judged.allowed ? {} : { code: 'POLICY_DENIED' };
+    audit(context, { decision: judged, request, correlationId, isEffect: false, ...code });
+  }
+  return judged.allowed ? { ok: true, value: null } : denialOf(judged, request);
+}
+/** The resource and attributes of decisions that apply to a whole run. */
+export const WHOLE_RUN = { resource: { type: 'Node', id: 'self' }, attributes: {} };
+
+async function decideInTime(
+  request: PolicyRequest,
+  context: PolicyCheckContext,
+): Promise<Decision> {
+  const { policy, clock, timers } = context;
+  if (!policy) return refusal(request, 'no policy is loaded');
+  const startMs = clock.monotonicMs();
+  const late = () =>
+    refusal(request, `the policy engine did not respond within ${DECISION_MS_MAX} ms`);
+  try {
+    const answer = policy.decide(request);
+    const decision =
+      answer instanceof Promise ? await within(timers, DECISION_MS_MAX, answer) : answer;
+    if (decision === 'late') return late();
+    if (clock.monotonicMs() - startMs > DECISION_MS_MAX) return late();
+    // A malformed decision is a denial.
+    return typeof decision === 'object' && decision !== null && 'allowed' in decision
+      ? { ...decision, allowed: decision.allowed === true }
+      : refusal(request, 'the policy engine returned no decision');
+  } catch (thrown) {
+    return refusal(request, `the policy engine failed: ${reasonOf(thrown)}`);
+  }
+}
+
+async function claimFor(
+  call: CapabilityCall,
+  request: PolicyRequest,
+  decision: Decision,
+  { policy, correlationId }: PolicyCheckContext,
+): Promise<Result<string>> {
+  const hash = actionHash(call, request.principal);
+  if (!policy?.claim) {
+    const reason = `${call.name} is ${decision.risk} risk, and approvals are not available here`;
+    return failure('APPROVAL_REFUSED', { approval: hash.slice(0, 16), reason });
+  }
+  try {
+    const { name, args, idempotencyKey } = call;
+    const key = idempotencyKey === undefined ? {} : { idempotencyKey };
+    const claim = { hash, decision, request, call: name, args, correlationId, ...key };
+    const claimed = await policy.claim(claim);
+    if (claimed.ok || claimed.error.code.startsWith('APPROVAL_')) return claimed;
+    const reason = `the approval could not be requested: ${claimed.error.code}`;
+    return failure('APPROVAL_REFUSED', { approval: hash.slice(0, 16), reason });
+  } catch (thrown) {
+    const reason = `the approval could not be requested: ${reasonOf(thrown)}`;
+    return failure('APPROVAL_REFUSED', { approval: hash.slice(0, 16), reason });
+  }
+}
+
+/** Returns the hex SHA-256 hash that binds an approval to one exact action. */
+export function actionHash(
+  { name, args }: Pick<CapabilityCall, 'name' | 'args'>,
+  { tenant, contentHash }: Principal,
+): string {
+  const action = canonicalJson({ args, call: name, contentHash, tenant });
+  return createHash('sha256').update(`skein-action-1\n${action}`).digest('hex');
+}
+
+const REFUSAL_CODES: ReadonlySet<string> = new Set([
+  'CAPABILITY_DENIED',
+  'EGRESS_REFUSED',
+  'HOST_CALL_INVALID',
+]);
+
+/** Whether the capability refused the call, as opposed to performing it and failing. */
+const isRefusal = (answer: Result<Json>): answer is Failure =>
+  !answer.ok && REFUSAL_CODES.has(answer.error.code);
+
+function refuseUndescribed(
+  call: CapabilityCall,
+  grants: CapabilityGrants,
+  effects: HostEffects,
+  context: PolicyCheckContext,
+): Failure {
+  const [capability = ''] = call.name.split('.', 1);
+  const reason = 'the call cannot be expressed as a policy request';
+  const answer =
+    refuseCall(call, grants, effects) ?? failure('CAPABILITY_DENIED', { capability, reason });
+  const { principal, correlationId } = context;
+  const resource = { type: 'Unknown', id: '' };
+  const request = { principal, action: call.name, resource, attributes: {} };
+  const decision = refusal(request, answer.error.message);
+  audit(context, { decision, request, correlationId, isEffect: true, code: answer.error.code });
+  return answer;
+}
+
+const denialOf = ({ id, reasons }: Decision, { action, resource }: PolicyRequest) =>
+  failure('POLICY_DENIED', {
+    action,
+    resource: `${resource.type} ${resource.id}`.slice(0, 200),
+    reason: reasons.join('; ').slice(0, 500),
+    decision: id,
+  });
+
+/** Reports a decision to the audit log, which handles its own failures. */
+function audit({ policy }: PolicyCheckContext, fact: AuditFact): void {
+  try {
+    policy?.audit?.(fact);
+  } catch {
+    // An exception in the audit listener must not affect the call.
+  }
+}

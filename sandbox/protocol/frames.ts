@@ -1,0 +1,240 @@
+/**
+ * The protocol between the node and a host process. The node treats the host as hostile: each frame
+ * is measured, parsed and validated against a closed schema, and any violation kills the host with
+ * a `protocol` exit. The host trusts the node's frames.
+ */
+
+import Type, { type Static } from 'typebox';
+import { closed, fits, type Json, LIMITS, type ResourceContract } from '../../contracts/index.ts';
+import {
+  CALL_ARGUMENTS_MAX,
+  CALL_NAMES,
+  CAPABILITY_NAMES,
+  WAIT,
+} from '../capabilities/call-table.ts';
+import type { RunEntry, RunRules } from '../run/schema-rules.ts';
+import { exceededBound, type JsonBounds } from './json-measure.ts';
+
+/**
+ * Node to host: the module for subsequent runs. It is sent once because it can be far larger than
+ * an input.
+ */
+export interface ModuleFrame {
+  readonly kind: 'module';
+  readonly source: string;
+}
+
+/**
+ * Node to host: run the module. A host executes one run at a time, so this suspends any waiting
+ * run.
+ */
+export interface RunFrame {
+  readonly kind: 'run';
+  readonly run: number;
+  readonly input: Json;
+  readonly entry: RunEntry['kind'];
+  readonly rules: RunRules;
+  readonly resources: ResourceContract;
+  /** Extra CPU time for loading a module that this process has not compiled yet. */
+  readonly loadMs: number;
+  readonly argumentCap: typeof ARGUMENT_BOUNDS;
+  /** Whether logging is granted. The node checks all other grants on each call. */
+  readonly log: boolean;
+  readonly seed: readonly number[];
+  readonly startWallMs: number;
+  readonly webAssembly: boolean;
+  /** For an unsandboxed skill: an ID of the call that is stable across retries. */
+  readonly callId?: string;
+}
+
+/**
+ * Node to host: the answer to one host call. Answers are delivered one at a time, in the order
+ * sent.
+ */
+export type AnswerFrame = {
+  readonly kind: 'answer';
+  readonly run: number;
+  readonly seq: number;
+  readonly atMs: number;
+} & (
+  | { readonly ok: true; readonly value: Json }
+  | {
+      readonly ok: false;
+      readonly code: string;
+      readonly message: string;
+      readonly retryable: boolean;
+    }
+);
+
+/** Any frame that the node sends to a host process. */
+export type NodeFrame = ModuleFrame | RunFrame | AnswerFrame;
+
+const text = (maxLength: number) => Type.String({ maxLength });
+const count = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
+const amount = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
+const oneOf = <const T extends string>(...values: readonly T[]) =>
+  Type.Unsafe<T>({ enum: [...values] });
+
+const place = { pointer: text(400), found: text(200), expected: text(400) };
+
+/** How the run ended, as reported by the host. `run/run-result.ts` converts it to a result. */
+export const EndingSchema = Type.Union([
+  Type.Object({ kind: Type.Literal('value'), value: Type.Unsafe<Json>({}) }, closed),
+  Type.Object(
+    {
+      kind: Type.Literal('threw'),
+      name: text(200),
+      message: text(4_000),
+      stack: Type.Optional(text(8_000)),
+      /** Set if the error marks itself as transient. */
+      retryable: Type.Optional(Type.Boolean()),
+      /** The HTTP status that a client library attached to the error. */
+      status: Type.Optional(Type.Integer({ minimum: 100, maximum: 599 })),
+    },
+    closed,
+  ),
+  Type.Object({ kind: Type.Literal('call-failed'), seq: count }, closed),
+  Type.Object(
+    {
+      kind: Type.Literal('call-refused'),
+      code: oneOf('CAPABILITY_DENIED', 'HOST_CALL_INVALID', 'HOST_CALLS_EXCEEDED', 'LOG_EXCEEDED'),
+      capability: oneOf(...CAPABILITY_NAMES, 'timer'),
+      reason: text(1_000),
+    },
+    closed,
+  ),
+  Type.Object({ kind: Type.Literal('refused'), reason: text(1_000) }, closed),
+  Type.Object({ kind: Type.Literal('input-invalid'), ...place }, closed),
+  Type.Object({ kind: Type.Literal('output-invalid'), ...place }, closed),
+  Type.Object(
+    { kind: Type.Literal('output-too-large'), unit: oneOf('bytes', 'levels', 'values') },
+    closed,
+  ),
+  Type.Object({ kind: Type.Literal('never-settled') }, closed),
+  Type.Object({ kind: Type.Literal('limit'), limit: oneOf('cpu', 'wall', 'heap') }, closed),
+]);
+/** How a skill's code ended, as reported by its host process. */
+export type Ending = Static<typeof EndingSchema>;
+
+const HostFrameSchema = Type.Union([
+  Type.Object(
+    {
+      kind: Type.Literal('ready'),
+      isolatedVm: text(40),
+      node: text(40),
+      /** Required defences that are not active. */
+      missing: Type.Array(text(100), { maxItems: 20 }),
+      /** The host's operating system confinement. Absent on platforms that do not expose it. */
+      os: Type.Optional(
+        Type.Object(
+          {
+            namespaces: Type.Array(text(40), { maxItems: 10 }),
+            user: Type.Integer({ minimum: -1, maximum: 0xffff_ffff }),
+            noNewPrivileges: Type.Boolean(),
+            capabilityless: Type.Boolean(),
+            seesAllFiles: Type.Boolean(),
+          },
+          closed,
+        ),
+      ),
+    },
+    closed,
+  ),
+  Type.Object(
+    {
+      kind: Type.Literal('call'),
+      run: count,
+      seq: count,
+      name: oneOf(...CALL_NAMES, WAIT),
+      args: Type.Unsafe<readonly Json[]>({ type: 'array', maxItems: CALL_ARGUMENTS_MAX }),
+    },
+    closed,
+  ),
+  /** The run is idle until its next answer. `answered` counts the answers that it has received. */
+  Type.Object({ kind: Type.Literal('waits'), run: count, answered: count }, closed),
+  Type.Object(
+    {
+      kind: Type.Literal('log'),
+      run: count,
+      level: oneOf('debug', 'info', 'warn', 'error'),
+      message: Type.String(),
+      fields: Type.Optional(Type.Unsafe<Json>({})),
+    },
+    closed,
+  ),
+  Type.Object(
+    {
+      kind: Type.Literal('done'),
+      run: count,
+      cpuMs: amount,
+      heapBytes: amount,
+      limitTouched: Type.Boolean(),
+      ending: EndingSchema,
+      /** The process must not be reused. */
+      isBroken: Type.Optional(Type.Boolean()),
+    },
+    closed,
+  ),
+]);
+export type HostFrame = Static<typeof HostFrameSchema>;
+/** Host to node: a skill's host call. */
+export type CallFrame = Extract<HostFrame, { kind: 'call' }>;
+export type LogFrame = Extract<HostFrame, { kind: 'log' }>;
+export type DoneFrame = Extract<HostFrame, { kind: 'done' }>;
+export type ReadyFrame = Extract<HostFrame, { kind: 'ready' }>;
+
+const isHostFrame = fits(HostFrameSchema);
+const utf8 = new TextDecoder('utf-8', { fatal: true });
+
+/** The depth and value count that a frame adds around the skill's data. */
+const ENVELOPE: JsonBounds = { depth: 4, nodes: 64 };
+
+export function parseHostFrame(
+  bytes: Uint8Array,
+  data: JsonBounds,
+): { readonly frame: HostFrame } | { readonly invalid: string } {
+  const bounds = { depth: data.depth + ENVELOPE.depth, nodes: data.nodes + ENVELOPE.nodes };
+  const exceeded = exceededBound(bytes, bounds);
+  if (exceeded) return { invalid: `a frame over its ${exceeded} limit` };
+  let text: string;
+  let parsed: unknown;
+  try {
+    text = utf8.decode(bytes);
+    parsed = JSON.parse(text);
+  } catch {
+    return { invalid: 'a frame that is not valid UTF-8 JSON' };
+  }
+  if (!isHostFrame(parsed)) return { invalid: 'a frame that matches no known schema' };
+  if (SUSPICIOUS.test(text) && !isSafeJson(parsed))
+    return { invalid: 'a forbidden key, a lone surrogate or a non-finite number' };
+  return { frame: parsed };
+}
+
+/** Only text that matches this can fail `isSafeJson`, so most frames skip the walk. */
+const SUSPICIOUS = /__proto__|\\u|[eE]\+?\d{3}|\d{16}/;
+
+/**
+ * Rejects `__proto__` keys, and strings or numbers that have no canonical form (`1e999` parses as
+ * Infinity). The guest's encoder refuses both, so a host that sends one has bypassed it. Depth and
+ * size have already been checked.
+ */
+function isSafeJson(value: unknown): boolean {
+  if (typeof value === 'string') return value.isWellFormed();
+  if (typeof value === 'number') return Number.isFinite(value);
+  if (typeof value !== 'object' || value === null) return true;
+  if (Array.isArray(value)) return value.every(isSafeJson);
+  return Object.entries(value).every(
+    ([key, item]) => key !== '__proto__' && key.isWellFormed() && isSafeJson(item),
+  );
+}
+
+/** The limits on a host call's arguments. */
+export const ARGUMENT_BOUNDS = {
+  bytes: LIMITS.hostCallArgumentBytes,
+  depth: 32,
+  nodes: 10_000,
+  /** The total for all calls of a run, because the effect log stores every one. */
+  totalBytes: 8 * LIMITS.hostCallArgumentBytes,
+} as const;
+/** The limit on the total size of a run's answers, which the effect log also stores. */
+export const ANSWER_BYTES_TOTAL = 32 * LIMITS.hostCallResultBytes;

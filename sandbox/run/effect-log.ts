@@ -1,0 +1,138 @@
+/**
+ * The effect log of a run: its random seed, its start time, and every host call with its answer, in
+ * delivery order. The same input and effect log produce the same output bytes. The guest is
+ * single-threaded and runs only when entered, so the order of answers determines everything else.
+ */
+
+import { canonicalJson, type Json, type SkeinError } from '../../contracts/index.ts';
+import { printable } from '../printable.ts';
+
+export type EffectAnswer =
+  | { readonly ok: true; readonly value: Json }
+  | { readonly ok: false; readonly error: SkeinError };
+
+/** One recorded host call and its answer. */
+export interface TapedEffect {
+  /** The call's position in the order of calls, starting at 1. */
+  readonly seq: number;
+  readonly name: string;
+  readonly args: readonly Json[];
+  /**
+   * Absent if the run ended before the answer arrived. A replay then does not deliver one either.
+   */
+  readonly answer?: EffectAnswer;
+  /** The guest's virtual time after the answer was delivered. */
+  readonly atMs?: number;
+}
+
+/** The effect log: all external input of a run, which is enough to re-execute it byte for byte. */
+export interface EffectTape {
+  readonly seed: string;
+  readonly startWallMs: number;
+  readonly effects: readonly TapedEffect[];
+}
+
+export interface HostCall {
+  readonly seq: number;
+  readonly name: string;
+  readonly args: readonly Json[];
+}
+
+export class EffectRecorder {
+  readonly #answered: TapedEffect[] = [];
+  readonly #open = new Map<number, HostCall>();
+
+  called(call: HostCall): void {
+    this.#open.set(call.seq, call);
+  }
+
+  answered(seq: number, answer: EffectAnswer, atMs: number): void {
+    const call = this.#open.get(seq);
+    if (!call) return;
+    this.#open.delete(seq);
+    this.#answered.push({ seq, name: call.name, args: call.args, answer, atMs });
+  }
+
+  /** The answered calls, in delivery order. */
+  get answers(): readonly TapedEffect[] {
+    return this.#answered;
+  }
+
+  /** Whether this exact call has already been recorded. */
+  knows(call: HostCall): boolean {
+    const made = this.#open.get(call.seq) ?? this.#answered.find(({ seq }) => seq === call.seq);
+    return made !== undefined && textOf(made) === textOf(call);
+  }
+
+  errorOf(seq: number): SkeinError | undefined {
+    const answer = this.#answered.find((effect) => effect.seq === seq)?.answer;
+    return answer && !answer.ok ? answer.error : undefined;
+  }
+
+  tape(seed: string, startWallMs: number): EffectTape {
+    const open = [...this.#open.values()].map(({ seq, name, args }) => ({ seq, name, args }));
+    return { seed, startWallMs, effects: [...this.#answered, ...open] };
+  }
+}
+
+export interface Divergence {
+  readonly at: number;
+  readonly found: string;
+  readonly expected: string;
+}
+
+export interface DueAnswer {
+  readonly seq: number;
+  readonly answer: EffectAnswer;
+  readonly atMs: number;
+}
+
+/** Answers a run's calls from an effect log and detects the first call that diverges. */
+export class EffectReplayer {
+  readonly #effects: ReadonlyMap<number, TapedEffect>;
+  readonly #answers: readonly TapedEffect[];
+  readonly #called = new Set<number>();
+  #next = 0;
+
+  constructor(tape: EffectTape) {
+    this.#effects = new Map(tape.effects.map((effect) => [effect.seq, effect]));
+    this.#answers = tape.effects.filter((effect) => effect.answer !== undefined);
+  }
+
+  /** Returns the answers that are now due, in recorded order, or the point of divergence. */
+  call(call: HostCall): readonly DueAnswer[] | Divergence {
+    const recorded = this.#effects.get(call.seq);
+    if (!recorded || textOf(recorded) !== textOf(call)) {
+      const expected = recorded ? formatCall(recorded) : 'no further call';
+      return { at: call.seq, found: formatCall(call), expected };
+    }
+    this.#called.add(call.seq);
+    return this.#due();
+  }
+
+  /** Returns the first recorded call that the finished run did not make. */
+  missing(): Divergence | undefined {
+    for (const effect of this.#effects.values()) {
+      if (this.#called.has(effect.seq)) continue;
+      return { at: effect.seq, found: 'the end of the run', expected: formatCall(effect) };
+    }
+    return undefined;
+  }
+
+  #due(): DueAnswer[] {
+    const due: DueAnswer[] = [];
+    for (;;) {
+      const next = this.#answers[this.#next];
+      if (!next?.answer || !this.#called.has(next.seq)) return due;
+      this.#next++;
+      due.push({ seq: next.seq, answer: next.answer, atMs: next.atMs ?? 0 });
+    }
+  }
+}
+
+type Called = Pick<HostCall, 'name' | 'args'>;
+
+const textOf = ({ name, args }: Called): string => `${name} ${canonicalJson(args)}`;
+
+/** Formats a call, whose arguments the skill controls, for safe display. */
+const formatCall = (call: Called): string => printable(textOf(call), 300);

@@ -1,0 +1,565 @@
+/**
+ * The node's side of one run. It serves host calls or replays them from an effect log, tracks
+ * usage, owns the watchdog and settles exactly once. Nothing is served or recorded after that.
+ *
+ * A run can outlive its host process: it may be suspended while it waits for an answer, or its host
+ * may be killed. It then resumes in another host by re-executing against its own effect log, so no
+ * host call is performed twice.
+ */
+
+import { createHash } from 'node:crypto';
+import {
+  type Clock,
+  canonicalJson,
+  type Json,
+  type ProcessorTimes,
+  type ResourceContract,
+  type Result,
+  type SandboxExit,
+  type SkeinError,
+  skeinError,
+  type TenantId,
+  type TimerHandle,
+  type Timers,
+} from '../../contracts/index.ts';
+import { WAIT } from '../capabilities/call-table.ts';
+import { logLine } from '../capabilities/log.ts';
+import { LOG_LINE_BYTES } from '../hosts/host-limits.ts';
+import { HostWatchdog } from '../hosts/watchdog.ts';
+import { guardedStart } from '../policy/policy-check.ts';
+import {
+  type AnswerFrame,
+  ARGUMENT_BOUNDS,
+  type CallFrame,
+  type DoneFrame,
+  type HostFrame,
+  type LogFrame,
+  type RunFrame,
+} from '../protocol/frames.ts';
+import { callsWithin } from './call-rate.ts';
+import {
+  type EffectAnswer,
+  EffectRecorder,
+  EffectReplayer,
+  type EffectTape,
+  type TapedEffect,
+} from './effect-log.ts';
+import { HostCalls, jsonBytes, notifyListener } from './host-calls.ts';
+import { CALL_DEADLINE_PASSED, type RunReport, type RunRequest } from './run-request.ts';
+import { exitFailure, type RunFacts, resultOf } from './run-result.ts';
+import { rulesOf } from './schema-rules.ts';
+
+export interface HostedRunPorts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /**
+   * Called when the run starts waiting or becomes runnable. Without it, the run ends with its host.
+   */
+  readonly changed?: () => void;
+}
+
+/** A run's access to the host process that executes it. */
+export interface HostSlot {
+  /** The run's number within that process. */
+  readonly run: number;
+  /**
+   * Sends a frame. For a run frame, the host is first given the module and must read in time.
+   * @param sent called once the whole frame has been written
+   */
+  readonly send: (frame: RunFrame | AnswerFrame, sent?: () => void) => void;
+  /** Reads the scheduler statistics of the host process. */
+  readonly processorTimes: () => ProcessorTimes | undefined;
+  /** Extra CPU time for loading the module. */
+  readonly loadMs?: number;
+  /** Kills the host process. The run is notified through `hostEnded`. */
+  readonly endHost: (exit: SandboxExit) => void;
+}
+
+/** How many hosts in a row a run may lose to external kills without receiving a new answer. */
+const HOSTS_LOST_MAX = 3;
+export const KILLED = { kind: 'killed', signal: 'SIGKILL' } as const;
+const NOTHING_USED = { cpuMs: 0, heapBytes: 0, limitTouched: false };
+
+/**
+ * The guest counts characters, each at most three bytes in UTF-8. The node counts bytes, including
+ * frame overhead.
+ */
+const UTF8_BYTES_MAX = 3;
+const CALL_FRAME_BYTES = 100;
+const argumentBytesMax = (calls: number): number =>
+  UTF8_BYTES_MAX * ARGUMENT_BOUNDS.totalBytes + calls * CALL_FRAME_BYTES;
+
+const LIMIT_CODES = new Set([
+  'SKILL_CPU_EXCEEDED',
+  'SKILL_WALL_EXCEEDED',
+  'SKILL_HEAP_EXCEEDED',
+  'HOST_CALLS_EXCEEDED',
+  'LOG_EXCEEDED',
+]);
+
+/** A skill call that is in progress. */
+export interface CallUnderWay {
+  readonly skill: string;
+  readonly version: string;
+  readonly tenant: TenantId;
+  /** The task ID, which within a run is `run/step/index`. */
+  readonly task: string;
+  readonly forMs: number;
+  /**
+   * The host call that it is waiting for, such as `http.request https://api.example.com/`. Null
+   * while it computes.
+   */
+  readonly waitsFor: string | null;
+}
+
+/**
+ * Executes one run in a host process: answers its host calls, enforces its limits and reports the
+ * result.
+ */
+export class HostedRun {
+  readonly report: Promise<RunReport>;
+  readonly request: RunRequest;
+  readonly #ports: HostedRunPorts;
+  readonly #settle: (report: RunReport) => void;
+  readonly #recorder = new EffectRecorder();
+  readonly #replayer: EffectReplayer | undefined;
+  readonly #startMs: number;
+  readonly #startedWallMs: number;
+  #latestWallMs: number;
+  readonly #beginsAtMs: number;
+  /** The policy's decision for the run as a whole. It resolves to undefined on denial. */
+  #begun: Promise<{ readonly log: boolean } | undefined> | undefined;
+  #slot: HostSlot | undefined;
+  #watchdog: HostWatchdog | undefined;
+  /**
+   * Counters for the execution in the current host: calls made, answers delivered and log bytes
+   * written.
+   */
+  #callsInHost = 0;
+  #answersInHost = 0;
+  #logBytesInHost = 0;
+  readonly #facts: RunFacts;
+  readonly #hostCalls: HostCalls;
+  #hasBegun = false;
+  #settled = false;
+  /** The monotonic time since which the run has been idle, waiting for an answer. */
+  #waitsSinceMs: number | undefined;
+  #waitedMs = 0;
+  /** Enforces the wall-clock limit while the run is suspended. */
+  #suspendedDeadline: TimerHandle | undefined;
+  readonly #callerDeadline: TimerHandle | undefined;
+  #isRunnable = true;
+  /** The wall-clock time at which the run became runnable. */
+  #runnableSinceMs: number;
+  #hostsLost = 0;
+  /** The number of answers that the run had when it last lost a host. */
+  #answersAtLastLoss = 0;
+  #virtualMs: number;
+  #calls = 0;
+  #argumentBytes = 0;
+  #logBytes = 0;
+
+  constructor(request: RunRequest, ports: HostedRunPorts) {
+    const { promise, resolve } = Promise.withResolvers<RunReport>();
+    this.report = promise;
+    this.#settle = resolve;
+    this.request = request;
+    this.#ports = ports;
+    this.#replayer = request.tape ? new EffectReplayer(request.tape) : undefined;
+    this.#beginsAtMs = Math.floor(this.#initialState().startWallMs);
+    this.#virtualMs = this.#beginsAtMs;
+    this.#facts = {
+      skill: request.skill.manifest.name,
+      module: request.skill,
+      resources: request.resources,
+      callError: (seq) => this.#recorder.errorOf(seq),
+    };
+    this.#hostCalls = new HostCalls(request, ports);
+    const { timeLeftMs = Number.POSITIVE_INFINITY } = request;
+    if (timeLeftMs !== Number.POSITIVE_INFINITY)
+      this.#callerDeadline = ports.timers.after(timeLeftMs, () => this.#abandon());
+    this.#startMs = ports.clock.monotonicMs();
+    this.#startedWallMs = ports.clock.wallMs();
+    this.#latestWallMs = this.#startedWallMs;
+    this.#runnableSinceMs = this.#startedWallMs;
+  }
+
+  get underWay(): CallUnderWay {
+    const { skill, tenant, task = '' } = this.request;
+    const waitsFor = this.#hostCalls.waitsFor ?? (this.isRunnable ? 'a host process' : null);
+    const forMs = this.#ports.clock.monotonicMs() - this.#startMs;
+    const { name, version } = skill.manifest;
+    return { skill: name, version, tenant, task, forMs, waitsFor };
+  }
+
+  /**
+   * Starts or resumes the run in a host. If the policy denies the run, the report says so and
+   * nothing is sent.
+   */
+  async enter(slot: HostSlot): Promise<void> {
+    this.#slot = slot;
+    this.#isRunnable = false;
+    notifyListener(this.request, ({ onHostWaited }) => onHostWaited?.(this.#runnableSinceMs));
+    this.#hasBegun = false;
+    [this.#callsInHost, this.#answersInHost, this.#logBytesInHost] = [0, 0, 0];
+    this.#begun ??= this.#begin();
+    const begun = await this.#begun;
+    if (!begun || this.#settled || this.#slot !== slot) return;
+    const { skill, input, entry = { kind: 'skill' }, resources: contract, task } = this.request;
+    const { loadMs = 0 } = slot;
+    const wallMs = Math.max(1, Math.ceil(contract.wallMs - this.#waitedMs));
+    const resources = { ...contract, wallMs };
+    this.#hasBegun = true;
+    const frame: RunFrame = {
+      kind: 'run',
+      run: slot.run,
+      input,
+      entry: entry.kind,
+      rules: rulesOf(skill.manifest, entry),
+      resources,
+      loadMs,
+      argumentCap: ARGUMENT_BOUNDS,
+      log: begun.log,
+      seed: seedWords(this.#initialState().seed),
+      startWallMs: this.#beginsAtMs,
+      webAssembly: skill.manifest.webAssembly === true,
+      ...(this.#isPlain ? { callId: task ?? '' } : {}),
+    };
+    // The watchdog starts once the frame is written, because a slow write of a large input is not
+    // the host's fault.
+    const cpuMs = contract.cpuMs + loadMs;
+    slot.send(frame, () => this.#watch(slot, { ...resources, cpuMs }));
+  }
+
+  async #begin(): Promise<{ readonly log: boolean } | undefined> {
+    const permitted = await guardedStart('run', this.#hostCalls.gate);
+    if (!permitted.ok) {
+      this.refuse(permitted);
+      return undefined;
+    }
+    const { grants, isAudit } = this.request;
+    if (grants.log !== true) return { log: false };
+    return { log: isAudit ?? (await guardedStart('log', this.#hostCalls.gate)).ok };
+  }
+
+  #watch(slot: HostSlot, resources: ResourceContract): void {
+    if (this.#settled || this.#slot !== slot) return;
+    const onEnd = (kind: 'cpu' | 'wall' | 'machine') =>
+      slot.endHost(kind === 'machine' ? KILLED : { kind });
+    const { clock, timers } = this.#ports;
+    const { processorTimes } = slot;
+    this.#watchdog = new HostWatchdog({ clock, timers, processorTimes, resources, onEnd });
+    // The node cannot see what an unsandboxed skill is waiting for, so it always counts as waiting.
+    if (this.#isPlain || this.#callsInHost > this.#answersInHost) this.#watchdog.callsAreOpen(true);
+  }
+
+  /** Whether the run is executing, so that its host cannot be given to another run. */
+  get isComputing(): boolean {
+    return !this.#settled && this.isInHost && this.#waitsSinceMs === undefined;
+  }
+
+  /** Whether the run needs a host now. */
+  get isRunnable(): boolean {
+    return this.#isRunnable && !this.#settled;
+  }
+
+  get isInHost(): boolean {
+    return this.#slot !== undefined;
+  }
+
+  /** Suspends the waiting run and releases its host. */
+  suspend(): void {
+    this.#slot = undefined;
+    if (this.#settled) return;
+    this.#watchdog?.stop();
+    const { clock, timers } = this.#ports;
+    const waitsForMs = clock.monotonicMs() - (this.#waitsSinceMs ?? 0);
+    const remainingMs = this.request.resources.wallMs - this.#waitedMs - waitsForMs;
+    this.#suspendedDeadline = timers.after(Math.max(0, remainingMs), () =>
+      this.endAs({ kind: 'wall' }),
+    );
+  }
+
+  /** Ends the run as if its host had exited this way. */
+  endAs(exit: SandboxExit): void {
+    this.refuse(exitFailure(exit, this.#facts));
+  }
+
+  /**
+   * Ends the run with a failure.
+   * @param exit the exit of the host that it was assigned to
+   */
+  refuse(result: Result<never>, exit?: SandboxExit): void {
+    this.#finish(result, { ...NOTHING_USED, ...(exit ? { exit } : {}) });
+  }
+
+  /**
+   * Handles a frame from the host. Returns the protocol violation, if any, for which the host must
+   * be killed.
+   */
+  receive(frame: HostFrame, frameBytes: number): string | undefined {
+    if (frame.kind === 'ready') return 'a second ready frame';
+    if (frame.run !== this.#slot?.run) return 'a frame for another run';
+    if (!this.#hasBegun) return 'a frame before the run started';
+    if (this.#settled) return 'a frame after the run ended';
+    switch (frame.kind) {
+      case 'call':
+        return this.#receiveCall(frame, frameBytes);
+      case 'log':
+        return this.#receiveLog(frame);
+      case 'waits':
+        if (frame.answered !== this.#answersInHost) return undefined;
+        if (!this.#replayer) this.#startWaiting();
+        else if (this.request.isAudit)
+          this.#diverged({
+            at: this.#callsInHost,
+            found: 'a wait for an answer',
+            expected: 'the end of the run',
+          });
+        return undefined;
+      case 'done':
+        this.#receiveDone(frame);
+        return undefined;
+    }
+  }
+
+  get #isPlain(): boolean {
+    return this.request.skill.manifest.sandbox === false;
+  }
+
+  get skill(): string {
+    return this.#facts.skill;
+  }
+
+  /** Whether this call belongs to the given workflow run. */
+  isOf(run: string): boolean {
+    return this.request.task?.startsWith(`${run}/`) ?? false;
+  }
+
+  /** Ends the run for a halt order and aborts its in-flight host calls. Returns their number. */
+  halt(error: SkeinError): number {
+    const inFlight = this.#settled ? 0 : this.#inFlight;
+    this.refuse({ ok: false, error });
+    return inFlight;
+  }
+
+  #abandon(): void {
+    this.halt(CALL_DEADLINE_PASSED);
+    this.#slot?.endHost(KILLED);
+  }
+
+  /**
+   * Handles the host's exit. An external kill is not the run's fault, so the run resumes in another
+   * host.
+   */
+  hostEnded(exit: SandboxExit): void {
+    if (this.#settled) return;
+    const isLost = exit.kind === 'killed' && this.#ports.changed && !this.#isPlain;
+    if (!isLost) return this.refuse(exitFailure(exit, this.#facts), exit);
+    if (this.#waitsSinceMs !== undefined) return this.suspend();
+    const { length } = this.#recorder.answers;
+    this.#hostsLost = length > this.#answersAtLastLoss ? 1 : this.#hostsLost + 1;
+    this.#answersAtLastLoss = length;
+    if (this.#hostsLost > HOSTS_LOST_MAX) return this.refuse(exitFailure(exit, this.#facts), exit);
+    notifyListener(this.request, ({ onHostLost }) => onHostLost?.());
+    this.#slot = undefined;
+    this.#watchdog?.stop();
+    this.#markRunnable();
+  }
+
+  #markRunnable(): void {
+    this.#isRunnable = true;
+    this.#runnableSinceMs = this.#ports.clock.wallMs();
+    this.#ports.changed?.();
+  }
+
+  get #inFlight(): number {
+    return this.#calls - this.#recorder.answers.length;
+  }
+
+  #startWaiting(): void {
+    this.#waitsSinceMs = this.#ports.clock.monotonicMs();
+    this.#ports.changed?.();
+  }
+
+  #stopWaiting(): void {
+    this.#suspendedDeadline?.cancel();
+    if (this.#waitsSinceMs === undefined) return;
+    this.#waitedMs += this.#ports.clock.monotonicMs() - this.#waitsSinceMs;
+    this.#waitsSinceMs = undefined;
+  }
+
+  #initialState(): Pick<EffectTape, 'seed' | 'startWallMs'> {
+    return this.request.tape ?? this.request;
+  }
+
+  #receiveCall(frame: CallFrame, frameBytes: number): string | undefined {
+    const { hostCalls, hostCallsInFlight, hostCallsPerSecond } = this.request.resources;
+    this.#callsInHost++;
+    if (frame.seq !== this.#callsInHost) return 'a call out of order';
+    if (this.#callsInHost <= this.#calls) {
+      this.#receiveRepeatedCall(frame);
+      return undefined;
+    }
+    this.#calls++;
+    if (this.#calls > hostCalls) return 'more calls than the contract allows';
+    if (this.#calls > callsWithin(hostCallsPerSecond, this.#elapsedWallMs()))
+      return 'more calls per second than allowed';
+    this.#argumentBytes += frameBytes;
+    if (this.#argumentBytes > argumentBytesMax(hostCalls))
+      return 'more argument bytes than allowed';
+    if (this.#inFlight > hostCallsInFlight) return 'more calls in flight than allowed';
+    this.#recorder.called(frame);
+    this.#watchdog?.callsAreOpen(true);
+    if (this.#replayer) this.#replay(this.#replayer, frame);
+    else void this.#serve(frame);
+    return undefined;
+  }
+
+  /** Handles a call that the run already made in a previous host. */
+  #receiveRepeatedCall(frame: CallFrame): void {
+    this.#watchdog?.callsAreOpen(true);
+    if (this.#recorder.knows(frame)) return this.#deliverAnswers();
+    // The re-execution diverged, so the run counts as lost with its previous host.
+    this.refuse(exitFailure(KILLED, this.#facts), KILLED);
+    this.#slot?.endHost(KILLED);
+  }
+
+  /**
+   * Returns the elapsed wall-clock time, which never decreases. A replay is not rate-limited,
+   * because its calls must match the effect log.
+   */
+  #elapsedWallMs(): number {
+    if (this.#replayer) return Number.POSITIVE_INFINITY;
+    this.#latestWallMs = Math.max(this.#latestWallMs, this.#ports.clock.wallMs());
+    return this.#latestWallMs - this.#startedWallMs;
+  }
+
+  async #serve(call: CallFrame): Promise<void> {
+    // A timer advances the virtual clock by its full delay, whatever the node's clock says.
+    const dueMs = call.name === WAIT ? this.#virtualMs + Number(call.args[0]) : 0;
+    const { result, endWallMs } = await this.#hostCalls.serve(call);
+    this.#answer(call.seq, result, Math.floor(Math.max(endWallMs, dueMs || 0)));
+  }
+
+  #replay(replayer: EffectReplayer, call: CallFrame): void {
+    const due = replayer.call(call);
+    if ('found' in due) return this.#diverged(due);
+    for (const { seq, answer, atMs } of due) this.#answer(seq, answer, atMs);
+  }
+
+  #diverged(at: { at: number; found: string; expected: string }): void {
+    const error = skeinError('TAPE_DIVERGED', { skill: this.#facts.skill, ...at });
+    this.refuse({ ok: false, error }, KILLED);
+    this.#slot?.endHost(KILLED);
+  }
+
+  #answer(seq: number, answer: EffectAnswer, atMs: number): void {
+    if (this.#settled) return;
+    this.#virtualMs = Math.max(this.#virtualMs, atMs);
+    this.#recorder.answered(seq, answer, this.#virtualMs);
+    this.#stopWaiting();
+    if (this.#slot) this.#deliverAnswers();
+    else if (!this.#isRunnable) this.#markRunnable();
+  }
+
+  /**
+   * Delivers recorded answers in their original order, each only after the guest has made the call.
+   */
+  #deliverAnswers(): void {
+    const { answers } = this.#recorder;
+    for (
+      let next = answers[this.#answersInHost];
+      next && next.seq <= this.#callsInHost;
+      next = answers[this.#answersInHost]
+    ) {
+      this.#answersInHost++;
+      this.#deliverAnswer(next);
+    }
+    if (this.#answersInHost === this.#callsInHost && !this.#isPlain)
+      this.#watchdog?.callsAreOpen(false);
+  }
+
+  #deliverAnswer({ seq, answer, atMs = 0 }: TapedEffect): void {
+    if (!this.#slot || !answer) return;
+    const head = { kind: 'answer', run: this.#slot.run, seq, atMs } as const;
+    if (answer.ok) return this.#slot.send({ ...head, ok: true, value: answer.value });
+    const { code, message, retryable } = answer.error;
+    this.#slot.send({ ...head, ok: false, code, message, retryable });
+  }
+
+  #receiveLog(frame: LogFrame): string | undefined {
+    const { tenant, skill, correlationId, attempt, resources, task } = this.request;
+    this.#logBytesInHost +=
+      Buffer.byteLength(frame.message) + jsonBytes(frame.fields) + LOG_LINE_BYTES;
+    if (this.#logBytesInHost > UTF8_BYTES_MAX * resources.logBytes)
+      return 'more log output than the contract allows';
+    // This line was already logged in a previous host.
+    if (this.#logBytesInHost <= this.#logBytes) return undefined;
+    this.#logBytes = this.#logBytesInHost;
+    if (this.#replayer) return undefined;
+    const origin = {
+      tenant,
+      skill: skill.manifest.name,
+      correlationId,
+      attempt,
+      ...(task === undefined ? {} : { task }),
+    };
+    notifyListener(this.request, ({ effects }) => effects.log?.(logLine(frame, origin)));
+    return undefined;
+  }
+
+  #receiveDone({ ending, cpuMs, heapBytes, limitTouched, isBroken }: DoneFrame): void {
+    const result = resultOf(ending, this.#facts);
+    const missing = ending.kind === 'limit' ? undefined : this.#replayer?.missing();
+    if (missing) return this.#diverged(missing);
+    const exit = ending.kind === 'limit' ? { exit: { kind: ending.limit } } : {};
+    this.#finish(result, { ...exit, cpuMs, heapBytes, limitTouched });
+    if (isBroken) this.#slot?.endHost(KILLED);
+    if (ending.kind === 'limit') this.#slot?.endHost({ kind: ending.limit });
+  }
+
+  #finish(
+    result: Result<Json>,
+    host: { exit?: SandboxExit; cpuMs: number; heapBytes: number; limitTouched: boolean },
+  ): void {
+    if (this.#settled) return;
+    this.#settled = true;
+    this.#watchdog?.stop();
+    this.#stopWaiting();
+    this.#callerDeadline?.cancel();
+    // Aborting creates an error with a stack trace, which is costly, so it is skipped if there were
+    // no calls.
+    if (this.#calls > 0) this.#hostCalls.abort();
+    const { seed, startWallMs } = this.#initialState();
+    // The canonical form has the same size as the output JSON; only key order differs.
+    const canonical = result.ok ? canonicalJson(result.value) : undefined;
+    this.#settle({
+      result,
+      ...(canonical === undefined ? {} : { outputHash: sha256(canonical).toString('hex') }),
+      limitTouched: host.limitTouched || (!result.ok && LIMIT_CODES.has(result.error.code)),
+      ...(host.exit ? { exit: host.exit } : {}),
+      tape: this.#recorder.tape(seed, Math.floor(startWallMs)),
+      usage: {
+        wallMs: this.#ports.clock.monotonicMs() - this.#startMs,
+        cpuMs:
+          host.exit?.kind === 'cpu'
+            ? Math.max(host.cpuMs, this.request.resources.cpuMs)
+            : host.cpuMs,
+        heapPeakBytes: host.heapBytes,
+        hostCalls: this.#calls,
+        egressBytes: this.#hostCalls.egressBytes,
+        tokens: 0,
+        outputBytes: Buffer.byteLength(canonical ?? ''),
+        logBytes: this.#logBytes,
+      },
+    });
+  }
+}
+
+const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest();
+
+const seedWords = (seed: string): number[] => {
+  const digest = sha256(seed);
+  return [0, 4, 8, 12].map((at) => digest.readUInt32BE(at));
+};

@@ -1,0 +1,121 @@
+/** The request and report types for one run in a sandbox. */
+import {
+  type CapabilityGrants,
+  type CorrelationId,
+  type Json,
+  type ResourceContract,
+  type Result,
+  type SandboxExit,
+  type SkillPackage,
+  skeinError,
+  type TenantId,
+  type Usage,
+} from '../../contracts/index.ts';
+import type { HostEffects } from '../capabilities/dispatch.ts';
+import type { RunPolicy } from '../policy/policy-check.ts';
+import type { EffectTape } from './effect-log.ts';
+import type { RunEntry } from './schema-rules.ts';
+
+/** A host call that the node has started to serve. */
+export interface HostCallBegun {
+  /** The call's position in the run, starting at 1. */
+  readonly seq: number;
+  readonly name: string;
+  readonly startWallMs: number;
+  /** The call's target, sanitized for display. */
+  readonly detail: string;
+}
+
+/** One host call that the node served, for traces and the audit log. */
+export interface HostCallEvent extends HostCallBegun {
+  readonly endWallMs: number;
+  readonly ok: boolean;
+  /**
+   * The call's target and any error code, sanitized for display: `https://api.example.com/
+   * EGRESS_REFUSED`.
+   */
+  readonly detail: string;
+  /** Attributes for the call's span. */
+  readonly attributes: Readonly<Record<string, string | number | boolean | readonly string[]>>;
+}
+
+/** Maps a capability to a sentence that explains who withholds it. */
+export type Withheld = Readonly<Record<string, string>>;
+
+/** The skill to run, its limits, and the backends for its host calls. */
+export interface RunRequest {
+  readonly skill: SkillPackage;
+  /** Must be the tenant that leased the host. */
+  readonly tenant: TenantId;
+  readonly input: Json;
+  /** Defaults to the skill's default export. */
+  readonly entry?: RunEntry;
+  readonly resources: ResourceContract;
+  /** The effective grants; see `effectiveGrants`. */
+  readonly grants: CapabilityGrants;
+  readonly withheld?: Withheld;
+  /**
+   * Decides on the run and each of its calls, within the grants. Without a policy, everything is
+   * denied.
+   */
+  readonly policy?: RunPolicy;
+  /** Seeds the guest's `Math.random`. The seed in `tape` takes precedence. */
+  readonly seed: string;
+  /**
+   * The start of the guest's clock, in milliseconds since the Unix epoch. The start time in `tape`
+   * takes precedence.
+   */
+  readonly startWallMs: number;
+  readonly correlationId: CorrelationId;
+  readonly attempt: number;
+  /** How long the caller waits for the report. By default there is no deadline. */
+  readonly timeLeftMs?: number;
+  /** Identifies the call across attempts. Idempotency keys of host calls are derived from it. */
+  readonly task?: string;
+  /**
+   * An effect log that answers host calls instead of `effects`. A replay has no side effects and
+   * writes no log lines.
+   */
+  readonly tape?: EffectTape;
+  /**
+   * Marks a spot check of a call that succeeded under another node's policy. The effect log must
+   * hold every awaited answer, and grants alone decide on logging.
+   */
+  readonly isAudit?: true;
+  readonly effects: HostEffects;
+  /** Awaited before the first host call is served. If it fails, every call fails the same way. */
+  readonly beforeCalls?: () => Promise<Result<null>>;
+  readonly onHostCallBegun?: (call: HostCallBegun) => void;
+  readonly onHostCall?: (event: HostCallEvent) => void;
+  /**
+   * Called when the run gets a host, with the Unix time in milliseconds since which it was
+   * runnable.
+   */
+  readonly onHostWaited?: (sinceMs: number) => void;
+  /** Called when the run's host was killed and the run resumes in another. */
+  readonly onHostLost?: () => void;
+}
+
+/** The error for a call that outlasts the deadline of its step or run. */
+export const CALL_DEADLINE_PASSED = skeinError('RUN_CANCELLED', {
+  reason: 'the call exceeded the deadline set by its run',
+});
+
+/** The error for a call whose run has already finished. */
+export const RUN_FINISHED = skeinError('RUN_CANCELLED', { reason: 'the run has finished' });
+
+/** The result, resource usage and effect log of a run in a sandbox. */
+export interface RunReport {
+  readonly result: Result<Json>;
+  readonly usage: Usage;
+  readonly tape: EffectTape;
+  /** The hex SHA-256 hash of the output's canonical bytes (RFC 8785). Set on success. */
+  readonly outputHash?: string;
+  /**
+   * Whether a limit was hit, even if the skill caught the error. The output may then depend on the
+   * limit and must not be verified by hash.
+   */
+  readonly limitTouched: boolean;
+  /** Set if this run ended its host process. The caller must lease another. */
+  readonly exit?: SandboxExit;
+}

@@ -1,0 +1,117 @@
+/**
+ * Presents a skill's error to its author: maps stack positions to the original source files and
+ * adds a hint for a missing global.
+ */
+import { SourceMap, type SourceMapping } from 'node:module';
+import type { SkillPackage } from '../../contracts/index.ts';
+import { printable, printableLines } from '../printable.ts';
+
+export interface ThrownError {
+  readonly name: string;
+  readonly message: string;
+  /** The position in the skill's source, such as `index.ts:12:5`. */
+  readonly at?: string;
+  readonly stack?: string;
+}
+
+const MAP = /^\/\/# sourceMappingURL=data:application\/json;base64,([\w+/=]+)\s*$/;
+const FRAME = /skill\.js:(\d+):(\d+)/g;
+const OWN = /\n\s+at [^\n]*\(?skein:prelude:[^\n]*/g;
+
+/**
+ * These limits bound the work, which runs on a shared thread and which a skill can trigger on every
+ * call.
+ */
+const STACK_CHARACTERS = 8_000;
+const MAP_CHARACTERS = 1024 * 1024;
+
+/** Sanitizes a thrown error. The skill's source map is as untrusted as the rest. */
+export function thrownError(
+  {
+    name,
+    message,
+    stack,
+  }: { readonly name: string; readonly message: string; readonly stack?: string },
+  skill: Pick<SkillPackage, 'source'>,
+): ThrownError {
+  const summary = {
+    name: printable(name, 100),
+    message: withHint(name, printable(message, 2_000)),
+  };
+  if (stack === undefined) return summary;
+  const positionOf = sourceMaps.get(skill) ?? positionsIn(skill.source);
+  sourceMaps.set(skill, positionOf);
+  let first: string | undefined;
+  const shown = stack
+    .slice(0, STACK_CHARACTERS)
+    .replaceAll(OWN, '')
+    .replaceAll(FRAME, (frame, line, column) => {
+      const place = printable(positionOf(Number(line), Number(column)) ?? frame, 300);
+      first ??= place;
+      return place;
+    });
+  const at = first === undefined ? {} : { at: first };
+  return { ...summary, ...at, stack: printableLines(shown, 4_000) };
+}
+
+/** Strips the source map, which can be larger than the code and which only the node needs. */
+export function withoutMap(source: string): string {
+  const end = source.lastIndexOf('\n//# ') + 1;
+  return MAP.test(source.slice(end)) ? source.slice(0, end) : source;
+}
+
+type PositionOf = (line: number, column: number) => string | undefined;
+const sourceMaps = new WeakMap<object, PositionOf>();
+
+/** Parses the source map. A package is untrusted, so an invalid map yields no positions. */
+function positionsIn(source: string): PositionOf {
+  const comment = source.slice(source.lastIndexOf('\n//# ') + 1);
+  const [, data] = (comment.length <= MAP_CHARACTERS && MAP.exec(comment)) || [];
+  if (data === undefined) return () => undefined;
+  try {
+    const map = new SourceMap(JSON.parse(Buffer.from(data, 'base64').toString('utf8')));
+    return (line, column) => {
+      const found = map.findEntry(line - 1, column - 1) as Partial<SourceMapping>;
+      const { originalSource, originalLine = 0, originalColumn = 0 } = found;
+      if (typeof originalSource !== 'string') return undefined;
+      return `${originalSource}:${originalLine + 1}:${originalColumn + 1}`;
+    };
+  } catch {
+    return () => undefined;
+  }
+}
+
+const NETWORK = 'the network is had by fetch and ctx.http.request';
+const NO_MEMORY = 'no memory is shared inside the wall';
+const HINTS: Readonly<Record<string, string>> = {
+  XMLHttpRequest: NETWORK,
+  WebSocket: NETWORK,
+  EventSource: NETWORK,
+  SharedArrayBuffer: NO_MEMORY,
+  Atomics: NO_MEMORY,
+  WebAssembly:
+    'a skill has it that says `"webAssembly": true` in skill.json, where hosts have compilers',
+  window: 'there is no browser',
+  document: 'there is no browser',
+  console: 'lines are logged by ctx.log',
+  require: 'write import: what a skill imports is bundled with it',
+  localStorage: 'what lasts is kept by ctx.kv',
+};
+
+/**
+ * Node and browser globals that the sandbox lacks. `console` is available, for packages that write
+ * to it.
+ */
+export const MISSING_GLOBALS: readonly string[] = Object.keys(HINTS).filter(
+  (name) => name !== 'console',
+);
+
+/** Returns a hint about what a skill can use instead of a missing global. */
+export const insteadOf = (global: string): string | undefined =>
+  Object.hasOwn(HINTS, global) ? HINTS[global] : undefined;
+
+function withHint(name: string, message: string): string {
+  const [, missing = ''] = /^(\w+) is not defined$/.exec(message) ?? [];
+  const hint = name === 'ReferenceError' ? insteadOf(missing) : undefined;
+  return hint === undefined ? message : `${message}: ${hint}`;
+}
