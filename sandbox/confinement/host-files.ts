@@ -26,7 +26,7 @@ export const HOST_PACKAGES = ['isolated-vm', 'typebox', 'node-gyp-build'];
 /** @param node the Node binary */
 export function hostFiles(node: string): readonly HostFile[] {
   // This is the repository root, or dist/ in the package.
-  const code = fileURLToPath(new URL('..', import.meta.url)).replace(/\/$/, '');
+  const code = fileURLToPath(new URL('../..', import.meta.url)).replace(/\/$/, '');
   const own = [
     ...HOST_FOLDERS.map((folderName) => join(code, folderName)),
     nearest('package.json', code),

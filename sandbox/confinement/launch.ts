@@ -140,7 +140,7 @@ export function tierRefusal(
  * package.
  */
 function mainFile(name: 'host-main' | 'plain-main'): string {
-  return fileURLToPath(moduleBeside(import.meta.url, name));
+  return fileURLToPath(moduleBeside(import.meta.url, `../${name}`));
 }
 
 /** Returns why a host that sent this `ready` frame must not run skills, or undefined if it may. */

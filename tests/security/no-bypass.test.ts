@@ -289,7 +289,9 @@ describe('the module that compiles a skill', () => {
     expect(node.size).toBeGreaterThan(100);
     expect(node).toContain('sandbox/hosts/host-process.ts');
     expect(
-      [...node].filter((file) => /sandbox\/(addon|guest-(realm|run|world)|host-main)/.test(file)),
+      [...node].filter((file) =>
+        /sandbox\/(addon|isolate\/(realm|guest-run)|guest\/globals|host-main)/.test(file),
+      ),
     ).toEqual([]);
   });
 });
