@@ -1,4 +1,4 @@
-/** Nodes that know of each other, and who of them owns what. */
+/** Cluster formation: joining, membership, key ownership and virtual actors. */
 
 export { ALL_HEAD, ClusterMembers } from './join/cluster-members.ts';
 export type { ClusterPlace, SharedBucket } from './join/cluster-state.ts';
@@ -53,7 +53,6 @@ export { forgetLeases, Ownership, type OwnershipOptions } from './ownership/owne
 export { type Candidate, place, weightUnderLoad } from './ownership/placement.ts';
 export { imageOf } from './virtual/actor-record.ts';
 export { moveActors } from './virtual/move-actors.ts';
-export { LEASE_TERM_OPTIONS } from './virtual/option-names.ts';
 export { earliest, type Reminder, withoutFired, withReminder } from './virtual/reminders.ts';
 export { NO_HOST } from './virtual/router.ts';
 export {
@@ -66,6 +65,7 @@ export {
   type VirtualHandle,
 } from './virtual/virtual-actor.ts';
 export {
+  LEASE_TERM_OPTIONS,
   VIRTUAL_TERMS,
   VirtualActors,
   type VirtualActorsOptions,

@@ -1,7 +1,8 @@
 /**
- * Who belongs to a cluster. Each group of nodes keeps a list, and tells it to the others through the shared state, signed with its
- * key. Whoever is on a list that counts is a member; of a group on it the list counts as well. So one line lets in a group with all
- * its nodes, and taking it out puts out all that came by it. Nobody else can do either.
+ * Decides who belongs to a cluster. Each node group keeps a member list and publishes it in the
+ * shared state, signed with the group's key. Every key on a trusted list is a member, and the list
+ * of a listed group is trusted in turn. One line therefore admits a group with all its nodes, and
+ * removing the line evicts everything that it admitted. Only a list's owner can do either.
  */
 import {
   type Clock,
@@ -30,16 +31,19 @@ import {
 
 export interface MemberListsOptions {
   readonly cluster: string;
-  /** Of the group whose list this is. */
+  /** The key of the local group, which signs its list. */
   readonly key: NodeKey;
   readonly state: SharedState;
-  /** The group's own list, as it is now. */
+  /** Returns the local group's current list. */
   readonly own: () => readonly MemberLine[];
-  /** Everybody who is a member or invited, by this list and those that count with it. */
+  /** Called with all members and invitations from the local list and the lists that it trusts. */
   readonly onMembers: (members: readonly MemberLine[]) => void;
-  /** The highest number of each group's list that an earlier life has seen: nobody puts an older one in its place. */
+  /**
+   * The highest list version seen from each group before a restart. This prevents rollback to an
+   * older list.
+   */
   readonly seen?: ReadonlyMap<string, number>;
-  /** Counts what is signed by nobody who may. */
+  /** Counts lists that are forged or replayed. */
   readonly refused: Pick<RefusedPackets, 'count'>;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -48,14 +52,16 @@ export interface MemberListsOptions {
 
 const PREFIX = 'list.';
 const DOMAIN = 'skein members 2\0';
-/** Between looks at whether the list is still there for those who begin later. */
+/** How often to check that the local list is still published for nodes that start later. */
 const KEEP_MS = 5_000;
-/** Whoever sends many lists costs little more than one that does not. */
+/** Recomputation is debounced by this long, so a flood of list updates costs little. */
 const JUDGE_MS = 100;
 
 /**
- * Own lines, and for each group on them those of its list, and so on; each brings in SHARE at most, and so takes no place of others.
- * Invitations come along: who runs the NATS of all lets their guests in.
+ * Computes the members: the local entries plus, transitively, the entries of each listed group.
+ * Each group on the local list contributes at most `MEMBERS_PER_GROUP`, so it cannot crowd out
+ * others. Invitations are included, because the group that runs NATS must admit everyone's
+ * invitees.
  */
 export function membersBy(
   own: readonly MemberLine[],
@@ -65,7 +71,7 @@ export function membersBy(
   const named = new Map(own.map(({ key, kind }) => [key, kind]));
   const add = (line: MemberLine): void => {
     const known = members.get(line.key) ?? line;
-    // Nobody makes less of another, or another name, by what he calls him; nor makes him his own.
+    // Another group's list cannot demote, rename or take over a known member.
     const higher = RANK[line.kind] > RANK[known.kind] ? line : known;
     const through =
       named.has(line.key) || known.through === line.through ? known.through : CONTESTED;
@@ -90,12 +96,12 @@ export function membersBy(
   return [...members.values()];
 }
 
-/** A thousand guests, each with its node, and who has let them in. */
+/** Enough for a thousand admitted groups with one node each, and the group that admitted them. */
 const SHARE = 2_500;
 const RANK = { invited: 0, node: 1, group: 2 } as const;
 
 interface SignedList {
-  /** A later list has a higher one. */
+  /** The list's version, which increases with each update. */
   readonly number: number;
   readonly lines: readonly MemberLine[];
 }
@@ -110,7 +116,10 @@ const signedBytes = (cluster: string, place: string, { number, text }: Signed): 
 
 type Signer = Pick<MemberListsOptions, 'cluster' | 'key'>;
 
-/** `place`: what it is and where; nowhere else is it signed. */
+/**
+ * Signs a versioned text. The signature is valid only for `place`, which names the value's purpose
+ * and location.
+ */
 export function signed({ cluster, key }: Signer, place: string, said: Signed): Json {
   const signature = Buffer.from(key.sign(signedBytes(cluster, place, said)));
   return { ...said, signature: signature.toString('base64url') };
@@ -121,18 +130,24 @@ const signList = (signer: Signer, { number, lines }: SignedList): Json => {
   return signed(signer, placeOf(keyText(signer.key.publicKey)), { number, text });
 };
 
-/** What a guest with seats is called is known where it was let in alone: so a thousand fit. */
+/**
+ * Groups with seats are published under a placeholder name, so that a thousand of them fit in one
+ * value.
+ */
 const textOf = (lines: readonly MemberLine[]): string =>
   lines.map((line) => writeMemberLine(line.seats ? { ...line, name: 'guest' } : line)).join('\n');
 
-/** Whether the others can be told such a list: it is one value of the shared state. */
+/** Returns whether a list is small enough to publish as one value of the shared state. */
 export const isTellable = (lines: readonly MemberLine[]): boolean =>
   JSON.stringify(textOf(lines)).length + SIGNED_BYTES <= LIMITS.stateValueBytes;
-/** Beside its text. */
+/** The size of a signed list without its text. */
 const SIGNED_BYTES = 200;
 const placeOf = (key: string): string => `${PREFIX}${key}`;
 
-/** @returns undefined for what `by` did not sign for this place of this cluster */
+/**
+ * Verifies a signed value. Returns undefined unless the key `by` signed it for this place and
+ * cluster.
+ */
 export function readSigned(
   cluster: string,
   by: string,
@@ -157,28 +172,28 @@ function readList(cluster: string, by: string, value: Json): SignedList | undefi
   return said && { number: said.number, lines: parseMemberList(said.text).lines };
 }
 
-/** Hands the lists of members on to the other nodes, each signed by whoever keeps it. */
+/** Publishes the local member list and follows the signed lists of other groups. */
 export class MemberLists {
   readonly #options: MemberListsOptions;
   readonly #self: string;
-  /** Of the groups that count, by their key. */
+  /** The lists of trusted groups, by group key. */
   readonly #lists = new Map<string, SignedList>();
   readonly #seen: Map<string, number>;
   readonly #caughtUp = Promise.withResolvers<void>();
-  /** Of the last list that was told. */
+  /** The version of the last published list. */
   #number = 0;
   #told: string | undefined;
   #shown: string | undefined;
   #keeper: TimerHandle | undefined;
   #judging: TimerHandle | undefined;
-  /** Groups that count, as they were judged last. */
+  /** The trusted groups, as of the last recomputation. */
   #groups: ReadonlySet<string> = new Set();
-  /** Those whose list was asked for. */
+  /** The groups whose lists have been requested. */
   readonly #asked = new Set<string>();
   #unwatch: () => void = () => undefined;
   #isClosed = false;
 
-  /** Failure: STATE_UNAVAILABLE. */
+  /** Starts watching the lists. Fails with STATE_UNAVAILABLE. */
   static start(options: MemberListsOptions): Result<MemberLists> {
     const lists = new MemberLists(options);
     const watched = options.state.watch(PREFIX, (change) => lists.#heard(change));
@@ -194,17 +209,17 @@ export class MemberLists {
     this.#seen = new Map(options.seen);
   }
 
-  /** Of the lists that count, by their groups. */
+  /** Returns the highest list version seen from each group. */
   numbers(): ReadonlyMap<string, number> {
     return this.#seen;
   }
 
-  /** Settles once the lists that were there have been read. */
+  /** Resolves once the existing lists have been read. */
   firstRead(): Promise<void> {
     return this.#caughtUp.promise;
   }
 
-  /** The group's own list may have changed. */
+  /** Recomputes the members and republishes the local list if it has changed. */
   changed(): void {
     this.#judge();
     void this.#tell();
@@ -224,7 +239,10 @@ export class MemberLists {
     this.#caughtUp.resolve();
   }
 
-  /** Lists of those who do not count are left where they are; when one begins to count, its list is asked for. */
+  /**
+   * Lists of untrusted groups are ignored. A group's list is fetched when the group becomes
+   * trusted.
+   */
   #take(by: string, value: Json): void {
     const { cluster, refused, timers } = this.#options;
     if (by !== this.#self && !this.#groups.has(by)) return;
@@ -236,7 +254,8 @@ export class MemberLists {
     if (!list) return refused.count('forged', `list of ${by}`);
     if (list.number <= (this.#lists.get(by)?.number ?? 0)) return;
     if (list.number < (this.#seen.get(by) ?? 0)) return refused.count('replayed', `list of ${by}`);
-    // The newest last: of those that are gone for long the numbers are forgotten.
+    // Keep the most recently updated groups last, so that groups that left long ago are evicted
+    // first.
     this.#seen.delete(by);
     this.#seen.set(by, list.number);
     for (const oldest of this.#seen.keys()) {
@@ -263,7 +282,7 @@ export class MemberLists {
     this.#askForLists();
   }
 
-  /** Of groups that count and have not been heard. */
+  /** Fetches the lists of trusted groups that have not been received yet. */
   #askForLists(): void {
     for (const key of this.#groups) {
       if (key === this.#self || this.#lists.has(key) || this.#asked.has(key)) continue;
@@ -278,16 +297,19 @@ export class MemberLists {
     const { state, own, clock, log } = this.#options;
     const text = textOf(own());
     if (text === this.#told) return;
-    // Until the answer comes nobody knows which of the two is there.
+    // Until the write is acknowledged, either version may be the stored one.
     this.#told = undefined;
     this.#number = Math.max(Math.floor(clock.wallMs()), this.#number + 1);
     const value = signList(this.#options, { number: this.#number, lines: own() });
     const put = await state.put(`${PREFIX}${this.#self}`, value);
     if (put.ok) this.#told = text;
-    else log.warn('the list of members is not told to the others yet', { error: put.error });
+    else log.warn('member list could not be published; will retry', { error: put.error });
   }
 
-  /** Whoever can write to the state can delete what is there. */
+  /**
+   * Periodically restores the published list, because any member can delete it from the shared
+   * state.
+   */
   #keep(): void {
     const { timers, state, cluster } = this.#options;
     this.#keeper = timers.after(KEEP_MS, async () => {

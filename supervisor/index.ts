@@ -1,4 +1,4 @@
-/** Supervision trees: supervisors as actors, worker threads as their children. */
+/** Supervision trees for actors, worker threads and node processes. */
 export type { ChildSpec } from './child-spec.ts';
 export { type ClusterOptions, type Joined, joinCluster, natsAccessOf } from './join-cluster.ts';
 export {

@@ -1,4 +1,7 @@
-/** One thread's way into a cluster: its own connection to NATS, its sessions, and direct links where peers can be reached. */
+/**
+ * Connects one thread to a cluster, with its own NATS connection, its sessions and, where possible,
+ * direct links.
+ */
 import {
   EPOCHS_PER_INCARNATION,
   MAIN_THREAD,
@@ -19,32 +22,35 @@ import {
   type RefusalCounts,
 } from '../transport/index.ts';
 
-/** Which cluster a thread joins, and as whom. */
+/** The cluster that a thread joins, and its credentials. */
 export interface ClusterOptions {
-  /** Nodes of one name meet. Letters, digits, `-` and `_`. */
+  /** The cluster name: letters, digits, `-` and `_`. Only nodes with the same name communicate. */
   readonly name: string;
   readonly natsUrl: string;
-  /** What NATS is shown: a `.creds` file or the seed of an nkey. */
+  /** A NATS `.creds` file, or a file with an nkey seed. */
   readonly natsCredsFile?: string;
-  /** Authorities that vouch for the server's certificate. */
+  /** The certificate authorities that are trusted for the NATS server. */
   readonly natsCaFile?: string;
-  /** The secret of the node's key. */
+  /** The node's secret key seed. */
   readonly keySeed: Uint8Array;
-  /** Counts the lives of the node. */
+  /** The node's incarnation, which increases with each start. */
   readonly life: number;
-  /** The list of members. */
+  /** The path of the member list. */
   readonly memberKeysFile: string;
-  /** Off: every message takes the way through NATS. Default: on. */
+  /** Whether to use direct links. If false, all messages go through NATS. Defaults to true. */
   readonly isDirect?: boolean;
-  /** Address of this machine on which peers of other machines may dial; without it only those of this machine do. */
+  /**
+   * The local address that accepts direct links from other machines. Without it, only nodes on this
+   * machine connect directly.
+   */
   readonly directHost?: string;
-  /** Default `park`. */
+  /** What happens to messages while NATS is unavailable. Defaults to `park`, which queues them. */
   readonly whileAway?: WhileAway;
-  /** Actors that other nodes may not send to. */
+  /** The paths of actors that reject messages from other nodes. */
   readonly privatePaths?: readonly string[];
 }
 
-/** How the NATS of a cluster is reached. */
+/** Extracts the NATS address and credentials from the cluster options. */
 export const natsAccessOf = (
   cluster: Pick<ClusterOptions, 'natsUrl' | 'natsCredsFile' | 'natsCaFile' | 'keySeed'>,
 ): NatsAccess => ({
@@ -54,18 +60,21 @@ export const natsAccessOf = (
   caFile: cluster.natsCaFile,
 });
 
-/** The links of a thread to other nodes. */
+/** A thread's connection to the cluster. */
 export interface Joined {
   readonly peers: () => readonly PeerStatus[];
   readonly isConnected: () => boolean;
-  /** NATS is there and does not let this node in. */
+  /** Whether NATS is reachable but rejects this node's credentials. */
   readonly isRefused: () => boolean;
   readonly refused: () => RefusalCounts;
   readonly mismatches: () => Mismatches;
   readonly close: () => Promise<void>;
 }
 
-/** Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, PORT_UNAVAILABLE. */
+/**
+ * Connects a thread's actor system to a cluster. Fails with NATS_FAILED, NATS_CREDENTIALS_UNUSABLE
+ * or PORT_UNAVAILABLE.
+ */
 export async function joinCluster(
   system: ActorSystem,
   options: ClusterOptions,

@@ -1,6 +1,7 @@
 /**
- * The supervision tree of a node. Every actor that the node itself spawns is started through it; `tree-branches.ts` says how each
- * branch is supervised. Branches are created on first use and stop in the reverse order, so work ends before the services it uses.
+ * The supervision tree of a node. Every actor that the node itself spawns is started through it;
+ * `tree-branches.ts` says how each branch is supervised. Branches are created on first use and stop
+ * in reverse order, so work ends before the services it uses.
  */
 import {
   describeExit,
@@ -46,11 +47,11 @@ import {
 export interface TreeReport {
   /** The restarts of all long-lived actors since the node started. */
   readonly restarts: number;
-  /** Why the tree gave up and ended the node; null while it has not. */
+  /** Why the tree gave up and stopped the node, or null if it has not. */
   readonly failure: string | null;
   readonly branches: readonly {
     readonly name: PermanentBranch;
-    /** Null: the branch restarts its actors without a limit. */
+    /** The restart limit, or null if there is none. */
     readonly limit: RestartIntensity | null;
     readonly actors: readonly SystemActorReport[];
   }[];
@@ -77,7 +78,10 @@ interface RegisteredNames {
   readonly peers: (typeof PEER_ACTORS)[number];
 }
 
-/** The tree of a node's main thread, or its subtree on the gossip thread. Only the first call's `limit` counts. */
+/**
+ * Returns the tree of a node's main thread, or its subtree on the gossip thread. Only the first
+ * call's `limit` applies.
+ */
 export const treeOf = (system: ActorSystem, limit = RESTART_LIMIT): NodeTree =>
   system.extension('tree', () => ({
     value: new NodeTree(system, limit),
@@ -99,7 +103,7 @@ export class NodeTree {
     const onEscalation = (reason: ExitReason): void => {
       this.#failure = describeExit(reason);
       const what = system.thread === MAIN_THREAD ? 'the node' : 'the thread';
-      system.log.error(`${what} ends: a supervisor gave up`, { reason: this.#failure });
+      system.log.error(`a supervisor gave up; stopping ${what}`, { reason: this.#failure });
     };
     this.#root = handedOver<ActorContext>((onStart) =>
       system.spawn(rootSupervisor, { onStart, onEscalation }, { name: TREE_ROOT }),
@@ -112,8 +116,9 @@ export class NodeTree {
   }
 
   /**
-   * Starts a long-lived actor and registers it as `root/<name>`. The returned ref names that address, so it reaches every
-   * later incarnation from any thread. @throws NAME_TAKEN, SYSTEM_STOPPING as a `SkeinException`.
+   * Starts a long-lived actor and registers it as `root/<name>`. The returned ref names that
+   * address, so it reaches every later incarnation from any thread.
+   * @throws SkeinException with NAME_TAKEN or SYSTEM_STOPPING.
    */
   start<B extends keyof RegisteredNames, S, A, H extends Handlers<S>>(
     branch: B,
@@ -146,14 +151,20 @@ export class NodeTree {
     return ref;
   }
 
-  /** Lists an actor that is supervised on its own thread. @returns the function to call for each of its restarts */
+  /**
+   * Lists an actor that is supervised on its own thread. Returns the function to call for each of
+   * its restarts.
+   */
   attach(branch: PermanentBranch, name: string, actor: IsolatedActor): (reason: string) => void {
     const record = new SystemActor(this.#system, name, actor);
     this.#branch(branch).actors.set(name, record);
     return (reason) => record.failed(reason);
   }
 
-  /** Starts a short-lived actor. @throws NAME_TAKEN, SYSTEM_STOPPING as a `SkeinException`. */
+  /**
+   * Starts a short-lived actor.
+   * @throws SkeinException with NAME_TAKEN or SYSTEM_STOPPING.
+   */
   spawn<S, A, H extends Handlers<S>>(
     branch: TemporaryBranch,
     definition: ActorDefinition<S, A, H>,
@@ -164,12 +175,12 @@ export class NodeTree {
     return ctx.spawn(definition, args, options);
   }
 
-  /** The names of the long-lived actors, in the order of their branches. */
+  /** Returns the names of the long-lived actors, in branch order. */
   names(): readonly string[] {
     return this.#actors().map(({ name }) => name);
   }
 
-  /** Makes a long-lived actor fail. @returns whether the node has one of that name */
+  /** Makes a long-lived actor fail. Returns false if the node has no actor with that name. */
   kill(name: string): boolean {
     const actor = this.#actors().find((each) => each.name === name);
     actor?.kill();

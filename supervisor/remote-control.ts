@@ -40,7 +40,7 @@ const checkRemoteSpec = checker(
   ),
 );
 
-/** @returns REMOTE_CONTROL_REFUSED, or undefined when the supervisor may handle the message. */
+/** Returns REMOTE_CONTROL_REFUSED, or undefined if the supervisor may handle the message. */
 export function refuseRemoteControl(
   supervision: Supervision,
   message: RemoteMessage,

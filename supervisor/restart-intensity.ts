@@ -1,14 +1,20 @@
-/** How many restarts in how long are too many: the restart intensity of Erlang/OTP supervisors, judged as a pure function. */
+/**
+ * The restart intensity of an Erlang/OTP supervisor: at most `maxRestarts` restarts within any
+ * `windowMs`.
+ */
 export interface RestartIntensity {
   readonly maxRestarts: number;
   readonly windowMs: number;
 }
 
 export type RestartVerdict =
-  /** `recent` is what to remember for the next judgement, this restart included. */
+  /** `recent` holds the restart times to pass to the next call, including this restart. */
   { readonly kind: 'restart'; readonly recent: readonly number[] } | { readonly kind: 'exhausted' };
 
-/** A window of `windowMs` that ends now: a restart exactly `windowMs` ago has left it. */
+/**
+ * Decides whether another restart is within the limit. A restart exactly `windowMs` ago no longer
+ * counts.
+ */
 export function judgeRestart(
   restartsAtMs: readonly number[],
   nowMs: number,

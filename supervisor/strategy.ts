@@ -1,20 +1,39 @@
-/** What a supervisor does about a failure: which directive for which reason, and which children it touches. */
+/**
+ * Supervision strategies: how a supervisor responds to a failure, and which children are affected.
+ */
 import { type Directive, type ExitReason, knownOptions } from '../contracts/index.ts';
 import type { Backoff } from '../transport/index.ts';
 import type { RestartIntensity } from './restart-intensity.ts';
 
-/** Which children a restart takes along: none, all, or those that were started after the failed one. */
+/** Which siblings restart with a failed child: none, all, or those started after it. */
 export type RestartScope = 'one-for-one' | 'one-for-all' | 'rest-for-one';
 
-/** Who is restarted with a child that failed, how often and how fast. */
+/**
+ * A supervisor's restart policy, modelled on Erlang/OTP. The `supervisor` actor defaults to
+ * `one-for-one` with 3 restarts in 5 s.
+ */
 export interface Strategy {
+  /**
+   * Which children restart: the failed one (`one-for-one`), all (`one-for-all`), or it and those
+   * started after it (`rest-for-one`).
+   */
   readonly scope: RestartScope;
+  /** The restart limit: at most `maxRestarts` within any `windowMs`. */
   readonly intensity: RestartIntensity;
-  /** The directive for a reason. Default: restart, whatever it was. */
+  /**
+   * Chooses `restart`, `resume`, `stop` or `escalate` for a failure. The default is always
+   * `restart`.
+   */
   readonly decide?: (reason: ExitReason) => Directive;
-  /** Delays before the restarts of one window. Default: none. */
+  /**
+   * Delays each restart, exponentially in the number of restarts within the window. By default
+   * restarts are immediate.
+   */
   readonly backoff?: Backoff;
-  /** When the intensity is exceeded: pass the failure up, or stop the child and go on without it. Default: escalate. */
+  /**
+   * What to do when the restart limit is exceeded: `escalate` to the parent (the default), or
+   * `stop` the child and continue.
+   */
   readonly whenExhausted?: 'escalate' | 'stop';
 }
 
@@ -32,7 +51,7 @@ export const DEFAULT_STRATEGY: Strategy = {
   intensity: { maxRestarts: 3, windowMs: 5_000 },
 };
 
-/** Names of the children that a restart of `failed` touches, in the order of their start. */
+/** Returns the names of the children that restart when `failed` does, in start order. */
 export function affectedBy(
   scope: RestartScope,
   namesInStartOrder: readonly string[],

@@ -1,12 +1,14 @@
 /**
- * A supervisor: an ordinary actor that starts children by their specs and acts on their failures by its strategy. The
- * decisions are pure functions in `strategy.ts` and `restart-intensity.ts`; this file carries them out.
+ * The supervisor actor. Its decisions are pure functions in `strategy.ts` and
+ * `restart-intensity.ts`; this file executes them.
  */
 import {
   assertKnownOptions,
   describeExit,
   type ExitReason,
+  knownOptions,
   LIMITS,
+  optionsOfEach,
   type SkeinError,
   skeinError,
 } from '../contracts/index.ts';
@@ -18,14 +20,15 @@ import {
   defineActor,
 } from '../kernel/index.ts';
 import { backoffDelayMs } from '../transport/index.ts';
-import type { ChildSpec } from './child-spec.ts';
-import { CHILD_OPTIONS, SUPERVISOR_OPTIONS } from './option-names.ts';
+import { CHILD_OPTIONS, type ChildSpec } from './child-spec.ts';
 import { refuseRemoteControl } from './remote-control.ts';
 import { judgeRestart } from './restart-intensity.ts';
-import { affectedBy, DEFAULT_STRATEGY, type Strategy } from './strategy.ts';
+import { affectedBy, DEFAULT_STRATEGY, STRATEGY_OPTIONS, type Strategy } from './strategy.ts';
 
 export interface SupervisorArgs {
+  /** The restart policy. Defaults to `one-for-one` with at most 3 restarts in 5 s. */
   readonly strategy?: Strategy;
+  /** The children to start, in order. */
   readonly children?: readonly ChildSpec[];
   /**
    * The modules that other nodes may start and stop here with `startChild` and `stopChild`. URL and export name must match
@@ -33,6 +36,12 @@ export interface SupervisorArgs {
    */
   readonly remoteModules?: readonly ActorModule[];
 }
+
+const SUPERVISOR_OPTIONS = knownOptions<SupervisorArgs>({
+  strategy: STRATEGY_OPTIONS,
+  children: optionsOfEach(CHILD_OPTIONS),
+  remoteModules: true,
+});
 
 interface Supervised {
   readonly spec: ChildSpec;
@@ -47,14 +56,17 @@ export interface FailureReport {
   readonly action: string;
 }
 
-/** The children of a supervisor, and what has failed. */
+/**
+ * A supervisor's reply to `report`: its current children with their restart counts, and its recent
+ * failures.
+ */
 export interface SupervisorReport {
   readonly children: readonly {
     readonly name: string;
     readonly address: string;
     readonly restarts: number;
   }[];
-  /** The newest failures, oldest first, LIMITS.failureReports at most. */
+  /** The latest failures, oldest first, up to `LIMITS.failureReports`. */
   readonly failures: readonly FailureReport[];
   readonly totalRestarts: number;
 }
@@ -68,7 +80,22 @@ export interface SupervisorState {
   totalRestarts: number;
 }
 
-/** Starts children, and acts on their failures by its strategy. */
+/**
+ * An actor that starts children and handles their failures according to a `Strategy`, like an
+ * Erlang/OTP supervisor. A child that is restarted after a failure keeps its ref and mailbox, and
+ * starts from its initial state.
+ *
+ * It accepts `startChild` (a `ChildSpec`; replies with the ref), `stopChild` (a name; replies
+ * whether the child existed) and `report` (replies with a `SupervisorReport`). Other nodes may send
+ * only `report`, unless `remoteModules` allows more.
+ *
+ * @example
+ * const parent = system.spawn(supervisor, {
+ *   strategy: { scope: 'one-for-one', intensity: { maxRestarts: 3, windowMs: 5_000 } },
+ *   children: [{ name: 'worker', actor: { definition: worker } }],
+ * });
+ * const report = await system.ask(parent, 'report', undefined);
+ */
 export const supervisor = defineActor({
   kind: 'supervisor',
   initial: (args: SupervisorArgs, ctx): SupervisorState => {
@@ -90,7 +117,7 @@ export const supervisor = defineActor({
       assertKnownOptions('startChild', CHILD_OPTIONS, spec);
       return startChild(state, spec, ctx);
     },
-    /** Ends a child for good; its spec is forgotten. Answers whether there was one. */
+    /** Stops a child permanently and removes its spec. Replies whether it existed. */
     stopChild: (state, name: string, ctx): boolean => {
       const child = state.children.get(name);
       if (!child) return false;
@@ -204,7 +231,10 @@ function restart(
   }
 }
 
-/** @returns whether another restart is within the intensity; when not, the failure has been dealt with. */
+/**
+ * Returns whether another restart is within the limit. If not, it has already stopped the child or
+ * escalated.
+ */
 function countRestart(state: SupervisorState, exit: ChildExit, ctx: ActorContext): boolean {
   const { intensity, whenExhausted = 'escalate' } = state.strategy;
   const verdict = judgeRestart(state.recentRestartsMs, ctx.clock.monotonicMs(), intensity);
@@ -243,5 +273,5 @@ function report(state: SupervisorState, exit: ChildExit, action: string, ctx: Ac
   const atMs = ctx.clock.wallMs();
   state.failures.push({ atMs, child: exit.child.name, reason, action });
   if (state.failures.length > LIMITS.failureReports) state.failures.shift();
-  ctx.log.warn('a supervised actor ended', { actor: exit.child.address, reason, action });
+  ctx.log.warn('supervised actor exited', { actor: exit.child.address, reason, action });
 }

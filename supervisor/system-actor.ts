@@ -18,7 +18,7 @@ export interface IsolatedActor {
   readonly kill: (reason: ExitReason) => void;
 }
 
-/** The failure reason of an actor that a fault has killed contains this. */
+/** The text in the failure reason of an actor that was killed by fault injection. */
 export const KILLED_ON_PURPOSE = 'killed on purpose';
 const PING_AGAIN_MS = 100;
 
@@ -29,7 +29,7 @@ export class SystemActor {
   readonly #actor: ActorRef | IsolatedActor;
   #restarts = 0;
   #lastFailure: SystemActorReport['lastFailure'] = null;
-  /** For an actor on a worker thread: the last restart after which it has answered. */
+  /** For an actor on a worker thread: the last restart after which it has replied. */
   #confirmedRestarts = 0;
 
   constructor(system: ActorSystem, name: string, actor: ActorRef | IsolatedActor) {
@@ -59,7 +59,7 @@ export class SystemActor {
   /** Makes the actor fail between two messages, as if a handler had thrown. */
   kill(): void {
     const actor = this.#actor;
-    const facts = { actor: this.name, type: 'a fault', reason: KILLED_ON_PURPOSE };
+    const facts = { actor: this.name, type: 'an injected fault', reason: KILLED_ON_PURPOSE };
     const reason: ExitReason = { kind: 'failed', error: skeinError('ACTOR_FAILED', facts) };
     if ('kill' in actor) actor.kill(reason);
     else this.#system.signal(actor, { kind: 'fail', reason });

@@ -1,4 +1,7 @@
-/** What a node's main thread and its worker threads say to each other beside messages of actors: a closed union each way. */
+/**
+ * The control messages between a node's main thread and its worker threads, as one closed union per
+ * direction.
+ */
 
 import { pack, unpack } from 'msgpackr';
 import type { ExitReason, FramePort, NodeId, ThreadName } from '../contracts/index.ts';
@@ -7,7 +10,7 @@ import type { Logging, SpanRecord } from '../telemetry/index.ts';
 import type { PeerStatus, RefusalCounts } from '../transport/index.ts';
 import type { ClusterOptions } from './join-cluster.ts';
 
-/** What a thread is started with. */
+/** The startup arguments of a worker thread. */
 export interface ThreadBoot {
   readonly node: NodeId;
   readonly thread: ThreadName;
@@ -16,11 +19,11 @@ export interface ThreadBoot {
   readonly cluster: ClusterOptions | null;
 }
 
-/** What a thread says of itself when it is asked. */
+/** A thread's reply to a `report` request. */
 export interface ThreadReport {
   readonly counts: SystemCounts;
   readonly peers: readonly PeerStatus[];
-  /** Packets from the bus, by the reason. */
+  /** The number of rejected packets, by reason. */
   readonly refused: RefusalCounts;
 }
 
@@ -40,12 +43,12 @@ export type FromThread =
   | { readonly kind: 'spans-flushed'; readonly id: number }
   | { readonly kind: 'report'; readonly id: number; readonly report: ThreadReport };
 
-/** Between a thread and whoever has started it. */
+/** Sends a control message between a thread and its parent. */
 export const postControl = <M = ToThread | FromThread>(
   port: FramePort,
   message: NoInfer<M>,
 ): void => port.post(new Uint8Array(pack(message)));
 
-/** Hears what `postControl` has said at the other end. */
+/** Receives the messages that the other side sends with `postControl`. */
 export const onControl = <M>(port: FramePort, receive: (message: M) => void): void =>
   port.onFrame((frame) => receive(unpack(frame) as M));

@@ -1,6 +1,7 @@
 /**
- * The worker threads of a node and the mesh of links between them. It starts and ends threads and tells everyone of a loss;
- * whether a lost thread is started again is the decision of a supervisor (`thread-keeper.ts`).
+ * The worker threads of a node and the mesh of links between them. It starts and stops threads and
+ * notifies the others when one is lost. A supervisor decides whether to restart it (see
+ * `thread-monitor.ts`).
  */
 
 import {
@@ -30,23 +31,23 @@ export interface ThreadGroupOptions {
   readonly threads: Threads;
   readonly ports: Ports;
   readonly log: Logging;
-  /** What a thread's epochs count from; default 0. */
+  /** The base of the threads' epochs. Defaults to 0. */
   readonly firstEpoch?: number;
-  /** The threads join this cluster, each by a connection of its own. */
+  /** The cluster that the threads join, each with its own connection. */
   readonly cluster?: ClusterOptions;
   readonly onSpans: (spans: readonly SpanRecord[]) => void;
 }
 
 interface Running {
   readonly handle: ThreadHandle;
-  /** Questions to the thread that wait for its answer, by their number. */
+  /** The pending requests to the thread, by ID. */
   readonly questions: Map<number, (report?: ThreadReport) => void>;
 }
 
-/** How long a thread may take to hand over spans or counts before they are shown without its own. */
+/** How long to wait for a thread's spans or counters before continuing without them. */
 const ANSWER_MS = 500;
 
-/** The worker threads of a node and the links between them. */
+/** Manages a node's worker threads and the links between them. */
 export class ThreadGroup {
   readonly #options: ThreadGroupOptions;
   readonly #running = new Map<ThreadName, Running>();
@@ -59,7 +60,10 @@ export class ThreadGroup {
     this.#options = options;
   }
 
-  /** The main thread's system, which every worker is linked to. Set once, before the first `start`. */
+  /**
+   * Sets the main thread's actor system, to which every worker is linked. Call it once, before the
+   * first `start`.
+   */
   attach(system: ActorSystem): void {
     this.#system = system;
   }
@@ -68,7 +72,7 @@ export class ThreadGroup {
     return [...this.#running.keys()];
   }
 
-  /** Which life of the thread this is, from 1. */
+  /** Returns the thread's incarnation, counted from 1. */
   epochOf(name: ThreadName): number {
     return this.#epochs.get(name) ?? 0;
   }
@@ -77,12 +81,12 @@ export class ThreadGroup {
     return this.#running.get(name)?.handle.heartbeats() ?? 0;
   }
 
-  /** Whether it stands still for a reason that is known. */
+  /** Returns whether hang detection is suspended for the thread. */
   isExcused(name: ThreadName): boolean {
     return this.#excused.has(name);
   }
 
-  /** The thread may stand still while the work lasts. */
+  /** Suspends hang detection for the thread until `work` settles. */
   async excuse<T>(name: ThreadName, work: Promise<T>): Promise<T> {
     this.#excused.add(name);
     try {
@@ -92,7 +96,10 @@ export class ThreadGroup {
     }
   }
 
-  /** Starts a thread and links it to all others. Rejects when it ends before it is ready. `onExit` fires once after that. */
+  /**
+   * Starts a thread and links it to all others. Rejects if it exits before it is ready; a later
+   * exit calls `onExit` once.
+   */
   async start(name: ThreadName, onExit: (exit: ThreadExit) => void): Promise<void> {
     const { node, threads, log, firstEpoch = 0, cluster = null } = this.#options;
     const life = this.epochOf(name) + 1;
@@ -116,7 +123,7 @@ export class ThreadGroup {
     isReady = true;
   }
 
-  /** Lets the thread drain for `drainMs`, then ends it in any case. */
+  /** Lets the thread drain for `drainMs`, and terminates it if it does not exit. */
   async stop(name: ThreadName, drainMs: number): Promise<void> {
     const running = this.#running.get(name);
     if (!running) return;
@@ -132,12 +139,12 @@ export class ThreadGroup {
     this.#running.get(name)?.handle.terminate(reason);
   }
 
-  /** Settles when every thread has handed over the spans it had when this was called. */
+  /** Resolves when every thread has delivered the spans that it had at the time of the call. */
   async flushSpans(): Promise<void> {
     await this.#askAll('flush-spans');
   }
 
-  /** What each thread has counted since its start, and its links; a thread that does not answer in time is missing. */
+  /** Returns each thread's counters and links. A thread that does not reply in time is omitted. */
   async reports(): Promise<ReadonlyMap<ThreadName, ThreadReport>> {
     const answers = await this.#askAll('report');
     return new Map([...answers].filter((each): each is [ThreadName, ThreadReport] => !!each[1]));

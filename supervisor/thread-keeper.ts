@@ -1,6 +1,7 @@
 /**
- * The actor that keeps one worker thread: it starts the thread, listens to its heart, and fails with a typed reason when
- * the thread ends. Its supervisor then decides as for any child; a restart of the keeper is a new life of the thread.
+ * The actor that represents one worker thread in the supervision tree. It starts the thread,
+ * monitors its heartbeat, and fails with a typed reason when the thread exits. Its supervisor
+ * treats it like any child, and restarting it restarts the thread.
  */
 import {
   describeExit,
@@ -12,27 +13,30 @@ import {
 import { type ActorContext, ActorExit, defineActor, keptAcrossRestarts } from '../kernel/index.ts';
 import type { ThreadGroup } from './thread-group.ts';
 
-/** What a keeper needs of whoever has the thread. */
+/** The operations that a thread monitor needs from the owner of its thread. */
 export type KeptThreads = Pick<ThreadGroup, 'start' | 'stop' | 'terminate' | 'heartbeats'> &
   Partial<Pick<ThreadGroup, 'isExcused'>>;
 
 export interface ThreadKeeperArgs {
   readonly group: KeptThreads;
   readonly thread: ThreadName;
-  /** Without a heartbeat for this long the thread counts as hung; default LIMITS.threadHangMs. Longer where this thread was held up too. */
+  /**
+   * A thread without a heartbeat for this long is considered hung, or longer if the monitor's
+   * thread was paused too. Defaults to `LIMITS.threadHangMs`.
+   */
   readonly hangMs?: number;
   readonly drainMs: number;
 }
 
 const LOOKS_PER_HANG = 10;
 
-/** Lives as long as its thread, and fails as it did. */
+/** An actor that runs as long as its thread does, and fails with the thread's exit reason. */
 export const threadKeeper = defineActor({
   kind: 'thread-keeper',
   initial: async (args: ThreadKeeperArgs, ctx: ActorContext) => {
     const { group, thread, hangMs = LIMITS.threadHangMs } = args;
     const { tell } = ctx.detached();
-    // A keeper that failed by itself adopts its running thread instead of starting a second one.
+    // A monitor that failed by itself adopts its running thread instead of starting a second one.
     const kept = keptAcrossRestarts(ctx, () => ({ hasThread: false }));
     if (!kept.hasThread) await group.start(thread, (exit) => tell(ctx.self, 'exited', exit));
     kept.hasThread = true;
@@ -56,7 +60,8 @@ export const threadKeeper = defineActor({
         state.silentLooks = 0;
         return;
       }
-      // Looks are counted, not time: where the whole process was held, or its machine is busy, these come late as the beats do.
+      // Count checks, not time: if the whole process was paused or the machine is busy, checks are
+      // delayed just as heartbeats are.
       if (++state.silentLooks < LOOKS_PER_HANG) return;
       const silentMs = nowMs - state.lastBeatMs;
       state.group.terminate(state.thread, { kind: 'hung', silentMs });

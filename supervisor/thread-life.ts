@@ -1,4 +1,4 @@
-/** The life of a worker thread: an actor system, linked to its peers, until the main thread says that it is time to go. */
+/** The main routine of a worker thread: an actor system linked to the other threads. */
 import { assertNever, type Log, within } from '../contracts/index.ts';
 import type { ThreadStart } from '../host/index.ts';
 import { ActorSystem } from '../kernel/index.ts';
@@ -6,17 +6,17 @@ import type { Tracing } from '../telemetry/index.ts';
 import type { Joined } from './join-cluster.ts';
 import { onControl, postControl, type ThreadBoot, type ToThread } from './thread-control.ts';
 
-/** What a thread gets beside its ports. */
+/** The dependencies of a worker thread, other than its ports. */
 export interface ThreadMeans {
   readonly log: Log;
   readonly tracing: Tracing;
-  /** The thread's way into the cluster; undefined when it stays out. */
+  /** Connects the thread to the cluster. Resolves to undefined if it does not join one. */
   readonly join: (system: ActorSystem) => Promise<Joined | undefined>;
 }
 
 const JOIN_MS = 2_000;
 
-/** The life of a worker thread, until it is told to end. */
+/** Runs a worker thread until the main thread tells it to shut down. */
 export async function liveThread(
   { boot, ports, control, onPeer }: ThreadStart,
   { log, tracing, join }: ThreadMeans,
@@ -47,7 +47,7 @@ export async function liveThread(
     }
   });
   const joining = join(system);
-  // A thread that comes back while NATS is away does its work at home until then.
+  // A thread that restarts during a NATS outage does local work until it can join.
   const inTime = await within(ports.timers, JOIN_MS, joining);
   joined = inTime === 'late' ? undefined : inTime;
   void joining.then((way) => {

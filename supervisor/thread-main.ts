@@ -1,4 +1,4 @@
-/** What runs on a real worker thread: its life, with the node's logs, traces and connection to NATS. */
+/** The entry point of a real worker thread. It sets up logging, tracing and the NATS connection. */
 import type { ThreadMain } from '../host/index.ts';
 import { createLog, startTracing } from '../telemetry/index.ts';
 import { joinCluster } from './join-cluster.ts';
@@ -22,7 +22,7 @@ const main: ThreadMain = (start) => {
       if (!cluster) return undefined;
       const joined = await joinCluster(system, cluster, { streams, isPatient: true });
       if (joined.ok) return joined.value;
-      log.error('the thread is not in the cluster', { error: joined.error });
+      log.error('thread failed to join the cluster', { error: joined.error });
       return undefined;
     },
   });

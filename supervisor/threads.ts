@@ -1,4 +1,7 @@
-/** The worker threads of a node in its supervision tree: one keeper per thread, under one supervisor. */
+/**
+ * Adds a node's worker threads to its supervision tree, with one monitor per thread under one
+ * supervisor.
+ */
 
 import type { ThreadName } from '../contracts/index.ts';
 import { moduleBeside } from '../host/index.ts';
@@ -8,7 +11,7 @@ import type { Strategy } from './strategy.ts';
 import type { ThreadGroup } from './thread-group.ts';
 import { threadKeeper } from './thread-keeper.ts';
 
-/** What a real worker thread runs. */
+/** The main module of a real worker thread. */
 export const THREAD_MAIN_URL = moduleBeside(import.meta.url, 'thread-main');
 
 export interface ThreadOptions {
@@ -19,7 +22,10 @@ export interface ThreadOptions {
   readonly drainMs: number;
 }
 
-/** Starts the threads; the supervisor's ref answers `report`. When threads keep failing, the node ends with the reason. */
+/**
+ * Starts the threads and returns their supervisor, which answers `report`. If threads keep failing,
+ * the node stops.
+ */
 export function startThreads(system: ActorSystem, options: ThreadOptions): ActorRef {
   const { group, names, strategy, hangMs, drainMs } = options;
   group.attach(system);

@@ -88,10 +88,10 @@ export const temporarySupervisor = defineActor({
     childFailed: ({ directive, onFailure }, exit, ctx) => {
       onFailure();
       if (directive === 'resume') {
-        ctx.system.logExit('a supervised actor failed and is resumed', exit);
+        ctx.system.logExit('supervised actor failed; resuming it', exit);
         return ctx.resumeChild(exit.child);
       }
-      ctx.system.logExit('a supervised actor failed and is stopped', exit);
+      ctx.system.logExit('supervised actor failed; stopping it', exit);
       // The child's `stopped` hook needs the reason to tell a failure from an orderly end.
       ctx.system.signal(exit.child, { kind: 'stop', mode: 'now', reason: exit.reason });
     },

@@ -26,7 +26,7 @@ export class VirtualMarks {
         this.#dead.add(fact.node);
         return NOTHING;
       case 'actor given up':
-        if (fact.reason === 'it was idle') this.#passivated.add(fact.key);
+        if (fact.reason === 'the actor was idle') this.#passivated.add(fact.key);
         return NOTHING;
       case 'activation began':
         return this.#began(fact.key, fact.copy);

@@ -151,11 +151,11 @@ export function virtualFactOf(
   message: string,
   { actor, node, reason }: Readonly<Record<string, unknown>>,
 ): Fact | undefined {
-  if (message === 'a virtual actor is given up') {
+  if (message === 'virtual actor deactivated') {
     const key = decodeURIComponent(String(actor).slice('skein://counter/'.length));
     return { kind: 'actor given up', by, key, reason: String(reason) };
   }
-  if (message === 'a virtual actor was not found where it was looked for')
+  if (message === 'virtual actor not found on the expected node')
     return {
       kind: 'stale route',
       actor: String(actor),

@@ -1,16 +1,20 @@
 /**
- * What a member knows, in a few bytes: how many are there, itself included, and a hash over who they are and what they said last, in
- * which the order does not matter. Equal digests are equal knowledge; they go along with every question and answer.
+ * A compact summary of a node's view: the member count, itself included, and an order-independent
+ * hash of the members and their incarnations. Equal digests mean equal views. Every ping and ack
+ * carries one.
  */
 import type { NodeId } from '../../contracts/index.ts';
 
 export interface Digest {
   readonly count: number;
-  /** Of those who are not gone, the exclusive or of `memberHash`: 32 bits. */
+  /** The XOR of `memberHash` over all members that are not dead or left (32 bits). */
   readonly hash: number;
 }
 
-/** FNV-1a over the text, ended as MurmurHash3 ends, so that each bit depends on all. 32 bits. */
+/**
+ * A 32-bit FNV-1a hash with the MurmurHash3 finaliser, so that every output bit depends on every
+ * input bit.
+ */
 export function memberHash(node: NodeId, incarnation: number): number {
   const text = `${node} ${incarnation}`;
   let hash = 0x811c9dc5;
@@ -22,7 +26,7 @@ export function memberHash(node: NodeId, incarnation: number): number {
 
 export const HASH_BYTES = 4;
 
-/** Little-endian, one behind the other. */
+/** Packs the hashes as consecutive little-endian words. */
 export function writeHashes(hashes: readonly number[]): Uint8Array {
   const bytes = new Uint8Array(hashes.length * HASH_BYTES);
   const view = new DataView(bytes.buffer);

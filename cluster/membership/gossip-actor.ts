@@ -1,6 +1,7 @@
 /**
- * Gossip as an actor on the membership thread. Packets and timers reach the protocol through its mailbox. A restart replaces the
- * protocol's state and keeps the thread, the connection and the session keys, so the node answers its peers' next probe.
+ * The gossip actor on the membership thread. Packets and timers reach the protocol through its
+ * mailbox. A restart replaces the protocol's state but keeps the thread, the connection and the
+ * session keys, so the node answers the next probe.
  */
 import { describeExit } from '../../contracts/index.ts';
 import { type ActorContext, defineActor, keptAcrossRestarts } from '../../kernel/index.ts';

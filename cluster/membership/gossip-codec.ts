@@ -1,6 +1,7 @@
 /**
- * Gossip on the wire: msgpack without extensions, one message a packet, checked against a closed schema when it comes. Statements
- * are bytes in it, since their authors have signed those.
+ * The wire format of gossip: one message per packet, in msgpack without extensions, validated
+ * against a closed schema. Statements are embedded as bytes, because their signatures cover those
+ * exact bytes.
  */
 
 import Type from 'typebox';
@@ -39,14 +40,15 @@ const check = checker(
 export const encodeGossip = (message: GossipMessage): Uint8Array =>
   encodeForeign({ ...message, said: message.said.map(({ bytes }) => bytes) });
 
-/** Failure: FRAME_INVALID, with a sentence on what is wrong. */
+/** Decodes and validates a message. Fails with FRAME_INVALID. */
 export function decodeGossip(packet: Uint8Array): Result<GossipMessage> {
   const refuse = (reason: string) => failure('FRAME_INVALID', { reason: `gossip: ${reason}` });
-  if (packet.byteLength > LIMITS.packetBytes) return refuse(`${packet.byteLength} bytes`);
+  if (packet.byteLength > LIMITS.packetBytes)
+    return refuse(`the packet is too large (${packet.byteLength} bytes)`);
   try {
     const value = decodeForeign(packet);
     if (typeof value !== 'object' || value === null || Array.isArray(value))
-      return refuse('no map');
+      return refuse('the body is not a map');
     const { said, known, ...rest } = value as Record<string, unknown>;
     const checked = check(rest);
     if (!checked.ok) {
@@ -54,9 +56,11 @@ export function decodeGossip(packet: Uint8Array): Result<GossipMessage> {
       return refuse(`${pointer || '/'}: found ${found}, expected ${expected}`);
     }
     const isSync = checked.value.kind === 'sync';
-    if (isSync ? !isHashes(known) : known !== undefined) return refuse('no list of hashes');
+    if (isSync ? !isHashes(known) : known !== undefined)
+      return refuse('the list of member hashes is invalid');
     const max = isSync ? STATEMENTS_A_SYNC : STATEMENTS_A_MESSAGE;
-    if (!Array.isArray(said) || said.length > max) return refuse(`no list of ${max} at most`);
+    if (!Array.isArray(said) || said.length > max)
+      return refuse(`the statements are not a list of at most ${max} items`);
     const statements: Statement[] = [];
     for (const bytes of said) {
       const read = readStatement(bytes);

@@ -1,16 +1,16 @@
-/** What a node and its thread of membership say to each other. */
+/** The control messages between a node's main thread and its membership thread. */
 import type { ExitReason } from '../../contracts/index.ts';
 import type { Mismatches, RefusalCounts } from '../../transport/index.ts';
 import type { GossipCounts } from './gossip.ts';
 import type { MemberFacts, MemberReport } from './member.ts';
 import type { PeerHealthReport } from './peer-health.ts';
 
-/** What a node's gossip has counted, and how it sees its peers. */
+/** A node's gossip counters and its view of the other members' health. */
 export interface GossipReport {
   readonly counts: GossipCounts;
   readonly refused: RefusalCounts;
   readonly mismatches: Mismatches;
-  /** How much the node doubts itself: 0 to 8. */
+  /** The Lifeguard local health score, from 0 (healthy) to 8. */
   readonly healthScore: number;
   readonly peers: readonly PeerHealthReport[];
 }

@@ -1,4 +1,7 @@
-/** The life of the thread of membership: gossip, what it tells the main thread, and what that asks of it, until it is told to leave. */
+/**
+ * The main routine of the membership thread. It runs gossip and serves the main thread until the
+ * node leaves.
+ */
 
 import {
   describeExit,
@@ -16,27 +19,27 @@ import { gossipActor } from './gossip-actor.ts';
 import type { FromGossip, ToGossip } from './gossip-control.ts';
 import type { MemberFacts, MemberReport } from './member.ts';
 
-/** What the thread is started with. */
+/** The startup arguments of the membership thread. */
 export interface GossipBoot {
   readonly self: NodeId;
   readonly cluster: string;
   readonly nats: NatsAccess;
-  /** The secret of the node's key. */
+  /** The node's secret key seed. */
   readonly keySeed: Uint8Array;
-  /** The list of those whose gossip is taken. */
+  /** The member list file. Gossip is accepted only from the keys in it. */
   readonly memberKeysFile: string;
-  /** Of this life of the thread. */
+  /** The incarnation of this thread. */
   readonly epoch: number;
   readonly facts: MemberFacts;
   readonly log: Logging;
 }
 
-/** What the thread gets beside its ports. */
+/** The dependencies of the membership thread, other than its ports. */
 export interface GossipMeans {
   readonly log: Log;
   readonly bus: PacketBus;
   readonly identity: Identity;
-  /** Hears of each change at once; the main thread is told in any case. */
+  /** Called synchronously for each member change. The main thread is notified as well. */
   readonly onChange?: (member: MemberReport) => void;
 }
 
@@ -45,8 +48,9 @@ const THREAD = 'gossip' as ThreadName;
 const DRAIN_MS = 500;
 
 /**
- * Runs the gossip actor until the node leaves. Its supervisor is on this thread, so a restart never waits for a busy main thread.
- * @throws when that supervisor gives up, which ends the thread and passes the failure on to the thread's keeper.
+ * Runs the gossip actor until the node leaves. Its supervisor is on this thread, so a restart never
+ * waits for a busy main thread.
+ * @throws if that supervisor gives up, which ends the thread and escalates to the thread's monitor.
  */
 export async function liveGossip(
   { boot, ports, control }: ThreadStart,

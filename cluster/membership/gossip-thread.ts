@@ -1,4 +1,7 @@
-/** What runs on the thread of membership: its life, over a NATS connection of its own, so that no work of the node holds it up. */
+/**
+ * The entry point of the membership thread. It has its own NATS connection, so the node's workload
+ * cannot delay gossip.
+ */
 import type { ThreadMain } from '../../host/index.ts';
 import { createLog } from '../../telemetry/index.ts';
 import { connectNats, knownKeysOf, nodeKeyOf } from '../../transport/index.ts';
@@ -15,7 +18,7 @@ const main: ThreadMain = async (start) => {
   try {
     await liveGossip(start, { log, bus: bus.value, identity });
   } finally {
-    // What was said last has to leave before the connection does.
+    // The leave message must be sent before the connection closes.
     await bus.value.close();
   }
 };

@@ -1,4 +1,4 @@
-/** Membership on a bus: the state machine, with a clock, timers, packets and keys around it. */
+/** Connects the membership state machine to a packet bus, a clock, timers and keys. */
 import type {
   Log,
   NodeId,
@@ -26,17 +26,20 @@ import { readStatement, type Statement, voiceOf } from './statement.ts';
 export interface GossipOptions {
   readonly self: NodeId;
   readonly identity: Identity;
-  /** Counts the lives of this gossip: packets of an earlier one are refused, and its incarnations are lower. */
+  /**
+   * The incarnation of the gossip thread. Packets from an earlier epoch are rejected, and its
+   * member incarnations are lower.
+   */
   readonly epoch: number;
   readonly cluster: string;
   readonly facts: MemberFacts;
-  /** A connection of its own, so that work on another does not hold it up. */
+  /** A dedicated connection, so that other traffic cannot delay gossip. */
   readonly bus: PacketBus;
   readonly ports: Ports;
   readonly log: Log;
   readonly onChange?: (member: MemberReport) => void;
   readonly times?: MembershipTimes;
-  /** Default: what this build speaks. */
+  /** Defaults to the wire versions of this build. */
   readonly wire?: WireRange;
   /** Queues an event, which must then be passed to `handle`. By default each event is handled at once. */
   readonly dispatch?: (event: GossipEvent) => void;
@@ -55,20 +58,25 @@ export interface GossipCounts {
   readonly receivedPackets: number;
 }
 
-/** Enough for one life to say something else of itself every second for 194 days; lives follow by their number. */
+/**
+ * Enough for one update a second for 194 days. Each epoch starts above all incarnations of the
+ * previous one.
+ */
 const INCARNATIONS_PER_EPOCH = 2 ** 24;
 const THREAD = 'gossip' as ThreadName;
-/** Which life of its node a member's incarnation is of: a later one has a higher number. */
+/**
+ * Returns the epoch that a member's incarnation belongs to. It increases when the node restarts.
+ */
 export const epochOf = (incarnation: number): number =>
   Math.floor(incarnation / INCARNATIONS_PER_EPOCH);
-/** A timer may come a little too early by this clock. */
+/** A timer can fire slightly early by the monotonic clock, so every wait has a minimum. */
 const MIN_WAIT_MS = 1;
 
-/** The NATS subject of gossip for one node, or for all. */
+/** Returns the NATS gossip subject of one node, or the broadcast subject. */
 export const gossipSubject = (cluster: string, to: NodeId | 'all'): string =>
   `skein.${cluster}.gossip.${to}`;
 
-/** Runs the protocol of membership over a bus. */
+/** Runs the membership protocol over a bus. */
 export class Gossip {
   readonly #options: GossipOptions;
   readonly #dispatch: (event: GossipEvent) => void;
@@ -80,7 +88,7 @@ export class Gossip {
   #timer: TimerHandle | undefined;
   #isClosed = false;
 
-  /** Begins at once. */
+  /** Starts gossiping immediately. */
   constructor(options: GossipOptions) {
     this.#options = options;
     const { self, identity, epoch, cluster, facts, bus, ports, log, wire } = options;
@@ -128,8 +136,8 @@ export class Gossip {
   }
 
   /**
-   * Discards probes, suspicions and rumours. The members' signed statements are verified again and carried over, so that a
-   * member that dies at this moment is still probed and found dead.
+   * Discards probes, suspicions and queued updates. The members' signed statements are verified
+   * again and carried over, so a member that dies at this moment is still probed and declared dead.
    */
   restart(): void {
     const { own, others } = this.#membership.statements();
@@ -143,7 +151,7 @@ export class Gossip {
     this.#advance();
   }
 
-  /** Everybody who is not gone, this node included. */
+  /** Returns the members that are not dead or left, including this node. */
   members(): readonly MemberReport[] {
     return this.#membership.members();
   }
@@ -156,17 +164,17 @@ export class Gossip {
     return { ...this.#datagrams.counts, receivedPackets: this.#received };
   }
 
-  /** How well each member answers, as this node sees it. */
+  /** Returns how reliably each member answers this node's probes. */
   peerHealth(): readonly PeerHealthReport[] {
     return this.#health.report(this.#options.ports.clock.monotonicMs());
   }
 
-  /** Why nothing is understood of a node. */
+  /** Returns the wire version mismatches, by node. */
   mismatches(): Mismatches {
     return this.#refused.mismatches();
   }
 
-  /** Packets and statements that were refused, by reason. */
+  /** Returns the number of rejected packets and statements, by reason. */
   refused(): RefusalCounts {
     return this.#refused.totals();
   }
@@ -175,7 +183,7 @@ export class Gossip {
     this.#carryOut(this.#membership.describe(facts));
   }
 
-  /** Says good-bye and ends. */
+  /** Announces that this node is leaving, and stops. */
   close(): void {
     if (this.#isClosed) return;
     this.#carryOut(this.#membership.leave());
@@ -226,11 +234,11 @@ export class Gossip {
     this.#health.heard(from, nowMs);
     if (message.kind === 'ack') this.#health.answered(from, message.seq, nowMs);
     this.#carryOut(this.#membership.receive(from, message, nowMs), from);
-    // What came may have to be acted on before the timer that is set.
+    // The message may have created a deadline earlier than the current timer.
     this.#advance();
   }
 
-  /** `from`: who brought what led to it. */
+  /** Executes the state machine's outputs. `from` is the sender of the message that caused them. */
   #carryOut(outputs: readonly MembershipOutput[], from?: NodeId): void {
     for (const output of outputs) {
       switch (output.kind) {
@@ -255,7 +263,7 @@ export class Gossip {
     this.#datagrams.send(to, encodeGossip(message));
   }
 
-  /** All that is ever said to all is who is there. */
+  /** A broadcast carries only the sender's own statement. */
   #call([own]: readonly Statement[]): void {
     this.#datagrams.broadcast(own?.bytes ?? null);
   }

@@ -1,34 +1,52 @@
 /**
- * When a member speaks to everybody, and whether it takes up what others say to all: paced so that what each hears of it does not
- * grow with the cluster, not even when all start, or come back, at once.
+ * Paces broadcast hellos and the responses to them. The rate that each member receives does not
+ * grow with the cluster, even when all members start or reconnect at once.
  */
 import type { Random } from '../../contracts/index.ts';
 
-/** The second hello comes soon, for those who start at the same time; more while nobody has answered, but one may be the first of all. */
+/**
+ * A second hello follows quickly, for nodes that start together. A few more follow while there is
+ * no reply, since this may be the first node.
+ */
 const JOIN_MS = 1_000;
 const JOIN_MS_A_MEMBER = 10;
 const JOIN_HELLOS = { always: 2, unanswered: 5 } as const;
-/** Members who hear two hellos a second at the usual pause. */
+/**
+ * The cluster size at which the default interval yields two hellos a second. Larger clusters
+ * stretch the interval.
+ */
 const MEMBERS_AT_PAUSE = 20;
-/** While somebody is remembered as dead it may only have been cut off: hellos come more often, five a second are heard at most. */
+/**
+ * A member marked dead may only be partitioned, so hellos are sent more often, up to five a second
+ * cluster-wide.
+ */
 const SEEKING_MS = 2_500;
 const SEEKING_MS_A_MEMBER = 200;
-/** After the bus was away for all: hellos are spread over so long. */
+/** After a bus outage, hellos are spread over this period. */
 const RETURN_MS = 200;
 const RETURN_MS_A_MEMBER = 10;
-/** So many take up the hello of somebody unknown; the others learn of it by rumours, and meet it when they have to say something to it. */
+/**
+ * About this many members respond to an unknown node's hello. The rest learn of it by gossip and
+ * handshake on demand.
+ */
 const GREETERS = 5;
-/** While it knows few, as at the start of all, a member takes up so many at once, and so many a second. */
+/**
+ * The burst and rate limit for handshakes with unknown nodes. They matter while few members are
+ * known, as at cluster start.
+ */
 const STRANGERS_AT_ONCE = 10;
 const STRANGERS_A_SECOND = 5;
-/** So many tell one whom they think dead, which then tells the others. */
+/**
+ * About this many members tell a node that they consider it dead. That node then refutes it to the
+ * rest.
+ */
 const MOURNERS = 10;
 
 export class Greeting {
   readonly #random: Random;
   readonly #pauseMs: number;
   #nextMs: number;
-  /** Later than now by as much as was taken up lately (GCRA, ITU-T I.371). */
+  /** The theoretical arrival time of the rate limiter (GCRA, ITU-T I.371). */
   #strangersMs = Number.NEGATIVE_INFINITY;
   #hellos = 0;
   #isJoined = false;
@@ -44,7 +62,10 @@ export class Greeting {
     return this.#nextMs;
   }
 
-  /** One was said. `isSeeking`: somebody is remembered as dead. */
+  /**
+   * Records a sent hello and schedules the next. `isSeeking` is true while some member is marked
+   * dead.
+   */
   said(nowMs: number, members: number, isSeeking: boolean): void {
     const usualMs = Math.max(this.#pauseMs, (members * this.#pauseMs) / MEMBERS_AT_PAUSE);
     const seekingMs = Math.max(SEEKING_MS, members * SEEKING_MS_A_MEMBER);
@@ -55,23 +76,26 @@ export class Greeting {
     this.#nextMs = nowMs + pauseMs * (0.5 + this.#random.next());
   }
 
-  /** Somebody has told all it knows. */
+  /** Records that another member has synchronised its view with this node. */
   joined(): void {
     this.#isJoined = true;
   }
 
-  /** The bus was away, and is there again. */
+  /** Schedules an early hello after the bus reconnects. */
   returned(nowMs: number, members: number): void {
     const spreadMs = Math.max(RETURN_MS, members * RETURN_MS_A_MEMBER);
     this.#nextMs = Math.min(this.#nextMs, nowMs + this.#random.next() * spreadMs);
   }
 
-  /** Whether to look at what somebody unknown says to all. */
+  /** Decides whether to consider an unknown node's broadcast. */
   isGreeter(nowMs: number, members: number): boolean {
     return this.#mayMeet(nowMs) && this.#random.next() < GREETERS / members;
   }
 
-  /** One that has signed it is taken up. @returns false when there are too many */
+  /**
+   * Takes a token for a handshake with an authenticated node. Returns false if the rate limit is
+   * reached.
+   */
   greets(nowMs: number): boolean {
     if (!this.#mayMeet(nowMs)) return false;
     this.#strangersMs = Math.max(this.#strangersMs, nowMs) + 1_000 / STRANGERS_A_SECOND;

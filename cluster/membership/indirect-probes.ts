@@ -1,11 +1,14 @@
-/** What a member does for others: asks somebody whether it is there, and says soon that it has tried (Lifeguard's nack). Bounded. */
+/**
+ * A bounded table of the probes that this node runs for other members (SWIM's ping-req). An
+ * unanswered one gets a Lifeguard nack.
+ */
 import type { NodeId } from '../../contracts/index.ts';
 
 export interface IndirectProbe {
-  /** Who was asked for the asker. */
+  /** The member that is probed on the requester's behalf. */
   readonly target: NodeId;
   readonly asker: NodeId;
-  /** By which the asker knows its question. */
+  /** The sequence number of the requester's own probe. */
   readonly askersSeq: number;
 }
 
@@ -19,7 +22,7 @@ const PROBES_MAX = 256;
 export class IndirectProbes {
   readonly #running = new Map<number, Running>();
 
-  /** @returns false when there are too many */
+  /** Registers a probe. Returns false if the table is full. */
   begin(
     seq: number,
     probe: IndirectProbe,
@@ -30,7 +33,7 @@ export class IndirectProbes {
     return true;
   }
 
-  /** The answer has come, which nobody but the target can give. */
+  /** Completes a probe. Only an ack from its target counts. */
   end(seq: number, from: NodeId): IndirectProbe | undefined {
     const probe = this.#running.get(seq);
     if (probe?.target !== from) return undefined;
@@ -38,7 +41,7 @@ export class IndirectProbes {
     return probe;
   }
 
-  /** Forgets those whose time is over. @returns those whose asker has to be told now that there is no answer yet */
+  /** Removes expired probes, and returns those whose requester is now due a nack. */
   due(nowMs: number): readonly IndirectProbe[] {
     const late: IndirectProbe[] = [];
     for (const [seq, probe] of this.#running) {

@@ -1,17 +1,20 @@
-/** What is known of one other member, and by whose word. */
+/** The state kept for one other member, with the signed statements that support it. */
 import { memberHash } from './digest.ts';
 import { isGone, type MemberReport } from './member.ts';
 import { type Claim, reportOf, type SelfStatement, type Statement } from './statement.ts';
 import { MOURNERS, type Suspicion } from './suspicion.ts';
 
-/** The first voice and the two that confirm it. */
+/** The first suspicion and two confirmations. */
 const CLAIMS_MAX = 3;
 
 export interface KnownMember {
   readonly said: SelfStatement;
-  /** Of what it said, for digests. */
+  /** The hash of the member's own statement, for digests. */
   readonly hash: number;
-  /** Of a suspect as many as make the time short, of a dead one as many as convince others. */
+  /**
+   * For a suspect, enough claims to minimise the suspicion timeout. For a dead member, enough to
+   * convince other nodes.
+   */
   readonly claims: readonly Claim[];
   readonly report: MemberReport;
   readonly suspicion: Suspicion | undefined;
@@ -48,21 +51,24 @@ export const buried = (member: KnownMember, own: Claim, nowMs: number): KnownMem
   goneAtMs: nowMs,
 });
 
-/** One more voice: who says that it is dead stands first. */
+/** Adds a claim, keeping claims of death first. */
 export function withClaim(member: KnownMember, claim: Claim): KnownMember {
   const claims = [claim, ...member.claims.filter(({ by }) => by !== claim.by)];
   const sorted = [...claims.filter(isDeath), ...claims.filter((each) => !isDeath(each))];
   return { ...member, claims: sorted.slice(0, CLAIMS_MAX) };
 }
 
-/** Whether the claim changes anything of what is known or passed on. */
+/** Returns whether the claim changes what this node knows or gossips. */
 export function isNewsOf(known: KnownMember, claim: Claim): boolean {
   const { status } = known.report;
   if (status === 'dead') return isDeath(claim) && !isMournedBy(known, claim);
   return status !== 'left' && (known.suspicion?.needs(claim.by, claim.status) ?? true);
 }
 
-/** Whether a claim of its death would convince others who hear of it. */
+/**
+ * Returns whether a claim of death is redundant, because there are enough or its author has already
+ * made one.
+ */
 const isMournedBy = ({ claims }: KnownMember, { by }: Claim): boolean => {
   const deaths = claims.filter(isDeath);
   return deaths.length >= MOURNERS || deaths.some((each) => each.by === by);

@@ -1,13 +1,14 @@
 /**
- * A node's doubt in itself: who misses answers may be the one that is slow. The worse its score, the longer it waits before it
- * suspects others. After Lifeguard (Dadgar, Phillips, Currey 2018, IV-A).
+ * Lifeguard's local health multiplier (Dadgar, Phillips, Currey 2018, IV-A). A node that misses
+ * acks may itself be the slow one, so the higher its score, the longer it waits before suspecting
+ * others.
  */
 const SCORE_MAX = 8;
 
 export class LocalHealth {
   #score = 0;
 
-  /** 0 is healthy. */
+  /** The score, where 0 is healthy. */
   get score(): number {
     return this.#score;
   }

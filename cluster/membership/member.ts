@@ -1,40 +1,45 @@
-/** What is known of a member, and which of two reports about it counts. After SWIM (Das, Gupta, Motivala 2002, 4.2). */
+/**
+ * Member state, and the precedence between two reports about a member (SWIM: Das, Gupta, Motivala
+ * 2002, 4.2).
+ */
 import type { NodeId } from '../../contracts/index.ts';
 
-/** `left` is the end that a member chose itself; nobody suspects it. */
+/** A member's SWIM status. `left` means that it shut down gracefully, so it is never suspected. */
 export type MemberStatus = 'alive' | 'suspect' | 'dead' | 'left';
 
-/** What a member says of itself; small, since it travels with every report that it is alive. */
+/**
+ * The metadata that a member publishes. It is small, because every `alive` statement carries it.
+ */
 export interface MemberFacts {
   readonly labels: Readonly<Record<string, string>>;
-  /** 0 is idle, 1 is as much as it can do. */
+  /** From 0 (idle) to 1 (at capacity). */
   readonly load: number;
-  /** Lowest and highest version of the wire that it speaks. */
+  /** The lowest and highest wire version that the member supports. */
   readonly wire: readonly [min: number, max: number];
-  /** `draining` takes no new work. */
+  /** A `draining` member accepts no new work. */
   readonly state: 'ready' | 'draining';
-  /** A digest of the skills that it holds: who wants the list asks for it when the digest is another. */
+  /** A digest of the member's skills. Other nodes fetch the list when the digest changes. */
   readonly skills: string;
 }
 
-/** How a member is seen, and what it says of itself. */
+/** A member's status and metadata, as this node sees them. */
 export interface MemberReport {
   readonly node: NodeId;
   readonly status: MemberStatus;
-  /** Raised by the member alone: by a new life, and to refute what is said of it. */
+  /** Only the member increases it: on restart, on a metadata change, and to refute a suspicion. */
   readonly incarnation: number;
-  /** Who says so, for a suspicion: independent voices shorten it. */
+  /** The node that reported this status. Independent reports shorten a suspicion. */
   readonly by: NodeId;
   readonly facts: MemberFacts;
 }
 
 const RANK: Readonly<Record<MemberStatus, number>> = { alive: 0, suspect: 1, dead: 2, left: 3 };
 
-/** Dead, or left with a word. */
+/** Returns whether a member is dead or has left. */
 export const isGone = ({ status }: Pick<MemberReport, 'status'>): boolean =>
   status === 'dead' || status === 'left';
 
-/** Of equal incarnations the worse news counts; of different ones the later. */
+/** A higher incarnation wins. At equal incarnations, the more severe status wins. */
 export function overrides(
   report: Pick<MemberReport, 'status' | 'incarnation'>,
   known: Pick<MemberReport, 'status' | 'incarnation'> | undefined,

@@ -1,6 +1,7 @@
 /**
- * The members of the cluster as a node's main thread knows them. The gossip actor runs on a thread of its own, under a supervisor
- * there. A keeper in the node's tree restarts that thread when it ends or hangs.
+ * The cluster's members as a node's main thread sees them. The gossip actor runs on a dedicated
+ * thread with its own supervisor. A monitor in the node's supervision tree restarts that thread if
+ * it exits or hangs.
  */
 
 import {
@@ -26,26 +27,26 @@ import type { GossipBoot } from './gossip-life.ts';
 import { isGone, type MemberFacts, type MemberReport } from './member.ts';
 
 export interface MembersOptions {
-  /** Its epoch is that of the thread's first life. */
+  /** The thread's startup arguments. The epoch is that of its first incarnation. */
   readonly boot: GossipBoot;
-  /** Its main module has to be `GOSSIP_MAIN_URL`. */
+  /** Must be configured with `GOSSIP_MAIN_URL` as its main module. */
   readonly threads: Threads;
   readonly timers: Timers;
   readonly system: ActorSystem;
   readonly onChange?: (member: MemberReport) => void;
 }
 
-/** What the thread that gossips runs. */
+/** The main module of the membership thread. */
 export const GOSSIP_MAIN_URL = moduleBeside(import.meta.url, 'gossip-thread');
 
-/** Of the thread that gossips. */
+/** The heap limit of the membership thread. */
 export const GOSSIP_HEAP_MIB = 128;
 const REPORT_MS = 1_000;
 const LEAVE_MS = 2_000;
-/** For a new life of the thread to hear of all who are there. */
+/** How long a restarted thread has to rediscover the live members. */
 const CONFIRM_MS = 30_000;
 
-/** Who is in the cluster, for the main thread of a node. */
+/** Provides the membership view to a node's main thread. */
 export class Members implements KeptThreads {
   readonly #options: MembersOptions;
   readonly #reports = new Map<NodeId, MemberReport>();
@@ -72,7 +73,7 @@ export class Members implements KeptThreads {
     });
   }
 
-  /** Everybody who is not gone, this node included, by name. */
+  /** Returns the members that are not dead or left, including this node, sorted by ID. */
   list(): readonly MemberReport[] {
     const { self } = this.#options.boot;
     const own: MemberReport = {
@@ -87,7 +88,7 @@ export class Members implements KeptThreads {
     return all.toSorted((a, b) => (a.node < b.node ? -1 : 1));
   }
 
-  /** Those who went without a word, and have not come back. */
+  /** Returns the members that were declared dead and have not rejoined. */
   dead(): readonly NodeId[] {
     const all = [...this.#reports.values()];
     return all.filter(({ status }) => status === 'dead').map(({ node }) => node);
@@ -98,7 +99,7 @@ export class Members implements KeptThreads {
     this.#say({ kind: 'describe', facts });
   }
 
-  /** Undefined when the thread does not answer in a second. */
+  /** Returns the gossip report, or undefined if the thread does not reply within a second. */
   report(): Promise<GossipReport | undefined> {
     const { promise, resolve } = Promise.withResolvers<GossipReport | undefined>();
     const id = ++this.#asked;
@@ -113,7 +114,7 @@ export class Members implements KeptThreads {
     return promise;
   }
 
-  /** Tells the others that this node leaves. */
+  /** Announces that this node is leaving, and stops the thread. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.stop('gossip', LEAVE_MS);
@@ -148,7 +149,10 @@ export class Members implements KeptThreads {
       this.#options.timers.after(CONFIRM_MS, () => this.#giveUp(before, thread));
   }
 
-  /** A new life of the thread says nothing of who went before it began: it has never known them. */
+  /**
+   * Marks members as dead if a restarted thread has not rediscovered them. It never knew them, so
+   * it would never report them.
+   */
   #giveUp(before: readonly MemberReport[], life: ThreadHandle): void {
     if (this.#thread !== life) return;
     const by = this.#options.boot.self;

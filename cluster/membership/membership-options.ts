@@ -1,17 +1,23 @@
-/** What a member is started with, and what comes out of it. */
+/** The options and outputs of the membership state machine. */
 import type { NodeId, Random } from '../../contracts/index.ts';
 import type { MemberFacts, MemberReport } from './member.ts';
 import type { GossipMessage } from './messages.ts';
 import type { Voice } from './statement.ts';
 
 export interface MembershipTimes {
-  /** One member is asked in each; default 300 ms. */
+  /** The protocol period, in which one member is probed. Defaults to 300 ms. */
   readonly probeMs: number;
-  /** For an answer, before others are asked to ask; default 120 ms. */
+  /** The ack timeout, after which indirect probes start. Defaults to 120 ms. */
   readonly answerMs: number;
-  /** Who is gone is remembered for so long, so that old reports do not bring it back; default 60 s. */
+  /**
+   * How long a dead or left member is remembered, so that stale gossip cannot revive it. Defaults
+   * to 60 s.
+   */
   readonly rememberMs: number;
-  /** Everybody says hello about so often in a small cluster, less often in a large one; default 10 s. */
+  /**
+   * The interval between broadcast hellos in a small cluster; it grows in a large one. Defaults to
+   * 10 s.
+   */
   readonly helloMs: number;
 }
 
@@ -25,7 +31,7 @@ export const MEMBERSHIP_TIMES: MembershipTimes = {
 export interface MembershipOptions {
   readonly self: NodeId;
   readonly voice: Voice;
-  /** Higher than that of any earlier life. */
+  /** Must be higher than any incarnation used before a restart. */
   readonly incarnation: number;
   readonly facts: MemberFacts;
   readonly random: Random;
@@ -35,15 +41,15 @@ export interface MembershipOptions {
 
 export type MembershipOutput =
   | { readonly kind: 'send'; readonly to: NodeId | 'all'; readonly message: GossipMessage }
-  /** A member is new, back, suspected, gone, or says something else of itself. */
+  /** A member joined, changed status or updated its metadata. */
   | { readonly kind: 'changed'; readonly member: MemberReport }
-  /** A statement that whose it is said to be has not signed. */
+  /** A statement was not signed by its claimed author. */
   | { readonly kind: 'forged'; readonly node: NodeId };
 
-/** Somebody has said hello to all. */
+/** A received broadcast hello. */
 export interface Called {
   readonly node: NodeId;
   readonly said: unknown;
-  /** In the life that speaks. */
+  /** Whether a handshake with the sender's current incarnation has completed. */
   readonly isMet: boolean;
 }

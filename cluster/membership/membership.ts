@@ -1,17 +1,19 @@
 /**
- * Who is in the cluster and alive: SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar, Phillips, Currey 2018), as one state
- * machine. Messages and time go in, messages and changes come out; it asks for no clock and sends nothing itself.
+ * Membership and failure detection: SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar,
+ * Phillips, Currey 2018), as a pure state machine. Its inputs are messages and the time. Its
+ * outputs are messages to send and member changes.
  *
- * Each member asks one other at a time, in an order that comes round to all, whether it is there; without an answer it asks others
- * to ask, and then suspects. A suspicion is told around, and so is its refutation by the one that is suspected; without one, the
- * member is declared dead when the time of suspicion is over. Cost and time to find a failure do not grow with the cluster but by
- * the logarithm with which rumours travel.
+ * Each member probes one other member per period and covers all of them in turn. Without an ack it
+ * requests indirect probes, and then suspects the target. Suspicions and refutations spread by
+ * gossip. A suspect that does not refute in time is declared dead. Load per member is independent
+ * of cluster size, and detection time grows only logarithmically.
  *
- * What did not reach a member by rumours it finds missing by the digests that go along with questions and answers, and asks for
- * (`reconciliation.ts`); who says what is out of date is told better.
+ * Pings and acks carry digests, so a member notices the updates that it missed and requests them
+ * (`reconciliation.ts`). The sender of a stale statement is sent the current one.
  *
- * Nobody speaks in another's name (`statement.ts`), and only voices of members count. A claim that somebody is dead is one voice for
- * its suspicion, until a second member claims the same or the time is over here as well: so no liar can bury the living.
+ * Statements are signed (`statement.ts`), and only members' claims count. A claim of death is
+ * treated as one suspicion until a second member makes the same claim or the local timeout expires,
+ * so a single faulty node cannot get a live member declared dead.
  */
 import { LIMITS, type NodeId, type Random } from '../../contracts/index.ts';
 import type { BroadcastUse } from '../../transport/index.ts';
@@ -51,14 +53,19 @@ import { Suspicion, suspicionLimits } from './suspicion.ts';
 import { syncPieces } from './sync-pieces.ts';
 
 const RUMOURS_A_MESSAGE = 8;
-/** So many look for themselves, next, when they hear that somebody is suspected. */
+/** About this many members probe a new suspect next, to confirm the suspicion independently. */
 const CURIOUS = 6;
-/** So many, all of a small cluster, ask the suspect itself until they hear something: nobody is buried by one lost refutation. */
+/**
+ * About this many members (all, in a small cluster) keep probing a suspect, so one lost refutation
+ * cannot get it declared dead.
+ */
 const ASKERS = 30;
-/** Of members of which somebody said what is out of date. */
+/** The most members for which one ack corrects stale statements. */
 const CORRECTIONS_MAX = 8;
 
-/** The protocol by which nodes find out who is alive; it asks nobody for time or chance. */
+/**
+ * The membership protocol. It is deterministic: the caller supplies the time and the randomness.
+ */
 export class Membership {
   readonly #self: NodeId;
   readonly #random: Random;
@@ -66,7 +73,7 @@ export class Membership {
   readonly #members = new Roster();
   readonly #greeting: Greeting;
   readonly #reconciliation = new Reconciliation(this.#members);
-  /** What was said last that is out of date, and how it really is. */
+  /** The current statements about members for which the last message was stale. */
   readonly #corrections = new Map<NodeId, readonly Statement[]>();
   readonly #rumours = new Rumours();
   readonly #voice: Voice;
@@ -98,12 +105,14 @@ export class Membership {
     this.#dueMs = nowMs;
   }
 
-  /** Everybody who is not gone, this node included. */
+  /** Returns the members that are not dead or left, including this node. */
   members(): readonly MemberReport[] {
     return [reportOf(this.#own), ...this.#members.living()];
   }
 
-  /** What this node and each member that is not gone last said about themselves. */
+  /**
+   * Returns the latest self statements of this node and of each member that is not dead or left.
+   */
   statements(): { readonly own: SelfStatement; readonly others: readonly SelfStatement[] } {
     const living = [...this.#members.all()].filter(({ report }) => !isGone(report));
     return { own: this.#own, others: living.map(({ said }) => said) };
@@ -113,12 +122,12 @@ export class Membership {
     return node === this.#self ? reportOf(this.#own) : this.#members.get(node)?.report;
   }
 
-  /** How much this node doubts itself: 0 to 8. */
+  /** The Lifeguard local health score, from 0 (healthy) to 8. */
   get healthScore(): number {
     return this.#probing.health.score;
   }
 
-  /** When `advance` has something to do, at the latest. */
+  /** The latest time at which `advance` must be called. */
   get nextMs(): number {
     const next = Math.min(this.#probing.nextMs, this.#greeting.nextMs);
     return Math.min(next, this.#members.nextDeadlineMs());
@@ -129,7 +138,9 @@ export class Membership {
     return this.#flush();
   }
 
-  /** Goes of its own will: nobody has to find out. Nothing is said after it. */
+  /**
+   * Leaves gracefully, so that no failure detection is needed. The node sends nothing afterwards.
+   */
   leave(): readonly MembershipOutput[] {
     this.#own = this.#voice.self({ ...this.#own, status: 'left' });
     this.#send('all', { kind: 'hello', digest: null, said: [this.#own] });
@@ -151,11 +162,12 @@ export class Membership {
     if (this.#own.status === 'left' || from === this.#self) return [];
     this.#forgiveStall(nowMs);
     this.#dueMs = Math.max(this.#dueMs, nowMs);
-    // Who is new here and dead there is not taken up for that.
+    // Below, an unknown node is not added if the same message reports it as dead.
     this.#corrections.clear();
     if (this.#members.get(from)) this.#probing.order.heard(from, nowMs);
     const dead = new Set(message.said.filter(isDeath).map(({ node }) => node));
-    // What is found missing by digests is found so by all.
+    // Updates from a sync are not gossiped further: other members find them through their own
+    // digests.
     const isRumour = message.kind !== 'sync';
     for (const statement of message.said) {
       const { kind, node } = statement;
@@ -189,8 +201,8 @@ export class Membership {
   }
 
   /**
-   * Who comes late to its own appointments has stood still, and what it waited for may stand at its door: it gives the others the
-   * time that it has missed.
+   * Handles a local pause. If this node is late for its own deadline, the acks that it awaits may
+   * already be queued, so all timeouts are extended by the length of the pause.
    */
   #forgiveStall(nowMs: number): void {
     const stallMs = nowMs - this.#dueMs;
@@ -199,16 +211,17 @@ export class Membership {
     this.#probing.forgive(stallMs);
   }
 
-  // --- what is known
+  // --- member state
 
-  /** `isRumour`: whoever is new here is news for others as well. */
+  /** `shouldGossip` says whether a newly learned member is announced to others. */
   #hearFrom(said: SelfStatement, isRumour: boolean, nowMs: number): void {
     const { node } = said;
     if (node === this.#self) return this.#hearOfEarlierLife(said);
     const known = this.#members.get(node);
     if (!overrides(said, known?.report)) return this.#correct(said, known);
     if (!known && (isGone(said) || this.#members.size >= LIMITS.clusterNodes)) return;
-    // What others pass on of a stranger is no forgery.
+    // A relayed statement from a node that is not on the local member list is ignored, not counted
+    // as forged.
     if (this.#voice.isStranger(node, said.key)) return;
     if (!this.#voice.isAuthentic(said, said.key)) return this.#forged(node);
     this.#become(byItsWord(said, nowMs), isRumour || known !== undefined);
@@ -235,7 +248,7 @@ export class Membership {
     this.#accuse(known, this.#voice.claim({ node, incarnation, status: 'suspect' }), nowMs);
   }
 
-  /** A claim that is authentic, of a member that is not gone, is one voice for its suspicion. */
+  /** Counts an authentic claim against a live member towards its suspicion. */
   #accuse(known: KnownMember, claim: Claim, nowMs: number): void {
     const { suspicion } = known;
     if (suspicion) {
@@ -269,7 +282,7 @@ export class Membership {
     this.#rumours.add(member.report.node, allOf(member));
   }
 
-  /** Whatever is claimed of this node, it says that it is alive; to those as well that it believes gone. */
+  /** Refutes a claim about this node, even one from a member that it considers dead. */
   #hearOfSelf(claim: Claim, key: Uint8Array): void {
     if (claim.incarnation > this.#own.incarnation) return;
     if (claim.incarnation === this.#own.incarnation) {
@@ -318,9 +331,12 @@ export class Membership {
     }
   }
 
-  // --- meeting
+  // --- discovery
 
-  /** The bus was away, and is there again: who was cut off says so, and all have it back. */
+  /**
+   * Schedules a hello after the bus reconnects, so that members that declared this node dead
+   * readmit it.
+   */
   returned(nowMs: number): readonly MembershipOutput[] {
     this.#greeting.returned(nowMs, this.#members.sizeWithSelf());
     return this.advance(nowMs);
@@ -332,8 +348,9 @@ export class Membership {
   }
 
   /**
-   * What a hello to all is good for, before its signature is looked at. `said`: bytes of what its author says of itself. It may have been
-   * recorded: only of one that is there anyway, and was met, is more taken from it than a reason to find out.
+   * Decides what to do with a broadcast hello before its signature is verified. A broadcast can be
+   * replayed, so its statement is accepted only from a live member with a completed handshake.
+   * Otherwise it can at most trigger a handshake.
    */
   useOf({ node, said, isMet }: Called, nowMs: number): BroadcastUse {
     const known = this.#members.get(node);
@@ -345,12 +362,15 @@ export class Membership {
     return this.#greeting.isGreeter(nowMs, count) ? 'meet' : 'none';
   }
 
-  /** Somebody that was not met has called, and has signed it. @returns whether it is to be met */
+  /** Returns whether to start a handshake with the sender of an authentic broadcast. */
   isWelcome(nowMs: number): boolean {
     return this.#greeting.greets(nowMs);
   }
 
-  /** The other end is there: who is new, or was thought to be gone, is told so and what is known in a few bytes. */
+  /**
+   * Handles a completed handshake. A new node, or one considered dead or left, is sent its recorded
+   * status and a digest.
+   */
   met(node: NodeId): readonly MembershipOutput[] {
     const known = this.#members.get(node);
     if (this.#own.status === 'left' || (known && !isGone(known.report))) return [];
@@ -375,7 +395,7 @@ export class Membership {
     const lacking = this.#reconciliation.lacking(known, this.#own, nowMs);
     if (!lacking || (isLast && lacking.length === 0)) return;
     for (const [at, said] of syncPieces(lacking).entries()) {
-      // One piece asks for what is missing here, the others just come along.
+      // Only the first chunk requests what this node is missing.
       const own = isLast || at > 0 ? null : this.#reconciliation.known(this.#own);
       this.#send(to, { kind: 'sync', said, known: own, isReply: true });
     }
@@ -383,7 +403,10 @@ export class Membership {
 
   // --- helpers
 
-  /** Who is suspected is told so first, so that it can refute it. */
+  /**
+   * Returns the updates to piggyback. A suspicion of the recipient goes first, so that it can
+   * refute it.
+   */
   #gossip(to: NodeId): readonly Statement[] {
     return this.#rumours.take(RUMOURS_A_MESSAGE, this.#members.size + 1, to);
   }

@@ -1,14 +1,17 @@
-/** What members say to each other. Every message brings along what is said of members: rumours; with `sync`, what the other lacks. */
+/**
+ * The gossip messages. Each carries statements in `said`: piggybacked updates or, in a `sync`, what
+ * the recipient is missing.
+ */
 import type { NodeId } from '../../contracts/index.ts';
 import type { Digest } from './digest.ts';
 import type { Statement } from './statement.ts';
 
-/** Of eight members what they say and three claims. */
+/** Enough for eight members, each with its own statement and three claims. */
 export const STATEMENTS_A_MESSAGE = 32;
 
-/** What nodes say to each other about who is alive. */
+/** A message of the membership protocol. */
 export type GossipMessage =
-  /** Are you there? */
+  /** A direct probe. */
   | {
       readonly kind: 'ping';
       readonly seq: number;
@@ -21,20 +24,24 @@ export type GossipMessage =
       readonly digest: Digest;
       readonly said: readonly Statement[];
     }
-  /** Ask `target` for me: I get no answer. */
+  /** SWIM's ping-req: asks the recipient to probe `target` for the sender. */
   | {
       readonly kind: 'ping-for';
       readonly seq: number;
       readonly target: NodeId;
       readonly said: readonly Statement[];
     }
-  /** I have asked for you, in vain so far: that you hear me shows that it is not you who is cut off. */
+  /**
+   * The indirect probe has had no ack yet. Receiving this shows the requester that its own network
+   * works.
+   */
   | { readonly kind: 'nack'; readonly seq: number; readonly said: readonly Statement[] }
-  /** To everybody: I am here; or to one that was only now met, with a digest. */
+  /** A broadcast announcement, or the first message after a handshake, which includes a digest. */
   | { readonly kind: 'hello'; readonly digest: Digest | null; readonly said: readonly Statement[] }
   /**
-   * What you lack of what I know. `known`: hashes of what I know, for you to say what I lack; and, unless this is a reply, to tell me what
-   * you know in turn.
+   * Anti-entropy: carries the statements that the recipient is missing. `known` holds the sender's
+   * member hashes and requests what the sender is missing. Unless `isReply` is set, it also
+   * requests the recipient's hashes.
    */
   | {
       readonly kind: 'sync';

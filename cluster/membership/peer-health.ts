@@ -1,15 +1,16 @@
 /**
- * How well each member answers this node: what an operator looks at when a node is slow but not dead. Nobody is suspected for it.
- * Averages are smoothed as TCP smooths round trips (RFC 6298: each new sample counts an eighth).
+ * Tracks how reliably each member answers this node, so that operators can diagnose a slow node. It
+ * plays no part in failure detection. Averages are smoothed like TCP's round-trip time (RFC 6298:
+ * each sample has a weight of 1/8).
  */
 import type { NodeId } from '../../contracts/index.ts';
 
-/** How well another node has answered lately. */
+/** The recent responsiveness of another node. */
 export interface PeerHealthReport {
   readonly node: NodeId;
-  /** Share of direct questions that it answered, the newest counting most: 1 is always, 0 never. */
+  /** The smoothed fraction of direct probes that were acknowledged, from 0 to 1. */
   readonly score: number;
-  /** Null before the first answer. */
+  /** The smoothed round-trip time, or null before the first ack. */
   readonly roundTripMs: number | null;
   readonly heardMsAgo: number;
 }
@@ -29,7 +30,7 @@ const smoothed = (before: number, sample: number): number =>
 export class PeerHealth {
   readonly #peers = new Map<NodeId, Peer>();
 
-  /** A question went to it. One before it that is open still was in vain. */
+  /** Records a sent probe. An earlier probe that is still outstanding counts as missed. */
   asked(node: NodeId, seq: number, nowMs: number): void {
     const peer = this.#peer(node, nowMs);
     if (peer.asked) peer.score = smoothed(peer.score, 0);
@@ -46,7 +47,7 @@ export class PeerHealth {
     peer.asked = undefined;
   }
 
-  /** It has said something, whatever. */
+  /** Records that any message arrived from the node. */
   heard(node: NodeId, nowMs: number): void {
     this.#peer(node, nowMs).heardMs = nowMs;
   }

@@ -1,17 +1,17 @@
 /**
- * Whom a member asks: who was not heard of for the longest time, so that it comes round to all (as SWIM's order does, 4.3), and to one
- * that has fallen silent first.
+ * Chooses the next probe target: the member that has been silent the longest. Like SWIM's
+ * round-robin order (4.3) this covers every member, and it reaches a failed one first.
  */
 import type { NodeId, Random } from '../../contracts/index.ts';
 import type { MemberStatus } from './member.ts';
 
-/** The question that waits for its answer. */
+/** The probe that is awaiting its ack. */
 export interface Probe {
   readonly target: NodeId;
   readonly seq: number;
   readonly answerByMs: number;
   readonly endMs: number;
-  /** Others that were asked to ask; who of them has said that it tried. */
+  /** The members asked for an indirect probe. `nacks` holds those that have sent a nack. */
   asked: readonly NodeId[];
   readonly nacks: Set<NodeId>;
   isIndirect: boolean;
@@ -19,7 +19,7 @@ export interface Probe {
 
 export class ProbeOrder {
   readonly #random: Random;
-  /** When each was heard or asked last; another order each time among those who are equal. */
+  /** When each member was last heard from or probed. Ties are broken randomly. */
   readonly #atMs = new Map<NodeId, number>();
   readonly #next = new Set<NodeId>();
 
@@ -27,12 +27,12 @@ export class ProbeOrder {
     this.#random = random;
   }
 
-  /** It was asked, or something came from it. */
+  /** Records that the member was probed or sent a message. */
   heard(node: NodeId, nowMs: number): void {
     this.#atMs.set(node, nowMs);
   }
 
-  /** Before all others. */
+  /** Queues a member to be probed ahead of all others. */
   addNext(node: NodeId): void {
     this.#next.add(node);
   }
@@ -42,7 +42,10 @@ export class ProbeOrder {
     this.#next.delete(node);
   }
 
-  /** Who is suspected is only asked next: its suspicion asks it as well. @returns undefined when there is nobody to ask */
+  /**
+   * Returns the next target, if any. A suspect is chosen only through `addNext`, because its
+   * suspicion probes it anyway.
+   */
   take(
     all: Iterable<NodeId>,
     statusOf: (node: NodeId) => MemberStatus | undefined,
@@ -72,7 +75,7 @@ export class ProbeOrder {
       if (chosen !== undefined && atMs > chosenMs) continue;
       if (statusOf(node) !== 'alive') continue;
       equals = chosen !== undefined && atMs === chosenMs ? equals + 1 : 1;
-      // Each of those who are equal with the same chance.
+      // Reservoir sampling gives each tied member the same probability.
       if (equals > 1 && this.#random.next() * equals >= 1) continue;
       [chosen, chosenMs] = [node, atMs];
     }

@@ -1,6 +1,7 @@
 /**
- * Asks one member at a time whether it is there, and others to ask it when there is no answer; does the same for others. Finds out who
- * does not answer anybody; what follows from that is for others to say.
+ * The SWIM failure detector. It probes one member at a time, falls back to indirect probes, and
+ * runs indirect probes for other members. It only reports unresponsive members; `Membership`
+ * decides what follows.
  */
 import type { NodeId, Random } from '../../contracts/index.ts';
 import { IndirectProbes } from './indirect-probes.ts';
@@ -22,11 +23,11 @@ export interface ProbingOptions {
   readonly random: Random;
   readonly nowMs: number;
   readonly send: (to: NodeId, message: GossipMessage) => void;
-  /** What goes along with a message. */
+  /** Returns the updates to piggyback on a message. */
   readonly gossip: (to: NodeId) => readonly Statement[];
   readonly ping: (to: NodeId, seq: number, said: readonly Statement[]) => void;
   readonly acknowledge: (to: NodeId, seq: number) => void;
-  /** It has answered nobody in time. */
+  /** Called when neither the direct nor any indirect probe was acknowledged in time. */
   readonly onSilent: (node: NodeId, nowMs: number) => void;
 }
 
@@ -53,7 +54,7 @@ export class Probing {
     return Math.min(next, probe.isIndirect ? probe.endMs : probe.answerByMs);
   }
 
-  /** What ran out is looked at before anything new begins. */
+  /** Handles expired probes. Call it before `begin`. */
   end(nowMs: number): void {
     this.#endProbe(nowMs);
     for (const { asker, askersSeq } of this.#indirect.due(nowMs)) {
@@ -94,7 +95,7 @@ export class Probing {
     if (forOther) this.#options.acknowledge(forOther.asker, forOther.askersSeq);
   }
 
-  /** A helper has tried. */
+  /** Records a nack from a member that ran an indirect probe. */
   refused(seq: number, from: NodeId): void {
     if (seq === this.#probe?.seq) this.#probe.nacks.add(from);
   }
@@ -106,7 +107,7 @@ export class Probing {
     if (this.#indirect.begin(this.#seq + 1, { target, asker, askersSeq }, ends)) this.ask(target);
   }
 
-  /** This node has stood still for so long: answers may stand at its door. */
+  /** Extends the current probe after a local pause, because its ack may already be queued. */
   forgive(stallMs: number): void {
     this.health.worse();
     if (!this.#probe) return;
@@ -129,7 +130,7 @@ export class Probing {
     }
     if (nowMs < probe.endMs) return;
     this.#probe = undefined;
-    // Helpers that could not even say that they tried: it may be this node that is slow or cut off.
+    // Missing nacks suggest that this node is the one that is slow or partitioned.
     const silent = probe.asked.length - probe.nacks.size;
     this.health.worse(probe.asked.length > 0 ? silent : 1);
     onSilent(target, nowMs);

@@ -1,7 +1,8 @@
 /**
- * Anti-entropy (Demers et al. 1987): whoever sees by a digest that another knows more than it does tells that one what it knows, four
- * bytes a member, and gets what it lacks, and then says what the other lacks. Members who know the same send nothing. Paced, so that
- * lists are not the most that is sent when many start at once, or say something new of themselves all the time.
+ * Anti-entropy (Demers et al. 1987). A member whose digest shows that it is behind sends its member
+ * hashes, four bytes each. It receives the statements that it is missing, and then sends those that
+ * the other side is missing. Members with equal views send nothing. Syncs are paced, so they do not
+ * dominate traffic when many nodes start together or update their metadata often.
  */
 import type { NodeId } from '../../contracts/index.ts';
 import { type Digest, memberHash, readHashes, writeHashes } from './digest.ts';
@@ -10,17 +11,26 @@ import { isGone } from './member.ts';
 import type { Roster } from './roster.ts';
 import type { SelfStatement, Statement } from './statement.ts';
 
-/** Differences, one after the other, with none who knows more between them: it is not news that is on its way. */
+/**
+ * Without a larger member count, a sync starts after this many consecutive mismatches. Fewer may be
+ * an update still in transit.
+ */
 const DIFFERENCES = 3;
-/** An answer is waited for, the longer the more it is; what may come from a liar is waited for no longer than that. */
+/**
+ * The wait for a sync reply grows with its expected size, and is capped because the digest may be
+ * false.
+ */
 const ASK_MS = 400;
 const ASK_MS_A_MISSING = 2;
 const ASK_MS_MAX = 4_000;
-/** Among those who know as many, the list of what is known goes out at 1 kB a second at most. */
+/** Between members with equal counts, this limits hash lists to 1 kB a second. */
 const ASK_MS_A_MEMBER = 4;
-/** Who was asked last is left alone for so many times as long: others are asked meanwhile. */
+/**
+ * The member asked last is skipped for this many waiting periods, so that others are asked
+ * meanwhile.
+ */
 const SAME_AGAIN = 3;
-/** A statement is about 200 bytes. */
+/** These pace sync replies. A statement is about 200 bytes. */
 const TELL_MS = 200;
 const TELL_MS_A_MEMBER = 3;
 
@@ -41,7 +51,7 @@ export class Reconciliation {
     return { count: livingCount + 1, hash: (livingHash ^ memberHash(node, incarnation)) >>> 0 };
   }
 
-  /** Another says what it knows. @returns whether it is to be asked for the rest */
+  /** Compares another member's digest with the local one, and returns whether to request a sync. */
   compare(from: NodeId, own: Digest, theirs: Digest, nowMs: number): 'same' | 'ask' | 'wait' {
     if (theirs.hash === own.hash && theirs.count === own.count) {
       this.#differences = 0;
@@ -61,14 +71,17 @@ export class Reconciliation {
     return 'ask';
   }
 
-  /** Of each who is there, the node included, the hash. */
+  /** Returns the packed hashes of all live members, including this node. */
   known(own: SelfStatement): Uint8Array {
     const hashes = [memberHash(own.node, own.incarnation)];
     for (const { report, hash } of this.#members.all()) if (!isGone(report)) hashes.push(hash);
     return writeHashes(hashes);
   }
 
-  /** What `known` lacks, and who of it is gone. Undefined when much was told only now. */
+  /**
+   * Returns the statements that the sender of `known` is missing, including departures. Returns
+   * undefined while replies are rate limited.
+   */
   lacking(
     known: Uint8Array,
     own: SelfStatement,

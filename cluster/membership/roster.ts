@@ -1,16 +1,19 @@
-/** The other members, as they are known; those whose time matters can be found without looking at all. */
+/**
+ * The table of other members. Those with a pending deadline are indexed separately, to avoid a full
+ * scan.
+ */
 import type { NodeId } from '../../contracts/index.ts';
 import type { KnownMember } from './known-member.ts';
 import { isGone, type MemberReport } from './member.ts';
 
 export class Roster {
   readonly #members = new Map<NodeId, KnownMember>();
-  /** Suspected, or gone and remembered. */
+  /** The members that are suspect, dead or left. */
   readonly #watched = new Map<NodeId, KnownMember>();
   #livingCount = 0;
   #livingHash = 0;
 
-  /** Those who are not gone, and the exclusive or of their hashes. */
+  /** The number of members that are not dead or left. `livingHash` is the XOR of their hashes. */
   get livingCount(): number {
     return this.#livingCount;
   }
@@ -38,7 +41,7 @@ export class Roster {
     this.#watched.delete(node);
   }
 
-  /** With those who are gone and remembered. */
+  /** The number of entries, including dead and left members that are still remembered. */
   get size(): number {
     return this.#members.size;
   }
@@ -55,7 +58,7 @@ export class Roster {
     return [...this.#watched.values()];
   }
 
-  /** Those who are not gone, and the node itself. */
+  /** Returns the number of live members, including this node. */
   sizeWithSelf(): number {
     return 1 + this.#livingCount;
   }
@@ -69,7 +72,7 @@ export class Roster {
     return this.watched().some(({ report }) => report.status === 'dead');
   }
 
-  /** When a suspicion ends, or somebody suspected is to be asked; Infinity without one. */
+  /** Returns the next suspicion timeout or probe of a suspect, or Infinity if there is none. */
   nextDeadlineMs(): number {
     let next = Number.POSITIVE_INFINITY;
     for (const { suspicion } of this.#watched.values()) {

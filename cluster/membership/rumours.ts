@@ -1,4 +1,8 @@
-/** News that travels with other messages: the newest of each member, that first which was told least often, each so many times. */
+/**
+ * Queues membership updates for piggybacking, like memberlist's transmit-limited queue. It keeps
+ * the newest update per member, sends the least transmitted first, and drops each after a limited
+ * number of transmissions.
+ */
 import type { NodeId } from '../../contracts/index.ts';
 import type { Statement } from './statement.ts';
 
@@ -9,12 +13,12 @@ interface Rumour {
 }
 
 /**
- * Times that news is told by each member: enough to reach all with high probability (SWIM, 4.1), and a few more, since several messages
- * to the same member are told it one after the other.
+ * The retransmit multiplier. It suffices to reach every member with high probability (SWIM, 4.1),
+ * with a margin for consecutive messages to the same member.
  */
 const TELL_FACTOR = 4;
 
-/** So many who know the same end it. */
+/** An update is dropped after this many matching digests. */
 const AGREEMENTS = 3;
 
 export const timesToTell = (members: number): number =>
@@ -23,14 +27,15 @@ export const timesToTell = (members: number): number =>
 export class Rumours {
   readonly #rumours = new Map<NodeId, Rumour>();
 
-  /** `said`: what makes the news, all of it about `node`. */
+  /** Queues an update. All of its statements must be about `node`. */
   add(node: NodeId, said: readonly Statement[]): void {
     this.#rumours.set(node, { node, said, told: 0 });
   }
 
   /**
-   * Another, whoever it was, knows the same as this node: what does not spread any more is told less often (the feedback of Demers et al.
-   * 1987). Suspicions are in no digest, and go on.
+   * Records a matching digest, which suggests that the queued updates have already spread, and
+   * sends them less often (feedback, Demers et al. 1987). Digests do not cover suspicions, so those
+   * are unaffected.
    */
   agreed(members: number): void {
     const limit = timesToTell(members);
@@ -41,7 +46,10 @@ export class Rumours {
     }
   }
 
-  /** Of at most `count` members: what is said of `to` first, whatever it was told, and nothing that it has said itself. */
+  /**
+   * Returns updates for at most `count` members. An update about `to` always goes first, and
+   * updates that `to` authored are left out.
+   */
   take(count: number, members: number, to?: NodeId): readonly Statement[] {
     if (this.#rumours.size === 0) return [];
     const limit = timesToTell(members);
@@ -57,7 +65,9 @@ export class Rumours {
   }
 }
 
-/** A claim is what makes the news, where there is one. */
+/**
+ * Returns whether `node` authored an update. If the update has claims, only their authors count.
+ */
 function isNewsOf(said: readonly Statement[], node: NodeId | undefined): boolean {
   const claims = said.filter(({ kind }) => kind === 'claim');
   const news = claims.length > 0 ? claims : said;

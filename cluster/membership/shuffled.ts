@@ -1,4 +1,4 @@
-/** A list in another order: Fisher and Yates, as in Knuth, The Art of Computer Programming, 3.4.2 P. */
+/** Returns a shuffled copy (Fisher-Yates; Knuth, The Art of Computer Programming, 3.4.2 P). */
 import type { Random } from '../../contracts/index.ts';
 
 export function shuffled<T>(values: readonly T[], random: Random): T[] {

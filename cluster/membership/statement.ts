@@ -1,7 +1,8 @@
 /**
- * What is said of members, as it is signed and travels. What a member says of itself is signed by it; that it is suspected or dead
- * is a claim of whoever signs that. Others pass statements on as they got them, so nobody speaks in another's name: the
- * bytes of a statement are its body, in msgpack, and the signature over a domain tag, the cluster and that body.
+ * Signed statements about members. A member signs its own status and metadata. A suspicion or a
+ * declaration of death is a claim signed by the node that makes it. Statements are relayed
+ * unchanged, so no node can speak for another. The bytes of a statement are its msgpack body,
+ * followed by a signature over a domain tag, the cluster name and that body.
  */
 
 import Type from 'typebox';
@@ -27,31 +28,34 @@ import {
 } from '../../transport/index.ts';
 import type { MemberFacts, MemberReport } from './member.ts';
 
-/** What a node says of itself, signed. */
+/** A node's signed statement about itself. */
 export interface SelfStatement {
   readonly kind: 'self';
   readonly node: NodeId;
   readonly status: 'alive' | 'left';
   readonly incarnation: number;
   readonly facts: MemberFacts;
-  /** Of the node. Whether its ID follows is asked when the statement is judged. */
+  /** The node's public key. It is checked against the node ID when the statement is verified. */
   readonly key: Uint8Array;
   readonly bytes: Uint8Array;
 }
 
-/** What a node says of another. */
+/** A node's signed statement about another member. */
 export interface Claim {
   readonly kind: 'claim';
   readonly node: NodeId;
   readonly status: 'suspect' | 'dead';
-  /** Of the member, that it told last: nobody can claim anything of one that it has not told. */
+  /**
+   * The member's latest announced incarnation. A claim about an incarnation that it never announced
+   * is ignored.
+   */
   readonly incarnation: number;
-  /** Whose claim it is: independent voices shorten a suspicion. */
+  /** The claim's author. Claims from independent authors shorten a suspicion. */
   readonly by: NodeId;
   readonly bytes: Uint8Array;
 }
 
-/** What is said of a member, by itself or by another. */
+/** A statement about a member, by itself or by another. */
 export type Statement = SelfStatement | Claim;
 
 export const reportOf = ({ node, status, incarnation, facts }: SelfStatement): MemberReport => ({
@@ -62,18 +66,18 @@ export const reportOf = ({ node, status, incarnation, facts }: SelfStatement): M
   facts,
 });
 
-/** Speaks for one node, and judges whether others have said what is said to be theirs. */
+/** Signs one node's statements and verifies those of others. */
 export interface Voice {
   readonly self: (said: Pick<SelfStatement, 'status' | 'incarnation' | 'facts'>) => SelfStatement;
   readonly claim: (what: Pick<Claim, 'node' | 'status' | 'incarnation'>) => Claim;
-  /** Whether it is the key of a node that is not taken here: one that is on no list. */
+  /** Returns whether the key belongs to the node but is not on the member list. */
   readonly isStranger: (node: NodeId, key: Uint8Array) => boolean;
-  /** `key`: of the node that is said to have signed it. */
+  /** Verifies a statement against the public key of its claimed author. */
   readonly isAuthentic: (statement: Statement, key: Uint8Array) => boolean;
 }
 
 const DOMAIN = 'skein member 1\0';
-/** Labels are the most of it. */
+/** Labels account for most of this size. */
 export const STATEMENT_BYTES_MAX = 6 * 1024;
 
 export const nodeSchema = Type.String({ pattern: '^n-[a-z0-9]{1,64}$' });
@@ -103,7 +107,7 @@ const checkClaim = checker(
   Type.Object({ ...common, status: oneOf('suspect', 'dead'), by: nodeSchema }, closed),
 );
 
-/** Signs for a node, and judges what others have signed. */
+/** Creates the statement signer and verifier of a node. */
 export function voiceOf(self: NodeId, { key, book }: Identity, cluster: string): Voice {
   const prefix = Buffer.from(`${DOMAIN}${cluster}\0`);
   const signed = (body: Uint8Array): Uint8Array =>
@@ -128,15 +132,17 @@ export function voiceOf(self: NodeId, { key, book }: Identity, cluster: string):
   };
 }
 
-/** What it says, whoever wrote it: the signature is not looked at. Failure: FRAME_INVALID. */
+/** Parses a statement without verifying its signature. Fails with FRAME_INVALID. */
 export function readStatement(bytes: unknown): Result<Statement> {
   const refuse = (reason: string) => failure('FRAME_INVALID', { reason: `statement: ${reason}` });
-  if (!(bytes instanceof Uint8Array)) return refuse('no bytes');
+  if (!(bytes instanceof Uint8Array)) return refuse('the value is not a byte array');
   const size = bytes.byteLength;
-  if (size > STATEMENT_BYTES_MAX || size <= SIGNATURE_BYTES) return refuse(`${size} bytes`);
+  if (size > STATEMENT_BYTES_MAX || size <= SIGNATURE_BYTES)
+    return refuse(`the size of ${size} bytes is out of range`);
   try {
     const said = decodeForeign(bytes, 0, size - SIGNATURE_BYTES);
-    if (typeof said !== 'object' || said === null || Array.isArray(said)) return refuse('no map');
+    if (typeof said !== 'object' || said === null || Array.isArray(said))
+      return refuse('the body is not a map');
     if ('by' in said) {
       const checked = checkClaim(said);
       if (!checked.ok) return refuse(`${checked.mismatch.pointer}: ${checked.mismatch.expected}`);
@@ -144,7 +150,7 @@ export function readStatement(bytes: unknown): Result<Statement> {
     }
     const { key, facts, ...rest } = said as Record<string, unknown>;
     if (!(key instanceof Uint8Array) || key.byteLength !== PUBLIC_KEY_BYTES)
-      return refuse('no key');
+      return refuse('the public key is missing or invalid');
     for (const checked of [checkSelf(rest), checkFacts(facts)]) {
       if (!checked.ok) return refuse(`${checked.mismatch.pointer}: ${checked.mismatch.expected}`);
     }

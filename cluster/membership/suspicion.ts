@@ -1,27 +1,27 @@
 /**
- * How long a member is suspected before it is declared dead: long while one alone suspects it, shorter with each that has found the
- * same by itself. After Lifeguard (Dadgar, Phillips, Currey 2018, IV-B).
+ * Lifeguard's dynamic suspicion timeout (Dadgar, Phillips, Currey 2018, IV-B). It starts long and
+ * shrinks with each independent confirmation.
  */
 import type { NodeId } from '../../contracts/index.ts';
 
 export interface SuspicionLimits {
   readonly minMs: number;
   readonly maxMs: number;
-  /** So many others have to agree for the shortest time. */
+  /** The number of confirmations that reduces the timeout to `minMs`. */
   readonly confirmations: number;
 }
 
-/** At least one other has to be asked for its opinion; in a small cluster there are not more. */
+/** Caps the confirmations at the number of members other than the suspect and its first accuser. */
 export const confirmationsFor = (members: number, wanted: number): number =>
   Math.max(0, Math.min(wanted, members - 2));
 
 const CONFIRMATIONS = 2;
 const FACTOR = 4;
 const SPREAD = 4;
-/** So many have to say that a member is dead before others believe it at once. */
+/** The number of members that must declare a node dead before others accept it without waiting. */
 export const MOURNERS = 2;
 
-/** In a cluster of so many, each of which asks one other every `probeMs`. */
+/** Returns the timeout bounds for a cluster size and a protocol period. */
 export function suspicionLimits(members: number, probeMs: number): SuspicionLimits {
   const minMs = FACTOR * Math.max(1, Math.log10(members)) * probeMs;
   const confirmations = confirmationsFor(members, CONFIRMATIONS);
@@ -40,14 +40,16 @@ export function suspicionMs(
 export class Suspicion {
   #startMs: number;
   readonly #limits: SuspicionLimits;
-  /** Who suspects it; the first does not confirm itself. */
+  /** The members that suspect it. The first does not count as a confirmation. */
   readonly #voices: Set<NodeId>;
-  /** Who has waited out the time and says that it is dead. */
+  /** The members whose timeout has expired and that have declared it dead. */
   readonly #mourners = new Set<NodeId>();
   readonly #askMs: number;
   #askAtMs: number;
 
-  /** `askMs`: how often the member itself is asked meanwhile; Infinity: not by this one. */
+  /**
+   * `probeMs` is the interval at which this node probes the suspect, or Infinity if it does not.
+   */
   constructor(
     by: NodeId,
     startMs: number,
@@ -77,19 +79,22 @@ export class Suspicion {
     this.#startMs += byMs;
   }
 
-  /** Whether that is a voice not heard before, and there is need of one. */
+  /** Returns whether a claim is from a new author and can still affect the outcome. */
   needs(by: NodeId, status: 'suspect' | 'dead'): boolean {
     if (status === 'dead') return !this.#mourners.has(by);
     return this.#voices.size <= this.#limits.confirmations && !this.#voices.has(by);
   }
 
-  /** One that is mistaken, or lies, buries nobody: two have to have waited out the time. @returns whether two have */
+  /**
+   * Records a declaration of death, and returns whether there are now enough. One mistaken or
+   * malicious node is not enough.
+   */
   mourn(by: NodeId): boolean {
     this.#mourners.add(by);
     return this.#mourners.size >= MOURNERS;
   }
 
-  /** @returns whether it was needed */
+  /** Records a confirmation. Returns false if it was redundant. */
   confirm(by: NodeId): boolean {
     if (!this.needs(by, 'suspect')) return false;
     this.#voices.add(by);

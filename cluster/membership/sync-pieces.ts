@@ -1,11 +1,14 @@
-/** All that is known, in pieces that fit into a packet. What is claimed of a member stands behind what it says of itself. */
+/**
+ * Splits a sync into chunks that each fit in a packet. Claims about a member follow its own
+ * statement.
+ */
 import { LIMITS } from '../../contracts/index.ts';
 import type { Statement } from './statement.ts';
 
 export const STATEMENTS_A_SYNC = 200;
 const PIECE_BYTES = LIMITS.packetBytes / 2;
 
-/** `all`: of each member what belongs together, which is never torn. */
+/** `all` has one group of statements per member. A group is never split. */
 export function syncPieces(all: readonly (readonly Statement[])[]): readonly Statement[][] {
   const pieces: Statement[][] = [];
   let piece: Statement[] = [];

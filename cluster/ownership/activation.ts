@@ -1,8 +1,9 @@
 /**
- * One key on one node: waits until the key is this node's to take, takes the lease, activates, and stops what it activated when
- * the lease is lost, a better candidate should have it, or the claim ends. A copy that has not ended bars the next one here.
+ * The lifecycle of one key on one node. It waits until this node may take the key, acquires the
+ * lease and activates. It deactivates when the lease is lost, a preferred node should take over, or
+ * the claim ends. The next activation on this node cannot start until the previous one has stopped.
  *
- *   idle -> taking -> active -> stopping -> idle
+ *     idle -> taking -> active -> stopping -> idle
  */
 import {
   keepNewest,
@@ -17,13 +18,22 @@ import { acquireLease, type Lease } from './lease.ts';
 import type { LeaseTerms } from './lease-terms.ts';
 import type { Standing } from './lease-watch.ts';
 
-/** What an activation knows of its ownership. It asks `isHeld` or `check` in the turn in which it acts, and sends the token along. */
+/**
+ * An activation's view of its lease. It must call `isHeld` or `check` in the turn in which it acts,
+ * and send the token with each write.
+ */
 export type Hold = Pick<Lease, 'token' | 'isHeld' | 'remainingMs' | 'check' | 'onLost'>;
 
-/** Ends an activation; resolves when it acts no more. What it writes meanwhile still needs `isHeld`. */
+/**
+ * Stops an activation and resolves when it no longer acts. Writes made while stopping must still
+ * check `isHeld`.
+ */
 export type Deactivate = () => Promise<void>;
 
-/** Starts an activation. It shows the token to fenced resources before it reads from them. Throws or rejects: tried again later. */
+/**
+ * Starts an activation, which must present its token to fenced resources before reading them. If it
+ * throws or rejects, it is retried later.
+ */
 export type Activate = (key: string, hold: Hold) => Promise<Deactivate>;
 
 export interface ActivationWorld extends ClaimPatience {
@@ -34,19 +44,22 @@ export interface ActivationWorld extends ClaimPatience {
   readonly terms: LeaseTerms;
   readonly activate: Activate;
   readonly standing: (stateKey: string) => Standing;
-  /** Of the watch behind `standing`. */
+  /** Returns the round of the watch behind `standing`, which changes when the watch breaks. */
   readonly round: () => number;
-  /** Nodes that may own the key, most preferred first. */
+  /** Returns the nodes that may own the key, most preferred first. */
   readonly preference: (key: string) => readonly string[];
-  /** Whether one more may be taken here. */
+  /** Returns whether this node may own another key. */
   readonly hasRoom: () => boolean;
-  /** Keys that were given up for a node which has not taken them since, by state key. It outlasts their claims. */
+  /**
+   * Handovers that the target node has not taken up, by state key. The entries outlive their
+   * claims.
+   */
   readonly offers: Map<string, { readonly to: string; readonly times: number }>;
 }
 
 type Phase = 'idle' | 'taking' | 'active' | 'stopping';
 
-/** Candidates are asked for this often, when nobody calls `consider`. */
+/** The interval at which candidates are rechecked when nothing calls `consider`. */
 const CHECK_EVERY_MS = 1_000;
 const RETRY_MS = 500;
 const FAILED_MS = 1_000;
@@ -77,7 +90,7 @@ export class Activation {
     return this.#phase === 'idle';
   }
 
-  /** Looks at the key again: its standing, the candidates or the time have changed. */
+  /** Re-evaluates the key after its lease status, the candidates or the time have changed. */
   consider(): void {
     this.#look();
     if (this.#isClosed) return;
@@ -94,22 +107,22 @@ export class Activation {
     return this.#isClosed;
   }
 
-  /** Finds out whether the state still knows that this node owns the key. */
+  /** Checks that the shared state still records this node as the owner. */
   verify(): void {
     this.#verify();
   }
 
-  /** Claims the key again; what is stopping stops first. */
+  /** Claims the key again. An activation that is stopping finishes first. */
   reopen(): void {
     this.#isClosed = false;
     this.consider();
   }
 
-  /** Stops what is active here and gives the key back. Resolves when that is done. */
+  /** Stops the local activation and releases the lease. Resolves when both are done. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer.cancel();
-    this.#end('the claim has ended');
+    this.#end('the claim ended');
     this.#look();
     await this.#idle;
   }
@@ -141,11 +154,11 @@ export class Activation {
     if (nowMs < atMs) return atMs;
     keepNewest(offers, this.#stateKey, { to: preferred, times: inVain + 1 }, LIMITS.ownedKeys);
     this.#preferredSinceMs = undefined;
-    this.#end(`${preferred} is to have it`);
+    this.#end(`the key is being handed over to ${preferred}`);
     return Infinity;
   }
 
-  /** From taking the lease until it is given back. Never rejects. */
+  /** Runs one ownership period, from acquiring the lease to releasing it. Never rejects. */
   async #take(over: number | undefined): Promise<void> {
     const { state, ports, node: holder, terms } = this.#world;
     const round = this.#world.round();
@@ -156,7 +169,7 @@ export class Activation {
       lease.abandon();
       return this.#rest(RETRY_MS);
     }
-    // The node may have begun to drain meanwhile.
+    // The node may have started to drain meanwhile.
     if (this.#isClosed || !this.#world.preference(this.key).includes(holder)) {
       await lease.release();
       return this.#rest(0);
@@ -170,8 +183,9 @@ export class Activation {
   }
 
   /**
-   * Whether the watch that said that the key may be taken shows who took it, without a break between. A claim that ends meanwhile waits
-   * for it too: only then may the key be given back, and otherwise its lease would stand until it runs out.
+   * Waits until the watch that allowed the takeover shows this lease, and returns false if the
+   * watch breaks first. A claim that ends meanwhile waits too: the lease can be released only after
+   * this confirmation, and would otherwise have to expire.
    */
   async #isShown(lease: Lease, round: number): Promise<boolean> {
     const { promise, resolve } = Promise.withResolvers<boolean>();
@@ -187,7 +201,7 @@ export class Activation {
     return isShown && this.#world.round() === round;
   }
 
-  /** @returns false when it could not be activated */
+  /** Returns false if activation failed. */
   async #run(lease: Lease): Promise<boolean> {
     const { activate, log, node } = this.#world;
     const fields = { key: this.key, token: lease.token.revision, node };
@@ -200,16 +214,16 @@ export class Activation {
     });
     try {
       const deactivate = await activate(this.key, lease);
-      log.debug('owns a key', fields);
+      log.debug('key acquired', fields);
       const reason = await ended;
       this.#phase = 'stopping';
-      log.debug('gives a key up', { ...fields, reason });
+      log.debug('releasing key', { ...fields, reason });
       await deactivate().catch((thrown: unknown) =>
-        log.warn('an activation failed while it stopped', { ...fields, reason: reasonOf(thrown) }),
+        log.warn('deactivation failed', { ...fields, reason: reasonOf(thrown) }),
       );
       return true;
     } catch (thrown) {
-      log.warn('a key could not be activated', { ...fields, reason: reasonOf(thrown) });
+      log.warn('activation failed', { ...fields, reason: reasonOf(thrown) });
       return false;
     }
   }

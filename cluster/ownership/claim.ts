@@ -1,10 +1,18 @@
-/** What a node does about a key that nobody owns, or that it owns and another should. Pure. */
+/**
+ * Pure decisions about when a node takes an unowned key and when it hands over one that it owns.
+ */
 import type { Standing } from './lease-watch.ts';
 
 export interface ClaimPatience {
-  /** The second in the order of preference waits so long for the first, the third twice as long. Default 2,000. */
+  /**
+   * How long the second-ranked node waits for the first to take a key. The third waits twice as
+   * long. Defaults to 2,000.
+   */
   readonly patienceMs: number;
-  /** A better candidate has to stay one for so long before the key is handed over to it. Default 5,000. */
+  /**
+   * How long another node must remain preferred before the key is handed over to it. Defaults to
+   * 5,000.
+   */
   readonly handOverAfterMs: number;
 }
 
@@ -14,7 +22,10 @@ export type ClaimMove =
   | { readonly kind: 'wait'; readonly untilMs: number }
   | { readonly kind: 'take'; readonly over: number | undefined };
 
-/** `rank`: the node's place in the order of preference, 0 is first, -1 not a candidate. */
+/**
+ * `rank` is the node's position in the preference order: 0 for the first, -1 if it is not a
+ * candidate.
+ */
 export function judgeClaim(
   standing: Standing,
   { rank, nowMs, patienceMs }: { rank: number; nowMs: number; patienceMs: number },
@@ -28,8 +39,8 @@ export function judgeClaim(
 const DOUBLINGS_MAX = 6;
 
 /**
- * Since when another was preferred, until it is handed over. Each time a key comes back from one that did not take it, the next
- * attempt waits twice as long, up to 64 times.
+ * Returns when to hand over a key. Each handover that the target does not take up doubles the
+ * delay, up to 64 times.
  */
 export function handOverAtMs(
   preferredSinceMs: number,

@@ -1,13 +1,15 @@
 /**
- * What a resource does with fencing tokens (Burrows, "The Chubby lock service", 2006, sequencers): it keeps the highest it has
- * seen and refuses lower ones. A lease alone cannot stop a write that was on its way when its sender lost it; this does, from
- * the moment the new owner has shown its token: a new owner writes, or shows its token, before it reads.
+ * Fencing tokens (the sequencers of Burrows, "The Chubby lock service", 2006). A resource remembers
+ * the highest token that it has seen and rejects lower ones. A lease alone cannot stop a write that
+ * was in flight when the lease was lost. A fence can, once the new owner has presented its token,
+ * so a new owner must present it before reading.
  */
 import { failure, type Result, success } from '../../contracts/index.ts';
 
 /**
- * `revision` is that of the write that took the lease and orders tokens. `nonce` tells tokens apart when a state that lost
- * acknowledged writes gives a revision twice.
+ * Identifies one acquisition of a lease. `revision` is that of the acquiring write, and orders
+ * tokens. `nonce` distinguishes tokens when a store that lost acknowledged writes issues a revision
+ * twice.
  */
 export interface FencingToken {
   readonly revision: number;
@@ -15,9 +17,9 @@ export interface FencingToken {
 }
 
 /**
- * Kept by the resource, beside the data that it guards and as durable as they are. After the state lost writes, tokens can be
- * lower than those seen before: they are refused, which is safe; an owner that gives its lease back and takes it again gets
- * higher ones until it passes.
+ * Rejects stale tokens for one resource. It must be stored as durably as the data that it guards.
+ * After the shared state loses writes, new tokens can be lower than earlier ones. They are
+ * rejected, which is safe, and the owner gets a higher token each time it reacquires the lease.
  */
 export class Fence {
   readonly #resource: string;
@@ -28,12 +30,17 @@ export class Fence {
     this.#highest = highest;
   }
 
-  /** What to store with the data, and to give the constructor when they are read again. */
+  /**
+   * The highest admitted token. Store it with the data and pass it to the constructor on recovery.
+   */
   get highest(): FencingToken | undefined {
     return this.#highest;
   }
 
-  /** Failure: TOKEN_STALE, when a higher token, or another one with the same revision, was admitted before. */
+  /**
+   * Admits a token. Fails with TOKEN_STALE if a higher token, or a different one with the same
+   * revision, was admitted before.
+   */
   admit(token: FencingToken): Result<FencingToken> {
     const highest = this.#highest;
     const isCurrent =

@@ -1,30 +1,32 @@
 /**
- * The terms of a lease, the same for all nodes of a cluster, and the times that follow from them. No two clocks are ever
- * compared: the holder counts from before its request left, others from when they saw it, each by its own monotonic clock. So
- * only the rates of clocks matter (Gray and Cheriton, "Leases", 1989; Liskov, "Practical Uses of Synchronized Clocks", 1991).
+ * Lease timing, which must be the same on all nodes of a cluster. Clocks are never compared: the
+ * holder counts from before it sent its request, and other nodes from when they saw the write, each
+ * on its own monotonic clock. Only clock rates matter (Gray and Cheriton, "Leases", 1989; Liskov,
+ * "Practical Uses of Synchronized Clocks", 1991).
  */
 import { failure, type Json, type Result, success } from '../../contracts/index.ts';
 
-/** How long leases last, and how far clocks may differ. */
+/** The duration of leases and the clock drift that they tolerate. */
 export interface LeaseTerms {
-  /** How long a lease lasts after its last renewal. Default 10,000. */
+  /** How long a lease lasts after its last renewal. Defaults to 10,000. */
   readonly ttlMs: number;
   /**
-   * The holder stops this share of `ttlMs` early, others wait this share longer: safe while every clock goes at a rate of 1 ±
-   * this, pauses of any length included. Default 0.1; real clocks keep to 0.0005.
+   * The holder stops this fraction of `ttlMs` early, and other nodes wait this fraction longer.
+   * Leases are safe while every clock's rate is within 1 ± this ratio, even across pauses of any
+   * length. Defaults to 0.1; real clocks stay within 0.0005.
    */
   readonly driftRatio: number;
-  /** The owner is told so long before its lease ends that it has to stop. Default 1,000. */
+  /** How long before the lease expires the owner is told to stop. Defaults to 1,000. */
   readonly stopMs: number;
   /**
-   * Whether the state can lose writes that it acknowledged (one replica and a power cut). Then whoever finds a key free or held
-   * when its watch begins, or begins again, waits as if somebody had just renewed it: take-overs right after a break are slower
-   * by up to `ttlMs`. Default true; false for a bucket with three replicas.
+   * Whether the shared state can lose acknowledged writes, as a single replica does in a power cut.
+   * If so, a node whose watch starts or restarts treats every key as just renewed, which delays
+   * takeovers by up to `ttlMs`. Defaults to true. Set it to false for a bucket with three replicas.
    */
   readonly isStateForgetful: boolean;
 }
 
-/** Terms that suit machines whose clocks run within a tenth of each other. */
+/** The default terms, which tolerate a clock drift of 10%. */
 export const DEFAULT_TERMS: LeaseTerms = {
   ttlMs: 10_000,
   driftRatio: 0.1,
@@ -33,14 +35,19 @@ export const DEFAULT_TERMS: LeaseTerms = {
 };
 
 const TTL_MS_MAX = 3_600_000;
-/** Renewals that may fail before the owner has to stop. */
+/** The number of renewal intervals that fit in a lease before the owner must stop. */
 const RENEWALS = 3;
 const RETRIES = 4;
 
-/** How long the holder may act after its last renewal was sent, by its clock. */
+/**
+ * Returns how long the holder may act after sending its last successful renewal, on its own clock.
+ */
 export const holdMs = ({ ttlMs, driftRatio }: LeaseTerms): number => ttlMs * (1 - driftRatio);
 
-/** How long others wait after they have seen an entry that stays as it is, by their clocks. */
+/**
+ * Returns how long another node must observe an unchanged entry before taking over, on its own
+ * clock.
+ */
 export const takeOverMs = (ttlMs: number, { driftRatio }: LeaseTerms): number =>
   ttlMs * (1 + driftRatio);
 
@@ -49,7 +56,7 @@ export const renewEveryMs = (terms: LeaseTerms): number =>
 
 export const renewRetryMs = (terms: LeaseTerms): number => renewEveryMs(terms) / RETRIES;
 
-/** Failure: ARGUMENT_INVALID. What is left out has its default. */
+/** Validates lease terms and fills in defaults. Fails with ARGUMENT_INVALID. */
 export function acceptTerms(given: Partial<LeaseTerms>): Result<LeaseTerms> {
   const terms = { ...DEFAULT_TERMS, ...given };
   const { ttlMs, driftRatio, stopMs } = terms;
@@ -68,14 +75,17 @@ export function acceptTerms(given: Partial<LeaseTerms>): Result<LeaseTerms> {
   });
 }
 
-/** What the state holds for a key that is leased. The nonce is of one acquisition: it tells one's own write from another's. */
+/**
+ * The stored value of a lease. The nonce is unique to an acquisition, so a holder can recognise its
+ * own write.
+ */
 export interface LeaseRecord {
   readonly holder: string;
   readonly nonce: string;
   readonly ttlMs: number;
 }
 
-/** A record whose lease lasts `ttlMs`, whatever is in the entry: what cannot be read is respected, not trusted. */
+/** Parses a lease entry. A malformed entry still counts as held, for the configured `ttlMs`. */
 export function readRecord(value: Json, { ttlMs }: LeaseTerms): LeaseRecord {
   const { holder, nonce, ttlMs: found } = Object(value) as Readonly<Record<string, unknown>>;
   const isTtl = typeof found === 'number' && found > 0 && found <= TTL_MS_MAX;

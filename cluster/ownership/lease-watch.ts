@@ -1,17 +1,18 @@
 /**
- * What a node knows of all leases under a prefix, from one watch: which keys are free, and from when on it may take over those
- * that are not. An entry counts as held for as long after this node first saw it as its terms say, by this node's clock; that it
- * has not changed meanwhile is proved by the compare-and-set that takes it, not by the watch.
+ * A node's view of all leases under a prefix, from one watch: which keys are free, and when the
+ * others may be taken over. An entry counts as held for its TTL from when this node first saw it,
+ * on this node's clock. The compare-and-set of the takeover, not the watch, proves that it has not
+ * changed since.
  */
 import type { Clock, Result, SharedState, StateChange } from '../../contracts/index.ts';
 import { type LeaseRecord, type LeaseTerms, readRecord, takeOverMs } from './lease-terms.ts';
 
 export type Standing =
-  /** The watch has not caught up, or is broken: nobody may be judged. */
+  /** The watch is broken or has not caught up, so no decision is safe. */
   | { readonly kind: 'unknown' }
-  /** May be taken from `fromMs` on (monotonic), by creating it. */
+  /** The key may be created from `fromMs` (monotonic) onwards. */
   | { readonly kind: 'free'; readonly fromMs: number }
-  /** May be taken over from `fromMs` on (monotonic), by writing over `revision`. */
+  /** The key may be taken over from `fromMs` (monotonic) onwards, by overwriting `revision`. */
   | {
       readonly kind: 'held';
       readonly fromMs: number;
@@ -30,17 +31,20 @@ export interface LeaseWatchOptions {
   readonly clock: Clock;
   readonly prefix: string;
   readonly terms: LeaseTerms;
-  /** A key whose standing changed; undefined: all may have. */
+  /** Called with a key whose status changed, or with undefined if any may have. */
   readonly onChange: (key: string | undefined) => void;
 }
 
-/** Hears who holds which lease. */
+/** Tracks the holders of the leases under a prefix. */
 export class LeaseWatch {
   readonly #options: LeaseWatchOptions;
   readonly #seen = new Map<string, Seen>();
-  /** Told in this round of the watch; entries of the last round that are not told again are gone. */
+  /**
+   * The keys in the watch's initial snapshot. Known entries that are missing from it have been
+   * deleted.
+   */
   readonly #told = new Set<string>();
-  /** Keys that this node saw given back, in the order of time. */
+  /** The keys that this node saw released, oldest first. */
   readonly #freed = new Map<string, number>();
   #caughtUpAtMs: number | undefined;
   #round = 0;
@@ -49,12 +53,15 @@ export class LeaseWatch {
     this.#options = options;
   }
 
-  /** @returns a function that ends it. Failures: those of `SharedState.watch` */
+  /** Starts the watch and returns a function that stops it. Fails as `SharedState.watch` does. */
   start(): Result<() => void> {
     return this.#options.state.watch(this.#options.prefix, (change) => this.#take(change));
   }
 
-  /** Changes whenever the watch broke: what was known before may have been taken back by a state that lost writes. */
+  /**
+   * Increases whenever the watch breaks, after which the store may have lost writes that were
+   * already observed.
+   */
   get round(): number {
     return this.#round;
   }
@@ -73,7 +80,7 @@ export class LeaseWatch {
     return { kind: 'free', fromMs: this.#freed.get(key) ?? trustedFromMs };
   }
 
-  /** Keys that a holder has, each with the revision of its entry. Undefined: the watch has not caught up. */
+  /** Returns a holder's keys with their revisions, or undefined if the watch has not caught up. */
   heldBy(holder: string): readonly (readonly [key: string, revision: number])[] | undefined {
     if (this.#caughtUpAtMs === undefined) return undefined;
     return [...this.#seen].flatMap(([key, { record, revision }]) =>
@@ -115,7 +122,7 @@ export class LeaseWatch {
     }
   }
 
-  /** Remembered for as long as it matters who may take it first. */
+  /** Records a release, for as long as its time affects which node may take the key first. */
   #free(key: string, nowMs: number): void {
     if (this.#caughtUpAtMs === undefined) return;
     const { terms } = this.#options;

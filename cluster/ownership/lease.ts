@@ -1,15 +1,18 @@
 /**
- * A lease on a key of the shared state: taken by compare-and-set, renewed by itself, over in time.
+ * A lease on a key of the shared state. It is acquired by compare-and-set, renews itself, and
+ * expires if renewal fails.
  *
- * What is promised, while clocks keep to `driftRatio` and the state loses no acknowledged write: at most one lease on a key is
- * held at any moment, also through pauses, partitions and lost answers, and every lease has a higher token than those before.
- * The holder counts from before its request left; whoever takes over has seen an entry stand still for longer than that.
+ * While clocks stay within `driftRatio` and the store loses no acknowledged write, at most one
+ * lease on a key is held at any moment, even through pauses, partitions and lost replies, and each
+ * lease has a higher token than the previous one. The holder counts from before it sent its
+ * request, and a successor has seen the entry unchanged for longer than that.
  *
- * What a state that loses acknowledged writes takes away: the order of tokens, since it gives revisions twice (the nonce still
- * tells them apart, and a `Fence` refuses what it cannot order). That one lease is held at a time stays true under
- * `isStateForgetful` for those who take over as `Activation` does: they wait after every break of their watch, and do not act
- * before the watch has shown them their own entry without a break, so that nobody who was paused over a crash acts on what he
- * knew before. A holder whose entry was lost finds out at its next renewal.
+ * A store that loses acknowledged writes reuses revisions, so tokens are no longer ordered. The
+ * nonce still distinguishes them, and a `Fence` rejects what it cannot order. Mutual exclusion
+ * still holds under `isStateForgetful` for callers that take over as `Activation` does: they wait
+ * after every break in their watch, and act only once an unbroken watch has shown their own entry.
+ * A node that was paused across a store crash therefore never acts on stale knowledge. A holder
+ * whose entry was lost finds out at its next renewal.
  */
 import {
   failure,
@@ -34,7 +37,7 @@ export interface LeaseOptions {
   readonly state: SharedState;
   readonly ports: Ports;
   readonly key: string;
-  /** Who takes it, for others to read. */
+  /** The holder's name, which other nodes can read. */
   readonly holder: string;
   readonly terms: LeaseTerms;
 }
@@ -43,11 +46,13 @@ const NONCE_BYTES = 12;
 const NONE: TimerHandle = { cancel: () => undefined };
 
 /**
- * Takes a key that is free (`over` undefined), or writes over revision `over` of a lease that has run out: see `LeaseWatch`,
- * which says when that is allowed. When the outcome of the write is unknown the key is read back: the lease is had when the
- * entry is ours, and counts from before the write was sent.
- * Failures: LEASE_HELD (another was first), LEASE_LOST (it took too long), STATE_UNAVAILABLE (when the write is done after all, nobody renews
- * it and it runs out), ARGUMENT_INVALID.
+ * Acquires a free key (`over` is undefined), or overwrites revision `over` of an expired lease.
+ * `LeaseWatch` says when that is allowed. If the outcome of the write is unknown, the key is read
+ * back. The lease counts from before the write was sent.
+ *
+ * Fails with LEASE_HELD (another node was first), LEASE_LOST (the reply came too late),
+ * ARGUMENT_INVALID or STATE_UNAVAILABLE. In the last case the write may have happened; that lease
+ * is not renewed and expires.
  */
 export async function acquireLease(
   options: LeaseOptions,
@@ -66,10 +71,13 @@ export async function acquireLease(
   const lease = new Lease(options, { record, revision: revision.value.revision, sentAtMs });
   if (lease.isHeld()) return success(lease);
   await lease.release();
-  return failure('LEASE_LOST', { key, reason: 'it ran out before the answer came' });
+  return failure('LEASE_LOST', {
+    key,
+    reason: 'the lease expired before the write was acknowledged',
+  });
 }
 
-/** An unknown outcome is neither believed nor given up before the key was read. */
+/** Resolves a write with an unknown outcome by reading the key. */
 async function readBack(
   { state, key, terms }: LeaseOptions,
   nonce: string,
@@ -77,7 +85,7 @@ async function readBack(
 ): Promise<Result<{ readonly revision: number }>> {
   const { error } = written;
   if (error.code === 'JOURNAL_CONFLICT')
-    return failure('LEASE_HELD', { key, reason: 'another was first' });
+    return failure('LEASE_HELD', { key, reason: 'another node acquired it first' });
   const details = error.details as { readonly mayHaveHappened?: boolean };
   if (error.code !== 'STATE_UNAVAILABLE' || !details.mayHaveHappened) return written;
   const found = await state.get(key);
@@ -86,10 +94,13 @@ async function readBack(
   return isOurs ? success({ revision: found.value.revision }) : written;
 }
 
-/** `held`: renewed. `ending`: renewed no more, still ours for a while. `over`: for good. */
+/**
+ * `held`: being renewed. `ending`: no longer renewed, but not yet expired. `over`: expired or
+ * released.
+ */
 type Phase = 'held' | 'ending' | 'over';
 
-/** The right to be the one owner of a key for a while, with a number that later owners exceed. */
+/** Exclusive, time-limited ownership of a key, with a fencing token that later owners exceed. */
 export class Lease {
   readonly key: string;
   readonly token: FencingToken;
@@ -103,7 +114,7 @@ export class Lease {
   #end: TimerHandle = NONE;
   #renewal: TimerHandle = NONE;
 
-  /** Made by `acquireLease`. */
+  /** Use `acquireLease` to create a lease. */
   constructor(
     options: LeaseOptions,
     taken: { readonly record: LeaseRecord; readonly revision: number; readonly sentAtMs: number },
@@ -118,57 +129,68 @@ export class Lease {
     this.#renewIn(renewEveryMs(options.terms));
   }
 
-  /** Asks the clock, each time: after a pause no timer has fired yet. Whoever acts for the key asks first, in the same turn. */
+  /**
+   * Reads the clock on every call, because no timer has fired yet after a pause. Call it in the
+   * same turn as the action that it guards.
+   */
   isHeld(): boolean {
     return this.remainingMs() > 0;
   }
 
-  /** How long it is held for sure when nothing more is heard of the state; 0 when it is lost. */
+  /** Returns how long the lease is guaranteed without another renewal, or 0 if it is lost. */
   remainingMs(): number {
     if (this.#phase === 'over') return 0;
     return Math.max(0, this.#heldUntilMs - this.#options.ports.clock.monotonicMs());
   }
 
-  /** The token to act with now. Failure: LEASE_LOST. */
+  /** Returns the fencing token if the lease is still held. Fails with LEASE_LOST. */
   check(): Result<FencingToken> {
     if (this.isHeld()) return success(this.token);
-    return failure('LEASE_LOST', { key: this.key, reason: this.#lostReason || 'it ran out' });
+    return failure('LEASE_LOST', {
+      key: this.key,
+      reason: this.#lostReason || 'the lease expired',
+    });
   }
 
   /**
-   * Tells once that the owner has to stop: `stopMs` before the lease ends when it could not be renewed, or at once when the
-   * state says that it is another's. Not told after `release`.
+   * Calls the listener once when the owner must stop: `stopMs` before expiry if renewal failed, or
+   * immediately if the store shows another holder. It is not called after `release`.
    */
   onLost(tell: (reason: string) => void): void {
     if (this.#phase === 'held') this.#onLost.push(tell);
     else if (this.#lostReason) tell(this.#lostReason);
   }
 
-  /** Renews now: finds out early whether the state still knows of the lease. */
+  /** Renews immediately, to find out early whether the store still has the lease. */
   verify(): void {
     if (this.#phase === 'held') this.#renewIn(0);
   }
 
-  /** Is over without giving the key back: nobody may take it before the lease would have run out. */
+  /**
+   * Ends the lease without releasing the key, so no other node can take it before it would have
+   * expired.
+   */
   abandon(): void {
     this.#stopRenewing('over');
   }
 
   /**
-   * Gives the key back, when its owner has stopped: others may take it at once. If the state is away it runs out. Resolves when
-   * the state has answered; the lease is over from the call on.
+   * Releases the key after its owner has stopped, so that others can take it at once. If the store
+   * is unavailable, the lease expires instead. The lease ends with this call, which resolves when
+   * the store has replied.
    */
   async release(): Promise<void> {
     if (this.#phase === 'over') return;
     const { state, terms } = this.#options;
-    // When its time is over the key may be another's, and under the same revision when the state lost writes: only the nonce tells.
+    // After expiry another node may hold the key, even under the same revision if writes were lost.
+    // Only the nonce identifies the holder.
     const isOurs = this.isHeld();
     this.#stopRenewing('over');
     if (isOurs) {
       const released = await state.delete(this.key, this.#revision);
       if (released.ok || released.error.code !== 'JOURNAL_CONFLICT') return;
     }
-    // A renewal whose answer was lost may have been done.
+    // A renewal whose reply was lost may have changed the revision.
     const found = await state.get(this.key);
     if (!found.ok || !found.value) return;
     const { nonce } = readRecord(found.value.value, terms);
@@ -177,8 +199,9 @@ export class Lease {
 
   async #renew(): Promise<void> {
     const { state, ports } = this.#options;
-    // After a pause: what a renewal would write over may be another's by now, as above.
-    if (!this.isHeld()) return this.#lose('ending', 'it ran out');
+    // After a pause, the entry that a renewal would overwrite may belong to another node, as in
+    // `release`.
+    if (!this.isHeld()) return this.#lose('ending', 'the lease expired');
     const sentAtMs = ports.clock.monotonicMs();
     const written = await state.update(this.key, this.#record as unknown as Json, this.#revision);
     if (this.#phase !== 'held') return;
@@ -190,16 +213,18 @@ export class Lease {
     const isOurs =
       found.value &&
       readRecord(found.value.value, this.#options.terms).nonce === this.#record.nonce;
-    if (!isOurs) return this.#lose('over', 'the state has it as another’s, or not at all');
-    // An earlier renewal was done after all. When it was sent is not believed: one more has to succeed.
+    if (!isOurs)
+      return this.#lose('over', 'the lease entry is missing or belongs to another holder');
+    // An earlier renewal succeeded after all. Its send time is unknown, so another renewal must
+    // succeed.
     this.#revision = found.value.revision;
     this.#retry();
   }
 
   #renewed(sentAtMs: number, revision: number): void {
     this.#revision = revision;
-    // What has run out is not mended: somebody may have been told so.
-    if (!this.isHeld()) return this.#lose('over', 'it ran out');
+    // An expired lease is never revived, because a caller may already have seen it as lost.
+    if (!this.isHeld()) return this.#lose('over', 'the lease expired');
     this.#heldUntilMs = sentAtMs + holdMs(this.#options.terms);
     this.#watchEnd();
     const { random } = this.#options.ports;
@@ -220,7 +245,7 @@ export class Lease {
     this.#end.cancel();
     const delayMs = this.#heldUntilMs - terms.stopMs - ports.clock.monotonicMs();
     this.#end = ports.timers.after(delayMs, () =>
-      this.#lose('ending', 'it was not renewed in time'),
+      this.#lose('ending', 'the lease was not renewed in time'),
     );
   }
 

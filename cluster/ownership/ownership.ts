@@ -1,13 +1,15 @@
 /**
- * One live activation per key over all nodes: each node claims the keys that should live, placement says who should own one, a
- * lease says who does. A singleton is a kind with one key.
+ * Keeps one activation per key across the cluster. Every node claims the keys that should be
+ * active. Placement says which node should own a key, and a lease says which does. A singleton is
+ * an actor type with one key.
  *
- * Promised, under the conditions of `Lease`: at most one activation of a key holds its lease at any moment, and its token is
- * higher than those before. An activation that asks `isHeld` in the turn in which it acts does not act outside of that; what it
- * sent before is stopped by the `Fence` of the resource. Candidates need not be agreed upon: they decide who, not whether one.
+ * Under the conditions of `Lease`, at most one activation of a key holds its lease at any moment,
+ * and its token is higher than all earlier ones. An activation that checks `isHeld` in the turn in
+ * which it acts never acts outside its lease, and the resource's `Fence` stops its writes in
+ * flight. Nodes need not agree on the candidates, which affect placement but not exclusivity.
  *
- * Every owned key costs one write to the state per renewal, a third of its time: this is for singletons and for hundreds of
- * keys a node, not for millions; more keys share the lease of a shard.
+ * Each owned key costs one write per renewal, about three per TTL. This suits singletons and
+ * hundreds of keys per node, not millions; more keys should share the lease of a shard.
  */
 import {
   failure,
@@ -25,30 +27,37 @@ import { LeaseWatch, type Standing } from './lease-watch.ts';
 import { type Candidate, type PlacementRules, place } from './placement.ts';
 import { encodeKey } from './state-key.ts';
 
-/** What ownership needs of a node. */
+/** The options and dependencies of `Ownership`. */
 export interface OwnershipOptions extends Partial<ClaimPatience> {
   readonly state: SharedState;
   readonly ports: Ports;
   readonly log: Log;
-  /** This node, as candidates name it; another life of the same node may keep the name. */
+  /** This node's name among the candidates. It may stay the same across restarts. */
   readonly node: string;
-  /** What the keys are of: letters, digits, `_` and `-`. */
+  /** The namespace of the keys: letters, digits, `_` and `-`. */
   readonly kind: string;
-  /** Nodes that are taken to be alive. Asked often; `reconsider` says that it changed. */
+  /**
+   * Returns the nodes believed to be alive. It is called often. Call `reconsider` when the result
+   * changes.
+   */
   readonly candidates: () => readonly Candidate[];
   readonly placement?: PlacementRules;
   /**
-   * Each key is the name of a node: nobody else may have it while that is a candidate, however full. Only for what is fenced by more than the
-   * lease: what an earlier life of this node has held is given back at once.
+   * Treats each key as a node name, and pins the key to that node while it is a candidate, whatever
+   * its load. Use it only for resources with fencing beyond the lease, because the leases of this
+   * node's previous incarnation are released at once.
    */
   readonly hasHomes?: boolean;
   readonly terms?: Partial<LeaseTerms>;
   readonly activate: Activate;
-  /** Keys owned here at once; beyond it they are left to others. Default LIMITS.ownedKeys. */
+  /**
+   * The most keys owned at once; further keys are left to other nodes. Defaults to
+   * `LIMITS.ownedKeys`.
+   */
   readonly ownedMax?: number;
-  /** Keys claimed here at once. Default LIMITS.claimedKeys. */
+  /** The most keys claimed at once. Defaults to `LIMITS.claimedKeys`. */
   readonly claimedMax?: number;
-  /** A claimed key whose standing changed; undefined: all may have. */
+  /** Called with a claimed key whose lease status changed, or with undefined if any may have. */
   readonly onStanding?: (key: string | undefined) => void;
 }
 
@@ -57,8 +66,8 @@ const KIND = /^[A-Za-z0-9_-]+$/;
 const LEASE_PREFIX = 'own.';
 
 /**
- * Gives back the leases of earlier lives in a state that one process alone can open: whoever held them is gone. Failures: those of
- * the state.
+ * Deletes all leases from a store that only one process can open, since their holders have exited.
+ * Fails as the store does.
  */
 export async function forgetLeases(state: SharedState): Promise<Result<void>> {
   const keys = await state.keys(LEASE_PREFIX);
@@ -67,7 +76,10 @@ export async function forgetLeases(state: SharedState): Promise<Result<void>> {
   return deleted.find((each) => !each.ok) ?? success(undefined);
 }
 
-/** Makes a node the owner of the keys that fall to it, and hands them over. */
+/**
+ * Acquires the keys that placement assigns to this node, and hands them over when placement
+ * changes.
+ */
 export class Ownership {
   readonly #options: OwnershipOptions;
   readonly #world: ActivationWorld;
@@ -76,7 +88,7 @@ export class Ownership {
   #endWatch: () => void = () => undefined;
   #hasForgotten = false;
 
-  /** Failures: ARGUMENT_INVALID, STATE_UNAVAILABLE. */
+  /** Starts watching the leases. Fails with ARGUMENT_INVALID or STATE_UNAVAILABLE. */
   static open(options: OwnershipOptions): Result<Ownership> {
     const terms = acceptTerms(options.terms ?? {});
     if (!terms.ok) return terms;
@@ -114,7 +126,7 @@ export class Ownership {
       preference: (key) => {
         const known = candidates();
         const home = known.find((candidate) => candidate.node === key);
-        // One that drains gives away what it has.
+        // A draining node has weight 0 and hands over its key.
         if (options.hasHomes && home && home.weight > 0) return [key];
         return place(key, known, placement).map((candidate) => candidate.node);
       },
@@ -123,8 +135,9 @@ export class Ownership {
   }
 
   /**
-   * Wants one activation of the key to live somewhere: here, when this node is the first of the candidates or those before it
-   * do not take it. To be claimed on every node that may own it. Failures: ARGUMENT_INVALID, OVERLOADED.
+   * Requests one activation of the key in the cluster. This node takes it if it is the preferred
+   * candidate, or if those ranked higher do not. Call it on every node that may own the key. Fails
+   * with ARGUMENT_INVALID or OVERLOADED.
    */
   claim(key: string): Result<void> {
     const stateKey = this.#stateKey(key);
@@ -132,17 +145,26 @@ export class Ownership {
     if (claimed?.isClosed) claimed.reopen();
     if (claimed) return success(undefined);
     if (key === '' || stateKey.length > LIMITS.stateKeyLength)
-      return refuse('key', key, `1 to ${LIMITS.stateKeyLength} characters with its kind, encoded`);
+      return refuse(
+        'key',
+        key,
+        `1 to ${LIMITS.stateKeyLength} characters after encoding, including the kind`,
+      );
     const claimedMax = this.#options.claimedMax ?? LIMITS.claimedKeys;
     if (this.#claims.size >= claimedMax)
-      return failure('OVERLOADED', { reason: `${claimedMax} keys are claimed already` });
+      return failure('OVERLOADED', {
+        reason: `the limit of ${claimedMax} claimed keys is reached`,
+      });
     const claim = new Activation(key, stateKey, this.#world);
     this.#claims.set(stateKey, claim);
     claim.consider();
     return success(undefined);
   }
 
-  /** Ends the claim of this node: what is active here stops and others may take the key. Resolves when that is done. */
+  /**
+   * Withdraws this node's claim. Resolves when the local activation has stopped and other nodes may
+   * take the key.
+   */
   async disclaim(key: string): Promise<void> {
     const stateKey = this.#stateKey(key);
     const claim = this.#claims.get(stateKey);
@@ -150,28 +172,31 @@ export class Ownership {
     if (claim?.isClosed && this.#claims.get(stateKey) === claim) this.#claims.delete(stateKey);
   }
 
-  /** Who was last seen to own the key; it may have changed by now. Undefined: nobody, or the state is away. */
+  /**
+   * Returns the last observed owner, which may be stale. Returns undefined if there is none or the
+   * store is unavailable.
+   */
   ownerOf(key: string): LeaseRecord | undefined {
     const standing = this.#watch.standing(this.#stateKey(key));
     return standing.kind === 'held' ? standing.record : undefined;
   }
 
-  /** What this node knows of the key's lease, by its watch. */
+  /** Returns the status of the key's lease according to this node's watch. */
   standingOf(key: string): Standing {
     return this.#watch.standing(this.#stateKey(key));
   }
 
-  /** Nodes that may own the key, most preferred first, as this node sees them now. */
+  /** Returns the nodes that may own the key, most preferred first, in this node's current view. */
   preferenceOf(key: string): readonly string[] {
     return this.#world.preference(key);
   }
 
-  /** The candidates have changed. */
+  /** Re-evaluates all claims after the candidates have changed. */
   reconsider(): void {
     for (const claim of this.#claims.values()) claim.consider();
   }
 
-  /** Ends all claims. */
+  /** Withdraws all claims. */
   async close(): Promise<void> {
     await Promise.all([...this.#claims.values()].map((claim) => claim.close()));
     this.#claims.clear();
@@ -197,7 +222,10 @@ export class Ownership {
       for (const claim of this.#claims.values()) claim.verify();
   }
 
-  /** Whatever stands there of this node when its watch has first caught up is of an earlier life. */
+  /**
+   * Releases the leases in this node's name when the watch first catches up. They belong to its
+   * previous incarnation.
+   */
   #forgetEarlier(): void {
     const { state, node, hasHomes } = this.#options;
     const earlier = hasHomes && !this.#hasForgotten ? this.#watch.heldBy(node) : undefined;

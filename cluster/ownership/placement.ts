@@ -1,8 +1,9 @@
 /**
- * Which node a key belongs to, by rendezvous hashing (Thaler and Ravishankar, "Using Name-Based Mappings to Increase Hit Rates",
- * 1998) with weights (Schindelhauer and Schomaker, "Weighted Distributed Hash Tables", 2005): every node has a score for every
- * key, and the highest wins. Pure: nodes that know the same candidates agree without a word. Those that know different ones may
- * not; placement only says who should own a key, the lease says who does.
+ * Places keys by weighted rendezvous hashing (Thaler and Ravishankar, "Using Name-Based Mappings to
+ * Increase Hit Rates", 1998; Schindelhauer and Schomaker, "Weighted Distributed Hash Tables",
+ * 2005). Each node has a score for each key, and the highest wins. Nodes with the same candidates
+ * agree without communicating. Nodes with different candidates may disagree, which is safe:
+ * placement only suggests an owner, and the lease decides.
  */
 import { hash } from 'node:crypto';
 
@@ -10,18 +11,22 @@ import { hash } from 'node:crypto';
 export interface Candidate {
   readonly node: string;
   readonly labels: Readonly<Record<string, string>>;
-  /** Its share of the keys is `weight` over the sum of all weights. 0 (or less, or no number): none. */
+  /**
+   * The node's share of the keys is its weight divided by the total. A weight that is not a
+   * positive number gets no keys.
+   */
   readonly weight: number;
 }
 
 export interface PlacementRules {
-  /** Only nodes with all of these labels; default: any node. */
+  /** Restricts placement to nodes with all of these labels. By default any node qualifies. */
   readonly requiredLabels?: Readonly<Record<string, string>>;
 }
 
 /**
- * The candidates that may own the key, most preferred first. A node that joins takes keys from others and moves none between
- * them; the keys of a node that leaves go to whoever was second. Time: one SHA-256 a candidate, about 1 µs.
+ * Returns the candidates that may own the key, most preferred first. A joining node takes keys from
+ * others without moving any between them. A leaving node's keys go to their second choice. It costs
+ * one SHA-256 per candidate, about 1 µs.
  */
 export function place(
   key: string,
@@ -39,12 +44,12 @@ export function place(
     .map(({ candidate }) => candidate);
 }
 
-/** Loads are told in steps: keys do not move for a breath of load. */
+/** Load is quantised, so that small fluctuations do not move keys. */
 const LOAD_STEPS = 8;
 
 /**
- * The weight of a node under load: `capacity` (any unit, the same for all nodes) times what is free, in steps of an eighth and
- * never below one. 8 at a load of 0.5 gives 4, at 0.99 gives 1.
+ * Returns `capacity` (in any unit that all nodes share) times the free fraction, rounded to eighths
+ * and at least one eighth. A capacity of 8 gives 4 at a load of 0.5, and 1 at 0.99.
  */
 export function weightUnderLoad({
   capacity,
@@ -57,14 +62,16 @@ export function weightUnderLoad({
   return (capacity * Math.max(1, freeSteps)) / LOAD_STEPS;
 }
 
-/** `-weight / ln(hash)`: exponential races, so that each node wins with the odds of its weight. */
+/**
+ * `-weight / ln(hash)` is an exponential race, which each node wins in proportion to its weight.
+ */
 function score(key: string, { node, weight }: Candidate): number {
   return -weight / Math.log(uniform(`${key.length}:${key}${node}`));
 }
 
 const HASH_BITS = 48;
 
-/** In (0, 1), from the first 48 bits of SHA-256. */
+/** Maps a string to (0, 1) using the first 48 bits of its SHA-256. */
 function uniform(text: string): number {
   const bits = Number.parseInt(hash('sha256', text, 'hex').slice(0, HASH_BITS / 4), 16);
   return (bits + 0.5) / 2 ** HASH_BITS;

@@ -1,4 +1,6 @@
-/** What the shared state holds of one virtual actor: its state, its reminders, and the token of who wrote it. */
+/**
+ * The stored record of one virtual actor: its state, its reminders and the writer's fencing token.
+ */
 import {
   failure,
   isSafeName,
@@ -12,24 +14,27 @@ import type { FencingToken } from '../ownership/fence.ts';
 import { REMINDER_MS_MAX, REMINDER_MS_MIN, type Reminder } from './reminders.ts';
 
 export interface ActorRecord {
-  /** The node that wrote it, for people. */
+  /** The node that wrote the record, for diagnostics. */
   readonly holder: string;
   readonly token: FencingToken;
-  /** Counts the writes of the key. */
+  /** The number of writes to this record. */
   readonly version: number;
-  /** Undefined: no turn has changed it yet. */
+  /** Undefined until a turn changes the initial state. */
   readonly state?: Json;
   readonly reminders: readonly Reminder[];
 }
 
-/** For the token, the names of fields and the reminders' times; what is left is the user's. */
+/** Reserved for the token, field names and reminder times. The rest is available to the actor. */
 const HEAD_BYTES = 4_096;
 export const STATE_BYTES_MAX = LIMITS.stateValueBytes - HEAD_BYTES;
 
 const FOREIGN =
-  'something stands there that no member of the cluster has written, or it was written with another cluster.json';
+  'the stored record was not written by a cluster member, or was written with a different cluster.json';
 
-/** The record of an entry. Failure: VIRTUAL_STATE_INVALID; what cannot be read is never written over. */
+/**
+ * Parses a stored record. Fails with VIRTUAL_STATE_INVALID, so that an unreadable record is never
+ * overwritten.
+ */
 export function readActorRecord(actor: string, value: Json): Result<ActorRecord> {
   if (value === null) return failure('VIRTUAL_STATE_INVALID', { actor, reason: FOREIGN });
   const record = Object(value) as Readonly<Record<string, unknown>>;
@@ -45,10 +50,16 @@ export function readActorRecord(actor: string, value: Json): Result<ActorRecord>
     reminders.length <= LIMITS.virtualReminders &&
     reminders.every(isReminder);
   if (isRecord) return success(record as unknown as ActorRecord);
-  return failure('VIRTUAL_STATE_INVALID', { actor, reason: 'its record is not of this version' });
+  return failure('VIRTUAL_STATE_INVALID', {
+    actor,
+    reason: 'the stored record has a format that this version cannot read',
+  });
 }
 
-/** As `withReminder` makes them: one with another period or name would fire without end, or never. */
+/**
+ * Checks the limits that `withReminder` enforces. A reminder outside them could fire continuously
+ * or never.
+ */
 function isReminder(value: unknown): value is Reminder {
   const { name, dueAtMs, sequence, everyMs } = Object(value) as Readonly<Record<string, unknown>>;
   return (
@@ -63,19 +74,22 @@ function isReminder(value: unknown): value is Reminder {
 }
 
 export interface Image {
-  /** Of state and reminders: two images are of the same data when these are equal. */
+  /** The serialised state and reminders. Equal texts mean equal data. */
   readonly text: string;
   readonly state: Json;
 }
 
-/** A copy of what is to be kept. Failure: VIRTUAL_STATE_INVALID, when it is no JSON object or too large. */
+/**
+ * Copies an actor's state and reminders for storage. Fails with VIRTUAL_STATE_INVALID if the state
+ * is too large or not a JSON object.
+ */
 export function imageOf(
   actor: string,
   state: unknown,
   reminders: readonly Reminder[],
 ): Result<Image> {
   const invalid = (reason: string) => failure('VIRTUAL_STATE_INVALID', { actor, reason });
-  if (typeof state !== 'object' || state === null) return invalid('it is no object');
+  if (typeof state !== 'object' || state === null) return invalid('the state is not an object');
   const copied = plainCopy(state);
   if (!copied.ok) {
     const { pointer, found, expected } = copied.mismatch;
@@ -83,6 +97,7 @@ export function imageOf(
   }
   const text = JSON.stringify([copied.value, reminders]);
   const bytes = Buffer.byteLength(text);
-  if (bytes > STATE_BYTES_MAX) return invalid(`${bytes} bytes, ${STATE_BYTES_MAX} at most`);
+  if (bytes > STATE_BYTES_MAX)
+    return invalid(`the state is ${bytes} bytes, over the limit of ${STATE_BYTES_MAX}`);
   return success({ text, state: copied.value as Json });
 }

@@ -1,7 +1,7 @@
 /**
- * The record of one activation in the shared state. Each write is a compare-and-set over the last one and carries the fencing
- * token. A new owner writes the record anew with its token before it trusts what it read: from then on a write of an earlier owner
- * that is still on its way finds another revision and is refused.
+ * Stores the record of one activation. Each write is a compare-and-set on the previous revision and
+ * carries the fencing token. A new owner rewrites the record with its own token before trusting
+ * what it read, so any write still in flight from an earlier owner fails on the revision.
  */
 import {
   failure,
@@ -17,7 +17,7 @@ import { type ActorRecord, readActorRecord } from './actor-record.ts';
 export interface ActorStoreOptions {
   readonly state: SharedState;
   readonly stateKey: string;
-  /** The actor's address, for errors. */
+  /** The actor's address, for error messages. */
   readonly actor: string;
   readonly holder: string;
   readonly token: FencingToken;
@@ -32,7 +32,10 @@ export class ActorStore {
   #record: ActorRecord;
   #revision: number;
 
-  /** Shows the token. Failures: TOKEN_STALE, VIRTUAL_STATE_INVALID, STATE_UNAVAILABLE. */
+  /**
+   * Loads the record and fences it with the token. Fails with TOKEN_STALE, VIRTUAL_STATE_INVALID or
+   * STATE_UNAVAILABLE.
+   */
   static async open(options: ActorStoreOptions): Promise<Result<ActorStore>> {
     const { state, stateKey, actor, holder, token } = options;
     let last: Result<never> = failure('TOKEN_STALE', staleness(options, token.revision));
@@ -67,14 +70,14 @@ export class ActorStore {
     this.#revision = revision;
   }
 
-  /** As it was last written. */
+  /** The record as last written. */
   get record(): ActorRecord {
     return this.#record;
   }
 
   /**
-   * After a failure nothing is known of what is there, unless `isCertain`: then it is what it was. Failures: TOKEN_STALE (somebody
-   * else has written: another owns the key), STATE_UNAVAILABLE.
+   * Writes the record. Fails with TOKEN_STALE (another node owns the key) or STATE_UNAVAILABLE.
+   * After a failure the stored record is unknown, unless `isCertain` says that it is unchanged.
    */
   async write(content: Pick<ActorRecord, 'state' | 'reminders'>): Promise<Written> {
     const { state, stateKey, holder, token } = this.#options;
@@ -87,7 +90,7 @@ export class ActorStore {
     return success(undefined);
   }
 
-  /** Nothing is left of it; the activation ends with it. Failures: as of `write`. */
+  /** Deletes the record, after which the activation must end. Fails as `write` does. */
   async erase(): Promise<Written> {
     const { state, stateKey } = this.#options;
     const deleted = await state.delete(stateKey, this.#revision);

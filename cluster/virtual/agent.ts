@@ -1,4 +1,6 @@
-/** The actor by which other nodes reach the virtual actors of this one: `virtual`, one a node. */
+/**
+ * The `virtual` actor, one per node, through which other nodes reach this node's virtual actors.
+ */
 import { LIMITS } from '../../contracts/index.ts';
 import { type ActorContext, defineActor, type RefOf } from '../../kernel/index.ts';
 import type { KindHost } from './kind-host.ts';
@@ -10,12 +12,12 @@ export interface Delivery {
   readonly key: string;
   readonly type: string;
   readonly payload?: unknown;
-  /** How long the message may wait for the actor to come to life: what its sender has left. */
+  /** How long the message may wait for activation, within the sender's remaining time. */
   readonly waitMs: number;
 }
 
 export const AGENT_NAME = 'virtual';
-/** Of a top-level actor, as its system addresses it. */
+/** The agent's path as a top-level actor. */
 export const AGENT_PATH = `root/${AGENT_NAME}`;
 const WAIT_MS_MAX = 60_000;
 
@@ -34,7 +36,7 @@ export const virtualAgent = defineActor({
 });
 export type VirtualAgent = RefOf<typeof virtualAgent>;
 
-/** What comes from another node is looked at before it is used. */
+/** Validates a delivery from another node and passes it to the actor type's host. */
 async function deliver(
   { hostOf }: AgentWorld,
   delivery: Delivery,
@@ -44,8 +46,9 @@ async function deliver(
   const { ask } = ctx.detached();
   const isGood = typeof key === 'string' && typeof type === 'string' && Number.isFinite(waitMs);
   const host = typeof kind === 'string' ? hostOf(kind) : undefined;
-  if (!host) return notHere('the kind is not registered there');
-  if (!isGood || !isKey(kind, key) || type.startsWith('$')) return notHere('it is no delivery');
+  if (!host) return notHere('the actor type is not registered on this node');
+  if (!isGood || !isKey(kind, key) || type.startsWith('$'))
+    return notHere('the delivery is malformed');
   const boundMs = Math.min(Math.max(0, waitMs), WAIT_MS_MAX);
   return host.deliver(key, boundMs, (ref) => ask(ref, type, payload, { timeoutMs: WAIT_MS_MAX }));
 }

@@ -1,7 +1,7 @@
 /**
- * What every node knows of one kind, from a watch of its own: which nodes host it, and which keys have a reminder to come. Who
- * owns a key is known by the watch of the leases; together they are a full copy of the directory on every node, so that a message
- * takes one hop.
+ * A node's watched copy of one actor type's directory: which nodes host the type, and which keys
+ * have a pending reminder. The lease watch adds the owner of each key. Every node thus has the full
+ * directory, and a message takes one hop.
  */
 import type { Json, Result, SharedState, StateChange } from '../../contracts/index.ts';
 import { type DueEntry, readDueEntry } from './due-index.ts';
@@ -24,12 +24,12 @@ export class Directory {
     this.#onChange = onChange;
   }
 
-  /** @returns a function that ends it. Failures: those of `SharedState.watch` */
+  /** Starts the watch and returns a function that stops it. Fails as `SharedState.watch` does. */
   watch(state: SharedState, kind: string): Result<() => void> {
     return state.watch(`dir.${kind}.`, (change) => this.#take(change));
   }
 
-  /** Whether it was told everything once; before that it knows too little to place anything. */
+  /** Whether the first snapshot has loaded. Nothing can be placed before that. */
   get isKnown(): boolean {
     return this.#isKnown;
   }
@@ -38,12 +38,12 @@ export class Directory {
     return this.#hosts.has(node);
   }
 
-  /** False: no node has hosted the kind for a week. */
+  /** False if no node has hosted the actor type for a week. */
   get hasHosts(): boolean {
     return this.#hosts.size > 0;
   }
 
-  /** Hosts that last said so before `wallMs`. */
+  /** Returns the hosts that last announced themselves before `wallMs`. */
   hostsBefore(wallMs: number): readonly string[] {
     return [...this.#hosts].flatMap(([node, value]) => {
       const { atMs } = Object(value) as { readonly atMs?: unknown };
@@ -51,12 +51,15 @@ export class Directory {
     });
   }
 
-  /** When the key has its next reminder, wall clock; the record may say later. */
+  /**
+   * Returns the wall-clock time of the key's next reminder. The actor's record may have a later
+   * time.
+   */
   dueAtMs(stateKey: string): number | undefined {
     return this.#due.get(stateKey)?.atMs;
   }
 
-  /** Keys whose time has come, at most `max`. */
+  /** Returns up to `max` keys whose reminders are due. */
   dueBy(nowMs: number, max: number): readonly DueEntry[] {
     const found: DueEntry[] = [];
     for (const entry of this.#due.values()) {
@@ -94,7 +97,7 @@ export class Directory {
         this.#isKnown = true;
         break;
       case 'lost':
-        // What was known is the best there is: leases say who owns what.
+        // Keep the stale view. It is safe to use, because leases decide ownership.
         return;
     }
     if (this.#told === undefined) this.#onChange();

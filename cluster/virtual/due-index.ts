@@ -1,11 +1,12 @@
 /**
- * The entry by which all nodes know when an actor has its next reminder. It may be too early, never too late: it is written
- * before the record when the time comes nearer, and after it when it goes away. Whoever activates an actor with reminders writes
- * the entry anew, so that what an earlier owner has on its way is refused.
+ * The index entry that tells all nodes when an actor's next reminder is due. It may be too early
+ * but never too late: it is written before the record when the time moves earlier, and after it
+ * when the time moves later. Each activation of an actor with reminders rewrites the entry, which
+ * fences off writes in flight from an earlier owner.
  */
 import { type Json, type Result, type SharedState, success } from '../../contracts/index.ts';
 
-/** What a watcher reads of it. */
+/** An index entry as watchers see it. */
 export interface DueEntry {
   readonly key: string;
   readonly atMs: number;
@@ -22,7 +23,7 @@ export class DueIndex {
   readonly #state: SharedState;
   readonly #stateKey: string;
   readonly #key: string;
-  /** Of this activation's last write. */
+  /** The last entry that this activation wrote. */
   #own: { readonly atMs: number; readonly revision: number } | undefined;
 
   constructor(state: SharedState, stateKey: string, key: string) {
@@ -31,7 +32,10 @@ export class DueIndex {
     this.#key = key;
   }
 
-  /** Before a record with a reminder at `atMs` is written. Failures: STATE_UNAVAILABLE, JOURNAL_CONFLICT. */
+  /**
+   * Ensures that the entry is no later than `atMs`. Call it before writing the record. Fails with
+   * STATE_UNAVAILABLE or JOURNAL_CONFLICT.
+   */
   async notAfter(atMs: number): Promise<Result<void>> {
     if (this.#own && this.#own.atMs <= atMs) return success(undefined);
     let failed: Result<void> = success(undefined);
@@ -44,7 +48,10 @@ export class DueIndex {
     return failed;
   }
 
-  /** After a record was written whose first reminder is at `atMs`; undefined: it has none. What fails stays too early. */
+  /**
+   * Updates the entry after the record is written, or deletes it if `atMs` is undefined. A failure
+   * leaves it too early, which is harmless.
+   */
   async settle(atMs: number | undefined): Promise<void> {
     const own = this.#own;
     if (!own || own.atMs === atMs) return;
@@ -58,7 +65,7 @@ export class DueIndex {
     const written = await (over === undefined
       ? this.#state.create(this.#stateKey, value)
       : this.#state.update(this.#stateKey, value, over));
-    // Whether it was done or not: the next time begins with a look at what is there.
+    // A failed write may still have happened, so the next attempt reads the entry first.
     this.#own = written.ok ? { atMs, revision: written.value.revision } : undefined;
     return written.ok ? success(undefined) : written;
   }

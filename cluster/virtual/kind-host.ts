@@ -1,7 +1,8 @@
 /**
- * The actors of one kind that live on this node, and the messages that wait for one to come to life. A key is claimed while
- * somebody wants it here, and a little longer: a message that waits, a reminder whose time has come, the actor itself. When another node turns out
- * to have it, who waits is told so and the claim ends: a claim left standing would bring the actor back after its passivation.
+ * Hosts this node's activations of one actor type, and the messages that wait for an activation. A
+ * key is claimed while a waiting message, a due reminder or its activation needs it, and briefly
+ * afterwards. If another node turns out to own it, the waiting senders are redirected and the claim
+ * ends. A leftover claim would reactivate the actor after its passivation.
  */
 
 import {
@@ -36,31 +37,37 @@ export interface HostWorld {
   readonly state: SharedState;
   readonly ports: Ports;
   readonly log: Log;
-  /** Nodes that are taken to be alive. */
+  /** Returns the nodes believed to be alive. */
   readonly candidates: () => readonly Candidate[];
   readonly terms: Partial<LeaseTerms>;
   readonly patienceMs: number;
   readonly handOverAfterMs: number;
-  /** Why nothing may live here now; default: it may. */
+  /** Returns the error to report while the node is halted, and otherwise undefined. */
   readonly halted?: () => SkeinError | undefined;
 }
 
-/** Sends the message to the actor that lives here. */
+/** Sends the message to the local activation. */
 export type SendHere = (ref: ActorRef) => Promise<AskResult<VirtualAnswer>>;
 
-/** Claims and reminders are looked through so often. */
+/** The interval between checks of claims and reminders. */
 const LOOK_MS = 500;
-/** Who asked in vain asks again: a lease that is given up while it is being taken has to run out. */
+/**
+ * A claim outlasts its last use, because senders retry and a lease dropped during acquisition would
+ * have to expire.
+ */
 const CLAIM_KEPT_MS = 3_000;
-/** Reminders that a node begins to care for in one look. */
+/** The most due reminders that a node picks up in one check. */
 const DUE_AT_ONCE = 100;
-/** What is stored of the actor is not for this program to run on. */
+/** Errors which mean that the stored record is unusable, so a retry cannot activate the actor. */
 const SPOILT: ReadonlySet<string> = new Set(['VIRTUAL_STATE_INVALID', 'TOKEN_STALE']);
-/** Hosts that nobody has heard of for so long are forgotten: nodes without a data directory have another name each time. */
+/**
+ * Host entries older than this are deleted, because a node without a data directory gets a new ID
+ * at each start.
+ */
 const HOST_FORGOTTEN_MS = 7 * 86_400_000;
 const FORGOTTEN_AT_ONCE = 10;
 const ANNOUNCE_AGAIN_MS = 2_000;
-/** Refusals that trying another node does not mend. */
+/** Errors that a retry on another node cannot fix. */
 const FINAL: ReadonlySet<string> = new Set([
   'MESSAGE_UNHANDLED',
   'MESSAGE_INVALID',
@@ -75,7 +82,7 @@ export class KindHost {
   readonly #directory: Directory;
   readonly #ownership: Ownership;
   readonly #live = new Map<string, LiveActor>();
-  /** Keys that are claimed, and when each was last wanted here (monotonic). */
+  /** The claimed keys, each with the monotonic time at which it was last needed. */
   readonly #claimed = new Map<string, number>();
   readonly #waiting: Waiting;
   #isClosed = false;
@@ -83,7 +90,7 @@ export class KindHost {
   #look: TimerHandle;
   #endWatch: () => void = () => undefined;
 
-  /** Failures: ARGUMENT_INVALID, STATE_UNAVAILABLE. */
+  /** Starts watching the actor type. Fails with ARGUMENT_INVALID or STATE_UNAVAILABLE. */
   static open(
     definition: AnyVirtualDefinition,
     isHost: boolean,
@@ -129,7 +136,7 @@ export class KindHost {
     this.#look = ports.timers.after(LOOK_MS, () => this.#lookAround());
   }
 
-  /** Tells the other nodes that this one hosts the kind. Failure: STATE_UNAVAILABLE. */
+  /** Announces that this node hosts the actor type. Fails with STATE_UNAVAILABLE. */
   async announce(): Promise<Result<void>> {
     if (!this.#isHost) return success(undefined);
     const { state, system, ports } = this.#world;
@@ -138,7 +145,7 @@ export class KindHost {
     return written.ok ? success(undefined) : written;
   }
 
-  /** Whether the actor lives here, and its lease lasts. */
+  /** Returns whether the actor is active on this node and holds its lease. */
   hasLive(key: string): boolean {
     return this.#live.get(key)?.isOpen === true;
   }
@@ -147,7 +154,7 @@ export class KindHost {
     return [...this.#live.keys()];
   }
 
-  /** Where a message for the key goes, in the order to try: its owner, then those who should own it. */
+  /** Returns the nodes to try for a key: its owner, then the candidates in order of preference. */
   route(key: string): readonly string[] {
     const preferred = this.#ownership.preferenceOf(key);
     const owner = this.#owner(key);
@@ -155,17 +162,18 @@ export class KindHost {
     return [owner, ...preferred.filter((node) => node !== owner)];
   }
 
-  /** Whether waiting may help: a node that hosts the kind may come back, and what is not known yet may name one. */
+  /** Whether a retry may help, because a host may come back or the directory is still loading. */
   get mayHaveHost(): boolean {
     return this.#isHost || !this.#directory.isKnown || this.#directory.hasHosts;
   }
 
-  /** Runs a message here, after the actor has come to life when it does not live anywhere. Never rejects. */
+  /** Runs a message on this node, first activating the actor if no node owns it. Never rejects. */
   async deliver(key: string, waitMs: number, send: SendHere): Promise<VirtualAnswer> {
     const error = this.#world.halted?.();
     if (error) return { kind: 'refused', error };
     const live = this.#live.get(key);
-    if (live) return live.isOpen ? answerOf(await send(live.ref)) : notHere('it is on its way out');
+    if (live)
+      return live.isOpen ? answerOf(await send(live.ref)) : notHere('the actor is deactivating');
     const waited = await this.#activated(key, waitMs);
     if (waited.kind === 'answer') return waited.answer;
     return answerOf(await send(waited.live.ref));
@@ -175,7 +183,7 @@ export class KindHost {
     this.#ownership.reconsider();
   }
 
-  /** Gives up, in order, what another node may have; what it is about to take, too. */
+  /** Gracefully hands over every active or claimed key that another node can host. */
   async yieldAll(): Promise<void> {
     const { node } = this.#world.system;
     const isWantedElsewhere = (key: string): boolean =>
@@ -183,27 +191,31 @@ export class KindHost {
     const keys = new Set([...this.#claimed.keys(), ...this.liveKeys]);
     const yielded = [...keys].filter(isWantedElsewhere).map((key) => {
       this.#claimed.delete(key);
-      this.#waiting.turnAway(key, notHere('the node is drained'));
+      this.#waiting.turnAway(key, notHere('the node is draining'));
       return this.#ownership.disclaim(key);
     });
     await Promise.all(yielded);
   }
 
-  /** Ends all that live here, without working off their mailboxes, and refuses what waits. @returns how many */
+  /**
+   * Stops all activations without draining their mailboxes, and rejects waiting messages. Returns
+   * the number stopped.
+   */
   async halt(error: SkeinError): Promise<number> {
     for (const key of this.#waiting.keys) this.#waiting.turnAway(key, { kind: 'refused', error });
     const living = [...this.#live];
     for (const key of [...this.#claimed.keys()]) this.#disclaim(key);
-    // Leases are given back when the state is there; the actors end now.
+    // The actors stop now. Their leases are released once the store is reachable.
     await Promise.all(living.map(([, live]) => live.stop(0)));
     return living.length;
   }
 
-  /** Gives everything up in order: mailboxes are worked off, leases given back. */
+  /** Shuts down gracefully: drains the mailboxes and releases the leases. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#look.cancel();
-    for (const key of this.#waiting.keys) this.#waiting.turnAway(key, notHere('the node stops'));
+    for (const key of this.#waiting.keys)
+      this.#waiting.turnAway(key, notHere('the node is stopping'));
     const { state, system } = this.#world;
     if (this.#isHost) await state.delete(hostKey(this.definition.kind, system.node));
     await this.#ownership.close();
@@ -214,23 +226,30 @@ export class KindHost {
 
   async #activated(key: string, waitMs: number): Promise<Waited> {
     const answer = (given: VirtualAnswer): Waited => ({ kind: 'answer', answer: given });
-    if (this.#isClosed || !this.#isHost) return answer(notHere('this node does not host it'));
-    if (this.#isElsewhere(key)) return answer(notHere('another node owns it'));
+    if (this.#isClosed || !this.#isHost)
+      return answer(notHere('this node does not host the actor type'));
+    if (this.#isElsewhere(key)) return answer(notHere('another node owns the actor'));
     if (!this.#ownership.preferenceOf(key).includes(this.#world.system.node))
-      return answer(notHere('this node is no candidate'));
+      return answer(notHere('this node is not a placement candidate'));
     if (this.#live.size >= LIMITS.ownedKeys)
-      return answer(notHere(`it has ${this.#live.size} actors of the kind`));
+      return answer(
+        notHere(`this node is at its limit of ${this.#live.size} activations of the actor type`),
+      );
     if (this.#waiting.count >= LIMITS.virtualWaiting)
-      return answer(refused('OVERLOADED', `${this.#waiting.count} messages wait for actors`));
+      return answer(
+        refused('OVERLOADED', `${this.#waiting.count} messages are waiting for actors to activate`),
+      );
     const claimed = this.#claim(key);
     if (!claimed.ok) return answer({ kind: 'refused', error: claimed.error });
-    if (this.#isLeftToBetter(key)) return answer(notHere('another node is to have it'));
+    if (this.#isLeftToBetter(key))
+      return answer(notHere('the actor is being handed over to another node'));
     return this.#waiting.wait(key, waitMs);
   }
 
   /**
-   * The key is being given back, or just was, and a better node has its turn. That one takes it only when it is asked: a message
-   * that waited here would bring the key back. The claim stands, in case it does not.
+   * Returns whether the key is being released, or just was, to a preferred node. That node takes
+   * the key only when it gets a message, so a message that waited here would pull the key back. The
+   * claim remains in case that node never takes it.
    */
   #isLeftToBetter(key: string): boolean {
     const { system, ports, patienceMs } = this.#world;
@@ -265,7 +284,7 @@ export class KindHost {
     const isWanted = this.#isWanted(key);
     if (isWanted) this.#claimed.set(key, nowMs);
     const isElsewhere = this.#isElsewhere(key);
-    if (isElsewhere) this.#waiting.turnAway(key, notHere('another node owns it'));
+    if (isElsewhere) this.#waiting.turnAway(key, notHere('another node owns the actor'));
     const isForgotten = !isWanted && nowMs - wantedAtMs > CLAIM_KEPT_MS;
     if (isElsewhere || isForgotten) this.#disclaim(key);
   }
@@ -276,13 +295,16 @@ export class KindHost {
     return dueAtMs !== undefined && dueAtMs <= this.#world.ports.clock.wallMs();
   }
 
-  /** A node that is taken to be alive has a lease on it that may last. */
+  /** Returns whether another live node holds an unexpired lease on the key. */
   #isElsewhere(key: string): boolean {
     const owner = this.#owner(key);
     return owner !== undefined && owner !== this.#world.system.node;
   }
 
-  /** Undefined: nobody, or somebody who is gone, or whose lease has run out by now. */
+  /**
+   * Returns the key's owner, or undefined if there is none, it is not alive, or its lease has
+   * expired.
+   */
   #owner(key: string): string | undefined {
     const standing = this.#ownership.standingOf(key);
     if (standing.kind !== 'held') return undefined;
@@ -309,7 +331,10 @@ export class KindHost {
     this.#look = this.#world.ports.timers.after(LOOK_MS, () => this.#lookAround());
   }
 
-  /** The state may have lost that this node hosts the kind, and keeps those that are gone for good. */
+  /**
+   * Re-announces this node if the store has lost its entry, and deletes the entries of long-gone
+   * hosts.
+   */
   #keepHosts(): void {
     const { ports, state, system } = this.#world;
     if (!this.#isHost || !this.#directory.isKnown) return;
@@ -325,7 +350,10 @@ export class KindHost {
       void state.delete(hostKey(this.definition.kind, node));
   }
 
-  /** The first of the candidates cares for reminders that nobody fires; the next ones each a little later. */
+  /**
+   * Claims unowned keys with due reminders. The preferred candidate claims first, and each further
+   * one after a delay.
+   */
   #claimDue(): void {
     if (!this.#isHost || !this.#directory.hasDue) return;
     const { ports, system, patienceMs } = this.#world;
@@ -374,7 +402,8 @@ export class KindHost {
     const due = new DueIndex(state, this.#dueKey(key), key);
     const shown = await this.#showDue(key, store.value, due);
     if (!shown.ok) return shown;
-    if (!hold.isHeld()) return failure('LEASE_LOST', { key: address, reason: 'it took too long' });
+    if (!hold.isHeld())
+      return failure('LEASE_LOST', { key: address, reason: 'the lease expired during activation' });
     return LiveActor.start({
       system,
       ports,
@@ -387,13 +416,16 @@ export class KindHost {
       kernelDefinition: this.#kernelDefinition,
       store: store.value,
       onEnd: (reason) => {
-        log.debug('a virtual actor is given up', { actor: address, reason });
+        log.debug('virtual actor deactivated', { actor: address, reason });
         this.#disclaim(key);
       },
     });
   }
 
-  /** Takes the entry of its reminders over from the owner before, and mends one that was left too early. */
+  /**
+   * Takes over the reminder index entry from the previous owner, and corrects it if it is too
+   * early.
+   */
   async #showDue(key: string, { record }: ActorStore, due: DueIndex): Promise<Result<void>> {
     const firstMs = record.reminders.length
       ? Math.min(...record.reminders.map(({ dueAtMs }) => dueAtMs))

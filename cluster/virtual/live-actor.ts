@@ -1,7 +1,8 @@
 /**
- * One activation of a virtual actor: a kernel actor whose turns end with a write. A turn that changed nothing is answered at
- * once; one whose write is certain to have failed leaves the state as it was; after any other failed write the activation ends,
- * since nobody knows then what the state is.
+ * One activation of a virtual actor: a kernel actor that persists its state at the end of each
+ * turn. A turn that changed nothing is answered without a write. If a write definitely failed, the
+ * state is rolled back. If its outcome is unknown, the activation ends, because the stored state is
+ * then unknown too.
  */
 
 import {
@@ -46,27 +47,33 @@ export interface LiveOptions {
   readonly ports: Ports;
   readonly log: Log;
   readonly definition: AnyVirtualDefinition;
-  /** Made once a kind by `liveDefinition`. */
+  /** Created once per actor type by `liveDefinition`. */
   readonly kernelDefinition: ActorDefinition<LiveActor, LiveActor, Handlers<LiveActor>>;
   readonly key: string;
   readonly address: string;
   readonly hold: Hold;
   readonly store: ActorStore;
   readonly due: DueIndex;
-  /** The key is to be given up: it is idle, or cannot go on. Called once. */
+  /** Called once when the key should be released, because the actor is idle or cannot continue. */
   readonly onEnd: (reason: string) => void;
 }
 
 const NONE: TimerHandle = { cancel: () => undefined };
 const PASSIVATE_AFTER_IDLE_MS = 60_000;
-/** A reminder that failed comes again after this, then after twice as long, up to 64 times. */
+/**
+ * The first retry delay of a failed reminder. It doubles with each failure, up to 64 times this
+ * value.
+ */
 const REMINDER_RETRY_MS = 1_000;
 const REMINDER_DOUBLINGS_MAX = 6;
-/** The wall clock is looked at again at least so often. */
+/** The longest timer for a reminder, so that changes of the wall clock are noticed. */
 const REMINDER_LOOK_MS = 60_000;
 const DUE = '$due';
 
-/** The kernel's view of a kind: the same message types, each handled in a turn that ends durably. */
+/**
+ * Builds the kernel definition of an actor type. It has the same message types, each handled in a
+ * durable turn.
+ */
 export function liveDefinition(
   definition: AnyVirtualDefinition,
 ): ActorDefinition<LiveActor, LiveActor, Handlers<LiveActor>> {
@@ -110,7 +117,7 @@ export class LiveActor {
   #idle = NONE;
   #due = NONE;
 
-  /** Failure: VIRTUAL_STATE_INVALID. */
+  /** Starts the activation. Fails with VIRTUAL_STATE_INVALID. */
   static start(options: LiveOptions): Result<LiveActor> {
     const { definition, key, address, store } = options;
     const { state = definition.initial(key), reminders } = store.record;
@@ -129,12 +136,15 @@ export class LiveActor {
     this.#planReminder();
   }
 
-  /** Takes messages; when it does not, they are not for here. */
+  /** Whether the activation accepts messages. If not, they must be routed elsewhere. */
   get isOpen(): boolean {
     return !this.#isOver && !this.#isTold && this.#options.hold.isHeld();
   }
 
-  /** Works off its mailbox for up to `drainMs`, while its lease lasts. Resolves when it acts no more. */
+  /**
+   * Drains the mailbox for up to `drainMs` while the lease lasts. Resolves when the activation no
+   * longer acts.
+   */
   async stop(drainMs: number): Promise<void> {
     const { system, ports } = this.#options;
     this.#isTold = true;
@@ -149,7 +159,7 @@ export class LiveActor {
     system.signal(this.ref, { kind: 'stop', mode: 'now', reason });
   }
 
-  // --- for the kernel actor
+  // --- called by the kernel actor
 
   async run(
     type: string,
@@ -158,7 +168,7 @@ export class LiveActor {
     reminders = this.#reminders,
   ): Promise<VirtualAnswer> {
     const { hold, ports, key, address } = this.#options;
-    if (this.#isOver || !hold.isHeld()) return notHere('its lease is over');
+    if (this.#isOver || !hold.isHeld()) return notHere("the actor's lease has ended");
     const { clock, random } = ports;
     const { trace, log } = ctx;
     const turn = new Turn({ key, address, hold, clock, random, log, trace }, reminders);
@@ -166,12 +176,13 @@ export class LiveActor {
     try {
       const value = await this.#within(handle(this.#state, turn.context));
       const reply = plainCopy(value);
-      if (!reply.ok) throw new TypeError(`its reply is no JSON data: ${reply.mismatch.found}`);
+      if (!reply.ok)
+        throw new TypeError(`the reply is not JSON data: found ${reply.mismatch.found}`);
       turn.end();
       const kept = turn.wantsErasure ? await this.#erase() : await this.#keep(turn.reminders);
       if (!kept.ok) return { kind: 'unknown', error: kept.error };
       for (const send of turn.outbox) send();
-      if (turn.wantsPassivation) this.#giveUp('it asked to be passivated');
+      if (turn.wantsPassivation) this.#giveUp('the actor requested passivation');
       return { kind: 'answered', value: reply.value };
     } catch (thrown) {
       turn.end();
@@ -183,7 +194,7 @@ export class LiveActor {
     }
   }
 
-  /** Fires the reminder that is due, if one is. */
+  /** Fires the earliest reminder if it is due. */
   async fireDue(ctx: ActorContext): Promise<void> {
     this.#isDueSent = false;
     const { definition, ports, log, address } = this.#options;
@@ -193,7 +204,7 @@ export class LiveActor {
     const { reminder } = due;
     const { name, sequence, dueAtMs, payload } = reminder;
     const handler = definition.reminders?.[name] ?? definition.otherReminder;
-    if (!handler) log.warn('a reminder has no handler and is dropped', { actor: address, name });
+    if (!handler) log.warn('reminder has no handler; dropping it', { actor: address, name });
     const fired = { name, sequence, dueAtMs, payload };
     const answer = await this.run(
       name,
@@ -208,12 +219,12 @@ export class LiveActor {
 
   stopped(): void {
     this.#ended.resolve();
-    this.#end('its actor has stopped');
+    this.#end('the actor stopped');
   }
 
-  // --- inside
+  // --- internals
 
-  /** Writes what the turn changed. */
+  /** Persists the turn's changes. */
   async #keep(reminders: readonly Reminder[]): Promise<Result<void>> {
     const { address, store, due } = this.#options;
     const image = imageOf(address, this.#state, reminders);
@@ -243,7 +254,7 @@ export class LiveActor {
     const erased = await store.erase();
     if (!erased.ok) return this.#notWritten(erased);
     await due.settle(undefined);
-    this.#end('it was erased');
+    this.#end('the actor was erased');
     return erased;
   }
 
@@ -256,8 +267,8 @@ export class LiveActor {
   #checkHeld(): Result<void> {
     const { hold, address: key } = this.#options;
     if (!this.#isOver && hold.isHeld()) return success(undefined);
-    this.#end('its lease ended within a turn');
-    return failure('LEASE_LOST', { key, reason: 'it ended within a turn' });
+    this.#end('the lease expired during a turn');
+    return failure('LEASE_LOST', { key, reason: 'the lease expired during a turn' });
   }
 
   #undo<T extends Result<never>>(failed: T): T {
@@ -275,13 +286,13 @@ export class LiveActor {
     return skeinError('ACTOR_FAILED', { actor, type, reason: reasonOf(thrown) });
   }
 
-  /** A turn that never ends would keep the key for ever. */
+  /** Applies the turn timeout. A turn that never ended would hold the key forever. */
   async #within(result: unknown): Promise<unknown> {
     if (!(result instanceof Promise)) return result;
     const { ports } = this.#options;
     const { promise, reject } = Promise.withResolvers<never>();
     const timer = ports.timers.after(LIMITS.virtualTurnMs, () => {
-      this.#end('a turn took too long');
+      this.#end('a turn timed out');
       reject(new Error(`the turn took more than ${LIMITS.virtualTurnMs} ms`));
     });
     try {
@@ -300,11 +311,11 @@ export class LiveActor {
     const { ports, definition } = this.#options;
     const idleMs = definition.passivateAfterIdleMs ?? PASSIVATE_AFTER_IDLE_MS;
     const leftMs = this.#lastActiveMs + idleMs - ports.clock.monotonicMs();
-    if (leftMs <= 0 && !this.#isBusy) return this.#giveUp('it was idle');
+    if (leftMs <= 0 && !this.#isBusy) return this.#giveUp('the actor was idle');
     this.#idle = ports.timers.after(leftMs > 0 ? leftMs : idleMs, () => this.#watchIdle());
   }
 
-  /** What is in its mailbox by now is still worked off. */
+  /** Starts deactivation. Messages already in the mailbox are still processed. */
   #giveUp(reason: string): void {
     if (this.#isTold) return;
     this.#isTold = true;
@@ -343,6 +354,6 @@ export class LiveActor {
     const delayMs = REMINDER_RETRY_MS * 2 ** Math.min(failures - 1, REMINDER_DOUBLINGS_MAX);
     this.#retries.set(name, { failures, notBeforeMs: ports.clock.wallMs() + delayMs });
     const why = 'error' in answer ? answer.error.message : answer.kind;
-    log.warn('a reminder failed and comes again', { actor, name, delayMs, why });
+    log.warn('reminder failed; will retry', { actor, name, delayMs, why });
   }
 }

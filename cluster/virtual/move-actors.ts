@@ -1,12 +1,16 @@
-/** How the actors of a node that was by itself get into the cluster that it belongs to now. */
+/** Migrates the virtual actors of a standalone node into the cluster that it has joined. */
 import { type Json, type Result, type SharedState, success } from '../../contracts/index.ts';
 
-/** Leases and hosts are of the state that they stand in, and so are tokens: whoever owns the actor next has a higher one. */
+/**
+ * Tokens are valid only in their own store, like leases and host entries. The next owner's token is
+ * higher than this one.
+ */
 const NO_TOKEN = { revision: 0, nonce: 'moved' };
 
 /**
- * Copies each actor, with its reminders, that the other state does not know. What stands there is newer. Failures: those of the states; it may
- * be begun again. @returns how many were copied and how many were known
+ * Copies each actor and its reminders unless the target already has it, since the target's copy is
+ * newer. Returns how many were copied and how many already existed. Fails as the stores do, and is
+ * safe to retry.
  */
 export async function moveActors(
   from: SharedState,
@@ -18,7 +22,7 @@ export async function moveActors(
   const [actors, reminders] = [/^act\./, /^dir\.[^.]+\.due\./].map((kind) =>
     keys.value.filter((key) => kind.test(key)),
   );
-  // A reminder that is known too early does no harm.
+  // Copy the reminder index first, because an entry without its actor is harmless.
   for (const key of [...(reminders ?? []), ...(actors ?? [])]) {
     const found = await from.get(key);
     if (!found.ok) return found;

@@ -1,4 +1,7 @@
-/** The reminders of one virtual actor as they are kept in its record. Pure: times are wall-clock ms, since they outlive nodes. */
+/**
+ * Pure functions over the reminders in a virtual actor's record. Times are wall-clock milliseconds,
+ * because reminders outlive nodes.
+ */
 import {
   failure,
   isSafeName,
@@ -9,13 +12,13 @@ import {
 } from '../../contracts/index.ts';
 import type { ReminderTime } from './virtual-actor.ts';
 
-/** A message that a virtual actor has sent to its later self. */
+/** A durable timer of a virtual actor. */
 export interface Reminder {
   readonly name: string;
   readonly dueAtMs: number;
-  /** Undefined: once. */
+  /** The period, or undefined for a one-off reminder. */
   readonly everyMs?: number;
-  /** Of the next time, from 1. */
+  /** The number of the next firing, counted from 1. */
   readonly sequence: number;
   readonly payload?: Json;
 }
@@ -23,7 +26,10 @@ export interface Reminder {
 export const REMINDER_MS_MIN = 100;
 export const REMINDER_MS_MAX = 10 * 365 * 86_400_000;
 
-/** With one set anew; its count goes on. Failure: ARGUMENT_INVALID. */
+/**
+ * Adds a reminder, or replaces the one with the same name and keeps its sequence. Fails with
+ * ARGUMENT_INVALID.
+ */
 export function withReminder(
   reminders: readonly Reminder[],
   wanted: {
@@ -41,20 +47,20 @@ export function withReminder(
     return failure('ARGUMENT_INVALID', {
       argument: 'name',
       found: JSON.stringify(name).slice(0, 100),
-      expected: 'letters, digits, ".", "_", "-", 64 characters at most',
+      expected: 'at most 64 letters, digits, ".", "_" or "-"',
     });
   if (!(delayMs >= leastMs && delayMs <= REMINDER_MS_MAX))
     return failure('ARGUMENT_INVALID', {
       argument: 'time',
       found: JSON.stringify(time),
-      expected: `everyMs from ${REMINDER_MS_MIN}, or afterMs from 0, ten years at most`,
+      expected: `everyMs of at least ${REMINDER_MS_MIN} or afterMs of at least 0, up to ten years`,
     });
   const others = reminders.filter((reminder) => reminder.name !== name);
   if (others.length >= LIMITS.virtualReminders)
     return failure('ARGUMENT_INVALID', {
       argument: 'name',
-      found: `${JSON.stringify(name)} beside ${others.length} that are set`,
-      expected: `at most ${LIMITS.virtualReminders} reminders an actor: cancel one first`,
+      found: `${JSON.stringify(name)} in addition to ${others.length} existing reminders`,
+      expected: `at most ${LIMITS.virtualReminders} reminders per actor (cancel one first)`,
     });
   const before = reminders.find((reminder) => reminder.name === name);
   const reminder: Reminder = {
@@ -67,7 +73,10 @@ export function withReminder(
   return success([...others, reminder]);
 }
 
-/** After it fired. A period that nobody was there for is left out: the next time is the first that is yet to come. */
+/**
+ * Removes a fired reminder, or advances a periodic one to its next future time. Missed periods are
+ * skipped.
+ */
 export function withoutFired(
   reminders: readonly Reminder[],
   fired: Reminder,
@@ -83,7 +92,7 @@ export function withoutFired(
   });
 }
 
-/** The one that comes first. */
+/** Returns the reminder that is due first. */
 export const earliest = (reminders: readonly Reminder[]): Reminder | undefined =>
   reminders.reduce<Reminder | undefined>(
     (first, reminder) => (first && first.dueAtMs <= reminder.dueAtMs ? first : reminder),

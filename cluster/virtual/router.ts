@@ -1,7 +1,7 @@
 /**
- * The way of a message to a virtual actor, wherever that is: the node that the directory names, one hop; when that says that it is
- * not there the next candidate, a bounded number of times, a little later each time. A message that may have been run is not sent
- * again.
+ * Routes a message to a virtual actor in one hop, to the node that the directory names. If that
+ * node does not have the actor, the router tries the next candidate, with backoff and a bounded
+ * number of attempts. A message that may have run is never resent.
  */
 import {
   type Log,
@@ -33,7 +33,7 @@ export interface RoutedMessage {
   readonly trace: TraceContext | undefined;
 }
 
-/** The nodes that said no to a message, since its route began with `first`. */
+/** The nodes that have declined a message since `first` became the head of its route. */
 interface Search {
   first: string | undefined;
   readonly avoided: Set<string>;
@@ -42,11 +42,17 @@ interface Search {
 const TRIES_MAX = 100;
 const BACKOFF_MS_MIN = 10;
 const BACKOFF_MS_MAX = 500;
-/** What a message may wait at the other side, so that others are tried too. */
+/** The longest that a message waits on one node, so that other nodes get tried too. */
 const WAIT_MS_MAX = 2_000;
-/** Nodes that start together may still tell what they host. */
+/**
+ * How long to wait for a host, because nodes that start together may not have announced themselves
+ * yet.
+ */
 const NO_HOST_MS = 2_000;
-/** What is left then for its answer to come back in time: a late one says nothing. */
+/**
+ * The part of the remaining time reserved for the reply. A late reply would leave the outcome
+ * unknown.
+ */
 const ANSWER_SHARE = 0.1;
 const ANSWER_MS_MIN = 100;
 
@@ -75,7 +81,7 @@ export class Router {
         if (answer.kind === 'refused') return notDelivered(answer.error);
         reason = `${node}: ${answer.reason}`;
         const actor = addressIn(host, message.key);
-        this.#log.debug('a virtual actor was not found where it was looked for', {
+        this.#log.debug('virtual actor not found on the expected node', {
           actor,
           node,
           reason: answer.reason,
@@ -92,7 +98,10 @@ export class Router {
     }
   }
 
-  /** Who said no is asked again when everybody has, and when the key has changed hands since. */
+  /**
+   * Picks the next node. Nodes that declined are retried once all have declined, or when the owner
+   * changes.
+   */
   #next(host: KindHost, key: string, search: Search): string | undefined {
     if (host.hasLive(key)) return this.#system.node;
     const route = host.route(key);
@@ -133,16 +142,19 @@ export class Router {
   }
 }
 
-/** The reason of VIRTUAL_UNREACHABLE where nobody offers the kind. */
-export const NO_HOST = 'no node hosts it';
+/** The reason of VIRTUAL_UNREACHABLE when no node hosts the actor type. */
+export const NO_HOST = 'no node hosts this actor type';
 
 const KINDS: ReadonlySet<unknown> = new Set(['answered', 'not-here', 'refused', 'unknown']);
 
-/** Another version of this program may answer something else: then it may have run. */
+/** A different version may send an unrecognised reply, in which case the message may have run. */
 function readAnswer(value: unknown): VirtualAnswer {
   const { kind } = Object(value) as VirtualAnswer;
   if (KINDS.has(kind)) return value as VirtualAnswer;
-  return { kind: 'unknown', error: skeinError('INTERNAL', { reason: 'an answer of no kind' }) };
+  return {
+    kind: 'unknown',
+    error: skeinError('INTERNAL', { reason: 'the node sent an unrecognised reply' }),
+  };
 }
 
 const addressIn = ({ definition: { kind } }: KindHost, key: string): string =>

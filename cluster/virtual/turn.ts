@@ -1,4 +1,7 @@
-/** One turn of a virtual actor: what its handler wants beside the change of state, held back until that is durable. */
+/**
+ * One turn of a virtual actor. It buffers the handler's side effects until the state change is
+ * durable.
+ */
 import {
   type Clock,
   failure,
@@ -24,7 +27,7 @@ export interface TurnWorld {
 
 export class Turn {
   readonly context: VirtualContext;
-  /** To be sent once the turn is durable. */
+  /** The messages to send once the turn is durable. */
   readonly outbox: (() => void)[] = [];
   reminders: readonly Reminder[];
   wantsPassivation = false;
@@ -36,7 +39,7 @@ export class Turn {
     this.context = this.#contextOf(world);
   }
 
-  /** What the handler left running can do nothing any more. */
+  /** Closes the context, so that work the handler left running has no further effect. */
   end(): void {
     this.#isOver = true;
   }
@@ -80,7 +83,7 @@ export class Turn {
   #check(address: string): void {
     if (this.#isOver)
       throw new SkeinException(
-        failure('LEASE_LOST', { key: address, reason: 'the turn is over' }).error,
+        failure('LEASE_LOST', { key: address, reason: 'the turn has already ended' }).error,
       );
   }
 }

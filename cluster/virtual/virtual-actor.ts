@@ -1,10 +1,12 @@
 /**
- * What a virtual actor is: a kind, a state by key, a handler for each type of message. It is addressed before it exists and has
- * no place: the cluster activates it somewhere when it is needed, with the state that it left.
+ * The definition of a virtual actor: a type name, state per key, and a handler per message type. An
+ * actor is addressed whether or not it is active, and has no fixed location. The cluster activates
+ * it on demand with its stored state.
  */
 import {
   assertKnownOptions,
   type Clock,
+  knownOptions,
   type Log,
   type Random,
   type SkeinError,
@@ -12,89 +14,150 @@ import {
 } from '../../contracts/index.ts';
 import type { AskResult, ProtocolOf } from '../../kernel/index.ts';
 import type { FencingToken } from '../ownership/fence.ts';
-import { DEFINITION_OPTIONS } from './option-names.ts';
 
-/** When a reminder comes: once, or again and again from one period on. */
+/**
+ * When a reminder fires: once after `afterMs`, or every `everyMs`, starting one period from now. A
+ * period is at least 100 ms, and both values are at most ten years.
+ */
 export type ReminderTime = { readonly afterMs: number } | { readonly everyMs: number };
 
-/** A reminder whose time has come. */
+/** The reminder that is passed to a reminder handler. */
 export interface FiredReminder {
   readonly name: string;
-  /** Counts from 1 the times that it fired: the same number again is the same time again. */
+  /**
+   * The number of this firing, counted from 1. A retry has the same number, so it can be used for
+   * deduplication.
+   */
   readonly sequence: number;
-  /** Wall clock, ms: when it was to come. */
+  /** The scheduled time, in milliseconds since the Unix epoch. */
   readonly dueAtMs: number;
   readonly payload: unknown;
 }
 
-/** What a handler can do. It speaks for one turn, and refuses everything once that is over. */
+/**
+ * The context of a virtual actor's handler. It is valid for one turn: afterwards `remind`,
+ * `cancelReminder`, `tell` and `erase` throw LEASE_LOST.
+ */
 export interface VirtualContext {
   readonly key: string;
-  /** `skein://<kind>/<key>`. */
+  /** The actor's address, `skein://<kind>/<key>`. */
   readonly address: string;
-  /** Of this activation: higher than those before. To be sent to whatever else the actor writes to, and checked there. */
+  /**
+   * This activation's fencing token, which is higher than those of earlier activations. Send it
+   * with writes to external systems, and have them reject lower tokens.
+   */
   readonly token: FencingToken;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
   readonly trace: TraceContext | undefined;
-  /** Whether the actor still owns its key, asked now. */
+  /** Returns whether this activation still holds the actor's lease. */
   readonly isHeld: () => boolean;
   /**
-   * Sets a reminder, or sets one of that name anew; kept with the state, in the same write. It reaches `reminders[name]` on
-   * whichever node has the actor then. @throws ARGUMENT_INVALID, OVERLOADED as a `SkeinException`
+   * Sets a durable reminder, replacing any with the same name. It is stored in the same write as
+   * the state, and calls `reminders[name]` on whichever node owns the actor when it is due.
+   * @throws SkeinException with ARGUMENT_INVALID for an invalid name, time or payload, or too many
+   * reminders.
    */
   readonly remind: (name: string, time: ReminderTime, payload?: unknown) => void;
-  /** @returns whether there was one of that name */
+  /** Cancels a reminder, and returns whether it existed. */
   readonly cancelReminder: (name: string) => boolean;
-  /** Sent once the change of this turn is durable, and never when it does not become so. */
+  /**
+   * Sends a message to a virtual actor once this turn's changes are durable. Nothing is sent if the
+   * turn fails.
+   */
   readonly tell: <P extends VirtualProtocol, T extends keyof P & string>(
     handle: VirtualHandle<P>,
     type: T,
     payload?: P[T]['payload'],
   ) => void;
-  /** Gives up the lease after this turn; the state stays. */
+  /** Deactivates the actor and releases its lease after this turn. Its state is kept. */
   readonly passivate: () => void;
-  /** Erases state and reminders when this turn ends, and passivates: the next message finds the initial state. */
+  /**
+   * Deletes the state and reminders at the end of this turn, and deactivates the actor. The next
+   * message sees the initial state.
+   */
   readonly erase: () => void;
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: a handle of unknown protocol takes any message
+// biome-ignore lint/suspicious/noExplicitAny: a handle with an unknown protocol accepts any message
 export type VirtualProtocol = Record<string, { payload: any; reply: any }>;
 
 /**
- * One turn; a returned promise extends it. When the turn ends well what changed in `state` is written, and only then the ask is
- * answered. A throw answers `unknown` and the state is what it was before the turn.
+ * Handles one message in one turn, which lasts until a returned promise settles. Changes to `state`
+ * are persisted before the ask is answered. If the handler throws, the state is rolled back and the
+ * ask ends as `unknown`.
  */
 // biome-ignore lint/suspicious/noExplicitAny: each handler declares its own payload
 export type VirtualHandler<S> = (state: S, payload: any, ctx: VirtualContext) => unknown;
 export type VirtualHandlers<S> = { readonly [type: string]: VirtualHandler<S> };
 
-/** An actor that exists by its key, on whichever node owns it. */
+/**
+ * Defines a type of virtual actor: its initial state, message handlers and reminders. Each key
+ * identifies one actor.
+ */
 export interface VirtualActorDefinition<S, H extends VirtualHandlers<S>> {
-  /** Letters, digits, `-` and `_`, from a letter on. */
+  /** The name of the actor type: up to 64 letters, digits, `-` and `_`, starting with a letter. */
   readonly kind: string;
-  /** The state of a key that nobody has written yet: plain JSON data, an object that handlers change in place. */
+  /**
+   * Returns the state of a key that has none stored. It must be a plain JSON object, which handlers
+   * change in place.
+   */
   readonly initial: (key: string) => S;
+  /**
+   * The message handlers, by message type. Their return values are the replies. A type cannot start
+   * with `$`.
+   */
   readonly receive: H;
-  /** By the name that `ctx.remind` was given. At least once each; what they change in the state happens once. */
+  /**
+   * The reminder handlers, by the name passed to `ctx.remind`. A handler runs at least once per
+   * firing, and its state change is applied exactly once.
+   */
   readonly reminders?: Readonly<
     Record<string, (state: S, reminder: FiredReminder, ctx: VirtualContext) => unknown>
   >;
-  /** Of the names that `reminders` does not have. */
+  /** Handles the reminders that have no entry in `reminders`. */
   readonly otherReminder?: (state: S, reminder: FiredReminder, ctx: VirtualContext) => unknown;
-  /** Without messages for this long it gives its lease back. Default 60,000. */
+  /**
+   * How long the actor stays active without messages before it releases its lease. Defaults to
+   * 60,000.
+   */
   readonly passivateAfterIdleMs?: number;
-  /** Only nodes with all of these labels may have it. */
+  /** Restricts the actor to nodes that have all of these labels. */
   readonly requiredLabels?: Readonly<Record<string, string>>;
-  /** Messages that may wait for it; default LIMITS.mailboxCapacity. */
+  /** The most messages that can be queued for one actor. Defaults to `LIMITS.mailboxCapacity`. */
   readonly mailboxCapacity?: number;
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: hosts run definitions of every type
 export type AnyVirtualDefinition = VirtualActorDefinition<any, any>;
 
-/** Declares a virtual actor. Gives back its argument: the work is done by the types. */
+const DEFINITION_OPTIONS = knownOptions<VirtualActorDefinition<object, VirtualHandlers<object>>>({
+  kind: true,
+  initial: true,
+  receive: true,
+  reminders: true,
+  otherReminder: true,
+  passivateAfterIdleMs: true,
+  requiredLabels: true,
+  mailboxCapacity: true,
+});
+
+/**
+ * Defines a virtual actor type and infers its message types. An actor exists for every key. The
+ * cluster activates it on demand on one node at a time, runs its messages one by one, and persists
+ * state changes before replying. Register the definition with `node.virtual.register`.
+ *
+ * @throws SkeinException with ARGUMENT_INVALID for an unknown option.
+ * @example
+ * const cart = defineVirtualActor({
+ *   kind: 'cart',
+ *   initial: () => ({ items: [] as string[] }),
+ *   receive: {
+ *     add: (state, item: string) => state.items.push(item),
+ *   },
+ * });
+ */
 export function defineVirtualActor<S extends object, H extends VirtualHandlers<S>>(
   definition: VirtualActorDefinition<S, H>,
 ): VirtualActorDefinition<S, H> {
@@ -103,45 +166,61 @@ export function defineVirtualActor<S extends object, H extends VirtualHandlers<S
 }
 
 export interface VirtualAskOptions {
-  /** Over all tries; default LIMITS.askTimeoutMs. */
+  /**
+   * The total time allowed, including routing retries and activation. Defaults to
+   * `LIMITS.askTimeoutMs`.
+   */
   readonly timeoutMs?: number;
   readonly trace?: TraceContext;
 }
 
 /**
- * A virtual actor by its key, whether it lives or not. Payloads and replies are JSON data. An ask ends `not-delivered` when the
- * message was certainly not run (VIRTUAL_UNREACHABLE among others) and `unknown` when it may have been: then whoever asks again
- * needs to be able to tell.
+ * A reference to one virtual actor, valid whether or not the actor is active. Payloads and replies
+ * must be JSON data.
  */
 export interface VirtualHandle<P extends VirtualProtocol> {
-  /** Exists only for the type checker. */
+  /** Carries the message types for the type checker. It has no value at run time. */
   readonly protocol?: P;
   readonly kind: string;
   readonly key: string;
   readonly address: string;
+  /**
+   * Sends a message and waits for the reply. It never rejects. The result is `answered`,
+   * `not-delivered` if the message definitely did not run (for example VIRTUAL_UNREACHABLE), or
+   * `unknown` if it may have run. Retry after `unknown` only if the message is idempotent.
+   */
   readonly ask: <T extends keyof P & string>(
     type: T,
     ...rest: AskArguments<P[T]['payload']>
   ) => Promise<AskResult<P[T]['reply']>>;
-  /** At most once, with the same tries; what does not arrive is logged. */
+  /**
+   * Sends a message at most once, without waiting. It is routed like `ask`, and a failure is
+   * logged.
+   */
   readonly tell: <T extends keyof P & string>(
     type: T,
     ...rest: AskArguments<P[T]['payload']>
   ) => void;
 }
 
-/** A handler without payload is asked without one. */
+/**
+ * The arguments of `ask` and `tell` after the type. The payload is optional if the handler takes
+ * none.
+ */
 export type AskArguments<T> = 0 extends 1 & T
   ? [payload?: T, options?: VirtualAskOptions]
   : [T] extends [void]
     ? [payload?: undefined, options?: VirtualAskOptions]
     : [payload: T, options?: VirtualAskOptions];
 
-/** By which virtual actors of a definition are reached. */
+/** The handle type of a virtual actor definition, as in `HandleOf<typeof cart>`. */
 export type HandleOf<D> =
   D extends VirtualActorDefinition<infer _S, infer H> ? VirtualHandle<ProtocolOf<H>> : never;
 
-/** What a node answers to a message for a virtual actor. `not-here`: not run, another node may have the actor. */
+/**
+ * A node's reply to a message for a virtual actor. `not-here` means that it did not run and another
+ * node may have the actor.
+ */
 export type VirtualAnswer =
   | { readonly kind: 'answered'; readonly value?: unknown }
   | { readonly kind: 'not-here'; readonly reason: string }

@@ -1,15 +1,12 @@
 /**
- * Virtual actors of a node: kinds are registered, keys are addressed, the cluster does the rest. After Bykov et al., "Orleans:
- * Cloud Computing for Everyone" (2011), with a lease for each activation in place of a directory that may be wrong.
- *
- * Promised: at most one activation of a key acts at any moment (the conditions are those of `Lease`); every write carries the
- * fencing token and is refused after a later owner has shown its own; an ask that changed the state is answered only when the
- * change is durable. Every active key costs a write to the state per renewal of its lease, every change one: for thousands of
- * active keys, not millions.
+ * A node's virtual actors, modelled on Bykov et al., "Orleans: Cloud Computing for Everyone"
+ * (2011). Each activation holds a lease, in place of an eventually consistent directory. `Lease`
+ * states the conditions under which activations are exclusive.
  */
 
 import {
   failure,
+  knownOptions,
   LIMITS,
   type Log,
   type PlainCopy,
@@ -36,7 +33,6 @@ import { patienceOf } from '../ownership/ownership.ts';
 import type { Candidate } from '../ownership/placement.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
 import { KindHost } from './kind-host.ts';
-import { ASK_OPTIONS, OPEN_OPTIONS, REGISTER_OPTIONS } from './option-names.ts';
 import { Router } from './router.ts';
 import type {
   AnyVirtualDefinition,
@@ -48,36 +44,85 @@ import type {
 } from './virtual-actor.ts';
 import { formatVirtualAddress, isKey, isKind, parseVirtualAddress } from './virtual-address.ts';
 
-/** What virtual actors need of a node. */
+/** The options and dependencies of `VirtualActors`. */
 export interface VirtualActorsOptions extends Partial<ClaimPatience> {
-  /** Of the node's main thread, where its virtual actors run. */
+  /** The actor system of the node's main thread, where virtual actors run. */
   readonly system: ActorSystem;
   /**
-   * What all nodes share, with nothing else in it: leases, records and the directory. Opened by the first `register`, and tried
-   * again by the next when that failed.
+   * Opens a shared store dedicated to leases, actor records and the directory. The first `register`
+   * calls it, and the next one retries if it failed.
    */
   readonly openState: () => Promise<Result<SharedState>>;
   readonly ports: Ports;
   readonly log: Log;
-  /** Nodes that are taken to be alive, this one included; of weight 0 while they take no more. `reconsider` says that it changed. */
+  /**
+   * Returns the nodes believed to be alive, including this one. A weight of 0 means that a node
+   * takes no more actors. Call `reconsider` when the result changes.
+   */
   readonly candidates: () => readonly Candidate[];
   readonly terms?: Partial<LeaseTerms>;
-  /** Why this node neither hosts nor calls virtual actors now; default: it does. */
+  /** Returns an error while the node is halted. It then neither hosts nor calls virtual actors. */
   readonly halted?: () => SkeinError | undefined;
 }
 
 export interface RegisterOptions {
-  /** Whether actors of the kind may live on this node; default true. Without it the node only sends to them. */
+  /**
+   * Whether this node may host actors of the type. Defaults to true. If false, the node only sends
+   * to them.
+   */
   readonly host?: boolean;
 }
 
-/** Of virtual actors: a lease that is lost with its node is waited for by every message to it. */
+/**
+ * The lease terms of virtual actors. They are short, because messages to a failed node's actors
+ * wait for its leases to expire.
+ */
 export const VIRTUAL_TERMS: Pick<LeaseTerms, 'ttlMs' | 'stopMs'> = { ttlMs: 5_000, stopMs: 500 };
-/** Someone waits for the actor: the second in the order of preference does not wait long for the first. */
+/**
+ * A caller is waiting for the activation, so the second-ranked node waits only briefly for the
+ * first.
+ */
 const VIRTUAL_PATIENCE: ClaimPatience = { ...DEFAULT_PATIENCE, patienceMs: 500 };
 export const SINGLETON_KEY = 'singleton';
 
-/** The virtual actors of a node, and the way to those of others. */
+/** Finds an unknown option in lease terms. */
+export const LEASE_TERM_OPTIONS = knownOptions<NonNullable<VirtualActorsOptions['terms']>>({
+  ttlMs: true,
+  driftRatio: true,
+  stopMs: true,
+  isStateForgetful: true,
+});
+
+const OPEN_OPTIONS = knownOptions<VirtualActorsOptions>({
+  system: true,
+  openState: true,
+  ports: true,
+  log: true,
+  candidates: true,
+  terms: LEASE_TERM_OPTIONS,
+  halted: true,
+  patienceMs: true,
+  handOverAfterMs: true,
+});
+
+const REGISTER_OPTIONS = knownOptions<RegisterOptions>({ host: true });
+const ASK_OPTIONS = knownOptions<VirtualAskOptions>({ timeoutMs: true, trace: true });
+
+/**
+ * Registers virtual actor types and returns handles to their actors anywhere in the cluster. A node
+ * provides it as `node.virtual`.
+ *
+ * At most one activation of a key acts at any moment. Every write carries a fencing token and is
+ * rejected once a later owner has taken over. An ask that changes the state is answered only after
+ * the change is durable. Each state change and each lease renewal costs a write, so it suits
+ * thousands of active keys, not millions.
+ *
+ * @example
+ * await node.virtual.register(cart);
+ * const result = await node.virtual.get(cart, 'customer/7').ask('add', 'tea', { timeoutMs: 10_000
+ * });
+ * if (result.kind === 'answered') console.log(result.value);
+ */
 export class VirtualActors {
   readonly #options: VirtualActorsOptions;
   readonly #hosts = new Map<string, KindHost>();
@@ -86,7 +131,10 @@ export class VirtualActors {
   #state: Promise<Result<SharedState>> | undefined;
   #isClosed = false;
 
-  /** Failures: ARGUMENT_INVALID, and NAME_TAKEN when the system has virtual actors already. */
+  /**
+   * Adds virtual actors to an actor system. `startNode` does this for a node. Fails with
+   * ARGUMENT_INVALID, or NAME_TAKEN if the system already has them.
+   */
   static open(options: VirtualActorsOptions): Result<VirtualActors> {
     const unknown = unknownOption('VirtualActors.open', OPEN_OPTIONS, options);
     if (unknown) return unknown;
@@ -110,8 +158,9 @@ export class VirtualActors {
   }
 
   /**
-   * Makes a kind known to this node. Failures: ARGUMENT_INVALID, NAME_TAKEN, OVERLOADED, SYSTEM_STOPPING, STATE_UNAVAILABLE and
-   * those of opening the state (NATS_FAILED: it runs without JetStream, for one).
+   * Registers an actor type. Every node that hosts or calls the type must register it first. Fails
+   * with ARGUMENT_INVALID, NAME_TAKEN, OVERLOADED, SYSTEM_STOPPING, STATE_UNAVAILABLE, or an error
+   * from opening the store, such as NATS_FAILED if JetStream is disabled.
    */
   async register<S, H extends VirtualHandlers<S>>(
     definition: VirtualActorDefinition<S, H>,
@@ -127,8 +176,13 @@ export class VirtualActors {
     const overtaken = this.#whyNot(definition);
     if (overtaken) return overtaken;
     const { patienceMs, handOverAfterMs } = { ...VIRTUAL_PATIENCE, ...patienceOf(this.#options) };
+    const { system, ports, log, candidates, halted } = this.#options;
     const opened = KindHost.open(definition, isHost, {
-      ...this.#options,
+      system,
+      ports,
+      log,
+      candidates,
+      halted,
       state: state.value,
       terms: this.#terms,
       patienceMs,
@@ -143,14 +197,21 @@ export class VirtualActors {
     return announced;
   }
 
-  /** Forgets a kind: its actors here are handed over, and what comes for them is no longer for this node. */
+  /**
+   * Unregisters an actor type. Its local activations are handed over, and later messages go to
+   * other nodes. Stored state is kept.
+   */
   async unregister(kind: string): Promise<void> {
     const host = this.#hosts.get(kind);
     this.#hosts.delete(kind);
     await host?.close();
   }
 
-  /** The actor of that key. @throws VIRTUAL_KIND_UNKNOWN or ARGUMENT_INVALID (the key), as a `SkeinException` */
+  /**
+   * Returns a handle to the actor with this key, without activating it.
+   * @throws SkeinException with VIRTUAL_KIND_UNKNOWN if the type is not registered, or
+   * ARGUMENT_INVALID for an invalid key.
+   */
   get<S, H extends VirtualHandlers<S>>(
     { kind }: VirtualActorDefinition<S, H>,
     key: string,
@@ -158,14 +219,20 @@ export class VirtualActors {
     return this.#handle(kind, key) as VirtualHandle<ProtocolOf<H>>;
   }
 
-  /** The only one of its kind. @throws as `get` does */
+  /**
+   * Returns a handle to the type's cluster-wide singleton, whose key is `singleton`.
+   * @throws as `get` does.
+   */
   singleton<S, H extends VirtualHandlers<S>>(
     definition: VirtualActorDefinition<S, H>,
   ): VirtualHandle<ProtocolOf<H>> {
     return this.get(definition, SINGLETON_KEY);
   }
 
-  /** The actor at `skein://<kind>/<key>`. Failures: ADDRESS_INVALID, VIRTUAL_KIND_UNKNOWN. */
+  /**
+   * Returns an untyped handle for the address `skein://<kind>/<key>`. Fails with ADDRESS_INVALID or
+   * VIRTUAL_KIND_UNKNOWN.
+   */
   at(address: string): Result<VirtualHandle<VirtualProtocol>> {
     const parsed = parseVirtualAddress(address);
     if (!parsed.ok) return parsed;
@@ -174,28 +241,34 @@ export class VirtualActors {
     return success(this.#handle(kind, key));
   }
 
-  /** Keys that are active on this node, by kind. */
+  /** Returns the keys that are active on this node, by actor type. */
   live(): ReadonlyMap<string, readonly string[]> {
     return new Map([...this.#hosts].map(([kind, host]) => [kind, host.liveKeys]));
   }
 
-  /** The candidates have changed. */
+  /** Re-evaluates placement after the candidate nodes have changed. */
   reconsider(): void {
     for (const host of this.#hosts.values()) host.reconsider();
   }
 
-  /** Gives up all that live here and that another node may have; what comes for them then goes there. For a node that drains. */
+  /** Hands over every local activation that another node can host. A draining node calls this. */
   async yieldAll(): Promise<void> {
     await Promise.all([...this.#hosts.values()].map((host) => host.yieldAll()));
   }
 
-  /** Ends all that live here at once; `halted` has to say why by now. @returns how many those were */
+  /**
+   * Stops all local activations immediately and returns their number. The `halted` option must
+   * already return an error.
+   */
   async halt(error: SkeinError): Promise<number> {
     const counts = await Promise.all([...this.#hosts.values()].map((host) => host.halt(error)));
     return counts.reduce((sum, count) => sum + count, 0);
   }
 
-  /** Works off the mailboxes of all that live here, gives their leases back and takes no more. For the end of a node. */
+  /**
+   * Drains the mailboxes of all local activations, releases their leases and accepts no new ones. A
+   * stopping node calls this.
+   */
   async handOverAll(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#hosts.values()].map((host) => host.close()));
@@ -213,12 +286,18 @@ export class VirtualActors {
     const reserved = Object.keys(receive).find((type) => type.startsWith('$'));
     if (this.#isClosed) return failure('SYSTEM_STOPPING', { thread: system.thread });
     if (!isKind(kind))
-      return invalid('kind', kind, 'letters, digits, "-", "_", from a letter on, 64 at most');
+      return invalid(
+        'kind',
+        kind,
+        'at most 64 letters, digits, "-" or "_", starting with a letter',
+      );
     if (reserved !== undefined)
-      return invalid('receive', reserved, 'types that do not begin with $');
+      return invalid('receive', reserved, 'message types that do not start with $');
     if (this.#hosts.has(kind)) return failure('NAME_TAKEN', { actor: `skein://${kind}` });
     if (this.#hosts.size >= LIMITS.virtualKinds)
-      return failure('OVERLOADED', { reason: `${this.#hosts.size} kinds are registered` });
+      return failure('OVERLOADED', {
+        reason: `the limit of ${this.#hosts.size} registered actor types is reached`,
+      });
     return undefined;
   }
 
@@ -227,7 +306,7 @@ export class VirtualActors {
     if (!host) throw new SkeinException(skeinError('VIRTUAL_KIND_UNKNOWN', { kind }));
     if (typeof key !== 'string' || !isKey(kind, key)) {
       const expected =
-        '1 to about 240 characters of well-formed text, fewer where they are encoded';
+        '1 to about 240 characters of well-formed Unicode (fewer if they need encoding)';
       throw new SkeinException(invalid('key', JSON.stringify(key).slice(0, 100), expected).error);
     }
     const address = formatVirtualAddress({ kind, key });
@@ -245,7 +324,9 @@ export class VirtualActors {
       const isReserved = type.startsWith('$');
       if (payload.ok && !isReserved)
         return this.#router.ask(host, { key, type, payload: payload.value, timeoutMs, trace });
-      const reason = payload.ok ? 'types that begin with $ are reserved' : whyNotPlain(payload);
+      const reason = payload.ok
+        ? 'message types that start with $ are reserved'
+        : whyNotPlain(payload);
       const error = skeinError('MESSAGE_INVALID', { actor: address, type, reason });
       return Promise.resolve(notDelivered(error));
     };
@@ -253,7 +334,7 @@ export class VirtualActors {
       void ask(type, payload, options).then((result) => {
         if (result.kind === 'answered') return;
         const { code } = result.error;
-        this.#options.log.warn('a message to a virtual actor was lost', {
+        this.#options.log.warn('message to a virtual actor failed', {
           actor: address,
           type,
           code,

@@ -1,4 +1,7 @@
-/** Addresses of virtual actors: `skein://<kind>/<key>`, the key percent-encoded. They name no node: the actor has none. */
+/**
+ * Virtual actor addresses have the form `skein://<kind>/<key>`, with the key percent-encoded. They
+ * name no node.
+ */
 import { failure, LIMITS, type Result, success } from '../../contracts/index.ts';
 import { encodeKey } from '../ownership/state-key.ts';
 
@@ -9,16 +12,16 @@ export interface VirtualAddress {
 
 const SCHEME = 'skein://';
 const KIND = /^[A-Za-z][A-Za-z0-9_-]{0,63}$/;
-/** The longest prefix that a key gets in the state, before its kind: `dir.<kind>.due.`. */
+/** The length of the longest prefix of a stored key, `dir.<kind>.due.`, without the kind. */
 const PREFIX_LENGTH = 'dir..due.'.length;
 
-/** The text by which a virtual actor is named. */
+/** Formats the address of a virtual actor. */
 export const formatVirtualAddress = ({ kind, key }: VirtualAddress): string =>
   `${SCHEME}${kind}/${encodeURIComponent(key)}`;
 
-/** Failure: ADDRESS_INVALID. */
+/** Parses the address of a virtual actor. Fails with ADDRESS_INVALID. */
 export function parseVirtualAddress(text: string): Result<VirtualAddress, 'ADDRESS_INVALID'> {
-  const expected = 'skein://<kind>/<key>, the key percent-encoded';
+  const expected = 'skein://<kind>/<key> with a percent-encoded key';
   const refuse = () =>
     failure('ADDRESS_INVALID', { address: String(text).slice(0, 200), expected });
   if (typeof text !== 'string' || !text.startsWith(SCHEME) || text.length > 4_096) return refuse();
@@ -28,10 +31,10 @@ export function parseVirtualAddress(text: string): Result<VirtualAddress, 'ADDRE
   return key !== undefined && isKey(kind, key) ? success({ kind, key }) : refuse();
 }
 
-/** Letters, digits, `-` and `_`, from a letter on, 64 at most. */
+/** Accepts up to 64 letters, digits, `-` and `_`, starting with a letter. */
 export const isKind = (kind: string): boolean => KIND.test(kind);
 
-/** Any well-formed text, as long as it fits into a key of the state once it is encoded. */
+/** Accepts any well-formed string that fits in a key of the shared state after encoding. */
 export const isKey = (kind: string, key: string): boolean =>
   key.length > 0 &&
   key.length <= LIMITS.stateKeyLength &&

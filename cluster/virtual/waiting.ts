@@ -1,4 +1,6 @@
-/** Messages on a node that wait for their actor to come to life, by key; each for a time of its own. */
+/**
+ * The messages on a node that wait for their actor's activation, by key. Each has its own timeout.
+ */
 import type { Timers } from '../../contracts/index.ts';
 import type { LiveActor } from './live-actor.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
@@ -36,7 +38,7 @@ export class Waiting {
     const timer = this.#timers.after(waitMs, () => {
       waiters.delete(resolve);
       if (waiters.size === 0 && this.#byKey.get(key) === waiters) this.#byKey.delete(key);
-      resolve({ kind: 'answer', answer: notHere('it could not be activated in time') });
+      resolve({ kind: 'answer', answer: notHere('the actor was not activated in time') });
     });
     const waited = await promise;
     this.#count--;

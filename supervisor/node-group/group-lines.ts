@@ -1,6 +1,8 @@
 /**
- * What a group supervisor and a node process say to each other, one message of JSON a line: over the node's pipe (file descriptor 3), and where the
- * supervisor that started it is gone, with the next over the node's control socket. That one may be newer: what it asks for besides is optional.
+ * The protocol between a group supervisor and a node process: one JSON message per line. It runs
+ * over the node's pipe (file descriptor 3) or, once a new supervisor has adopted the node, over its
+ * control socket. That supervisor may be a newer version, so a node ignores requests that it does
+ * not know.
  */
 
 import Type, { type Static } from 'typebox';
@@ -13,27 +15,30 @@ const Kind = <K extends string>(kind: K) => Type.Literal(kind);
 const FactsSchema = Type.Object(
   {
     work: Type.Union([Kind('ready'), Kind('draining'), Kind('drained')]),
-    /** Why it should be given no work, beside a drain: halted, NATS away, a full disk. */
+    /**
+     * Reasons other than a drain to give the node no work, such as a halt, a NATS outage or a full
+     * disk.
+     */
     troubles: Type.Array(Type.String({ maxLength: 1_000 }), { maxItems: 16 }),
-    /** What an operator should mend though the node works. */
+    /** Problems that an operator should fix, although the node still works. */
     warnings: Type.Array(Type.String({ maxLength: 1_000 }), { maxItems: 16 }),
     activeRuns: Count,
-    /** 0 is idle, 1 is as much as it can do. */
+    /** From 0 (idle) to 1 (at capacity). */
     load: Type.Number({ minimum: 0 }),
     threads: Count,
-    /** IDs of those that the node knows and does not take for gone, its own included. */
+    /** The IDs of the live members that the node knows, including its own. */
     members: Type.Array(Type.String({ maxLength: 64 }), { maxItems: LIMITS.clusterNodes }),
   },
   closed,
 );
-/** What a running node says of itself. */
+/** The status that a running node reports to its supervisor. */
 export type NodeFacts = Static<typeof FactsSchema>;
 
 export const DrainReportSchema = Type.Object(
   { elapsedMs: Type.Number({ minimum: 0 }), finishedRuns: Count },
   closed,
 );
-/** How a node became drained: how long it took, and how many runs it saw to their end meanwhile. */
+/** The result of a drain: how long it took and how many runs finished meanwhile. */
 export type DrainReport = Static<typeof DrainReportSchema>;
 
 const SaidError = Type.Unsafe<SkeinError>(ErrorSchema);
@@ -61,22 +66,22 @@ export type FromNode = Static<typeof FromNodeSchema>;
 const DownSchema = Type.Object(
   {
     name: Type.String({ maxLength: 100 }),
-    /** Its ID, once it was known. */
+    /** The node ID, if the node has ever reported it. */
     node: Type.Optional(Type.String({ maxLength: 64 })),
-    /** After its name: "does not run: its journal is damaged". */
+    /** A phrase that follows the node's name, such as "is not running: …". */
     why: Type.String({ maxLength: 1_000 }),
     code: Type.Optional(Type.String({ maxLength: 100 })),
   },
   closed,
 );
-/** A node of a group that ought to run and does not. */
+/** A node of a group that should be running but is down or crash-looping. */
 export type DownNode = Static<typeof DownSchema>;
 
 const ToNodeSchema = Type.Union([
   Type.Object({ kind: Kind('stop') }, closed),
   Type.Object({ kind: Kind('drain'), timeoutMs: Count }, closed),
   Type.Object({ kind: Kind('resume') }, closed),
-  /** For the one that tells people; the others hear of none. */
+  /** Only the node that raises alerts gets the list. The others get an empty one. */
   Type.Object({ kind: Kind('down'), nodes: Type.Array(DownSchema, { maxItems: 1_000 }) }, closed),
 ]);
 export type ToNode = Static<typeof ToNodeSchema>;
@@ -85,14 +90,17 @@ const KNOWN: ReadonlySet<string> = new Set(['stop', 'drain', 'resume', 'down', '
 const checkFromNode = checker(FromNodeSchema);
 const checkToNode = checker(ToNodeSchema);
 
-/** Above the largest facts: LIMITS.clusterNodes IDs. */
+/** Larger than the largest status message, which has `LIMITS.clusterNodes` IDs. */
 const LINE_BYTES_MAX = 1024 * 1024;
 const NEWLINE = 0x0a;
 
 export const lineOf = (message: FromNode | ToNode): Uint8Array =>
   Buffer.from(`${JSON.stringify(message)}\n`);
 
-/** @returns a reader that takes bytes as they come and says false once they are no messages of the protocol. */
+/**
+ * Returns a stream reader that calls `receive` for each message, and returns false on a protocol
+ * violation.
+ */
 export const readFromNode = (receive: (message: FromNode) => void) =>
   lineReader((value) => {
     const checked = checkFromNode(value);
@@ -104,7 +112,7 @@ export const readToNode = (receive: (message: ToNode) => void) =>
   lineReader((value) => {
     const checked = checkToNode(value);
     if (checked.ok) receive(checked.value);
-    // What a later supervisor says besides is not meant for this release.
+    // Ignore unknown message kinds, which a newer supervisor may send.
     return checked.ok || !KNOWN.has(String(Object(value).kind));
   });
 

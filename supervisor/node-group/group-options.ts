@@ -12,28 +12,34 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { STRATEGY_OPTIONS, type Strategy } from '../strategy.ts';
-import type { GroupEvent } from './node-group.ts';
 import { type GivenNode, NODE_OPTIONS, type ShownNode } from './node-settings.ts';
+import type { GroupEvent } from './supervised-node.ts';
 
-/** What a group supervisor is started with. */
+/** The options of `NodeGroup.start`. */
 export interface NodeGroupOptions extends Ports {
   readonly nodes: readonly GivenNode[];
-  /** Returns the process of a node: a new one, or one that outlived its previous supervisor. Required unless `launch` is given. */
+  /**
+   * Returns a node's process: a new one, or one that outlived its previous supervisor. Required
+   * unless `launch` is given.
+   */
   readonly start?: (settings: ShownNode) => ProcessHandle;
-  /** With `processes`, the earlier form of `start`. */
+  /** The legacy form of `start`, used together with `processes`. */
   readonly launch?: (settings: ShownNode) => ProcessSpec;
   readonly processes?: Processes;
   readonly log: Log;
-  /** Default: NODE_STRATEGY. */
+  /**
+   * The restart policy. By default a node is restarted up to 5 times a minute, with a backoff from
+   * 100 ms to 5 s.
+   */
   readonly strategy?: Strategy;
   readonly onEvent?: (event: GroupEvent) => void;
   /** Receives what a node writes to stderr, which is its log. */
   readonly onStderr?: (name: string, text: string) => void;
-  /** From the start of a process until it has to be ready; default 90,000. */
+  /** How long a process has to become ready. Defaults to 90,000. */
   readonly startMs?: number;
-  /** From the order to stop until a process is killed; default 10,000. */
+  /** How long a process has to stop before it is killed. Defaults to 10,000. */
   readonly stopMs?: number;
-  /** Processes that start at the same time; default 4. */
+  /** The most processes that start concurrently. Defaults to 4. */
   readonly startsAtOnce?: number;
 }
 
@@ -56,7 +62,10 @@ export const GROUP_OPTIONS = knownOptions<NodeGroupOptions>({
 
 export type StartProcess = (settings: ShownNode) => ProcessHandle;
 
-/** Failure: ARGUMENT_INVALID unless there is either `start`, or `launch` with `processes`. */
+/**
+ * Returns the function that starts a node's process. Fails with ARGUMENT_INVALID unless the options
+ * have either `start`, or `launch` with `processes`.
+ */
 export function starterOf(options: NodeGroupOptions): Result<StartProcess> {
   const { start, launch, processes, onStderr } = options;
   const launching = launch && processes && ((node: ShownNode) => processes.start(launch(node)));
@@ -64,8 +73,8 @@ export function starterOf(options: NodeGroupOptions): Result<StartProcess> {
   if (!chosen || (start && (launch || processes)))
     return failure('ARGUMENT_INVALID', {
       argument: 'start',
-      found: start ? 'it together with launch or processes' : 'nothing',
-      expected: 'either start, or its earlier form: launch with processes',
+      found: start ? 'start together with launch or processes' : 'nothing',
+      expected: 'either start, or the legacy launch with processes',
     });
   return success((node) => {
     const handle = chosen(node);

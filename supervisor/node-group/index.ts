@@ -1,4 +1,4 @@
-/** Node processes under one supervisor. */
+/** Supervision of node processes. */
 
 export type { DownNode } from './group-lines.ts';
 export {
@@ -10,7 +10,7 @@ export {
   type ToNode,
 } from './group-lines.ts';
 export type { NodeGroupOptions } from './group-options.ts';
-export { type GroupEvent, NodeGroup } from './node-group.ts';
+export { NodeGroup } from './node-group.ts';
 export type { GivenNode, NodeSettings, ShownNode } from './node-settings.ts';
 export { type RolloutReport, type RolloutStep, rollOut } from './rollout.ts';
-export { type GroupNode, type NodeState, partsOf } from './supervised-node.ts';
+export { type GroupEvent, type GroupNode, type NodeState, partsOf } from './supervised-node.ts';

@@ -1,10 +1,15 @@
-/** What a group does about a node, as pure functions: is it ready, and does it live again after its process has ended. */
+/**
+ * Pure decisions of a group supervisor: whether a node is ready, and whether to restart it after it
+ * exits.
+ */
 import type { ProcessExit, Random, SkeinError } from '../../contracts/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
 import { judgeRestart } from '../restart-intensity.ts';
 import type { Strategy } from '../strategy.ts';
 
-/** A node that ends five times in a minute is not helped by a sixth start; the first comes back almost at once. */
+/**
+ * The first restart is almost immediate. After five within a minute, another is unlikely to help.
+ */
 export const NODE_STRATEGY: Strategy = {
   scope: 'one-for-one',
   intensity: { maxRestarts: 5, windowMs: 60_000 },
@@ -19,31 +24,33 @@ export type NodeFate =
       readonly why: 'bad settings' | 'damaged data' | 'too many restarts';
     };
 
-/** Exit code 2 says of `skein` that flags, files or data are wrong: the next life would end the same way. */
+/**
+ * `skein` exits with code 2 for invalid flags, files or data, so a restart would fail the same way.
+ */
 const BAD_INPUT = 2;
 
 export interface EndedNode {
   readonly exit: ProcessExit;
-  /** Why it could not start, where it said so. */
+  /** The startup error that the node reported, if any. */
   readonly error: SkeinError | undefined;
-  /** Whether this life had been ready. */
+  /** Whether the process had become ready. */
   readonly wasReady: boolean;
-  /** Times of the restarts that count still. */
+  /** The times of the restarts within the intensity window. */
   readonly recentMs: readonly number[];
   readonly nowMs: number;
 }
 
-/** For a process that ended unasked. */
+/** Decides what to do after a process exits unexpectedly. */
 export function fateOf(
   { exit, error, wasReady, recentMs, nowMs }: EndedNode,
   { intensity, backoff }: Strategy,
   random: Random,
 ): NodeFate {
-  // A life of an earlier supervisor may still be on its way out.
+  // A process from an earlier supervisor may still be shutting down.
   const isPassing = error?.code === 'NODE_RUNNING';
   if (exit.exitCode === BAD_INPUT && !wasReady && !isPassing)
     return { kind: 'failed', why: 'bad settings' };
-  // Neither would the next life find it whole.
+  // A restart would find the journal just as corrupt.
   if (error?.code === 'JOURNAL_CORRUPT') return { kind: 'failed', why: 'damaged data' };
   const verdict = judgeRestart(recentMs, nowMs, intensity);
   if (verdict.kind === 'exhausted') return { kind: 'failed', why: 'too many restarts' };
@@ -51,10 +58,12 @@ export function fateOf(
   return { kind: 'restart', delayMs, recentMs: verdict.recent };
 }
 
-/** A node has its place once it knows all those of its group that run. */
+/** A node has joined once it sees every running node of its group as a member. */
 export const knowsAll = (members: readonly string[], running: readonly string[]): boolean =>
   running.every((node) => members.includes(node));
 
 export const describeProcessExit = ({ exitCode, signal }: ProcessExit): string =>
   signal ??
-  (exitCode === null ? 'it could not be started, or ended unseen' : `exit code ${exitCode}`);
+  (exitCode === null
+    ? 'the process failed to start, or its exit status is unknown'
+    : `exit code ${exitCode}`);

@@ -1,7 +1,4 @@
-/**
- * A group supervisor: starts node processes, knows when each is ready (its threads run, it is in the cluster, it sees the
- * others), starts again what ends unasked, drains and stops. `rollout.ts` replaces them all, one by one, by its means.
- */
+/** The group supervisor. `rollout.ts` builds rolling replacement on top of it. */
 import {
   assertKnownOptions,
   failure,
@@ -22,27 +19,32 @@ import {
 import { knowsAll, NODE_STRATEGY } from './node-fate.ts';
 import { type GivenNode, readNode, type ShownNode } from './node-settings.ts';
 import {
+  type GroupEvent,
   type GroupNode,
   type NodeChange,
   type NodeState,
   SupervisedNode,
 } from './supervised-node.ts';
 
-/** What happened to a node, `atMs` after the group began. */
-export type GroupEvent = NodeChange & {
-  readonly atMs: number;
-  readonly name: string;
-  readonly node: string | null;
-  readonly pid: number | null;
-};
-
-/** Longer than a node waits for the halt orders of its cluster before it begins halted. */
+/** Longer than a node waits for its cluster's halt orders before it starts in the halted state. */
 const START_MS = 90_000;
 const STOP_MS = 10_000;
 const STARTS_AT_ONCE = 4;
 const TELL_AGAIN_MS = 15_000;
 const ENDED: readonly NodeState[] = ['failed', 'stopped'];
 
+/**
+ * Supervises a group of node processes: it starts them, restarts those that exit or hang, and
+ * drains and stops them. A node is ready when its threads are running, it has joined the cluster
+ * and it sees the group's other running nodes. Most programs get a `NodeGroup` from
+ * `startNodeGroup`.
+ *
+ * @example
+ * const group = await startNodeGroup({ dataDir: 'data', nodes: equalNodes(3) });
+ * if (!group.ok) throw new Error(group.error.message);
+ * await group.value.supervisor.ready();
+ * await group.value.supervisor.drain('n2', 30_000);
+ */
 export class NodeGroup {
   readonly startMs: number;
   readonly #options: NodeGroupOptions;
@@ -54,7 +56,10 @@ export class NodeGroup {
   #isOver = false;
   #toldAgain: TimerHandle | undefined;
 
-  /** Begins at once; `ready` tells when all have their place. @throws SkeinException ARGUMENT_INVALID for unknown or conflicting options */
+  /**
+   * Starts the nodes and returns immediately. Use `ready` to wait for them.
+   * @throws SkeinException with ARGUMENT_INVALID for unknown or conflicting options.
+   */
   static start(options: NodeGroupOptions): NodeGroup {
     assertKnownOptions('NodeGroup.start', GROUP_OPTIONS, options);
     const group = new NodeGroup(options);
@@ -74,22 +79,26 @@ export class NodeGroup {
     this.#unstarted = [...this.#nodes.values()];
   }
 
-  /** In the order of their start. */
+  /** Returns the status of every node, in start order. */
   nodes(): readonly GroupNode[] {
     return Array.from(this.#nodes.values(), (node) => node.describe());
   }
 
+  /** Returns a node's current settings, or undefined for an unknown name. */
   settingsOf(name: string): ShownNode | undefined {
     return this.#nodes.get(name)?.settings;
   }
 
-  /** Tells of every phase and every change of state from now on. @returns a function that ends it. */
+  /** Subscribes to startup phases and state changes. Returns a function that unsubscribes. */
   onEvent(listener: (event: GroupEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Settles once every node is ready and knows every other. Failure: why the first that cannot be is not, or NODE_START_FAILED. */
+  /**
+   * Waits until every node is ready and sees all the others. Fails with the error of the first node
+   * that cannot start, or with NODE_START_FAILED on timeout.
+   */
   async ready(timeoutMs = this.startMs): Promise<Result<void>> {
     const all = [...this.#nodes.values()];
     const settled = await this.#until(timeoutMs, () => {
@@ -104,11 +113,11 @@ export class NodeGroup {
     if (settled) return settled;
     const late = all.find(({ state }) => state !== 'ready') ?? all[0];
     return late
-      ? { ok: false, error: unready(late, `it was not ready in ${timeoutMs} ms`) }
+      ? { ok: false, error: unready(late, `the node was not ready within ${timeoutMs} ms`) }
       : success(undefined);
   }
 
-  /** Settles once no node is on its way any more: each is ready and knows the others, or has been given up. */
+  /** Waits until no node is starting, joining or awaiting a restart. Some nodes may have failed. */
   async settled(): Promise<void> {
     const isOnItsWay = ({ state }: GroupNode): boolean =>
       state === 'starting' || state === 'joining' || state === 'waiting' || this.#isToStart(state);
@@ -122,7 +131,10 @@ export class NodeGroup {
     });
   }
 
-  /** Settles once the node is ready, at the latest when it has failed or time is over. Failure: NODE_START_FAILED and others. */
+  /**
+   * Waits until a node is ready. Fails with its startup error, NODE_START_FAILED on timeout, or
+   * ARGUMENT_INVALID for an unknown name.
+   */
   async whenReady(name: string, timeoutMs: number): Promise<Result<void>> {
     const node = this.#nodes.get(name);
     if (!node) return noSuchNode(name, this.#nodes);
@@ -134,46 +146,59 @@ export class NodeGroup {
       return undefined;
     });
     if (settled) return settled;
-    return { ok: false, error: unready(node, `it was not ready in ${timeoutMs} ms`) };
+    return { ok: false, error: unready(node, `the node was not ready within ${timeoutMs} ms`) };
   }
 
-  /** Settles once a node that is ready has no trouble. Failure: NODE_START_FAILED, with the trouble. */
+  /**
+   * Waits until a node is ready and healthy. Fails with NODE_START_FAILED, which lists its
+   * problems, or ARGUMENT_INVALID for an unknown name.
+   */
   async whenWell(name: string, timeoutMs: number): Promise<Result<void>> {
     const node = this.#nodes.get(name);
     if (!node) return noSuchNode(name, this.#nodes);
     const isWell = () => node.state === 'ready' && node.facts?.troubles.length === 0;
     if (await this.#until(timeoutMs, () => isWell() || undefined)) return success(undefined);
-    const troubles = node.facts?.troubles.join('; ') || `it is ${node.state}`;
-    return { ok: false, error: unready(node, `it runs and is in trouble: ${troubles}`) };
+    const troubles = node.facts?.troubles.join('; ') || `its state is ${node.state}`;
+    return { ok: false, error: unready(node, `the node is running but unhealthy: ${troubles}`) };
   }
 
-  /** By name or node ID. Failures: ARGUMENT_INVALID, DRAIN_TIMEOUT, NODE_UNREACHABLE. */
+  /**
+   * Drains a node, given its name or ID: it accepts no new work and finishes its runs. Fails with
+   * ARGUMENT_INVALID, DRAIN_TIMEOUT or NODE_UNREACHABLE.
+   */
   async drain(wanted: string, timeoutMs: number): Promise<Result<DrainReport>> {
     const node = this.#find(wanted);
     return node ? node.drain(timeoutMs) : noSuchNode(wanted, this.#nodes);
   }
 
-  /** Lets a drained node take work again. Failures: ARGUMENT_INVALID, NODE_UNREACHABLE when it does not run. */
+  /**
+   * Lets a drained node accept work again. Fails with ARGUMENT_INVALID, or NODE_UNREACHABLE if it
+   * is not running.
+   */
   resume(wanted: string): Result<void> {
     const node = this.#find(wanted);
     if (!node) return noSuchNode(wanted, this.#nodes);
     return node.resume();
   }
 
-  /** Keeps a node that ends from starting again, for so long from now. Failure: ARGUMENT_INVALID. */
+  /**
+   * Suspends a node's automatic restarts for the next `forMs`; 0 lifts the hold. Fails with
+   * ARGUMENT_INVALID.
+   */
   hold(wanted: string, forMs: number): Result<void> {
     const node = this.#find(wanted);
     return node ? success(node.hold(forMs)) : noSuchNode(wanted, this.#nodes);
   }
 
-  /** Ends the process of a node, and nothing follows it until `begin`. */
+  /** Stops a node's process. The node stays stopped until `begin` is called. */
   async stopNode(name: string): Promise<void> {
     await this.#nodes.get(name)?.stop();
   }
 
   /**
-   * Begins a stopped node anew and waits until it is ready. A life that ends before is followed by others, as the strategy lets it; when
-   * time is over, or the node is given up, it is stopped. Failure: NODE_START_FAILED, or why the node says that it could not start.
+   * Starts a stopped node with the given settings and waits until it is ready. Early exits are
+   * retried under the restart strategy. On timeout or final failure the node is stopped. Fails with
+   * ARGUMENT_INVALID, NODE_START_FAILED or the node's startup error.
    */
   async begin(given: GivenNode, timeoutMs = this.startMs): Promise<Result<void>> {
     const read = readNode(given);
@@ -181,14 +206,17 @@ export class NodeGroup {
     const settings = read.value;
     const node = this.#nodes.get(settings.name);
     if (!node) return noSuchNode(settings.name, this.#nodes);
-    if (this.#isOver) return { ok: false, error: unready(node, 'its group has been stopped') };
+    if (this.#isOver) return { ok: false, error: unready(node, 'the group has been stopped') };
     node.begin(settings);
     const ready = await this.whenReady(settings.name, timeoutMs);
     if (!ready.ok) await node.stop();
     return ready;
   }
 
-  /** Stops all, each by the order to end, then, after the deadline, by SIGKILL. Settles when no process is left. */
+  /**
+   * Stops all nodes gracefully, and sends SIGKILL to any that exceed `stopMs`. Resolves when every
+   * process has exited.
+   */
   async stop(): Promise<void> {
     this.#unstarted = [];
     this.#isOver = true;
@@ -198,8 +226,12 @@ export class NodeGroup {
 
   #supervise(settings: ShownNode, start: StartProcess): SupervisedNode {
     const { name } = settings;
+    const { clock, timers, random, log } = this.#options;
     return new SupervisedNode(settings, {
-      ...this.#options,
+      clock,
+      timers,
+      random,
+      log,
       start,
       strategy: this.#options.strategy ?? NODE_STRATEGY,
       startMs: this.startMs,
@@ -218,19 +250,19 @@ export class NodeGroup {
     this.#look();
   }
 
-  /** The first that is ready tells people which of the others ought to run and do not. */
+  /** Tells the first ready node which nodes are down, so that exactly one node raises the alert. */
   #tellOfDown(): void {
     const all = Array.from(this.#nodes.values());
     const down = all.flatMap((node) => node.down ?? []);
     const ready = all.filter(({ state }) => state === 'ready');
     for (const [at, node] of ready.entries()) node.tell(at === 0 ? down : []);
     this.#toldAgain?.cancel();
-    // One that has ended often is well when it does no more.
+    // Repeat later, because a crash-looping node recovers without any state change.
     if (down.length > 0 && !this.#isOver)
       this.#toldAgain = this.#options.timers.after(TELL_AGAIN_MS, () => this.#tellOfDown());
   }
 
-  /** Gives a place to those who know all others, begins who waits for a turn, wakes who waits for a state. */
+  /** Marks nodes that see all the others as joined, starts queued nodes and wakes waiters. */
   #look(): void {
     const running = Array.from(this.#nodes.values()).flatMap(({ member }) => member ?? []);
     for (const node of this.#nodes.values()) {
@@ -257,7 +289,7 @@ export class NodeGroup {
     return this.#nodes.get(wanted) ?? byId;
   }
 
-  /** Looks after each change until `look` finds something. @returns undefined when time is over */
+  /** Calls `check` after each change until it returns a value. Resolves to undefined on timeout. */
   #until<T>(timeoutMs: number, look: () => T | undefined): Promise<T | undefined> {
     const { promise, resolve } = Promise.withResolvers<T | undefined>();
     const finish = (found: T | undefined): void => {
@@ -276,7 +308,7 @@ export class NodeGroup {
   }
 }
 
-const unready = (node: SupervisedNode, reason = `it is ${node.state}`): SkeinError =>
+const unready = (node: SupervisedNode, reason = `the node's state is ${node.state}`): SkeinError =>
   skeinError('NODE_START_FAILED', { node: node.settings.name, reason });
 
 const noSuchNode = (found: string, nodes: ReadonlyMap<string, unknown>) =>

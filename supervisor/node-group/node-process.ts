@@ -1,4 +1,7 @@
-/** One life of a node process, seen from its group: what it says, and how it is asked, then made, to end. */
+/**
+ * One incarnation of a node process as its supervisor sees it: its messages, graceful stop and
+ * kill.
+ */
 import type { ProcessExit, ProcessHandle, SkeinError, Timers } from '../../contracts/index.ts';
 import { type FromNode, lineOf, readFromNode, type ToNode } from './group-lines.ts';
 
@@ -9,7 +12,7 @@ export interface NodeProcessParts {
 }
 
 export class NodeProcess {
-  /** Settles when the process is gone. */
+  /** Resolves when the process has exited. */
   readonly gone: Promise<ProcessExit>;
   readonly #parts: NodeProcessParts;
   #error: SkeinError | undefined;
@@ -23,7 +26,7 @@ export class NodeProcess {
       onMessage(message);
     });
     handle.onData((bytes) => {
-      // Whoever speaks another language is no node of this group.
+      // A process that violates the protocol is not a usable node.
       if (!read(bytes)) handle.kill();
     });
     this.gone = new Promise((resolve) =>
@@ -38,17 +41,17 @@ export class NodeProcess {
     return this.#isGone ? undefined : this.#parts.handle.pid;
   }
 
-  /** @returns false when the process is gone. */
+  /** Sends a message. Returns false if the process has exited. */
   say(message: ToNode): boolean {
     return this.#parts.handle.write(lineOf(message));
   }
 
-  /** Why it could not start, as it said itself. */
+  /** The startup error that the process reported, if any. */
   get error(): SkeinError | undefined {
     return this.#error;
   }
 
-  /** Asks it to end in order and, when it has not by then, kills it. */
+  /** Requests a graceful stop, and kills the process after `deadlineMs`. */
   async stop(deadlineMs: number): Promise<ProcessExit> {
     const { handle, timers } = this.#parts;
     if (!this.say({ kind: 'stop' })) handle.kill();

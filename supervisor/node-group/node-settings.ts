@@ -1,4 +1,4 @@
-/** What one node of a group is started with. */
+/** The configuration of one node in a group. */
 import {
   knownOptions,
   LEGACY_NODE_NAMES,
@@ -14,18 +14,21 @@ import {
 } from '../../contracts/index.ts';
 
 export interface NodeSettings {
-  /** Unique in its supervisor: `n1`, `workers-2`. */
+  /** A name that is unique within the supervisor, such as `n1` or `workers-2`. */
   readonly name: string;
   readonly group: string;
   readonly dataDir: string;
   readonly settings: Settings;
 }
 
-/** A node as a program passes it: with `settings`, or with the earlier `threads`, `labels` and `limits`. */
+/**
+ * A node's configuration as input: with `settings`, or with the legacy `threads`, `labels` and
+ * `limits`.
+ */
 export type GivenNode = Omit<NodeSettings, 'settings'> &
   Partial<LegacyNodeFields & Pick<NodeSettings, 'settings'>>;
 
-/** A node as a program receives it: readable in both forms. */
+/** A node's configuration as output, readable in both the current and the legacy form. */
 export type ShownNode = NodeSettings & LegacyNodeFields;
 
 const NODE_NAMES: OptionNames<GivenNode> = {
@@ -38,10 +41,16 @@ const NODE_NAMES: OptionNames<GivenNode> = {
 /** Finds an unknown option in a `GivenNode`. */
 export const NODE_OPTIONS = knownOptions(NODE_NAMES);
 
-/** A node that is started again as it is keeps its identity, by which one-time settings are used once. */
+/**
+ * A node restarted with unchanged settings keeps its object identity, which ensures that one-time
+ * settings apply once.
+ */
 const shown = new WeakSet<GivenNode>();
 
-/** Failure: ARGUMENT_INVALID for an unknown option, or for two forms that disagree. */
+/**
+ * Normalises a node's configuration. Fails with ARGUMENT_INVALID for an unknown option, or if the
+ * two forms disagree.
+ */
 export function readNode(node: GivenNode): Result<ShownNode> {
   if (shown.has(node)) return success(node as ShownNode);
   const settings = unknownOption('a node', NODE_OPTIONS, node) ?? nodeSettingsOf(node);

@@ -1,6 +1,7 @@
 /**
- * Replaces the nodes of a group one at a time: drain, stop, start anew, wait until it is ready, go on. What cannot be drained goes on
- * as it was; what does not get ready is started with its previous settings; in both cases the nodes after it are left alone.
+ * Rolling replacement of a group's nodes: drain, stop, start and wait until ready, one node at a
+ * time. A node that cannot be drained resumes work, and one that does not become ready is rolled
+ * back to its previous settings. In both cases the remaining nodes are left unchanged.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { type Clock, failure, type Result, success } from '../../contracts/index.ts';
@@ -10,7 +11,7 @@ import type { NodeSettings } from './node-settings.ts';
 export type RolloutAct = 'drain' | 'drained' | 'stop' | 'start' | 'ready' | 'turn back' | 'failed';
 
 export interface RolloutStep {
-  /** From the start of the rollout. */
+  /** The time since the rollout started. */
   readonly atMs: number;
   readonly name: string;
   readonly act: RolloutAct;
@@ -18,12 +19,12 @@ export interface RolloutStep {
 }
 
 export interface RolloutOptions {
-  /** New settings, in the order in which the nodes are replaced. */
+  /** The new settings, in replacement order. */
   readonly settings: readonly NodeSettings[];
-  /** For each drain, and for each start until the node is ready. */
+  /** The timeout for each drain, and for each node to become ready. */
   readonly timeoutMs: number;
   readonly clock: Clock;
-  /** Goes on with the others when one could not be replaced. */
+  /** Continues with the remaining nodes after a failure. */
   readonly isStubborn?: boolean;
   readonly onStep?: (step: RolloutStep) => void;
 }
@@ -35,7 +36,10 @@ export interface RolloutReport {
 
 type Say = (act: RolloutAct, detail?: string) => void;
 
-/** Failure: REDEPLOY_FAILED, for the first node that could not be replaced. */
+/**
+ * Replaces the nodes one at a time. Fails with REDEPLOY_FAILED for the first node that could not be
+ * replaced.
+ */
 export async function rollOut(
   group: NodeGroup,
   { settings, timeoutMs, clock, onStep, isStubborn = false }: RolloutOptions,
@@ -62,12 +66,15 @@ export async function rollOut(
   return first ?? success({ replaced, elapsedMs: clock.monotonicMs() - startedMs });
 }
 
-/** A node that is ready may still look for its threads, or read the orders of its cluster. */
+/**
+ * How long a ready node has to become healthy. It may still be starting threads or reading halt
+ * orders.
+ */
 const WELL_MS = 15_000;
 
 interface Failed {
   readonly reason: string;
-  /** Whether the node does its work, as it did before. */
+  /** Whether the node is working again as it did before. */
   readonly isBack: boolean;
 }
 
@@ -79,9 +86,9 @@ async function replace(
 ): Promise<Failed | undefined> {
   const { name } = wanted;
   const previous = group.settingsOf(name);
-  if (!previous) return { reason: 'there is no such node', isBack: false };
+  if (!previous) return { reason: 'the group has no such node', isBack: false };
   for (const other of group.nodes()) {
-    // Somebody has to do the work meanwhile.
+    // The other nodes must be ready to take the work meanwhile.
     if (other.name === name || other.state === 'failed' || other.state === 'drained') continue;
     const ready = await group.whenReady(other.name, timeoutMs);
     if (!ready.ok) return { reason: ready.error.message, isBack: true };
@@ -93,7 +100,7 @@ async function replace(
   await group.stopNode(name);
   say('start');
   const ready = await group.begin(wanted, timeoutMs);
-  // A node that runs and denies everything, say, is no replacement for one that did its work.
+  // An unhealthy node, such as one that denies every request, must not replace a healthy one.
   const well =
     ready.ok && wasWell ? await group.whenWell(name, Math.min(timeoutMs, WELL_MS)) : ready;
   if (well.ok) {
@@ -104,7 +111,7 @@ async function replace(
   if (ready.ok && isDeepStrictEqual(wanted, previous)) return { reason, isBack: true };
   say('turn back', reason);
   await group.stopNode(name);
-  // As long as it takes: what was asked for is over.
+  // The rollback gets the full startup time, not the rollout's timeout.
   const back = await group.begin(previous);
   if (back.ok) say('ready', `${pidOf(group, name)}, with its previous settings`);
   return { reason, isBack: back.ok };
@@ -120,10 +127,10 @@ async function drain(
   const drained = await group.drain(name, timeoutMs);
   if (drained.ok) {
     const { elapsedMs, finishedRuns } = drained.value;
-    say('drained', `${finishedRuns} runs ended in ${Math.round(elapsedMs)} ms`);
+    say('drained', `${finishedRuns} runs finished in ${Math.round(elapsedMs)} ms`);
     return undefined;
   }
-  // Who is gone has nothing left to drain.
+  // A node that is down has nothing to drain.
   if (drained.error.code !== 'DRAIN_TIMEOUT') return undefined;
   say('turn back', drained.error.message);
   group.resume(name);

@@ -1,10 +1,12 @@
 /**
- * A node of a group over all its lives: a process that is started again when it ends unasked, as often as the strategy lets it.
+ * One node of a group across its restarts. Its process is restarted after an unexpected exit, as
+ * far as the strategy allows.
  *
  *     starting -> joining -> ready <-> draining -> drained
- *         ready, draining, drained <-> unresponsive (it says nothing), then killed
- *         any of these -> waiting (ended unasked) -> starting | failed -> starting (a minute later, where that may help)
- *         any of these -> stopping -> stopped (asked to)
+ *     ready, draining, drained <-> unresponsive (no status reports), then killed
+ *     any of these -> waiting (unexpected exit) -> starting
+ *     any of these -> failed -> starting (a minute later, if a restart may help)
+ *     any of these -> stopping -> stopped (on request)
  */
 import {
   failure,
@@ -37,27 +39,30 @@ export type NodeState =
   | 'stopped'
   | 'failed';
 
-/** What a group says of one of its nodes. */
+/** The status of one node in a group, as returned by `NodeGroup.nodes`. */
 export interface GroupNode {
   readonly name: string;
   readonly group: string;
   readonly state: NodeState;
   readonly dataDir: string;
   readonly labels: Readonly<Record<string, string>>;
-  /** Node ID, once the first life has said it; it stays over the lives. */
+  /** The node ID, or null until the node first reports it. It is stable across restarts. */
   readonly node: string | null;
   readonly pid: number | null;
   readonly uptimeMs: number;
-  /** Starts that nobody asked for. */
+  /** The number of automatic restarts. */
   readonly restarts: number;
   readonly facts: NodeFacts | null;
-  /** How long ago it said so; null when it has not. */
+  /** The age of `facts`, the node's latest status report, or null if there is none. */
   readonly heardMsAgo: number | null;
-  /** Why it is not running. */
+  /** The reason why the node is not running, if it failed. */
   readonly error: SkeinError | null;
 }
 
-/** Who hears whom among those that are ready, by name: `n1` and `n2, n3` when the network between them is parted; else one part, or none. */
+/**
+ * Returns the distinct membership views of the ready nodes, by name. A partition gives, for
+ * example, `n1` and `n2, n3`.
+ */
 export function partsOf(nodes: readonly GroupNode[]): readonly string[] {
   const ready = nodes.filter(({ state }) => state === 'ready');
   const views = ready.map(({ node: self, facts }) =>
@@ -73,26 +78,37 @@ export type NodeChange =
   | { readonly kind: 'phase'; readonly phase: string; readonly phaseMs: number }
   | { readonly kind: 'state'; readonly state: NodeState; readonly detail?: string };
 
+/**
+ * A startup phase or state change of a node. `name` is the node's name in the group, and `atMs` is
+ * the time since the group started. `node` (the node ID) and `pid` are null while unknown.
+ */
+export type GroupEvent = NodeChange & {
+  readonly atMs: number;
+  readonly name: string;
+  readonly node: string | null;
+  readonly pid: number | null;
+};
+
 export interface SupervisedNodeParts extends Ports {
   readonly start: (settings: ShownNode) => ProcessHandle;
   readonly strategy: Strategy;
   readonly log: Log;
-  /** Without a further phase of its start for so long a process counts as stuck. */
+  /** A process that reports no new startup phase for this long is considered stuck. */
   readonly startMs: number;
   readonly stopMs: number;
   readonly onChange: (change: NodeChange) => void;
   readonly onFacts: () => void;
 }
 
-/** Over the deadline of the drain itself, for the answer. */
+/** Added to the drain timeout to allow for the reply. */
 const DRAIN_ANSWER_MS = 2_000;
-/** So many ends in so long are no accident. */
+/** This many exits within this window count as a crash loop. */
 const DEATHS_MIN = 3;
 const DYING_MS = 60_000;
-/** After more restarts than the strategy lets it have. */
+/** The cooldown after the restart limit is exceeded. */
 const PAUSE_MS = 60_000;
 const RUNNING: readonly NodeState[] = ['joining', 'ready', 'draining', 'drained'];
-/** Where a node speaks up again and again. */
+/** The states in which a node sends periodic status reports. */
 const AT_WORK: readonly NodeState[] = ['ready', 'draining', 'drained', 'unresponsive'];
 
 export class SupervisedNode {
@@ -106,14 +122,14 @@ export class SupervisedNode {
   #bornMs = 0;
   #heardMs = 0;
   #lastDeath: SkeinError | undefined;
-  /** Why its supervisor killed it. */
+  /** The reason why the supervisor killed the process. */
   #killedFor: string | undefined;
   #wasReady = false;
   #restarts = 0;
   #recentMs: readonly number[] = [];
   #timer: TimerHandle | undefined;
   #heldUntilMs = 0;
-  /** It would have begun by now. */
+  /** Whether a restart is due but delayed by `hold`. */
   #isHeld = false;
   #draining: ((result: Result<DrainReport>) => void) | undefined;
 
@@ -134,7 +150,7 @@ export class SupervisedNode {
     return this.#facts;
   }
 
-  /** Its ID while its process is in the cluster. */
+  /** The node ID while the process is a cluster member. */
   get member(): string | undefined {
     return RUNNING.includes(this.#state) ? this.#node : undefined;
   }
@@ -163,14 +179,14 @@ export class SupervisedNode {
     };
   }
 
-  /** Begins a life, and with it a new count of restarts. */
+  /** Starts a process and resets the restart window. */
   begin(settings = this.#settings): void {
     this.#settings = settings;
     this.#recentMs = [];
     this.#launch();
   }
 
-  /** It knows the others of its group. */
+  /** Records that the node sees the rest of its group. */
   joined(): void {
     if (this.#state !== 'joining' || !this.#facts) return;
     this.#wasReady = true;
@@ -178,17 +194,20 @@ export class SupervisedNode {
     this.#expectWord();
   }
 
-  /** Failures: DRAIN_TIMEOUT as the node gives it, NODE_UNREACHABLE when it ends or does not answer. */
+  /**
+   * Drains the node. Fails with the node's DRAIN_TIMEOUT, or NODE_UNREACHABLE if it exits or does
+   * not reply.
+   */
   drain(timeoutMs: number): Promise<Result<DrainReport>> {
     const { promise, resolve } = Promise.withResolvers<Result<DrainReport>>();
     if (!this.#process?.say({ kind: 'drain', timeoutMs })) {
-      resolve(this.#unreachable(`it is ${this.#state}`));
+      resolve(this.#unreachable(`the node's state is ${this.#state}`));
       return promise;
     }
     const deadline = this.#parts.timers.after(timeoutMs + DRAIN_ANSWER_MS, () =>
-      this.#draining?.(this.#unreachable('it did not answer')),
+      this.#draining?.(this.#unreachable('the node did not reply')),
     );
-    this.#draining?.(this.#unreachable('it was asked again'));
+    this.#draining?.(this.#unreachable('a newer drain request replaced this one'));
     this.#draining = (result) => {
       this.#draining = undefined;
       deadline.cancel();
@@ -197,26 +216,29 @@ export class SupervisedNode {
     return promise;
   }
 
-  /** A process of it that ends is followed by none for so long from now, and its end does not count against it; 0: by the next at once. */
+  /**
+   * Delays restarts for the next `forMs`. An exit during the hold does not count towards the
+   * restart limit. 0 lifts the hold.
+   */
   hold(forMs: number): void {
     this.#heldUntilMs = this.#parts.clock.monotonicMs() + forMs;
     if (this.#isHeld) this.#beginWhenFree();
   }
 
-  /** Tells it which others of its group are down. */
+  /** Tells the node which nodes of its group are down. */
   tell(nodes: readonly DownNode[]): void {
     this.#process?.say({ kind: 'down', nodes: [...nodes] });
   }
 
-  /** Ought to run and does not, or ends again and again. */
+  /** Describes the node if it is down or crash-looping. */
   get down(): DownNode | undefined {
     const isDown = this.#state === 'failed' || this.#state === 'waiting';
     const sinceMs = this.#parts.clock.monotonicMs() - DYING_MS;
     const deaths = this.#recentMs.filter((atMs) => atMs >= sinceMs).length;
     if (!isDown && deaths < DEATHS_MIN) return undefined;
-    const { code, message = 'it ended' } = this.#lastDeath ?? {};
+    const { code, message = 'the process exited' } = this.#lastDeath ?? {};
     const { name } = this.#settings;
-    const how = isDown ? 'does not run' : `has ended ${deaths} times within a minute`;
+    const how = isDown ? 'is not running' : `has exited ${deaths} times within a minute`;
     return {
       name,
       why: `${how}: ${message}`.slice(0, 1_000),
@@ -225,13 +247,13 @@ export class SupervisedNode {
     };
   }
 
-  /** Takes work again after a drain. */
+  /** Lets the node accept work again after a drain. */
   resume(): Result<void> {
     const isTold = this.#process?.say({ kind: 'resume' }) === true;
-    return isTold ? success(undefined) : this.#unreachable(`it is ${this.#state}`);
+    return isTold ? success(undefined) : this.#unreachable(`the node's state is ${this.#state}`);
   }
 
-  /** Ends it for as long as nobody begins it again; settles when its process is gone. */
+  /** Stops the node until `begin` is called. Resolves when its process has exited. */
   async stop(): Promise<void> {
     this.#timer?.cancel();
     this.#isHeld = false;
@@ -257,23 +279,26 @@ export class SupervisedNode {
       },
     });
     this.#process = process;
-    this.#expectPhase(process, 'it began');
+    this.#expectPhase(process, 'process started');
     this.#set('starting', `process ${process.pid ?? 'none'}`);
     void process.gone.then((exit) => this.#ended(process, exit));
   }
 
-  /** On a busy machine a start takes long; one that is stuck makes no step at all. */
+  /**
+   * Restarts the startup timeout at each phase. A busy machine starts slowly, but a stuck process
+   * makes no progress at all.
+   */
   #expectPhase(process: NodeProcess, last: string): void {
     const { timers, startMs } = this.#parts;
     this.#timer?.cancel();
     this.#timer = timers.after(startMs, () =>
-      this.#kill(process, `it was not ready and made no step in ${startMs} ms; the last: ${last}`),
+      this.#kill(process, `startup made no progress for ${startMs} ms; last phase: ${last}`),
     );
   }
 
   /**
-   * What runs speaks several times a second. Timers follow each other, so that a supervisor that was paused itself gives its nodes time to
-   * be heard.
+   * Restarts the liveness timeout; a running node reports several times a second. The two timers
+   * are chained, so a supervisor that was paused itself still gives its nodes time to report.
    */
   #expectWord(): void {
     const process = this.#process;
@@ -281,10 +306,10 @@ export class SupervisedNode {
     const { timers } = this.#parts;
     this.#timer?.cancel();
     this.#timer = timers.after(LIMITS.nodeSilentMs, () => {
-      this.#set('unresponsive', `nothing heard for ${LIMITS.nodeSilentMs} ms`);
+      this.#set('unresponsive', `no status report for ${LIMITS.nodeSilentMs} ms`);
       const restMs = LIMITS.nodeHangMs - LIMITS.nodeSilentMs;
       this.#timer = timers.after(restMs, () =>
-        this.#kill(process, `it did not answer for ${LIMITS.nodeHangMs} ms`),
+        this.#kill(process, `the node was unresponsive for ${LIMITS.nodeHangMs} ms`),
       );
     });
   }
@@ -307,7 +332,7 @@ export class SupervisedNode {
         this.#node = message.node;
         this.#bornMs = this.#parts.clock.monotonicMs() - message.upMs;
         if (this.#state !== 'starting' || !this.#process) return;
-        this.#expectPhase(this.#process, 'it runs, and has not seen all the others');
+        this.#expectPhase(this.#process, 'waiting to see the other nodes');
         return this.#set('joining');
       case 'facts': {
         this.#facts = message.facts;
@@ -332,11 +357,11 @@ export class SupervisedNode {
     if (this.#process !== process) return;
     this.#process = undefined;
     this.#timer?.cancel();
-    this.#draining?.(this.#unreachable('it ended'));
+    this.#draining?.(this.#unreachable('the process exited'));
     if (this.#state === 'stopping') return this.#set('stopped');
     const how = this.#killedFor ?? describeProcessExit(exit);
     if (this.#parts.clock.monotonicMs() < this.#heldUntilMs) {
-      this.#set('waiting', `${how}; a fault keeps it from starting again`);
+      this.#set('waiting', `${how}; an injected fault delays the restart`);
       return this.#beginWhenFree();
     }
     this.#error = process.error ?? this.#startFailure(how);
@@ -351,18 +376,19 @@ export class SupervisedNode {
         this.#error = skeinError('RESTART_INTENSITY_EXCEEDED', {
           supervisor: 'the group supervisor',
           ...strategy.intensity,
-          reason: `node ${name}: ${error?.message ?? how}; it is started again a minute later`,
+          reason: `node ${name}: ${error?.message ?? how}; it will be restarted in a minute`,
         });
-      // What it lacked may come back at night: room on a disk, memory, a network.
+      // The cause may clear without an operator, for example a full disk, low memory or a network
+      // outage.
       const isHopeless = fate.why !== 'too many restarts';
-      const next = isHopeless ? 'it stays down' : `the next start is in ${PAUSE_MS / 1_000} s`;
-      log.error('a node ended too often, or cannot start', { name, how, why: fate.why, next });
+      const next = isHopeless ? 'it will not be restarted' : `restarting in ${PAUSE_MS / 1_000} s`;
+      log.error('node is crash-looping or cannot start', { name, how, why: fate.why, next });
       if (!isHopeless) this.#timer = timers.after(PAUSE_MS, () => this.#again([]));
       return this.#set('failed', `${how}; ${fate.why}; ${next}`);
     }
     const delayMs = Math.round(fate.delayMs);
-    log.warn('a node ended and is started again', { name, how, delayMs });
-    this.#set('waiting', `${how}; starts again in ${delayMs} ms`);
+    log.warn('node exited; restarting', { name, how, delayMs });
+    this.#set('waiting', `${how}; restarting in ${delayMs} ms`);
     this.#timer = timers.after(fate.delayMs, () => this.#again(fate.recentMs));
   }
 

@@ -126,7 +126,12 @@ describe('the checker of virtual actors', () => {
 
 describe('the marks of virtual actors', () => {
   const [A, B, C] = ['n-1#1/1', 'n-2#1/2', 'n-1#1/3'] as const;
-  const IDLE: Fact = { kind: 'actor given up', by: 'n-1#1', key: 'k', reason: 'it was idle' };
+  const IDLE: Fact = {
+    kind: 'actor given up',
+    by: 'n-1#1',
+    key: 'k',
+    reason: 'the actor was idle',
+  };
   const SET: Fact = { kind: 'reminder set', key: 'k', by: 'n-1#1' };
   const marksOf = (history: readonly Fact[]): ReadonlySet<VirtualSometimes> => {
     const marks = new VirtualMarks();
