@@ -25,10 +25,10 @@ export {
 export type { Applicant, JoinGuard, JoinRefusal, ReadJoinGuard } from './join/join-guard.ts';
 export type { TrustedKeysOptions } from './join/trusted-keys.ts';
 export { listTrustedKeys } from './join/trusted-keys.ts';
-export { isTellable, MemberLists, membersBy, readSigned, signed } from './member-lists.ts';
+export { isPublishable, MemberLists, membersBy, readSigned, signed } from './member-lists.ts';
 export { epochOf, Gossip, gossipSubject } from './membership/gossip.ts';
 export type { GossipReport } from './membership/gossip-control.ts';
-export { liveGossip } from './membership/gossip-life.ts';
+export { runGossipThread } from './membership/gossip-life.ts';
 export {
   isGone,
   type MemberFacts,
@@ -37,7 +37,7 @@ export {
 } from './membership/member.ts';
 export { GOSSIP_HEAP_MIB, GOSSIP_MAIN_URL, Members } from './membership/members.ts';
 export type { PeerHealthReport } from './membership/peer-health.ts';
-export { voiceOf } from './membership/statement.ts';
+export { statementSignerOf } from './membership/statement.ts';
 export type { Activate, Hold } from './ownership/activation.ts';
 export { candidatesAmong } from './ownership/candidates.ts';
 export { Fence, type FencingToken } from './ownership/fence.ts';
@@ -51,7 +51,7 @@ export {
 export { LeaseWatch } from './ownership/lease-watch.ts';
 export { forgetLeases, Ownership, type OwnershipOptions } from './ownership/ownership.ts';
 export { type Candidate, place, weightUnderLoad } from './ownership/placement.ts';
-export { imageOf } from './virtual/actor-record.ts';
+export { snapshotActorState } from './virtual/actor-record.ts';
 export { moveActors } from './virtual/move-actors.ts';
 export { earliest, type Reminder, withoutFired, withReminder } from './virtual/reminders.ts';
 export { NO_HOST } from './virtual/router.ts';

@@ -53,9 +53,9 @@ export interface MemberListsOptions {
 const PREFIX = 'list.';
 const DOMAIN = 'skein members 2\0';
 /** How often to check that the local list is still published for nodes that start later. */
-const KEEP_MS = 5_000;
+const REPUBLISH_CHECK_MS = 5_000;
 /** Recomputation is debounced by this long, so a flood of list updates costs little. */
-const JUDGE_MS = 100;
+const RECOMPUTE_DELAY_MS = 100;
 
 /**
  * Computes the members: the local entries plus, transitively, the entries of each listed group.
@@ -80,13 +80,13 @@ export function membersBy(
   for (const line of own) add({ ...line, through: line.kind === 'node' ? undefined : line.name });
   for (const { key, name: through, seats: first } of own.filter(({ kind }) => kind === 'group')) {
     const groups = new Map([[key, first]]);
-    const brought = new Set<string>();
+    const introduced = new Set<string>();
     for (const [group, seats] of groups) {
       const list = listOf(group) ?? [];
       const nodes = () => list.filter(({ kind }) => kind === 'node').slice(0, seats);
       for (const line of seats === undefined ? list : nodes()) {
-        if (brought.size >= SHARE && !brought.has(line.key)) continue;
-        brought.add(line.key);
+        if (introduced.size >= MEMBERS_PER_GROUP && !introduced.has(line.key)) continue;
+        introduced.add(line.key);
         const isNew = named.get(line.key) !== 'group' && !groups.has(line.key);
         if (line.kind === 'group' && isNew) groups.set(line.key, line.seats);
         add({ ...line, through });
@@ -97,7 +97,7 @@ export function membersBy(
 }
 
 /** Enough for a thousand admitted groups with one node each, and the group that admitted them. */
-const SHARE = 2_500;
+const MEMBERS_PER_GROUP = 2_500;
 const RANK = { invited: 0, node: 1, group: 2 } as const;
 
 interface SignedList {
@@ -120,9 +120,9 @@ type Signer = Pick<MemberListsOptions, 'cluster' | 'key'>;
  * Signs a versioned text. The signature is valid only for `place`, which names the value's purpose
  * and location.
  */
-export function signed({ cluster, key }: Signer, place: string, said: Signed): Json {
-  const signature = Buffer.from(key.sign(signedBytes(cluster, place, said)));
-  return { ...said, signature: signature.toString('base64url') };
+export function signed({ cluster, key }: Signer, place: string, content: Signed): Json {
+  const signature = Buffer.from(key.sign(signedBytes(cluster, place, content)));
+  return { ...content, signature: signature.toString('base64url') };
 }
 
 const signList = (signer: Signer, { number, lines }: SignedList): Json => {
@@ -138,7 +138,7 @@ const textOf = (lines: readonly MemberLine[]): string =>
   lines.map((line) => writeMemberLine(line.seats ? { ...line, name: 'guest' } : line)).join('\n');
 
 /** Returns whether a list is small enough to publish as one value of the shared state. */
-export const isTellable = (lines: readonly MemberLine[]): boolean =>
+export const isPublishable = (lines: readonly MemberLine[]): boolean =>
   JSON.stringify(textOf(lines)).length + SIGNED_BYTES <= LIMITS.stateValueBytes;
 /** The size of a signed list without its text. */
 const SIGNED_BYTES = 200;
@@ -158,18 +158,18 @@ export function readSigned(
   const key = parseKeyText(by);
   if (!key || !Number.isSafeInteger(number)) return undefined;
   if (typeof text !== 'string' || typeof signature !== 'string') return undefined;
-  const said = { number: number as number, text };
+  const content = { number: number as number, text };
   const isSigned = isSignedBy(
     key,
-    signedBytes(cluster, place, said),
+    signedBytes(cluster, place, content),
     Buffer.from(signature, 'base64url'),
   );
-  return isSigned ? said : undefined;
+  return isSigned ? content : undefined;
 }
 
 function readList(cluster: string, by: string, value: Json): SignedList | undefined {
-  const said = readSigned(cluster, by, placeOf(by), value);
-  return said && { number: said.number, lines: parseMemberList(said.text).lines };
+  const content = readSigned(cluster, by, placeOf(by), value);
+  return content && { number: content.number, lines: parseMemberList(content.text).lines };
 }
 
 /** Publishes the local member list and follows the signed lists of other groups. */
@@ -181,25 +181,25 @@ export class MemberLists {
   readonly #seen: Map<string, number>;
   readonly #caughtUp = Promise.withResolvers<void>();
   /** The version of the last published list. */
-  #number = 0;
-  #told: string | undefined;
-  #shown: string | undefined;
-  #keeper: TimerHandle | undefined;
-  #judging: TimerHandle | undefined;
+  #version = 0;
+  #published: string | undefined;
+  #lastReported: string | undefined;
+  #republishTimer: TimerHandle | undefined;
+  #recomputeTimer: TimerHandle | undefined;
   /** The trusted groups, as of the last recomputation. */
   #groups: ReadonlySet<string> = new Set();
   /** The groups whose lists have been requested. */
-  readonly #asked = new Set<string>();
+  readonly #requested = new Set<string>();
   #unwatch: () => void = () => undefined;
   #isClosed = false;
 
   /** Starts watching the lists. Fails with STATE_UNAVAILABLE. */
   static start(options: MemberListsOptions): Result<MemberLists> {
     const lists = new MemberLists(options);
-    const watched = options.state.watch(PREFIX, (change) => lists.#heard(change));
+    const watched = options.state.watch(PREFIX, (change) => lists.#onStateChange(change));
     if (!watched.ok) return watched;
     lists.#unwatch = watched.value;
-    lists.#keep();
+    lists.#scheduleRepublish();
     return success(lists);
   }
 
@@ -221,19 +221,19 @@ export class MemberLists {
 
   /** Recomputes the members and republishes the local list if it has changed. */
   changed(): void {
-    this.#judge();
-    void this.#tell();
+    this.#recompute();
+    void this.#publish();
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#keeper?.cancel();
-    this.#judging?.cancel();
+    this.#republishTimer?.cancel();
+    this.#recomputeTimer?.cancel();
     this.#unwatch();
   }
 
-  #heard(change: StateChange): void {
-    if (change.kind === 'entry') this.#take(change.key.slice(PREFIX.length), change.value);
+  #onStateChange(change: StateChange): void {
+    if (change.kind === 'entry') this.#acceptList(change.key.slice(PREFIX.length), change.value);
     if (change.kind !== 'caught-up') return;
     this.changed();
     this.#caughtUp.resolve();
@@ -243,12 +243,12 @@ export class MemberLists {
    * Lists of untrusted groups are ignored. A group's list is fetched when the group becomes
    * trusted.
    */
-  #take(by: string, value: Json): void {
+  #acceptList(by: string, value: Json): void {
     const { cluster, refused, timers } = this.#options;
     if (by !== this.#self && !this.#groups.has(by)) return;
     const list = readList(cluster, by, value);
     if (by === this.#self) {
-      this.#number = Math.max(this.#number, list?.number ?? 0);
+      this.#version = Math.max(this.#version, list?.number ?? 0);
       return;
     }
     if (!list) return refused.count('forged', `list of ${by}`);
@@ -259,50 +259,50 @@ export class MemberLists {
     this.#seen.delete(by);
     this.#seen.set(by, list.number);
     for (const oldest of this.#seen.keys()) {
-      if (this.#seen.size <= SHARE) break;
+      if (this.#seen.size <= MEMBERS_PER_GROUP) break;
       this.#seen.delete(oldest);
     }
     this.#lists.set(by, list);
-    this.#judging ??= timers.after(JUDGE_MS, () => this.#judge());
+    this.#recomputeTimer ??= timers.after(RECOMPUTE_DELAY_MS, () => this.#recompute());
   }
 
-  #judge(): void {
-    this.#judging?.cancel();
-    this.#judging = undefined;
+  #recompute(): void {
+    this.#recomputeTimer?.cancel();
+    this.#recomputeTimer = undefined;
     const members = membersBy(this.#options.own(), (group) => this.#lists.get(group)?.lines);
     this.#groups = new Set(members.flatMap(({ kind, key }) => (kind === 'group' ? [key] : [])));
-    const shown = writeMemberLines(members).join('\n');
-    if (shown !== this.#shown) this.#options.onMembers(members);
-    this.#shown = shown;
-    for (const known of [...this.#lists.keys(), ...this.#asked]) {
+    const current = writeMemberLines(members).join('\n');
+    if (current !== this.#lastReported) this.#options.onMembers(members);
+    this.#lastReported = current;
+    for (const known of [...this.#lists.keys(), ...this.#requested]) {
       if (this.#groups.has(known)) continue;
       this.#lists.delete(known);
-      this.#asked.delete(known);
+      this.#requested.delete(known);
     }
-    this.#askForLists();
+    this.#fetchMissingLists();
   }
 
   /** Fetches the lists of trusted groups that have not been received yet. */
-  #askForLists(): void {
+  #fetchMissingLists(): void {
     for (const key of this.#groups) {
-      if (key === this.#self || this.#lists.has(key) || this.#asked.has(key)) continue;
-      this.#asked.add(key);
+      if (key === this.#self || this.#lists.has(key) || this.#requested.has(key)) continue;
+      this.#requested.add(key);
       void this.#options.state.get(placeOf(key)).then((found) => {
-        if (found.ok && found.value && !this.#isClosed) this.#take(key, found.value.value);
+        if (found.ok && found.value && !this.#isClosed) this.#acceptList(key, found.value.value);
       });
     }
   }
 
-  async #tell(): Promise<void> {
+  async #publish(): Promise<void> {
     const { state, own, clock, log } = this.#options;
     const text = textOf(own());
-    if (text === this.#told) return;
+    if (text === this.#published) return;
     // Until the write is acknowledged, either version may be the stored one.
-    this.#told = undefined;
-    this.#number = Math.max(Math.floor(clock.wallMs()), this.#number + 1);
-    const value = signList(this.#options, { number: this.#number, lines: own() });
+    this.#published = undefined;
+    this.#version = Math.max(Math.floor(clock.wallMs()), this.#version + 1);
+    const value = signList(this.#options, { number: this.#version, lines: own() });
     const put = await state.put(`${PREFIX}${this.#self}`, value);
-    if (put.ok) this.#told = text;
+    if (put.ok) this.#published = text;
     else log.warn('member list could not be published; will retry', { error: put.error });
   }
 
@@ -310,18 +310,18 @@ export class MemberLists {
    * Periodically restores the published list, because any member can delete it from the shared
    * state.
    */
-  #keep(): void {
+  #scheduleRepublish(): void {
     const { timers, state, cluster } = this.#options;
-    this.#keeper = timers.after(KEEP_MS, async () => {
+    this.#republishTimer = timers.after(REPUBLISH_CHECK_MS, async () => {
       const found = await state.get(`${PREFIX}${this.#self}`);
       if (this.#isClosed) return;
       if (found.ok) {
-        const there = readList(cluster, this.#self, found.value?.value ?? null);
-        this.#told = there && textOf(there.lines);
+        const stored = readList(cluster, this.#self, found.value?.value ?? null);
+        this.#published = stored && textOf(stored.lines);
       }
-      this.#asked.clear();
+      this.#requested.clear();
       this.changed();
-      this.#keep();
+      this.#scheduleRepublish();
     });
   }
 }

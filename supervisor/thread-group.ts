@@ -41,7 +41,7 @@ export interface ThreadGroupOptions {
 interface Running {
   readonly handle: ThreadHandle;
   /** The pending requests to the thread, by ID. */
-  readonly questions: Map<number, (report?: ThreadReport) => void>;
+  readonly requests: Map<number, (report?: ThreadReport) => void>;
 }
 
 /** How long to wait for a thread's spans or counters before continuing without them. */
@@ -54,7 +54,7 @@ export class ThreadGroup {
   readonly #epochs = new Map<ThreadName, number>();
   readonly #excused = new Set<ThreadName>();
   #system: ActorSystem | undefined;
-  #asked = 0;
+  #lastRequestId = 0;
 
   constructor(options: ThreadGroupOptions) {
     this.#options = options;
@@ -102,12 +102,12 @@ export class ThreadGroup {
    */
   async start(name: ThreadName, onExit: (exit: ThreadExit) => void): Promise<void> {
     const { node, threads, log, firstEpoch = 0, cluster = null } = this.#options;
-    const life = this.epochOf(name) + 1;
-    this.#epochs.set(name, life);
-    const epoch = firstEpoch + life;
+    const incarnation = this.epochOf(name) + 1;
+    this.#epochs.set(name, incarnation);
+    const epoch = firstEpoch + incarnation;
     const boot: ThreadBoot = { node, thread: name, epoch, log, cluster };
     const handle = threads.start({ name, boot });
-    const running: Running = { handle, questions: new Map() };
+    const running: Running = { handle, requests: new Map() };
     const ready = new Promise<void>((resolve) => {
       onControl<FromThread>(handle.control, (message) => this.#receive(running, message, resolve));
     });
@@ -153,15 +153,15 @@ export class ThreadGroup {
   async #askAll(
     kind: 'flush-spans' | 'report',
   ): Promise<ReadonlyMap<ThreadName, ThreadReport | undefined>> {
-    const id = ++this.#asked;
+    const id = ++this.#lastRequestId;
     const answers = new Map<ThreadName, ThreadReport | undefined>();
-    const waits = [...this.#running].map(([name, { handle, questions }]) => {
+    const waits = [...this.#running].map(([name, { handle, requests }]) => {
       const { promise, resolve } = Promise.withResolvers<ThreadReport | undefined>();
-      questions.set(id, resolve);
+      requests.set(id, resolve);
       postControl(handle.control, { kind, id });
       void handle.exited.then(() => resolve(undefined));
       return promise.then((report) => {
-        questions.delete(id);
+        requests.delete(id);
         answers.set(name, report);
       });
     });
@@ -180,9 +180,9 @@ export class ThreadGroup {
       case 'spans':
         return this.#options.onSpans(message.spans);
       case 'spans-flushed':
-        return running.questions.get(message.id)?.();
+        return running.requests.get(message.id)?.();
       case 'report':
-        return running.questions.get(message.id)?.(message.report);
+        return running.requests.get(message.id)?.(message.report);
     }
   }
 

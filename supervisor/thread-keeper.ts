@@ -14,11 +14,11 @@ import { type ActorContext, ActorExit, defineActor, keptAcrossRestarts } from '.
 import type { ThreadGroup } from './thread-group.ts';
 
 /** The operations that a thread monitor needs from the owner of its thread. */
-export type KeptThreads = Pick<ThreadGroup, 'start' | 'stop' | 'terminate' | 'heartbeats'> &
+export type MonitoredThreads = Pick<ThreadGroup, 'start' | 'stop' | 'terminate' | 'heartbeats'> &
   Partial<Pick<ThreadGroup, 'isExcused'>>;
 
-export interface ThreadKeeperArgs {
-  readonly group: KeptThreads;
+export interface ThreadMonitorArgs {
+  readonly group: MonitoredThreads;
   readonly thread: ThreadName;
   /**
    * A thread without a heartbeat for this long is considered hung, or longer if the monitor's
@@ -28,19 +28,19 @@ export interface ThreadKeeperArgs {
   readonly drainMs: number;
 }
 
-const LOOKS_PER_HANG = 10;
+const CHECKS_PER_HANG = 10;
 
 /** An actor that runs as long as its thread does, and fails with the thread's exit reason. */
-export const threadKeeper = defineActor({
+export const threadMonitor = defineActor({
   kind: 'thread-keeper',
-  initial: async (args: ThreadKeeperArgs, ctx: ActorContext) => {
+  initial: async (args: ThreadMonitorArgs, ctx: ActorContext) => {
     const { group, thread, hangMs = LIMITS.threadHangMs } = args;
     const { tell } = ctx.detached();
     // A monitor that failed by itself adopts its running thread instead of starting a second one.
     const kept = keptAcrossRestarts(ctx, () => ({ hasThread: false }));
     if (!kept.hasThread) await group.start(thread, (exit) => tell(ctx.self, 'exited', exit));
     kept.hasThread = true;
-    ctx.every('look', hangMs / LOOKS_PER_HANG, 'look');
+    ctx.every('look', hangMs / CHECKS_PER_HANG, 'look');
     const lastBeatMs = ctx.clock.monotonicMs();
     const beats = group.heartbeats(thread);
     return { ...args, beats, lastBeatMs, silentLooks: 0, kept };
@@ -62,7 +62,7 @@ export const threadKeeper = defineActor({
       }
       // Count checks, not time: if the whole process was paused or the machine is busy, checks are
       // delayed just as heartbeats are.
-      if (++state.silentLooks < LOOKS_PER_HANG) return;
+      if (++state.silentLooks < CHECKS_PER_HANG) return;
       const silentMs = nowMs - state.lastBeatMs;
       state.group.terminate(state.thread, { kind: 'hung', silentMs });
     },

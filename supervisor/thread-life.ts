@@ -7,7 +7,7 @@ import type { Joined } from './join-cluster.ts';
 import { onControl, postControl, type ThreadBoot, type ToThread } from './thread-control.ts';
 
 /** The dependencies of a worker thread, other than its ports. */
-export interface ThreadMeans {
+export interface WorkerThreadDependencies {
   readonly log: Log;
   readonly tracing: Tracing;
   /** Connects the thread to the cluster. Resolves to undefined if it does not join one. */
@@ -17,9 +17,9 @@ export interface ThreadMeans {
 const JOIN_MS = 2_000;
 
 /** Runs a worker thread until the main thread tells it to shut down. */
-export async function liveThread(
+export async function runWorkerThread(
   { boot, ports, control, onPeer }: ThreadStart,
-  { log, tracing, join }: ThreadMeans,
+  { log, tracing, join }: WorkerThreadDependencies,
 ): Promise<void> {
   const { node, thread, epoch } = boot as ThreadBoot;
   const system = new ActorSystem({ node, thread, epoch, ports, log });
@@ -50,8 +50,8 @@ export async function liveThread(
   // A thread that restarts during a NATS outage does local work until it can join.
   const inTime = await within(ports.timers, JOIN_MS, joining);
   joined = inTime === 'late' ? undefined : inTime;
-  void joining.then((way) => {
-    joined = way;
+  void joining.then((connection) => {
+    joined = connection;
   });
   postControl(control, { kind: 'ready' });
   await system.terminated;

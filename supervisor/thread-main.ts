@@ -3,7 +3,7 @@ import type { ThreadMain } from '../host/index.ts';
 import { createLog, startTracing } from '../telemetry/index.ts';
 import { joinCluster } from './join-cluster.ts';
 import { postControl, type ThreadBoot } from './thread-control.ts';
-import { liveThread } from './thread-life.ts';
+import { runWorkerThread } from './thread-life.ts';
 
 const main: ThreadMain = (start) => {
   const { ports, streams, control } = start;
@@ -15,7 +15,7 @@ const main: ThreadMain = (start) => {
     ...ports,
     onSpans: (spans) => postControl(control, { kind: 'spans', spans }),
   });
-  return liveThread(start, {
+  return runWorkerThread(start, {
     log,
     tracing,
     join: async (system) => {

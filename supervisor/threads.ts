@@ -9,7 +9,7 @@ import type { ActorRef, ActorSystem } from '../kernel/index.ts';
 import { treeOf } from './node-tree.ts';
 import type { Strategy } from './strategy.ts';
 import type { ThreadGroup } from './thread-group.ts';
-import { threadKeeper } from './thread-keeper.ts';
+import { threadMonitor } from './thread-keeper.ts';
 
 /** The main module of a real worker thread. */
 export const THREAD_MAIN_URL = moduleBeside(import.meta.url, 'thread-main');
@@ -33,7 +33,7 @@ export function startThreads(system: ActorSystem, options: ThreadOptions): Actor
   const branch = tree.branch('threads', strategy);
   for (const thread of names) {
     const args = { group, thread, drainMs, hangMs };
-    tree.add('threads', { name: thread, actor: { definition: threadKeeper, args } });
+    tree.add('threads', { name: thread, actor: { definition: threadMonitor, args } });
   }
   return branch;
 }

@@ -10,7 +10,7 @@ import {
   VERIFIER_WORKER,
   verifierWorker,
 } from '../../actors/index.ts';
-import { GOSSIP_MAIN_URL, liveGossip, type MemberReport } from '../../cluster/index.ts';
+import { GOSSIP_MAIN_URL, type MemberReport, runGossipThread } from '../../cluster/index.ts';
 import {
   failure,
   type Journal,
@@ -39,7 +39,7 @@ import {
 } from '../../runtime/index.ts';
 import { memoryPackageStore, SkillRegistry } from '../../skills/index.ts';
 import { memoryKeyValue, watchJournal } from '../../store/index.ts';
-import { type Joined, KILLED_ON_PURPOSE, liveThread, treeOf } from '../../supervisor/index.ts';
+import { type Joined, KILLED_ON_PURPOSE, runWorkerThread, treeOf } from '../../supervisor/index.ts';
 import { NO_TRACING } from '../../telemetry/index.ts';
 import { DirectLinks, OWN_OPERATOR, type PeerSessions } from '../../transport/index.ts';
 import type { Fact } from '../checkers/checker.ts';
@@ -483,7 +483,7 @@ export class SimulatedNode {
   #liveThread(start: ThreadStart): Promise<void> {
     const { thread } = start.boot as { readonly thread: ThreadName };
     const life = this.#threads.life(thread);
-    return liveThread(start, {
+    return runWorkerThread(start, {
       log: this.#world.log(`${this.id}/${thread}`),
       tracing: NO_TRACING,
       join: async (system) => {
@@ -499,7 +499,7 @@ export class SimulatedNode {
     const { bus, log } = this.#world;
     const life = this.#gossip.life('gossip');
     if (!life) return Promise.resolve();
-    return liveGossip(start, {
+    return runGossipThread(start, {
       log: log(`${id}/gossip`),
       bus: bus.join(id, life),
       identity: simulatedIdentity(id),

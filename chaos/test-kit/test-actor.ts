@@ -5,8 +5,8 @@
  */
 import {
   earliest,
-  imageOf,
   type Reminder,
+  snapshotActorState,
   withoutFired,
   withReminder,
 } from '../../cluster/index.ts';
@@ -246,7 +246,7 @@ export class ActorTest {
       reminders = set.value;
     }
     const { version } = this.#manifest;
-    const image = imageOf(this.#address, { data: output.state, version }, reminders);
+    const image = snapshotActorState(this.#address, { data: output.state, version }, reminders);
     if (!image.ok) return image;
     this.#wantsPassivation = output.passivate;
     this.#reminders = output.erase ? [] : reminders;

@@ -28,7 +28,7 @@ import {
   readMemberLine,
   writeMemberLine,
 } from '../../transport/index.ts';
-import { isTellable } from '../member-lists.ts';
+import { isPublishable } from '../member-lists.ts';
 import type { ReadJoinGuard } from './join-guard.ts';
 
 const PREFIX = 'skein-invitation-';
@@ -135,7 +135,7 @@ export function invite(options: InviteOptions): Result<string> {
   if (all.some((each) => each.key === by && each.seats !== undefined))
     return failure('INVITATION_REFUSED', { reason: 'a guest that has seats lets nobody in' });
   const standing = own.filter((each) => (each.untilMs ?? nowMs) >= nowMs);
-  if (!isTellable([...standing, ...parseMemberList(line).lines])) {
+  if (!isPublishable([...standing, ...parseMemberList(line).lines])) {
     const reason = `${OWN_LIST} has no room for one more: let those be used that are out, or take lines away`;
     return failure('INVITATION_REFUSED', { reason });
   }

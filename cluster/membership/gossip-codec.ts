@@ -16,9 +16,9 @@ import {
 } from '../../contracts/index.ts';
 import { decodeForeign, encodeForeign } from '../../transport/index.ts';
 import { HASH_BYTES } from './digest.ts';
-import { type GossipMessage, STATEMENTS_A_MESSAGE } from './messages.ts';
+import { type GossipMessage, STATEMENTS_PER_MESSAGE } from './messages.ts';
 import { nodeSchema, readStatement, type Statement } from './statement.ts';
-import { STATEMENTS_A_SYNC } from './sync-pieces.ts';
+import { STATEMENTS_PER_SYNC } from './sync-pieces.ts';
 
 const seq = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER - 1 });
 
@@ -58,7 +58,7 @@ export function decodeGossip(packet: Uint8Array): Result<GossipMessage> {
     const isSync = checked.value.kind === 'sync';
     if (isSync ? !isHashes(known) : known !== undefined)
       return refuse('the list of member hashes is invalid');
-    const max = isSync ? STATEMENTS_A_SYNC : STATEMENTS_A_MESSAGE;
+    const max = isSync ? STATEMENTS_PER_SYNC : STATEMENTS_PER_MESSAGE;
     if (!Array.isArray(said) || said.length > max)
       return refuse(`the statements are not a list of at most ${max} items`);
     const statements: Statement[] = [];

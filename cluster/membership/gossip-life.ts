@@ -35,7 +35,7 @@ export interface GossipBoot {
 }
 
 /** The dependencies of the membership thread, other than its ports. */
-export interface GossipMeans {
+export interface GossipDependencies {
   readonly log: Log;
   readonly bus: PacketBus;
   readonly identity: Identity;
@@ -52,9 +52,9 @@ const DRAIN_MS = 500;
  * waits for a busy main thread.
  * @throws if that supervisor gives up, which ends the thread and escalates to the thread's monitor.
  */
-export async function liveGossip(
+export async function runGossipThread(
   { boot, ports, control }: ThreadStart,
-  { log, bus, identity, onChange }: GossipMeans,
+  { log, bus, identity, onChange }: GossipDependencies,
 ): Promise<void> {
   const { self, cluster, epoch, facts } = boot as GossipBoot;
   const system = new ActorSystem({ node: self, thread: THREAD, epoch, ports, log });

@@ -5,7 +5,7 @@
 import type { ThreadMain } from '../../host/index.ts';
 import { createLog } from '../../telemetry/index.ts';
 import { connectNats, knownKeysOf, nodeKeyOf } from '../../transport/index.ts';
-import { type GossipBoot, liveGossip } from './gossip-life.ts';
+import { type GossipBoot, runGossipThread } from './gossip-life.ts';
 
 const main: ThreadMain = async (start) => {
   const { self, nats, keySeed, memberKeysFile, log: logging } = start.boot as GossipBoot;
@@ -16,7 +16,7 @@ const main: ThreadMain = async (start) => {
   if (!bus.ok) throw new Error(bus.error.message);
   const identity = { key: nodeKeyOf(keySeed), book: knownKeysOf(memberKeysFile) };
   try {
-    await liveGossip(start, { log, bus: bus.value, identity });
+    await runGossipThread(start, { log, bus: bus.value, identity });
   } finally {
     // The leave message must be sent before the connection closes.
     await bus.value.close();

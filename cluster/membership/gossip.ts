@@ -21,7 +21,7 @@ import { Membership } from './membership.ts';
 import type { MembershipOutput, MembershipTimes } from './membership-options.ts';
 import type { GossipMessage } from './messages.ts';
 import { PeerHealth, type PeerHealthReport } from './peer-health.ts';
-import { readStatement, type Statement, voiceOf } from './statement.ts';
+import { readStatement, type Statement, statementSignerOf } from './statement.ts';
 
 export interface GossipOptions {
   readonly self: NodeId;
@@ -107,12 +107,12 @@ export class Gossip {
       random,
       refused: this.#refused,
       wire,
-      useOf: (node, said, isMet) =>
-        this.#membership.useOf({ node, said, isMet }, clock.monotonicMs()),
+      useOf: (node, payload, isMet) =>
+        this.#membership.useOf({ node, said: payload, isMet }, clock.monotonicMs()),
       isWelcome: () => this.#membership.isWelcome(clock.monotonicMs()),
       onConfirmed: (node) => this.#dispatch({ kind: 'met', node }),
       onPacket: (from, body) => this.#dispatch({ kind: 'packet', from, body }),
-      onBroadcast: (from, said) => this.#dispatch({ kind: 'call', from, said }),
+      onBroadcast: (from, payload) => this.#dispatch({ kind: 'call', from, said: payload }),
     });
     bus.onReturn(() => this.#dispatch({ kind: 'reconnected' }));
     this.#advance();
@@ -124,11 +124,11 @@ export class Gossip {
       case 'packet':
         return this.#receive(event.from, event.body);
       case 'call':
-        return this.#receiveCall(event.from, event.said);
+        return this.#receiveBroadcast(event.from, event.said);
       case 'met':
-        return this.#carryOut(this.#membership.met(event.node));
+        return this.#execute(this.#membership.met(event.node));
       case 'reconnected':
-        this.#carryOut(this.#membership.returned(this.#options.ports.clock.monotonicMs()));
+        this.#execute(this.#membership.reconnected(this.#options.ports.clock.monotonicMs()));
         return this.#advance();
       case 'timer':
         return this.#advance();
@@ -144,9 +144,9 @@ export class Gossip {
     const nowMs = this.#options.ports.clock.monotonicMs();
     this.#membership = this.#newMembership(own.incarnation, own.facts);
     this.describe(own.facts);
-    for (const said of others) {
-      const sync = { kind: 'sync', said: [said], known: null, isReply: true } as const;
-      this.#carryOut(this.#membership.receive(said.node, sync, nowMs));
+    for (const payload of others) {
+      const sync = { kind: 'sync', said: [payload], known: null, isReply: true } as const;
+      this.#execute(this.#membership.receive(payload.node, sync, nowMs));
     }
     this.#advance();
   }
@@ -180,13 +180,13 @@ export class Gossip {
   }
 
   describe(facts: MemberFacts): void {
-    this.#carryOut(this.#membership.describe(facts));
+    this.#execute(this.#membership.describe(facts));
   }
 
   /** Announces that this node is leaving, and stops. */
   close(): void {
     if (this.#isClosed) return;
-    this.#carryOut(this.#membership.leave());
+    this.#execute(this.#membership.leave());
     this.#isClosed = true;
     this.#timer?.cancel();
     this.#datagrams.close();
@@ -196,7 +196,7 @@ export class Gossip {
     const { self, identity, cluster, ports, times } = this.#options;
     return new Membership({
       self,
-      voice: voiceOf(self, identity, cluster),
+      signer: statementSignerOf(self, identity, cluster),
       facts,
       incarnation,
       random: ports.random,
@@ -208,7 +208,7 @@ export class Gossip {
   #advance(): void {
     const { clock, timers } = this.#options.ports;
     const nowMs = clock.monotonicMs();
-    this.#carryOut(this.#membership.advance(nowMs));
+    this.#execute(this.#membership.advance(nowMs));
     this.#timer?.cancel();
     if (this.#isClosed) return;
     const waitMs = Math.max(MIN_WAIT_MS, this.#membership.nextMs - nowMs);
@@ -217,29 +217,30 @@ export class Gossip {
 
   #receive(from: NodeId, body: Uint8Array): void {
     const message = decodeGossip(body);
-    if (message.ok) this.#hear(from, message.value);
+    if (message.ok) this.#handleMessage(from, message.value);
     else this.#refuse('malformed', from);
   }
 
-  #receiveCall(from: NodeId, said: unknown): void {
-    const statement = readStatement(said);
-    if (statement.ok) this.#hear(from, { kind: 'hello', digest: null, said: [statement.value] });
+  #receiveBroadcast(from: NodeId, payload: unknown): void {
+    const statement = readStatement(payload);
+    if (statement.ok)
+      this.#handleMessage(from, { kind: 'hello', digest: null, said: [statement.value] });
     else this.#refuse('malformed', from);
   }
 
-  #hear(from: NodeId, message: GossipMessage): void {
+  #handleMessage(from: NodeId, message: GossipMessage): void {
     if (this.#isClosed) return;
     this.#received++;
     const nowMs = this.#options.ports.clock.monotonicMs();
     this.#health.heard(from, nowMs);
     if (message.kind === 'ack') this.#health.answered(from, message.seq, nowMs);
-    this.#carryOut(this.#membership.receive(from, message, nowMs), from);
+    this.#execute(this.#membership.receive(from, message, nowMs), from);
     // The message may have created a deadline earlier than the current timer.
     this.#advance();
   }
 
   /** Executes the state machine's outputs. `from` is the sender of the message that caused them. */
-  #carryOut(outputs: readonly MembershipOutput[], from?: NodeId): void {
+  #execute(outputs: readonly MembershipOutput[], from?: NodeId): void {
     for (const output of outputs) {
       switch (output.kind) {
         case 'changed':
@@ -251,7 +252,7 @@ export class Gossip {
           this.#refuse('forged', from ?? output.node);
           break;
         case 'send':
-          if (output.to === 'all') this.#call(output.message.said);
+          if (output.to === 'all') this.#broadcast(output.message.said);
           else this.#send(output.to, output.message);
       }
     }
@@ -264,7 +265,7 @@ export class Gossip {
   }
 
   /** A broadcast carries only the sender's own statement. */
-  #call([own]: readonly Statement[]): void {
+  #broadcast([own]: readonly Statement[]): void {
     this.#datagrams.broadcast(own?.bytes ?? null);
   }
 

@@ -9,7 +9,7 @@ import type { Random } from '../../contracts/index.ts';
  * no reply, since this may be the first node.
  */
 const JOIN_MS = 1_000;
-const JOIN_MS_A_MEMBER = 10;
+const JOIN_MS_PER_MEMBER = 10;
 const JOIN_HELLOS = { always: 2, unanswered: 5 } as const;
 /**
  * The cluster size at which the default interval yields two hellos a second. Larger clusters
@@ -21,33 +21,33 @@ const MEMBERS_AT_PAUSE = 20;
  * cluster-wide.
  */
 const SEEKING_MS = 2_500;
-const SEEKING_MS_A_MEMBER = 200;
+const SEEKING_MS_PER_MEMBER = 200;
 /** After a bus outage, hellos are spread over this period. */
-const RETURN_MS = 200;
-const RETURN_MS_A_MEMBER = 10;
+const RECONNECT_MS = 200;
+const RECONNECT_MS_PER_MEMBER = 10;
 /**
  * About this many members respond to an unknown node's hello. The rest learn of it by gossip and
  * handshake on demand.
  */
-const GREETERS = 5;
+const RESPONDERS = 5;
 /**
  * The burst and rate limit for handshakes with unknown nodes. They matter while few members are
  * known, as at cluster start.
  */
-const STRANGERS_AT_ONCE = 10;
-const STRANGERS_A_SECOND = 5;
+const HANDSHAKE_BURST = 10;
+const HANDSHAKES_PER_SECOND = 5;
 /**
  * About this many members tell a node that they consider it dead. That node then refutes it to the
  * rest.
  */
-const MOURNERS = 10;
+const DEATH_NOTIFIERS = 10;
 
-export class Greeting {
+export class Discovery {
   readonly #random: Random;
   readonly #pauseMs: number;
   #nextMs: number;
   /** The theoretical arrival time of the rate limiter (GCRA, ITU-T I.371). */
-  #strangersMs = Number.NEGATIVE_INFINITY;
+  #theoreticalArrivalMs = Number.NEGATIVE_INFINITY;
   #hellos = 0;
   #isJoined = false;
 
@@ -66,10 +66,10 @@ export class Greeting {
    * Records a sent hello and schedules the next. `isSeeking` is true while some member is marked
    * dead.
    */
-  said(nowMs: number, members: number, isSeeking: boolean): void {
+  helloSent(nowMs: number, members: number, isSeeking: boolean): void {
     const usualMs = Math.max(this.#pauseMs, (members * this.#pauseMs) / MEMBERS_AT_PAUSE);
-    const seekingMs = Math.max(SEEKING_MS, members * SEEKING_MS_A_MEMBER);
-    const joinMs = Math.max(JOIN_MS, members * JOIN_MS_A_MEMBER);
+    const seekingMs = Math.max(SEEKING_MS, members * SEEKING_MS_PER_MEMBER);
+    const joinMs = Math.max(JOIN_MS, members * JOIN_MS_PER_MEMBER);
     const { always, unanswered } = JOIN_HELLOS;
     const isJoining = ++this.#hellos < (this.#isJoined ? always : unanswered);
     const pauseMs = isJoining ? joinMs : isSeeking ? Math.min(usualMs, seekingMs) : usualMs;
@@ -82,31 +82,32 @@ export class Greeting {
   }
 
   /** Schedules an early hello after the bus reconnects. */
-  returned(nowMs: number, members: number): void {
-    const spreadMs = Math.max(RETURN_MS, members * RETURN_MS_A_MEMBER);
+  reconnected(nowMs: number, members: number): void {
+    const spreadMs = Math.max(RECONNECT_MS, members * RECONNECT_MS_PER_MEMBER);
     this.#nextMs = Math.min(this.#nextMs, nowMs + this.#random.next() * spreadMs);
   }
 
   /** Decides whether to consider an unknown node's broadcast. */
-  isGreeter(nowMs: number, members: number): boolean {
-    return this.#mayMeet(nowMs) && this.#random.next() < GREETERS / members;
+  shouldRespond(nowMs: number, members: number): boolean {
+    return this.#hasToken(nowMs) && this.#random.next() < RESPONDERS / members;
   }
 
   /**
    * Takes a token for a handshake with an authenticated node. Returns false if the rate limit is
    * reached.
    */
-  greets(nowMs: number): boolean {
-    if (!this.#mayMeet(nowMs)) return false;
-    this.#strangersMs = Math.max(this.#strangersMs, nowMs) + 1_000 / STRANGERS_A_SECOND;
+  admitHandshake(nowMs: number): boolean {
+    if (!this.#hasToken(nowMs)) return false;
+    this.#theoreticalArrivalMs =
+      Math.max(this.#theoreticalArrivalMs, nowMs) + 1_000 / HANDSHAKES_PER_SECOND;
     return true;
   }
 
-  isMourner(members: number): boolean {
-    return this.#random.next() < MOURNERS / members;
+  shouldNotifyDead(members: number): boolean {
+    return this.#random.next() < DEATH_NOTIFIERS / members;
   }
 
-  #mayMeet(nowMs: number): boolean {
-    return this.#strangersMs - nowMs < (STRANGERS_AT_ONCE * 1_000) / STRANGERS_A_SECOND;
+  #hasToken(nowMs: number): boolean {
+    return this.#theoreticalArrivalMs - nowMs < (HANDSHAKE_BURST * 1_000) / HANDSHAKES_PER_SECOND;
   }
 }

@@ -7,9 +7,9 @@ import type { NodeId } from '../../contracts/index.ts';
 export interface IndirectProbe {
   /** The member that is probed on the requester's behalf. */
   readonly target: NodeId;
-  readonly asker: NodeId;
+  readonly requester: NodeId;
   /** The sequence number of the requester's own probe. */
-  readonly askersSeq: number;
+  readonly requesterSeq: number;
 }
 
 interface Running extends IndirectProbe {

@@ -2,13 +2,13 @@
 import { memberHash } from './digest.ts';
 import { isGone, type MemberReport } from './member.ts';
 import { type Claim, reportOf, type SelfStatement, type Statement } from './statement.ts';
-import { MOURNERS, type Suspicion } from './suspicion.ts';
+import { DEATH_QUORUM, type Suspicion } from './suspicion.ts';
 
 /** The first suspicion and two confirmations. */
 const CLAIMS_MAX = 3;
 
 export interface KnownMember {
-  readonly said: SelfStatement;
+  readonly statement: SelfStatement;
   /** The hash of the member's own statement, for digests. */
   readonly hash: number;
   /**
@@ -21,32 +21,32 @@ export interface KnownMember {
   readonly goneAtMs: number;
 }
 
-export const byItsWord = (said: SelfStatement, nowMs: number): KnownMember => ({
-  said,
-  hash: memberHash(said.node, said.incarnation),
+export const fromSelfStatement = (statement: SelfStatement, nowMs: number): KnownMember => ({
+  statement,
+  hash: memberHash(statement.node, statement.incarnation),
   claims: [],
-  report: reportOf(said),
+  report: reportOf(statement),
   suspicion: undefined,
-  goneAtMs: isGone(said) ? nowMs : 0,
+  goneAtMs: isGone(statement) ? nowMs : 0,
 });
 
 export const suspected = (
-  { said, hash }: KnownMember,
+  { statement, hash }: KnownMember,
   claim: Claim,
   suspicion: Suspicion,
 ): KnownMember => ({
-  said,
+  statement,
   hash,
   claims: [claim],
-  report: { ...reportOf(said), status: 'suspect', by: claim.by },
+  report: { ...reportOf(statement), status: 'suspect', by: claim.by },
   suspicion,
   goneAtMs: 0,
 });
 
-export const buried = (member: KnownMember, own: Claim, nowMs: number): KnownMember => ({
+export const declaredDead = (member: KnownMember, own: Claim, nowMs: number): KnownMember => ({
   ...member,
-  claims: [own, ...member.claims.filter(isDeath)].slice(0, MOURNERS),
-  report: { ...reportOf(member.said), status: 'dead', by: own.by },
+  claims: [own, ...member.claims.filter(isDeath)].slice(0, DEATH_QUORUM),
+  report: { ...reportOf(member.statement), status: 'dead', by: own.by },
   suspicion: undefined,
   goneAtMs: nowMs,
 });
@@ -59,9 +59,9 @@ export function withClaim(member: KnownMember, claim: Claim): KnownMember {
 }
 
 /** Returns whether the claim changes what this node knows or gossips. */
-export function isNewsOf(known: KnownMember, claim: Claim): boolean {
+export function isNewClaim(known: KnownMember, claim: Claim): boolean {
   const { status } = known.report;
-  if (status === 'dead') return isDeath(claim) && !isMournedBy(known, claim);
+  if (status === 'dead') return isDeath(claim) && !isRedundantDeathClaim(known, claim);
   return status !== 'left' && (known.suspicion?.needs(claim.by, claim.status) ?? true);
 }
 
@@ -69,11 +69,14 @@ export function isNewsOf(known: KnownMember, claim: Claim): boolean {
  * Returns whether a claim of death is redundant, because there are enough or its author has already
  * made one.
  */
-const isMournedBy = ({ claims }: KnownMember, { by }: Claim): boolean => {
+const isRedundantDeathClaim = ({ claims }: KnownMember, { by }: Claim): boolean => {
   const deaths = claims.filter(isDeath);
-  return deaths.length >= MOURNERS || deaths.some((each) => each.by === by);
+  return deaths.length >= DEATH_QUORUM || deaths.some((each) => each.by === by);
 };
 
-export const allOf = ({ said, claims }: KnownMember): readonly Statement[] => [said, ...claims];
+export const statementsOf = ({ statement, claims }: KnownMember): readonly Statement[] => [
+  statement,
+  ...claims,
+];
 
 export const isDeath = ({ status }: Statement): boolean => status === 'dead';

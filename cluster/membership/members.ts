@@ -16,10 +16,10 @@ import {
 import { moduleBeside } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import {
-  type KeptThreads,
+  type MonitoredThreads,
   onControl,
   postControl,
-  threadKeeper,
+  threadMonitor,
   treeOf,
 } from '../../supervisor/index.ts';
 import type { FromGossip, GossipReport, ToGossip } from './gossip-control.ts';
@@ -47,7 +47,7 @@ const LEAVE_MS = 2_000;
 const CONFIRM_MS = 30_000;
 
 /** Provides the membership view to a node's main thread. */
-export class Members implements KeptThreads {
+export class Members implements MonitoredThreads {
   readonly #options: MembersOptions;
   readonly #reports = new Map<NodeId, MemberReport>();
   readonly #waiting = new Map<number, (report: GossipReport | undefined) => void>();
@@ -56,8 +56,8 @@ export class Members implements KeptThreads {
   /** True from the thread's unexpected end until the next one is ready. */
   #isThreadLost = false;
   #facts: MemberFacts;
-  #asked = 0;
-  #lives = 0;
+  #lastRequestId = 0;
+  #starts = 0;
   #isClosed = false;
 
   constructor(options: MembersOptions) {
@@ -65,11 +65,11 @@ export class Members implements KeptThreads {
     this.#facts = options.boot.facts;
     const args = { group: this, thread: 'gossip', drainMs: LEAVE_MS } as const;
     const tree = treeOf(options.system);
-    tree.add('membership', { name: 'gossip-thread', actor: { definition: threadKeeper, args } });
+    tree.add('membership', { name: 'gossip-thread', actor: { definition: threadMonitor, args } });
     this.#onRestart = tree.attach('membership', 'gossip', {
       thread: 'gossip' as ThreadName,
       isRunning: () => !this.#isThreadLost,
-      kill: (reason) => this.#say({ kind: 'kill', reason }),
+      kill: (reason) => this.#post({ kind: 'kill', reason }),
     });
   }
 
@@ -96,21 +96,21 @@ export class Members implements KeptThreads {
 
   describe(facts: MemberFacts): void {
     this.#facts = facts;
-    this.#say({ kind: 'describe', facts });
+    this.#post({ kind: 'describe', facts });
   }
 
   /** Returns the gossip report, or undefined if the thread does not reply within a second. */
   report(): Promise<GossipReport | undefined> {
     const { promise, resolve } = Promise.withResolvers<GossipReport | undefined>();
-    const id = ++this.#asked;
+    const id = ++this.#lastRequestId;
     const settle = (report: GossipReport | undefined): void => {
       this.#waiting.delete(id);
-      late.cancel();
+      timeout.cancel();
       resolve(report);
     };
-    const late = this.#options.timers.after(REPORT_MS, () => settle(undefined));
+    const timeout = this.#options.timers.after(REPORT_MS, () => settle(undefined));
     this.#waiting.set(id, settle);
-    this.#say({ kind: 'report', id });
+    this.#post({ kind: 'report', id });
     return promise;
   }
 
@@ -126,12 +126,12 @@ export class Members implements KeptThreads {
     const { promise: ready, resolve, reject } = Promise.withResolvers<void>();
     const thread = threads.start({
       name,
-      boot: { ...boot, facts: this.#facts, epoch: boot.epoch + this.#lives++ },
+      boot: { ...boot, facts: this.#facts, epoch: boot.epoch + this.#starts++ },
     });
     this.#thread = thread;
     let isReady = false;
     onControl<FromGossip>(thread.control, (message) => {
-      this.#hear(message);
+      this.#onThreadMessage(message);
       if (message.kind !== 'ready') return;
       isReady = true;
       resolve();
@@ -146,28 +146,30 @@ export class Members implements KeptThreads {
     const before = [...this.#reports.values()].filter((each) => !isGone(each));
     await ready;
     if (before.length > 0)
-      this.#options.timers.after(CONFIRM_MS, () => this.#giveUp(before, thread));
+      this.#options.timers.after(CONFIRM_MS, () => this.#expireUnconfirmed(before, thread));
   }
 
   /**
    * Marks members as dead if a restarted thread has not rediscovered them. It never knew them, so
    * it would never report them.
    */
-  #giveUp(before: readonly MemberReport[], life: ThreadHandle): void {
-    if (this.#thread !== life) return;
+  #expireUnconfirmed(before: readonly MemberReport[], thread: ThreadHandle): void {
+    if (this.#thread !== thread) return;
     const by = this.#options.boot.self;
     for (const member of before)
       if (member.node !== by && this.#reports.get(member.node) === member)
-        this.#hear({ kind: 'changed', member: { ...member, status: 'dead', by } });
+        this.#onThreadMessage({ kind: 'changed', member: { ...member, status: 'dead', by } });
   }
 
   async stop(_name: string, drainMs: number): Promise<void> {
     const thread = this.#thread;
     if (!thread) return;
-    const late = this.#options.timers.after(drainMs, () => thread.terminate({ kind: 'stopped' }));
-    this.#say({ kind: 'leave' });
+    const timeout = this.#options.timers.after(drainMs, () =>
+      thread.terminate({ kind: 'stopped' }),
+    );
+    this.#post({ kind: 'leave' });
     await thread.exited;
-    late.cancel();
+    timeout.cancel();
   }
 
   terminate(_name: string, reason: ThreadExit): void {
@@ -178,7 +180,7 @@ export class Members implements KeptThreads {
     return this.#thread?.heartbeats() ?? 0;
   }
 
-  #hear(message: FromGossip): void {
+  #onThreadMessage(message: FromGossip): void {
     switch (message.kind) {
       case 'ready':
         this.#isThreadLost = false;
@@ -194,7 +196,7 @@ export class Members implements KeptThreads {
     }
   }
 
-  #say(message: ToGossip): void {
+  #post(message: ToGossip): void {
     if (this.#thread) postControl<ToGossip>(this.#thread.control, message);
   }
 }

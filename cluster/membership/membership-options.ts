@@ -2,7 +2,7 @@
 import type { NodeId, Random } from '../../contracts/index.ts';
 import type { MemberFacts, MemberReport } from './member.ts';
 import type { GossipMessage } from './messages.ts';
-import type { Voice } from './statement.ts';
+import type { StatementSigner } from './statement.ts';
 
 export interface MembershipTimes {
   /** The protocol period, in which one member is probed. Defaults to 300 ms. */
@@ -30,7 +30,7 @@ export const MEMBERSHIP_TIMES: MembershipTimes = {
 
 export interface MembershipOptions {
   readonly self: NodeId;
-  readonly voice: Voice;
+  readonly signer: StatementSigner;
   /** Must be higher than any incarnation used before a restart. */
   readonly incarnation: number;
   readonly facts: MemberFacts;
@@ -47,7 +47,7 @@ export type MembershipOutput =
   | { readonly kind: 'forged'; readonly node: NodeId };
 
 /** A received broadcast hello. */
-export interface Called {
+export interface BroadcastHello {
   readonly node: NodeId;
   readonly said: unknown;
   /** Whether a handshake with the sender's current incarnation has completed. */

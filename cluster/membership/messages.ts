@@ -7,7 +7,7 @@ import type { Digest } from './digest.ts';
 import type { Statement } from './statement.ts';
 
 /** Enough for eight members, each with its own statement and three claims. */
-export const STATEMENTS_A_MESSAGE = 32;
+export const STATEMENTS_PER_MESSAGE = 32;
 
 /** A message of the membership protocol. */
 export type GossipMessage =

@@ -9,16 +9,16 @@ import { LocalHealth } from './local-health.ts';
 import type { MembershipTimes } from './membership-options.ts';
 import type { GossipMessage } from './messages.ts';
 import { type Probe, ProbeOrder } from './probe-order.ts';
-import type { Roster } from './roster.ts';
+import type { MemberTable } from './roster.ts';
 import { shuffled } from './shuffled.ts';
 import type { Statement } from './statement.ts';
 
-const HELPERS = 3;
+const INDIRECT_PROBES = 3;
 const NACK_SHARE = 0.8;
 
 export interface ProbingOptions {
   readonly self: NodeId;
-  readonly members: Roster;
+  readonly members: MemberTable;
   readonly times: MembershipTimes;
   readonly random: Random;
   readonly nowMs: number;
@@ -57,8 +57,8 @@ export class Probing {
   /** Handles expired probes. Call it before `begin`. */
   end(nowMs: number): void {
     this.#endProbe(nowMs);
-    for (const { asker, askersSeq } of this.#indirect.due(nowMs)) {
-      this.#options.send(asker, { kind: 'nack', seq: askersSeq, said: [] });
+    for (const { requester, requesterSeq } of this.#indirect.due(nowMs)) {
+      this.#options.send(requester, { kind: 'nack', seq: requesterSeq, said: [] });
     }
   }
 
@@ -92,23 +92,24 @@ export class Probing {
       this.health.better();
     }
     const forOther = this.#indirect.end(seq, from);
-    if (forOther) this.#options.acknowledge(forOther.asker, forOther.askersSeq);
+    if (forOther) this.#options.acknowledge(forOther.requester, forOther.requesterSeq);
   }
 
   /** Records a nack from a member that ran an indirect probe. */
-  refused(seq: number, from: NodeId): void {
+  nacked(seq: number, from: NodeId): void {
     if (seq === this.#probe?.seq) this.#probe.nacks.add(from);
   }
 
-  askFor(asker: NodeId, askersSeq: number, target: NodeId, nowMs: number): void {
+  probeFor(requester: NodeId, requesterSeq: number, target: NodeId, nowMs: number): void {
     const { self, times } = this.#options;
     const ends = { nackAtMs: nowMs + NACK_SHARE * times.answerMs, endMs: nowMs + times.probeMs };
     if (target === self) return;
-    if (this.#indirect.begin(this.#seq + 1, { target, asker, askersSeq }, ends)) this.ask(target);
+    if (this.#indirect.begin(this.#seq + 1, { target, requester, requesterSeq }, ends))
+      this.ask(target);
   }
 
   /** Extends the current probe after a local pause, because its ack may already be queued. */
-  forgive(stallMs: number): void {
+  extendAfterPause(stallMs: number): void {
     this.health.worse();
     if (!this.#probe) return;
     const { answerByMs, endMs } = this.#probe;
@@ -142,6 +143,6 @@ export class Probing {
       .living()
       .filter(({ status, node }) => status === 'alive' && node !== except)
       .map(({ node }) => node);
-    return shuffled(others, random).slice(0, HELPERS);
+    return shuffled(others, random).slice(0, INDIRECT_PROBES);
   }
 }

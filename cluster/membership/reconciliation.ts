@@ -6,43 +6,43 @@
  */
 import type { NodeId } from '../../contracts/index.ts';
 import { type Digest, memberHash, readHashes, writeHashes } from './digest.ts';
-import { allOf } from './known-member.ts';
+import { statementsOf } from './known-member.ts';
 import { isGone } from './member.ts';
-import type { Roster } from './roster.ts';
+import type { MemberTable } from './roster.ts';
 import type { SelfStatement, Statement } from './statement.ts';
 
 /**
  * Without a larger member count, a sync starts after this many consecutive mismatches. Fewer may be
  * an update still in transit.
  */
-const DIFFERENCES = 3;
+const MISMATCHES_BEFORE_SYNC = 3;
 /**
  * The wait for a sync reply grows with its expected size, and is capped because the digest may be
  * false.
  */
-const ASK_MS = 400;
-const ASK_MS_A_MISSING = 2;
-const ASK_MS_MAX = 4_000;
+const REQUEST_MS = 400;
+const REQUEST_MS_PER_MISSING = 2;
+const REQUEST_MS_MAX = 4_000;
 /** Between members with equal counts, this limits hash lists to 1 kB a second. */
-const ASK_MS_A_MEMBER = 4;
+const REQUEST_MS_PER_MEMBER = 4;
 /**
  * The member asked last is skipped for this many waiting periods, so that others are asked
  * meanwhile.
  */
-const SAME_AGAIN = 3;
+const SAME_MEMBER_PERIODS = 3;
 /** These pace sync replies. A statement is about 200 bytes. */
-const TELL_MS = 200;
-const TELL_MS_A_MEMBER = 3;
+const REPLY_MS = 200;
+const REPLY_MS_PER_MEMBER = 3;
 
 export class Reconciliation {
-  readonly #members: Roster;
+  readonly #members: MemberTable;
   #differences = 0;
-  #askAgainMs = Number.NEGATIVE_INFINITY;
-  #sameAgainMs = Number.NEGATIVE_INFINITY;
-  #asked: NodeId | undefined;
-  #tellAgainMs = Number.NEGATIVE_INFINITY;
+  #nextRequestMs = Number.NEGATIVE_INFINITY;
+  #nextSameMemberMs = Number.NEGATIVE_INFINITY;
+  #lastAsked: NodeId | undefined;
+  #nextReplyMs = Number.NEGATIVE_INFINITY;
 
-  constructor(members: Roster) {
+  constructor(members: MemberTable) {
     this.#members = members;
   }
 
@@ -58,16 +58,16 @@ export class Reconciliation {
       return 'same';
     }
     const missing = Math.max(0, theirs.count - own.count);
-    if (missing === 0 && ++this.#differences < DIFFERENCES) return 'wait';
-    if (nowMs < this.#askAgainMs) return 'wait';
-    if (from === this.#asked && nowMs < this.#sameAgainMs) return 'wait';
+    if (missing === 0 && ++this.#differences < MISMATCHES_BEFORE_SYNC) return 'wait';
+    if (nowMs < this.#nextRequestMs) return 'wait';
+    if (from === this.#lastAsked && nowMs < this.#nextSameMemberMs) return 'wait';
     this.#differences = 0;
-    const expectedMs = ASK_MS_A_MISSING * missing;
-    const quietMs = missing === 0 ? ASK_MS_A_MEMBER * own.count : 0;
-    const waitMs = Math.max(quietMs, Math.min(ASK_MS_MAX, ASK_MS + expectedMs));
-    this.#asked = from;
-    this.#askAgainMs = nowMs + waitMs;
-    this.#sameAgainMs = nowMs + SAME_AGAIN * waitMs;
+    const expectedMs = REQUEST_MS_PER_MISSING * missing;
+    const quietMs = missing === 0 ? REQUEST_MS_PER_MEMBER * own.count : 0;
+    const waitMs = Math.max(quietMs, Math.min(REQUEST_MS_MAX, REQUEST_MS + expectedMs));
+    this.#lastAsked = from;
+    this.#nextRequestMs = nowMs + waitMs;
+    this.#nextSameMemberMs = nowMs + SAME_MEMBER_PERIODS * waitMs;
     return 'ask';
   }
 
@@ -87,15 +87,15 @@ export class Reconciliation {
     own: SelfStatement,
     nowMs: number,
   ): readonly (readonly Statement[])[] | undefined {
-    if (nowMs < this.#tellAgainMs) return undefined;
+    if (nowMs < this.#nextReplyMs) return undefined;
     const theirs = readHashes(known);
     const all: (readonly Statement[])[] = [];
     if (!theirs.has(memberHash(own.node, own.incarnation))) all.push([own]);
     for (const member of this.#members.all()) {
-      if (theirs.has(member.hash) === isGone(member.report)) all.push(allOf(member));
+      if (theirs.has(member.hash) === isGone(member.report)) all.push(statementsOf(member));
     }
     if (all.length > 1)
-      this.#tellAgainMs = nowMs + Math.max(TELL_MS, TELL_MS_A_MEMBER * all.length);
+      this.#nextReplyMs = nowMs + Math.max(REPLY_MS, REPLY_MS_PER_MEMBER * all.length);
     return all;
   }
 }

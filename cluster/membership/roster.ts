@@ -6,7 +6,7 @@ import type { NodeId } from '../../contracts/index.ts';
 import type { KnownMember } from './known-member.ts';
 import { isGone, type MemberReport } from './member.ts';
 
-export class Roster {
+export class MemberTable {
   readonly #members = new Map<NodeId, KnownMember>();
   /** The members that are suspect, dead or left. */
   readonly #watched = new Map<NodeId, KnownMember>();
@@ -68,7 +68,7 @@ export class Roster {
     return reports.filter((report) => !isGone(report));
   }
 
-  isSomebodyDead(): boolean {
+  hasDeadMember(): boolean {
     return this.watched().some(({ report }) => report.status === 'dead');
   }
 
@@ -76,7 +76,7 @@ export class Roster {
   nextDeadlineMs(): number {
     let next = Number.POSITIVE_INFINITY;
     for (const { suspicion } of this.#watched.values()) {
-      if (suspicion) next = Math.min(next, suspicion.deadlineMs, suspicion.askAtMs);
+      if (suspicion) next = Math.min(next, suspicion.deadlineMs, suspicion.probeAtMs);
     }
     return next;
   }

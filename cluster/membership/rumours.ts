@@ -6,30 +6,30 @@
 import type { NodeId } from '../../contracts/index.ts';
 import type { Statement } from './statement.ts';
 
-interface Rumour {
+interface QueuedUpdate {
   readonly node: NodeId;
-  readonly said: readonly Statement[];
-  told: number;
+  readonly statements: readonly Statement[];
+  transmissions: number;
 }
 
 /**
  * The retransmit multiplier. It suffices to reach every member with high probability (SWIM, 4.1),
  * with a margin for consecutive messages to the same member.
  */
-const TELL_FACTOR = 4;
+const RETRANSMIT_MULTIPLIER = 4;
 
 /** An update is dropped after this many matching digests. */
 const AGREEMENTS = 3;
 
-export const timesToTell = (members: number): number =>
-  TELL_FACTOR * (1 + Math.ceil(Math.log10(members + 1)));
+export const retransmitLimit = (members: number): number =>
+  RETRANSMIT_MULTIPLIER * (1 + Math.ceil(Math.log10(members + 1)));
 
-export class Rumours {
-  readonly #rumours = new Map<NodeId, Rumour>();
+export class BroadcastQueue {
+  readonly #updates = new Map<NodeId, QueuedUpdate>();
 
   /** Queues an update. All of its statements must be about `node`. */
-  add(node: NodeId, said: readonly Statement[]): void {
-    this.#rumours.set(node, { node, said, told: 0 });
+  add(node: NodeId, statements: readonly Statement[]): void {
+    this.#updates.set(node, { node, statements, transmissions: 0 });
   }
 
   /**
@@ -38,11 +38,11 @@ export class Rumours {
    * are unaffected.
    */
   agreed(members: number): void {
-    const limit = timesToTell(members);
-    for (const rumour of this.#rumours.values()) {
-      if (rumour.said.some(({ status }) => status === 'suspect')) continue;
-      rumour.told += Math.ceil(limit / AGREEMENTS);
-      if (rumour.told >= limit) this.#rumours.delete(rumour.node);
+    const limit = retransmitLimit(members);
+    for (const update of this.#updates.values()) {
+      if (update.statements.some(({ status }) => status === 'suspect')) continue;
+      update.transmissions += Math.ceil(limit / AGREEMENTS);
+      if (update.transmissions >= limit) this.#updates.delete(update.node);
     }
   }
 
@@ -51,16 +51,16 @@ export class Rumours {
    * updates that `to` authored are left out.
    */
   take(count: number, members: number, to?: NodeId): readonly Statement[] {
-    if (this.#rumours.size === 0) return [];
-    const limit = timesToTell(members);
-    const order = [...this.#rumours.values()]
-      .filter(({ said }) => !isNewsOf(said, to))
-      .sort((a, b) => a.told - b.told);
+    if (this.#updates.size === 0) return [];
+    const limit = retransmitLimit(members);
+    const order = [...this.#updates.values()]
+      .filter(({ statements }) => !isAuthoredBy(statements, to))
+      .sort((a, b) => a.transmissions - b.transmissions);
     const urgent = order.find(({ node }) => node === to);
     const chosen = urgent ? [urgent, ...order.filter((each) => each !== urgent)] : order;
-    return chosen.slice(0, count).flatMap((rumour) => {
-      if (++rumour.told >= limit) this.#rumours.delete(rumour.node);
-      return rumour.said;
+    return chosen.slice(0, count).flatMap((update) => {
+      if (++update.transmissions >= limit) this.#updates.delete(update.node);
+      return update.statements;
     });
   }
 }
@@ -68,8 +68,8 @@ export class Rumours {
 /**
  * Returns whether `node` authored an update. If the update has claims, only their authors count.
  */
-function isNewsOf(said: readonly Statement[], node: NodeId | undefined): boolean {
-  const claims = said.filter(({ kind }) => kind === 'claim');
-  const news = claims.length > 0 ? claims : said;
-  return news.some((each) => (each.kind === 'claim' ? each.by : each.node) === node);
+function isAuthoredBy(statements: readonly Statement[], node: NodeId | undefined): boolean {
+  const claims = statements.filter(({ kind }) => kind === 'claim');
+  const decisive = claims.length > 0 ? claims : statements;
+  return decisive.some((each) => (each.kind === 'claim' ? each.by : each.node) === node);
 }

@@ -67,11 +67,11 @@ export const reportOf = ({ node, status, incarnation, facts }: SelfStatement): M
 });
 
 /** Signs one node's statements and verifies those of others. */
-export interface Voice {
-  readonly self: (said: Pick<SelfStatement, 'status' | 'incarnation' | 'facts'>) => SelfStatement;
+export interface StatementSigner {
+  readonly self: (fields: Pick<SelfStatement, 'status' | 'incarnation' | 'facts'>) => SelfStatement;
   readonly claim: (what: Pick<Claim, 'node' | 'status' | 'incarnation'>) => Claim;
   /** Returns whether the key belongs to the node but is not on the member list. */
-  readonly isStranger: (node: NodeId, key: Uint8Array) => boolean;
+  readonly isUnlisted: (node: NodeId, key: Uint8Array) => boolean;
   /** Verifies a statement against the public key of its claimed author. */
   readonly isAuthentic: (statement: Statement, key: Uint8Array) => boolean;
 }
@@ -108,20 +108,24 @@ const checkClaim = checker(
 );
 
 /** Creates the statement signer and verifier of a node. */
-export function voiceOf(self: NodeId, { key, book }: Identity, cluster: string): Voice {
+export function statementSignerOf(
+  self: NodeId,
+  { key, book }: Identity,
+  cluster: string,
+): StatementSigner {
   const prefix = Buffer.from(`${DOMAIN}${cluster}\0`);
   const signed = (body: Uint8Array): Uint8Array =>
     Buffer.concat([body, key.sign(Buffer.concat([prefix, body]))]);
   return {
     self: ({ status, incarnation, facts }) => {
-      const said = { node: self, status, incarnation, facts, key: key.publicKey };
-      return { kind: 'self', ...said, bytes: signed(encodeForeign(said)) };
+      const fields = { node: self, status, incarnation, facts, key: key.publicKey };
+      return { kind: 'self', ...fields, bytes: signed(encodeForeign(fields)) };
     },
     claim: ({ node, status, incarnation }) => {
-      const said = { node, status, incarnation, by: self };
-      return { kind: 'claim', ...said, bytes: signed(encodeForeign(said)) };
+      const fields = { node, status, incarnation, by: self };
+      return { kind: 'claim', ...fields, bytes: signed(encodeForeign(fields)) };
     },
-    isStranger: (node, publicKey) => nodeIdOf(publicKey) === node && !book.accepts(node, publicKey),
+    isUnlisted: (node, publicKey) => nodeIdOf(publicKey) === node && !book.accepts(node, publicKey),
     isAuthentic: (statement, publicKey) => {
       const author = statement.kind === 'self' ? statement.node : statement.by;
       if (!book.accepts(author, publicKey)) return false;
@@ -140,15 +144,15 @@ export function readStatement(bytes: unknown): Result<Statement> {
   if (size > STATEMENT_BYTES_MAX || size <= SIGNATURE_BYTES)
     return refuse(`the size of ${size} bytes is out of range`);
   try {
-    const said = decodeForeign(bytes, 0, size - SIGNATURE_BYTES);
-    if (typeof said !== 'object' || said === null || Array.isArray(said))
+    const fields = decodeForeign(bytes, 0, size - SIGNATURE_BYTES);
+    if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
       return refuse('the body is not a map');
-    if ('by' in said) {
-      const checked = checkClaim(said);
+    if ('by' in fields) {
+      const checked = checkClaim(fields);
       if (!checked.ok) return refuse(`${checked.mismatch.pointer}: ${checked.mismatch.expected}`);
       return success({ kind: 'claim', ...checked.value, bytes } as Claim);
     }
-    const { key, facts, ...rest } = said as Record<string, unknown>;
+    const { key, facts, ...rest } = fields as Record<string, unknown>;
     if (!(key instanceof Uint8Array) || key.byteLength !== PUBLIC_KEY_BYTES)
       return refuse('the public key is missing or invalid');
     for (const checked of [checkSelf(rest), checkFacts(facts)]) {

@@ -19,7 +19,7 @@ const CONFIRMATIONS = 2;
 const FACTOR = 4;
 const SPREAD = 4;
 /** The number of members that must declare a node dead before others accept it without waiting. */
-export const MOURNERS = 2;
+export const DEATH_QUORUM = 2;
 
 /** Returns the timeout bounds for a cluster size and a protocol period. */
 export function suspicionLimits(members: number, probeMs: number): SuspicionLimits {
@@ -30,10 +30,10 @@ export function suspicionLimits(members: number, probeMs: number): SuspicionLimi
 
 export function suspicionMs(
   { minMs, maxMs, confirmations }: SuspicionLimits,
-  heard: number,
+  confirmed: number,
 ): number {
   if (confirmations === 0) return minMs;
-  const share = Math.log(heard + 1) / Math.log(confirmations + 1);
+  const share = Math.log(confirmed + 1) / Math.log(confirmations + 1);
   return Math.max(minMs, maxMs - (maxMs - minMs) * share);
 }
 
@@ -41,11 +41,11 @@ export class Suspicion {
   #startMs: number;
   readonly #limits: SuspicionLimits;
   /** The members that suspect it. The first does not count as a confirmation. */
-  readonly #voices: Set<NodeId>;
+  readonly #suspecters: Set<NodeId>;
   /** The members whose timeout has expired and that have declared it dead. */
-  readonly #mourners = new Set<NodeId>();
-  readonly #askMs: number;
-  #askAtMs: number;
+  readonly #deathClaimants = new Set<NodeId>();
+  readonly #probeMs: number;
+  #probeAtMs: number;
 
   /**
    * `probeMs` is the interval at which this node probes the suspect, or Infinity if it does not.
@@ -54,25 +54,25 @@ export class Suspicion {
     by: NodeId,
     startMs: number,
     limits: SuspicionLimits,
-    askMs = Number.POSITIVE_INFINITY,
+    probeMs = Number.POSITIVE_INFINITY,
   ) {
     this.#startMs = startMs;
-    this.#askMs = askMs;
-    this.#askAtMs = startMs + askMs;
+    this.#probeMs = probeMs;
+    this.#probeAtMs = startMs + probeMs;
     this.#limits = limits;
-    this.#voices = new Set([by]);
+    this.#suspecters = new Set([by]);
   }
 
   get deadlineMs(): number {
-    return this.#startMs + suspicionMs(this.#limits, this.#voices.size - 1);
+    return this.#startMs + suspicionMs(this.#limits, this.#suspecters.size - 1);
   }
 
-  get askAtMs(): number {
-    return this.#askAtMs;
+  get probeAtMs(): number {
+    return this.#probeAtMs;
   }
 
-  asked(nowMs: number): void {
-    this.#askAtMs = nowMs + this.#askMs;
+  probed(nowMs: number): void {
+    this.#probeAtMs = nowMs + this.#probeMs;
   }
 
   postpone(byMs: number): void {
@@ -81,23 +81,23 @@ export class Suspicion {
 
   /** Returns whether a claim is from a new author and can still affect the outcome. */
   needs(by: NodeId, status: 'suspect' | 'dead'): boolean {
-    if (status === 'dead') return !this.#mourners.has(by);
-    return this.#voices.size <= this.#limits.confirmations && !this.#voices.has(by);
+    if (status === 'dead') return !this.#deathClaimants.has(by);
+    return this.#suspecters.size <= this.#limits.confirmations && !this.#suspecters.has(by);
   }
 
   /**
    * Records a declaration of death, and returns whether there are now enough. One mistaken or
    * malicious node is not enough.
    */
-  mourn(by: NodeId): boolean {
-    this.#mourners.add(by);
-    return this.#mourners.size >= MOURNERS;
+  confirmDeath(by: NodeId): boolean {
+    this.#deathClaimants.add(by);
+    return this.#deathClaimants.size >= DEATH_QUORUM;
   }
 
   /** Records a confirmation. Returns false if it was redundant. */
   confirm(by: NodeId): boolean {
     if (!this.needs(by, 'suspect')) return false;
-    this.#voices.add(by);
+    this.#suspecters.add(by);
     return true;
   }
 }

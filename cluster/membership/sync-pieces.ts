@@ -5,26 +5,27 @@
 import { LIMITS } from '../../contracts/index.ts';
 import type { Statement } from './statement.ts';
 
-export const STATEMENTS_A_SYNC = 200;
-const PIECE_BYTES = LIMITS.packetBytes / 2;
+export const STATEMENTS_PER_SYNC = 200;
+const CHUNK_BYTES = LIMITS.packetBytes / 2;
 
 /** `all` has one group of statements per member. A group is never split. */
-export function syncPieces(all: readonly (readonly Statement[])[]): readonly Statement[][] {
-  const pieces: Statement[][] = [];
-  let piece: Statement[] = [];
-  let pieceBytes = 0;
-  for (const said of all) {
-    const sizeBytes = said.reduce((sum, { bytes }) => sum + bytes.byteLength, 0);
+export function syncChunks(all: readonly (readonly Statement[])[]): readonly Statement[][] {
+  const chunks: Statement[][] = [];
+  let chunk: Statement[] = [];
+  let chunkBytes = 0;
+  for (const statements of all) {
+    const sizeBytes = statements.reduce((sum, { bytes }) => sum + bytes.byteLength, 0);
     const isFull =
-      piece.length + said.length > STATEMENTS_A_SYNC || pieceBytes + sizeBytes > PIECE_BYTES;
-    if (isFull && piece.length > 0) {
-      pieces.push(piece);
-      piece = [];
-      pieceBytes = 0;
+      chunk.length + statements.length > STATEMENTS_PER_SYNC ||
+      chunkBytes + sizeBytes > CHUNK_BYTES;
+    if (isFull && chunk.length > 0) {
+      chunks.push(chunk);
+      chunk = [];
+      chunkBytes = 0;
     }
-    piece.push(...said);
-    pieceBytes += sizeBytes;
+    chunk.push(...statements);
+    chunkBytes += sizeBytes;
   }
-  pieces.push(piece);
-  return pieces;
+  chunks.push(chunk);
+  return chunks;
 }

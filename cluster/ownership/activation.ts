@@ -13,10 +13,10 @@ import {
   reasonOf,
   type SharedState,
 } from '../../contracts/index.ts';
-import { type ClaimPatience, handOverAtMs, judgeClaim } from './claim.ts';
+import { type ClaimDelays, decideClaim, handOverAtMs } from './claim.ts';
 import { acquireLease, type Lease } from './lease.ts';
 import type { LeaseTerms } from './lease-terms.ts';
-import type { Standing } from './lease-watch.ts';
+import type { LeaseStatus } from './lease-watch.ts';
 
 /**
  * An activation's view of its lease. It must call `isHeld` or `check` in the turn in which it acts,
@@ -36,20 +36,20 @@ export type Deactivate = () => Promise<void>;
  */
 export type Activate = (key: string, hold: Hold) => Promise<Deactivate>;
 
-export interface ActivationWorld extends ClaimPatience {
+export interface ActivationContext extends ClaimDelays {
   readonly state: SharedState;
   readonly ports: Ports;
   readonly log: Log;
   readonly node: string;
   readonly terms: LeaseTerms;
   readonly activate: Activate;
-  readonly standing: (stateKey: string) => Standing;
+  readonly standing: (stateKey: string) => LeaseStatus;
   /** Returns the round of the watch behind `standing`, which changes when the watch breaks. */
   readonly round: () => number;
   /** Returns the nodes that may own the key, most preferred first. */
   readonly preference: (key: string) => readonly string[];
   /** Returns whether this node may own another key. */
-  readonly hasRoom: () => boolean;
+  readonly hasCapacity: () => boolean;
   /**
    * Handovers that the target node has not taken up, by state key. The entries outlive their
    * claims.
@@ -68,22 +68,22 @@ const FAILED_DOUBLINGS_MAX = 5;
 export class Activation {
   readonly key: string;
   readonly #stateKey: string;
-  readonly #world: ActivationWorld;
+  readonly #context: ActivationContext;
   #phase: Phase = 'idle';
   #isClosed = false;
   #idle: Promise<void> = Promise.resolve();
   #end: (reason: string) => void = () => undefined;
-  #look: () => void = () => undefined;
+  #checkWatch: () => void = () => undefined;
   #verify: () => void = () => undefined;
   #timer = { cancel: () => {} };
   #notBeforeMs = 0;
   #failures = 0;
   #preferredSinceMs: number | undefined;
 
-  constructor(key: string, stateKey: string, world: ActivationWorld) {
+  constructor(key: string, stateKey: string, context: ActivationContext) {
     this.key = key;
     this.#stateKey = stateKey;
-    this.#world = world;
+    this.#context = context;
   }
 
   get isIdle(): boolean {
@@ -92,10 +92,10 @@ export class Activation {
 
   /** Re-evaluates the key after its lease status, the candidates or the time have changed. */
   consider(): void {
-    this.#look();
+    this.#checkWatch();
     if (this.#isClosed) return;
     this.#timer.cancel();
-    const { clock, timers } = this.#world.ports;
+    const { clock, timers } = this.#context.ports;
     const nowMs = clock.monotonicMs();
     const untilMs =
       this.#phase === 'idle' ? this.#considerTaking(nowMs) : this.#considerYielding(nowMs);
@@ -123,25 +123,25 @@ export class Activation {
     this.#isClosed = true;
     this.#timer.cancel();
     this.#end('the claim ended');
-    this.#look();
+    this.#checkWatch();
     await this.#idle;
   }
 
   #considerTaking(nowMs: number): number {
-    const { node, patienceMs, standing, preference, hasRoom } = this.#world;
+    const { node, patienceMs, standing, preference, hasCapacity } = this.#context;
     const found = standing(this.#stateKey);
     if (nowMs < this.#notBeforeMs) return this.#notBeforeMs;
     const rank = preference(this.key).indexOf(node);
-    const move = judgeClaim(found, { rank, nowMs, patienceMs });
+    const move = decideClaim(found, { rank, nowMs, patienceMs });
     if (move.kind === 'wait') return move.untilMs;
-    if (!hasRoom()) return Infinity;
+    if (!hasCapacity()) return Infinity;
     this.#phase = 'taking';
     this.#idle = this.#take(move.over);
     return Infinity;
   }
 
   #considerYielding(nowMs: number): number {
-    const { node, preference, handOverAfterMs, offers } = this.#world;
+    const { node, preference, handOverAfterMs, offers } = this.#context;
     const preferred = preference(this.key)[0];
     if (this.#phase !== 'active' || preferred === undefined || preferred === node) {
       this.#preferredSinceMs = undefined;
@@ -149,10 +149,15 @@ export class Activation {
     }
     this.#preferredSinceMs ??= nowMs;
     const offer = offers.get(this.#stateKey);
-    const inVain = offer?.to === preferred ? offer.times : 0;
-    const atMs = handOverAtMs(this.#preferredSinceMs, { handOverAfterMs, inVain });
+    const failedHandovers = offer?.to === preferred ? offer.times : 0;
+    const atMs = handOverAtMs(this.#preferredSinceMs, { handOverAfterMs, failedHandovers });
     if (nowMs < atMs) return atMs;
-    keepNewest(offers, this.#stateKey, { to: preferred, times: inVain + 1 }, LIMITS.ownedKeys);
+    keepNewest(
+      offers,
+      this.#stateKey,
+      { to: preferred, times: failedHandovers + 1 },
+      LIMITS.ownedKeys,
+    );
     this.#preferredSinceMs = undefined;
     this.#end(`the key is being handed over to ${preferred}`);
     return Infinity;
@@ -160,26 +165,26 @@ export class Activation {
 
   /** Runs one ownership period, from acquiring the lease to releasing it. Never rejects. */
   async #take(over: number | undefined): Promise<void> {
-    const { state, ports, node: holder, terms } = this.#world;
-    const round = this.#world.round();
+    const { state, ports, node: holder, terms } = this.#context;
+    const round = this.#context.round();
     const taken = await acquireLease({ state, ports, key: this.#stateKey, holder, terms }, over);
-    if (!taken.ok) return this.#rest(RETRY_MS);
+    if (!taken.ok) return this.#backOff(RETRY_MS);
     const lease = taken.value;
-    if (terms.isStateForgetful && !(await this.#isShown(lease, round))) {
+    if (terms.isStateForgetful && !(await this.#confirmByWatch(lease, round))) {
       lease.abandon();
-      return this.#rest(RETRY_MS);
+      return this.#backOff(RETRY_MS);
     }
     // The node may have started to drain meanwhile.
-    if (this.#isClosed || !this.#world.preference(this.key).includes(holder)) {
+    if (this.#isClosed || !this.#context.preference(this.key).includes(holder)) {
       await lease.release();
-      return this.#rest(0);
+      return this.#backOff(0);
     }
-    const isGood = await this.#run(lease);
+    const wasActivated = await this.#run(lease);
     this.#phase = 'stopping';
     await lease.release();
-    this.#failures = isGood ? 0 : this.#failures + 1;
+    this.#failures = wasActivated ? 0 : this.#failures + 1;
     const doublings = Math.min(this.#failures - 1, FAILED_DOUBLINGS_MAX);
-    this.#rest(isGood ? 0 : FAILED_MS * 2 ** doublings);
+    this.#backOff(wasActivated ? 0 : FAILED_MS * 2 ** doublings);
   }
 
   /**
@@ -187,23 +192,23 @@ export class Activation {
    * watch breaks first. A claim that ends meanwhile waits too: the lease can be released only after
    * this confirmation, and would otherwise have to expire.
    */
-  async #isShown(lease: Lease, round: number): Promise<boolean> {
+  async #confirmByWatch(lease: Lease, round: number): Promise<boolean> {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     lease.onLost(() => resolve(false));
-    this.#look = () => {
-      if (this.#world.round() !== round) return resolve(false);
-      const found = this.#world.standing(this.#stateKey);
+    this.#checkWatch = () => {
+      if (this.#context.round() !== round) return resolve(false);
+      const found = this.#context.standing(this.#stateKey);
       if (found.kind === 'held' && found.record.nonce === lease.token.nonce) resolve(true);
     };
-    this.#look();
-    const isShown = await promise;
-    this.#look = () => undefined;
-    return isShown && this.#world.round() === round;
+    this.#checkWatch();
+    const isConfirmed = await promise;
+    this.#checkWatch = () => undefined;
+    return isConfirmed && this.#context.round() === round;
   }
 
   /** Returns false if activation failed. */
   async #run(lease: Lease): Promise<boolean> {
-    const { activate, log, node } = this.#world;
+    const { activate, log, node } = this.#context;
     const fields = { key: this.key, token: lease.token.revision, node };
     this.#phase = 'active';
     this.#preferredSinceMs = undefined;
@@ -228,11 +233,11 @@ export class Activation {
     }
   }
 
-  #rest(forMs: number): void {
+  #backOff(forMs: number): void {
     this.#phase = 'idle';
     this.#end = () => undefined;
     this.#verify = () => undefined;
-    this.#notBeforeMs = this.#world.ports.clock.monotonicMs() + forMs;
+    this.#notBeforeMs = this.#context.ports.clock.monotonicMs() + forMs;
     this.consider();
   }
 }

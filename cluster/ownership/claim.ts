@@ -1,9 +1,9 @@
 /**
  * Pure decisions about when a node takes an unowned key and when it hands over one that it owns.
  */
-import type { Standing } from './lease-watch.ts';
+import type { LeaseStatus } from './lease-watch.ts';
 
-export interface ClaimPatience {
+export interface ClaimDelays {
   /**
    * How long the second-ranked node waits for the first to take a key. The third waits twice as
    * long. Defaults to 2,000.
@@ -16,9 +16,9 @@ export interface ClaimPatience {
   readonly handOverAfterMs: number;
 }
 
-export const DEFAULT_PATIENCE: ClaimPatience = { patienceMs: 2_000, handOverAfterMs: 5_000 };
+export const DEFAULT_CLAIM_DELAYS: ClaimDelays = { patienceMs: 2_000, handOverAfterMs: 5_000 };
 
-export type ClaimMove =
+export type ClaimDecision =
   | { readonly kind: 'wait'; readonly untilMs: number }
   | { readonly kind: 'take'; readonly over: number | undefined };
 
@@ -26,10 +26,10 @@ export type ClaimMove =
  * `rank` is the node's position in the preference order: 0 for the first, -1 if it is not a
  * candidate.
  */
-export function judgeClaim(
-  standing: Standing,
+export function decideClaim(
+  standing: LeaseStatus,
   { rank, nowMs, patienceMs }: { rank: number; nowMs: number; patienceMs: number },
-): ClaimMove {
+): ClaimDecision {
   if (rank < 0 || standing.kind === 'unknown') return { kind: 'wait', untilMs: Infinity };
   const fromMs = standing.fromMs + rank * patienceMs;
   if (nowMs < fromMs) return { kind: 'wait', untilMs: fromMs };
@@ -44,7 +44,10 @@ const DOUBLINGS_MAX = 6;
  */
 export function handOverAtMs(
   preferredSinceMs: number,
-  { handOverAfterMs, inVain }: { readonly handOverAfterMs: number; readonly inVain: number },
+  {
+    handOverAfterMs,
+    failedHandovers,
+  }: { readonly handOverAfterMs: number; readonly failedHandovers: number },
 ): number {
-  return preferredSinceMs + handOverAfterMs * 2 ** Math.min(inVain, DOUBLINGS_MAX);
+  return preferredSinceMs + handOverAfterMs * 2 ** Math.min(failedHandovers, DOUBLINGS_MAX);
 }

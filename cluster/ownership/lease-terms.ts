@@ -60,14 +60,14 @@ export const renewRetryMs = (terms: LeaseTerms): number => renewEveryMs(terms) /
 export function acceptTerms(given: Partial<LeaseTerms>): Result<LeaseTerms> {
   const terms = { ...DEFAULT_TERMS, ...given };
   const { ttlMs, driftRatio, stopMs } = terms;
-  const isGood =
+  const isValid =
     ttlMs > 0 &&
     ttlMs <= TTL_MS_MAX &&
     driftRatio >= 0 &&
     driftRatio < 1 &&
     stopMs >= 0 &&
     stopMs < holdMs(terms);
-  if (isGood) return success(terms);
+  if (isValid) return success(terms);
   return failure('ARGUMENT_INVALID', {
     argument: 'terms',
     found: JSON.stringify({ ttlMs, driftRatio, stopMs }),

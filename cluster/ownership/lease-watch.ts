@@ -7,7 +7,7 @@
 import type { Clock, Result, SharedState, StateChange } from '../../contracts/index.ts';
 import { type LeaseRecord, type LeaseTerms, readRecord, takeOverMs } from './lease-terms.ts';
 
-export type Standing =
+export type LeaseStatus =
   /** The watch is broken or has not caught up, so no decision is safe. */
   | { readonly kind: 'unknown' }
   /** The key may be created from `fromMs` (monotonic) onwards. */
@@ -43,7 +43,7 @@ export class LeaseWatch {
    * The keys in the watch's initial snapshot. Known entries that are missing from it have been
    * deleted.
    */
-  readonly #told = new Set<string>();
+  readonly #inSnapshot = new Set<string>();
   /** The keys that this node saw released, oldest first. */
   readonly #freed = new Map<string, number>();
   #caughtUpAtMs: number | undefined;
@@ -55,7 +55,7 @@ export class LeaseWatch {
 
   /** Starts the watch and returns a function that stops it. Fails as `SharedState.watch` does. */
   start(): Result<() => void> {
-    return this.#options.state.watch(this.#options.prefix, (change) => this.#take(change));
+    return this.#options.state.watch(this.#options.prefix, (change) => this.#apply(change));
   }
 
   /**
@@ -66,7 +66,7 @@ export class LeaseWatch {
     return this.#round;
   }
 
-  standing(key: string): Standing {
+  standing(key: string): LeaseStatus {
     const { terms } = this.#options;
     const caughtUpAtMs = this.#caughtUpAtMs;
     if (caughtUpAtMs === undefined) return { kind: 'unknown' };
@@ -88,17 +88,17 @@ export class LeaseWatch {
     );
   }
 
-  #take(change: StateChange): void {
+  #apply(change: StateChange): void {
     const nowMs = this.#options.clock.monotonicMs();
     const { onChange, terms } = this.#options;
     switch (change.kind) {
       case 'begin':
-        this.#told.clear();
+        this.#inSnapshot.clear();
         if (terms.isStateForgetful) this.#seen.clear();
         return;
       case 'entry': {
         const { key, revision, value } = change;
-        if (this.#caughtUpAtMs === undefined) this.#told.add(key);
+        if (this.#caughtUpAtMs === undefined) this.#inSnapshot.add(key);
         this.#freed.delete(key);
         const isKnown = this.#seen.get(key)?.revision === revision;
         if (!isKnown)
@@ -111,8 +111,9 @@ export class LeaseWatch {
         return onChange(change.key);
       case 'caught-up':
         this.#caughtUpAtMs = nowMs;
-        for (const key of [...this.#seen.keys()]) if (!this.#told.has(key)) this.#seen.delete(key);
-        this.#told.clear();
+        for (const key of [...this.#seen.keys()])
+          if (!this.#inSnapshot.has(key)) this.#seen.delete(key);
+        this.#inSnapshot.clear();
         return onChange(undefined);
       case 'lost':
         this.#caughtUpAtMs = undefined;

@@ -156,9 +156,9 @@ export class Lease {
    * Calls the listener once when the owner must stop: `stopMs` before expiry if renewal failed, or
    * immediately if the store shows another holder. It is not called after `release`.
    */
-  onLost(tell: (reason: string) => void): void {
-    if (this.#phase === 'held') this.#onLost.push(tell);
-    else if (this.#lostReason) tell(this.#lostReason);
+  onLost(listener: (reason: string) => void): void {
+    if (this.#phase === 'held') this.#onLost.push(listener);
+    else if (this.#lostReason) listener(this.#lostReason);
   }
 
   /** Renews immediately, to find out early whether the store still has the lease. */
@@ -253,7 +253,7 @@ export class Lease {
     if (this.#phase !== 'held') return;
     this.#lostReason = reason;
     this.#stopRenewing(phase);
-    for (const tell of this.#onLost.splice(0)) tell(reason);
+    for (const listener of this.#onLost.splice(0)) listener(reason);
   }
 
   #stopRenewing(phase: Phase): void {

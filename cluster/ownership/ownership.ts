@@ -20,15 +20,15 @@ import {
   type SharedState,
   success,
 } from '../../contracts/index.ts';
-import { type Activate, Activation, type ActivationWorld } from './activation.ts';
-import { type ClaimPatience, DEFAULT_PATIENCE } from './claim.ts';
+import { type Activate, Activation, type ActivationContext } from './activation.ts';
+import { type ClaimDelays, DEFAULT_CLAIM_DELAYS } from './claim.ts';
 import { acceptTerms, type LeaseRecord, type LeaseTerms } from './lease-terms.ts';
-import { LeaseWatch, type Standing } from './lease-watch.ts';
+import { type LeaseStatus, LeaseWatch } from './lease-watch.ts';
 import { type Candidate, type PlacementRules, place } from './placement.ts';
 import { encodeKey } from './state-key.ts';
 
 /** The options and dependencies of `Ownership`. */
-export interface OwnershipOptions extends Partial<ClaimPatience> {
+export interface OwnershipOptions extends Partial<ClaimDelays> {
   readonly state: SharedState;
   readonly ports: Ports;
   readonly log: Log;
@@ -82,11 +82,11 @@ export async function forgetLeases(state: SharedState): Promise<Result<void>> {
  */
 export class Ownership {
   readonly #options: OwnershipOptions;
-  readonly #world: ActivationWorld;
+  readonly #context: ActivationContext;
   readonly #watch: LeaseWatch;
   readonly #claims = new Map<string, Activation>();
   #endWatch: () => void = () => undefined;
-  #hasForgotten = false;
+  #hasReleasedStale = false;
 
   /** Starts watching the leases. Fails with ARGUMENT_INVALID or STATE_UNAVAILABLE. */
   static open(options: OwnershipOptions): Result<Ownership> {
@@ -111,9 +111,9 @@ export class Ownership {
       onChange: (stateKey) => this.#changed(stateKey),
     });
     const ownedMax = options.ownedMax ?? LIMITS.ownedKeys;
-    this.#world = {
-      ...DEFAULT_PATIENCE,
-      ...patienceOf(options),
+    this.#context = {
+      ...DEFAULT_CLAIM_DELAYS,
+      ...claimDelaysOf(options),
       state,
       ports,
       log,
@@ -125,12 +125,13 @@ export class Ownership {
       offers: new Map(),
       preference: (key) => {
         const known = candidates();
-        const home = known.find((candidate) => candidate.node === key);
+        const namesake = known.find((candidate) => candidate.node === key);
         // A draining node has weight 0 and hands over its key.
-        if (options.hasHomes && home && home.weight > 0) return [key];
+        if (options.hasHomes && namesake && namesake.weight > 0) return [key];
         return place(key, known, placement).map((candidate) => candidate.node);
       },
-      hasRoom: () => [...this.#claims.values()].filter(({ isIdle }) => !isIdle).length < ownedMax,
+      hasCapacity: () =>
+        [...this.#claims.values()].filter(({ isIdle }) => !isIdle).length < ownedMax,
     };
   }
 
@@ -155,7 +156,7 @@ export class Ownership {
       return failure('OVERLOADED', {
         reason: `the limit of ${claimedMax} claimed keys is reached`,
       });
-    const claim = new Activation(key, stateKey, this.#world);
+    const claim = new Activation(key, stateKey, this.#context);
     this.#claims.set(stateKey, claim);
     claim.consider();
     return success(undefined);
@@ -182,13 +183,13 @@ export class Ownership {
   }
 
   /** Returns the status of the key's lease according to this node's watch. */
-  standingOf(key: string): Standing {
+  standingOf(key: string): LeaseStatus {
     return this.#watch.standing(this.#stateKey(key));
   }
 
   /** Returns the nodes that may own the key, most preferred first, in this node's current view. */
   preferenceOf(key: string): readonly string[] {
-    return this.#world.preference(key);
+    return this.#context.preference(key);
   }
 
   /** Re-evaluates all claims after the candidates have changed. */
@@ -205,9 +206,9 @@ export class Ownership {
 
   #changed(stateKey: string | undefined): void {
     const { onStanding } = this.#options;
-    this.#forgetEarlier();
+    this.#releaseStaleLeases();
     if (stateKey !== undefined) {
-      const { offers } = this.#world;
+      const { offers } = this.#context;
       const standing = this.#watch.standing(stateKey);
       if (standing.kind === 'held' && standing.record.holder === offers.get(stateKey)?.to)
         offers.delete(stateKey);
@@ -218,7 +219,7 @@ export class Ownership {
     }
     this.reconsider();
     onStanding?.(undefined);
-    if (this.#world.terms.isStateForgetful)
+    if (this.#context.terms.isStateForgetful)
       for (const claim of this.#claims.values()) claim.verify();
   }
 
@@ -226,11 +227,11 @@ export class Ownership {
    * Releases the leases in this node's name when the watch first catches up. They belong to its
    * previous incarnation.
    */
-  #forgetEarlier(): void {
+  #releaseStaleLeases(): void {
     const { state, node, hasHomes } = this.#options;
-    const earlier = hasHomes && !this.#hasForgotten ? this.#watch.heldBy(node) : undefined;
+    const earlier = hasHomes && !this.#hasReleasedStale ? this.#watch.heldBy(node) : undefined;
     if (!earlier) return;
-    this.#hasForgotten = true;
+    this.#hasReleasedStale = true;
     for (const [key, revision] of earlier) void state.delete(key, revision);
   }
 
@@ -239,7 +240,7 @@ export class Ownership {
   }
 }
 
-export const patienceOf = ({ patienceMs, handOverAfterMs }: Partial<ClaimPatience>) => ({
+export const claimDelaysOf = ({ patienceMs, handOverAfterMs }: Partial<ClaimDelays>) => ({
   ...(patienceMs === undefined ? {} : { patienceMs }),
   ...(handOverAfterMs === undefined ? {} : { handOverAfterMs }),
 });

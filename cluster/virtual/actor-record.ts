@@ -28,7 +28,7 @@ export interface ActorRecord {
 const HEAD_BYTES = 4_096;
 export const STATE_BYTES_MAX = LIMITS.stateValueBytes - HEAD_BYTES;
 
-const FOREIGN =
+const UNAUTHENTICATED_RECORD =
   'the stored record was not written by a cluster member, or was written with a different cluster.json';
 
 /**
@@ -36,7 +36,8 @@ const FOREIGN =
  * overwritten.
  */
 export function readActorRecord(actor: string, value: Json): Result<ActorRecord> {
-  if (value === null) return failure('VIRTUAL_STATE_INVALID', { actor, reason: FOREIGN });
+  if (value === null)
+    return failure('VIRTUAL_STATE_INVALID', { actor, reason: UNAUTHENTICATED_RECORD });
   const record = Object(value) as Readonly<Record<string, unknown>>;
   const { holder, token, version, state, reminders } = record;
   const { revision, nonce } = Object(token) as Readonly<Record<string, unknown>>;
@@ -73,7 +74,7 @@ function isReminder(value: unknown): value is Reminder {
   );
 }
 
-export interface Image {
+export interface StateSnapshot {
   /** The serialised state and reminders. Equal texts mean equal data. */
   readonly text: string;
   readonly state: Json;
@@ -83,11 +84,11 @@ export interface Image {
  * Copies an actor's state and reminders for storage. Fails with VIRTUAL_STATE_INVALID if the state
  * is too large or not a JSON object.
  */
-export function imageOf(
+export function snapshotActorState(
   actor: string,
   state: unknown,
   reminders: readonly Reminder[],
-): Result<Image> {
+): Result<StateSnapshot> {
   const invalid = (reason: string) => failure('VIRTUAL_STATE_INVALID', { actor, reason });
   if (typeof state !== 'object' || state === null) return invalid('the state is not an object');
   const copied = plainCopy(state);

@@ -3,7 +3,7 @@
  */
 import { LIMITS } from '../../contracts/index.ts';
 import { type ActorContext, defineActor, type RefOf } from '../../kernel/index.ts';
-import type { KindHost } from './kind-host.ts';
+import type { ActorTypeHost } from './kind-host.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { isKey } from './virtual-address.ts';
 
@@ -21,16 +21,16 @@ export const AGENT_NAME = 'virtual';
 export const AGENT_PATH = `root/${AGENT_NAME}`;
 const WAIT_MS_MAX = 60_000;
 
-export interface AgentWorld {
-  readonly hostOf: (kind: string) => KindHost | undefined;
+export interface AgentDependencies {
+  readonly hostOf: (kind: string) => ActorTypeHost | undefined;
 }
 
 export const virtualAgent = defineActor({
   kind: 'virtual-agent',
-  initial: (world: AgentWorld, _ctx: ActorContext) => world,
+  initial: (dependencies: AgentDependencies, _ctx: ActorContext) => dependencies,
   receive: {
-    deliver: (world, delivery: Delivery, ctx: ActorContext) =>
-      ctx.replyLater(deliver(world, delivery, ctx)),
+    deliver: (dependencies, delivery: Delivery, ctx: ActorContext) =>
+      ctx.replyLater(deliver(dependencies, delivery, ctx)),
   },
   mailbox: { capacity: LIMITS.virtualWaiting },
 });
@@ -38,16 +38,16 @@ export type VirtualAgent = RefOf<typeof virtualAgent>;
 
 /** Validates a delivery from another node and passes it to the actor type's host. */
 async function deliver(
-  { hostOf }: AgentWorld,
+  { hostOf }: AgentDependencies,
   delivery: Delivery,
   ctx: ActorContext,
 ): Promise<VirtualAnswer> {
   const { kind, key, type, payload, waitMs } = Object(delivery) as Delivery;
   const { ask } = ctx.detached();
-  const isGood = typeof key === 'string' && typeof type === 'string' && Number.isFinite(waitMs);
+  const isValid = typeof key === 'string' && typeof type === 'string' && Number.isFinite(waitMs);
   const host = typeof kind === 'string' ? hostOf(kind) : undefined;
   if (!host) return notHere('the actor type is not registered on this node');
-  if (!isGood || !isKey(kind, key) || type.startsWith('$'))
+  if (!isValid || !isKey(kind, key) || type.startsWith('$'))
     return notHere('the delivery is malformed');
   const boundMs = Math.min(Math.max(0, waitMs), WAIT_MS_MAX);
   return host.deliver(key, boundMs, (ref) => ask(ref, type, payload, { timeoutMs: WAIT_MS_MAX }));

@@ -15,7 +15,7 @@ export class Directory {
   readonly #onChange: () => void;
   #hosts = new Map<string, Json>();
   #due = new Map<string, DueEntry>();
-  #told: { hosts: Map<string, Json>; due: Map<string, DueEntry> } | undefined;
+  #snapshot: { hosts: Map<string, Json>; due: Map<string, DueEntry> } | undefined;
   #isKnown = false;
 
   constructor(kind: string, onChange: () => void) {
@@ -26,7 +26,7 @@ export class Directory {
 
   /** Starts the watch and returns a function that stops it. Fails as `SharedState.watch` does. */
   watch(state: SharedState, kind: string): Result<() => void> {
-    return state.watch(`dir.${kind}.`, (change) => this.#take(change));
+    return state.watch(`dir.${kind}.`, (change) => this.#apply(change));
   }
 
   /** Whether the first snapshot has loaded. Nothing can be placed before that. */
@@ -73,10 +73,10 @@ export class Directory {
     return this.#due.size > 0;
   }
 
-  #take(change: StateChange): void {
+  #apply(change: StateChange): void {
     switch (change.kind) {
       case 'begin':
-        this.#told = { hosts: new Map(), due: new Map() };
+        this.#snapshot = { hosts: new Map(), due: new Map() };
         return;
       case 'entry':
         this.#put(change.key, change.value);
@@ -89,22 +89,22 @@ export class Directory {
         }
         break;
       case 'caught-up':
-        if (this.#told) {
-          this.#hosts = this.#told.hosts;
-          this.#due = this.#told.due;
+        if (this.#snapshot) {
+          this.#hosts = this.#snapshot.hosts;
+          this.#due = this.#snapshot.due;
         }
-        this.#told = undefined;
+        this.#snapshot = undefined;
         this.#isKnown = true;
         break;
       case 'lost':
         // Keep the stale view. It is safe to use, because leases decide ownership.
         return;
     }
-    if (this.#told === undefined) this.#onChange();
+    if (this.#snapshot === undefined) this.#onChange();
   }
 
   get #tables() {
-    return [{ hosts: this.#hosts, due: this.#due }, ...(this.#told ? [this.#told] : [])];
+    return [{ hosts: this.#hosts, due: this.#due }, ...(this.#snapshot ? [this.#snapshot] : [])];
   }
 
   #put(key: string, value: Json): void {

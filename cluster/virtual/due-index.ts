@@ -19,7 +19,7 @@ export function readDueEntry(value: Json): DueEntry | undefined {
 
 const TRIES = 5;
 
-export class DueIndex {
+export class ReminderIndex {
   readonly #state: SharedState;
   readonly #stateKey: string;
   readonly #key: string;

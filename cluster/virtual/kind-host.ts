@@ -19,20 +19,20 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, AskResult } from '../../kernel/index.ts';
 import type { Deactivate, Hold } from '../ownership/activation.ts';
-import { judgeClaim } from '../ownership/claim.ts';
+import { decideClaim } from '../ownership/claim.ts';
 import type { LeaseTerms } from '../ownership/lease-terms.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import type { Candidate } from '../ownership/placement.ts';
 import { encodeKey } from '../ownership/state-key.ts';
 import { ActorStore } from './actor-store.ts';
 import { Directory, duePrefix, hostKey } from './directory.ts';
-import { DueIndex } from './due-index.ts';
+import { ReminderIndex } from './due-index.ts';
 import { LiveActor, liveDefinition } from './live-actor.ts';
 import { type AnyVirtualDefinition, notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
-import { type Waited, Waiting } from './waiting.ts';
+import { type ActivationOutcome, PendingMessages } from './waiting.ts';
 
-export interface HostWorld {
+export interface HostDependencies {
   readonly system: ActorSystem;
   readonly state: SharedState;
   readonly ports: Ports;
@@ -47,36 +47,39 @@ export interface HostWorld {
 }
 
 /** Sends the message to the local activation. */
-export type SendHere = (ref: ActorRef) => Promise<AskResult<VirtualAnswer>>;
+export type SendLocal = (ref: ActorRef) => Promise<AskResult<VirtualAnswer>>;
 
 /** The interval between checks of claims and reminders. */
-const LOOK_MS = 500;
+const CHECK_INTERVAL_MS = 500;
 /**
  * A claim outlasts its last use, because senders retry and a lease dropped during acquisition would
  * have to expire.
  */
 const CLAIM_KEPT_MS = 3_000;
 /** The most due reminders that a node picks up in one check. */
-const DUE_AT_ONCE = 100;
+const REMINDERS_PER_CHECK = 100;
 /** Errors which mean that the stored record is unusable, so a retry cannot activate the actor. */
-const SPOILT: ReadonlySet<string> = new Set(['VIRTUAL_STATE_INVALID', 'TOKEN_STALE']);
+const UNUSABLE_RECORD_CODES: ReadonlySet<string> = new Set([
+  'VIRTUAL_STATE_INVALID',
+  'TOKEN_STALE',
+]);
 /**
  * Host entries older than this are deleted, because a node without a data directory gets a new ID
  * at each start.
  */
-const HOST_FORGOTTEN_MS = 7 * 86_400_000;
-const FORGOTTEN_AT_ONCE = 10;
+const HOST_EXPIRY_MS = 7 * 86_400_000;
+const HOSTS_EXPIRED_PER_CHECK = 10;
 const ANNOUNCE_AGAIN_MS = 2_000;
 /** Errors that a retry on another node cannot fix. */
-const FINAL: ReadonlySet<string> = new Set([
+const NON_RETRYABLE_CODES: ReadonlySet<string> = new Set([
   'MESSAGE_UNHANDLED',
   'MESSAGE_INVALID',
   'DEADLINE_EXPIRED',
 ]);
 
-export class KindHost {
+export class ActorTypeHost {
   readonly definition: AnyVirtualDefinition;
-  readonly #world: HostWorld;
+  readonly #dependencies: HostDependencies;
   readonly #isHost: boolean;
   readonly #kernelDefinition: ReturnType<typeof liveDefinition>;
   readonly #directory: Directory;
@@ -84,21 +87,21 @@ export class KindHost {
   readonly #live = new Map<string, LiveActor>();
   /** The claimed keys, each with the monotonic time at which it was last needed. */
   readonly #claimed = new Map<string, number>();
-  readonly #waiting: Waiting;
+  readonly #waiting: PendingMessages;
   #isClosed = false;
   #announceAgainMs = 0;
-  #look: TimerHandle;
+  #checkTimer: TimerHandle;
   #endWatch: () => void = () => undefined;
 
   /** Starts watching the actor type. Fails with ARGUMENT_INVALID or STATE_UNAVAILABLE. */
   static open(
     definition: AnyVirtualDefinition,
     isHost: boolean,
-    world: HostWorld,
-  ): Result<KindHost> {
+    dependencies: HostDependencies,
+  ): Result<ActorTypeHost> {
     try {
-      const host = new KindHost(definition, isHost, world);
-      const watched = host.#directory.watch(world.state, definition.kind);
+      const host = new ActorTypeHost(definition, isHost, dependencies);
+      const watched = host.#directory.watch(dependencies.state, definition.kind);
       if (!watched.ok) return watched;
       host.#endWatch = watched.value;
       return success(host);
@@ -108,14 +111,18 @@ export class KindHost {
     }
   }
 
-  private constructor(definition: AnyVirtualDefinition, isHost: boolean, world: HostWorld) {
+  private constructor(
+    definition: AnyVirtualDefinition,
+    isHost: boolean,
+    dependencies: HostDependencies,
+  ) {
     this.definition = definition;
     this.#isHost = isHost;
-    this.#world = world;
+    this.#dependencies = dependencies;
     this.#kernelDefinition = liveDefinition(definition);
-    this.#waiting = new Waiting(world.ports.timers);
+    this.#waiting = new PendingMessages(dependencies.ports.timers);
     this.#directory = new Directory(definition.kind, () => this.#ownership.reconsider());
-    const { system, state, ports, log, terms, patienceMs, handOverAfterMs } = world;
+    const { system, state, ports, log, terms, patienceMs, handOverAfterMs } = dependencies;
     const { kind, requiredLabels } = definition;
     const opened = Ownership.open({
       state,
@@ -129,17 +136,17 @@ export class KindHost {
       candidates: () => this.#candidates(),
       ...(requiredLabels === undefined ? {} : { placement: { requiredLabels } }),
       activate: (key, hold) => this.#activate(key, hold),
-      onStanding: (key) => this.#standingChanged(key),
+      onStanding: (key) => this.#leaseChanged(key),
     });
     if (!opened.ok) throw new SkeinException(opened.error);
     this.#ownership = opened.value;
-    this.#look = ports.timers.after(LOOK_MS, () => this.#lookAround());
+    this.#checkTimer = ports.timers.after(CHECK_INTERVAL_MS, () => this.#periodicCheck());
   }
 
   /** Announces that this node hosts the actor type. Fails with STATE_UNAVAILABLE. */
   async announce(): Promise<Result<void>> {
     if (!this.#isHost) return success(undefined);
-    const { state, system, ports } = this.#world;
+    const { state, system, ports } = this.#dependencies;
     const key = hostKey(this.definition.kind, system.node);
     const written = await state.put(key, { atMs: Math.round(ports.clock.wallMs()) });
     return written.ok ? success(undefined) : written;
@@ -168,8 +175,8 @@ export class KindHost {
   }
 
   /** Runs a message on this node, first activating the actor if no node owns it. Never rejects. */
-  async deliver(key: string, waitMs: number, send: SendHere): Promise<VirtualAnswer> {
-    const error = this.#world.halted?.();
+  async deliver(key: string, waitMs: number, send: SendLocal): Promise<VirtualAnswer> {
+    const error = this.#dependencies.halted?.();
     if (error) return { kind: 'refused', error };
     const live = this.#live.get(key);
     if (live)
@@ -185,13 +192,13 @@ export class KindHost {
 
   /** Gracefully hands over every active or claimed key that another node can host. */
   async yieldAll(): Promise<void> {
-    const { node } = this.#world.system;
+    const { node } = this.#dependencies.system;
     const isWantedElsewhere = (key: string): boolean =>
       this.#ownership.preferenceOf(key).some((each) => each !== node);
     const keys = new Set([...this.#claimed.keys(), ...this.liveKeys]);
     const yielded = [...keys].filter(isWantedElsewhere).map((key) => {
       this.#claimed.delete(key);
-      this.#waiting.turnAway(key, notHere('the node is draining'));
+      this.#waiting.reject(key, notHere('the node is draining'));
       return this.#ownership.disclaim(key);
     });
     await Promise.all(yielded);
@@ -202,7 +209,7 @@ export class KindHost {
    * the number stopped.
    */
   async halt(error: SkeinError): Promise<number> {
-    for (const key of this.#waiting.keys) this.#waiting.turnAway(key, { kind: 'refused', error });
+    for (const key of this.#waiting.keys) this.#waiting.reject(key, { kind: 'refused', error });
     const living = [...this.#live];
     for (const key of [...this.#claimed.keys()]) this.#disclaim(key);
     // The actors stop now. Their leases are released once the store is reachable.
@@ -213,10 +220,10 @@ export class KindHost {
   /** Shuts down gracefully: drains the mailboxes and releases the leases. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#look.cancel();
+    this.#checkTimer.cancel();
     for (const key of this.#waiting.keys)
-      this.#waiting.turnAway(key, notHere('the node is stopping'));
-    const { state, system } = this.#world;
+      this.#waiting.reject(key, notHere('the node is stopping'));
+    const { state, system } = this.#dependencies;
     if (this.#isHost) await state.delete(hostKey(this.definition.kind, system.node));
     await this.#ownership.close();
     this.#endWatch();
@@ -224,12 +231,12 @@ export class KindHost {
 
   // --- claims
 
-  async #activated(key: string, waitMs: number): Promise<Waited> {
-    const answer = (given: VirtualAnswer): Waited => ({ kind: 'answer', answer: given });
+  async #activated(key: string, waitMs: number): Promise<ActivationOutcome> {
+    const answer = (given: VirtualAnswer): ActivationOutcome => ({ kind: 'answer', answer: given });
     if (this.#isClosed || !this.#isHost)
       return answer(notHere('this node does not host the actor type'));
     if (this.#isElsewhere(key)) return answer(notHere('another node owns the actor'));
-    if (!this.#ownership.preferenceOf(key).includes(this.#world.system.node))
+    if (!this.#ownership.preferenceOf(key).includes(this.#dependencies.system.node))
       return answer(notHere('this node is not a placement candidate'));
     if (this.#live.size >= LIMITS.ownedKeys)
       return answer(
@@ -241,7 +248,7 @@ export class KindHost {
       );
     const claimed = this.#claim(key);
     if (!claimed.ok) return answer({ kind: 'refused', error: claimed.error });
-    if (this.#isLeftToBetter(key))
+    if (this.#isBeingHandedOver(key))
       return answer(notHere('the actor is being handed over to another node'));
     return this.#waiting.wait(key, waitMs);
   }
@@ -251,19 +258,19 @@ export class KindHost {
    * the key only when it gets a message, so a message that waited here would pull the key back. The
    * claim remains in case that node never takes it.
    */
-  #isLeftToBetter(key: string): boolean {
-    const { system, ports, patienceMs } = this.#world;
+  #isBeingHandedOver(key: string): boolean {
+    const { system, ports, patienceMs } = this.#dependencies;
     const rank = this.#ownership.preferenceOf(key).indexOf(system.node);
-    const standing = this.#ownership.standingOf(key);
-    if (rank <= 0 || standing.kind === 'unknown') return false;
-    if (standing.kind === 'held') return this.#owner(key) === system.node;
+    const lease = this.#ownership.standingOf(key);
+    if (rank <= 0 || lease.kind === 'unknown') return false;
+    if (lease.kind === 'held') return this.#owner(key) === system.node;
     const nowMs = ports.clock.monotonicMs();
-    return judgeClaim(standing, { rank, nowMs, patienceMs }).kind === 'wait';
+    return decideClaim(lease, { rank, nowMs, patienceMs }).kind === 'wait';
   }
 
   #claim(key: string): Result<void> {
     const claimed = this.#ownership.claim(key);
-    if (claimed.ok) this.#claimed.set(key, this.#world.ports.clock.monotonicMs());
+    if (claimed.ok) this.#claimed.set(key, this.#dependencies.ports.clock.monotonicMs());
     return claimed;
   }
 
@@ -272,7 +279,7 @@ export class KindHost {
     void this.#ownership.disclaim(key);
   }
 
-  #standingChanged(key: string | undefined): void {
+  #leaseChanged(key: string | undefined): void {
     for (const each of key === undefined ? [...this.#claimed.keys()] : [key])
       this.#checkClaim(each);
   }
@@ -280,25 +287,25 @@ export class KindHost {
   #checkClaim(key: string): void {
     const wantedAtMs = this.#claimed.get(key);
     if (wantedAtMs === undefined || this.#live.has(key)) return;
-    const nowMs = this.#world.ports.clock.monotonicMs();
+    const nowMs = this.#dependencies.ports.clock.monotonicMs();
     const isWanted = this.#isWanted(key);
     if (isWanted) this.#claimed.set(key, nowMs);
     const isElsewhere = this.#isElsewhere(key);
-    if (isElsewhere) this.#waiting.turnAway(key, notHere('another node owns the actor'));
-    const isForgotten = !isWanted && nowMs - wantedAtMs > CLAIM_KEPT_MS;
-    if (isElsewhere || isForgotten) this.#disclaim(key);
+    if (isElsewhere) this.#waiting.reject(key, notHere('another node owns the actor'));
+    const isUnused = !isWanted && nowMs - wantedAtMs > CLAIM_KEPT_MS;
+    if (isElsewhere || isUnused) this.#disclaim(key);
   }
 
   #isWanted(key: string): boolean {
     if (this.#waiting.has(key)) return true;
     const dueAtMs = this.#directory.dueAtMs(this.#dueKey(key));
-    return dueAtMs !== undefined && dueAtMs <= this.#world.ports.clock.wallMs();
+    return dueAtMs !== undefined && dueAtMs <= this.#dependencies.ports.clock.wallMs();
   }
 
   /** Returns whether another live node holds an unexpired lease on the key. */
   #isElsewhere(key: string): boolean {
     const owner = this.#owner(key);
-    return owner !== undefined && owner !== this.#world.system.node;
+    return owner !== undefined && owner !== this.#dependencies.system.node;
   }
 
   /**
@@ -306,47 +313,51 @@ export class KindHost {
    * expired.
    */
   #owner(key: string): string | undefined {
-    const standing = this.#ownership.standingOf(key);
-    if (standing.kind !== 'held') return undefined;
-    const { holder } = standing.record;
-    if (standing.fromMs <= this.#world.ports.clock.monotonicMs()) return undefined;
-    return this.#world.candidates().some(({ node }) => node === holder) ? holder : undefined;
+    const lease = this.#ownership.standingOf(key);
+    if (lease.kind !== 'held') return undefined;
+    const { holder } = lease.record;
+    if (lease.fromMs <= this.#dependencies.ports.clock.monotonicMs()) return undefined;
+    return this.#dependencies.candidates().some(({ node }) => node === holder) ? holder : undefined;
   }
 
   #candidates(): readonly Candidate[] {
     if (!this.#directory.isKnown) return [];
-    const self = this.#world.system.node;
-    return this.#world
+    const self = this.#dependencies.system.node;
+    return this.#dependencies
       .candidates()
       .filter(({ node }) =>
-        node === self ? this.#isHost && !this.#world.halted?.() : this.#directory.hosts(node),
+        node === self
+          ? this.#isHost && !this.#dependencies.halted?.()
+          : this.#directory.hosts(node),
       );
   }
 
-  #lookAround(): void {
+  #periodicCheck(): void {
     if (this.#isClosed) return;
     for (const key of [...this.#claimed.keys()]) this.#checkClaim(key);
     this.#claimDue();
-    this.#keepHosts();
-    this.#look = this.#world.ports.timers.after(LOOK_MS, () => this.#lookAround());
+    this.#maintainHostEntries();
+    this.#checkTimer = this.#dependencies.ports.timers.after(CHECK_INTERVAL_MS, () =>
+      this.#periodicCheck(),
+    );
   }
 
   /**
    * Re-announces this node if the store has lost its entry, and deletes the entries of long-gone
    * hosts.
    */
-  #keepHosts(): void {
-    const { ports, state, system } = this.#world;
+  #maintainHostEntries(): void {
+    const { ports, state, system } = this.#dependencies;
     if (!this.#isHost || !this.#directory.isKnown) return;
     const nowMs = ports.clock.monotonicMs();
     if (!this.#directory.hosts(system.node) && nowMs >= this.#announceAgainMs) {
       this.#announceAgainMs = nowMs + ANNOUNCE_AGAIN_MS;
       void this.announce();
     }
-    const alive = new Set(this.#world.candidates().map(({ node }) => node));
-    const beforeMs = ports.clock.wallMs() - HOST_FORGOTTEN_MS;
+    const alive = new Set(this.#dependencies.candidates().map(({ node }) => node));
+    const beforeMs = ports.clock.wallMs() - HOST_EXPIRY_MS;
     const gone = this.#directory.hostsBefore(beforeMs).filter((node) => !alive.has(node));
-    for (const node of gone.slice(0, FORGOTTEN_AT_ONCE))
+    for (const node of gone.slice(0, HOSTS_EXPIRED_PER_CHECK))
       void state.delete(hostKey(this.definition.kind, node));
   }
 
@@ -356,9 +367,9 @@ export class KindHost {
    */
   #claimDue(): void {
     if (!this.#isHost || !this.#directory.hasDue) return;
-    const { ports, system, patienceMs } = this.#world;
+    const { ports, system, patienceMs } = this.#dependencies;
     const nowMs = ports.clock.wallMs();
-    for (const { key, atMs } of this.#directory.dueBy(nowMs, DUE_AT_ONCE)) {
+    for (const { key, atMs } of this.#directory.dueBy(nowMs, REMINDERS_PER_CHECK)) {
       if (this.#claimed.has(key) || this.#isElsewhere(key)) continue;
       const rank = this.#ownership.preferenceOf(key).indexOf(system.node);
       if (rank >= 0 && nowMs - atMs >= rank * patienceMs) this.#claim(key);
@@ -371,22 +382,22 @@ export class KindHost {
     const opened = await this.#open(key, hold);
     if (!opened.ok) {
       const { error } = opened;
-      const isFinal = SPOILT.has(error.code);
-      this.#waiting.turnAway(key, isFinal ? { kind: 'refused', error } : notHere(error.message));
+      const isFinal = UNUSABLE_RECORD_CODES.has(error.code);
+      this.#waiting.reject(key, isFinal ? { kind: 'refused', error } : notHere(error.message));
       throw new SkeinException(error);
     }
     const live = opened.value;
     this.#live.set(key, live);
     this.#waiting.resolve(key, { kind: 'live', live });
     return async () => {
-      await live.stop(this.#world.halted?.() ? 0 : LIMITS.virtualDrainMs);
+      await live.stop(this.#dependencies.halted?.() ? 0 : LIMITS.virtualDrainMs);
       this.#live.delete(key);
       this.#disclaim(key);
     };
   }
 
   async #open(key: string, hold: Hold): Promise<Result<LiveActor>> {
-    const { state, ports, log, system } = this.#world;
+    const { state, ports, log, system } = this.#dependencies;
     const { kind } = this.definition;
     const address = formatVirtualAddress({ kind, key });
     const stateKey = `act.${kind}.${encodeKey(key)}`;
@@ -399,9 +410,9 @@ export class KindHost {
       holder: system.node,
     });
     if (!store.ok) return store;
-    const due = new DueIndex(state, this.#dueKey(key), key);
-    const shown = await this.#showDue(key, store.value, due);
-    if (!shown.ok) return shown;
+    const due = new ReminderIndex(state, this.#dueKey(key), key);
+    const indexed = await this.#adoptReminderEntry(key, store.value, due);
+    if (!indexed.ok) return indexed;
     if (!hold.isHeld())
       return failure('LEASE_LOST', { key: address, reason: 'the lease expired during activation' });
     return LiveActor.start({
@@ -426,15 +437,19 @@ export class KindHost {
    * Takes over the reminder index entry from the previous owner, and corrects it if it is too
    * early.
    */
-  async #showDue(key: string, { record }: ActorStore, due: DueIndex): Promise<Result<void>> {
+  async #adoptReminderEntry(
+    key: string,
+    { record }: ActorStore,
+    due: ReminderIndex,
+  ): Promise<Result<void>> {
     const firstMs = record.reminders.length
       ? Math.min(...record.reminders.map(({ dueAtMs }) => dueAtMs))
       : undefined;
     const isLeftOver = this.#directory.dueAtMs(this.#dueKey(key)) !== undefined;
     if (firstMs === undefined && !isLeftOver) return success(undefined);
-    const shown = await due.notAfter(firstMs ?? this.#world.ports.clock.wallMs());
-    if (shown.ok) await due.settle(firstMs);
-    return shown;
+    const indexed = await due.notAfter(firstMs ?? this.#dependencies.ports.clock.wallMs());
+    if (indexed.ok) await due.settle(firstMs);
+    return indexed;
   }
 
   #dueKey(key: string): string {
@@ -452,5 +467,5 @@ function answerOf(result: AskResult<VirtualAnswer>): VirtualAnswer {
   if (result.kind === 'answered') return result.value;
   if (result.kind === 'unknown') return { kind: 'unknown', error: result.error };
   const { error } = result;
-  return FINAL.has(error.code) ? { kind: 'refused', error } : notHere(error.message);
+  return NON_RETRYABLE_CODES.has(error.code) ? { kind: 'refused', error } : notHere(error.message);
 }

@@ -29,9 +29,9 @@ import {
 } from '../../kernel/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import type { Hold } from '../ownership/activation.ts';
-import { type Image, imageOf } from './actor-record.ts';
+import { type StateSnapshot, snapshotActorState } from './actor-record.ts';
 import type { ActorStore, Written } from './actor-store.ts';
-import type { DueIndex } from './due-index.ts';
+import type { ReminderIndex } from './due-index.ts';
 import { earliest, type Reminder, withoutFired } from './reminders.ts';
 import { Turn } from './turn.ts';
 import {
@@ -53,7 +53,7 @@ export interface LiveOptions {
   readonly address: string;
   readonly hold: Hold;
   readonly store: ActorStore;
-  readonly due: DueIndex;
+  readonly due: ReminderIndex;
   /** Called once when the key should be released, because the actor is idle or cannot continue. */
   readonly onEnd: (reason: string) => void;
 }
@@ -67,7 +67,7 @@ const PASSIVATE_AFTER_IDLE_MS = 60_000;
 const REMINDER_RETRY_MS = 1_000;
 const REMINDER_DOUBLINGS_MAX = 6;
 /** The longest timer for a reminder, so that changes of the wall clock are noticed. */
-const REMINDER_LOOK_MS = 60_000;
+const REMINDER_TIMER_MS_MAX = 60_000;
 const DUE = '$due';
 
 /**
@@ -107,10 +107,10 @@ export class LiveActor {
     { readonly failures: number; readonly notBeforeMs: number }
   >();
   #state: unknown;
-  #image: Image;
+  #snapshot: StateSnapshot;
   #reminders: readonly Reminder[];
   #isOver = false;
-  #isTold = false;
+  #isDeactivating = false;
   #isBusy = false;
   #isDueSent = false;
   #lastActiveMs: number;
@@ -121,24 +121,28 @@ export class LiveActor {
   static start(options: LiveOptions): Result<LiveActor> {
     const { definition, key, address, store } = options;
     const { state = definition.initial(key), reminders } = store.record;
-    const image = imageOf(address, state, reminders);
-    return image.ok ? success(new LiveActor(options, image.value, reminders)) : image;
+    const snapshot = snapshotActorState(address, state, reminders);
+    return snapshot.ok ? success(new LiveActor(options, snapshot.value, reminders)) : snapshot;
   }
 
-  private constructor(options: LiveOptions, image: Image, reminders: readonly Reminder[]) {
+  private constructor(
+    options: LiveOptions,
+    snapshot: StateSnapshot,
+    reminders: readonly Reminder[],
+  ) {
     this.#options = options;
-    this.#image = image;
+    this.#snapshot = snapshot;
     this.#reminders = reminders;
     this.#restore();
     this.#lastActiveMs = options.ports.clock.monotonicMs();
     this.ref = treeOf(options.system).spawn('activations', options.kernelDefinition, this);
     this.#watchIdle();
-    this.#planReminder();
+    this.#scheduleReminder();
   }
 
   /** Whether the activation accepts messages. If not, they must be routed elsewhere. */
   get isOpen(): boolean {
-    return !this.#isOver && !this.#isTold && this.#options.hold.isHeld();
+    return !this.#isOver && !this.#isDeactivating && this.#options.hold.isHeld();
   }
 
   /**
@@ -147,7 +151,7 @@ export class LiveActor {
    */
   async stop(drainMs: number): Promise<void> {
     const { system, ports } = this.#options;
-    this.#isTold = true;
+    this.#isDeactivating = true;
     this.#idle.cancel();
     this.#due.cancel();
     const reason = { kind: 'normal' } as const;
@@ -174,15 +178,17 @@ export class LiveActor {
     const turn = new Turn({ key, address, hold, clock, random, log, trace }, reminders);
     this.#isBusy = true;
     try {
-      const value = await this.#within(handle(this.#state, turn.context));
+      const value = await this.#withTurnTimeout(handle(this.#state, turn.context));
       const reply = plainCopy(value);
       if (!reply.ok)
         throw new TypeError(`the reply is not JSON data: found ${reply.mismatch.found}`);
       turn.end();
-      const kept = turn.wantsErasure ? await this.#erase() : await this.#keep(turn.reminders);
-      if (!kept.ok) return { kind: 'unknown', error: kept.error };
+      const persisted = turn.wantsErasure
+        ? await this.#erase()
+        : await this.#persist(turn.reminders);
+      if (!persisted.ok) return { kind: 'unknown', error: persisted.error };
       for (const send of turn.outbox) send();
-      if (turn.wantsPassivation) this.#giveUp('the actor requested passivation');
+      if (turn.wantsPassivation) this.#deactivate('the actor requested passivation');
       return { kind: 'answered', value: reply.value };
     } catch (thrown) {
       turn.end();
@@ -200,7 +206,7 @@ export class LiveActor {
     const { definition, ports, log, address } = this.#options;
     const nowMs = ports.clock.wallMs();
     const due = this.#nextReminder();
-    if (!due || due.atMs > nowMs) return this.#planReminder();
+    if (!due || due.atMs > nowMs) return this.#scheduleReminder();
     const { reminder } = due;
     const { name, sequence, dueAtMs, payload } = reminder;
     const handler = definition.reminders?.[name] ?? definition.otherReminder;
@@ -214,7 +220,7 @@ export class LiveActor {
     );
     if (answer.kind === 'answered') this.#retries.delete(name);
     else this.#retryLater(name, answer);
-    this.#planReminder();
+    this.#scheduleReminder();
   }
 
   stopped(): void {
@@ -225,25 +231,25 @@ export class LiveActor {
   // --- internals
 
   /** Persists the turn's changes. */
-  async #keep(reminders: readonly Reminder[]): Promise<Result<void>> {
+  async #persist(reminders: readonly Reminder[]): Promise<Result<void>> {
     const { address, store, due } = this.#options;
-    const image = imageOf(address, this.#state, reminders);
-    if (!image.ok) return this.#undo(image);
-    if (image.value.text === this.#image.text) return this.#checkHeld();
+    const snapshot = snapshotActorState(address, this.#state, reminders);
+    if (!snapshot.ok) return this.#rollBack(snapshot);
+    if (snapshot.value.text === this.#snapshot.text) return this.#checkHeld();
     const firstMs = earliest(reminders)?.dueAtMs;
     if (firstMs !== undefined) {
       const beforeMs = earliest(this.#reminders)?.dueAtMs ?? firstMs;
-      const shown = await due.notAfter(Math.min(firstMs, beforeMs));
-      if (!shown.ok) return this.#undo(shown);
+      const indexed = await due.notAfter(Math.min(firstMs, beforeMs));
+      if (!indexed.ok) return this.#rollBack(indexed);
     }
     const held = this.#checkHeld();
     if (!held.ok) return held;
-    const written = await store.write({ state: image.value.state, reminders });
+    const written = await store.write({ state: snapshot.value.state, reminders });
     if (!written.ok) return this.#notWritten(written);
-    this.#image = image.value;
+    this.#snapshot = snapshot.value;
     this.#reminders = reminders;
     await due.settle(firstMs);
-    this.#planReminder();
+    this.#scheduleReminder();
     return written;
   }
 
@@ -259,7 +265,7 @@ export class LiveActor {
   }
 
   #notWritten(failed: Written & { readonly ok: false }): Result<never> {
-    if (failed.isCertain) return this.#undo(failed);
+    if (failed.isCertain) return this.#rollBack(failed);
     this.#end(failed.error.message);
     return failed;
   }
@@ -271,13 +277,13 @@ export class LiveActor {
     return failure('LEASE_LOST', { key, reason: 'the lease expired during a turn' });
   }
 
-  #undo<T extends Result<never>>(failed: T): T {
+  #rollBack<T extends Result<never>>(failed: T): T {
     this.#restore();
     return failed;
   }
 
   #restore(): void {
-    [this.#state] = JSON.parse(this.#image.text) as [unknown];
+    [this.#state] = JSON.parse(this.#snapshot.text) as [unknown];
   }
 
   #errorIn(thrown: unknown, type: string): SkeinError {
@@ -287,7 +293,7 @@ export class LiveActor {
   }
 
   /** Applies the turn timeout. A turn that never ended would hold the key forever. */
-  async #within(result: unknown): Promise<unknown> {
+  async #withTurnTimeout(result: unknown): Promise<unknown> {
     if (!(result instanceof Promise)) return result;
     const { ports } = this.#options;
     const { promise, reject } = Promise.withResolvers<never>();
@@ -304,21 +310,21 @@ export class LiveActor {
 
   #end(reason: string): void {
     this.#isOver = true;
-    this.#giveUp(reason);
+    this.#deactivate(reason);
   }
 
   #watchIdle(): void {
     const { ports, definition } = this.#options;
     const idleMs = definition.passivateAfterIdleMs ?? PASSIVATE_AFTER_IDLE_MS;
     const leftMs = this.#lastActiveMs + idleMs - ports.clock.monotonicMs();
-    if (leftMs <= 0 && !this.#isBusy) return this.#giveUp('the actor was idle');
+    if (leftMs <= 0 && !this.#isBusy) return this.#deactivate('the actor was idle');
     this.#idle = ports.timers.after(leftMs > 0 ? leftMs : idleMs, () => this.#watchIdle());
   }
 
   /** Starts deactivation. Messages already in the mailbox are still processed. */
-  #giveUp(reason: string): void {
-    if (this.#isTold) return;
-    this.#isTold = true;
+  #deactivate(reason: string): void {
+    if (this.#isDeactivating) return;
+    this.#isDeactivating = true;
     this.#idle.cancel();
     this.#due.cancel();
     this.#options.onEnd(reason);
@@ -332,17 +338,17 @@ export class LiveActor {
     return all.sort((a, b) => a.atMs - b.atMs)[0];
   }
 
-  #planReminder(): void {
+  #scheduleReminder(): void {
     this.#due.cancel();
     const next = this.#nextReminder();
-    if (!next || this.#isTold) return;
+    if (!next || this.#isDeactivating) return;
     const { ports } = this.#options;
-    const delayMs = Math.min(Math.max(0, next.atMs - ports.clock.wallMs()), REMINDER_LOOK_MS);
+    const delayMs = Math.min(Math.max(0, next.atMs - ports.clock.wallMs()), REMINDER_TIMER_MS_MAX);
     this.#due = ports.timers.after(delayMs, () => this.#sendDue());
   }
 
   #sendDue(): void {
-    if (this.#isDueSent || this.#isTold) return;
+    if (this.#isDueSent || this.#isDeactivating) return;
     const { system, ports } = this.#options;
     this.#isDueSent = system.tell(this.ref, DUE).kind === 'accepted';
     if (!this.#isDueSent) this.#due = ports.timers.after(REMINDER_RETRY_MS, () => this.#sendDue());

@@ -32,14 +32,14 @@ export const REMINDER_MS_MAX = 10 * 365 * 86_400_000;
  */
 export function withReminder(
   reminders: readonly Reminder[],
-  wanted: {
+  request: {
     readonly name: string;
     readonly time: ReminderTime;
     readonly payload: Json | undefined;
   },
   nowMs: number,
 ): Result<readonly Reminder[]> {
-  const { name, time, payload } = wanted;
+  const { name, time, payload } = request;
   const everyMs = 'everyMs' in time ? time.everyMs : undefined;
   const delayMs = 'everyMs' in time ? time.everyMs : time.afterMs;
   const leastMs = everyMs === undefined ? 0 : REMINDER_MS_MIN;

@@ -21,7 +21,7 @@ import {
   unknown,
 } from '../../kernel/index.ts';
 import { AGENT_PATH, type Delivery, type VirtualAgent } from './agent.ts';
-import type { KindHost } from './kind-host.ts';
+import type { ActorTypeHost } from './kind-host.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
 
@@ -65,7 +65,7 @@ export class Router {
     this.#log = log;
   }
 
-  async ask(host: KindHost, message: RoutedMessage): Promise<AskResult<unknown>> {
+  async ask(host: ActorTypeHost, message: RoutedMessage): Promise<AskResult<unknown>> {
     const { clock, timers, random } = this.#system;
     const startMs = clock.monotonicMs();
     const endMs = startMs + message.timeoutMs;
@@ -93,7 +93,7 @@ export class Router {
       const triedMs = clock.monotonicMs() + waitMs - startMs;
       const isHopeless = triedMs >= NO_HOST_MS && !host.mayHaveHost;
       if (tries >= TRIES_MAX || triedMs >= message.timeoutMs || isHopeless)
-        return notDelivered(unreached(host, message.key, { tries, reason }));
+        return notDelivered(unreachable(host, message.key, { tries, reason }));
       await sleep(timers, waitMs);
     }
   }
@@ -102,7 +102,7 @@ export class Router {
    * Picks the next node. Nodes that declined are retried once all have declined, or when the owner
    * changes.
    */
-  #next(host: KindHost, key: string, search: Search): string | undefined {
+  #next(host: ActorTypeHost, key: string, search: Search): string | undefined {
     if (host.hasLive(key)) return this.#system.node;
     const route = host.route(key);
     const { avoided } = search;
@@ -115,7 +115,7 @@ export class Router {
   }
 
   async #send(
-    host: KindHost,
+    host: ActorTypeHost,
     node: string,
     { key, type, payload, trace }: RoutedMessage,
     endMs: number,
@@ -157,11 +157,11 @@ function readAnswer(value: unknown): VirtualAnswer {
   };
 }
 
-const addressIn = ({ definition: { kind } }: KindHost, key: string): string =>
+const addressIn = ({ definition: { kind } }: ActorTypeHost, key: string): string =>
   formatVirtualAddress({ kind, key });
 
-const unreached = (
-  host: KindHost,
+const unreachable = (
+  host: ActorTypeHost,
   key: string,
   why: { readonly tries: number; readonly reason: string },
 ): SkeinError => skeinError('VIRTUAL_UNREACHABLE', { actor: addressIn(host, key), ...why });

@@ -15,7 +15,7 @@ import type { Hold } from '../ownership/activation.ts';
 import { type Reminder, withReminder } from './reminders.ts';
 import type { VirtualContext } from './virtual-actor.ts';
 
-export interface TurnWorld {
+export interface TurnOptions {
   readonly key: string;
   readonly address: string;
   readonly hold: Hold;
@@ -34,9 +34,9 @@ export class Turn {
   wantsErasure = false;
   #isOver = false;
 
-  constructor(world: TurnWorld, reminders: readonly Reminder[]) {
+  constructor(options: TurnOptions, reminders: readonly Reminder[]) {
     this.reminders = reminders;
-    this.context = this.#contextOf(world);
+    this.context = this.#contextOf(options);
   }
 
   /** Closes the context, so that work the handler left running has no further effect. */
@@ -44,7 +44,7 @@ export class Turn {
     this.#isOver = true;
   }
 
-  #contextOf({ hold, ...facts }: TurnWorld): VirtualContext {
+  #contextOf({ hold, ...facts }: TurnOptions): VirtualContext {
     return {
       ...facts,
       token: hold.token,

@@ -27,12 +27,12 @@ import {
   type ProtocolOf,
 } from '../../kernel/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import { type ClaimPatience, DEFAULT_PATIENCE } from '../ownership/claim.ts';
+import { type ClaimDelays, DEFAULT_CLAIM_DELAYS } from '../ownership/claim.ts';
 import { acceptTerms, type LeaseTerms } from '../ownership/lease-terms.ts';
-import { patienceOf } from '../ownership/ownership.ts';
+import { claimDelaysOf } from '../ownership/ownership.ts';
 import type { Candidate } from '../ownership/placement.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
-import { KindHost } from './kind-host.ts';
+import { ActorTypeHost } from './kind-host.ts';
 import { Router } from './router.ts';
 import type {
   AnyVirtualDefinition,
@@ -45,7 +45,7 @@ import type {
 import { formatVirtualAddress, isKey, isKind, parseVirtualAddress } from './virtual-address.ts';
 
 /** The options and dependencies of `VirtualActors`. */
-export interface VirtualActorsOptions extends Partial<ClaimPatience> {
+export interface VirtualActorsOptions extends Partial<ClaimDelays> {
   /** The actor system of the node's main thread, where virtual actors run. */
   readonly system: ActorSystem;
   /**
@@ -82,7 +82,7 @@ export const VIRTUAL_TERMS: Pick<LeaseTerms, 'ttlMs' | 'stopMs'> = { ttlMs: 5_00
  * A caller is waiting for the activation, so the second-ranked node waits only briefly for the
  * first.
  */
-const VIRTUAL_PATIENCE: ClaimPatience = { ...DEFAULT_PATIENCE, patienceMs: 500 };
+const VIRTUAL_CLAIM_DELAYS: ClaimDelays = { ...DEFAULT_CLAIM_DELAYS, patienceMs: 500 };
 export const SINGLETON_KEY = 'singleton';
 
 /** Finds an unknown option in lease terms. */
@@ -125,7 +125,7 @@ const ASK_OPTIONS = knownOptions<VirtualAskOptions>({ timeoutMs: true, trace: tr
  */
 export class VirtualActors {
   readonly #options: VirtualActorsOptions;
-  readonly #hosts = new Map<string, KindHost>();
+  readonly #hosts = new Map<string, ActorTypeHost>();
   readonly #router: Router;
   readonly #terms: LeaseTerms;
   #state: Promise<Result<SharedState>> | undefined;
@@ -142,7 +142,7 @@ export class VirtualActors {
     if (!terms.ok) return terms;
     const actors = new VirtualActors(options, terms.value);
     try {
-      const hostOf = (kind: string): KindHost | undefined => actors.#hosts.get(kind);
+      const hostOf = (kind: string): ActorTypeHost | undefined => actors.#hosts.get(kind);
       treeOf(options.system).start('peers', AGENT_NAME, virtualAgent, { hostOf });
       return success(actors);
     } catch (thrown) {
@@ -169,15 +169,18 @@ export class VirtualActors {
     const { host: isHost = true } = options;
     const { kind } = definition;
     const refused =
-      unknownOption('register', REGISTER_OPTIONS, options) ?? this.#whyNot(definition);
+      unknownOption('register', REGISTER_OPTIONS, options) ?? this.#checkRegistration(definition);
     if (refused) return refused;
     const state = await this.#openedState();
     if (!state.ok) return state;
-    const overtaken = this.#whyNot(definition);
-    if (overtaken) return overtaken;
-    const { patienceMs, handOverAfterMs } = { ...VIRTUAL_PATIENCE, ...patienceOf(this.#options) };
+    const refusedMeanwhile = this.#checkRegistration(definition);
+    if (refusedMeanwhile) return refusedMeanwhile;
+    const { patienceMs, handOverAfterMs } = {
+      ...VIRTUAL_CLAIM_DELAYS,
+      ...claimDelaysOf(this.#options),
+    };
     const { system, ports, log, candidates, halted } = this.#options;
-    const opened = KindHost.open(definition, isHost, {
+    const opened = ActorTypeHost.open(definition, isHost, {
       system,
       ports,
       log,
@@ -281,7 +284,7 @@ export class VirtualActors {
     return state;
   }
 
-  #whyNot({ kind, receive }: AnyVirtualDefinition): Result<never> | undefined {
+  #checkRegistration({ kind, receive }: AnyVirtualDefinition): Result<never> | undefined {
     const { system } = this.#options;
     const reserved = Object.keys(receive).find((type) => type.startsWith('$'));
     if (this.#isClosed) return failure('SYSTEM_STOPPING', { thread: system.thread });
@@ -326,7 +329,7 @@ export class VirtualActors {
         return this.#router.ask(host, { key, type, payload: payload.value, timeoutMs, trace });
       const reason = payload.ok
         ? 'message types that start with $ are reserved'
-        : whyNotPlain(payload);
+        : describeMismatch(payload);
       const error = skeinError('MESSAGE_INVALID', { actor: address, type, reason });
       return Promise.resolve(notDelivered(error));
     };
@@ -344,7 +347,7 @@ export class VirtualActors {
   }
 }
 
-const whyNotPlain = ({ mismatch }: Extract<PlainCopy, { ok: false }>): string =>
+const describeMismatch = ({ mismatch }: Extract<PlainCopy, { ok: false }>): string =>
   `${mismatch.pointer ?? '/'} is ${mismatch.found}`;
 
 const invalid = (argument: string, found: string, expected: string) =>

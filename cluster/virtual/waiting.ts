@@ -5,13 +5,13 @@ import type { Timers } from '../../contracts/index.ts';
 import type { LiveActor } from './live-actor.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 
-export type Waited =
+export type ActivationOutcome =
   | { readonly kind: 'live'; readonly live: LiveActor }
   | { readonly kind: 'answer'; readonly answer: VirtualAnswer };
 
-export class Waiting {
+export class PendingMessages {
   readonly #timers: Timers;
-  readonly #byKey = new Map<string, Set<(waited: Waited) => void>>();
+  readonly #byKey = new Map<string, Set<(outcome: ActivationOutcome) => void>>();
   #count = 0;
 
   constructor(timers: Timers) {
@@ -30,8 +30,8 @@ export class Waiting {
     return this.#byKey.has(key);
   }
 
-  async wait(key: string, waitMs: number): Promise<Waited> {
-    const { promise, resolve } = Promise.withResolvers<Waited>();
+  async wait(key: string, waitMs: number): Promise<ActivationOutcome> {
+    const { promise, resolve } = Promise.withResolvers<ActivationOutcome>();
     const waiters = this.#byKey.get(key) ?? new Set();
     this.#byKey.set(key, waiters.add(resolve));
     this.#count++;
@@ -40,19 +40,19 @@ export class Waiting {
       if (waiters.size === 0 && this.#byKey.get(key) === waiters) this.#byKey.delete(key);
       resolve({ kind: 'answer', answer: notHere('the actor was not activated in time') });
     });
-    const waited = await promise;
+    const outcome = await promise;
     this.#count--;
     timer.cancel();
-    return waited;
+    return outcome;
   }
 
-  resolve(key: string, waited: Waited): void {
+  resolve(key: string, outcome: ActivationOutcome): void {
     const waiters = this.#byKey.get(key) ?? [];
     this.#byKey.delete(key);
-    for (const resolve of waiters) resolve(waited);
+    for (const resolve of waiters) resolve(outcome);
   }
 
-  turnAway(key: string, answer: VirtualAnswer): void {
+  reject(key: string, answer: VirtualAnswer): void {
     this.resolve(key, { kind: 'answer', answer });
   }
 }

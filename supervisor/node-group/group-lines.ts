@@ -41,7 +41,7 @@ export const DrainReportSchema = Type.Object(
 /** The result of a drain: how long it took and how many runs finished meanwhile. */
 export type DrainReport = Static<typeof DrainReportSchema>;
 
-const SaidError = Type.Unsafe<SkeinError>(ErrorSchema);
+const ReportedError = Type.Unsafe<SkeinError>(ErrorSchema);
 
 const FromNodeSchema = Type.Union([
   Type.Object(
@@ -56,10 +56,10 @@ const FromNodeSchema = Type.Union([
     },
     closed,
   ),
-  Type.Object({ kind: Kind('failed'), error: SaidError }, closed),
+  Type.Object({ kind: Kind('failed'), error: ReportedError }, closed),
   Type.Object({ kind: Kind('facts'), facts: FactsSchema }, closed),
   Type.Object({ kind: Kind('drained'), report: DrainReportSchema }, closed),
-  Type.Object({ kind: Kind('not-drained'), error: SaidError }, closed),
+  Type.Object({ kind: Kind('not-drained'), error: ReportedError }, closed),
 ]);
 export type FromNode = Static<typeof FromNodeSchema>;
 

@@ -17,7 +17,7 @@ export const NODE_STRATEGY: Strategy = {
   whenExhausted: 'stop',
 };
 
-export type NodeFate =
+export type RestartDecision =
   | { readonly kind: 'restart'; readonly delayMs: number; readonly recentMs: readonly number[] }
   | {
       readonly kind: 'failed';
@@ -41,14 +41,14 @@ export interface EndedNode {
 }
 
 /** Decides what to do after a process exits unexpectedly. */
-export function fateOf(
+export function decideRestart(
   { exit, error, wasReady, recentMs, nowMs }: EndedNode,
   { intensity, backoff }: Strategy,
   random: Random,
-): NodeFate {
+): RestartDecision {
   // A process from an earlier supervisor may still be shutting down.
-  const isPassing = error?.code === 'NODE_RUNNING';
-  if (exit.exitCode === BAD_INPUT && !wasReady && !isPassing)
+  const isTransient = error?.code === 'NODE_RUNNING';
+  if (exit.exitCode === BAD_INPUT && !wasReady && !isTransient)
     return { kind: 'failed', why: 'bad settings' };
   // A restart would find the journal just as corrupt.
   if (error?.code === 'JOURNAL_CORRUPT') return { kind: 'failed', why: 'damaged data' };

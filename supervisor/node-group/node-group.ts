@@ -30,7 +30,7 @@ import {
 const START_MS = 90_000;
 const STOP_MS = 10_000;
 const STARTS_AT_ONCE = 4;
-const TELL_AGAIN_MS = 15_000;
+const REPORT_AGAIN_MS = 15_000;
 const ENDED: readonly NodeState[] = ['failed', 'stopped'];
 
 /**
@@ -49,12 +49,12 @@ export class NodeGroup {
   readonly startMs: number;
   readonly #options: NodeGroupOptions;
   readonly #nodes: ReadonlyMap<string, SupervisedNode>;
-  readonly #bornMs: number;
+  readonly #startedMs: number;
   readonly #listeners = new Set<(event: GroupEvent) => void>();
   readonly #waiting = new Set<() => void>();
   #unstarted: SupervisedNode[];
   #isOver = false;
-  #toldAgain: TimerHandle | undefined;
+  #reportTimer: TimerHandle | undefined;
 
   /**
    * Starts the nodes and returns immediately. Use `ready` to wait for them.
@@ -70,7 +70,7 @@ export class NodeGroup {
   private constructor(options: NodeGroupOptions) {
     this.#options = options;
     this.startMs = options.startMs ?? START_MS;
-    this.#bornMs = options.clock.monotonicMs();
+    this.#startedMs = options.clock.monotonicMs();
     if (options.onEvent) this.#listeners.add(options.onEvent);
     const start = valueIn(starterOf(options));
     this.#nodes = new Map(
@@ -102,30 +102,30 @@ export class NodeGroup {
   async ready(timeoutMs = this.startMs): Promise<Result<void>> {
     const all = [...this.#nodes.values()];
     const settled = await this.#until(timeoutMs, () => {
-      const down = all.find(({ state }) => ENDED.includes(state) && !this.#isToStart(state));
-      if (down) return { ok: false, error: down.error ?? unready(down) } as const;
+      const down = all.find(({ state }) => ENDED.includes(state) && !this.#isQueued(state));
+      if (down) return { ok: false, error: down.error ?? notReadyError(down) } as const;
       const members = all.flatMap(({ member }) => member ?? []);
-      const isWhole = all.every(
+      const isComplete = all.every(
         ({ state, facts }) => state === 'ready' && knowsAll(facts?.members ?? [], members),
       );
-      return isWhole ? success(undefined) : undefined;
+      return isComplete ? success(undefined) : undefined;
     });
     if (settled) return settled;
     const late = all.find(({ state }) => state !== 'ready') ?? all[0];
     return late
-      ? { ok: false, error: unready(late, `the node was not ready within ${timeoutMs} ms`) }
+      ? { ok: false, error: notReadyError(late, `the node was not ready within ${timeoutMs} ms`) }
       : success(undefined);
   }
 
   /** Waits until no node is starting, joining or awaiting a restart. Some nodes may have failed. */
   async settled(): Promise<void> {
-    const isOnItsWay = ({ state }: GroupNode): boolean =>
-      state === 'starting' || state === 'joining' || state === 'waiting' || this.#isToStart(state);
-    const look = (): true | undefined => (this.nodes().some(isOnItsWay) ? undefined : true);
-    if (look()) return;
+    const isPending = ({ state }: GroupNode): boolean =>
+      state === 'starting' || state === 'joining' || state === 'waiting' || this.#isQueued(state);
+    const check = (): true | undefined => (this.nodes().some(isPending) ? undefined : true);
+    if (check()) return;
     await new Promise<void>((settled) => {
       const again = (): void => {
-        if (look() && this.#waiting.delete(again)) settled();
+        if (check() && this.#waiting.delete(again)) settled();
       };
       this.#waiting.add(again);
     });
@@ -141,12 +141,15 @@ export class NodeGroup {
     const settled = await this.#until(timeoutMs, () => {
       if (node.state === 'ready') return success(undefined);
       if (ENDED.includes(node.state)) {
-        return { ok: false, error: node.error ?? unready(node) } as const;
+        return { ok: false, error: node.error ?? notReadyError(node) } as const;
       }
       return undefined;
     });
     if (settled) return settled;
-    return { ok: false, error: unready(node, `the node was not ready within ${timeoutMs} ms`) };
+    return {
+      ok: false,
+      error: notReadyError(node, `the node was not ready within ${timeoutMs} ms`),
+    };
   }
 
   /**
@@ -156,28 +159,31 @@ export class NodeGroup {
   async whenWell(name: string, timeoutMs: number): Promise<Result<void>> {
     const node = this.#nodes.get(name);
     if (!node) return noSuchNode(name, this.#nodes);
-    const isWell = () => node.state === 'ready' && node.facts?.troubles.length === 0;
-    if (await this.#until(timeoutMs, () => isWell() || undefined)) return success(undefined);
+    const isHealthy = () => node.state === 'ready' && node.facts?.troubles.length === 0;
+    if (await this.#until(timeoutMs, () => isHealthy() || undefined)) return success(undefined);
     const troubles = node.facts?.troubles.join('; ') || `its state is ${node.state}`;
-    return { ok: false, error: unready(node, `the node is running but unhealthy: ${troubles}`) };
+    return {
+      ok: false,
+      error: notReadyError(node, `the node is running but unhealthy: ${troubles}`),
+    };
   }
 
   /**
    * Drains a node, given its name or ID: it accepts no new work and finishes its runs. Fails with
    * ARGUMENT_INVALID, DRAIN_TIMEOUT or NODE_UNREACHABLE.
    */
-  async drain(wanted: string, timeoutMs: number): Promise<Result<DrainReport>> {
-    const node = this.#find(wanted);
-    return node ? node.drain(timeoutMs) : noSuchNode(wanted, this.#nodes);
+  async drain(nameOrId: string, timeoutMs: number): Promise<Result<DrainReport>> {
+    const node = this.#find(nameOrId);
+    return node ? node.drain(timeoutMs) : noSuchNode(nameOrId, this.#nodes);
   }
 
   /**
    * Lets a drained node accept work again. Fails with ARGUMENT_INVALID, or NODE_UNREACHABLE if it
    * is not running.
    */
-  resume(wanted: string): Result<void> {
-    const node = this.#find(wanted);
-    if (!node) return noSuchNode(wanted, this.#nodes);
+  resume(nameOrId: string): Result<void> {
+    const node = this.#find(nameOrId);
+    if (!node) return noSuchNode(nameOrId, this.#nodes);
     return node.resume();
   }
 
@@ -185,9 +191,9 @@ export class NodeGroup {
    * Suspends a node's automatic restarts for the next `forMs`; 0 lifts the hold. Fails with
    * ARGUMENT_INVALID.
    */
-  hold(wanted: string, forMs: number): Result<void> {
-    const node = this.#find(wanted);
-    return node ? success(node.hold(forMs)) : noSuchNode(wanted, this.#nodes);
+  hold(nameOrId: string, forMs: number): Result<void> {
+    const node = this.#find(nameOrId);
+    return node ? success(node.hold(forMs)) : noSuchNode(nameOrId, this.#nodes);
   }
 
   /** Stops a node's process. The node stays stopped until `begin` is called. */
@@ -206,7 +212,8 @@ export class NodeGroup {
     const settings = read.value;
     const node = this.#nodes.get(settings.name);
     if (!node) return noSuchNode(settings.name, this.#nodes);
-    if (this.#isOver) return { ok: false, error: unready(node, 'the group has been stopped') };
+    if (this.#isOver)
+      return { ok: false, error: notReadyError(node, 'the group has been stopped') };
     node.begin(settings);
     const ready = await this.whenReady(settings.name, timeoutMs);
     if (!ready.ok) await node.stop();
@@ -220,7 +227,7 @@ export class NodeGroup {
   async stop(): Promise<void> {
     this.#unstarted = [];
     this.#isOver = true;
-    this.#toldAgain?.cancel();
+    this.#reportTimer?.cancel();
     await Promise.all(Array.from(this.#nodes.values(), (node) => node.stop()));
   }
 
@@ -237,39 +244,41 @@ export class NodeGroup {
       startMs: this.startMs,
       stopMs: this.#options.stopMs ?? STOP_MS,
       onChange: (change) => this.#changed(name, change),
-      onFacts: () => this.#look(),
+      onFacts: () => this.#reconcile(),
     });
   }
 
   #changed(name: string, change: NodeChange): void {
     const described = this.#nodes.get(name)?.describe();
     const { node = null, pid = null } = described ?? {};
-    const atMs = this.#options.clock.monotonicMs() - this.#bornMs;
-    for (const tell of [...this.#listeners]) tell({ ...change, atMs, name, node, pid });
-    if (change.kind === 'state') this.#tellOfDown();
-    this.#look();
+    const atMs = this.#options.clock.monotonicMs() - this.#startedMs;
+    for (const listener of [...this.#listeners]) listener({ ...change, atMs, name, node, pid });
+    if (change.kind === 'state') this.#reportDownNodes();
+    this.#reconcile();
   }
 
   /** Tells the first ready node which nodes are down, so that exactly one node raises the alert. */
-  #tellOfDown(): void {
+  #reportDownNodes(): void {
     const all = Array.from(this.#nodes.values());
     const down = all.flatMap((node) => node.down ?? []);
     const ready = all.filter(({ state }) => state === 'ready');
-    for (const [at, node] of ready.entries()) node.tell(at === 0 ? down : []);
-    this.#toldAgain?.cancel();
+    for (const [at, node] of ready.entries()) node.reportDown(at === 0 ? down : []);
+    this.#reportTimer?.cancel();
     // Repeat later, because a crash-looping node recovers without any state change.
     if (down.length > 0 && !this.#isOver)
-      this.#toldAgain = this.#options.timers.after(TELL_AGAIN_MS, () => this.#tellOfDown());
+      this.#reportTimer = this.#options.timers.after(REPORT_AGAIN_MS, () =>
+        this.#reportDownNodes(),
+      );
   }
 
   /** Marks nodes that see all the others as joined, starts queued nodes and wakes waiters. */
-  #look(): void {
+  #reconcile(): void {
     const running = Array.from(this.#nodes.values()).flatMap(({ member }) => member ?? []);
     for (const node of this.#nodes.values()) {
       if (node.state === 'joining' && knowsAll(node.facts?.members ?? [], running)) node.joined();
     }
     this.#startNext();
-    for (const look of [...this.#waiting]) look();
+    for (const check of [...this.#waiting]) check();
   }
 
   #startNext(): void {
@@ -280,17 +289,17 @@ export class NodeGroup {
       this.#unstarted.shift()?.begin();
   }
 
-  #isToStart(state: NodeState): boolean {
+  #isQueued(state: NodeState): boolean {
     return state === 'stopped' && this.#unstarted.length > 0;
   }
 
-  #find(wanted: string): SupervisedNode | undefined {
-    const byId = Array.from(this.#nodes.values()).find(({ member }) => member === wanted);
-    return this.#nodes.get(wanted) ?? byId;
+  #find(nameOrId: string): SupervisedNode | undefined {
+    const byId = Array.from(this.#nodes.values()).find(({ member }) => member === nameOrId);
+    return this.#nodes.get(nameOrId) ?? byId;
   }
 
   /** Calls `check` after each change until it returns a value. Resolves to undefined on timeout. */
-  #until<T>(timeoutMs: number, look: () => T | undefined): Promise<T | undefined> {
+  #until<T>(timeoutMs: number, check: () => T | undefined): Promise<T | undefined> {
     const { promise, resolve } = Promise.withResolvers<T | undefined>();
     const finish = (found: T | undefined): void => {
       this.#waiting.delete(again);
@@ -298,7 +307,7 @@ export class NodeGroup {
       resolve(found);
     };
     const again = (): void => {
-      const found = look();
+      const found = check();
       if (found !== undefined) finish(found);
     };
     const deadline = this.#options.timers.after(timeoutMs, () => finish(undefined));
@@ -308,8 +317,10 @@ export class NodeGroup {
   }
 }
 
-const unready = (node: SupervisedNode, reason = `the node's state is ${node.state}`): SkeinError =>
-  skeinError('NODE_START_FAILED', { node: node.settings.name, reason });
+const notReadyError = (
+  node: SupervisedNode,
+  reason = `the node's state is ${node.state}`,
+): SkeinError => skeinError('NODE_START_FAILED', { node: node.settings.name, reason });
 
 const noSuchNode = (found: string, nodes: ReadonlyMap<string, unknown>) =>
   failure('ARGUMENT_INVALID', {

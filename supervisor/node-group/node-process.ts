@@ -13,10 +13,10 @@ export interface NodeProcessParts {
 
 export class NodeProcess {
   /** Resolves when the process has exited. */
-  readonly gone: Promise<ProcessExit>;
+  readonly exited: Promise<ProcessExit>;
   readonly #parts: NodeProcessParts;
   #error: SkeinError | undefined;
-  #isGone = false;
+  #hasExited = false;
 
   constructor(parts: NodeProcessParts) {
     this.#parts = parts;
@@ -29,20 +29,20 @@ export class NodeProcess {
       // A process that violates the protocol is not a usable node.
       if (!read(bytes)) handle.kill();
     });
-    this.gone = new Promise((resolve) =>
+    this.exited = new Promise((resolve) =>
       handle.onExit((exit) => {
-        this.#isGone = true;
+        this.#hasExited = true;
         resolve(exit);
       }),
     );
   }
 
   get pid(): number | undefined {
-    return this.#isGone ? undefined : this.#parts.handle.pid;
+    return this.#hasExited ? undefined : this.#parts.handle.pid;
   }
 
   /** Sends a message. Returns false if the process has exited. */
-  say(message: ToNode): boolean {
+  send(message: ToNode): boolean {
     return this.#parts.handle.write(lineOf(message));
   }
 
@@ -54,9 +54,9 @@ export class NodeProcess {
   /** Requests a graceful stop, and kills the process after `deadlineMs`. */
   async stop(deadlineMs: number): Promise<ProcessExit> {
     const { handle, timers } = this.#parts;
-    if (!this.say({ kind: 'stop' })) handle.kill();
+    if (!this.send({ kind: 'stop' })) handle.kill();
     const deadline = timers.after(deadlineMs, () => handle.kill());
-    const exit = await this.gone;
+    const exit = await this.exited;
     deadline.cancel();
     return exit;
   }

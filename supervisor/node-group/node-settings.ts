@@ -45,18 +45,18 @@ export const NODE_OPTIONS = knownOptions(NODE_NAMES);
  * A node restarted with unchanged settings keeps its object identity, which ensures that one-time
  * settings apply once.
  */
-const shown = new WeakSet<GivenNode>();
+const normalised = new WeakSet<GivenNode>();
 
 /**
  * Normalises a node's configuration. Fails with ARGUMENT_INVALID for an unknown option, or if the
  * two forms disagree.
  */
 export function readNode(node: GivenNode): Result<ShownNode> {
-  if (shown.has(node)) return success(node as ShownNode);
+  if (normalised.has(node)) return success(node as ShownNode);
   const settings = unknownOption('a node', NODE_OPTIONS, node) ?? nodeSettingsOf(node);
   if (!settings.ok) return settings;
   const { name, group, dataDir } = node;
   const read = withLegacyFields({ name, group, dataDir, settings: settings.value });
-  shown.add(read);
+  normalised.add(read);
   return success(read);
 }

@@ -34,7 +34,7 @@ export interface RolloutReport {
   readonly elapsedMs: number;
 }
 
-type Say = (act: RolloutAct, detail?: string) => void;
+type ReportStep = (act: RolloutAct, detail?: string) => void;
 
 /**
  * Replaces the nodes one at a time. Fails with REDEPLOY_FAILED for the first node that could not be
@@ -47,18 +47,18 @@ export async function rollOut(
   const startedMs = clock.monotonicMs();
   const replaced: string[] = [];
   let first: Result<never> | undefined;
-  for (const wanted of settings) {
-    const { name } = wanted;
-    const say: Say = (act, detail) =>
+  for (const desired of settings) {
+    const { name } = desired;
+    const reportStep: ReportStep = (act, detail) =>
       onStep?.({
         atMs: clock.monotonicMs() - startedMs,
         name,
         act,
         detail,
       });
-    const failed = await replace(group, wanted, timeoutMs, say);
+    const failed = await replace(group, desired, timeoutMs, reportStep);
     if (failed) {
-      say('failed', failed.reason);
+      reportStep('failed', failed.reason);
       first ??= failure('REDEPLOY_FAILED', { node: name, ...failed });
       if (!isStubborn) return first;
     } else replaced.push(name);
@@ -70,7 +70,7 @@ export async function rollOut(
  * How long a ready node has to become healthy. It may still be starting threads or reading halt
  * orders.
  */
-const WELL_MS = 15_000;
+const HEALTHY_MS = 15_000;
 
 interface Failed {
   readonly reason: string;
@@ -80,11 +80,11 @@ interface Failed {
 
 async function replace(
   group: NodeGroup,
-  wanted: NodeSettings,
+  desired: NodeSettings,
   timeoutMs: number,
-  say: Say,
+  reportStep: ReportStep,
 ): Promise<Failed | undefined> {
-  const { name } = wanted;
+  const { name } = desired;
   const previous = group.settingsOf(name);
   if (!previous) return { reason: 'the group has no such node', isBack: false };
   for (const other of group.nodes()) {
@@ -93,46 +93,46 @@ async function replace(
     const ready = await group.whenReady(other.name, timeoutMs);
     if (!ready.ok) return { reason: ready.error.message, isBack: true };
   }
-  const wasWell = troublesOf(group, name).length === 0;
-  const stuck = await drain(group, name, timeoutMs, say);
+  const wasHealthy = troublesOf(group, name).length === 0;
+  const stuck = await drain(group, name, timeoutMs, reportStep);
   if (stuck) return stuck;
-  say('stop');
+  reportStep('stop');
   await group.stopNode(name);
-  say('start');
-  const ready = await group.begin(wanted, timeoutMs);
+  reportStep('start');
+  const ready = await group.begin(desired, timeoutMs);
   // An unhealthy node, such as one that denies every request, must not replace a healthy one.
-  const well =
-    ready.ok && wasWell ? await group.whenWell(name, Math.min(timeoutMs, WELL_MS)) : ready;
-  if (well.ok) {
-    say('ready', pidOf(group, name));
+  const healthy =
+    ready.ok && wasHealthy ? await group.whenWell(name, Math.min(timeoutMs, HEALTHY_MS)) : ready;
+  if (healthy.ok) {
+    reportStep('ready', pidOf(group, name));
     return undefined;
   }
-  const { message: reason } = well.error;
-  if (ready.ok && isDeepStrictEqual(wanted, previous)) return { reason, isBack: true };
-  say('turn back', reason);
+  const { message: reason } = healthy.error;
+  if (ready.ok && isDeepStrictEqual(desired, previous)) return { reason, isBack: true };
+  reportStep('turn back', reason);
   await group.stopNode(name);
   // The rollback gets the full startup time, not the rollout's timeout.
-  const back = await group.begin(previous);
-  if (back.ok) say('ready', `${pidOf(group, name)}, with its previous settings`);
-  return { reason, isBack: back.ok };
+  const rolledBack = await group.begin(previous);
+  if (rolledBack.ok) reportStep('ready', `${pidOf(group, name)}, with its previous settings`);
+  return { reason, isBack: rolledBack.ok };
 }
 
 async function drain(
   group: NodeGroup,
   name: string,
   timeoutMs: number,
-  say: Say,
+  reportStep: ReportStep,
 ): Promise<Failed | undefined> {
-  say('drain', pidOf(group, name));
+  reportStep('drain', pidOf(group, name));
   const drained = await group.drain(name, timeoutMs);
   if (drained.ok) {
     const { elapsedMs, finishedRuns } = drained.value;
-    say('drained', `${finishedRuns} runs finished in ${Math.round(elapsedMs)} ms`);
+    reportStep('drained', `${finishedRuns} runs finished in ${Math.round(elapsedMs)} ms`);
     return undefined;
   }
   // A node that is down has nothing to drain.
   if (drained.error.code !== 'DRAIN_TIMEOUT') return undefined;
-  say('turn back', drained.error.message);
+  reportStep('turn back', drained.error.message);
   group.resume(name);
   return { reason: drained.error.message, isBack: true };
 }

@@ -23,7 +23,7 @@ import {
 } from '../../contracts/index.ts';
 import type { Strategy } from '../strategy.ts';
 import type { DownNode, DrainReport, FromNode, NodeFacts } from './group-lines.ts';
-import { describeProcessExit, fateOf } from './node-fate.ts';
+import { decideRestart, describeProcessExit } from './node-fate.ts';
 import { NodeProcess } from './node-process.ts';
 import type { ShownNode } from './node-settings.ts';
 
@@ -103,13 +103,13 @@ export interface SupervisedNodeParts extends Ports {
 /** Added to the drain timeout to allow for the reply. */
 const DRAIN_ANSWER_MS = 2_000;
 /** This many exits within this window count as a crash loop. */
-const DEATHS_MIN = 3;
-const DYING_MS = 60_000;
+const CRASH_LOOP_EXITS = 3;
+const CRASH_LOOP_WINDOW_MS = 60_000;
 /** The cooldown after the restart limit is exceeded. */
-const PAUSE_MS = 60_000;
+const COOLDOWN_MS = 60_000;
 const RUNNING: readonly NodeState[] = ['joining', 'ready', 'draining', 'drained'];
 /** The states in which a node sends periodic status reports. */
-const AT_WORK: readonly NodeState[] = ['ready', 'draining', 'drained', 'unresponsive'];
+const REPORTING: readonly NodeState[] = ['ready', 'draining', 'drained', 'unresponsive'];
 
 export class SupervisedNode {
   readonly #parts: SupervisedNodeParts;
@@ -119,9 +119,9 @@ export class SupervisedNode {
   #node: string | undefined;
   #facts: NodeFacts | undefined;
   #error: SkeinError | undefined;
-  #bornMs = 0;
-  #heardMs = 0;
-  #lastDeath: SkeinError | undefined;
+  #startedMs = 0;
+  #lastReportMs = 0;
+  #lastExitError: SkeinError | undefined;
   /** The reason why the supervisor killed the process. */
   #killedFor: string | undefined;
   #wasReady = false;
@@ -171,10 +171,10 @@ export class SupervisedNode {
       labels: settings.labels ?? {},
       node: this.#node ?? null,
       pid: this.#process?.pid ?? null,
-      uptimeMs: isAlive ? nowMs - this.#bornMs : 0,
+      uptimeMs: isAlive ? nowMs - this.#startedMs : 0,
       restarts: this.#restarts,
       facts: this.#facts ?? null,
-      heardMsAgo: isAlive && this.#facts ? nowMs - this.#heardMs : null,
+      heardMsAgo: isAlive && this.#facts ? nowMs - this.#lastReportMs : null,
       error: this.#error ?? null,
     };
   }
@@ -191,7 +191,7 @@ export class SupervisedNode {
     if (this.#state !== 'joining' || !this.#facts) return;
     this.#wasReady = true;
     this.#set(this.#facts.work);
-    this.#expectWord();
+    this.#expectReport();
   }
 
   /**
@@ -200,7 +200,7 @@ export class SupervisedNode {
    */
   drain(timeoutMs: number): Promise<Result<DrainReport>> {
     const { promise, resolve } = Promise.withResolvers<Result<DrainReport>>();
-    if (!this.#process?.say({ kind: 'drain', timeoutMs })) {
+    if (!this.#process?.send({ kind: 'drain', timeoutMs })) {
       resolve(this.#unreachable(`the node's state is ${this.#state}`));
       return promise;
     }
@@ -222,23 +222,23 @@ export class SupervisedNode {
    */
   hold(forMs: number): void {
     this.#heldUntilMs = this.#parts.clock.monotonicMs() + forMs;
-    if (this.#isHeld) this.#beginWhenFree();
+    if (this.#isHeld) this.#restartAfterHold();
   }
 
   /** Tells the node which nodes of its group are down. */
-  tell(nodes: readonly DownNode[]): void {
-    this.#process?.say({ kind: 'down', nodes: [...nodes] });
+  reportDown(nodes: readonly DownNode[]): void {
+    this.#process?.send({ kind: 'down', nodes: [...nodes] });
   }
 
   /** Describes the node if it is down or crash-looping. */
   get down(): DownNode | undefined {
     const isDown = this.#state === 'failed' || this.#state === 'waiting';
-    const sinceMs = this.#parts.clock.monotonicMs() - DYING_MS;
-    const deaths = this.#recentMs.filter((atMs) => atMs >= sinceMs).length;
-    if (!isDown && deaths < DEATHS_MIN) return undefined;
-    const { code, message = 'the process exited' } = this.#lastDeath ?? {};
+    const sinceMs = this.#parts.clock.monotonicMs() - CRASH_LOOP_WINDOW_MS;
+    const exits = this.#recentMs.filter((atMs) => atMs >= sinceMs).length;
+    if (!isDown && exits < CRASH_LOOP_EXITS) return undefined;
+    const { code, message = 'the process exited' } = this.#lastExitError ?? {};
     const { name } = this.#settings;
-    const how = isDown ? 'is not running' : `has exited ${deaths} times within a minute`;
+    const how = isDown ? 'is not running' : `has exited ${exits} times within a minute`;
     return {
       name,
       why: `${how}: ${message}`.slice(0, 1_000),
@@ -249,8 +249,8 @@ export class SupervisedNode {
 
   /** Lets the node accept work again after a drain. */
   resume(): Result<void> {
-    const isTold = this.#process?.say({ kind: 'resume' }) === true;
-    return isTold ? success(undefined) : this.#unreachable(`the node's state is ${this.#state}`);
+    const isSent = this.#process?.send({ kind: 'resume' }) === true;
+    return isSent ? success(undefined) : this.#unreachable(`the node's state is ${this.#state}`);
   }
 
   /** Stops the node until `begin` is called. Resolves when its process has exited. */
@@ -270,7 +270,7 @@ export class SupervisedNode {
     this.#error = undefined;
     this.#killedFor = undefined;
     this.#wasReady = false;
-    this.#bornMs = clock.monotonicMs();
+    this.#startedMs = clock.monotonicMs();
     const process: NodeProcess = new NodeProcess({
       handle: start(this.#settings),
       timers,
@@ -281,7 +281,7 @@ export class SupervisedNode {
     this.#process = process;
     this.#expectPhase(process, 'process started');
     this.#set('starting', `process ${process.pid ?? 'none'}`);
-    void process.gone.then((exit) => this.#ended(process, exit));
+    void process.exited.then((exit) => this.#ended(process, exit));
   }
 
   /**
@@ -300,7 +300,7 @@ export class SupervisedNode {
    * Restarts the liveness timeout; a running node reports several times a second. The two timers
    * are chained, so a supervisor that was paused itself still gives its nodes time to report.
    */
-  #expectWord(): void {
+  #expectReport(): void {
     const process = this.#process;
     if (!process) return;
     const { timers } = this.#parts;
@@ -330,16 +330,16 @@ export class SupervisedNode {
         });
       case 'ready':
         this.#node = message.node;
-        this.#bornMs = this.#parts.clock.monotonicMs() - message.upMs;
+        this.#startedMs = this.#parts.clock.monotonicMs() - message.upMs;
         if (this.#state !== 'starting' || !this.#process) return;
         this.#expectPhase(this.#process, 'waiting to see the other nodes');
         return this.#set('joining');
       case 'facts': {
         this.#facts = message.facts;
-        this.#heardMs = this.#parts.clock.monotonicMs();
+        this.#lastReportMs = this.#parts.clock.monotonicMs();
         const { work } = message.facts;
-        if (AT_WORK.includes(this.#state)) {
-          this.#expectWord();
+        if (REPORTING.includes(this.#state)) {
+          this.#expectReport();
           if (this.#state !== work) this.#set(work);
         }
         return this.#parts.onFacts();
@@ -362,17 +362,17 @@ export class SupervisedNode {
     const how = this.#killedFor ?? describeProcessExit(exit);
     if (this.#parts.clock.monotonicMs() < this.#heldUntilMs) {
       this.#set('waiting', `${how}; an injected fault delays the restart`);
-      return this.#beginWhenFree();
+      return this.#restartAfterHold();
     }
     this.#error = process.error ?? this.#startFailure(how);
-    this.#lastDeath = this.#error;
+    this.#lastExitError = this.#error;
     const { strategy, clock, timers, random, log } = this.#parts;
     const { name } = this.#settings;
     const { error } = process;
     const ended = { exit, error, wasReady: this.#wasReady, recentMs: this.#recentMs };
-    const fate = fateOf({ ...ended, nowMs: clock.monotonicMs() }, strategy, random);
-    if (fate.kind === 'failed') {
-      if (fate.why === 'too many restarts')
+    const decision = decideRestart({ ...ended, nowMs: clock.monotonicMs() }, strategy, random);
+    if (decision.kind === 'failed') {
+      if (decision.why === 'too many restarts')
         this.#error = skeinError('RESTART_INTENSITY_EXCEEDED', {
           supervisor: 'the group supervisor',
           ...strategy.intensity,
@@ -380,28 +380,30 @@ export class SupervisedNode {
         });
       // The cause may clear without an operator, for example a full disk, low memory or a network
       // outage.
-      const isHopeless = fate.why !== 'too many restarts';
-      const next = isHopeless ? 'it will not be restarted' : `restarting in ${PAUSE_MS / 1_000} s`;
-      log.error('node is crash-looping or cannot start', { name, how, why: fate.why, next });
-      if (!isHopeless) this.#timer = timers.after(PAUSE_MS, () => this.#again([]));
-      return this.#set('failed', `${how}; ${fate.why}; ${next}`);
+      const isPermanent = decision.why !== 'too many restarts';
+      const next = isPermanent
+        ? 'it will not be restarted'
+        : `restarting in ${COOLDOWN_MS / 1_000} s`;
+      log.error('node is crash-looping or cannot start', { name, how, why: decision.why, next });
+      if (!isPermanent) this.#timer = timers.after(COOLDOWN_MS, () => this.#restart([]));
+      return this.#set('failed', `${how}; ${decision.why}; ${next}`);
     }
-    const delayMs = Math.round(fate.delayMs);
+    const delayMs = Math.round(decision.delayMs);
     log.warn('node exited; restarting', { name, how, delayMs });
     this.#set('waiting', `${how}; restarting in ${delayMs} ms`);
-    this.#timer = timers.after(fate.delayMs, () => this.#again(fate.recentMs));
+    this.#timer = timers.after(decision.delayMs, () => this.#restart(decision.recentMs));
   }
 
-  #beginWhenFree(): void {
+  #restartAfterHold(): void {
     const { clock, timers } = this.#parts;
     const leftMs = this.#heldUntilMs - clock.monotonicMs();
     this.#isHeld = leftMs > 0;
     this.#timer?.cancel();
-    if (this.#isHeld) this.#timer = timers.after(leftMs, () => this.#beginWhenFree());
-    else this.#again(this.#recentMs);
+    if (this.#isHeld) this.#timer = timers.after(leftMs, () => this.#restartAfterHold());
+    else this.#restart(this.#recentMs);
   }
 
-  #again(recentMs: readonly number[]): void {
+  #restart(recentMs: readonly number[]): void {
     this.#recentMs = recentMs;
     this.#restarts++;
     this.#launch();

@@ -7,7 +7,7 @@ import {
   simulatedIdentity,
   simulatedTime,
 } from '../../chaos/environment/index.ts';
-import { Gossip, type MemberReport, voiceOf } from '../../cluster/index.ts';
+import { Gossip, type MemberReport, statementSignerOf } from '../../cluster/index.ts';
 import { decodeGossip, encodeGossip } from '../../cluster/membership/gossip-codec.ts';
 import type { Statement } from '../../cluster/membership/statement.ts';
 import type { NodeId, ThreadName } from '../../contracts/index.ts';
@@ -100,7 +100,7 @@ describe('whoever has the bus and no key', () => {
     const recorded = seen.slice(-300);
     changes.length = 0;
     const stranger = simulatedIdentity(idOf(99));
-    const voice = voiceOf(idOf(1), stranger, CLUSTER);
+    const voice = statementSignerOf(idOf(1), stranger, CLUSTER);
     const said: readonly Statement[] = [
       voice.self({ status: 'left', incarnation: 2 ** 40, facts }),
       voice.claim({ node: idOf(2), status: 'dead', incarnation: 2 * 2 ** 24 }),
@@ -196,7 +196,7 @@ describe('a member that lies', () => {
           );
       },
     });
-    const voice = voiceOf(id, identity, CLUSTER);
+    const voice = statementSignerOf(id, identity, CLUSTER);
     const own = voice.self({ status: 'alive', incarnation: 1, facts });
     datagrams.broadcast(own.bytes);
     await time.advance(1_000);
@@ -246,8 +246,12 @@ describe('a member that lies', () => {
     changes.length = 0;
     const incarnation = (heard.get(idOf(4)) ?? 0) + 1;
     const key = simulatedIdentity(idOf(8));
-    const forged = voiceOf(idOf(4), key, CLUSTER).self({ status: 'alive', incarnation, facts });
-    const claim = voiceOf(idOf(2), key, CLUSTER).claim({
+    const forged = statementSignerOf(idOf(4), key, CLUSTER).self({
+      status: 'alive',
+      incarnation,
+      facts,
+    });
+    const claim = statementSignerOf(idOf(2), key, CLUSTER).claim({
       node: idOf(3),
       incarnation: heard.get(idOf(3)) ?? 0,
       status: 'dead',

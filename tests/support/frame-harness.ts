@@ -12,7 +12,7 @@ import {
   simulatedIdentity,
   simulatedTime,
 } from '../../chaos/environment/index.ts';
-import { Gossip, voiceOf } from '../../cluster/index.ts';
+import { Gossip, statementSignerOf } from '../../cluster/index.ts';
 import { encodeGossip } from '../../cluster/membership/gossip-codec.ts';
 import type { FramePort, NodeId, ThreadName } from '../../contracts/index.ts';
 import { ActorRef, ActorSystem, defineActor, joinBus } from '../../kernel/index.ts';
@@ -174,7 +174,7 @@ export async function frameWorld(seed: string, skewMs = 0): Promise<FrameWorld> 
     identity: simulatedIdentity('n-good' as NodeId),
     epoch: 1,
   });
-  const voice = voiceOf(PEER, simulatedIdentity(PEER), CLUSTER);
+  const voice = statementSignerOf(PEER, simulatedIdentity(PEER), CLUSTER);
   let incarnation = 1;
   const own = () => voice.self({ status: 'alive', incarnation: incarnation++, facts });
   const tell = () =>

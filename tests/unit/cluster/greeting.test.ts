@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import { Greeting } from '../../../cluster/membership/greeting.ts';
+import { Discovery } from '../../../cluster/membership/greeting.ts';
 
-const greeting = () => new Greeting(seededRandom('greeting'), { pauseMs: 10_000, nowMs: 0 });
+const greeting = () => new Discovery(seededRandom('greeting'), { pauseMs: 10_000, nowMs: 0 });
 
 /** Pauses between hellos, the first ones included. */
 function pauses(
@@ -13,7 +13,7 @@ function pauses(
   if (options.joined) each.joined();
   let nowMs = 0;
   return Array.from({ length: 12 }, () => {
-    each.said(nowMs, members, options.isSeeking ?? false);
+    each.helloSent(nowMs, members, options.isSeeking ?? false);
     const pauseMs = each.nextMs - nowMs;
     nowMs = each.nextMs;
     return pauseMs;
@@ -56,8 +56,8 @@ describe('greeting', () => {
       [1_000, 10_000],
     ] as const) {
       const each = greeting();
-      for (let hello = 0; hello < 6; hello++) each.said(0, members, false);
-      each.returned(1_000, members);
+      for (let hello = 0; hello < 6; hello++) each.helloSent(0, members, false);
+      each.reconnected(1_000, members);
       expect(each.nextMs).toBeGreaterThanOrEqual(1_000);
       expect(each.nextMs).toBeLessThanOrEqual(1_000 + withinMs);
     }
@@ -66,7 +66,8 @@ describe('greeting', () => {
   it('takes up the calls of strangers, all in a small cluster and few of a large one', () => {
     const taken = (members: number): number => {
       const each = greeting();
-      return Array.from({ length: 2_000 }, () => each.isGreeter(0, members)).filter(Boolean).length;
+      return Array.from({ length: 2_000 }, () => each.shouldRespond(0, members)).filter(Boolean)
+        .length;
     };
     expect(taken(5)).toBe(2_000);
     expect(taken(1_000)).toBeGreaterThan(0);
@@ -76,10 +77,10 @@ describe('greeting', () => {
   it('takes up ten strangers at once and five a second, however few it knows', () => {
     const each = greeting();
     const greeted = (nowMs: number): number =>
-      Array.from({ length: 100 }, () => each.greets(nowMs)).filter(Boolean).length;
+      Array.from({ length: 100 }, () => each.admitHandshake(nowMs)).filter(Boolean).length;
     expect(greeted(0)).toBe(10);
-    expect(each.isGreeter(0, 1)).toBe(false);
+    expect(each.shouldRespond(0, 1)).toBe(false);
     expect(greeted(1_000)).toBe(5);
-    expect(each.isGreeter(1_200, 1)).toBe(true);
+    expect(each.shouldRespond(1_200, 1)).toBe(true);
   });
 });

@@ -5,17 +5,17 @@ import { decodeGossip, encodeGossip } from '../../../cluster/membership/gossip-c
 import { LocalHealth } from '../../../cluster/membership/local-health.ts';
 import { type MemberStatus, overrides } from '../../../cluster/membership/member.ts';
 import { Membership } from '../../../cluster/membership/membership.ts';
-import { Rumours, timesToTell } from '../../../cluster/membership/rumours.ts';
+import { BroadcastQueue, retransmitLimit } from '../../../cluster/membership/rumours.ts';
 import {
   type Claim,
   readStatement,
   type SelfStatement,
   STATEMENT_BYTES_MAX,
   type Statement,
-  voiceOf,
+  statementSignerOf,
 } from '../../../cluster/membership/statement.ts';
 import { Suspicion, suspicionMs } from '../../../cluster/membership/suspicion.ts';
-import { syncPieces } from '../../../cluster/membership/sync-pieces.ts';
+import { syncChunks } from '../../../cluster/membership/sync-pieces.ts';
 import { LIMITS, type NodeId } from '../../../contracts/index.ts';
 import { encodeForeign } from '../../../transport/index.ts';
 
@@ -28,7 +28,7 @@ const facts = {
   skills: '',
 };
 const voice = (name: string, cluster = 'test') =>
-  voiceOf(id(name), simulatedIdentity(id(name)), cluster);
+  statementSignerOf(id(name), simulatedIdentity(id(name)), cluster);
 const says = (
   node: string,
   status: SelfStatement['status'],
@@ -93,23 +93,23 @@ describe('a suspicion', () => {
 
 describe('rumours', () => {
   it('are told so many times each, the least told first', () => {
-    const rumours = new Rumours();
+    const rumours = new BroadcastQueue();
     for (const name of ['a', 'b', 'c']) rumours.add(id(name), [says(name, 'alive', 1)]);
     const told = new Map<string, number>();
     for (let round = 0; round < 100; round++) {
       for (const { node } of rumours.take(2, 10)) told.set(node, (told.get(node) ?? 0) + 1);
     }
-    expect([...told.values()]).toEqual(Array(3).fill(timesToTell(10)));
+    expect([...told.values()]).toEqual(Array(3).fill(retransmitLimit(10)));
   });
 
   it('go first to whom they are about', () => {
-    const rumours = new Rumours();
+    const rumours = new BroadcastQueue();
     for (const name of ['a', 'b', 'c']) rumours.add(id(name), [claims('d', name, 'suspect', 1)]);
     expect(rumours.take(1, 10, id('c'))[0]?.node).toBe('n-c');
   });
 
   it('about a member replace what was told of it before', () => {
-    const rumours = new Rumours();
+    const rumours = new BroadcastQueue();
     rumours.add(id('a'), [claims('d', 'a', 'suspect', 1)]);
     rumours.add(id('a'), [says('a', 'alive', 2)]);
     expect(rumours.take(8, 10).map(({ status }) => status)).toEqual(['alive']);
@@ -132,7 +132,7 @@ describe('a member', () => {
   const member = () =>
     new Membership({
       self: id('a'),
-      voice: voice('a'),
+      signer: voice('a'),
       incarnation: 1,
       facts,
       random: seededRandom(1),
@@ -340,7 +340,7 @@ describe('gossip on the wire', () => {
 
   it('comes in pieces that fit into a packet, a claim behind whom it is about', () => {
     const large = { ...says('b', 'alive', 1), bytes: new Uint8Array(5_000) };
-    const pieces = syncPieces(
+    const pieces = syncChunks(
       Array.from({ length: 300 }, () => [large, claims('c', 'b', 'dead', 1)]),
     );
     expect(pieces.flat()).toHaveLength(600);
@@ -350,7 +350,7 @@ describe('gossip on the wire', () => {
         encodeGossip({ kind: 'sync', said: piece, known: null, isReply: true }).length,
       ).toBeLessThan(LIMITS.packetBytes);
     }
-    const small = syncPieces(Array.from({ length: 500 }, () => [says('b', 'alive', 1)]));
+    const small = syncChunks(Array.from({ length: 500 }, () => [says('b', 'alive', 1)]));
     expect(small.map(({ length }) => length)).toEqual([200, 200, 100]);
   });
 });

@@ -1,30 +1,34 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom, simulatedIdentity } from '../../../chaos/environment/index.ts';
 import { memberHash, readHashes, writeHashes } from '../../../cluster/membership/digest.ts';
-import { buried, byItsWord, suspected } from '../../../cluster/membership/known-member.ts';
+import {
+  declaredDead,
+  fromSelfStatement,
+  suspected,
+} from '../../../cluster/membership/known-member.ts';
 import { Membership } from '../../../cluster/membership/membership.ts';
 import type { GossipMessage } from '../../../cluster/membership/messages.ts';
 import { ProbeOrder } from '../../../cluster/membership/probe-order.ts';
 import { Reconciliation } from '../../../cluster/membership/reconciliation.ts';
-import { Roster } from '../../../cluster/membership/roster.ts';
-import { voiceOf } from '../../../cluster/membership/statement.ts';
+import { MemberTable } from '../../../cluster/membership/roster.ts';
+import { statementSignerOf } from '../../../cluster/membership/statement.ts';
 import { Suspicion } from '../../../cluster/membership/suspicion.ts';
 import type { NodeId } from '../../../contracts/index.ts';
 
 const id = (name: string): NodeId => `n-${name}` as NodeId;
 const facts = { labels: {}, load: 0, wire: [1, 1], state: 'ready', skills: '' } as const;
-const voice = (name: string) => voiceOf(id(name), simulatedIdentity(id(name)), 'test');
+const voice = (name: string) => statementSignerOf(id(name), simulatedIdentity(id(name)), 'test');
 const says = (name: string, incarnation = 1) =>
   voice(name).self({ status: 'alive', incarnation, facts });
-const known = (name: string, incarnation = 1) => byItsWord(says(name, incarnation), 0);
+const known = (name: string, incarnation = 1) => fromSelfStatement(says(name, incarnation), 0);
 const dead = (name: string) => {
   const claim = voice('z').claim({ node: id(name), status: 'dead', incarnation: 1 });
-  return buried(known(name), claim, 0);
+  return declaredDead(known(name), claim, 0);
 };
 const own = says('a');
 
 function knowing(...members: readonly ReturnType<typeof known>[]) {
-  const roster = new Roster();
+  const roster = new MemberTable();
   for (const member of members) roster.set(member);
   return { roster, reconciliation: new Reconciliation(roster) };
 }
@@ -137,7 +141,7 @@ describe('a member that is told what is out of date', () => {
   const acquainted = () => {
     const self = new Membership({
       self: id('a'),
-      voice: voice('a'),
+      signer: voice('a'),
       incarnation: 5,
       facts,
       random: seededRandom(1),

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import { type ActorContext, defineActor, keptAcrossRestarts } from '../../../kernel/index.ts';
-import { PRIVATE_PATHS, RESTART_LIMIT, threadKeeper, treeOf } from '../../../supervisor/index.ts';
+import { PRIVATE_PATHS, RESTART_LIMIT, threadMonitor, treeOf } from '../../../supervisor/index.ts';
 import { settled, testSystem } from '../../../testing.ts';
 
 const counter = defineActor({
@@ -132,7 +132,7 @@ it('a thread keeper that fails by itself adopts its thread instead of starting a
   let beats = 0;
   const group = { start: async () => void starts++, heartbeats: () => beats++ };
   const args = { group, thread: 't1', drainMs: 0 };
-  tree.add('threads', { name: 't1', actor: { definition: threadKeeper, args } });
+  tree.add('threads', { name: 't1', actor: { definition: threadMonitor, args } });
   await kit.time.settle();
   tree.kill('t1');
   await kit.time.settle();

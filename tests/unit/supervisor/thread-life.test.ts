@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import type { ThreadExit, ThreadName } from '../../../contracts/index.ts';
-import { liveThread } from '../../../supervisor/index.ts';
+import { runWorkerThread } from '../../../supervisor/index.ts';
 import { type FromThread, onControl, postControl } from '../../../supervisor/thread-control.ts';
-import { threadKeeper } from '../../../supervisor/thread-keeper.ts';
+import { threadMonitor } from '../../../supervisor/thread-keeper.ts';
 import { memoryPorts } from '../../support/memory-port.ts';
 import { NODE, recordingLog, testSystem } from '../../support/systems.ts';
 
@@ -15,7 +15,7 @@ it('a thread that is still on its way into the cluster answers what it is asked'
   const boot = { node: NODE, thread: 't1' as ThreadName, epoch: 1 };
   const ports = { clock, timers, random: seededRandom('thread-life') };
   const tracing = { flush: () => undefined, stop: () => undefined };
-  const life = liveThread(
+  const life = runWorkerThread(
     { boot, ports, control, onPeer: () => undefined, streams: {} as never },
     { log: recordingLog().log, tracing, join: () => new Promise(() => undefined) },
   );
@@ -42,7 +42,7 @@ it('a thread is hung when its heart is silent, not when the whole process was he
     isExcused: () => isExcused,
   };
   const args = { group, thread: 't1' as ThreadName, hangMs: 10_000, drainMs: 0 };
-  system.spawn(threadKeeper, args as never);
+  system.spawn(threadMonitor, args as never);
   await time.advance(5_000);
   // As after SIGSTOP and SIGCONT, or a machine that slept.
   heldMs = 60_000;

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { decodeGossip, encodeGossip } from '../../../cluster/membership/gossip-codec.ts';
-import { voiceOf } from '../../../cluster/membership/statement.ts';
+import { statementSignerOf } from '../../../cluster/membership/statement.ts';
 import { decodeForeign, encodeForeign } from '../../../transport/codec/foreign-codec.ts';
 import type { RefText } from '../../../transport/codec/foreign-value.ts';
 import { KnownKeys } from '../../../transport/identity/known-keys.ts';
@@ -192,7 +192,11 @@ function sealedVector(version: number) {
 /** Of a member of the cluster `shop`: what it says of itself, and what it claims of another. */
 function statementVectors() {
   const [{ key }] = ENDS;
-  const voice = voiceOf(key.id, { key, book: new KnownKeys({ has: () => true }) }, 'shop');
+  const voice = statementSignerOf(
+    key.id,
+    { key, book: new KnownKeys({ has: () => true }) },
+    'shop',
+  );
   const facts = {
     labels: { zone: 'a' },
     load: 0.5,
