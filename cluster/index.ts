@@ -28,7 +28,6 @@ export { listTrustedKeys } from './join/trusted-keys.ts';
 export { isPublishable, MemberLists, membersBy, readSigned, signed } from './member-lists.ts';
 export { epochOf, Gossip, gossipSubject } from './membership/gossip.ts';
 export type { GossipReport } from './membership/gossip-control.ts';
-export { runGossipThread } from './membership/gossip-life.ts';
 export {
   isGone,
   type MemberFacts,
@@ -37,6 +36,7 @@ export {
 } from './membership/member.ts';
 export { GOSSIP_HEAP_MIB, GOSSIP_MAIN_URL, Members } from './membership/members.ts';
 export type { PeerHealthReport } from './membership/peer-health.ts';
+export { runGossipThread } from './membership/run-gossip-thread.ts';
 export { statementSignerOf } from './membership/statement.ts';
 export type { Activate, Hold } from './ownership/activation.ts';
 export { candidatesAmong } from './ownership/candidates.ts';

@@ -24,12 +24,12 @@ export {
 } from './node-group/index.ts';
 export { type NodeTree, type TreeReport, treeOf } from './node-tree.ts';
 export { judgeRestart, type RestartIntensity } from './restart-intensity.ts';
+export { runWorkerThread } from './run-worker-thread.ts';
 export { affectedBy, type RestartScope, STRATEGY_OPTIONS, type Strategy } from './strategy.ts';
 export { type SupervisorReport, supervisor } from './supervisor.ts';
 export { KILLED_ON_PURPOSE } from './system-actor.ts';
 export { onControl, postControl } from './thread-control.ts';
 export { ThreadGroup } from './thread-group.ts';
-export { type MonitoredThreads, threadMonitor } from './thread-keeper.ts';
-export { runWorkerThread } from './thread-life.ts';
+export { type MonitoredThreads, threadMonitor } from './thread-monitor.ts';
 export { startThreads, THREAD_MAIN_URL } from './threads.ts';
 export { PRIVATE_PATHS, RESTART_LIMIT } from './tree-branches.ts';

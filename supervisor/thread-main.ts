@@ -2,8 +2,8 @@
 import type { ThreadMain } from '../host/index.ts';
 import { createLog, startTracing } from '../telemetry/index.ts';
 import { joinCluster } from './join-cluster.ts';
+import { runWorkerThread } from './run-worker-thread.ts';
 import { postControl, type ThreadBoot } from './thread-control.ts';
-import { runWorkerThread } from './thread-life.ts';
 
 const main: ThreadMain = (start) => {
   const { ports, streams, control } = start;

@@ -9,7 +9,7 @@ import type { ActorRef, ActorSystem } from '../kernel/index.ts';
 import { treeOf } from './node-tree.ts';
 import type { Strategy } from './strategy.ts';
 import type { ThreadGroup } from './thread-group.ts';
-import { threadMonitor } from './thread-keeper.ts';
+import { threadMonitor } from './thread-monitor.ts';
 
 /** The main module of a real worker thread. */
 export const THREAD_MAIN_URL = moduleBeside(import.meta.url, 'thread-main');

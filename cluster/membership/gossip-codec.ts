@@ -18,7 +18,7 @@ import { decodeForeign, encodeForeign } from '../../transport/index.ts';
 import { HASH_BYTES } from './digest.ts';
 import { type GossipMessage, STATEMENTS_PER_MESSAGE } from './messages.ts';
 import { nodeSchema, readStatement, type Statement } from './statement.ts';
-import { STATEMENTS_PER_SYNC } from './sync-pieces.ts';
+import { STATEMENTS_PER_SYNC } from './sync-chunks.ts';
 
 const seq = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER - 1 });
 

@@ -5,7 +5,7 @@
 import type { ThreadMain } from '../../host/index.ts';
 import { createLog } from '../../telemetry/index.ts';
 import { connectNats, knownKeysOf, nodeKeyOf } from '../../transport/index.ts';
-import { type GossipBoot, runGossipThread } from './gossip-life.ts';
+import { type GossipBoot, runGossipThread } from './run-gossip-thread.ts';
 
 const main: ThreadMain = async (start) => {
   const { self, nats, keySeed, memberKeysFile, log: logging } = start.boot as GossipBoot;

@@ -23,8 +23,8 @@ import {
   treeOf,
 } from '../../supervisor/index.ts';
 import type { FromGossip, GossipReport, ToGossip } from './gossip-control.ts';
-import type { GossipBoot } from './gossip-life.ts';
 import { isGone, type MemberFacts, type MemberReport } from './member.ts';
+import type { GossipBoot } from './run-gossip-thread.ts';
 
 export interface MembersOptions {
   /** The thread's startup arguments. The epoch is that of its first incarnation. */

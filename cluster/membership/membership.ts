@@ -17,8 +17,9 @@
  */
 import { LIMITS, type NodeId, type Random } from '../../contracts/index.ts';
 import type { BroadcastUse } from '../../transport/index.ts';
+import { BroadcastQueue } from './broadcast-queue.ts';
 import type { Digest } from './digest.ts';
-import { Discovery } from './greeting.ts';
+import { Discovery } from './discovery.ts';
 import {
   declaredDead,
   fromSelfStatement,
@@ -30,6 +31,7 @@ import {
   withClaim,
 } from './known-member.ts';
 import { isGone, type MemberFacts, type MemberReport, overrides } from './member.ts';
+import { MemberTable } from './member-table.ts';
 import {
   type BroadcastHello,
   MEMBERSHIP_TIMES,
@@ -40,8 +42,6 @@ import {
 import { type GossipMessage, STATEMENTS_PER_MESSAGE } from './messages.ts';
 import { Probing } from './probing.ts';
 import { Reconciliation } from './reconciliation.ts';
-import { MemberTable } from './roster.ts';
-import { BroadcastQueue } from './rumours.ts';
 import {
   type Claim,
   reportOf,
@@ -50,7 +50,7 @@ import {
   type StatementSigner,
 } from './statement.ts';
 import { Suspicion, suspicionLimits } from './suspicion.ts';
-import { syncChunks } from './sync-pieces.ts';
+import { syncChunks } from './sync-chunks.ts';
 
 const UPDATES_PER_MESSAGE = 8;
 /** About this many members probe a new suspect next, to confirm the suspicion independently. */

@@ -6,10 +6,10 @@
 import type { NodeId, Random } from '../../contracts/index.ts';
 import { IndirectProbes } from './indirect-probes.ts';
 import { LocalHealth } from './local-health.ts';
+import type { MemberTable } from './member-table.ts';
 import type { MembershipTimes } from './membership-options.ts';
 import type { GossipMessage } from './messages.ts';
 import { type Probe, ProbeOrder } from './probe-order.ts';
-import type { MemberTable } from './roster.ts';
 import { shuffled } from './shuffled.ts';
 import type { Statement } from './statement.ts';
 

@@ -8,7 +8,7 @@ import type { NodeId } from '../../contracts/index.ts';
 import { type Digest, memberHash, readHashes, writeHashes } from './digest.ts';
 import { statementsOf } from './known-member.ts';
 import { isGone } from './member.ts';
-import type { MemberTable } from './roster.ts';
+import type { MemberTable } from './member-table.ts';
 import type { SelfStatement, Statement } from './statement.ts';
 
 /**

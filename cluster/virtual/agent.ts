@@ -3,7 +3,7 @@
  */
 import { LIMITS } from '../../contracts/index.ts';
 import { type ActorContext, defineActor, type RefOf } from '../../kernel/index.ts';
-import type { ActorTypeHost } from './kind-host.ts';
+import type { ActorTypeHost } from './actor-type-host.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { isKey } from './virtual-address.ts';
 

@@ -4,7 +4,7 @@
  * directory, and a message takes one hop.
  */
 import type { Json, Result, SharedState, StateChange } from '../../contracts/index.ts';
-import { type DueEntry, readDueEntry } from './due-index.ts';
+import { type DueEntry, readDueEntry } from './reminder-index.ts';
 
 export const hostKey = (kind: string, node: string): string => `dir.${kind}.host.${node}`;
 export const duePrefix = (kind: string): string => `dir.${kind}.due.`;

@@ -31,7 +31,7 @@ import { treeOf } from '../../supervisor/index.ts';
 import type { Hold } from '../ownership/activation.ts';
 import { type StateSnapshot, snapshotActorState } from './actor-record.ts';
 import type { ActorStore, Written } from './actor-store.ts';
-import type { ReminderIndex } from './due-index.ts';
+import type { ReminderIndex } from './reminder-index.ts';
 import { earliest, type Reminder, withoutFired } from './reminders.ts';
 import { Turn } from './turn.ts';
 import {

@@ -20,8 +20,8 @@ import {
   notDelivered,
   unknown,
 } from '../../kernel/index.ts';
+import type { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_PATH, type Delivery, type VirtualAgent } from './agent.ts';
-import type { ActorTypeHost } from './kind-host.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
 

@@ -31,8 +31,8 @@ import { type ClaimDelays, DEFAULT_CLAIM_DELAYS } from '../ownership/claim.ts';
 import { acceptTerms, type LeaseTerms } from '../ownership/lease-terms.ts';
 import { claimDelaysOf } from '../ownership/ownership.ts';
 import type { Candidate } from '../ownership/placement.ts';
+import { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
-import { ActorTypeHost } from './kind-host.ts';
 import { Router } from './router.ts';
 import type {
   AnyVirtualDefinition,

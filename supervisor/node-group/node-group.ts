@@ -9,15 +9,15 @@ import {
   type TimerHandle,
   valueIn,
 } from '../../contracts/index.ts';
-import type { DrainReport } from './group-lines.ts';
 import {
   GROUP_OPTIONS,
   type NodeGroupOptions,
   type StartProcess,
   starterOf,
 } from './group-options.ts';
-import { knowsAll, NODE_STRATEGY } from './node-fate.ts';
+import type { DrainReport } from './node-protocol.ts';
 import { type GivenNode, readNode, type ShownNode } from './node-settings.ts';
+import { knowsAll, NODE_STRATEGY } from './restart-policy.ts';
 import {
   type GroupEvent,
   type GroupNode,

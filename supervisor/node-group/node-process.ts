@@ -3,7 +3,7 @@
  * kill.
  */
 import type { ProcessExit, ProcessHandle, SkeinError, Timers } from '../../contracts/index.ts';
-import { type FromNode, lineOf, readFromNode, type ToNode } from './group-lines.ts';
+import { type FromNode, lineOf, readFromNode, type ToNode } from './node-protocol.ts';
 
 export interface NodeProcessParts {
   readonly handle: ProcessHandle;

@@ -22,10 +22,10 @@ import {
   type TimerHandle,
 } from '../../contracts/index.ts';
 import type { Strategy } from '../strategy.ts';
-import type { DownNode, DrainReport, FromNode, NodeFacts } from './group-lines.ts';
-import { decideRestart, describeProcessExit } from './node-fate.ts';
 import { NodeProcess } from './node-process.ts';
+import type { DownNode, DrainReport, FromNode, NodeFacts } from './node-protocol.ts';
 import type { ShownNode } from './node-settings.ts';
+import { decideRestart, describeProcessExit } from './restart-policy.ts';
 
 export type NodeState =
   | 'starting'

@@ -40,7 +40,7 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'virtual actors: nobody cares for the reminders of an actor that is away',
-    file: 'cluster/virtual/kind-host.ts',
+    file: 'cluster/virtual/actor-type-host.ts',
     from: 'if (rank >= 0 && nowMs - atMs >= rank * patienceMs) this.#claim(key);',
     to: 'void rank;\n      void patienceMs;\n      void atMs;',
   },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import { Discovery } from '../../../cluster/membership/greeting.ts';
+import { Discovery } from '../../../cluster/membership/discovery.ts';
 
 const greeting = () => new Discovery(seededRandom('greeting'), { pauseMs: 10_000, nowMs: 0 });
 

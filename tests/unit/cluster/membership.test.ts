@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom, simulatedIdentity, simulatedKey } from '../../../chaos/environment/index.ts';
+import { BroadcastQueue, retransmitLimit } from '../../../cluster/membership/broadcast-queue.ts';
 import { decodeGossip, encodeGossip } from '../../../cluster/membership/gossip-codec.ts';
 import { LocalHealth } from '../../../cluster/membership/local-health.ts';
 import { type MemberStatus, overrides } from '../../../cluster/membership/member.ts';
 import { Membership } from '../../../cluster/membership/membership.ts';
-import { BroadcastQueue, retransmitLimit } from '../../../cluster/membership/rumours.ts';
 import {
   type Claim,
   readStatement,
@@ -15,7 +15,7 @@ import {
   statementSignerOf,
 } from '../../../cluster/membership/statement.ts';
 import { Suspicion, suspicionMs } from '../../../cluster/membership/suspicion.ts';
-import { syncChunks } from '../../../cluster/membership/sync-pieces.ts';
+import { syncChunks } from '../../../cluster/membership/sync-chunks.ts';
 import { LIMITS, type NodeId } from '../../../contracts/index.ts';
 import { encodeForeign } from '../../../transport/index.ts';
 

@@ -6,11 +6,11 @@ import {
   fromSelfStatement,
   suspected,
 } from '../../../cluster/membership/known-member.ts';
+import { MemberTable } from '../../../cluster/membership/member-table.ts';
 import { Membership } from '../../../cluster/membership/membership.ts';
 import type { GossipMessage } from '../../../cluster/membership/messages.ts';
 import { ProbeOrder } from '../../../cluster/membership/probe-order.ts';
 import { Reconciliation } from '../../../cluster/membership/reconciliation.ts';
-import { MemberTable } from '../../../cluster/membership/roster.ts';
 import { statementSignerOf } from '../../../cluster/membership/statement.ts';
 import { Suspicion } from '../../../cluster/membership/suspicion.ts';
 import type { NodeId } from '../../../contracts/index.ts';

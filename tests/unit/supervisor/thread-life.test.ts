@@ -3,7 +3,7 @@ import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts
 import type { ThreadExit, ThreadName } from '../../../contracts/index.ts';
 import { runWorkerThread } from '../../../supervisor/index.ts';
 import { type FromThread, onControl, postControl } from '../../../supervisor/thread-control.ts';
-import { threadMonitor } from '../../../supervisor/thread-keeper.ts';
+import { threadMonitor } from '../../../supervisor/thread-monitor.ts';
 import { memoryPorts } from '../../support/memory-port.ts';
 import { NODE, recordingLog, testSystem } from '../../support/systems.ts';
 

@@ -26,11 +26,11 @@ import type { Candidate } from '../ownership/placement.ts';
 import { encodeKey } from '../ownership/state-key.ts';
 import { ActorStore } from './actor-store.ts';
 import { Directory, duePrefix, hostKey } from './directory.ts';
-import { ReminderIndex } from './due-index.ts';
 import { LiveActor, liveDefinition } from './live-actor.ts';
+import { type ActivationOutcome, PendingMessages } from './pending-messages.ts';
+import { ReminderIndex } from './reminder-index.ts';
 import { type AnyVirtualDefinition, notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
-import { type ActivationOutcome, PendingMessages } from './waiting.ts';
 
 export interface HostDependencies {
   readonly system: ActorSystem;
