@@ -30,7 +30,7 @@ export function inspectJournal(file: string, timers: Timers): Promise<Result<Ins
       const neverWritten = head === 'missing' || (typeof head === 'object' && head.count === 0);
       return neverWritten && !fs.existsSync(`${file}-wal`) ? { kind: 'missing' } : FILE_MISSING;
     }
-    const integrity = await checkJournalFile(file, timers, { isUntouched: true, isAll: true });
+    const integrity = await checkJournalFile(file, timers, { inPlace: true, verifyAll: true });
     if (integrity.kind === 'damaged') return integrity.damage;
     return { kind: 'sound', events: integrity.head.count };
   });

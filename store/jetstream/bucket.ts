@@ -87,8 +87,8 @@ export async function openBucket(
     // A stream created by someone else could forward writes to a subject of their choice.
     const isPlain = config.republish?.dest === republish.dest && !mirror && !sources?.length;
     const isOurs = history === 1 && storage === StorageType.File && isPlain;
-    const forgetsDeleted = name === BUCKETS.values;
-    if (isOurs) return success({ stream, subjectPrefix, changesPrefix, forgetsDeleted });
+    const removesDeleteMarkers = name === BUCKETS.values;
+    if (isOurs) return success({ stream, subjectPrefix, changesPrefix, removesDeleteMarkers });
     return failure('NATS_FAILED', {
       reason: `bucket ${bucket} exists with a configuration that Skein did not create: expected history 1, file storage, republishing to ${republish.dest}, and no mirror or sources`,
     });

@@ -41,7 +41,7 @@ export function durableJournal(
   { store, clock, timers, recentEvents = RECENT_EVENTS }: DurableJournalOptions,
   { head, index }: { readonly head: ChainHead; readonly index: StreamIndex },
 ): Journal {
-  const { file, persistedIndex: places } = store;
+  const { file, persistedIndex } = store;
   let isDeleting = false;
   let persistsIndex = false;
   /**
@@ -62,8 +62,8 @@ export function durableJournal(
       const staged = writer.stagedHead();
       // A batch of only conflicts writes nothing, so its commit is free.
       if (staged.count > writer.head().count) store.writeHead(staged);
-      persistsIndex = places !== undefined && !isDeleting && index.events >= recentEvents;
-      if (persistsIndex) places?.save(index.recent, writer.head());
+      persistsIndex = persistedIndex !== undefined && !isDeleting && index.events >= recentEvents;
+      if (persistsIndex) persistedIndex?.save(index.recent, writer.head());
       isDeleting = false;
     },
     committed: () => {
@@ -94,7 +94,7 @@ export function durableJournal(
           const all = { afterStreamSequence: 0, limit: index.lastOf(stream) };
           const sequences = index.slice(stream, all);
           if (!writer.forget(stream)) continue;
-          places?.forget(stream);
+          persistedIndex?.forget(stream);
           store.forget(sequences);
         }
         return success({ bytes: store.bytes() });

@@ -33,9 +33,10 @@ export async function checkIntegrity(
   source: IntegritySource,
   timers: Timers,
 ): Promise<IntegrityResult> {
-  const { persistedIndex: places } = source;
-  const start = places?.head();
-  const checked = start && (await checkFrom(start, new StreamIndex(places), source, timers));
+  const { persistedIndex } = source;
+  const start = persistedIndex?.head();
+  const checked =
+    start && (await checkFrom(start, new StreamIndex(persistedIndex), source, timers));
   // The persisted index may itself be damaged, so a failed check is repeated from the start without
   // it.
   return checked?.kind === 'sound'

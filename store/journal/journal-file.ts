@@ -61,38 +61,38 @@ const BEFORE_ALL = -(2n ** 63n);
 
 /**
  * Checks the integrity of a journal file.
- * @param isUntouched create no file beside the journal, and block writers only while reading
- * @param isAll also verify older events, which are otherwise verified when read
+ * @param inPlace create no file beside the journal, and block writers only while reading
+ * @param verifyAll also verify older events, which are otherwise verified when read
  * @throws SQLite and file system errors that do not indicate corruption: locked, unreadable,
  * missing
  */
 export async function checkJournalFile(
   file: string,
   timers: Timers,
-  { isUntouched = false, isAll = false } = {},
+  { inPlace = false, verifyAll = false } = {},
 ): Promise<IntegrityResult> {
   const headFile = readHeadFile(file);
   try {
-    using database = isUntouched ? openInPlace(file) : openReadOnly(file);
+    using database = inPlace ? openInPlace(file) : openReadOnly(file);
     rejectNewerSchema(database, JOURNAL_SCHEMA);
     // The whole scan uses one snapshot, which also prevents another process from becoming the
     // writer.
     database.exec('BEGIN');
-    const evidence = {
+    const source = {
       rowsAfter: eventsAfter(database),
       headRow: () => readHeadRow(database),
-      places: isAll ? undefined : openPersistedIndex(database),
+      persistedIndex: verifyAll ? undefined : openPersistedIndex(database),
       headFile,
       headFileName: headFileOf(file),
       structuralDefect: () =>
         structuralDefect(
           database,
           isVersion1(database) ? VERSION_1_SCHEMA : JOURNAL_SCHEMA,
-          isUntouched ? journalModeIn(file) : undefined,
-          isAll ? undefined : PAGE_CHECK_BYTES_MAX,
+          inPlace ? journalModeIn(file) : undefined,
+          verifyAll ? undefined : PAGE_CHECK_BYTES_MAX,
         ),
     };
-    return await checkIntegrity(evidence, timers);
+    return await checkIntegrity(source, timers);
   } catch (thrown) {
     // The file is too damaged to open.
     if (!indicatesCorruption(thrown)) throw thrown;

@@ -98,7 +98,7 @@ export async function openSqliteJournal(
 
 /** Finds the first damaged sequence in the padded copy of a truncated file. */
 async function findDamage(copy: string, { reason }: Damage, timers: Timers): Promise<Damage> {
-  const checked = await checkJournalFile(copy, timers, { isAll: true });
+  const checked = await checkJournalFile(copy, timers, { verifyAll: true });
   return { sequence: checked.kind === 'damaged' ? checked.damage.sequence : 1, reason };
 }
 

@@ -26,7 +26,7 @@ export async function openStoppedJournal(
     if (!hadIndex) fs.rmSync(shm, { force: true });
   };
   try {
-    const integrity = await checkJournalFile(file, timers, { isUntouched: true });
+    const integrity = await checkJournalFile(file, timers, { inPlace: true });
     if (integrity.kind === 'damaged') {
       cleanUp();
       return failure('JOURNAL_CORRUPT', { file, ...integrity.damage });

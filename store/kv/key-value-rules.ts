@@ -54,7 +54,7 @@ export interface SpaceKey {
 /** The entry and the counters that an accepted write stores. */
 export interface KeyWrite {
   readonly entry: StoredEntry;
-  readonly facts: SpaceCounters;
+  readonly counters: SpaceCounters;
 }
 
 /**
@@ -123,12 +123,12 @@ export function decidePut(
   text: string,
   state: {
     readonly entry: StoredEntry | undefined;
-    readonly facts: SpaceCounters;
+    readonly counters: SpaceCounters;
     readonly nowMs: number;
   },
   { expectedRevision: expected, expiresInMs }: PutOptions = {},
 ): Result<KeyWrite> {
-  const { entry, facts, nowMs } = state;
+  const { entry, counters, nowMs } = state;
   const hasSlot = entry?.text !== undefined;
   const current = textAt(nowMs, entry) === undefined ? 0 : (entry?.revision ?? 0);
   if (expected !== undefined && expected !== current)
@@ -137,7 +137,7 @@ export function decidePut(
       expected,
       current,
     });
-  if (!hasSlot && isFull(facts)) {
+  if (!hasSlot && isFull(counters)) {
     return failure('ARGUMENT_INVALID', {
       argument: 'key',
       found: 'a new key',
@@ -147,13 +147,13 @@ export function decidePut(
   return success({
     entry: {
       text,
-      revision: (entry?.revision ?? facts.floor) + 1,
+      revision: (entry?.revision ?? counters.floor) + 1,
       expiresAtMs: expiresInMs === undefined ? undefined : Math.ceil(nowMs + expiresInMs),
     },
-    facts: {
-      ...facts,
-      live: facts.live + (hasSlot ? 0 : 1),
-      deleted: facts.deleted - (entry && !hasSlot ? 1 : 0),
+    counters: {
+      ...counters,
+      live: counters.live + (hasSlot ? 0 : 1),
+      deleted: counters.deleted - (entry && !hasSlot ? 1 : 0),
     },
   });
 }
@@ -161,26 +161,27 @@ export function decidePut(
 /** Computes the result of a delete, or returns undefined if there is nothing to delete. */
 export function decideDelete(
   entry: StoredEntry | undefined,
-  facts: SpaceCounters,
+  counters: SpaceCounters,
 ): KeyWrite | undefined {
   if (entry?.text === undefined) return undefined;
   return {
     entry: { text: undefined, revision: entry.revision },
-    facts: { ...facts, live: facts.live - 1, deleted: facts.deleted + 1 },
+    counters: { ...counters, live: counters.live - 1, deleted: counters.deleted + 1 },
   };
 }
 
 /** Whether a new key fits only after an expired key is evicted. */
-export const isFull = (facts: SpaceCounters): boolean => facts.live >= LIMITS.kvKeysPerTenant;
+export const isFull = (counters: SpaceCounters): boolean => counters.live >= LIMITS.kvKeysPerTenant;
 
 /** Whether the space has so many tombstones that it must purge them. */
-export const mustPurge = (facts: SpaceCounters): boolean => facts.deleted >= LIMITS.kvKeysPerTenant;
+export const mustPurge = (counters: SpaceCounters): boolean =>
+  counters.deleted >= LIMITS.kvKeysPerTenant;
 
 /**
  * Returns the counters after a purge of the tombstones, whose highest revision is `revisionMax`.
  */
-export const afterPurge = (facts: SpaceCounters, revisionMax: number): SpaceCounters => ({
-  ...facts,
+export const afterPurge = (counters: SpaceCounters, revisionMax: number): SpaceCounters => ({
+  ...counters,
   deleted: 0,
-  floor: Math.max(facts.floor, revisionMax),
+  floor: Math.max(counters.floor, revisionMax),
 });

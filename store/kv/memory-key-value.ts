@@ -18,7 +18,7 @@ import {
 } from './key-value-rules.ts';
 
 interface Space {
-  facts: SpaceCounters;
+  counters: SpaceCounters;
   readonly entries: Map<string, StoredEntry>;
 }
 
@@ -29,19 +29,21 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
   const unavailable = (): Result<never> =>
     failure('JOURNAL_UNAVAILABLE', { reason: 'the key-value store is closed' });
 
-  const store = (name: string, key: string, { entry, facts }: KeyWrite): void => {
-    const space = spaces.get(name) ?? { facts, entries: new Map<string, StoredEntry>() };
+  const store = (name: string, key: string, { entry, counters }: KeyWrite): void => {
+    const space = spaces.get(name) ?? { counters, entries: new Map<string, StoredEntry>() };
     spaces.set(name, space);
     space.entries.set(key, entry);
-    space.facts = mustPurge(facts) ? afterPurge(facts, purgeTombstones(space.entries)) : facts;
+    space.counters = mustPurge(counters)
+      ? afterPurge(counters, purgeTombstones(space.entries))
+      : counters;
   };
 
   /** Evicts the expired keys of a full space. */
   const evictExpired = (name: string): void => {
     const space = spaces.get(name);
-    if (!space || !isFull(space.facts)) return;
+    if (!space || !isFull(space.counters)) return;
     for (const [key, entry] of space.entries) {
-      const write = isExpired(wallMs(), entry) && decideDelete(entry, space.facts);
+      const write = isExpired(wallMs(), entry) && decideDelete(entry, space.counters);
       if (write) store(name, key, write);
     }
   };
@@ -62,8 +64,8 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
       if (!text.ok) return text;
       evictExpired(space);
       const existing = spaces.get(space);
-      const facts = existing?.facts ?? NEW_SPACE;
-      const state = { entry: existing?.entries.get(key), facts, nowMs: wallMs() };
+      const counters = existing?.counters ?? NEW_SPACE;
+      const state = { entry: existing?.entries.get(key), counters, nowMs: wallMs() };
       const write = decidePut({ space, key }, text.value, state, options);
       if (!write.ok) return write;
       store(space, key, write.value);
@@ -76,7 +78,7 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
       const existing = spaces.get(space);
       const entry = existing?.entries.get(key);
       const existed = textAt(wallMs(), entry) !== undefined;
-      const write = existing && decideDelete(entry, existing.facts);
+      const write = existing && decideDelete(entry, existing.counters);
       if (write) store(space, key, write);
       return success(existed);
     },

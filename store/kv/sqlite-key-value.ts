@@ -148,7 +148,7 @@ function storeOver(
       return submit(text.value.length + key.length, () => {
         evictExpired(space);
         const entry = rows.entry({ space, key });
-        const state = { entry, facts: rows.counters(space), nowMs: clock.wallMs() };
+        const state = { entry, counters: rows.counters(space), nowMs: clock.wallMs() };
         const decided = decidePut({ space, key }, text.value, state, options);
         if (!decided.ok) return decided;
         write({ space, key }, decided.value);
@@ -238,11 +238,11 @@ async function keepDisplaced(
 
 /** Stores accepted writes, and evicts the expired keys of a full space. */
 function writesOver(rows: Rows, clock: Clock) {
-  const write = ({ space, key }: SpaceKey, { entry, facts }: KeyWrite): void => {
+  const write = ({ space, key }: SpaceKey, { entry, counters }: KeyWrite): void => {
     rows.writeEntry({ space, key }, entry);
     rows.writeSpace(
       space,
-      mustPurge(facts) ? afterPurge(facts, rows.purgeTombstones(space)) : facts,
+      mustPurge(counters) ? afterPurge(counters, rows.purgeTombstones(space)) : counters,
     );
   };
   const evictExpired = (space: string): void => {
@@ -284,7 +284,7 @@ interface Rows {
    */
   readonly expiries: (space: string) => ReadonlyMap<string, number>;
   readonly writeEntry: (place: SpaceKey, entry: StoredEntry) => void;
-  readonly writeSpace: (space: string, facts: SpaceCounters) => void;
+  readonly writeSpace: (space: string, counters: SpaceCounters) => void;
   /** Removes the tombstones of a space and returns their highest revision. */
   readonly purgeTombstones: (space: string) => number;
 }
@@ -300,7 +300,7 @@ function rowsOf(database: DatabaseSync): Rows {
   const selectSome = database.prepare(
     `SELECT * FROM entries WHERE space >= ?1 AND space < ?1 || char(1114111) AND value IS NOT NULL LIMIT 100`,
   );
-  const selectFacts = database.prepare(
+  const selectCounters = database.prepare(
     'SELECT live, deleted, floor, hash FROM spaces WHERE space = ?',
   );
   const highestDeleted = database.prepare(
@@ -339,10 +339,10 @@ function rowsOf(database: DatabaseSync): Rows {
       return entry;
     },
     counters: (space) => {
-      const row = selectFacts.get(space);
-      const facts = row ? verifiedCounters(space, row) : NEW_SPACE;
-      if (!facts) throw new DamagedRow(`the counters of ${space} do not match their checksum`);
-      return facts;
+      const row = selectCounters.get(space);
+      const counters = row ? verifiedCounters(space, row) : NEW_SPACE;
+      if (!counters) throw new DamagedRow(`the counters of ${space} do not match their checksum`);
+      return counters;
     },
     expiries: (space) => {
       const known = expiries.get(space) ?? new Map<string, number>();

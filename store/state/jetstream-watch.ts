@@ -89,7 +89,7 @@ export function watchBucket(
     try {
       const stop = await feed.follow({
         prefix: subjectFilter(bucket, prefix),
-        onMessage: (message) => session.tell(changeIn(message, watched)),
+        onMessage: (message) => session.deliver(changeIn(message, watched)),
         onCaughtUp: session.caughtUp,
         onEnd: (reason) => {
           session.lost(reason);
@@ -124,7 +124,7 @@ function watchSession(prefix: string, onChange: (change: StateChange) => void) {
     hasBegun = true;
   };
   return {
-    tell: (change: KeyChange): void => {
+    deliver: (change: KeyChange): void => {
       begin();
       if (!change.key.startsWith(prefix)) return;
       if (!isCaughtUp && change.kind === 'deleted' && !delivered.has(change.key)) return;

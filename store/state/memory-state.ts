@@ -16,7 +16,7 @@ export function memoryState(): SharedState {
   const bucket = new StateBucket();
   const watches = new StateWatches(bucket);
   let isClosed = false;
-  bucket.onWrite((write) => watches.tell(write));
+  bucket.onWrite((write) => watches.notify(write));
 
   const closed = (operation: string, key: string): Result<never> =>
     failure('STATE_UNAVAILABLE', {

@@ -54,7 +54,7 @@ export async function openSqliteState({
   file,
   timers,
   onDamage = 'fail',
-  secureDelete: deletesForGood = false,
+  secureDelete = false,
 }: SqliteStateOptions): Promise<Result<SharedState>> {
   try {
     finishReplacement(file);
@@ -65,8 +65,8 @@ export async function openSqliteState({
     }
     if ('reason' in content) return failure('JOURNAL_CORRUPT', { file, ...content });
     const database = openForWriting(file);
-    if (deletesForGood) database.exec('PRAGMA secure_delete = ON');
-    return success(stateOver(database, content, { timers, secureDelete: deletesForGood }));
+    if (secureDelete) database.exec('PRAGMA secure_delete = ON');
+    return success(stateOver(database, content, { timers, secureDelete }));
   } catch (thrown) {
     return openFailure(thrown);
   }
@@ -75,10 +75,7 @@ export async function openSqliteState({
 function stateOver(
   database: ReturnType<typeof openForWriting>,
   content: StateContent,
-  {
-    timers,
-    secureDelete: deletesForGood,
-  }: Required<Pick<SqliteStateOptions, 'timers' | 'deletesForGood'>>,
+  { timers, secureDelete }: Required<Pick<SqliteStateOptions, 'timers' | 'secureDelete'>>,
 ): SharedState {
   const bucket = new StateBucket(content);
   const watches = new StateWatches(bucket);
@@ -96,9 +93,9 @@ function stateOver(
       const writes = batch;
       batch = [];
       // The write-ahead log still holds the old values.
-      if (deletesForGood) database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
+      if (secureDelete) database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
       bucket.flush(0);
-      for (const write of writes) watches.tell(write);
+      for (const write of writes) watches.notify(write);
     },
     rolledBack: () => {
       bucket.rollBack(batch.length);

@@ -34,7 +34,7 @@ export class StateWatches {
   }
 
   /** Delivers a write to the matching watches. */
-  tell(write: BucketWrite): void {
+  notify(write: BucketWrite): void {
     for (const [listener, prefix] of this.#watches) {
       if (write.key.startsWith(prefix)) listener(changeOf(write));
     }

@@ -1,49 +1,51 @@
-/** What every body of the `Clock` port promises. */
+/** The contract of every `Clock` implementation. */
 import { describe, expect, test } from 'vitest';
 import type { Clock } from '../../contracts/index.ts';
 import type { Passing } from './passing.ts';
 
 export interface ClockBody {
   readonly name: string;
-  readonly open: () => { readonly clock: Clock; readonly passing: Passing };
+  readonly open: () => { readonly clock: Clock; readonly driver: Passing };
 }
 
 const YEAR_2020_MS = Date.UTC(2020, 0, 1);
 const YEAR_2200_MS = Date.UTC(2200, 0, 1);
-/** A wall reading of today's size has steps of a quarter of a microsecond. */
+/**
+ * A present-day wall-clock reading has a floating-point resolution of a quarter of a microsecond.
+ */
 const ROUNDING_MS = 0.01;
 
 export function clockSuite({ name, open }: ClockBody): void {
   describe(`clock: ${name}`, () => {
-    test('measures time that never goes back', async () => {
-      const { clock, passing } = open();
+    test('monotonic time never decreases', async () => {
+      const { clock, driver } = open();
       let lastMs = clock.monotonicMs();
       for (let look = 0; look < 2_000; look++) {
-        if (look % 200 === 0) await passing.pass(1);
+        if (look % 200 === 0) await driver.pass(1);
         const nowMs = clock.monotonicMs();
         expect(nowMs).toBeGreaterThanOrEqual(lastMs);
         lastMs = nowMs;
       }
     });
 
-    test('measures time that goes on', async () => {
-      const { clock, passing } = open();
+    test('monotonic time advances', async () => {
+      const { clock, driver } = open();
       const startMs = clock.monotonicMs();
-      await passing.until('5 ms are over', () => clock.monotonicMs() >= startMs + 5);
+      await driver.until('5 ms have elapsed', () => clock.monotonicMs() >= startMs + 5);
     });
 
-    test('stamps records with milliseconds since 1970', () => {
+    test('wall time is milliseconds since the Unix epoch', () => {
       const { clock } = open();
       expect(clock.wallMs()).toBeGreaterThan(YEAR_2020_MS);
       expect(clock.wallMs()).toBeLessThan(YEAR_2200_MS);
     });
 
-    test('shows the same time on the wall as it measures', async () => {
-      const { clock, passing } = open();
+    test('wall time and monotonic time advance at the same rate', async () => {
+      const { clock, driver } = open();
       const outerMs = clock.monotonicMs();
       const wallMs = clock.wallMs();
       const innerMs = clock.monotonicMs();
-      await passing.pass(5);
+      await driver.pass(5);
       const innerEndMs = clock.monotonicMs();
       const wallEndMs = clock.wallMs();
       const outerEndMs = clock.monotonicMs();
@@ -52,7 +54,7 @@ export function clockSuite({ name, open }: ClockBody): void {
       expect(elapsedMs).toBeLessThanOrEqual(outerEndMs - outerMs + ROUNDING_MS);
     });
 
-    test('can be read by a function that was taken from it', () => {
+    test('its methods work when destructured', () => {
       const { wallMs, monotonicMs } = open().clock;
       expect([wallMs(), monotonicMs()].every(Number.isFinite)).toBe(true);
     });

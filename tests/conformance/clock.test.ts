@@ -8,24 +8,24 @@ import { DriftingClock, realClock } from '../../host/index.ts';
 import { clockSuite } from './clock-suite.ts';
 import { realPassing, simulatedPassing } from './passing.ts';
 
-clockSuite({ name: 'real', open: () => ({ clock: realClock, passing: realPassing }) });
+clockSuite({ name: 'real', open: () => ({ clock: realClock, driver: realPassing }) });
 
 clockSuite({
   name: 'simulated',
   open: () => {
     const time = simulatedTime();
-    return { clock: time.clock, passing: simulatedPassing(time) };
+    return { clock: time.clock, driver: simulatedPassing(time) };
   },
 });
 
 clockSuite({
-  name: 'simulated, of one life',
+  name: 'simulated, for one incarnation',
   open: () => {
     const time = simulatedTime();
     const drifting = new DriftingClock(time.clock);
     drifting.jump(-90_000);
     drifting.setRate(0.99);
     const { clock } = portsOf(new SimulatedLife(), time, seededRandom('clock'), drifting);
-    return { clock, passing: simulatedPassing(time) };
+    return { clock, driver: simulatedPassing(time) };
   },
 });

@@ -1,4 +1,6 @@
-/** Every kind of store gives back what was put or says why not, and is used again when it is back. */
+/**
+ * Every blob store backend returns what was put or a typed failure, and recovers after an outage.
+ */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
@@ -23,12 +25,12 @@ for (const { kind, isThere, make } of STORES)
     const { log } = recordingLog();
     let server: TestStore;
     let store: ContentStore;
-    /** What whoever runs the store can do. */
+    /** Direct access to the backend, as its operator has. */
     let raw: ReturnType<typeof backendAt>;
     beforeAll(async () => {
       server = await make(folder.path);
       await server.start();
-      // No call is late, however busy the machine is.
+      // Simulated timers ensure that no call times out on a busy machine.
       store = new ContentStore(server.address, { timers: simulatedTime().timers, log });
       raw = backendAt(server.address, log);
     }, 180_000);
@@ -39,7 +41,7 @@ for (const { kind, isThere, make } of STORES)
       folder.remove();
     });
 
-    it('gives back what was put, reads none of it, and forgets what is removed', async () => {
+    it('returns what was put, stores it encrypted, and deletes it on remove', async () => {
       const content = { name: 'values/n-a/large', secret };
       const bytes = Buffer.alloc(3_000_000, 'canary');
       valueIn(await store.put(content, bytes));
@@ -53,12 +55,12 @@ for (const { kind, isThere, make } of STORES)
     });
 
     it.each<[string, (own: Buffer, other: Buffer) => Buffer]>([
-      ['a bit is turned', (own) => own.fill(~(own[3] as number), 3, 4)],
-      ['its end is cut', (own) => own.subarray(0, -1)],
-      ['it is empty', () => Buffer.alloc(0)],
-      ['it has grown', (own) => Buffer.concat([own, Buffer.alloc(2_000_000)])],
-      ['another stands in its place', (_, other) => other],
-    ])('hands on nothing when %s, until it is put again', async (_, change) => {
+      ['a bit is flipped', (own) => own.fill(~(own[3] as number), 3, 4)],
+      ['the object is truncated', (own) => own.subarray(0, -1)],
+      ['the object is empty', () => Buffer.alloc(0)],
+      ['the object has grown', (own) => Buffer.concat([own, Buffer.alloc(2_000_000)])],
+      ['the object is replaced by another', (_, other) => other],
+    ])('reports damage when %s, and accepts a new put', async (_, change) => {
       const content = { name: 'packages/own', secret };
       const other = { name: 'packages/other', secret };
       valueIn(await store.put(content, Buffer.from('the first')));
@@ -69,11 +71,11 @@ for (const { kind, isThere, make } of STORES)
       valueIn(await store.put(content, Buffer.from('the first')));
     });
 
-    it('is away while it does not run, names no password, and has it all when it is back', async () => {
+    it('is unavailable while stopped, hides the password, and keeps its data across a restart', async () => {
       const content = { name: 'values/n-a/kept', secret };
       valueIn(await store.put(content, Buffer.from('kept')));
       await server.stop();
-      // A connection that has not heard of its end yet would wait for an answer.
+      // An existing connection might not have noticed the shutdown, and would wait for a reply.
       const fresh = new ContentStore(server.address, { timers: simulatedTime().timers, log });
       const away = [await fresh.get(content, 4), await fresh.put(content, Buffer.from('kept'))];
       for (const answer of away) expect(answer).toMatchObject(failed('STORE_UNAVAILABLE', /away/));
@@ -84,7 +86,7 @@ for (const { kind, isThere, make } of STORES)
     }, 180_000);
   });
 
-it('a store that hangs is asked one thing, and whoever comes after it is told at once', async () => {
+it('a hanging store gets one request, and the other callers fail fast', async () => {
   const time = simulatedTime();
   const hanging = Promise.withResolvers<undefined>();
   let calls = 0;
@@ -104,7 +106,7 @@ it('a store that hangs is asked one thing, and whoever comes after it is told at
   valueIn(await store.remove('e'));
 });
 
-it('the time of a call begins with its turn', async () => {
+it('the timeout of a queued call starts when the call does', async () => {
   const time = simulatedTime();
   const slow = () => sleep(time.timers, 4_000).then(() => undefined);
   const parts = { timers: time.timers, log: recordingLog().log };
@@ -114,7 +116,7 @@ it('the time of a call begins with its turn', async () => {
   for (const answer of await all) valueIn(answer);
 });
 
-it('two clusters that have one store keep the same package each for itself', async () => {
+it('two clusters that share a store keep separate copies of the same package', async () => {
   const folder = dataDir();
   const store = new ContentStore(folder.path, {
     timers: simulatedTime().timers,

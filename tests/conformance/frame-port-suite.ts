@@ -1,6 +1,6 @@
 /**
- * What every body of the `FramePort` port promises. A body is given as a function that opens the two ends of a channel. Whether a
- * side that closes still gets what was on its way is left to the body.
+ * The contract of every `FramePort` implementation. Whether the closing side still receives frames
+ * in flight is unspecified.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { FramePort } from '../../contracts/index.ts';
@@ -8,7 +8,7 @@ import type { Passing } from './passing.ts';
 
 export interface FramePortWorld {
   readonly ends: readonly [FramePort, FramePort];
-  readonly passing: Passing;
+  readonly driver: Passing;
 }
 
 export interface FramePortBody {
@@ -39,10 +39,10 @@ export function framePortSuite({ name, open }: FramePortBody): void {
     };
     const ids = (frames: readonly Uint8Array[]) => frames.map(([id]) => id);
     const arrived = (frames: readonly unknown[], count: number) =>
-      world.passing.until(`${count} are there`, () => frames.length >= count);
+      world.driver.until(`${count} frames have arrived`, () => frames.length >= count);
     const upTo = (count: number) => Array.from({ length: count }, (_, id) => id);
 
-    test('carries frames in order, both ways at once', async () => {
+    test('delivers frames in order in both directions', async () => {
       const [atHere, atThere] = [gather(here), gather(there)];
       for (const id of upTo(200)) {
         here.post(Uint8Array.of(id));
@@ -53,7 +53,7 @@ export function framePortSuite({ name, open }: FramePortBody): void {
       expect([ids(atHere), ids(atThere)]).toEqual([upTo(200), upTo(200)]);
     });
 
-    test('carries frames whole and unchanged, from none to millions of bytes, in order', async () => {
+    test('delivers frames intact and in order, from empty to several megabytes', async () => {
       const frames = gather(there);
       const sizes = [0, 1, 7, 8, 9, 4_096, LARGE_BYTES, 3, 65_536, LARGE_BYTES + 1, 0, 5];
       const sent = sizes.map((size, at) => new Uint8Array(size).fill(at + 1));
@@ -64,7 +64,7 @@ export function framePortSuite({ name, open }: FramePortBody): void {
         expect(Buffer.compare(frame, sent[at] ?? NOTHING)).toBe(0);
     });
 
-    test('takes a copy at once: the sender may write over its bytes', async () => {
+    test('copies a frame on post, so the sender may reuse its buffer', async () => {
       const frames = gather(there);
       const memory = Buffer.alloc(256);
       for (const id of upTo(100)) {
@@ -78,7 +78,7 @@ export function framePortSuite({ name, open }: FramePortBody): void {
       );
     });
 
-    test('gives the receiver bytes of its own, which later frames leave alone', async () => {
+    test('gives the receiver a buffer that later frames do not overwrite', async () => {
       const frames = gather(there);
       const large = new Uint8Array(300_000).fill(1);
       here.post(large);
@@ -90,14 +90,14 @@ export function framePortSuite({ name, open }: FramePortBody): void {
       expect(large[0]).toBe(1);
     });
 
-    test('calls nobody within a call of post', async () => {
+    test('never calls a receiver synchronously from post', async () => {
       const frames = gather(there);
       here.post(Uint8Array.of(1));
       expect(frames).toEqual([]);
       await arrived(frames, 1);
     });
 
-    test('may be posted to from within a receiver', async () => {
+    test('allows posting from within a receiver', async () => {
       const answers = gather(here);
       there.onFrame(([id = 0]) => {
         there.post(Uint8Array.of(id + 1));
@@ -109,22 +109,22 @@ export function framePortSuite({ name, open }: FramePortBody): void {
       expect(ids(answers)).toEqual([11, 12, 21, 22]);
     });
 
-    test('keeps what comes before anybody receives', async () => {
+    test('buffers frames until a receiver is registered', async () => {
       for (const id of upTo(20)) here.post(Uint8Array.of(id));
-      await world.passing.pass(5);
+      await world.driver.pass(5);
       const frames = gather(there);
       here.post(Uint8Array.of(20));
       await arrived(frames, 21);
       expect(ids(frames)).toEqual(upTo(21));
     });
 
-    test('has no backlog when everything has arrived', async () => {
+    test('has no backlog once everything has arrived', async () => {
       const frames = gather(there);
       expect(here.backlogBytes()).toBe(0);
       for (let each = 0; each < 5; each++) here.post(new Uint8Array(LARGE_BYTES));
       expect(here.backlogBytes()).toBeGreaterThanOrEqual(0);
       await arrived(frames, 5);
-      await world.passing.until('the backlog is gone', () => here.backlogBytes() === 0);
+      await world.driver.until('the backlog is empty', () => here.backlogBytes() === 0);
       expect(there.backlogBytes()).toBe(0);
     });
 
@@ -137,40 +137,40 @@ export function framePortSuite({ name, open }: FramePortBody): void {
       };
       const told = (side: string) => ends.filter((end) => end.startsWith(side)).length;
 
-      test('is told to the other side once, with a reason, in a later turn', async () => {
+      test('notifies the other side once, asynchronously, with a reason', async () => {
         gather(there);
         listen();
         here.close();
         expect(told('there')).toBe(0);
-        await world.passing.until('it is told', () => told('there') > 0);
-        await world.passing.pass(10);
+        await world.driver.until('the other side is notified', () => told('there') > 0);
+        await world.driver.pass(10);
         expect(ends.filter((end) => end.startsWith('there'))).toEqual(['there: string']);
       });
 
-      test('is told to the side that closes too, once', async () => {
+      test('also notifies the closing side once', async () => {
         gather(here);
         gather(there);
         listen();
         here.close();
         expect(ends).toEqual([]);
-        await world.passing.until('both are told', () => ends.length >= 2);
-        await world.passing.pass(10);
+        await world.driver.until('both sides are notified', () => ends.length >= 2);
+        await world.driver.pass(10);
         expect([...ends].sort()).toEqual(['here: string', 'there: string']);
       });
 
-      test('of both sides at once is told at most once to each', async () => {
+      test('notifies each side at most once when both close together', async () => {
         gather(here);
         gather(there);
         listen();
         here.close();
         there.close();
         here.close();
-        await world.passing.pass(20);
+        await world.driver.pass(20);
         expect(told('here')).toBeLessThanOrEqual(1);
         expect(told('there')).toBeLessThanOrEqual(1);
       });
 
-      test('comes after what was posted before it', async () => {
+      test('is delivered after the frames posted before it', async () => {
         const events: string[] = [];
         there.onFrame(([id]) => events.push(`frame ${id}`));
         there.onClose(() => events.push('closed'));
@@ -181,18 +181,18 @@ export function framePortSuite({ name, open }: FramePortBody): void {
         expect(events).toEqual(['frame 1', 'frame 2', 'closed']);
       });
 
-      test('ends it: whatever is posted then is lost, and nothing throws', async () => {
+      test('drops later frames without throwing', async () => {
         const [atHere, atThere] = [gather(here), gather(there)];
         listen();
         here.close();
         here.post(Uint8Array.of(1));
         here.post(new Uint8Array(LARGE_BYTES));
-        await world.passing.until('it is told', () => told('there') > 0);
+        await world.driver.until('the other side is notified', () => told('there') > 0);
         there.post(Uint8Array.of(2));
         there.post(new Uint8Array(LARGE_BYTES));
         there.close();
         here.close();
-        await world.passing.pass(10);
+        await world.driver.pass(10);
         expect([ids(atHere), ids(atThere)]).toEqual([[], []]);
       });
     });

@@ -16,7 +16,7 @@ framePortSuite({
   open: () => {
     const { port1, port2 } = new MessageChannel();
     const [here, there] = ringEnds(port1, port2);
-    return { ends: [ringPort(here), ringPort(there)], passing: realPassing };
+    return { ends: [ringPort(here), ringPort(there)], driver: realPassing };
   },
 });
 
@@ -24,7 +24,7 @@ framePortSuite({
   name: 'message port',
   open: () => {
     const { port1, port2 } = new MessageChannel();
-    return { ends: [framePort(port1).port, framePort(port2).port], passing: realPassing };
+    return { ends: [framePort(port1).port, framePort(port2).port], driver: realPassing };
   },
 });
 
@@ -41,11 +41,11 @@ framePortSuite({
       main: async () => undefined,
     });
     const [here, there] = threads.channel();
-    return { ends: [threads.open(here), threads.open(there)], passing: simulatedPassing(time) };
+    return { ends: [threads.open(here), threads.open(there)], driver: simulatedPassing(time) };
   },
 });
 
 framePortSuite({
   name: 'memory',
-  open: () => ({ ends: memoryPorts(), passing: realPassing }),
+  open: () => ({ ends: memoryPorts(), driver: realPassing }),
 });

@@ -1,4 +1,4 @@
-/** What every body of the `Journal` port promises. A body is given as a function that opens a fresh, empty journal. */
+/** The contract of every `Journal` implementation. `open` must return a new, empty journal. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   type Clock,
@@ -37,7 +37,7 @@ export function journalSuite(body: JournalBody): void {
     const append = (stream: string, ...events: JournalEvent[]) => journal.append(stream, events);
 
     describe('append', () => {
-      test('numbers events over the journal and within the stream, both from 1', async () => {
+      test('numbers events globally and per stream, both from 1', async () => {
         expect(valueIn(await journal.append('a', numbered(2)))).toEqual({
           firstSequence: 1,
           lastStreamSequence: 2,
@@ -53,7 +53,7 @@ export function journalSuite(body: JournalBody): void {
         });
       });
 
-      test('keeps the order of appends that are made together', async () => {
+      test('keeps the order of concurrent appends', async () => {
         const receipts = await Promise.all(
           Array.from({ length: 50 }, (_, at) => append(at % 2 ? 'odd' : 'even', event(at))),
         );
@@ -66,7 +66,7 @@ export function journalSuite(body: JournalBody): void {
         );
       });
 
-      test('takes a copy: what the caller changes afterwards is not recorded', async () => {
+      test('copies the event, so later changes by the caller are not recorded', async () => {
         const mutable = { list: [1] };
         const appended = append('a', event(mutable));
         mutable.list.push(2);
@@ -74,7 +74,7 @@ export function journalSuite(body: JournalBody): void {
         expect(valueIn(await journal.read('a'))[0]?.body).toEqual({ list: [1] });
       });
 
-      test('is a compare-and-set when it says where the stream must end', async () => {
+      test('is a compare-and-set when given an expected stream sequence', async () => {
         const first = await journal.append('a', [event(1)], { expectedStreamSequence: 0 });
         expect(codeIn(first)).toBe('ok');
         const late = await journal.append('a', [event(2)], { expectedStreamSequence: 0 });
@@ -86,7 +86,7 @@ export function journalSuite(body: JournalBody): void {
         expect(valueIn(next).lastStreamSequence).toBe(2);
       });
 
-      test('lets exactly one of many writers win when all expect the same end', async () => {
+      test('lets exactly one writer win when all expect the same sequence', async () => {
         const results = await Promise.all(
           numbered(20).map((one) => journal.append('a', [one], { expectedStreamSequence: 0 })),
         );
@@ -97,7 +97,7 @@ export function journalSuite(body: JournalBody): void {
         expect(valueIn(await journal.verify())).toBe(1);
       });
 
-      test('leaves the other appends of the same turn alone when one conflicts', async () => {
+      test('commits the other appends of a batch when one conflicts', async () => {
         const results = await Promise.all([
           append('a', event(1)),
           journal.append('a', [event('lost')], { expectedStreamSequence: 7 }),
@@ -122,25 +122,25 @@ export function journalSuite(body: JournalBody): void {
         ['a body that is not finite', 'a', [event(Number.NaN)]],
         ['a body with a class instance in it', 'a', [event({ map: new Map() } as never)]],
         ['a body with a lone surrogate', 'a', [event('\udc00')]],
-      ])('refuses %s and records nothing', async (_what, stream, events) => {
+      ])('rejects %s and records nothing', async (_what, stream, events) => {
         expect(codeIn(await journal.append(stream, events))).toBe('ARGUMENT_INVALID');
         expect(valueIn(await journal.verify())).toBe(0);
       });
 
-      test('refuses a body that contains itself', async () => {
+      test('rejects a cyclic body', async () => {
         const loop: Record<string, unknown> = {};
         loop.self = loop;
         expect(codeIn(await append('a', event(loop as never)))).toBe('ARGUMENT_INVALID');
       });
 
-      test('refuses an expected sequence that is not a count', async () => {
+      test('rejects an expected sequence that is not a non-negative integer', async () => {
         for (const expectedStreamSequence of [-1, 0.5, Number.NaN])
           expect(codeIn(await journal.append('a', [event(1)], { expectedStreamSequence }))).toBe(
             'ARGUMENT_INVALID',
           );
       });
 
-      test('takes an event of exactly the largest size, and refuses one byte more', async () => {
+      test('accepts an event at the size limit and rejects one byte more', async () => {
         const overhead = '"noted"""'.length;
         const largest = 'x'.repeat(LIMITS.journalEventBytes - overhead);
         expect(codeIn(await append('a', event(largest)))).toBe('ok');
@@ -148,7 +148,7 @@ export function journalSuite(body: JournalBody): void {
         expect(valueIn(await journal.read('a'))[0]?.body).toBe(largest);
       });
 
-      test('appends all events or none: one bad event refuses the others', async () => {
+      test('is atomic: one invalid event rejects the whole append', async () => {
         const result = await append('a', event(1), event(Number.POSITIVE_INFINITY));
         expect(codeIn(result)).toBe('ARGUMENT_INVALID');
         expect(valueIn(await journal.read('a'))).toEqual([]);
@@ -156,7 +156,7 @@ export function journalSuite(body: JournalBody): void {
     });
 
     describe('read', () => {
-      test('gives back type, body, place and time as they were recorded', async () => {
+      test('returns the recorded type, body, position and time', async () => {
         nowMs = 1_767_225_600_000.125;
         const value = { z: [1, -0.5, 1e21, null], a: { é: '😀\u0000"\\', __x: true }, 10: 1, 9: 2 };
         await append('runs/run-1', event(value, 'step-done'));
@@ -173,7 +173,7 @@ export function journalSuite(body: JournalBody): void {
         });
       });
 
-      test('pages: after a stream sequence, at most so many, only of that stream', async () => {
+      test('pages through one stream by stream sequence and limit', async () => {
         for (let at = 0; at < 10; at++)
           await Promise.all([append('a', event(at)), append('b', event(at))]);
         const page = valueIn(await journal.read('a', { afterStreamSequence: 3, limit: 4 }));
@@ -181,12 +181,12 @@ export function journalSuite(body: JournalBody): void {
         expect(page.map((read) => read.body)).toEqual([3, 4, 5, 6]);
       });
 
-      test('gives 1,000 events when no limit is asked', async () => {
+      test('returns 1,000 events by default', async () => {
         await journal.append('a', numbered(1_001));
         expect(valueIn(await journal.read('a'))).toHaveLength(1_000);
       });
 
-      test('gives nothing of a stream that does not exist, and nothing past its end', async () => {
+      test('returns nothing for an unknown stream or past the end of a stream', async () => {
         await append('a', event(1));
         expect(valueIn(await journal.read('b'))).toEqual([]);
         expect(valueIn(await journal.read('a', { afterStreamSequence: 1 }))).toEqual([]);
@@ -194,7 +194,7 @@ export function journalSuite(body: JournalBody): void {
         expect(valueIn(await journal.read('a', { limit: 0 }))).toEqual([]);
       });
 
-      test('refuses a bad stream name and bad numbers', async () => {
+      test('rejects an invalid stream name and invalid numbers', async () => {
         expect(codeIn(await journal.read('a b'))).toBe('ARGUMENT_INVALID');
         expect(codeIn(await journal.read('a', { limit: -1 }))).toBe('ARGUMENT_INVALID');
         expect(codeIn(await journal.read('a', { limit: Number.POSITIVE_INFINITY }))).toBe(
@@ -207,7 +207,7 @@ export function journalSuite(body: JournalBody): void {
     });
 
     describe('forget', () => {
-      test('forgets whole streams, and keeps the chain and the rest', async () => {
+      test('deletes whole streams and keeps the chain and the other streams intact', async () => {
         for (const stream of ['x', 'a', 'a', 'b', 'x', 'a']) await append(stream, event(1));
         const before = valueIn(await journal.follow('x', 0)).events;
         const { bytes } = valueIn(await journal.forget([]));
@@ -217,7 +217,7 @@ export function journalSuite(body: JournalBody): void {
         expect(valueIn(await journal.verify())).toBe(6);
       });
 
-      test('lets a new stream have the name', async () => {
+      test("allows a deleted stream's name to be reused", async () => {
         await append('a', event(1));
         await journal.forget(['a']);
         expect(valueIn(await append('a', event(2)))).toMatchObject({
@@ -227,7 +227,7 @@ export function journalSuite(body: JournalBody): void {
         expect(valueIn(await journal.read('a'))).toMatchObject([{ sequence: 2 }]);
       });
 
-      test('what is written after it in the same turn begins the stream anew', async () => {
+      test('restarts the stream for an append that follows it in the same batch', async () => {
         await append('a', event(1));
         const [forgotten] = await Promise.all([journal.forget(['a']), append('a', event(2))]);
         valueIn(forgotten);
@@ -237,7 +237,7 @@ export function journalSuite(body: JournalBody): void {
     });
 
     describe('verify', () => {
-      test('walks the whole chain and gives the number of events', async () => {
+      test('checks the whole chain and returns the number of events', async () => {
         expect(valueIn(await journal.verify())).toBe(0);
         await Promise.all([journal.append('a', numbered(7)), journal.append('b', numbered(5))]);
         expect(valueIn(await journal.verify())).toBe(12);
@@ -245,7 +245,7 @@ export function journalSuite(body: JournalBody): void {
     });
 
     describe('close', () => {
-      test('waits for what was accepted before it', async () => {
+      test('waits for appends that were already accepted', async () => {
         const appended = append('a', event(1));
         await journal.close();
         expect(codeIn(await appended)).toBe('ok');

@@ -1,4 +1,4 @@
-/** What every body of the `KeyValue` port promises. A body is given as a function that opens a fresh, empty store. */
+/** The contract of every `KeyValue` implementation. `open` must return a new, empty store. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   type Clock,
@@ -27,7 +27,7 @@ export function keyValueSuite(body: KeyValueBody): void {
     const put = async (key: string, value: number) =>
       valueIn(await store.put('space', key, value)).revision;
 
-    test('gives back what was put, with a revision that grows', async () => {
+    test('returns what was put, with an increasing revision', async () => {
       const first = await put('k', 1);
       const second = await put('k', 2);
       expect(first).toBeGreaterThan(0);
@@ -36,13 +36,13 @@ export function keyValueSuite(body: KeyValueBody): void {
       expect(valueIn(await store.get('space', 'k'))).toEqual({ value: 2, revision: second });
     });
 
-    test('knows nothing of a key that was never put, or was put in another space', async () => {
+    test('returns undefined for a missing key or a key in another space', async () => {
       await put('k', 1);
       expect(valueIn(await store.get('space', 'none'))).toBeUndefined();
       expect(valueIn(await store.get('elsewhere', 'k'))).toBeUndefined();
     });
 
-    test('keeps any JSON value under any well-formed key', async () => {
+    test('stores any JSON value under any well-formed key', async () => {
       const value = { b: [null, true, -1.5, 'é😀'], a: { 10: 1, 9: 2 } };
       for (const key of ['/', ' ', 'a\u0000b', 'é😀', '__proto__', "'; DROP TABLE entries"]) {
         expect(codeIn(await store.put('space', key, value))).toBe('ok');
@@ -50,7 +50,7 @@ export function keyValueSuite(body: KeyValueBody): void {
       }
     });
 
-    test('takes a copy: what the caller changes afterwards is not kept', async () => {
+    test('copies the value, so later changes by the caller are not stored', async () => {
       const mutable = [1];
       const written = store.put('space', 'k', mutable);
       mutable.push(2);
@@ -58,7 +58,7 @@ export function keyValueSuite(body: KeyValueBody): void {
       expect(valueIn(await store.get('space', 'k'))?.value).toEqual([1]);
     });
 
-    test('puts only over the revision that the writer expects', async () => {
+    test('writes only if the expected revision matches', async () => {
       const current = await put('k', 1);
       const late = await store.put('space', 'k', 9, { expectedRevision: 0 });
       expect(late).toMatchObject({
@@ -74,7 +74,7 @@ export function keyValueSuite(body: KeyValueBody): void {
       );
     });
 
-    test('lets exactly one of many writers win when all expect the same revision', async () => {
+    test('lets exactly one writer win when all expect the same revision', async () => {
       const results = await Promise.all(
         Array.from({ length: 20 }, (_, at) => store.put('space', 'k', at, { expectedRevision: 0 })),
       );
@@ -83,8 +83,8 @@ export function keyValueSuite(body: KeyValueBody): void {
       expect(valueIn(await store.get('space', 'k'))?.value).toBe(won);
     });
 
-    test('forgets a key when its time is up, and goes on with its revisions', async () => {
-      // As clocks have it.
+    test('expires a key on time and keeps its revisions increasing', async () => {
+      // Real clocks return fractional milliseconds.
       nowMs = 1_000.25;
       const { revision } = valueIn(await store.put('space', 'k', 'a', { expiresInMs: 50 }));
       nowMs = 1_049;
@@ -103,7 +103,7 @@ export function keyValueSuite(body: KeyValueBody): void {
       expect(after?.revision).toBeGreaterThan(revision);
     });
 
-    test('gives the places of expired keys to new ones', async () => {
+    test('reuses the slots of expired keys for new keys', async () => {
       const fill = (options: PutOptions) =>
         Promise.all(
           Array.from({ length: LIMITS.kvKeysPerTenant / 2 }, (_, at) =>
@@ -113,19 +113,19 @@ export function keyValueSuite(body: KeyValueBody): void {
       await fill({});
       await fill({ expiresInMs: 50 });
       expect(codeIn(await store.put('space', 'new', 1))).toBe('ARGUMENT_INVALID');
-      // How full a space is that others fill too is known some seconds later.
+      // A shared store recounts a full space only after a few seconds.
       nowMs = 10_000;
       expect(valueIn(await store.put('space', 'new', 1)).revision).toBeGreaterThan(0);
       await fill({ expiresInMs: 60 });
       expect(valueIn(await store.get('space', ' 7'))).toMatchObject({ value: 7 });
     });
 
-    test.each([0, -1, 1.5, Number.NaN])('refuses to let a key expire in %s ms', async (ms) => {
+    test.each([0, -1, 1.5, Number.NaN])('rejects an expiry of %s ms', async (ms) => {
       const refused = await store.put('space', 'k', 1, { expiresInMs: ms });
       expect(codeIn(refused)).toBe('ARGUMENT_INVALID');
     });
 
-    test('goes on with the revision across a delete, so that an old writer cannot win', async () => {
+    test('keeps revisions increasing across a delete, so a stale writer cannot win', async () => {
       await put('k', 1);
       const expectedRevision = await put('k', 2);
       expect(valueIn(await store.delete('space', 'k'))).toBe(true);
@@ -137,14 +137,14 @@ export function keyValueSuite(body: KeyValueBody): void {
       );
     });
 
-    test('says whether there was anything to delete', async () => {
+    test('reports whether a delete found the key', async () => {
       expect(valueIn(await store.delete('space', 'k'))).toBe(false);
       await put('k', 1);
       expect(valueIn(await store.delete('space', 'k'))).toBe(true);
       expect(valueIn(await store.delete('space', 'k'))).toBe(false);
     });
 
-    test('lists the keys of a prefix that exist, by their bytes, up to a limit', async () => {
+    test('lists the live keys with a prefix in byte order, up to a limit', async () => {
       for (const key of ['b/2', 'a', 'b/10', 'b/\u0000', 'é', 'b']) await put(key, key.length);
       await store.put('elsewhere', 'b/9', 0);
       await store.delete('space', 'b/10');
@@ -161,7 +161,7 @@ export function keyValueSuite(body: KeyValueBody): void {
         expect(codeIn(await store.list('space', { limit }))).toBe('ARGUMENT_INVALID');
     });
 
-    test('refuses spaces, keys, values and revisions outside their bounds', async () => {
+    test('rejects invalid spaces, keys, values and revisions', async () => {
       const results = [
         store.put('', 'k', 1),
         store.put('a b', 'k', 1),
@@ -179,14 +179,14 @@ export function keyValueSuite(body: KeyValueBody): void {
       );
     });
 
-    test('takes a key and a value of exactly the largest size', async () => {
+    test('accepts a key and a value at the size limit', async () => {
       const key = 'é'.repeat(LIMITS.kvKeyBytes / 2);
       const value = 'x'.repeat(LIMITS.kvValueBytes - 2);
       expect(codeIn(await store.put('space', key, value))).toBe('ok');
       expect(valueIn(await store.get('space', key))?.value).toBe(value);
     });
 
-    test('refuses one key too many in a space, until another key is deleted', async () => {
+    test('rejects a new key in a full space until another key is deleted', async () => {
       await Promise.all(
         Array.from({ length: LIMITS.kvKeysPerTenant }, (_, at) => put(`k${at}`, at)),
       );
@@ -197,7 +197,7 @@ export function keyValueSuite(body: KeyValueBody): void {
       expect(codeIn(await store.put('space', 'more', 1))).toBe('ok');
     });
 
-    test('forgets deleted keys in time, and still never gives a revision a second time', async () => {
+    test('purges tombstones without ever reusing a revision', async () => {
       await put('old', 1);
       await put('old', 2);
       await Promise.all<unknown>(
@@ -211,7 +211,7 @@ export function keyValueSuite(body: KeyValueBody): void {
       expect(await put('old', 3)).toBeGreaterThan(2);
     });
 
-    test('commits what was accepted before close, and refuses what comes after', async () => {
+    test('commits writes accepted before close and rejects later calls', async () => {
       const written = store.put('space', 'k', 1);
       await store.close();
       await store.close();

@@ -25,7 +25,7 @@ let files = 0;
 keyValueSuite({ name: 'memory', open: async (clock) => memoryKeyValue(clock) });
 
 keyValueSuite({
-  name: 'of a cluster',
+  name: 'cluster-wide',
   open: async (clock) =>
     new SharedKeyValue({ clock, openState: async () => success(memoryState()) }),
 });
@@ -42,7 +42,7 @@ withNats.describe('over a real server', () => {
     await server.close();
   });
 
-  it('nothing stays of a key that was deleted', async () => {
+  it('a deleted key leaves no message in the bucket', async () => {
     const state = await openTestState(nats, BUCKETS.values, { cluster: 'own' });
     const store = new SharedKeyValue({ clock, openState: async () => success(state) });
     for (let at = 0; at < 5; at++) await store.put('space', `k${at}`, at);
@@ -58,7 +58,7 @@ withNats.describe('over a real server', () => {
 const clock = { wallMs: () => nowMs, monotonicMs: () => nowMs };
 let nowMs = 1_000;
 
-it('gives another store what it has, unless that knows better, and forgets it', async () => {
+it('moveTo moves keys to another store without overwriting its keys', async () => {
   const file = path.join(folder, 'moved.db');
   const own = valueIn(await openSqliteKeyValue({ file, clock, timers: realTimers }));
   const other = memoryKeyValue(clock);
@@ -67,7 +67,7 @@ it('gives another store what it has, unless that knows better, and forgets it', 
   await own.put('skill/b', 'known', 3);
   await own.put('telemetry', 'place', 4);
   await other.put('skill/b', 'known', 'newer');
-  // As real clocks do.
+  // Real clocks return fractional milliseconds.
   nowMs += 0.5;
   expect(valueIn(await own.moveTo(other, 'skill/'))).toBe(3);
   expect(valueIn(await other.list('skill/a'))).toHaveLength(2);

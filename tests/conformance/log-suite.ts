@@ -1,10 +1,10 @@
-/** What every body of the `Log` port promises. A body is given with a way to see what was written. */
+/** The contract of every `Log` implementation. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Log } from '../../contracts/index.ts';
 
 export interface LogWorld {
   readonly log: Log;
-  /** What was written: level, message, and the text of the line or the fields. */
+  /** Returns the level, message and rendered text of each line written. */
   readonly lines: () => readonly {
     readonly level: string;
     readonly message: string;
@@ -27,19 +27,19 @@ export function logSuite({ name, open }: LogBody): void {
     });
     const said = () => world.lines().map(({ level, message }) => [level, message]);
 
-    test('writes a line for each call, with its level and message, in order', () => {
+    test('writes one line per call, in order, with its level and message', () => {
       for (const level of LEVELS) world.log[level](`a sentence at ${level}`);
       expect(said()).toEqual(LEVELS.map((level) => [level, `a sentence at ${level}`]));
     });
 
-    test('writes the fields beside the message', () => {
+    test('writes the fields with the message', () => {
       world.log.info('with fields', { url: 'nats://x', delayMs: 12.5, list: [1, 'two'] });
       const [line] = world.lines();
       expect(line?.message).toBe('with fields');
       for (const part of ['nats://x', '12.5', '[1,"two"]']) expect(line?.shown).toContain(part);
     });
 
-    test('takes fields that cannot all be written, without a throw', () => {
+    test('does not throw on fields that cannot be serialised', () => {
       const cyclic: Record<string, unknown> = { name: 'cyclic' };
       cyclic.self = cyclic;
       world.log.warn('odd fields', { cyclic, big: 1n, nothing: undefined, call: () => 1 });
@@ -50,20 +50,20 @@ export function logSuite({ name, open }: LogBody): void {
       ]);
     });
 
-    test('writes one line whatever the message and the fields hold', () => {
+    test('writes a single line whatever the message and fields contain', () => {
       const odd = 'two\nlines, %s %d, "quoted", \u202e, {}';
       world.log.error(odd, { odd });
       world.log.error('after');
       expect(world.lines().length).toBe(2);
     });
 
-    test('leaves the fields as they are, and gives nothing back', () => {
+    test('does not modify the fields and returns nothing', () => {
       const fields = Object.freeze({ list: Object.freeze([1]) });
       expect(world.log.info('frozen', fields)).toBeUndefined();
       expect(fields).toEqual({ list: [1] });
     });
 
-    test('can be called by a function that was taken from it', () => {
+    test('its methods work when destructured', () => {
       const { info } = world.log;
       info('taken');
       expect(said()).toEqual([['info', 'taken']]);

@@ -1,13 +1,16 @@
-/** What every body of the `PacketBus` port promises. Order is not among it, and neither is that a packet arrives while the bus is away. */
+/**
+ * The contract of every `PacketBus` implementation. It guarantees neither order nor delivery during
+ * an outage.
+ */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { LIMITS, type PacketBus } from '../../contracts/index.ts';
 import type { Passing } from './passing.ts';
 
 export interface BusWorld {
-  /** Another party's way to the same bus. */
+  /** Connects another client to the same bus. */
   readonly join: () => Promise<PacketBus>;
-  readonly passing: Passing;
-  /** Takes the bus away from everybody; settles when all know. */
+  readonly driver: Passing;
+  /** Starts an outage, and settles once every client has noticed it. */
   readonly goAway: () => Promise<void>;
   readonly comeBack: () => Promise<void>;
   readonly close: () => Promise<void>;
@@ -32,7 +35,10 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
     });
     afterEach(() => world.close());
 
-    /** Subscribes, and waits until what `from` publishes arrives: a subscription takes its time. */
+    /**
+     * Subscribes, and waits until a probe from `from` arrives, because subscriptions take effect
+     * asynchronously.
+     */
     const listen = async (bus: PacketBus, subject: string, from: PacketBus) => {
       const packets: Uint8Array[] = [];
       let isThere = false;
@@ -40,25 +46,25 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
         if (packet[0] === PROBE) isThere = true;
         else packets.push(packet);
       });
-      await world.passing.until(`${subject} is heard`, () => {
+      await world.driver.until(`the subscription to ${subject} is active`, () => {
         if (!isThere) from.publish(subject, Uint8Array.of(PROBE));
         return isThere;
       });
       return { packets, end };
     };
     const arrived = (packets: readonly Uint8Array[], count: number) =>
-      world.passing.until(`${count} packets are there`, () => packets.length >= count);
+      world.driver.until(`${count} packets have arrived`, () => packets.length >= count);
     const firsts = (packets: readonly Uint8Array[]) =>
       packets.map(([first]) => first).sort((a = 0, b = 0) => a - b);
 
-    test('carries packets to who subscribed to their subject', async () => {
+    test('delivers packets to the subscribers of their subject', async () => {
       const { packets } = await listen(beta, 'to.beta', alpha);
       for (const id of [1, 2, 3]) alpha.publish('to.beta', Uint8Array.of(id, id, id));
       await arrived(packets, 3);
       expect(firsts(packets)).toEqual([1, 2, 3]);
     });
 
-    test('carries both ways, and between many', async () => {
+    test('delivers in both directions and among several clients', async () => {
       const gamma = await world.join();
       const toAlpha = await listen(alpha, 'to.alpha', beta);
       const toBeta = await listen(beta, 'to.beta', alpha);
@@ -72,7 +78,7 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       expect(firsts(toBeta.packets)).toEqual([1, 4]);
     });
 
-    test('keeps subjects apart, those with a common beginning too', async () => {
+    test('keeps subjects separate, even with a common prefix', async () => {
       const one = await listen(beta, 'to.beta', alpha);
       const two = await listen(beta, 'to.beta.two', alpha);
       alpha.publish('to.beta', Uint8Array.of(1));
@@ -82,7 +88,7 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       expect([firsts(one.packets), firsts(two.packets)]).toEqual([[1], [2]]);
     });
 
-    test('carries a packet to everybody who subscribed', async () => {
+    test('delivers a packet to every subscriber', async () => {
       const gamma = await world.join();
       const heard = [
         await listen(beta, 'to.all', alpha),
@@ -94,7 +100,7 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       expect(heard.map(({ packets }) => firsts(packets))).toEqual([[7], [7], [7]]);
     });
 
-    test('gives each subscriber bytes of its own', async () => {
+    test('gives each subscriber its own buffer', async () => {
       const gamma = await world.join();
       const heard = [await listen(beta, 'to.all', alpha), await listen(gamma, 'to.all', alpha)];
       alpha.publish('to.all', Uint8Array.of(7, 8));
@@ -103,18 +109,18 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       expect([...(heard[1]?.packets[0] ?? [])]).toEqual([7, 8]);
     });
 
-    test('does not bring a party its own packets', async () => {
+    test("does not echo a client's own packets", async () => {
       const own = await listen(alpha, 'to.all', beta);
       const other = await listen(beta, 'to.all', alpha);
       alpha.publish('to.all', Uint8Array.of(1));
       beta.publish('to.all', Uint8Array.of(2));
       await arrived(own.packets, 1);
       await arrived(other.packets, 1);
-      await world.passing.pass(TURN_MS);
+      await world.driver.pass(TURN_MS);
       expect([firsts(own.packets), firsts(other.packets)]).toEqual([[2], [1]]);
     });
 
-    test('carries packets whole and unchanged, from none to the most bytes', async () => {
+    test('delivers packets intact, from empty to the size limit', async () => {
       const { packets } = await listen(beta, 'to.beta', alpha);
       const sizes = [0, 1, 2, 255, 4_096, 65_537, LIMITS.packetBytes];
       const sent = sizes.map((size) => Uint8Array.from({ length: size }, (_, at) => at % 251));
@@ -127,7 +133,7 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       );
     });
 
-    test('has done with the bytes when the turn is over', async () => {
+    test('lets the publisher reuse its buffer in the next event loop iteration', async () => {
       const { packets } = await listen(beta, 'to.beta', alpha);
       const memory = Buffer.alloc(64);
       for (let id = 1; id <= 20; id++) {
@@ -143,14 +149,14 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       );
     });
 
-    test('calls nobody within a call of publish or subscribe', async () => {
+    test('never calls a receiver synchronously from publish or subscribe', async () => {
       const { packets } = await listen(beta, 'to.beta', alpha);
       alpha.publish('to.beta', Uint8Array.of(1));
       expect(packets).toEqual([]);
       await arrived(packets, 1);
     });
 
-    test('ends one subscription and leaves the others, however often it is told to', async () => {
+    test('unsubscribes idempotently, without affecting other subscriptions', async () => {
       const one = await listen(beta, 'to.beta', alpha);
       const two = await listen(beta, 'to.beta', alpha);
       const three = await listen(beta, 'to.three', alpha);
@@ -160,11 +166,11 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       alpha.publish('to.three', Uint8Array.of(2));
       await arrived(two.packets, 1);
       await arrived(three.packets, 1);
-      await world.passing.pass(TURN_MS);
+      await world.driver.pass(TURN_MS);
       expect([one, two, three].map(({ packets }) => firsts(packets))).toEqual([[], [1], [2]]);
     });
 
-    test('can be subscribed to again', async () => {
+    test('allows subscribing again after unsubscribing', async () => {
       const first = await listen(beta, 'to.beta', alpha);
       first.end();
       const second = await listen(beta, 'to.beta', alpha);
@@ -174,7 +180,7 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       expect([firsts(first.packets), firsts(second.packets)]).toEqual([[], [1]]);
     });
 
-    test('loses in silence what nobody listens to', async () => {
+    test('silently drops packets that have no subscriber', async () => {
       const { packets } = await listen(beta, 'to.beta', alpha);
       alpha.publish('to.nobody', Uint8Array.of(1));
       alpha.publish('to.beta', Uint8Array.of(2));
@@ -182,17 +188,17 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       expect(firsts(packets)).toEqual([2]);
     });
 
-    test('may be published to from within a receiver', async () => {
+    test('allows publishing from within a receiver', async () => {
       beta.subscribe('ping', ([id = 0]) => beta.publish('pong', Uint8Array.of(id)));
       const { packets } = await listen(alpha, 'pong', beta);
-      await world.passing.until('the ping is answered', () => {
+      await world.driver.until('the ping is answered', () => {
         alpha.publish('ping', Uint8Array.of(1));
         return packets.length > 0;
       });
       expect(packets[0]?.[0]).toBe(1);
     });
 
-    test('tells each time that it is back, and carries again then', async () => {
+    test('reports each reconnection and resumes delivery', async () => {
       const returns = { alpha: 0, again: 0, beta: 0 };
       alpha.onReturn(() => returns.alpha++);
       alpha.onReturn(() => returns.again++);
@@ -205,19 +211,19 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
         expect([alpha.isConnected(), beta.isConnected()]).toEqual([false, false]);
         expect(returns.alpha).toBe(times - 1);
         await world.comeBack();
-        await world.passing.until(
-          'both are told',
+        await world.driver.until(
+          'both clients are notified',
           () => returns.alpha + returns.beta === 2 * times,
         );
         expect(returns).toEqual({ alpha: times, again: times, beta: times });
-        await world.passing.until('packets come again', () => {
+        await world.driver.until('packets arrive again', () => {
           alpha.publish('to.beta', Uint8Array.of(times));
           return packets.some(([first]) => first === times);
         });
       }
     });
 
-    test('never throws while it is away, and subscriptions made then hold afterwards', async () => {
+    test('never throws during an outage, and keeps subscriptions made during it', async () => {
       await world.goAway();
       for (let id = 0; id < 50; id++) alpha.publish('to.beta', Uint8Array.of(id));
       const packets: Uint8Array[] = [];
@@ -225,10 +231,10 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       const end = beta.subscribe('to.beta', (packet) => dropped.push(packet));
       beta.subscribe('to.beta', (packet) => packets.push(packet));
       end();
-      await world.passing.pass(TURN_MS);
+      await world.driver.pass(TURN_MS);
       expect(packets).toEqual([]);
       await world.comeBack();
-      await world.passing.until('packets come', () => {
+      await world.driver.until('packets arrive', () => {
         alpha.publish('to.beta', Uint8Array.of(99));
         return packets.some(([first]) => first === 99);
       });

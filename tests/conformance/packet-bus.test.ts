@@ -26,18 +26,20 @@ withNats.describe('over a real server', () => {
     open: async () => {
       const buses: NatsBus[] = [];
       return {
-        passing: realPassing,
+        driver: realPassing,
         join: async () => {
           const { log } = recordingLog();
           const bus = valueIn(await connectNats({ url: nats.url, name: 'conformance', log }));
           buses.push(bus);
           return bus;
         },
-        // Its keeper starts it again by itself, after 100 ms and more.
+        // The server's supervisor restarts it after at least 100 ms.
         goAway: async () => {
           const pid = nats.pid() as number;
           process.kill(pid, 'SIGKILL');
-          await until('nobody is connected', () => buses.every((bus) => !bus.isConnected()));
+          await until('all clients are disconnected', () =>
+            buses.every((bus) => !bus.isConnected()),
+          );
         },
         comeBack: async () =>
           void (await until('all are connected', () => buses.every((bus) => bus.isConnected()))),
@@ -56,7 +58,7 @@ packetBusSuite({
     const bus = simulatedBus(time, seededRandom('packet bus'));
     let members = 0;
     return {
-      passing: simulatedPassing(time),
+      driver: simulatedPassing(time),
       join: async () => bus.join(`member ${++members}`, new SimulatedLife()),
       goAway: async () => bus.setDown(true),
       comeBack: async () => bus.setDown(false),
@@ -66,12 +68,12 @@ packetBusSuite({
 });
 
 packetBusSuite({
-  name: 'simulated, of one process',
+  name: 'simulated, within one process',
   open: async () => {
     const time = simulatedTime();
     const bus = simulatedBus(time, seededRandom('packet bus'));
     return {
-      passing: simulatedPassing(time),
+      driver: simulatedPassing(time),
       join: async () => bus.join('n-one', new SimulatedLife()),
       goAway: async () => bus.setDown(true),
       comeBack: async () => bus.setDown(false),

@@ -1,15 +1,18 @@
-/** How time passes for a body: real bodies are waited for, simulated ones are moved on. */
+/**
+ * Lets a suite wait in the same way for real and simulated implementations: real time elapses, and
+ * simulated time is advanced.
+ */
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { vi } from 'vitest';
 import type { SimulatedTime } from '../../chaos/environment/index.ts';
 import { until } from '../support/until.ts';
 
-// Real threads and processes take what the machine takes to start them.
+// Starting real threads and processes can be slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 
 export interface Passing {
-  /** Lets time pass until it holds. */
+  /** Lets time pass until the condition holds. */
   readonly until: (what: string, look: () => boolean) => Promise<void>;
   /** Lets at least this much time pass. */
   readonly pass: (ms: number) => Promise<void>;
@@ -30,19 +33,19 @@ export function simulatedPassing(time: SimulatedTime): Passing {
         if (look()) return;
         await time.advance(STEP_MS);
       }
-      throw new Error(`waited ${STEPS_MAX} virtual ms in vain: ${what}`);
+      throw new Error(`timed out after ${STEPS_MAX} virtual ms waiting until ${what}`);
     },
     pass: (ms) => time.advance(ms),
   };
 }
 
-/** What a promise settles with, in a body's time. */
-export async function settled<T>(passing: Passing, what: string, promise: Promise<T>): Promise<T> {
+/** Lets time pass until a promise settles, and returns its result. */
+export async function settled<T>(driver: Passing, what: string, promise: Promise<T>): Promise<T> {
   let isSettled = false;
   const seen = () => {
     isSettled = true;
   };
   promise.then(seen, seen);
-  await passing.until(what, () => isSettled);
+  await driver.until(what, () => isSettled);
   return promise;
 }

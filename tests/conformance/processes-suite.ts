@@ -1,4 +1,6 @@
-/** What every body of the `Processes` port promises. A body is given as a function that starts one of `process-main.ts`. */
+/**
+ * The contract of every `Processes` implementation. The child programs are in `process-main.ts`.
+ */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { ProcessExit, ProcessHandle } from '../../contracts/index.ts';
 import type { Passing } from './passing.ts';
@@ -10,16 +12,16 @@ export interface ProcessOptions {
 }
 
 export interface ProcessesWorld {
-  readonly passing: Passing;
-  /** Starts a process that runs the main of that name. */
+  readonly driver: Passing;
+  /** Starts a process that runs the named program. */
   readonly start: (main: string, options?: ProcessOptions) => ProcessHandle;
-  /** Starts a file that does not exist. */
+  /** Starts an executable that does not exist. */
   readonly startMissing: () => ProcessHandle;
 }
 
 export interface ProcessesBody {
   readonly name: string;
-  /** A folder that exists, other than the one that the suite runs in. */
+  /** An existing directory other than the suite's working directory. */
   readonly folder: string;
   readonly open: () => ProcessesWorld;
 }
@@ -68,12 +70,12 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
     };
     const start = (main: string, options?: ProcessOptions) => watch(world.start(main, options));
     const has = (child: Watched, count: number) =>
-      world.passing.until(`${count} bytes are there`, () => child.bytes().byteLength >= count);
+      world.driver.until(`${count} bytes have arrived`, () => child.bytes().byteLength >= count);
     const ended = (child: Watched) =>
-      world.passing.until('it has ended', () => child.exits.length > 0);
-    const passOn = () => world.passing.pass(20);
+      world.driver.until('the process has exited', () => child.exits.length > 0);
+    const passOn = () => world.driver.pass(20);
 
-    test('runs a program, and says its number', async () => {
+    test('runs a program and reports its PID', async () => {
       const [one, two] = [start('deaf'), start('deaf')];
       await has(one, 1);
       await has(two, 1);
@@ -81,7 +83,7 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       expect(two.handle.pid).not.toBe(one.handle.pid);
     });
 
-    test('carries bytes both ways, whole and in order', async () => {
+    test('delivers bytes intact and in order in both directions', async () => {
       const child = start('echo');
       const sent = Buffer.from(Uint8Array.from({ length: 400_000 }, (_, at) => at % 251));
       for (let at = 0; at < sent.byteLength; at += 9_001)
@@ -91,11 +93,11 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       expect(child.exits).toEqual([]);
     });
 
-    test('gives it its arguments and its folder, and no more of the environment than was said', async () => {
+    test('passes the arguments, the working directory and only the given environment', async () => {
       const args = ['one', 'two words', '$HOME', '"quoted"'];
       const child = start('report', { args, env: { SAID: 'yes' }, cwd: folder });
       let report: { args?: string[]; env?: Record<string, string>; cwd?: string } = {};
-      await world.passing.until('it reports', () => {
+      await world.driver.until('the process reports', () => {
         try {
           report = JSON.parse(child.bytes().toString());
           return true;
@@ -106,13 +108,13 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       expect(report).toEqual({ args, env: { SAID: 'yes' }, cwd: folder });
     });
 
-    test('brings what it says on stderr, apart from its bytes', async () => {
+    test('delivers stderr separately from the data pipe', async () => {
       const child = start('complain');
       await ended(child);
       expect([child.stderr(), child.bytes().byteLength]).toEqual(['it is broken\n', 0]);
     });
 
-    test.each([0, 1, 7, 255])('tells of an end with exit code %i, once', async (exitCode) => {
+    test.each([0, 1, 7, 255])('reports exit code %i once', async (exitCode) => {
       const child = start('exitWith');
       child.handle.write(Uint8Array.of(exitCode));
       await ended(child);
@@ -120,7 +122,7 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       expect(child.exits).toEqual([{ exitCode, signal: null }]);
     });
 
-    test('tells of the end after the last of its bytes', async () => {
+    test('reports the exit after the last data', async () => {
       const child = start('shout');
       await ended(child);
       expect(child.bytes().byteLength).toBe(1_000_000);
@@ -128,18 +130,18 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       expect(child.exits).toEqual([{ exitCode: 3, signal: null }]);
     });
 
-    test('tells of the end who asks after it, and everybody who asked', async () => {
+    test('reports the exit to every listener, including those added later', async () => {
       const child = start('exitWith');
       const others: ProcessExit[] = [];
       child.handle.onExit((exit) => others.push(exit));
       child.handle.write(Uint8Array.of(5));
       await ended(child);
       child.handle.onExit((exit) => others.push(exit));
-      await world.passing.until('all are told', () => others.length === 2);
+      await world.driver.until('all listeners are notified', () => others.length === 2);
       expect(others).toEqual([...child.exits, ...child.exits]);
     });
 
-    test('takes no bytes for a process that has ended, and throws nothing', async () => {
+    test('returns false without throwing for a write to an exited process', async () => {
       const child = start('exitWith');
       child.handle.write(Uint8Array.of(0));
       await ended(child);
@@ -149,7 +151,7 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       expect(child.exits.length).toBe(1);
     });
 
-    test.each(['deaf', 'spin', 'echo'])('kills a process that does "%s"', async (main) => {
+    test.each(['deaf', 'spin', 'echo'])('kills a process that runs "%s"', async (main) => {
       const child = start(main);
       if (main === 'echo') child.handle.write(Uint8Array.of(1));
       await has(child, 1);
@@ -160,7 +162,7 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       expect(child.handle.write(Uint8Array.of(1))).toBe(false);
     });
 
-    test('kills a process that has hardly begun', async () => {
+    test('kills a process that has only just started', async () => {
       const child = start('spin');
       child.handle.kill();
       await ended(child);
@@ -191,10 +193,10 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       expect(sentBytes).toBe(0);
       await has(child, 500_000);
       expect(sentBytes).toBe(500_000);
-      await world.passing.until('nothing is left', () => child.handle.backlogBytes() === 0);
+      await world.driver.until('the backlog is empty', () => child.handle.backlogBytes() === 0);
     });
 
-    test('of a file that does not exist has no number, and ends at once', async () => {
+    test('has no PID and exits immediately if the executable does not exist', async () => {
       const child = watch(world.startMissing());
       expect(child.handle.pid).toBeUndefined();
       await ended(child);
@@ -205,7 +207,7 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       expect(child.bytes().byteLength).toBe(0);
     });
 
-    test('leaves the others as they are when one is killed', async () => {
+    test('kills one process without affecting the others', async () => {
       const [one, two] = [start('echo'), start('echo')];
       one.handle.kill();
       await ended(one);

@@ -18,7 +18,7 @@ processesSuite({
   name: 'real',
   folder: realpathSync(tmpdir()),
   open: () => ({
-    passing: realPassing,
+    driver: realPassing,
     start: (main, { args = [], ...options } = {}) =>
       realProcesses.start({
         file: process.execPath,
@@ -42,7 +42,8 @@ processesSuite({
       exists: (file) => file !== '/nowhere/program',
       main: ({ spec, write, writeStderr, onData, exit }) => {
         const { file, args, env, cwd = '/' } = spec;
-        // Who never hears that bytes were written never gets to its endless loop: to others that is the same.
+        // Withholding the callback keeps `spin` out of its endless loop, which looks the same from
+        // outside.
         const soon = (flushed?: () => void): void => {
           if (flushed && file !== 'spin') queueMicrotask(flushed);
         };
@@ -64,7 +65,7 @@ processesSuite({
       },
     });
     return {
-      passing: simulatedPassing(time),
+      driver: simulatedPassing(time),
       start: (main, { args = [], ...more } = {}) =>
         processes.start({ file: main, args, env: {}, ...more }),
       startMissing: () => processes.start({ file: '/nowhere/program', args: [], env: {} }),

@@ -1,4 +1,7 @@
-/** What every body of the registry owes to those who publish: one node alone, and nodes that share an index. */
+/**
+ * The publishing contract of every registry, whether standalone or replicated through a cluster
+ * index.
+ */
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Result } from '../../contracts/index.ts';
 import {
@@ -17,13 +20,13 @@ import {
 import type { OpenReplica } from '../support/replicas.ts';
 import { valueIn } from './journal-suite.ts';
 
-/** Whom the registries of a test believe, and when: changed while they are open. */
+/** The trusted signers and the current time, which a test may change while registries are open. */
 export interface TestTrust {
   signers: readonly TrustedSigner[];
   wallMs: number;
 }
 
-/** `restart`: the next life of the node on the same store. */
+/** Its `restart` reopens the registry on the same store. */
 export type OpenRegistry = Omit<OpenReplica, 'replica'>;
 
 export interface PublishedSuite {
@@ -36,7 +39,8 @@ export const signersNamed = (...lines: readonly string[]): readonly TrustedSigne
 
 const [ann, ben, eve] = [signerKey(1), signerKey(2), signerKey(3)];
 const NOW_MS = Date.parse('2026-06-01');
-const errorIn = (result: Result<unknown>) => (result.ok ? 'it was taken' : result.error);
+const errorIn = (result: Result<unknown>) =>
+  result.ok ? 'the package was accepted' : result.error;
 
 export function publishedSuite({ name, open }: PublishedSuite): void {
   describe(`published packages: ${name}`, () => {
@@ -53,7 +57,7 @@ export function publishedSuite({ name, open }: PublishedSuite): void {
     const found = (registry: SkillRegistry, wanted: string) =>
       valueIn(registry.find(wanted)).manifest.version;
 
-    it('are found by name, range and version, in the next life too, with who signed them', async () => {
+    it('resolve by name, range and version, with their signer, before and after a restart', async () => {
       const { publish, registry, restart } = await openFor(signerLine('ann', ann));
       for (const version of ['1.0.0', '1.9.0', '1.10.0', '2.0.0'])
         valueIn(await publish(signedPackage(ann, 'a', version)));
@@ -74,7 +78,7 @@ export function publishedSuite({ name, open }: PublishedSuite): void {
       }
     });
 
-    it('are refused, with the reason, when no signature counts', async () => {
+    it('are rejected with the reason when no signature is valid', async () => {
       const { publish, registry } = await openFor(
         signerLine('ann', ann, 'skills: [a*]'),
         signerLine('ben', ben, 'revoked: true'),
@@ -83,12 +87,12 @@ export function publishedSuite({ name, open }: PublishedSuite): void {
       const signed = signedPackage(ann, 'a', '1.0.0');
       const tampered = { ...signed, skill: packageOf(signed.skill.manifest, 'export default 2;') };
       const cases = [
-        [unsignedPackage('a', '1.0.0'), 'unsigned', /nobody signed it/],
-        [signedPackage(eve, 'a', '1.0.0'), 'unknown-key', /not trusted here/],
+        [unsignedPackage('a', '1.0.0'), 'unsigned', /the package is unsigned/],
+        [signedPackage(eve, 'a', '1.0.0'), 'unknown-key', /not a trusted signer/],
         [signedPackage(ben, 'a', '1.0.0'), 'revoked', /revoked/],
-        [signedPackage(signerKey(4), 'a', '1.0.0'), 'expired', /counts no longer/],
+        [signedPackage(signerKey(4), 'a', '1.0.0'), 'expired', /has expired/],
         [signedPackage(ann, 'b', '1.0.0'), 'other-skills', /may not sign skills named b/],
-        [tampered, 'wrong', /does not fit its content/],
+        [tampered, 'wrong', /does not match the package content/],
       ] as const;
       for (const [each, why, message] of cases) {
         const refused = { code: 'SIGNATURE_REFUSED', details: { why } };
@@ -98,20 +102,22 @@ export function publishedSuite({ name, open }: PublishedSuite): void {
       expect(registry().list()).toEqual([]);
     });
 
-    it('go upwards: an older version is refused unless it is meant, and a version has one content', async () => {
+    it("reject an older version unless allowOlder is set, and never change a version's content", async () => {
       const { publish, registry, restart } = await openFor(signerLine('ann', ann));
       valueIn(await publish(signedPackage(ann, 'a', '1.1.0')));
       await restart();
       const older = signedPackage(ann, 'a', '1.0.9');
       expect(errorIn(await publish(older))).toMatchObject({
         code: 'VERSION_REFUSED',
-        message: 'a@1.0.9 is refused: 1.1.0 is published, and this is older',
+        message: 'a@1.0.9 is refused: the newer version 1.1.0 is already published',
       });
       expect(
         errorIn(await publish(signedPackage(ann, 'a', '1.1.0', 'export default 2;'))),
       ).toMatchObject({
         code: 'VERSION_REFUSED',
-        message: expect.stringMatching(/held with content .* it takes a new version/),
+        message: expect.stringMatching(
+          /already registered with content hash .* use a new version number/,
+        ),
       });
       valueIn(await publish(signedPackage(ann, 'a', '1.1.0')));
       valueIn(await publish(older, { allowOlder: true }));
@@ -119,7 +125,7 @@ export function publishedSuite({ name, open }: PublishedSuite): void {
       expect(found(registry(), 'a@1.0.9')).toBe('1.0.9');
     });
 
-    it('that are yanked are passed over by ranges, kept by pins, and may come back', async () => {
+    it('are skipped by ranges once yanked, still resolve when pinned, and can be restored', async () => {
       const { publish, yank, registry, restart } = await openFor(signerLine('ann', ann));
       valueIn(await publish(signedPackage(ann, 'a', '1.0.0')));
       valueIn(await publish(signedPackage(ann, 'a', '1.1.0')));
@@ -143,7 +149,7 @@ export function publishedSuite({ name, open }: PublishedSuite): void {
       expect(errorIn(await yank('a', '3.0.0', 'x'))).toMatchObject({ code: 'SKILL_NOT_FOUND' });
     });
 
-    it('run as long as a key that signed them counts, and again when another has', async () => {
+    it('stop running when their key is revoked, and run again when another key signs them', async () => {
       const { publish, registry, trust } = await openFor(signerLine('ann', ann));
       const signed = signedPackage(ann, 'a', '1.0.0');
       const skill = valueIn(await publish(signed));

@@ -1,11 +1,11 @@
-/** What every body of the `Random` port promises. A body that is seeded also promises to repeat itself. */
+/** The contract of every `Random` implementation. A seeded one must also be reproducible. */
 import { describe, expect, test } from 'vitest';
 import type { Random } from '../../contracts/index.ts';
 
 export interface RandomBody {
   readonly name: string;
   readonly open: () => Random;
-  /** Opens the source of a seed; undefined for a source that cannot repeat itself. */
+  /** Creates a source from a seed. Omit it for a source that is not reproducible. */
   readonly seeded?: (seed: string) => Random;
 }
 
@@ -13,33 +13,33 @@ const draws = (random: Random, count = 8): number[] => Array.from({ length: coun
 
 export function randomSuite({ name, open, seeded }: RandomBody): void {
   describe(`random: ${name}`, () => {
-    test('draws from 0 up to 1, and never 1', () => {
+    test('draws numbers from 0 inclusive to 1 exclusive', () => {
       const drawn = draws(open(), 20_000);
       expect(drawn.filter((draw) => !(draw >= 0 && draw < 1))).toEqual([]);
       expect(new Set(drawn).size).toBeGreaterThan(19_000);
     });
 
-    test('draws evenly', () => {
+    test('draws uniformly', () => {
       const shares = new Array<number>(10).fill(0);
       for (const draw of draws(open(), 20_000)) {
         const tenth = Math.floor(draw * 10);
         shares[tenth] = (shares[tenth] ?? 0) + 1;
       }
-      // Ten standard deviations: no seed and no machine will ever see the bounds.
+      // The bound is ten standard deviations, so the test cannot fail by chance.
       for (const share of shares) expect(Math.abs(share - 2_000)).toBeLessThan(430);
     });
 
-    test.each([0, 1, 7, 32, 1_000, 70_000])('gives %i bytes when asked for them', (count) => {
+    test.each([0, 1, 7, 32, 1_000, 70_000])('returns %i bytes on request', (count) => {
       const bytes = open().bytes(count);
       expect(bytes).toBeInstanceOf(Uint8Array);
       expect(bytes.byteLength).toBe(count);
     });
 
-    test('gives bytes of every value', () => {
+    test('returns every byte value', () => {
       expect(new Set(open().bytes(64 * 1024)).size).toBe(256);
     });
 
-    test('gives bytes that are the caller’s own', () => {
+    test('returns buffers that later calls do not overwrite', () => {
       const random = open();
       const first = random.bytes(32);
       const seen = Uint8Array.from(first);
@@ -50,7 +50,7 @@ export function randomSuite({ name, open, seeded }: RandomBody): void {
       expect(second).not.toEqual(first);
     });
 
-    test('forks sources that keep every promise of it, to any depth', () => {
+    test('forks distinct, valid sources to any depth', () => {
       const random = open();
       const forks = [random.fork('a'), random.fork('b'), random.fork('a').fork('c')];
       const texts = [...forks, random].map((each) => String(draws(each)));
@@ -61,7 +61,7 @@ export function randomSuite({ name, open, seeded }: RandomBody): void {
       }
     });
 
-    test('can be used by a function that was taken from it', () => {
+    test('its methods work when destructured', () => {
       const { next, bytes, fork } = open();
       expect(next()).toBeLessThan(1);
       expect(bytes(3).byteLength).toBe(3);
@@ -73,19 +73,19 @@ export function randomSuite({ name, open, seeded }: RandomBody): void {
 }
 
 function seededSuite(seeded: (seed: string) => Random): void {
-  test('repeats itself from the same seed, and only from that', () => {
+  test('repeats its output for the same seed only', () => {
     expect(draws(seeded('one'))).toEqual(draws(seeded('one')));
     expect(seeded('one').bytes(64)).toEqual(seeded('one').bytes(64));
     expect(draws(seeded('one'))).not.toEqual(draws(seeded('two')));
   });
 
-  test('forks by name: the same name is the same source, another is another', () => {
+  test('forks the same source for the same name and a different one for another name', () => {
     expect(draws(seeded('one').fork('a'))).toEqual(draws(seeded('one').fork('a')));
     expect(draws(seeded('one').fork('a'))).not.toEqual(draws(seeded('one').fork('b')));
     expect(draws(seeded('one').fork('a'))).not.toEqual(draws(seeded('two').fork('a')));
   });
 
-  test('leaves every fork as it was, whatever is drawn elsewhere', () => {
+  test('keeps each fork independent of draws from other sources', () => {
     const wanted = draws(seeded('one').fork('a'));
     const busy = seeded('one');
     draws(busy, 100);
@@ -94,7 +94,7 @@ function seededSuite(seeded: (seed: string) => Random): void {
     expect(draws(busy.fork('a'))).toEqual(wanted);
   });
 
-  test('goes on as it would have, whatever its forks draw', () => {
+  test('keeps its own sequence independent of draws from its forks', () => {
     const wanted = draws(seeded('one'));
     const busy = seeded('one');
     const before = draws(busy, 3);

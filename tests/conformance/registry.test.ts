@@ -30,7 +30,7 @@ const skill = (name: string, version: string, source = 'export default () => 1')
 const held = (registry: SkillRegistry) =>
   registry.list().map(({ manifest }) => `${manifest.name}@${manifest.version}`);
 
-/** A body gives a function that opens the same store again, as the next life of a node does. */
+/** Each factory returns a function that reopens the same store, as a restarted node does. */
 const bodies: readonly (readonly [string, () => () => PackageStore])[] = [
   [
     'memory',
@@ -48,7 +48,7 @@ const bodies: readonly (readonly [string, () => () => PackageStore])[] = [
   ],
 ];
 
-it('misses no package for a damaged one beside it', async () => {
+it('a refresh that fails on a damaged file does not lose the other packages', async () => {
   const folder = newFolder();
   const open = async () => valueIn(await SkillRegistry.open(folderPackageStore(folder)));
   const [one, other] = [await open(), await open()];
@@ -61,7 +61,7 @@ it('misses no package for a damaged one beside it', async () => {
   expect(held(other)).toEqual(['a@1.0.0']);
 });
 
-it('learns what another node has done in the folder that they have together', async () => {
+it("a refresh picks up another node's changes in the shared directory", async () => {
   const folder = newFolder();
   const [one, other] = [
     valueIn(await SkillRegistry.open(folderPackageStore(folder))),
@@ -90,7 +90,7 @@ it('learns what another node has done in the folder that they have together', as
 });
 
 describe.each(bodies)('registry: %s', (_name, body) => {
-  it('has after every start what it registered, and not what it only held', async () => {
+  it('keeps registered packages across a restart, but not those that were only held in memory', async () => {
     const store = body();
     const first = valueIn(await SkillRegistry.open(store()));
     valueIn(await first.register(skill('a', '1.0.0')));
@@ -102,7 +102,7 @@ describe.each(bodies)('registry: %s', (_name, body) => {
     expect(valueIn(second.find('a@^1'))).toEqual(skill('a', '1.10.0'));
   });
 
-  it('takes the same content again, and refuses other content under a version for ever', async () => {
+  it('accepts the same content again and permanently rejects different content for a version', async () => {
     const store = body();
     const registry = valueIn(await SkillRegistry.open(store()));
     valueIn(await registry.register(skill('a', '1.0.0')));
@@ -114,7 +114,7 @@ describe.each(bodies)('registry: %s', (_name, body) => {
     expect(valueIn(next.find('a')).source).toBe('export default () => 1');
   });
 
-  it('holds what a model holds, over any order of registrations and starts', async () => {
+  it('matches a model over any sequence of registrations and restarts', async () => {
     const step = fc.oneof(
       fc.record({
         name: fc.constantFrom('a', 'b'),
@@ -212,7 +212,7 @@ withNats.describe('over a real server', () => {
   });
 
   describe('objects in JetStream', () => {
-    it('come back as they were put, in pieces, the later of two; one that is nowhere is undefined', async () => {
+    it('round-trip in chunks, the later put wins, and a missing one is undefined', async () => {
       const objects = await openTestObjects('objects');
       const large = Uint8Array.from({ length: 5_000_000 }, (_, at) => (at * 7) % 251);
       valueIn(await objects.put('large', Uint8Array.of(1)));
@@ -225,8 +225,8 @@ withNats.describe('over a real server', () => {
   });
 });
 
-describe('a folder of packages', () => {
-  it('that was changed by another hand is refused with the file named', async () => {
+describe('a package directory', () => {
+  it('is rejected, naming the file, after an outside modification', async () => {
     for (const damage of [
       (text: string) => text.replace('=> 1', '=> 2'),
       () => '{"manifest":',
@@ -247,7 +247,7 @@ describe('a folder of packages', () => {
     }
   });
 
-  it('ignores the half of a file that a killed writer left', async () => {
+  it('ignores a partial file left by a killed writer', async () => {
     const folder = newFolder();
     const registry = valueIn(await SkillRegistry.open(folderPackageStore(folder)));
     valueIn(await registry.register(skill('a', '1.0.0')));

@@ -1,13 +1,16 @@
-/** What every body of the `SharedState` port promises. A body opens a fresh, empty state as two members see it. */
+/**
+ * The contract of every `SharedState` implementation. `open` must return a new, empty state as two
+ * members see it.
+ */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { LIMITS, type Result, type SharedState, type StateChange } from '../../contracts/index.ts';
 import { codeIn, valueIn } from './journal-suite.ts';
 
 export interface OpenState {
   readonly state: SharedState;
-  /** Another member's view; the same one where there is only one. */
+  /** A second member's view, or the same object for a single-process implementation. */
   readonly other: SharedState;
-  /** Waits as the body needs it: on virtual time nothing happens until it is moved on. */
+  /** Awaits a promise, advancing virtual time if the implementation needs it. */
   readonly run: <T>(promise: Promise<T>) => Promise<T>;
   readonly close: () => Promise<void>;
 }
@@ -33,7 +36,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       valueIn(await run(write)).revision;
     const refused = async (operation: Promise<Result<unknown>>) => codeIn(await run(operation));
 
-    test('says how much room it has left', async () => {
+    test('reports its free capacity', async () => {
       const before = valueIn(await run(state.room()));
       expect(before).toBeGreaterThan(0.9);
       for (let at = 0; at < 20; at++) await written(state.put(`large.${at}`, 'x'.repeat(60_000)));
@@ -41,7 +44,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       expect(before - after).toBeCloseTo(1_200_000 / LIMITS.stateBytes, 3);
     });
 
-    test('gives every member what was written, with the revision of the write', async () => {
+    test('shows every member a write and its revision', async () => {
       const revision = await written(state.put('lease.a', { holder: 'n-1' }));
       const entry = { key: 'lease.a', value: { holder: 'n-1' }, revision };
       expect(valueIn(await run(state.get('lease.a')))).toEqual(entry);
@@ -49,7 +52,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       expect(valueIn(await run(other.get('lease.b')))).toBeUndefined();
     });
 
-    test('counts revisions over all keys, so that they fence', async () => {
+    test('uses one revision counter for all keys, so revisions work as fencing tokens', async () => {
       const revisions = [
         await written(state.put('a', 1)),
         await written(other.create('b', 1)),
@@ -59,7 +62,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       expect(revisions).toEqual([1, 2, 3, 4]);
     });
 
-    test('keeps the order of writes that one member makes together', async () => {
+    test("keeps the order of one member's concurrent writes", async () => {
       const results = await run(
         Promise.all(Array.from({ length: 20 }, (_, at) => state.put('a', at))),
       );
@@ -69,7 +72,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       expect(valueIn(await run(state.get('a')))?.value).toBe(19);
     });
 
-    test('creates only what is absent or deleted', async () => {
+    test('creates a key only if it is absent or deleted', async () => {
       const first = await written(state.create('a', 1));
       expect(await run(other.create('a', 2))).toMatchObject({
         ok: false,
@@ -80,7 +83,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       expect(await refused(other.create('a', 4))).toBe('JOURNAL_CONFLICT');
     });
 
-    test('updates only over the last revision of the key', async () => {
+    test('updates a key only from its latest revision', async () => {
       const first = await written(state.put('a', 1));
       await written(state.put('b', 1));
       const second = await written(other.update('a', 2, first));
@@ -99,7 +102,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       });
     });
 
-    test('lets exactly one of many writers win when all expect the same revision', async () => {
+    test('lets exactly one writer win when all expect the same revision', async () => {
       const first = await written(state.put('a', 'start'));
       const results = await run(
         Promise.all(
@@ -114,7 +117,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       expect(results.map(codeIn).filter((code) => code === 'JOURNAL_CONFLICT')).toHaveLength(19);
     });
 
-    test('lets exactly one of many creators of a deleted key win', async () => {
+    test('lets exactly one writer recreate a deleted key', async () => {
       await written(state.put('a', 1));
       await written(state.delete('a'));
       const results = await run(
@@ -125,7 +128,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       expect(results.filter(({ ok }) => ok)).toHaveLength(1);
     });
 
-    test('takes a delete for a write: the key is gone and has a revision to update over', async () => {
+    test('treats a delete as a write whose revision can be updated from', async () => {
       const first = await written(state.put('a', 1));
       expect(await refused(state.delete('a', first + 1))).toBe('JOURNAL_CONFLICT');
       const deleted = await written(state.delete('a', first));
@@ -137,7 +140,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       expect(valueIn(await run(state.get('never-written')))).toBeUndefined();
     });
 
-    test('keeps any JSON value, copied when it is handed over', async () => {
+    test('stores any JSON value and copies it on write', async () => {
       const mutable = [1];
       const write = state.put('a', mutable);
       mutable.push(2);
@@ -149,7 +152,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       }
     });
 
-    test('takes keys and values of exactly the largest size, and every character of a key', async () => {
+    test('accepts keys and values at the size limit, and every allowed key character', async () => {
       const key = 'k'.repeat(LIMITS.stateKeyLength);
       const value = 'x'.repeat(LIMITS.stateValueBytes - 2);
       await written(state.put(key, value));
@@ -160,7 +163,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       }
     });
 
-    test('refuses keys, prefixes, values and revisions outside their bounds', async () => {
+    test('rejects invalid keys, prefixes, values and revisions', async () => {
       const keys = [
         '',
         '.',
@@ -196,7 +199,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       expect(valueIn(await run(state.keys('')))).toEqual([]);
     });
 
-    test('lists the keys of a prefix that exist, in order', async () => {
+    test('lists the live keys with a prefix, sorted', async () => {
       for (const key of ['b.2', 'a', 'b.10', 'b', 'ab.c', 'b.x.y'])
         await written(state.put(key, 0));
       await written(other.delete('b.10'));
@@ -209,7 +212,9 @@ export function sharedStateSuite(body: SharedStateBody): void {
     });
 
     describe('a watch', () => {
-      /** What a watcher of `prefix` is told, and a promise for the moment when that holds. */
+      /**
+       * Records the changes that a watch of `prefix` receives, and waits for conditions on them.
+       */
       const watching = (of: SharedState, prefix: string) => {
         const seen: StateChange[] = [];
         let look = (): void => undefined;
@@ -234,7 +239,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
         };
       };
 
-      test('tells current entries by their revision, then that it has caught up, then changes', async () => {
+      test('delivers existing entries in revision order, then caught-up, then changes', async () => {
         const c = await written(state.put('w.c', 'c'));
         await written(state.put('w.b', 'old'));
         await written(state.put('w.gone', 1));
@@ -258,7 +263,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
         watch.stop();
       });
 
-      test('of nothing has caught up at once, and hears of what comes', async () => {
+      test('catches up immediately on an empty state and receives later writes', async () => {
         const watch = watching(state, '');
         expect(watch.seen).toEqual([]);
         await watch.caughtUp();
@@ -269,7 +274,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
         watch.stop();
       });
 
-      test('of deleted entries alone has caught up, too', async () => {
+      test('catches up when all entries are deleted', async () => {
         await written(state.put('a', 1));
         await written(state.delete('a'));
         const watch = watching(other, '');
@@ -278,7 +283,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
         watch.stop();
       });
 
-      test('hears of its prefix alone, also of one that ends within a part', async () => {
+      test('receives only its prefix, even one that ends inside a token', async () => {
         const watch = watching(state, 'a.b');
         await watch.caughtUp();
         for (const key of ['a', 'a.c', 'b.a.b', 'a.b', 'a.bc', 'a.b.d'])
@@ -292,7 +297,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
         watch.stop();
       });
 
-      test('misses nothing of what is written while it begins', async () => {
+      test('misses no write that happens while it starts', async () => {
         const before = Array.from({ length: 50 }, (_, at) => state.put(`k.${at % 20}`, at));
         const watch = watching(other, 'k.');
         const after = Array.from({ length: 50 }, (_, at) => state.put(`k.${at % 20}`, 50 + at));
@@ -314,7 +319,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
         watch.stop();
       });
 
-      test('tells nothing twice and nothing out of order while keys are overwritten', async () => {
+      test('delivers no duplicates and keeps the order while keys are overwritten', async () => {
         const write = (at: number) => state.put(`k.${at % 20}`, at);
         const before = Array.from({ length: 100 }, (_, at) => write(at));
         await run(Promise.all(before));
@@ -337,7 +342,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
         }
       });
 
-      test('hears of the writes of its own member, too', async () => {
+      test('receives the writes of its own member', async () => {
         const watch = watching(state, '');
         await watch.caughtUp();
         const revision = await written(state.put('own', 1));
@@ -346,7 +351,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
         watch.stop();
       });
 
-      test('is told nothing more once it was stopped', async () => {
+      test('receives nothing after it is stopped', async () => {
         const watch = watching(state, '');
         await watch.caughtUp();
         watch.stop();
@@ -359,7 +364,7 @@ export function sharedStateSuite(body: SharedStateBody): void {
       });
     });
 
-    test('does nothing any more once it is closed, and closes twice', async () => {
+    test('rejects every call after close, and can be closed twice', async () => {
       await written(state.put('a', 1));
       await state.close();
       await state.close();

@@ -50,7 +50,7 @@ sharedStateSuite({
   },
 });
 
-/** As the nodes of a cluster have it. */
+/** Values are encrypted, as they are in a cluster. */
 const secret = realRandom.bytes(32);
 const sealed = () => new SealedValues({ secret, random: realRandom, onForeign: () => undefined });
 

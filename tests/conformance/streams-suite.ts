@@ -1,4 +1,7 @@
-/** What every body of the `Streams` port promises. Bytes may come in pieces of any size; what is on its way at a close may be lost. */
+/**
+ * The contract of every `Streams` implementation. Bytes may arrive in chunks of any size, and bytes
+ * in flight at a close may be lost.
+ */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type {
   ByteStream,
@@ -12,7 +15,7 @@ import { type Passing, settled } from './passing.ts';
 
 export interface StreamsWorld {
   readonly streams: Streams;
-  readonly passing: Passing;
+  readonly driver: Passing;
 }
 
 export interface StreamsBody {
@@ -38,11 +41,11 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
       world = open();
     });
     afterEach(async () => {
-      for (const each of cleanUp.reverse()) await settled(world.passing, 'cleaned up', each());
+      for (const each of cleanUp.reverse()) await settled(world.driver, 'cleaned up', each());
       cleanUp = [];
     });
 
-    const wait = <T>(what: string, promise: Promise<T>) => settled(world.passing, what, promise);
+    const wait = <T>(what: string, promise: Promise<T>) => settled(world.driver, what, promise);
     const newAddress = async (): Promise<StreamAddress> => {
       if (kind === 'tls') return { kind, host: '127.0.0.1', port: 0 };
       const folder = await wait('a folder', world.streams.socketFolder());
@@ -69,28 +72,28 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
     };
     const dial = (address: StreamAddress, credentials = KNOWN) =>
       wait('dialled', world.streams.dial(address, credentials));
-    /** Two ends of one stream. */
+    /** Returns both ends of a connected stream. */
     const connected = async (): Promise<
       readonly [Heard, Heard, { readonly listener: StreamListener }]
     > => {
       const welcomed: Heard[] = [];
       const listener = await listen((stream) => welcomed.push(hear(stream)));
       const near = hear(valueIn(await dial(listener.address)));
-      await world.passing.until('it is welcomed', () => welcomed.length > 0);
+      await world.driver.until('the connection is accepted', () => welcomed.length > 0);
       return [near, welcomed[0] as Heard, { listener }];
     };
     const has = (heard: Heard, count: number) =>
-      world.passing.until(`${count} bytes are there`, () => heard.bytes().byteLength >= count);
+      world.driver.until(`${count} bytes have arrived`, () => heard.bytes().byteLength >= count);
     const closed = (heard: Heard) =>
-      world.passing.until('the close is told', () => heard.closes() > 0);
+      world.driver.until('the close is reported', () => heard.closes() > 0);
 
-    test('has the same name for the machine each time', () => {
+    test('has a stable host ID', () => {
       expect(world.streams.hostId()).toBe(world.streams.hostId());
       expect(world.streams.hostId()).not.toBe('');
     });
 
     describe('listen', () => {
-      test('says where it listens, a port that was chosen included', async () => {
+      test('reports its address, including an automatically chosen port', async () => {
         const wanted = await newAddress();
         const { address } = await listen(() => undefined, wanted);
         if (address.kind === 'unix') expect(address).toEqual(wanted);
@@ -98,30 +101,30 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         expect(address.kind).toBe(kind);
       });
 
-      test('fails with PORT_UNAVAILABLE where somebody listens, who is left in peace', async () => {
+      test('fails with PORT_UNAVAILABLE on an address in use, without disturbing its listener', async () => {
         let welcomed = 0;
         const { address } = await listen(() => welcomed++);
         expect(codeIn(await tryListen(address, () => undefined))).toBe('PORT_UNAVAILABLE');
         valueIn(await dial(address)).close();
-        await world.passing.until('it is welcomed', () => welcomed === 1);
+        await world.driver.until('the connection is accepted', () => welcomed === 1);
       });
 
-      test('can be called again on an address that was closed', async () => {
+      test('can reuse an address after its listener has closed', async () => {
         const first = await listen(() => undefined);
         await wait('closed', first.close());
         let welcomed = 0;
         await listen(() => welcomed++, first.address);
         valueIn(await dial(first.address)).close();
-        await world.passing.until('it is welcomed', () => welcomed === 1);
+        await world.driver.until('the connection is accepted', () => welcomed === 1);
       });
 
       if (kind === 'unix')
-        test('fails with PORT_UNAVAILABLE outside of any folder', async () => {
+        test('fails with PORT_UNAVAILABLE in a directory that does not exist', async () => {
           const address = { kind: 'unix', path: '/nowhere/at/all/link' } as const;
           expect(codeIn(await tryListen(address, () => undefined))).toBe('PORT_UNAVAILABLE');
         });
 
-      test('welcomes each dialler with a stream of its own', async () => {
+      test('accepts each client with a separate stream', async () => {
         const { address } = await listen((stream) =>
           stream.onData((bytes) => stream.write(Buffer.concat([Buffer.from('<'), bytes]))),
         );
@@ -135,7 +138,7 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         expect(all.map((heard) => heard.bytes().toString())).toEqual(['<a', '<b', '<c']);
       });
 
-      test('that is closed closes its streams, and can no longer be dialled', async () => {
+      test('closes its streams and refuses connections once the listener is closed', async () => {
         const [near, far, { listener }] = await connected();
         await wait('closed', listener.close());
         await closed(near);
@@ -145,14 +148,14 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
     });
 
     describe('dial', () => {
-      test('fails with NODE_UNREACHABLE where nobody listens', async () => {
+      test('fails with NODE_UNREACHABLE when nothing is listening', async () => {
         const { address, close } = await listen(() => undefined);
         await wait('closed', close());
         expect(codeIn(await dial(address))).toBe('NODE_UNREACHABLE');
       });
 
       if (kind === 'unix')
-        test('fails when the folder is gone', async () => {
+        test('fails when the socket directory has been removed', async () => {
           const folder = await wait('a folder', world.streams.socketFolder());
           const { address } = await listen(() => undefined, {
             kind,
@@ -168,28 +171,31 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
       if (kind === 'tls')
         test.each([
           ['a wrong key', { name: 'known', key: Buffer.alloc(32, 8) }],
-          ['a name that is not known', { name: 'stranger', key: KNOWN.key }],
-        ])('with %s is refused, and nobody hears of it', async (_what, credentials) => {
-          let welcomed = 0;
-          const { address } = await listen(() => welcomed++);
-          expect(codeIn(await dial(address, credentials))).toBe('NODE_UNREACHABLE');
-          await world.passing.pass(TURN_MS);
-          expect(welcomed).toBe(0);
-          valueIn(await dial(address)).close();
-          await world.passing.until('the known one is welcomed', () => welcomed === 1);
-        });
+          ['an unknown name', { name: 'stranger', key: KNOWN.key }],
+        ])(
+          'is refused with %s, and the listener never sees the connection',
+          async (_what, credentials) => {
+            let welcomed = 0;
+            const { address } = await listen(() => welcomed++);
+            expect(codeIn(await dial(address, credentials))).toBe('NODE_UNREACHABLE');
+            await world.driver.pass(TURN_MS);
+            expect(welcomed).toBe(0);
+            valueIn(await dial(address)).close();
+            await world.driver.until('the valid client is accepted', () => welcomed === 1);
+          },
+        );
 
       if (kind === 'unix')
-        test('asks for no key: the folder is the proof', async () => {
+        test('needs no key, because access to the socket directory is the credential', async () => {
           let welcomed = 0;
           const { address } = await listen(() => welcomed++);
           valueIn(await dial(address, { name: 'stranger', key: Buffer.alloc(32) })).close();
-          await world.passing.until('it is welcomed', () => welcomed === 1);
+          await world.driver.until('the connection is accepted', () => welcomed === 1);
         });
     });
 
     describe('a stream', () => {
-      test('carries bytes both ways at once, whole and in order', async () => {
+      test('delivers bytes intact and in order in both directions', async () => {
         const [near, far] = await connected();
         const sent = [1, 2].map((seed) =>
           Buffer.from(Uint8Array.from({ length: 300_000 }, (_, at) => (at * seed) % 251)),
@@ -205,7 +211,7 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         expect(Buffer.compare(near.bytes(), back)).toBe(0);
       });
 
-      test('calls nobody within a call of write, and takes no bytes as well', async () => {
+      test('never calls a receiver synchronously from write, and accepts an empty write', async () => {
         const [near, far] = await connected();
         near.stream.write(new Uint8Array(0));
         near.stream.write(Uint8Array.of(1, 2));
@@ -214,7 +220,7 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         expect([...far.bytes()]).toEqual([1, 2]);
       });
 
-      test('keeps what comes before anybody listens', async () => {
+      test('buffers data until a receiver is registered', async () => {
         const welcomed: ByteStream[] = [];
         const { address } = await listen((stream) => {
           stream.write(Buffer.from('welcome'));
@@ -222,15 +228,15 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         });
         const near = valueIn(await dial(address));
         near.write(Buffer.from('hello'));
-        await world.passing.until('it is welcomed', () => welcomed.length > 0);
-        await world.passing.pass(TURN_MS);
+        await world.driver.until('the connection is accepted', () => welcomed.length > 0);
+        await world.driver.pass(TURN_MS);
         const [atNear, atFar] = [hear(near), hear(welcomed[0] as ByteStream)];
         await has(atNear, 7);
         await has(atFar, 5);
         expect([String(atNear.bytes()), String(atFar.bytes())]).toEqual(['welcome', 'hello']);
       });
 
-      test.each([0, 1])('that is closed by side %i tells both sides once', async (by) => {
+      test.each([0, 1])('notifies both sides once when side %i closes it', async (by) => {
         const [near, far] = await connected();
         const [closer, other] = by === 0 ? [near, far] : [far, near];
         closer.stream.close();
@@ -239,31 +245,31 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         await closed(other);
         closer.stream.close();
         other.stream.close();
-        await world.passing.pass(TURN_MS);
+        await world.driver.pass(TURN_MS);
         expect([near.closes(), far.closes()]).toEqual([1, 1]);
       });
 
-      test('that is closed by both sides at once tells each once', async () => {
+      test('notifies each side once when both close it together', async () => {
         const [near, far] = await connected();
         near.stream.close();
         far.stream.close();
         await closed(near);
         await closed(far);
-        await world.passing.pass(TURN_MS);
+        await world.driver.pass(TURN_MS);
         expect([near.closes(), far.closes()]).toEqual([1, 1]);
       });
 
-      test('tells everybody who wants to hear of its close', async () => {
+      test('notifies every close listener', async () => {
         const [near] = await connected();
         let others = 0;
         near.stream.onClose(() => others++);
         near.stream.onClose(() => others++);
         near.stream.close();
         await closed(near);
-        await world.passing.until('all are told', () => others === 2);
+        await world.driver.until('all listeners are notified', () => others === 2);
       });
 
-      test('brings only a beginning of what was written before its close', async () => {
+      test('delivers a prefix of the data written before a close', async () => {
         const [near, far] = await connected();
         const sent = Buffer.from(Uint8Array.from({ length: 200_000 }, (_, at) => at % 251));
         near.stream.write(sent);
@@ -273,27 +279,27 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         expect(Buffer.compare(got, sent.subarray(0, got.byteLength))).toBe(0);
       });
 
-      test('takes writes after its close without a word', async () => {
+      test('silently drops writes after a close', async () => {
         const [near, far] = await connected();
         near.stream.close();
         near.stream.write(Buffer.from('late'));
         await closed(far);
         far.stream.write(Buffer.from('later'));
         await closed(near);
-        await world.passing.pass(TURN_MS);
+        await world.driver.pass(TURN_MS);
         expect([near.bytes().byteLength, far.bytes().byteLength]).toEqual([0, 0]);
       });
 
-      test('leaves the others as they are when it closes', async () => {
+      test('closes without affecting other streams', async () => {
         const welcomed: Heard[] = [];
         const { address } = await listen((stream) => welcomed.push(hear(stream)));
         const first = hear(valueIn(await dial(address)));
         const second = hear(valueIn(await dial(address)));
-        await world.passing.until('both are welcomed', () => welcomed.length === 2);
+        await world.driver.until('both connections are accepted', () => welcomed.length === 2);
         first.stream.close();
         await closed(first);
         second.stream.write(Buffer.from('on'));
-        await world.passing.until('it goes on', () =>
+        await world.driver.until('the second stream still delivers', () =>
           welcomed.some((heard) => String(heard.bytes()) === 'on'),
         );
         expect(second.closes()).toBe(0);

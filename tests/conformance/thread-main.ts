@@ -1,8 +1,11 @@
-/** What runs on the threads of the suite, real and simulated: it does what it is told by control frames, and tells what it sees. */
+/**
+ * The program that the suite's threads run, real or simulated. It executes commands from control
+ * frames and reports what it observes.
+ */
 import type { FramePort } from '../../contracts/index.ts';
 import type { ThreadStart } from '../../host/index.ts';
 
-/** Words apart by blanks, as bytes. */
+/** A frame is a list of space-separated words. */
 export const wordsOf = (frame: Uint8Array): string[] => Buffer.from(frame).toString().split(' ');
 export const frameOf = (...words: readonly (string | number)[]): Uint8Array =>
   Buffer.from(words.join(' '));
@@ -23,7 +26,7 @@ export default function main({ boot, ports, control, onPeer }: ThreadStart): Pro
   });
   const deeds: Readonly<Record<string, (words: string[]) => void>> = {
     echo: (words) => tell('echo', ...words),
-    /** Tells `count` numbers from one memory, which it writes over in between. */
+    /** Sends `count` numbers from one buffer, which it overwrites between sends. */
     count: ([count]) => {
       const memory = Buffer.alloc(64);
       for (let id = 0; id < Number(count); id++) {

@@ -15,7 +15,7 @@ threadsSuite({
   name: 'real',
   open: () => ({
     threads: realThreads({ main: MAIN_URL, heapMiB: 64, maxThreads: 3 }),
-    passing: realPassing,
+    driver: realPassing,
   }),
 });
 
@@ -31,6 +31,6 @@ threadsSuite({
       streams: undefined as never,
       main: async (start) => main(start),
     });
-    return { threads, passing: simulatedPassing(time) };
+    return { threads, driver: simulatedPassing(time) };
   },
 });

@@ -1,4 +1,7 @@
-/** What every body of the `Timers` port promises. Nothing is asked of the machine's speed: only that nothing comes too early. */
+/**
+ * The contract of every `Timers` implementation. The suite assumes nothing about machine speed and
+ * only checks that nothing fires early.
+ */
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Clock, TimerHandle, Timers } from '../../contracts/index.ts';
 import type { Passing } from './passing.ts';
@@ -6,8 +9,10 @@ import type { Passing } from './passing.ts';
 export interface TimersWorld {
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly passing: Passing;
-  /** The event loop does nothing for at least this long; what falls due meanwhile has its turn afterwards. */
+  readonly driver: Passing;
+  /**
+   * Blocks the event loop for at least this long. Timers that become due meanwhile fire afterwards.
+   */
   readonly stall: (ms: number) => Promise<void>;
 }
 
@@ -26,12 +31,12 @@ export function timersSuite({ name, open }: TimersBody): void {
       log = [];
     });
     const logged = (count: number) =>
-      world.passing.until(`${count} have fired`, () => log.length >= count);
-    /** Time for whatever would be wrong to happen. */
-    const passOn = () => world.passing.pass(20);
+      world.driver.until(`${count} have fired`, () => log.length >= count);
+    /** Waits long enough for an incorrect callback to fire. */
+    const passOn = () => world.driver.pass(20);
 
     describe('after', () => {
-      test('fires once, and not before its time', async () => {
+      test('fires once, and never early', async () => {
         const { clock, timers } = world;
         for (const delayMs of [1, 5, 12]) {
           const startMs = clock.monotonicMs();
@@ -41,14 +46,14 @@ export function timersSuite({ name, open }: TimersBody): void {
             fired++;
             elapsedMs = clock.monotonicMs() - startMs;
           });
-          await world.passing.until('it has fired', () => fired > 0);
+          await world.driver.until('the timer has fired', () => fired > 0);
           await passOn();
           expect(fired).toBe(1);
           expect(elapsedMs).toBeGreaterThanOrEqual(delayMs);
         }
       });
 
-      test.each([0, -1, -1_000])('of %i ms fires in a later turn', async (delayMs) => {
+      test.each([0, -1, -1_000])('fires asynchronously for a delay of %i ms', async (delayMs) => {
         world.timers.after(delayMs, note('fired'));
         expect(log).toEqual([]);
         queueMicrotask(note('microtask'));
@@ -56,7 +61,7 @@ export function timersSuite({ name, open }: TimersBody): void {
         expect(log).toEqual(['microtask', 'fired']);
       });
 
-      test('fires in the order of time, whatever the order of calls', async () => {
+      test('fires in deadline order, regardless of call order', async () => {
         world.timers.after(15, note('third'));
         world.timers.after(5, note('first'));
         world.timers.after(10, note('second'));
@@ -64,14 +69,14 @@ export function timersSuite({ name, open }: TimersBody): void {
         expect(log).toEqual(['first', 'second', 'third']);
       });
 
-      test('fires what is due at one time in the order of the calls', async () => {
+      test('fires timers with equal deadlines in call order', async () => {
         const names = Array.from({ length: 50 }, (_, at) => `timer ${at}`);
         for (const each of names) world.timers.after(3, note(each));
         await logged(names.length);
         expect(log).toEqual(names);
       });
 
-      test('lets promises settle between two that are due at one time', async () => {
+      test('runs microtasks between timers with equal deadlines', async () => {
         world.timers.after(3, () => {
           note('first')();
           void Promise.resolve().then(() => Promise.resolve().then(note('promise')));
@@ -81,7 +86,7 @@ export function timersSuite({ name, open }: TimersBody): void {
         expect(log).toEqual(['first', 'promise', 'second']);
       });
 
-      test('takes new ones from one that fires, which come in a later turn', async () => {
+      test('fires a timer set from a callback in a later iteration', async () => {
         world.timers.after(1, () => {
           world.timers.after(0, note('next'));
           note('first')();
@@ -93,7 +98,7 @@ export function timersSuite({ name, open }: TimersBody): void {
     });
 
     describe('cancel', () => {
-      test('keeps a timer from firing, and leaves the others', async () => {
+      test('stops one timer without affecting the others', async () => {
         const handles = [1, 2, 3].map((at) => world.timers.after(3, note(`timer ${at}`)));
         handles[1]?.cancel();
         await logged(2);
@@ -101,7 +106,7 @@ export function timersSuite({ name, open }: TimersBody): void {
         expect(log).toEqual(['timer 1', 'timer 3']);
       });
 
-      test('of one that has fired, and a second time, does nothing', async () => {
+      test('has no effect on a fired or already cancelled timer', async () => {
         const fired = world.timers.after(1, note('fired'));
         const cancelled = world.timers.after(1, note('cancelled'));
         cancelled.cancel();
@@ -113,7 +118,7 @@ export function timersSuite({ name, open }: TimersBody): void {
         expect(log).toEqual(['fired']);
       });
 
-      test('works from one that fires, on itself and on one due at the same time', async () => {
+      test('works from a callback, on its own timer and on one with the same deadline', async () => {
         const handles: TimerHandle[] = [];
         handles.push(
           world.timers.after(3, () => {
@@ -128,7 +133,7 @@ export function timersSuite({ name, open }: TimersBody): void {
         expect(log).toEqual(['first', 'last']);
       });
 
-      test('works on one whose time came while the event loop stood still', async () => {
+      test('works on a timer that became due while the event loop was blocked', async () => {
         let second: TimerHandle | undefined;
         world.timers.after(2, () => {
           note('first')();
@@ -144,7 +149,7 @@ export function timersSuite({ name, open }: TimersBody): void {
     });
 
     describe('immediate', () => {
-      test('fires once in a later turn, after the promises of this one', async () => {
+      test('fires once in a later iteration, after the pending microtasks', async () => {
         world.timers.immediate(note('immediate'));
         void Promise.resolve().then(() => Promise.resolve().then(note('promise')));
         expect(log).toEqual([]);
@@ -153,7 +158,7 @@ export function timersSuite({ name, open }: TimersBody): void {
         expect(log).toEqual(['promise', 'immediate']);
       });
 
-      test('keeps the order of calls, with the promises of each before the next', async () => {
+      test('keeps call order and runs microtasks between callbacks', async () => {
         for (const each of ['a', 'b', 'c']) {
           world.timers.immediate(() => {
             note(each)();
@@ -164,7 +169,7 @@ export function timersSuite({ name, open }: TimersBody): void {
         expect(log).toEqual(['a', 'promise of a', 'b', 'promise of b', 'c', 'promise of c']);
       });
 
-      test('that is called from one that fires comes in the turn after', async () => {
+      test('fires a nested call in the next iteration', async () => {
         world.timers.immediate(() => {
           note('first')();
           world.timers.immediate(note('nested'));

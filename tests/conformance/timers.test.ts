@@ -16,7 +16,7 @@ timersSuite({
   open: () => ({
     clock: realClock,
     timers: realTimers,
-    passing: realPassing,
+    driver: realPassing,
     stall: async (ms) => void Atomics.wait(standStill, 0, 0, ms),
   }),
 });
@@ -25,19 +25,19 @@ timersSuite({
   name: 'simulated',
   open: () => {
     const time = simulatedTime();
-    const passing = simulatedPassing(time);
-    return { ...time, passing, stall: passing.pass };
+    const driver = simulatedPassing(time);
+    return { ...time, driver, stall: driver.pass };
   },
 });
 
 timersSuite({
-  name: 'simulated, of one life',
+  name: 'simulated, for one incarnation',
   open: () => {
     const time = simulatedTime();
     const life = new SimulatedLife();
     return {
       ...portsOf(life, time, seededRandom('timers')),
-      passing: simulatedPassing(time),
+      driver: simulatedPassing(time),
       stall: async (ms) => {
         life.hang();
         await time.advance(ms);
@@ -47,7 +47,7 @@ timersSuite({
   },
 });
 
-it('virtual time moves on for a delay that rounding would swallow', async () => {
+it('virtual time advances for a delay smaller than its floating-point resolution', async () => {
   const { advance, clock, timers } = simulatedTime();
   await advance(60_000);
   let firedAtMs = 0;

@@ -1,4 +1,4 @@
-/** A process that registers one version after another until it is killed, and prints each that was acknowledged. */
+/** Registers one version after another until it is killed, and prints each acknowledged version. */
 import { folderPackageStore, packageOf, SkillRegistry } from '../../../skills/index.ts';
 
 const [folder = ''] = process.argv.slice(2);

@@ -22,7 +22,7 @@ function registerUntil(count: number): Promise<readonly string[]> {
   );
 }
 
-it('a registry whose process is killed while it registers has all that it acknowledged, again and again', async () => {
+it('a registry keeps every acknowledged version across repeated kills during registration', async () => {
   for (const count of [1, 5, 20]) {
     const acknowledged = await registerUntil(count);
     expect(acknowledged.length).toBeGreaterThanOrEqual(count);

@@ -1,6 +1,6 @@
 /**
- * A process that appends until it is ended, for tests that end it. Each line on stdout is the body of one event, printed
- * after the journal acknowledged it. Arguments: the file, and how many appends to make together.
+ * Appends events until it is killed, and prints a line for each acknowledged event. The arguments
+ * are the journal file and the number of concurrent appends.
  */
 import { realClock, realTimers } from '../../../host/index.ts';
 import { openSqliteJournal } from '../../../store/index.ts';

@@ -54,7 +54,7 @@ async function filled(folder: string) {
 }
 
 describe('inspecting a store', () => {
-  it('finds what a writer that closed left, and changes nothing', async () => {
+  it('verifies a cleanly closed store without changing it', async () => {
     const folder = newFolder();
     await (await filled(folder)).close();
     const before = filesOf(folder);
@@ -65,7 +65,7 @@ describe('inspecting a store', () => {
     expect(filesOf(folder)).toEqual(before);
   });
 
-  it('finds what a writer that was killed left in its log, and changes nothing', async () => {
+  it('verifies the write-ahead log of a killed writer without changing it', async () => {
     const [living, folder] = [newFolder(), newFolder()];
     const { close } = await filled(living);
     cpSync(living, folder, { recursive: true });
@@ -78,7 +78,7 @@ describe('inspecting a store', () => {
     expect(filesOf(folder)).toEqual(before);
   });
 
-  it('names the damage, and changes nothing', async () => {
+  it('reports damage without changing the store', async () => {
     const folder = newFolder();
     await (await filled(folder)).close();
     for (const name of ['j.db', 'k.db']) truncateSync(join(folder, name), 5_000);
@@ -90,7 +90,7 @@ describe('inspecting a store', () => {
     expect(codeIn(await inspectJournal(join(folder, 'j.db'), timers))).toBe('JOURNAL_CORRUPT');
   });
 
-  it('says that there is none, and makes none', async () => {
+  it('reports a missing store without creating it', async () => {
     const folder = newFolder();
     const missing = { kind: 'missing' };
     expect(valueIn(await inspectJournal(join(folder, 'j.db'), timers))).toEqual(missing);
@@ -98,7 +98,7 @@ describe('inspecting a store', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it('says that a writer has it, and does not disturb it', async () => {
+  it('reports a store in use without disturbing its writer', async () => {
     const folder = newFolder();
     const { close } = await filled(folder);
     const used = { kind: 'in use' };

@@ -1,4 +1,7 @@
-/** The shared state on a real nats-server: what a kill, a pause, a rollback of its disk and other clients do to it. */
+/**
+ * Tests shared state against a real nats-server under kills, pauses, disk rollbacks and other
+ * clients.
+ */
 
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -63,8 +66,8 @@ function watching(state: SharedState, prefix = '') {
   return { seen, known, count, caughtUp };
 }
 
-withNats.describe('the shared state when nats-server is killed and comes back', () => {
-  it('has every acknowledged write, goes on with the revisions, and watches begin again', async () => {
+withNats.describe('shared state when nats-server is killed and restarts', () => {
+  it('keeps every acknowledged write, continues the revisions, and restarts watches', async () => {
     const server = await start(await folder());
     const nats = await dial(server);
     const state = await openTestState(nats, 'killed');
@@ -93,18 +96,18 @@ withNats.describe('the shared state when nats-server is killed and comes back', 
         ok: false,
         error: { code: 'STATE_UNAVAILABLE', details: { mayHaveHappened: false } },
       });
-      await until('the state is there again', async () => (await state.get('k.0')).ok);
+      await until('the state is available again', async () => (await state.get('k.0')).ok);
       last = valueIn(await state.delete(gone, last)).revision;
       await watch.caughtUp(kill + 1);
       expect(watch.count('lost')).toBe(kill);
       for (const [key, value] of acknowledged)
         expect(valueIn(await state.get(key))?.value).toEqual(value);
     }
-    await until('the watch has heard of all', () => watch.known.size === acknowledged.size);
+    await until('the watch has received every key', () => watch.known.size === acknowledged.size);
     expect(new Map([...watch.known].sort())).toEqual(new Map([...acknowledged].sort()));
   });
 
-  it('gives the revisions of lost writes to others when its disk went back, and tells watchers to begin again', async () => {
+  it('reuses the revisions of lost writes after a disk rollback, and restarts watches', async () => {
     const [dataDir, copy] = [await folder(), await folder()];
     const first = await start(dataDir);
     const state = await openTestState(await dial(first), 'rollback');
@@ -114,27 +117,27 @@ withNats.describe('the shared state when nats-server is killed and comes back', 
     await first.close();
     await cp(dataDir, copy, { recursive: true });
     const second = await start(dataDir, first.port);
-    await until('the state is there again', async () => (await state.get('lease')).ok);
+    await until('the state is available again', async () => (await state.get('lease')).ok);
     const lost = valueIn(await state.update('lease', 'lost', kept)).revision;
     valueIn(await state.put('other', 'lost, too'));
-    await until('the watch knows', () => watch.known.size === 2);
+    await until('the watch has both keys', () => watch.known.size === 2);
     await second.close();
     await rm(dataDir, { recursive: true });
     await cp(copy, dataDir, { recursive: true });
     await start(dataDir, first.port);
-    await until('the state is there again', async () => (await state.get('lease')).ok);
+    await until('the state is available again', async () => (await state.get('lease')).ok);
     expect(valueIn(await state.get('lease'))).toEqual({
       key: 'lease',
       value: 'kept',
       revision: kept,
     });
     expect(valueIn(await state.update('lease', 'another', kept)).revision).toBe(lost);
-    await until('the watch has begun again', () => watch.known.get('lease') === 'another');
+    await until('the watch has restarted', () => watch.known.get('lease') === 'another');
     await watch.caughtUp(3);
     expect([...watch.known]).toEqual([['lease', 'another']]);
   });
 
-  it('is told the end of a run again when its disk went back', async () => {
+  it("receives a run's completion again after a disk rollback", async () => {
     const [dataDir, copy] = [await folder(), await folder()];
     const first = await start(dataDir);
     const state = await openTestState(await dial(first), 'runs');
@@ -156,17 +159,17 @@ withNats.describe('the shared state when nats-server is killed and comes back', 
     await write('run.completed');
     shared.end(run);
     await second.close();
-    await until('the node knows that it is away', () => logs.all() === undefined);
+    await until('the node has noticed the outage', () => logs.all() === undefined);
     await rm(dataDir, { recursive: true });
     await cp(copy, dataDir, { recursive: true });
     await start(dataDir, first.port);
-    await until('the run is over again', () => logs.all()?.[0]?.isOver);
+    await until('the run is recorded as finished again', () => logs.all()?.[0]?.isOver);
     expect(logs.all()).toMatchObject([{ run, length: 3 }]);
   });
 });
 
-withNats.describe('the shared state when nats-server does not answer', () => {
-  it('calls a compare-and-set unknown, not failed: it may be done after its caller gave up', async () => {
+withNats.describe('shared state when nats-server does not respond', () => {
+  it('reports a timed-out compare-and-set as unknown, because it may still be applied', async () => {
     const server = await start(await folder());
     const nats = await dial(server);
     const state = await openTestState(nats, 'paused', { timeoutMs: 1_000 });
@@ -183,13 +186,13 @@ withNats.describe('the shared state when nats-server does not answer', () => {
     expect(update).toMatchObject({ error: { code, details: { mayHaveHappened: true } } });
     expect(read).toMatchObject({ error: { code, details: { mayHaveHappened: false } } });
     expect(keys).toMatchObject({ error: { code, details: { mayHaveHappened: false } } });
-    await until('the late write is done', async () => {
+    await until('the late write is applied', async () => {
       const entry = await state.get('lease');
       return entry.ok && entry.value?.value === 'taken';
     });
   });
 
-  it('notices that a write was not heard, reads it and goes on', async () => {
+  it('detects a missed write and catches up', async () => {
     const server = await start(await folder());
     const nats = await dial(server);
     let isDeaf = false;
@@ -216,8 +219,8 @@ withNats.describe('the shared state when nats-server does not answer', () => {
   });
 });
 
-withNats.describe('the bucket of a shared state', () => {
-  it('is one that other clients of NATS key-value read and write', async () => {
+withNats.describe('a shared state bucket', () => {
+  it('is readable and writable by other NATS key-value clients', async () => {
     const nats = await dial(await start(await folder()));
     const state = await openTestState(nats, 'shown');
     const bucket = await new Kvm(nats.connection).open('SKEIN_test_shown');
@@ -236,7 +239,7 @@ withNats.describe('the bucket of a shared state', () => {
     await bucket.put('broken', '{');
     expect(valueIn(await state.get('broken'))).toMatchObject({ value: null });
     valueIn(await state.put('end', true));
-    await until('the watch has heard of all', () => watch.known.has('end'));
+    await until('the watch has received every key', () => watch.known.has('end'));
     expect([...watch.known]).toEqual([
       ['c', 3],
       ['broken', null],
@@ -244,7 +247,7 @@ withNats.describe('the bucket of a shared state', () => {
     ]);
   });
 
-  it('is made again when somebody has deleted it', async () => {
+  it('is recreated after it has been deleted', async () => {
     const nats = await dial(await start(await folder()));
     const state = await openTestState(nats, 'gone');
     const watch = watching(state);
@@ -252,10 +255,10 @@ withNats.describe('the bucket of a shared state', () => {
     await (await jetstreamManager(nats.connection)).streams.delete('KV_SKEIN_test_gone');
     await watch.caughtUp(2);
     valueIn(await state.put('a', 1));
-    await until('the watch goes on', () => watch.known.get('a') === 1);
+    await until('the watch has resumed', () => watch.known.get('a') === 1);
   });
 
-  it('may be opened by many at once, keeps its state when all have gone, and is bounded', async () => {
+  it('can be opened concurrently, keeps its data after all clients close, and has a size limit', async () => {
     const server = await start(await folder());
     const nats = await dial(server);
     const states = await Promise.all(Array.from({ length: 8 }, () => openTestState(nats, 'many')));
@@ -269,7 +272,7 @@ withNats.describe('the bucket of a shared state', () => {
     expect(config.max_bytes).toBeGreaterThan(0);
   });
 
-  it('is refused when it is not one of ours, or its name or its server will not do', async () => {
+  it('fails to open for a foreign bucket, invalid options or an unsuitable server', async () => {
     const nats = await dial(await start(await folder()));
     await new Kvm(nats.connection).create('SKEIN_test_foreign', { history: 5 });
     const opened = (name: string, more: object = {}) =>

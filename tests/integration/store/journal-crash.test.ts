@@ -12,7 +12,10 @@ interface Ended {
   readonly failures: readonly string[];
 }
 
-/** Runs the appending process until `isEnough` of its lines, then kills it with SIGKILL; or until it ends by itself. */
+/**
+ * Runs the appending process until it exits, or kills it with SIGKILL once its output satisfies
+ * `isEnough`.
+ */
 function appendUntil(
   command: readonly string[],
   isEnough: (lines: readonly string[]) => boolean,
@@ -20,7 +23,7 @@ function appendUntil(
   const [program = '', ...args] = command;
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   let printed = '';
-  // The last line may be cut by the kill; what counts is what was printed whole.
+  // The kill may truncate the last line, so only complete lines count.
   const lines = () => printed.split('\n').slice(0, -1);
   child.stdout.on('data', (bytes: Buffer) => {
     printed += bytes.toString();
@@ -47,7 +50,7 @@ async function numbersIn(file: string): Promise<number[]> {
 
 describe('a process that is killed while it appends', () => {
   test.each([1, 50])(
-    'has every acknowledged event in its journal, %i together, again and again',
+    'keeps every acknowledged event across repeated kills, with %i concurrent appends',
     FULL,
     async (together) => {
       const file = path.join(folder, `killed-${together}.db`);
@@ -61,7 +64,7 @@ describe('a process that is killed while it appends', () => {
         const found = new Set(await numbersIn(file));
         expect(acknowledged.filter((number) => !found.has(number))).toEqual([]);
       }
-      // What was written but not acknowledged may be there too; numbers stay free of gaps.
+      // Unacknowledged events may have been written too, but the numbers must have no gaps.
       const numbers = await numbersIn(file);
       expect(numbers).toEqual(numbers.map((_, at) => at + 1));
     },
@@ -69,9 +72,10 @@ describe('a process that is killed while it appends', () => {
 });
 
 describe('a journal that cannot be written', () => {
-  test('fails with JOURNAL_UNAVAILABLE when the disk takes no more, and keeps what it acknowledged', async () => {
+  test('fails with JOURNAL_UNAVAILABLE when the disk is full, and keeps what it acknowledged', async () => {
     const file = path.join(folder, 'full.db');
-    // The shell bounds the size of files (blocks of 512 bytes); without the trap the signal would end the process.
+    // `ulimit -f` limits the file size in 512-byte blocks. Without the trap, SIGXFSZ would kill the
+    // process.
     const script = `trap '' XFSZ; ulimit -f 1000; exec "$0" "$@"`;
     const ended = await appendUntil(
       ['/bin/sh', '-c', script, process.execPath, PROCESS, file, '10'],
@@ -83,7 +87,7 @@ describe('a journal that cannot be written', () => {
     expect(ended.acknowledged.filter((number) => !found.has(number))).toEqual([]);
   });
 
-  test('is not opened when another opening has it, and is opened once that is closed', async () => {
+  test('cannot be opened twice, but can be reopened after close', async () => {
     const file = path.join(folder, 'shared.db');
     const first = valueIn(await open(file));
     for (const onDamage of ['fail', 'keep-prefix'] as const)
@@ -95,17 +99,17 @@ describe('a journal that cannot be written', () => {
     await second.close();
   });
 
-  test('is not opened in a folder that does not exist', async () => {
+  test('cannot be opened in a directory that does not exist', async () => {
     expect(codeIn(await open(path.join(folder, 'none', 'journal.db')))).toBe('JOURNAL_UNAVAILABLE');
   });
 
-  test('is not opened when its name is that of a folder', async () => {
+  test('cannot be opened if its path is a directory', async () => {
     expect(codeIn(await open(folder))).toBe('JOURNAL_UNAVAILABLE');
   });
 });
 
-describe('a journal that is much asked', () => {
-  test('refuses appends beyond its bound and goes on afterwards', async () => {
+describe('an overloaded journal', () => {
+  test('rejects appends beyond its pending limit and then recovers', async () => {
     const journal = valueIn(await open(path.join(folder, 'asked.db')));
     const large = { type: 't', body: 'x'.repeat(1_000_000) };
     const results = await Promise.all(

@@ -29,7 +29,7 @@ let truth: RecordedEvent[];
 let truthOfCrashed: RecordedEvent[];
 let copies = 0;
 
-/** A copy of the journal that was closed in order, and of the one whose process was gone before it could close. */
+/** Copies of a cleanly closed journal and of one whose process crashed. */
 const closedCopy = () => copyJournal(closedFile, path.join(folder, `copy-${++copies}.db`));
 const crashedCopy = () => copyJournal(crashedFile, path.join(folder, `copy-${++copies}.db`));
 
@@ -39,7 +39,8 @@ beforeAll(async () => {
   truth = await everything(journal);
   await journal.close();
 
-  // Most of the crashed journal is in its database, the rest only in its write-ahead log.
+  // Most events of the crashed journal are in its database, and the rest only in its write-ahead
+  // log.
   const running = valueIn(await open(copyJournal(closedFile, path.join(folder, 'running.db'))));
   await fill(running, EVENTS / 3);
   truthOfCrashed = await everything(running);
@@ -75,7 +76,7 @@ describe('opening a journal whose rows were changed', () => {
     ['a deleted first row', 'DELETE FROM events WHERE sequence = 1', 1],
     ['a deleted last row', `DELETE FROM events WHERE sequence = ${EVENTS}`, EVENTS],
     [
-      'a deleted last row with a head that fits',
+      'a deleted last row with a matching head record',
       `DELETE FROM events WHERE sequence = ${EVENTS}; UPDATE head SET count = ${EVENTS - 1}, hash = (SELECT hash FROM events WHERE sequence = ${EVENTS - 1})`,
       EVENTS,
     ],
@@ -90,15 +91,15 @@ describe('opening a journal whose rows were changed', () => {
       `INSERT INTO events SELECT ${EVENTS + 1}, event, hash FROM events WHERE sequence = 1`,
       EVENTS + 1,
     ],
-    ['a head record with another count', 'UPDATE head SET count = 10', 10],
-    ['a head record with another hash', "UPDATE head SET hash = 'x'", EVENTS],
-    ['no head record', 'DELETE FROM head', EVENTS + 1],
-    ['another table', 'CREATE TABLE more (x)', EVENTS + 1],
-    ['another column', 'ALTER TABLE events ADD COLUMN more TEXT', EVENTS + 1],
+    ['a head record with a wrong count', 'UPDATE head SET count = 10', 10],
+    ['a head record with a wrong hash', "UPDATE head SET hash = 'x'", EVENTS],
+    ['a missing head record', 'DELETE FROM head', EVENTS + 1],
+    ['an extra table', 'CREATE TABLE more (x)', EVENTS + 1],
+    ['an extra column', 'ALTER TABLE events ADD COLUMN more TEXT', EVENTS + 1],
     ['a missing table', 'DROP TABLE events', 1],
-    ['another application ID', 'PRAGMA application_id = 7', EVENTS + 1],
-    ['another journal mode', 'PRAGMA journal_mode = DELETE', EVENTS + 1],
-  ])('finds %s', async (_what, sql, sequence) => {
+    ['a wrong application ID', 'PRAGMA application_id = 7', EVENTS + 1],
+    ['a wrong journal mode', 'PRAGMA journal_mode = DELETE', EVENTS + 1],
+  ])('detects %s', async (_what, sql, sequence) => {
     const file = closedCopy();
     tamper(file, sql);
     const damage = await damageOf(file);
@@ -117,7 +118,7 @@ describe('opening a journal whose files were changed', () => {
 
   test.each([
     [
-      'a file that is no database',
+      'a file that is not a database',
       replaceBy('not a database, but long enough to be one. '.repeat(200)),
     ],
     ['an empty file', replaceBy('')],
@@ -134,7 +135,7 @@ describe('opening a journal whose files were changed', () => {
     ['a missing database', remove('')],
     ['a missing head file', remove('-head')],
     ['an empty head file', truncateTo(0, '-head')],
-  ])('finds %s', async (_what, damage) => {
+  ])('detects %s', async (_what, damage) => {
     const file = closedCopy();
     damage(file);
     await damageOf(file);
@@ -145,15 +146,15 @@ describe('opening a journal whose files were changed', () => {
     ['a write-ahead log cut in half', truncateTo(0.5, '-wal')],
     ['an empty write-ahead log', truncateTo(0, '-wal')],
     ['a missing write-ahead log', remove('-wal')],
-    ['a missing database beside its log', remove('')],
-  ])('finds %s after a crash', async (_what, damage) => {
+    ['a missing database whose log remains', remove('')],
+  ])('detects %s after a crash', async (_what, damage) => {
     const file = crashedCopy();
     damage(file);
     await damageOf(file);
     expect(await expectTruthOrTypedFailure(file, truthOfCrashed)).toBe('recovered');
   });
 
-  test('is not disturbed by a lost shared-memory index, or by an older head file', async () => {
+  test('tolerates a missing shared-memory index and an older head file', async () => {
     const file = crashedCopy();
     fs.rmSync(`${file}-shm`, { force: true });
     const older = path.join(folder, 'older.db');
@@ -165,7 +166,7 @@ describe('opening a journal whose files were changed', () => {
 });
 
 describe('flipped bits', () => {
-  // The seed makes every run the same.
+  // A fixed seed makes the test deterministic.
   const flips = fc.record({ place: fc.noBias(fc.nat(2 ** 31 - 1)), bit: fc.nat(7) });
   const flipIn = (file: string, { place, bit }: { place: number; bit: number }) =>
     flipBit(file, { byte: place % fs.statSync(file).size, bit });
@@ -175,7 +176,7 @@ describe('flipped bits', () => {
     ['the database of a crashed journal', crashedCopy, '', () => truthOfCrashed, 200],
     ['the write-ahead log of a crashed journal', crashedCopy, '-wal', () => truthOfCrashed, 200],
     ['the head file', closedCopy, '-head', () => truth, 40],
-  ] as const)('in %s never give wrong events', async (_what, copy, suffix, expected, numRuns) => {
+  ] as const)('in %s never yield wrong events', async (_what, copy, suffix, expected, numRuns) => {
     const seen = new Set<string>();
     await fc.assert(
       fc.asyncProperty(flips, async (flip) => {
@@ -189,7 +190,7 @@ describe('flipped bits', () => {
     expect(seen).toContain('recovered');
   });
 
-  test('in any byte of the header never give wrong events', async () => {
+  test('in any header byte never yield wrong events', async () => {
     for (let byte = 0; byte < 100; byte++) {
       const file = closedCopy();
       flipBit(file, { byte, bit: byte % 8 });
@@ -198,7 +199,7 @@ describe('flipped bits', () => {
     }
   });
 
-  test('in several places at once never give wrong events', async () => {
+  test('in several places at once never yield wrong events', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(flips, { minLength: 2, maxLength: 30 }), async (many) => {
         const file = closedCopy();
@@ -211,8 +212,8 @@ describe('flipped bits', () => {
   });
 });
 
-describe('what is done about damage', () => {
-  test('without leave to recover, every file stays as it was', async () => {
+describe('recovery from damage', () => {
+  test('modifies no file unless recovery is requested', async () => {
     const file = crashedCopy();
     flipBit(`${file}-wal`, { byte: 20_000, bit: 3 });
     const contents = () => ['', '-wal', '-head'].map((suffix) => fs.readFileSync(file + suffix));
@@ -222,7 +223,7 @@ describe('what is done about damage', () => {
     expect(contents()).toEqual(before);
   });
 
-  test('the damaged files are renamed, with the bytes they had', async () => {
+  test('quarantines the damaged files with their content unchanged', async () => {
     const file = crashedCopy();
     flipBit(`${file}-wal`, { byte: 20_000, bit: 3 });
     const before = ['', '-wal', '-head'].map((suffix) => fs.readFileSync(file + suffix));
@@ -241,7 +242,7 @@ describe('what is done about damage', () => {
     await journal.close();
   });
 
-  test('a second damage at the same place gets a name of its own', async () => {
+  test('uses a new quarantine name for repeated damage at the same sequence', async () => {
     const file = closedCopy();
     for (const expected of [`${file}.damaged-5`, `${file}.damaged-5.2`]) {
       tamper(file, 'UPDATE events SET hash = upper(event) WHERE sequence = 5');
@@ -252,11 +253,12 @@ describe('what is done about damage', () => {
     }
   });
 
-  test('a replacement that was interrupted anywhere is finished at the next opening', async () => {
+  test('completes an interrupted replacement on the next open', async () => {
     const file = closedCopy();
     tamper(file, 'DELETE FROM events WHERE sequence = 31');
     const states = [];
-    // The steps in their order: note, database aside, companions aside, head, new database in place, note removed.
+    // The steps are: write the intent record, quarantine the database and its sidecar files, write
+    // the head file, rename the new database, and remove the intent record.
     const complete = copyJournal(file, path.join(folder, `copy-${++copies}.db`));
     const recovered = valueIn(await open(complete, 'keep-prefix'));
     await recovered.close();
@@ -278,7 +280,7 @@ describe('what is done about damage', () => {
     expect(states[0]).toEqual(['', '-head', '.damaged-31', '.damaged-31-head']);
   });
 
-  test('a creation that was interrupted is begun again', async () => {
+  test('restarts an interrupted creation', async () => {
     const file = path.join(folder, `copy-${++copies}.db`);
     const empty = path.join(folder, `copy-${++copies}.db`);
     await valueIn(await open(empty)).close();
@@ -298,14 +300,14 @@ describe('a bit that flips while the journal is open', () => {
     journal = valueIn(await open(file));
     const bytes = fs.readFileSync(file);
     const byte = bytes.indexOf('event 31 event 31');
-    // In place: the journal holds the file open.
+    // Write in place, because the journal has the file open.
     const descriptor = fs.openSync(file, 'r+');
     fs.writeSync(descriptor, Buffer.from([(bytes[byte] as number) ^ 1]), 0, 1, byte);
     fs.closeSync(descriptor);
   });
   afterAll(() => journal.close());
 
-  test('is found by the read that meets it, and names the event', async () => {
+  test('is detected by the read that reaches it, which names the event', async () => {
     const stream = truth[31]?.stream as string;
     const read = await journal.read(stream);
     expect(read).toMatchObject({
@@ -313,12 +315,12 @@ describe('a bit that flips while the journal is open', () => {
     });
   });
 
-  test('does not hide the events that are sound', async () => {
+  test('does not hide the intact events', async () => {
     const read = valueIn(await journal.read(truth[31]?.stream as string, { limit: 10 }));
     expect(read).toEqual(truth.filter((event) => event.stream === truth[31]?.stream).slice(0, 10));
   });
 
-  test('is found by verify', async () => {
+  test('is detected by verify', async () => {
     expect(await journal.verify()).toMatchObject({
       error: { code: 'JOURNAL_CORRUPT', details: { sequence: 32 } },
     });

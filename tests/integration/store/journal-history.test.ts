@@ -1,4 +1,7 @@
-/** A journal with a history: what opening it judges, what it finds later, and what one of an earlier version becomes. */
+/**
+ * Tests a journal with a persisted index: what opening verifies, what is detected later, and how an
+ * earlier schema is upgraded.
+ */
 import { statSync, truncateSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -42,7 +45,7 @@ beforeAll(async () => {
 describe('damage among older events', () => {
   const change = "UPDATE events SET event = replace(event, 'event', 'Event') WHERE sequence = 8";
 
-  test('is found by the read that meets it, and by a check of all, not by the opening', async () => {
+  test('is detected by a read or a full check, but not on open', async () => {
     const file = copy();
     tamper(file, change);
     const journal = valueIn(await open(file));
@@ -60,7 +63,7 @@ describe('damage among older events', () => {
     });
   });
 
-  test('comes to light when a later event is damaged too: nothing after it is kept', async () => {
+  test('is detected during recovery from later damage, which then keeps only the events before it', async () => {
     const file = copy();
     tamper(file, `${change}; DELETE FROM events WHERE sequence = 59`);
     const journal = valueIn(await open(file, 'keep-prefix'));
@@ -70,7 +73,7 @@ describe('damage among older events', () => {
   });
 });
 
-test('a file that is cut short keeps what stands before its end', async () => {
+test('a truncated file keeps the events before the cut', async () => {
   const file = copy();
   truncateSync(file, statSync(file).size - 5_000);
   const refused = await open(file);
@@ -85,8 +88,8 @@ test('a file that is cut short keeps what stands before its end', async () => {
 test.each([
   ['is missing', 'DELETE FROM kept'],
   ['is wrong', "UPDATE kept SET count = 7, hash = 'x'"],
-  ['is of an earlier version', 'DROP TABLE places; DROP TABLE kept; PRAGMA user_version = 1'],
-])('when what says where older events stand %s, it is made anew', async (_what, sql) => {
+  ['has an earlier schema', 'DROP TABLE places; DROP TABLE kept; PRAGMA user_version = 1'],
+])('the persisted index is rebuilt when it %s', async (_what, sql) => {
   const file = copy();
   tamper(file, sql);
   for (let time = 0; time < 2; time++) {
@@ -99,7 +102,7 @@ test.each([
   }
 });
 
-test('what was forgotten gives its place to new events', async () => {
+test('new events reuse the space of deleted streams', async () => {
   const file = copy();
   const journal = valueIn(await open(file));
   const body = 'x'.repeat(100_000);

@@ -1,4 +1,4 @@
-/** Journals and stores on disk for the tests of this folder: making, copying, damaging and judging them. */
+/** Helpers that create, copy, damage and check on-disk journals and stores. */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -11,7 +11,7 @@ import { openSqliteJournal, openSqliteKeyValue, type SqliteJournal } from '../..
 export const SUFFIXES = ['', '-wal', '-shm', '-head'] as const;
 export const STREAMS = ['a', 'b', 'c'] as const;
 
-/** A folder that is removed when the test file is done. */
+/** Creates a directory that is removed after the test file has run. */
 export function temporaryFolder(): string {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'skein-journal-'));
   afterAll(() => fs.rmSync(folder, { recursive: true, force: true }));
@@ -30,7 +30,7 @@ export const open = (file: string, onDamage: 'fail' | 'keep-prefix' = 'fail') =>
 export const openStore = (file: string, onDamage: 'fail' | 'keep-readable' = 'fail') =>
   openSqliteKeyValue({ file, clock: realClock, timers: realTimers, onDamage });
 
-/** Appends `count` events, each in a transaction of its own, in turn to each stream. */
+/** Appends `count` events round-robin across the streams, each in its own transaction. */
 export async function fill(journal: SqliteJournal, count: number): Promise<void> {
   for (let at = 0; at < count; at++) {
     const stream = STREAMS[at % STREAMS.length] as string;
@@ -39,10 +39,10 @@ export async function fill(journal: SqliteJournal, count: number): Promise<void>
   }
 }
 
-/** Every event of a journal in the order of its sequence. */
+/** Returns all events of a journal in sequence order. */
 export async function everything(journal: SqliteJournal): Promise<RecordedEvent[]> {
   const { events } = valueIn(await journal.follow('', 0));
-  // What each stream says has to be the same.
+  // Reading each stream must give the same events.
   for (const stream of new Set(events.map((event) => event.stream)))
     expect(valueIn(await journal.read(stream))).toEqual(
       events.filter((event) => event.stream === stream),
@@ -50,7 +50,9 @@ export async function everything(journal: SqliteJournal): Promise<RecordedEvent[
   return [...events];
 }
 
-/** Copies a database with its companions; the copy is what a crash at this moment would leave. */
+/**
+ * Copies a database with its sidecar files. The copy is what a crash at this moment would leave.
+ */
 export function copyJournal(from: string, to: string): string {
   for (const suffix of SUFFIXES)
     if (fs.existsSync(from + suffix)) fs.copyFileSync(from + suffix, to + suffix);
@@ -63,13 +65,13 @@ export function flipBit(file: string, { byte, bit }: { byte: number; bit: number
   fs.writeFileSync(file, bytes);
 }
 
-/** Changes the rows of a closed database behind the journal's back. */
+/** Modifies the rows of a closed database directly. */
 export function tamper(file: string, sql: string): void {
   using database = new DatabaseSync(file);
   database.exec(sql);
 }
 
-/** The names in the folder of `file` that begin with its name, without it. */
+/** Lists the suffixes of the files whose names start with that of `file`. */
 export const suffixesBeside = (file: string): string[] =>
   fs
     .readdirSync(path.dirname(file))
@@ -77,7 +79,10 @@ export const suffixesBeside = (file: string): string[] =>
     .map((name) => name.slice(path.basename(file).length))
     .sort();
 
-/** The promise about damage: a typed failure, or exactly the true events, or a prefix of them that is reported as one. */
+/**
+ * Asserts that a damaged journal yields a typed failure, exactly the original events, or a prefix
+ * of them that is reported as such.
+ */
 export async function expectTruthOrTypedFailure(
   file: string,
   truth: readonly RecordedEvent[],

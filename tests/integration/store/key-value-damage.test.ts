@@ -39,7 +39,10 @@ beforeAll(async () => {
   await store.close();
 });
 
-/** A typed failure, or the true entries, or fewer of them that are reported as what was left. Never another value. */
+/**
+ * Asserts that a damaged store yields a typed failure, the original entries, or a reported subset
+ * of them, and never a wrong value.
+ */
 async function expectTruthOrTypedFailure(file: string): Promise<'recovered' | 'sound'> {
   const strict = await openStore(file);
   if (strict.ok) {
@@ -64,18 +67,18 @@ describe('a damaged key-value store', () => {
     ['a changed value', "UPDATE entries SET value = '1' WHERE key = 'key-07'"],
     ['a changed revision', "UPDATE entries SET revision = 9 WHERE key = 'key-07'"],
     ['a changed key', "UPDATE entries SET key = 'key-77' WHERE key = 'key-07'"],
-    ['a deleted key that is back', "UPDATE entries SET value = '1' WHERE key = 'key-05'"],
+    ['a resurrected key', "UPDATE entries SET value = '1' WHERE key = 'key-05'"],
     ['a lost entry', "DELETE FROM entries WHERE key = 'key-07'"],
-    ['changed counts', 'UPDATE spaces SET floor = 100'],
-    ['lost counts', 'DELETE FROM spaces'],
+    ['changed counters', 'UPDATE spaces SET floor = 100'],
+    ['lost counters', 'DELETE FROM spaces'],
     ['a lost table', 'DROP TABLE spaces'],
-  ])('is found to be damaged when it is opened: %s', async (_what, sql) => {
+  ])('is detected on open: %s', async (_what, sql) => {
     const file = copy();
     tamper(file, sql);
     expect(await expectTruthOrTypedFailure(file)).toBe('recovered');
   });
 
-  test('keeps the entries that can be read, and says where the others are', async () => {
+  test('keeps the readable entries and reports the quarantined file', async () => {
     const file = copy();
     tamper(file, "UPDATE entries SET value = '1' WHERE key = 'key-07'");
     const store = valueIn(await openStore(file, 'keep-readable'));
@@ -85,16 +88,16 @@ describe('a damaged key-value store', () => {
   });
 
   test.each([
-    ['is no database', (file: string) => fs.writeFileSync(file, 'no database '.repeat(1_000))],
+    ['is not a database', (file: string) => fs.writeFileSync(file, 'no database '.repeat(1_000))],
     ['is empty', (file: string) => fs.truncateSync(file, 0)],
     ['is cut in half', (file: string) => fs.truncateSync(file, fs.statSync(file).size / 2)],
-  ])('is found to be damaged when its file %s', async (_what, damage) => {
+  ])('is detected when its file %s', async (_what, damage) => {
     const file = copy();
     damage(file);
     expect(await expectTruthOrTypedFailure(file)).toBe('recovered');
   });
 
-  test('never gives a wrong value, whatever bit is flipped', async () => {
+  test('never returns a wrong value, whichever bit is flipped', async () => {
     const seen = new Set<string>();
     const places = fc.noBias(fc.nat(2 ** 31 - 1));
     await fc.assert(
@@ -109,7 +112,7 @@ describe('a damaged key-value store', () => {
     expect(seen).toEqual(new Set(['recovered', 'sound']));
   });
 
-  test('names the damage when a row changes while the store is open, and spares the other keys', async () => {
+  test('reports a row that changes while the store is open, without affecting other keys', async () => {
     const file = copy();
     const store = valueIn(await openStore(file));
     const bytes = fs.readFileSync(file);
@@ -124,7 +127,7 @@ describe('a damaged key-value store', () => {
     await store.close();
   });
 
-  test('keeps everything across an orderly close, with no file left beside it', async () => {
+  test('keeps everything across a clean close and leaves no sidecar file', async () => {
     const file = copy();
     const store = valueIn(await openStore(file));
     expect(await contentOf(store)).toEqual(truth);

@@ -1,4 +1,7 @@
-/** Whoever goes back a release must not be told that sound data are damaged: the advice for that is to set them aside. */
+/**
+ * After a downgrade, valid data from a newer release must not be reported as damaged, because the
+ * remedy for damage is to quarantine it.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -32,7 +35,7 @@ const OPENERS: Readonly<Record<string, Open>> = {
 };
 
 it.each(Object.entries(OPENERS))(
-  'a %s of a later release is whole, and stays as it is',
+  'a %s file from a newer release fails with DATA_TOO_NEW, even when recovery is requested',
   async (name, open) => {
     const file = path.join(folder, `${name}.db`);
     await valueIn(await open(file, false)).close();

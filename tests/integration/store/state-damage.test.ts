@@ -10,7 +10,7 @@ import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 const folder = mkdtempSync(join(tmpdir(), 'skein-state-damage-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-it('the state of actors with a damaged entry is opened on demand alone, without that entry, and gives no revision twice', async () => {
+it('a state file with a damaged entry opens only with recovery, drops that entry, and never reuses a revision', async () => {
   const file = join(folder, 'state.db');
   const state = valueIn(await openSqliteState({ file, timers }));
   valueIn(await state.put('whole', 1));

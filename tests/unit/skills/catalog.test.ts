@@ -22,13 +22,13 @@ describe('the catalog', () => {
     ['price@^1', '1.10.0'],
     ['price@~1.2', '1.2.5'],
     ['price@1.2.0', '1.2.0'],
-  ])('finds for %s the highest version that fits, %s', (wanted, version) => {
+  ])('resolves %s to the highest matching version, %s', (wanted, version) => {
     const found = holding('1.2.0', '1.10.0', '2.0.0', '1.2.5').find(wanted);
     expect(found).toMatchObject({ ok: true, value: { manifest: { version } } });
   });
 
   it.each(['price@^3', 'price@nonsense', 'prise', '', '@1'])(
-    'does not find %j, and says what is near',
+    'fails with SKILL_NOT_FOUND for %j',
     (wanted) => {
       expect(holding('1.0.0').find(wanted)).toMatchObject({
         ok: false,
@@ -37,7 +37,7 @@ describe('the catalog', () => {
     },
   );
 
-  it('refuses other content under a version that it holds', () => {
+  it('rejects different content for an existing version', () => {
     const catalog = holding('1.0.0');
     expect(catalog.add(packageOf(manifest('1.0.0'), 'export default () => 2'))).toMatchObject({
       ok: false,
@@ -47,7 +47,7 @@ describe('the catalog', () => {
     });
   });
 
-  it('holds the built-in skills, each with a hash of its content', async () => {
+  it('loads the built-in skills, each with a content hash', async () => {
     const skills = await loadBuiltIns();
     expect(
       skills.every((skill) => skill.ok && /^[0-9a-f]{64}$/.test(skill.value.contentHash)),
@@ -56,7 +56,7 @@ describe('the catalog', () => {
   });
 });
 
-it('the nearest word is a near one, or none', () => {
+it('nearest suggests a similar name, or none', () => {
   expect(nearest('hlelo', ['hello', 'http_call'])).toBe('hello');
   expect(nearest('zzzzzz', ['hello', 'http_call'])).toBeUndefined();
 });

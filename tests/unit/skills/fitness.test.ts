@@ -25,7 +25,7 @@ describe('a candidate', () => {
     ['constant', () => right(0)],
     ['copied', (at: number) => right((at + 1) % 20)],
     [undefined, (at: number) => hashOf(`nonsense ${at}`)],
-  ])('whose fast answers are %s scores next to nothing', (hollow, output) => {
+  ])('scores almost nothing when its fast outputs are %s', (hollow, output) => {
     const found = compareVersions(
       calls(20),
       calls(20, (at) => ({ cpuMs: 0, output: output(at) })),
@@ -35,14 +35,14 @@ describe('a candidate', () => {
     expect(found.inUse.score).toBeGreaterThan(0.8);
   });
 
-  it('is better from ten wins on, and the same input wins once', () => {
+  it('is better after ten wins, counting each input once', () => {
     expect(compareVersions(calls(10), calls(10, fast)).verdict).toBe('better');
     expect(compareVersions(calls(10, fast), calls(10)).verdict).toBe('worse');
     const busy = Array(50).fill(calls(9, fast)).flat();
     expect(compareVersions(calls(9), busy).verdict).toBe('not enough evidence');
   });
 
-  it('is better when it finishes what the other fails, unless it answers nothing', () => {
+  it('is better when it succeeds where the other version fails, unless its output is empty', () => {
     const failing = calls(20, (at) => (at % 2 ? { output: undefined } : {}));
     expect(
       compareVersions(
@@ -59,7 +59,7 @@ describe('a candidate', () => {
     { output: 'other', tape: 'another' },
     { output: undefined },
     { isContradicted: true },
-  ])('does not make up by speed for one call in 500 with %o', (flaw) => {
+  ])('cannot offset one call in 500 with %o by being faster', (flaw) => {
     const found = compareVersions(
       calls(500),
       calls(500, (at) => ({ cpuMs: 1, ...(at === 7 ? flaw : {}) })),
@@ -67,7 +67,7 @@ describe('a candidate', () => {
     expect(found.verdict).toBe('not enough evidence');
   });
 
-  it('gains nothing from a ceiling that only the other had, and makes up for no new failure', () => {
+  it('gains nothing from limits that only the other version had, and cannot offset a new failure', () => {
     const tight = calls(30, (at) => (at > 0 ? { output: undefined, policy: 'tight' } : {}));
     expect(compareVersions(tight, calls(30)).inputs).toBe(1);
     const [few, most] = [(at: number) => at > 5, (at: number) => at === 0].map((fails) =>
@@ -76,17 +76,17 @@ describe('a candidate', () => {
     expect(compareVersions(few ?? [], most ?? []).verdict).toBe('not enough evidence');
   });
 
-  it('is not better while it fails on inputs that the other has never had', () => {
+  it('is not better while it fails on inputs that the other version was never given', () => {
     const brittle = calls(50, (at) => (at < 15 ? fast() : { output: undefined }));
     expect(compareVersions(calls(15), brittle).verdict).toBe('not enough evidence');
   });
 
-  it('scores lower when it does not repeat itself', () => {
+  it('scores lower when its outputs are not reproducible', () => {
     const moody = [...calls(5), ...calls(5, (at) => ({ output: `other ${at}` }))];
     expect(compareVersions(calls(5), moody).candidate.reproducible).toBe(0.5);
   });
 
-  it('that is the same as the version in use passes in 5 % at most, however often it is tried', () => {
+  it('is falsely judged better in at most 5 % of trials, however often it is compared', () => {
     const { next } = seededRandom('equals');
     const trials = Array.from({ length: 200 }, (_, trial) => {
       const noisy = () => ({

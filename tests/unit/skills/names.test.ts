@@ -1,4 +1,7 @@
-/** Whose a name is: a publisher who is trusted does not get what belongs to another by a higher version. */
+/**
+ * Name ownership: a trusted publisher cannot take over another publisher's skill by publishing a
+ * higher version.
+ */
 import { describe, expect, it } from 'vitest';
 import {
   memoryPackageStore,
@@ -27,7 +30,7 @@ async function registryOf() {
 }
 
 describe('the name of a published skill', () => {
-  it('stays with who signed it', async () => {
+  it('stays with its signer', async () => {
     const { registry } = await registryOf();
     expect(await registry.publish(signedPackage(ada, 'vault', '1.0.0'))).toMatchObject({
       ok: true,
@@ -45,7 +48,7 @@ describe('the name of a published skill', () => {
     });
   });
 
-  it('is handed on by a version that both sign', async () => {
+  it('is transferred by a version that both parties sign', async () => {
     const { registry } = await registryOf();
     await registry.publish(signedPackage(ada, 'vault', '1.0.0'));
     const handed = signPackage(signedPackage(ada, 'vault', '2.0.0'), mallory);
@@ -58,7 +61,7 @@ describe('the name of a published skill', () => {
     });
   });
 
-  it('is free once nobody’s signature of it counts', async () => {
+  it('becomes free once none of its signatures is valid', async () => {
     const { registry, trust } = await registryOf();
     await registry.publish(signedPackage(ada, 'vault', '1.0.0'));
     trust.file = adaRevoked;

@@ -24,7 +24,7 @@ const key = signerKey(1);
 const text = (signed: SignedPackage) => Buffer.from(encodePackage(signed)).toString();
 const parse = (file: string) => parsePackage(file, 'x.skein.json');
 
-/** The package's file with its envelope, or its payload, changed. */
+/** Returns the package's file with a modified envelope. `repacked` modifies the payload. */
 function changed(
   signed: SignedPackage,
   change: (envelope: Record<string, unknown>) => void,
@@ -40,14 +40,14 @@ const repacked = (signed: SignedPackage, change: (payload: string) => string | U
   });
 
 describe('a package file', () => {
-  it('is read as it was written, and has one text for one content', () => {
+  it('round-trips and has exactly one encoding', () => {
     const signed = signedPackage(key, 'weather', '1.2.3');
     expect(valueIn(parse(text(signed)))).toEqual(signed);
     expect(text(valueIn(parse(text(signed))))).toBe(text(signed));
     expect(packageFileName(signed)).toBe('weather-1.2.3.skein.json');
   });
 
-  it('keeps every source that text can hold', () => {
+  it('round-trips any source text', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme', minLength: 1 }), (source) => {
         const signed = signedPackage(key, 'a', '1.0.0', source);
@@ -57,13 +57,13 @@ describe('a package file', () => {
     );
   });
 
-  it('holds a signature a key: signing again with the same key replaces it', () => {
+  it('has one signature per key, so signing again replaces it', () => {
     const twice = signPackage(signedPackage(key, 'a', '1.0.0'), key);
     expect(twice.signatures).toHaveLength(1);
     expect(signPackage(twice, signerKey(2)).signatures).toHaveLength(2);
   });
 
-  it('whose content is not that of its hash is refused as tampered with', () => {
+  it('is rejected as tampered if its content does not match its hash', () => {
     const signed = signedPackage(key, 'a', '1.0.0');
     const other = packageOf(manifestOf('a', '1.0.0'), 'export default () => 2;');
     const forged = { ...signed, skill: { ...other, contentHash: signed.skill.contentHash } };
@@ -76,7 +76,7 @@ describe('a package file', () => {
   it.each([
     ['no JSON', '/', () => 'no JSON'],
     [
-      'another type of payload',
+      'a wrong payload type',
       '/payloadType',
       () =>
         changed(unsigned, (e) => {
@@ -84,7 +84,7 @@ describe('a package file', () => {
         }),
     ],
     [
-      'a field that nobody knows',
+      'an unknown field',
       '/note',
       () =>
         changed(unsigned, (e) => {
@@ -92,7 +92,7 @@ describe('a package file', () => {
         }),
     ],
     [
-      'a signature of another form',
+      'a malformed signature',
       '/signatures/0/sig',
       () =>
         changed(signed1, (e) => {
@@ -100,30 +100,26 @@ describe('a package file', () => {
         }),
     ],
     [
-      'a payload that is no base64',
+      'a payload that is not base64',
       '/payload',
       () =>
         changed(unsigned, (e) => {
           e.payload = `${e.payload}*`;
         }),
     ],
-    [
-      'bytes that are no UTF-8',
-      '/payload',
-      () => repacked(unsigned, () => Buffer.from([0x7b, 0xff, 0x7d])),
-    ],
+    ['invalid UTF-8', '/payload', () => repacked(unsigned, () => Buffer.from([0x7b, 0xff, 0x7d]))],
     [
       'a payload with spaces',
       '/payload',
       () => repacked(unsigned, (payload) => payload.replace('{', '{ ')),
     ],
     [
-      'a key twice',
+      'a duplicate key',
       '/payload',
       () => repacked(unsigned, (payload) => payload.replace('{', '{"contentHash":"x",')),
     ],
     [
-      'a manifest that is none',
+      'an invalid manifest',
       '/payload/manifest',
       () =>
         repacked(unsigned, (payload) => payload.replace('"version":"1.0.0"', '"versiom":"1.0.0"')),
@@ -133,7 +129,7 @@ describe('a package file', () => {
       '/payload/manifest/name',
       () => repacked(unsigned, (payload) => payload.replace('"name":"a"', '"name":"../a"')),
     ],
-  ])('with %s is refused, with the place', (_what, pointer, made) => {
+  ])('with %s is rejected with a pointer to the problem', (_what, pointer, made) => {
     expect(parse(made())).toMatchObject({
       ok: false,
       error: {
@@ -143,7 +139,7 @@ describe('a package file', () => {
     });
   });
 
-  it('that is too large is not even read', async () => {
+  it('is rejected unread if it is too large', async () => {
     const file = join(folder, 'large.skein.json');
     writeFileSync(file, '{');
     truncateSync(file, LIMITS.packageBytes + 1);
@@ -155,7 +151,7 @@ describe('a package file', () => {
 const unsigned = unsignedPackage('a', '1.0.0');
 const signed1 = signedPackage(key, 'a', '1.0.0');
 
-it('no changed byte of a signed file passes for the package that was signed', () => {
+it('a signed file with a changed byte never parses as the original package', () => {
   const file = text(signed1);
   fc.assert(
     fc.property(fc.nat(file.length - 1), fc.constantFrom(...'Ab0/"{}:1'), (at, character) => {
@@ -167,7 +163,7 @@ it('no changed byte of a signed file passes for the package that was signed', ()
   );
 });
 
-it('what is signed is the pre-authentication encoding of DSSE', () => {
+it("signatures cover DSSE's pre-authentication encoding", () => {
   const said = Buffer.from(
     preAuthentication('http://example.com/HelloWorld', Buffer.from('hello world')),
   );

@@ -1,4 +1,7 @@
-/** `fetch` leaves URLs alone that the standard leaves alone too, and has the others read by it. */
+/**
+ * The fast path of `fetch` must skip the URL parser only for URLs that the standard would leave
+ * unchanged.
+ */
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { hrefOf } from '../../../skills/platform/fetch.ts';
@@ -63,7 +66,7 @@ const PARTS = {
   ],
 };
 
-it('a URL is written as the URL standard writes it, or refused as it refuses it', () => {
+it('a URL is normalised or rejected exactly as the URL standard requires', () => {
   const { next } = seededRandom(7);
   const one = (of: readonly string[]): string => of[Math.floor(next() * of.length)] ?? '';
   const outcome = (read: () => string): string => {

@@ -1,4 +1,7 @@
-/** Three nodes with one index on virtual time, while requests and answers are lost, nodes are cut off and start again. */
+/**
+ * Three nodes share one index in virtual time, under lost requests and replies, partitions and
+ * restarts.
+ */
 
 import { describe, expect, it } from 'vitest';
 import {
@@ -57,7 +60,7 @@ function makeWorld(seed: number): World {
   return { time, random, state, objects, faults };
 }
 
-/** A node that may start again on what it has kept. */
+/** A node that can restart from its package store. */
 class TestNode {
   readonly #world: World;
   readonly #name: string;
@@ -153,9 +156,9 @@ async function trouble(seed: number, isCrashing: boolean) {
 
 const seeds = Array.from({ length: 25 }, (_, at) => at + 1);
 
-describe('nodes with one index, under faults', () => {
+describe('registry replicas under faults', () => {
   it.each(seeds)(
-    'agree in the end, and never on two contents of a version; seed %i',
+    'converge, and never accept two contents for one version; seed %i',
     async (seed) => {
       const { nodes, indexed, contents } = await trouble(seed, false);
       for (const hashes of contents.values()) expect(hashes.size).toBe(1);
@@ -163,14 +166,18 @@ describe('nodes with one index, under faults', () => {
     },
   );
 
-  it.each(seeds)('lose no package with the last writes of the server; seed %i', async (seed) => {
-    const { nodes, indexed } = await trouble(seed, true);
-    for (const node of nodes) {
-      const held = node.held();
-      const refused = new Set(node.replica?.refused().map(({ version }) => version));
-      expect(Object.keys(held).toSorted()).toEqual(Object.keys(indexed).toSorted());
-      for (const [version, content] of Object.entries(held))
-        if (!refused.has(version)) expect([version, content]).toEqual([version, indexed[version]]);
-    }
-  });
+  it.each(seeds)(
+    'lose no package when the server loses its latest writes; seed %i',
+    async (seed) => {
+      const { nodes, indexed } = await trouble(seed, true);
+      for (const node of nodes) {
+        const held = node.held();
+        const refused = new Set(node.replica?.refused().map(({ version }) => version));
+        expect(Object.keys(held).toSorted()).toEqual(Object.keys(indexed).toSorted());
+        for (const [version, content] of Object.entries(held))
+          if (!refused.has(version))
+            expect([version, content]).toEqual([version, indexed[version]]);
+      }
+    },
+  );
 });

@@ -44,7 +44,7 @@ async function startNode(trust = annCounts()) {
   return { registry, replica, settle, held, store, lines };
 }
 
-/** What somebody who may write to NATS, and has no trusted key, could do. */
+/** Writes a package directly, as someone with access to NATS but no trusted key could. */
 async function smuggle(signed: SignedPackage, bytes = encodePackage(signed)): Promise<string> {
   const { manifest, contentHash } = signed.skill;
   const file = fileHashOf(encodePackage(signed));
@@ -54,8 +54,8 @@ async function smuggle(signed: SignedPackage, bytes = encodePackage(signed)): Pr
   return file;
 }
 
-describe('nodes with one index', () => {
-  it('have what any of them publishes and yanks, those that come later too', async () => {
+describe('registry replicas', () => {
+  it('receive every publish and yank, including replicas that start later', async () => {
     const [one, two] = [await startNode(), await startNode()];
     valueIn(await one.replica.publish(signedPackage(ann, 'a', '1.0.0')));
     valueIn(await two.replica.publish(signedPackage(ann, 'b', '1.0.0')));
@@ -74,7 +74,7 @@ describe('nodes with one index', () => {
     expect(three.replica.isCaughtUp).toBe(true);
   });
 
-  it('agree on one content of a version that several publish at once, and on all their versions', async () => {
+  it('agree on one content for a concurrently published version, and keep all distinct versions', async () => {
     const nodes = await Promise.all([startNode(), startNode(), startNode()]);
     const same = await Promise.all(
       nodes.map(({ replica }, at) =>
@@ -99,7 +99,7 @@ describe('nodes with one index', () => {
     expect(new Set(nodes.map(({ registry }) => registry.digest())).size).toBe(1);
   });
 
-  it('refuse an object that is not what the index says, and take the right one when it is there', async () => {
+  it('reject an object that does not match the index, and accept it once it is repaired', async () => {
     const node = await startNode();
     const signed = signedPackage(ann, 'a', '1.0.0');
     const bytes = encodePackage(signed);
@@ -108,7 +108,11 @@ describe('nodes with one index', () => {
     await node.settle();
     expect(node.held()).toEqual([]);
     expect(node.replica.refused()).toMatchObject([
-      { name: 'a', version: '1.0.0', reason: expect.stringContaining('does not have the hash') },
+      {
+        name: 'a',
+        version: '1.0.0',
+        reason: expect.stringContaining('does not match the file hash'),
+      },
     ]);
     valueIn(await objects.put(file, bytes));
     node.replica.reconcileAll();
@@ -116,7 +120,7 @@ describe('nodes with one index', () => {
     expect([node.held(), node.replica.refused()]).toEqual([['a@1.0.0'], []]);
   });
 
-  it('refuse what nobody they trust has signed, however it got into the index', async () => {
+  it('reject a package without a trusted signature, even if it is in the index', async () => {
     const node = await startNode();
     valueIn(await node.replica.publish(signedPackage(ann, 'a', '1.0.0')));
     await smuggle(signedPackage(eve, 'a', '1.0.1', 'export default "evil";'));
@@ -124,14 +128,14 @@ describe('nodes with one index', () => {
     await node.settle();
     expect(node.held()).toEqual(['a@1.0.0']);
     expect(node.replica.refused().map(({ reason }) => reason)).toEqual([
-      expect.stringMatching(/^a@1\.0\.1 is refused: .*not trusted here/),
-      expect.stringMatching(/^b@1\.0\.0 is refused: .*not trusted here/),
+      expect.stringMatching(/^a@1\.0\.1 is refused: .*not a trusted signer/),
+      expect.stringMatching(/^b@1\.0\.0 is refused: .*not a trusted signer/),
     ]);
-    const told = node.lines.filter(({ message }) => message === 'a published skill is not taken');
+    const told = node.lines.filter(({ message }) => message === 'published skill rejected');
     expect(told).toHaveLength(2);
   });
 
-  it('refuse a package under the name or version of another', async () => {
+  it('reject a package indexed under a different name or version', async () => {
     const node = await startNode();
     const { skill, ...rest } = signedPackage(ann, 'a', '1.0.0');
     const file = fileHashOf(encodePackage({ skill, ...rest }));
@@ -140,10 +144,10 @@ describe('nodes with one index', () => {
     valueIn(await state.put('skill.other', entry));
     await node.settle();
     expect(node.held()).toEqual([]);
-    expect(node.replica.refused()[0]?.reason).toContain('the object is a@1.0.0');
+    expect(node.replica.refused()[0]?.reason).toContain('the object contains a@1.0.0');
   });
 
-  it('take what they refused once its key counts', async () => {
+  it('accept a rejected package once its key is trusted', async () => {
     const [one, trust] = [await startNode(), { ...annCounts(), signers: signersNamed() }];
     const two = await startNode(trust);
     valueIn(await one.replica.publish(signedPackage(ann, 'a', '1.0.0')));
@@ -155,7 +159,7 @@ describe('nodes with one index', () => {
     expect([two.held(), two.replica.refused()]).toEqual([['a@1.0.0'], []]);
   });
 
-  it('keep what they have when the index loses it or is away', async () => {
+  it('keep their packages when the index loses them or is unavailable', async () => {
     const [one, two] = [await startNode(), await startNode()];
     valueIn(await one.replica.publish(signedPackage(ann, 'a', '1.0.0')));
     await two.settle();
@@ -173,13 +177,13 @@ describe('nodes with one index', () => {
     expect(next.list().map(({ manifest }) => manifest.name)).toEqual(['a']);
   });
 
-  it('put back what somebody deleted or wrote over who is no member, a yank too', async () => {
+  it('restore an entry, including its yank, that an outsider deleted or overwrote', async () => {
     const [one, two] = [await startNode(), await startNode()];
     valueIn(await one.replica.publish(signedPackage(ann, 'a', '1.0.0')));
     valueIn(await one.replica.yank('a', '1.0.0', 'it leaks'));
     await two.settle();
     const indexed = valueIn(await state.get('skill.a'))?.value;
-    // As a value reads that was not sealed by a member.
+    // A value that fails authentication reads as null.
     for (const harm of [() => state.put('skill.a', null), () => state.delete('skill.a')]) {
       valueIn(await harm());
       await one.settle();
@@ -189,7 +193,7 @@ describe('nodes with one index', () => {
     }
   });
 
-  it('fetch again what could not be had', async () => {
+  it('retry an object that was unavailable', async () => {
     const real = objects;
     let isAway = true;
     const reason = 'away';

@@ -47,7 +47,7 @@ const judge = (signed: SignedPackage, ...lines: readonly string[]) =>
 const weather = signedPackage(ada, 'weather', '1.0.0');
 
 describe('a signed package', () => {
-  it('is taken for the signature of a trusted key', () => {
+  it('is accepted with a signature by a trusted key', () => {
     expect(valueIn(judge(weather, signerLine('Ada', ada))).name).toBe('Ada');
     expect(judge(weather, signerLine('Ada', ada, 'skills: [weather, acme-*]')).ok).toBe(true);
     expect(
@@ -59,19 +59,24 @@ describe('a signed package', () => {
   });
 
   it.each([
-    ['unsigned', 'nobody signed it', unsignedPackage('weather', '1.0.0'), signerLine('Ada', ada)],
-    ['unknown-key', 'not trusted here', weather, signerLine('Eve', eve)],
+    [
+      'unsigned',
+      'the package is unsigned',
+      unsignedPackage('weather', '1.0.0'),
+      signerLine('Ada', ada),
+    ],
+    ['unknown-key', 'not a trusted signer', weather, signerLine('Eve', eve)],
     ['revoked', 'of Ada is revoked', weather, signerLine('Ada', ada, 'revoked: true')],
-    ['expired', 'counts no longer', weather, signerLine('Ada', ada, 'notAfter: 2026-05-31')],
-    ['too-early', 'does not count yet', weather, signerLine('Ada', ada, 'notBefore: 2026-06-02')],
+    ['expired', 'has expired', weather, signerLine('Ada', ada, 'notAfter: 2026-05-31')],
+    ['too-early', 'is not valid yet', weather, signerLine('Ada', ada, 'notBefore: 2026-06-02')],
     [
       'other-skills',
       'Ada may not sign skills named weather',
       weather,
       signerLine('Ada', ada, 'skills: [acme-*, weathe]'),
     ],
-    ['wrong', 'does not fit its content', movedSignature(), signerLine('Ada', ada)],
-  ] as const)('is refused when it is %s: %s', (why, reason, signed, line) => {
+    ['wrong', 'does not match the package content', movedSignature(), signerLine('Ada', ada)],
+  ] as const)('is rejected as %s: %s', (why, reason, signed, line) => {
     expect(judge(signed, line)).toMatchObject({
       ok: false,
       error: {
@@ -82,13 +87,13 @@ describe('a signed package', () => {
     });
   });
 
-  it('is taken for one good signature beside others: so keys rotate', () => {
+  it('is accepted if any one signature is valid, which allows key rotation', () => {
     const both = signPackage(weather, eve);
     const rotated = judge(both, signerLine('Ada', ada, 'revoked: true'), signerLine('Eve', eve));
     expect(valueIn(rotated).name).toBe('Eve');
   });
 
-  it('is judged anew for other content under signatures that were good once', () => {
+  it('is verified again when previously valid signatures accompany different content', () => {
     expect(judge(weather, signerLine('Ada', ada)).ok).toBe(true);
     const other = {
       ...weather,
@@ -99,7 +104,7 @@ describe('a signed package', () => {
     });
   });
 
-  /** The signature of another package. */
+  /** Returns the package with the signature of another package. */
   function movedSignature(): SignedPackage {
     return { ...weather, signatures: signedPackage(ada, 'weather', '1.0.1').signatures };
   }
@@ -111,7 +116,7 @@ describe('trusted-signers.yaml', () => {
     [signersFile(signerLine('Ada', ada, 'notAfter: soon')), '/signers/0/notAfter', undefined],
     [signersFile(signerLine('Ada', ada, 'skill: x')), '/signers/0/skill', 2],
     ['signers: 1\n', '/signers', 1],
-  ])('with %j is refused at %s', (text, pointer, line) => {
+  ])('with %j is rejected at %s', (text, pointer, line) => {
     const read = readTrustedSigners(text, 'x.yaml');
     expect(read).toMatchObject({
       error: { code: 'CONFIG_INVALID', details: { file: 'x.yaml', pointer } },
@@ -120,7 +125,7 @@ describe('trusted-signers.yaml', () => {
       expect(read.error.details).toMatchObject({ line });
   });
 
-  it('is read again when it changes, and a broken edit changes nothing', async () => {
+  it('is reloaded on change, and an invalid edit keeps the previous signers', async () => {
     const file = join(folder, 'trusted-signers.yaml');
     const { log, lines } = recordingLog();
     const trust = valueIn(await TrustFile.open({ file, timers: realTimers, log }));
@@ -151,7 +156,7 @@ describe('trusted-signers.yaml', () => {
     }
   });
 
-  it('that is broken from the start is refused', async () => {
+  it('fails to open if it is invalid from the start', async () => {
     const file = join(folder, 'broken.yaml');
     writeFileSync(file, 'signers: [');
     const opened = await TrustFile.open({ file, timers: realTimers, log: recordingLog().log });
@@ -160,27 +165,27 @@ describe('trusted-signers.yaml', () => {
 });
 
 describe('a signing key', () => {
-  it('is in a file of its owner alone, and is never overwritten', async () => {
+  it('is written to an owner-only file and never overwritten', async () => {
     const file = join(folder, 'ada.key');
     const made = valueIn(await makeSignerKey(file, seededRandom(1)));
     expect(statSync(file).mode & 0o777).toBe(0o600);
     expect(valueIn(await readSignerKey(file)).publicKey).toEqual(made.publicKey);
     const text = readFileSync(file, 'utf8');
     expect(await makeSignerKey(file, seededRandom(2))).toMatchObject({
-      error: { code: 'FILE_UNWRITABLE', message: expect.stringContaining('not overwritten') },
+      error: { code: 'FILE_UNWRITABLE', message: expect.stringContaining('never overwritten') },
     });
     expect(readFileSync(file, 'utf8')).toBe(text);
   });
 
   it.each([
-    ['others may read', (file: string) => chmodSync(file, 0o644), 'mode is 644'],
+    ['is readable by others', (file: string) => chmodSync(file, 0o644), 'mode is 644'],
     [
       'is damaged',
       (file: string) => writeFileSync(file, readFileSync(file, 'utf8').replace('1 ', '1 f')),
       'damaged',
     ],
-    ['is gone', (file: string) => rmSync(file), 'ENOENT'],
-  ])('that %s is refused', async (what, harm, reason) => {
+    ['is missing', (file: string) => rmSync(file), 'ENOENT'],
+  ])('is rejected if it %s', async (what, harm, reason) => {
     const file = join(folder, `${what}.key`);
     valueIn(await makeSignerKey(file, seededRandom(1)));
     harm(file);

@@ -11,7 +11,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const write = (name: string, text: string) => writeFileSync(join(folder, name), text);
 const manifest = { name: 'a', version: '1.0.0', description: 'A.', input: true, output: true };
 
-it('a folder is built once, and anew when something of it has changed', async () => {
+it('a folder is built once and rebuilt when one of its files changes', async () => {
   const later = { wallMs: () => realClock.wallMs() + 60_000 };
   const load = async (clock = later) => valueIn(await loadSkillPackage(folder, clock));
   write('skill.json', JSON.stringify(manifest));
@@ -23,12 +23,12 @@ it('a folder is built once, and anew when something of it has changed', async ()
   write('parts/word.js', `export const word = 'two';`);
   const second = await load();
   expect(second.source).toContain('two');
-  // This one goes before the other.
+  // A .ts file takes precedence over the .js file of the same name.
   write('parts/word.ts', `export const word = 'three';`);
   expect((await load()).source).toContain('three');
   write('skill.json', JSON.stringify({ ...manifest, version: '2.0.0' }));
   const last = await load();
   expect(last.manifest.version).toBe('2.0.0');
   expect(await load()).toBe(last);
-  expect(await load(realClock), 'what has just changed may change again').not.toBe(last);
+  expect(await load(realClock), 'a file that has just changed is not cached').not.toBe(last);
 });

@@ -1,4 +1,7 @@
-/** Who may run as a plain module of Node: what an operator has named, by whom it is signed or where it lies, and nothing that only says so. */
+/**
+ * A skill runs without the sandbox only if an operator has allowed its signer or its folder. The
+ * package's own claim is not enough.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -37,8 +40,8 @@ async function registryOf(text: string): Promise<SkillRegistry> {
 const whyNot = (registry: SkillRegistry, skill: SkillPackage) =>
   registry.refusal(skill)?.error.message;
 
-describe('a signed skill that is to run without the sandbox', () => {
-  it('runs where its name stands at a signer whose key counts', async () => {
+describe('a signed skill that asks to run without the sandbox', () => {
+  it("runs if a valid signer's entry lists its name", async () => {
     const named = signersFile(signerLine('ada', ada, 'withoutSandbox: [ledger]'));
     const registry = await registryOf(named);
     valueIn(await registry.publish(signedBy(ada)));
@@ -46,31 +49,33 @@ describe('a signed skill that is to run without the sandbox', () => {
     expect(registry.entries()).toMatchObject([{ refused: null, isSandboxed: false }]);
   });
 
-  it('does not run by a signature alone, nor by that of another', async () => {
+  it("does not run with only a signature, or with another signer's exemption", async () => {
     const lines = [signerLine('ada', ada, 'withoutSandbox: [other]'), signerLine('eve', eve)];
     const registry = await registryOf(signersFile(...lines));
     valueIn(await registry.publish(signedBy(eve)));
-    expect(whyNot(registry, plain)).toContain('`withoutSandbox: [ledger]` at eve in');
-    expect(whyNot(await registryOf(signersFile()), plain)).toContain('the key of whoever signs it');
+    expect(whyNot(registry, plain)).toContain('`withoutSandbox: [ledger]` to the signer eve in');
+    expect(whyNot(await registryOf(signersFile()), plain)).toContain("its signer's key");
   });
 });
 
-describe('a folder whose skill is to run without the sandbox', () => {
+describe('a folder skill that asks to run without the sandbox', () => {
   const folder = join(root, 'ledger');
   mkdirSync(folder);
   writeFileSync(join(folder, 'skill.json'), JSON.stringify(plain.manifest));
   writeFileSync(join(folder, 'index.js'), SOURCE);
 
-  it('runs where it is named, as this node has read it', async () => {
+  it('runs if its folder is listed, with the content that this node loaded', async () => {
     const registry = await registryOf('signers: []\nwithoutSandbox: [ledger]\n');
     const skill = valueIn(await registry.read(folder));
     expect(whyNot(registry, skill)).toBeUndefined();
-    // The record of a run, which another node wrote, says where a package is from.
+    // A run history written by another node can claim any folder for a package.
     const forged = packageOf(plain.manifest, 'export default () => process.exit();');
-    expect(whyNot(registry, { ...forged, folder: skill.folder ?? '' })).toContain('something else');
+    expect(whyNot(registry, { ...forged, folder: skill.folder ?? '' })).toContain(
+      'different content',
+    );
   });
 
-  it('runs by its name, too, where it was given to the node at its start', async () => {
+  it('also runs by name if its folder was given to the node at start-up', async () => {
     const named = await registryOf('signers: []\nwithoutSandbox: [ledger]\n');
     valueIn(named.hold(plain, { folder }));
     expect(whyNot(named, plain)).toBeUndefined();
@@ -79,7 +84,7 @@ describe('a folder whose skill is to run without the sandbox', () => {
     expect(whyNot(unnamed, plain)).toContain('its folder under `withoutSandbox:`');
   });
 
-  it('does not run where another is named', async () => {
+  it('does not run if only another folder is listed', async () => {
     const registry = await registryOf('signers: []\nwithoutSandbox: [other]\n');
     expect(whyNot(registry, valueIn(await registry.read(folder)))).toContain('its folder under');
   });

@@ -1,4 +1,4 @@
-/** What agents remember while nodes, embedders and the shared state come and go. */
+/** Tests agent memory across several nodes, embedder outages and shutdown. */
 import { expect, it } from 'vitest';
 import {
   failure,
@@ -17,7 +17,7 @@ import { until } from '../../support/until.ts';
 const owner = { tenant: 'default' as TenantId, agent: 'clerk' };
 const quiet = () => undefined;
 
-/** `one` and `two` say that texts with the same first letter mean the same. */
+/** A fake embedder that treats texts with the same first letter as synonyms. */
 const embedder = (name: string, isAway = () => false): Embedder => ({
   name,
   embed: async (texts) =>
@@ -43,22 +43,24 @@ const open = (state: SharedState, by = embedder('one')) =>
 const recall = async (memories: AgentMemories, goal: string) =>
   valueIn(await memories.recall(owner, { goal })).facts.map(({ text }) => text);
 
-it('a node knows at once what it was told, and soon what others were', async () => {
+it('a node sees its own facts immediately and those of other nodes eventually', async () => {
   const state = memoryState();
   const [one, other] = [open(state), open(state)];
   for (let at = 0; at < 300; at++) valueIn(await one.remember(owner, { text: `tea ${at}` }));
   expect(await recall(one, 'tea 299')).toContain('tea 299');
   expect(await recall(other, 'tea 299')).toContain('tea 299');
   const { id } = valueIn(await one.remember(owner, { text: 'coffee' }));
-  await until('the other hears it', async () => (await recall(other, 'coffee')).includes('coffee'));
+  await until('the other node has the fact', async () =>
+    (await recall(other, 'coffee')).includes('coffee'),
+  );
   expect(valueIn(await other.forget(owner, { ids: [id] }))).toBe(1);
   await until(
-    'the first has it no more',
+    'the first node has dropped the fact',
     async () => !(await recall(one, 'coffee')).includes('coffee'),
   );
 });
 
-it('facts that were told while the embedder was away, or to another one, get a vector later', async () => {
+it('facts stored during an embedder outage, or with another embedder, are embedded later', async () => {
   const state = memoryState();
   let isAway = true;
   const before = open(
@@ -70,12 +72,15 @@ it('facts that were told while the embedder was away, or to another one, get a v
   expect(await recall(before, 'pie')).toEqual(['apple pie']);
   isAway = false;
   const after = open(state, embedder('one'));
-  await until('it means something', async () => (await recall(after, 'avocado')).length === 1);
+  await until('the fact has a vector', async () => (await recall(after, 'avocado')).length === 1);
   const anew = open(state, embedder('two'));
-  await until('so it does to another', async () => (await recall(anew, 'avocado')).length === 1);
+  await until(
+    'the fact has a vector from the new embedder',
+    async () => (await recall(anew, 'avocado')).length === 1,
+  );
 });
 
-it('more agents than are searched at once keep what they know', async () => {
+it('agents keep their facts when there are more agents than open search indexes', async () => {
   const memories = open(memoryState());
   const agents = Array.from({ length: 120 }, (_, at) => `agent ${at}`);
   const tell = (agent: string) => memories.remember({ ...owner, agent }, { text: agent });
@@ -88,7 +93,7 @@ it('more agents than are searched at once keep what they know', async () => {
   );
 });
 
-it('of facts that come at once and make each other untrue the last one stays', async () => {
+it('exactly one of two concurrent facts that replace each other survives', async () => {
   const state = memoryState();
   const [one, other] = [open(state), open(state)];
   const texts = ['the office is in Mill Lane', 'the office is in Harbour Street'];
@@ -96,19 +101,19 @@ it('of facts that come at once and make each other untrue the last one stays', a
   for (const text of texts) ids.push(valueIn(await one.remember(owner, { text })).id);
   expect(await recall(other, 'the office')).toHaveLength(2);
   for (let round = 0; round < 20; round++) {
-    // Whoever judged them saw both.
+    // Both writers have seen both facts.
     const said = texts.map((text, at) =>
       (at === round % 2 ? one : other).remember(owner, { text, replaces: ids }),
     );
     await Promise.all(said);
-    await until('both nodes know one of them', async () => {
+    await until('both nodes have the same single fact', async () => {
       const [here, there] = [await recall(one, 'the office'), await recall(other, 'the office')];
       return here.length === 1 && there.length === 1 && here[0] === there[0];
     });
   }
 });
 
-it('a memory that is full says so, and takes what replaces something', async () => {
+it('a full memory rejects a new fact but accepts a replacement', async () => {
   const state = memoryState();
   const memories = open(state);
   const { id } = valueIn(await memories.remember(owner, { text: 'a', about: 'the first' }));
@@ -127,7 +132,7 @@ it('a memory that is full says so, and takes what replaces something', async () 
   expect(await full.remember(owner, { text: 'b', about: 'the first' })).toMatchObject({ ok: true });
 }, 60_000);
 
-it('says what is wrong with what programs say, and fails as a value when it is closed', async () => {
+it('rejects invalid arguments, and returns a failure after close', async () => {
   const memories = open(memoryState());
   const said = memories as unknown as Readonly<
     Record<string, (...given: unknown[]) => Promise<Result<unknown>>>
@@ -153,7 +158,7 @@ it('says what is wrong with what programs say, and fails as a value when it is c
   expect(await memories.recall(owner, {})).toMatchObject({ error: { code: 'STATE_UNAVAILABLE' } });
 });
 
-it('names of tenants and agents, of matters and facts are not taken for each other', async () => {
+it('tenant names, agent names, subjects and fact texts never collide', async () => {
   const memories = open(memoryState());
   valueIn(await memories.remember(owner, { text: 'by card', about: 'how Acme pays' }));
   valueIn(await memories.remember(owner, { text: 'about how acme pays' }));

@@ -7,7 +7,7 @@ import { type Result, success } from '../../../contracts/index.ts';
 import { openSqliteJournal } from '../../../store/index.ts';
 import { groupCommit } from '../../../store/sqlite/group-commit.ts';
 
-/** A storage whose commits come to the disk when the test says so. */
+/** Creates a group commit over a storage whose fsyncs the test completes by hand. */
 function world() {
   const time = simulatedTime();
   const [begun, done]: [number[][], string[]] = [[], []];
@@ -40,7 +40,7 @@ function world() {
   return { time, commits, flushes, begun, done, write };
 }
 
-it('nothing is confirmed before it is on the disk, and what comes meanwhile shares the next transaction', async () => {
+it('a write is acknowledged only after fsync, and writes submitted meanwhile share the next transaction', async () => {
   const { time, flushes, begun, done, write } = world();
   void write(1);
   await time.advance(1);
@@ -57,7 +57,7 @@ it('nothing is confirmed before it is on the disk, and what comes meanwhile shar
   expect(done).toEqual(['flushed', '1', 'flushed', '2', '3']);
 });
 
-it('nothing is written any more after a flush has failed: nobody knows what is on the disk', async () => {
+it('writing stops after a failed fsync, because the state of the disk is unknown', async () => {
   const { time, flushes, begun, done, write } = world();
   void write(1);
   await time.advance(1);
@@ -70,7 +70,7 @@ it('nothing is written any more after a flush has failed: nobody knows what is o
   expect(done).toEqual(['rolled back', ...Array(3).fill('JOURNAL_UNAVAILABLE')]);
 });
 
-it('closes when what was accepted is on the disk, and refuses what comes after', async () => {
+it('close waits until accepted writes are durable, and rejects later ones', async () => {
   const { time, commits, flushes, done, write } = world();
   void write(1);
   const closed = commits.close().then(() => done.push('closed'));
@@ -81,10 +81,10 @@ it('closes when what was accepted is on the disk, and refuses what comes after',
   expect(done).toEqual(['JOURNAL_UNAVAILABLE', 'flushed', '1', 'closed']);
 });
 
-it('a journal tells of an event when it is on the disk, and of those before it once', async () => {
+it('a journal exposes an event only once it is durable, and never duplicates earlier ones', async () => {
   const folder = fs.mkdtempSync(join(tmpdir(), 'skein-flush-'));
   const { clock, timers, advance } = simulatedTime();
-  // Each transaction keeps the places of those before it.
+  // With `recentEvents: 1`, each transaction persists the index of the earlier events.
   const options = { file: join(folder, 'journal.db'), clock, timers, recentEvents: 1 };
   const opened = await openSqliteJournal(options);
   if (!opened.ok) throw new Error(opened.error.message);
@@ -95,7 +95,7 @@ it('a journal tells of an event when it is on the disk, and of those before it o
   });
   const told = async () => {
     const [read, followed] = [await journal.read('a'), await journal.follow('a', 0, 9)];
-    if (!read.ok || !followed.ok) throw new Error('it cannot be read');
+    if (!read.ok || !followed.ok) throw new Error('the journal cannot be read');
     return [read.value, followed.value.events].map((events) => events.map(({ body }) => body));
   };
   const bodies: number[] = [];

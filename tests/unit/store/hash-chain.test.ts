@@ -17,7 +17,7 @@ interface Row extends StoredRow {
   readonly hash: string;
 }
 
-/** A chain of one event for each stream named. */
+/** Builds a chain with one event for each stream name given. */
 function chainOf(streams: readonly string[]): Row[] {
   const rows: Row[] = [];
   const writer = chainWriter({
@@ -34,7 +34,7 @@ function chainOf(streams: readonly string[]): Row[] {
   return rows;
 }
 
-/** Rows accepted before the first refusal, or all of them; and whether there was a refusal. */
+/** Verifies the rows and returns the first damage, if any. */
 function walk(rows: readonly StoredRow[], known: readonly { count: number; hash: string }[]) {
   const verifier = chainVerifier(new StreamIndex(), known);
   for (const row of rows) {
@@ -75,7 +75,7 @@ describe('event codec', () => {
 });
 
 describe('hash chain', () => {
-  test('links by SHA-256 over the hash before and the canonical text', () => {
+  test('hashes the previous hash and the canonical text with SHA-256', () => {
     const expected = createHash('sha256').update(`${GENESIS.hash}{"é":1}`, 'utf8').digest('hex');
     expect(linkHash(GENESIS.hash, '{"é":1}')).toBe(expected);
   });
@@ -89,7 +89,7 @@ describe('hash chain', () => {
     );
   });
 
-  test('finds a changed character at the row it is in', () => {
+  test('detects a changed character in the row that contains it', () => {
     fc.assert(
       fc.property(
         streams,
@@ -110,7 +110,7 @@ describe('hash chain', () => {
     );
   });
 
-  test('finds a lost row, at the front, inside and at the end', () => {
+  test('detects a missing row at the start, middle or end', () => {
     fc.assert(
       fc.property(streams, fc.nat(), (names, row) => {
         const rows = chainOf(names);
@@ -120,7 +120,7 @@ describe('hash chain', () => {
     );
   });
 
-  test('finds two rows whose content was swapped, whatever is swapped with it', () => {
+  test('detects two swapped rows, with or without their sequences', () => {
     fc.assert(
       fc.property(streams, fc.nat(), fc.nat(), fc.boolean(), (names, left, right, sequencesToo) => {
         const rows = chainOf(names);
@@ -138,13 +138,13 @@ describe('hash chain', () => {
     );
   });
 
-  test('finds a history that is whole but is not the one that was recorded', () => {
+  test('detects a valid chain that differs from a known head', () => {
     const rows = chainOf(['a', 'a', 'a']);
     const other = chainOf(['a', 'b', 'a']);
     expect(walk(other, [{ count: 2, hash: rows[1]?.hash ?? '' }])?.sequence).toBe(2);
   });
 
-  test('goes on from a place that is among forgotten events, and only there', () => {
+  test('accepts an overlapping tombstone only at its start position', () => {
     const rows = chainOf(['a', 'a', 'a', 'a', 'b']);
     const gap = { ...(rows[3] as Row), event: '2' };
     const start = headOf(rows.slice(0, 3));
@@ -155,7 +155,7 @@ describe('hash chain', () => {
     expect(walk([...rows.slice(0, 3), gap], [])?.sequence).toBe(4);
   });
 
-  test('refuses columns of another type', () => {
+  test('rejects columns of the wrong type', () => {
     const [row] = chainOf(['a']) as [Row];
     for (const bad of [null, 1, 1n, new Uint8Array(3)]) {
       expect(walk([{ ...row, event: bad }], [])?.sequence).toBe(1);
@@ -171,7 +171,7 @@ describe('head record', () => {
     hash: fc.stringMatching(/^[0-9a-f]{64}$/),
   });
 
-  test('reads back, and always has the same length', () => {
+  test('round-trips and has a fixed length', () => {
     fc.assert(
       fc.property(head, (one) => {
         expect(parseHeadRecord(headRecord(one))).toEqual(one);
@@ -180,7 +180,7 @@ describe('head record', () => {
     );
   });
 
-  test('is not taken for another one when a character of it changes', () => {
+  test('fails to parse when any character changes', () => {
     fc.assert(
       fc.property(head, fc.nat(), fc.integer({ min: 1, max: 127 }), (one, place, flip) => {
         const text = headRecord(one);

@@ -8,7 +8,7 @@ import {
   watchJournal,
 } from '../../../store/journal/journal-health.ts';
 
-it('a journal that took nothing is tried again by itself, and says from when to when nothing was written', async () => {
+it('an unwritable journal is retried automatically, and records the start and end of the outage', async () => {
   const time = simulatedTime();
   const kept = memoryJournal(time);
   let isFull = true;
@@ -28,7 +28,7 @@ it('a journal that took nothing is tried again by itself, and says from when to 
   expect(await journal.read('journal')).toMatchObject({ value: [{ type: 'journal.back', body }] });
 });
 
-it('remembers what a journal has lost until that is seen to, over restarts too', async () => {
+it('damage stays recorded in the journal until it is resolved', async () => {
   const journal = memoryJournal(simulatedTime());
   expect(await unresolvedDamage(journal)).toBeUndefined();
   expect(await unresolvedDamage(journal, 'its end is gone')).toBe('its end is gone');

@@ -1,4 +1,7 @@
-/** The journals against a model: plain arrays. Any sequence of commands gives the same answers and the same events. */
+/**
+ * Model-based tests: any sequence of commands gives the same results on a journal as on plain
+ * arrays.
+ */
 
 import fs from 'node:fs';
 import os from 'node:os';
@@ -90,7 +93,10 @@ const commands = fc.array(
   { maxLength: 30 },
 );
 
-/** What the model says a command gives; the answer of a journal is reduced to the same shape by `answerOf`. */
+/**
+ * Returns a function that gives the model's result for a command, in the shape that `answerOf`
+ * produces.
+ */
 function modelJournal() {
   let count = 0;
   let log: { sequence: number; stream: string; streamSequence: number; body: Json }[] = [];
@@ -181,8 +187,8 @@ async function answerOf(
 }
 
 /**
- * Runs the commands in groups: those of one group are asked in one turn, without waiting in between. A read sees what was
- * committed before its turn, so a group holds only writes, or one other command.
+ * Runs the commands in batches, each submitted without awaiting in between. A read sees only
+ * earlier commits, so a batch has either only writes or one other command.
  */
 async function compare(
   steps: readonly Command[],
@@ -219,7 +225,7 @@ describe('journal against a model of plain arrays', () => {
   afterAll(() => fs.rmSync(folder, { recursive: true, force: true }));
   let files = 0;
 
-  test('the memory journal answers as the model does', async () => {
+  test('the in-memory journal matches the model', async () => {
     await fc.assert(
       fc.asyncProperty(commands, async (steps) => {
         const journal = memoryJournal({ clock: simulatedTime().clock });
@@ -233,7 +239,7 @@ describe('journal against a model of plain arrays', () => {
     );
   });
 
-  test('the SQLite journal answers as the model does, also after it is closed and opened again', async () => {
+  test('the SQLite journal matches the model, including after it is reopened', async () => {
     await fc.assert(
       fc.asyncProperty(commands, fc.integer({ min: 1, max: 20 }), async (steps, recentEvents) => {
         const { clock, timers, settle } = simulatedTime();

@@ -68,24 +68,24 @@ async function told(file?: string): Promise<LedgerWorld> {
   return world;
 }
 
-describe('books', () => {
+describe('the ledger', () => {
   it.each<[string, string, ...Order[]]>([
+    ['a modified bill', 'signature', { kind: 'settle', claim: { ...claimBy('w'), cost: '40' } }],
+    ["a bill signed with another node's key", 'signature', settle({}, 'w', 'v')],
+    ['a bill signed with a retired key', 'key-retired', enrol('w', 'w', 'new'), settle()],
     [
-      'a bill that was changed',
+      'a different key for a node whose ID derives from its key',
       'signature',
-      { kind: 'settle', claim: { ...claimBy('w'), cost: '40' } },
+      enrol('n-abcdefghijklmnop'),
     ],
-    ['a bill under the key of another', 'signature', settle({}, 'w', 'v')],
-    ['a bill under a key that has ended', 'key-retired', enrol('w', 'w', 'new'), settle()],
-    ['another key for a node, whose ID is its key', 'signature', enrol('n-abcdefghijklmnop')],
-    ['a bill for other books', 'domain', settle({ keeper: 'other' })],
-    ['a vote as a bill', 'domain', settle({ role: 'vote' })],
-    ['a bill of a stranger', 'not-member', settle({}, 'stranger')],
-    ['a bill for the job of another', 'not-assigned', settle({}, 'v')],
-    ['a bill for no job', 'unknown-job', settle({ job: 'j2' })],
-    ['a bill over the hold', 'over-hold', settle({ cost: '41' })],
+    ['a bill for another ledger', 'domain', settle({ keeper: 'other' })],
+    ['a vote submitted as a bill', 'domain', settle({ role: 'vote' })],
+    ['a bill from a non-member', 'not-member', settle({}, 'stranger')],
+    ["a bill for another worker's job", 'not-assigned', settle({}, 'v')],
+    ['a bill for an unknown job', 'unknown-job', settle({ job: 'j2' })],
+    ['a bill above the hold', 'over-hold', settle({ cost: '41' })],
     [
-      'a bill that is over it with the votes',
+      'a bill that exceeds the hold together with the votes',
       'over-hold',
       draw('u', 'v'),
       vote('u', { cost: '11' }),
@@ -105,7 +105,7 @@ describe('books', () => {
       settle(),
     ],
     [
-      'a bill whose verifier was put out',
+      'a bill whose verifier was retired',
       'quorum',
       draw('u', 'v'),
       vote('u'),
@@ -114,21 +114,21 @@ describe('books', () => {
       settle(),
     ],
     [
-      'a bill that the keeper knows better than',
+      'a bill that contradicts the result known to the ledger owner',
       'quorum',
       { kind: 'settle', claim: claimBy('w'), known: 'h2' },
     ],
-    ['a verifier of the worker’s operator', 'conflict', draw('u', 'kin')],
+    ['a verifier run by the worker’s operator', 'conflict', draw('u', 'kin')],
     [
-      'two verifiers that have become one operator',
+      'two verifiers that now share an operator',
       'conflict',
       draw('u', 'v'),
       enrol('v', 'u'),
       vote('v'),
     ],
-    ['a verifier twice', 'conflict', draw('u', 'u')],
+    ['a duplicate verifier', 'conflict', draw('u', 'u')],
     ['a second draw', 'request-reused', draw('u', 'v'), draw('u', 'x')],
-    ['a vote that nobody asked for', 'not-drawn', draw('u', 'v'), vote('x')],
+    ['a vote from a node that was not drawn', 'not-drawn', draw('u', 'v'), vote('x')],
     [
       'a copied commitment',
       'commitment',
@@ -138,19 +138,19 @@ describe('books', () => {
       vote('u', {}, 'salt'),
       vote('v', {}, 'salt'),
     ],
-    ['a second hold of the same units', 'funds', hold('j2', '61')],
-    ['an ID with other content', 'request-reused', pay({}), pay({ amount: '2' })],
-    ['the units of another tenant', 'forbidden', pay({ as: 'b' })],
+    ['a second hold on the same units', 'funds', hold('j2', '61')],
+    ['a reused ID with different content', 'request-reused', pay({}), pay({ amount: '2' })],
+    ["spending another tenant's units", 'forbidden', pay({ as: 'b' })],
     ['a deposit by a tenant', 'forbidden', pay({ as: 'a', from: 'outside' })],
-    ['what is held', 'shape', pay({ from: 'held' })],
-    ['a note of two lines', 'shape', pay({ note: 'a\n    treasury  5 units' })],
-    ['more than 64 bits', 'overflow', deposit('treasury', `${2n ** 63n - 100n}`)],
+    ['a transfer of held units', 'shape', pay({ from: 'held' })],
+    ['a multi-line note', 'shape', pay({ note: 'a\n    treasury  5 units' })],
+    ['an amount above 64 bits', 'overflow', deposit('treasury', `${2n ** 63n - 100n}`)],
     ...['0', '-5', '1e2', '05', '5\n', '1.0', 5, null].map((amount): [string, string, Order] => [
       `the amount ${JSON.stringify(amount)}`,
       'amount',
       pay({ amount }),
     ]),
-  ])('refuse %s, and stay as they were', async (_what, rule, ...orders) => {
+  ])('rejects %s and stays unchanged', async (_what, rule, ...orders) => {
     const world = await withHold();
     for (const order of orders.slice(0, -1)) expect(await world.book(order)).toEqual(['ok']);
     const before = await world.settlement();
@@ -158,14 +158,14 @@ describe('books', () => {
     expect(await world.settlement()).toEqual(before);
   });
 
-  it('pay once for a bill that comes a thousand times at once', async () => {
+  it('pays once for a bill submitted a thousand times concurrently', async () => {
     const world = await withHold();
     const answers = await world.book(...Array(1_000).fill(settle()));
     expect(answers).toEqual(['ok', ...Array(999).fill('repeat')]);
     expect(await world.balances()).toMatchObject({ 'earned:w': '30', 'tenant:a': '70', held: '0' });
   });
 
-  it('charge once for a late contradiction, and give it back when it is dismissed', async () => {
+  it('charges once for a late contradiction, and refunds it when the dispute is dismissed', async () => {
     const world = await told();
     expect(await world.book(...STORY.slice(-1))).toEqual(['repeat']);
     expect(await world.balances()).toMatchObject({
@@ -188,7 +188,7 @@ describe('books', () => {
     });
   });
 
-  it('give back a hold whose time is over', async () => {
+  it('releases an expired hold', async () => {
     const world = await withHold();
     await world.ledger.releaseDue(START_MS + 60_000);
     world.nowMs += 60_001;
@@ -197,19 +197,19 @@ describe('books', () => {
     expect(await world.balances()).toMatchObject({ 'tenant:a': '100', held: '0' });
   });
 
-  it('show a tenant no account but its own', async () => {
+  it('shows a tenant only its own account', async () => {
     const { ledger } = await withHold();
     expect(await ledger.statement('tenant:a', 'a')).toMatchObject({ value: { balance: '60' } });
     expect(wordFor(await ledger.statement('tenant:a', 'b'))).toBe('not-found');
   });
 
-  it('keep their promises through random orders, repeats and crashes', async () => {
+  it('keeps its invariants under random orders, repeats and crashes', async () => {
     const answers = await randomOrders(new LedgerWorld(), { count: 5_000, seed: 'unit' });
     for (const word of ['ok', 'repeat', 'funds', 'closed', 'quorum', 'crashes'])
       expect(answers[word], word).toBeGreaterThan(0);
   });
 
-  it('believe the journal, and no tables that are damaged or of another', async () => {
+  it('trusts the journal over tables that are damaged or belong to another ledger', async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), 'skein-ledger-'));
     const file = join(folder.path, 'accounts.db');
     const world = await told(file);
@@ -229,13 +229,13 @@ describe('books', () => {
 });
 
 describe('a settlement', () => {
-  it('has the same root in every release: books that are out there have to add up', async () => {
+  it('has the same root in every release, so that exported ledgers still verify', async () => {
     expect((await (await told()).settlement()).root).toMatchInlineSnapshot(
       `"69ee17e8721090651c8cdfa832c819662d884488aa36e1c508f6383a251a3538"`,
     );
   });
 
-  it('is built again from the file, and from none with a changed byte or a line less', async () => {
+  it('is rebuilt from an export, but not from one with a changed byte or a missing line', async () => {
     const world = await told();
     const lines: string[] = [];
     for await (const line of world.lines()) lines.push(line);
@@ -250,7 +250,7 @@ describe('a settlement', () => {
       expect(await checkBooks(lines.toSpliced(at, 1))).toBeTypeOf('string');
   });
 
-  it('proves each balance against its root, and no other', async () => {
+  it('proves each balance against its root, and no other balance', async () => {
     const world = new LedgerWorld();
     for (let more = 1; more < 20; more++) {
       await world.book(deposit(`tenant:${more}`, `${more}`));

@@ -1,4 +1,4 @@
-/** How what agents remember is searched and packed. */
+/** Tests how agent memory is searched and packed into a token budget. */
 import fc from 'fast-check';
 import { countTokens } from 'gpt-tokenizer/encoding/o200k_base';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -15,7 +15,7 @@ const fact = (id: string, text = id, tokens = 1) => ({ id, text, tokens, atMs: 0
 const idsOf = (...asked: Parameters<MemoryIndex['search']>) =>
   index.search(...asked).map(({ id }) => id);
 
-it('finds facts by their words, without case and endings, in scripts without spaces too', () => {
+it('finds facts by stemmed, case-insensitive words, including in scripts without spaces', () => {
   for (const text of ["The cow's milk is late.", '港口在星期一关闭。', 'Das Café ist zu.'])
     index.put(fact(text));
   expect(idsOf('Where are the COWS?')).toEqual(["The cow's milk is late."]);
@@ -24,7 +24,7 @@ it('finds facts by their words, without case and endings, in scripts without spa
   expect(idsOf('what is it for? "NEAR(" OR * -')).toEqual([]);
 });
 
-it('finds those whose vectors are near, and of both lists the best of each first', () => {
+it('finds facts by vector similarity, and ranks matches of both searches first', () => {
   index.put(fact('east', 'a harbour'), packedVector([1, 0, 0]));
   index.put(fact('north', 'a mountain'), packedVector([0, 1, 0]));
   index.put(fact('north-east', 'a river'), packedVector([1, 1, 0]));
@@ -32,11 +32,11 @@ it('finds those whose vectors are near, and of both lists the best of each first
   index.put(fact('without', 'a lake'));
   expect(idsOf('', packedVector([0.9, 0.1, 0]))).toEqual(['east', 'north-east', 'north']);
   expect(idsOf('river', packedVector([0.9, 0.1, 0]))[0]).toBe('north-east');
-  // Of another model.
+  // A vector from another model has a different dimension.
   expect(idsOf('', packedVector([1, 0, 0, 0, 0]))).toEqual([]);
 });
 
-it('knows each fact once, and none that was deleted', () => {
+it('indexes each fact once and drops deleted ones', () => {
   for (let round = 0; round < 3; round++) {
     for (let at = 0; at < 300; at++) index.put(fact(`f${at}`, `tea number ${at} of ${round}`));
     for (let at = 0; at < 300; at += 2) index.delete(`f${at}`);
@@ -48,7 +48,7 @@ it('knows each fact once, and none that was deleted', () => {
   expect(idsOf('coffee')).toEqual(['f7']);
 });
 
-it('takes texts that would hold a thread for seconds: long rows of marks, and characters that stand for many', () => {
+it('handles pathological text: long runs of combining marks, and characters that expand on normalisation', () => {
   const marks = `${'\u0301'.repeat(50_000)}${'\u0f73'.repeat(50_000)}`;
   for (let at = 0; at < 100; at++)
     index.put(fact(`f${at}`, `tea ${at} ${marks.slice(46_000, 54_000)}`));
@@ -57,7 +57,7 @@ it('takes texts that would hold a thread for seconds: long rows of marks, and ch
   expect(lineOf({ text: 'one\u0085two\u001ethree\n- four' })).toBe('- one two three - four\n');
 });
 
-it('never gives more tokens than there is room for, as a model counts the whole text', () => {
+it('never exceeds the token budget, as a model counts the whole text', () => {
   const text = fc.oneof(
     fc.string({ unit: 'binary', maxLength: 60 }),
     fc.lorem({ maxCount: 12 }),

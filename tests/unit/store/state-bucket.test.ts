@@ -5,7 +5,7 @@ const put = (bucket: StateBucket, key: string, text: string) =>
   bucket.write({ operation: 'put', key, text, expected: 'any' });
 const refused = { error: { code: 'STATE_UNAVAILABLE', details: { mayHaveHappened: false } } };
 
-it('holds no more than it may, and takes more again when something went', () => {
+it('enforces its size limit and accepts writes again after a delete', () => {
   const bucket = new StateBucket(undefined, 30);
   expect(put(bucket, 'a', '"123456789"')).toMatchObject({ ok: true });
   expect(put(bucket, 'b', '"123456789"')).toMatchObject({ ok: true });
@@ -14,7 +14,7 @@ it('holds no more than it may, and takes more again when something went', () => 
   expect(put(bucket, 'a', '"987654321"')).toMatchObject({ ok: true });
   bucket.write({ operation: 'delete', key: 'b', text: undefined, expected: 'any' });
   expect(put(bucket, 'c', '"123456789"')).toMatchObject({ ok: true });
-  // What a failed transaction takes back counts no more.
+  // A rolled-back write no longer counts towards the limit.
   bucket.rollBack(1);
   expect(put(bucket, 'd', '"123456789"')).toMatchObject({ ok: true });
   expect(bucket.keys('')).toEqual(['a', 'd']);

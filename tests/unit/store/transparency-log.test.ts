@@ -25,7 +25,7 @@ const open = (folder: string) =>
 
 const sha256 = (...parts: readonly Uint8Array[]) =>
   createHash('sha256').update(Buffer.concat(parts)).digest();
-/** RFC 6962, 2.1, word for word. */
+/** A literal implementation of RFC 6962, section 2.1. */
 function rootOf(entries: readonly Uint8Array[]): Buffer {
   if (entries.length < 2) return entries[0] ? sha256(Buffer.of(0), entries[0]) : sha256();
   let split = 1;
@@ -36,7 +36,7 @@ const rootIn = (checkpoint: string): Buffer =>
   Buffer.from(checkpoint.split('\n')[2] ?? '', 'base64');
 const entryOf = (at: number): Buffer => sha256(Buffer.from(String(at)));
 
-it('has the roots of the published test tree', () => {
+it('matches the roots of the published test vectors', () => {
   const log = valueIn(open(folderOf()));
   const published = [
     ['', '6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d'],
@@ -57,7 +57,7 @@ it('has the roots of the published test tree', () => {
   }
 });
 
-it('proves every entry at every size, across the borders of tiles', FULL, () => {
+it('proves inclusion at every size, across tile boundaries', FULL, () => {
   const folder = folderOf();
   const log = valueIn(open(folder));
   const entries: Buffer[] = [];
@@ -71,7 +71,7 @@ it('proves every entry at every size, across the borders of tiles', FULL, () => 
     expect(rootIn(log.checkpoint())).toEqual(root);
     for (const index of new Set([0, 1, 255, 256, size >> 1, size - 1].filter((at) => at < size))) {
       const [, ...path] = log.proofOf(index).split('\n\n')[0]?.split('\n').slice(1) ?? [];
-      // From the leaf up: on which side each stands follows from index and size.
+      // From the leaf upwards, the index and the size determine the side of each sibling.
       const sides: boolean[] = [];
       for (let [at, start, end] = [index, 0, size]; end - start > 1; ) {
         let split = 1;
@@ -91,7 +91,8 @@ it('proves every entry at every size, across the borders of tiles', FULL, () => 
       expect(found).toEqual(root);
     }
   }
-  // As a web server has them: 70,000 entries are 273 whole tiles and one of 112, one above them, and so on.
+  // In the served layout, 70,000 entries are 273 full tiles and a partial one of 112, plus the
+  // levels above.
   for (const file of [
     '0/272',
     '0/273.p/112',
@@ -104,7 +105,7 @@ it('proves every entry at every size, across the borders of tiles', FULL, () => 
   expect(existsSync(join(folder, 'tile/0/000.p'))).toBe(false);
 });
 
-it('shows that each state has grown out of every one before it, and of no other', () => {
+it('proves consistency with every earlier state, and with no other state', () => {
   const log = valueIn(open(folderOf()));
   const roots: Buffer[] = [rootOf([])];
   const entries = Array.from({ length: 300 }, (_, at) => entryOf(at));
@@ -126,11 +127,11 @@ it('shows that each state has grown out of every one before it, and of no other'
   }
 });
 
-it('goes on where it was, knows its entries, and forgets what no checkpoint has', () => {
+it('resumes after a restart, finds its entries, and drops those beyond the checkpoint', () => {
   const folder = folderOf();
   const first = valueIn(open(folder));
   expect(valueIn(first.add(entryOf(1), entryOf(2)))).toBe(0);
-  // Somebody was killed before the checkpoint was written.
+  // Simulate a crash before the checkpoint was written.
   const before = readFileSync(join(folder, 'checkpoint'));
   valueIn(first.add(entryOf(3)));
   writeFileSync(join(folder, 'checkpoint'), before);
@@ -141,7 +142,7 @@ it('goes on where it was, knows its entries, and forgets what no checkpoint has'
   expect(valueIn(open(folder)).size).toBe(3);
 });
 
-it('goes on from a checkpoint that is older than a tile that is whole', () => {
+it('resumes from a checkpoint that is older than a full tile', () => {
   const folder = folderOf();
   const entries = Array.from({ length: 255 }, (_, at) => entryOf(at));
   const first = valueIn(open(folder));
@@ -156,7 +157,7 @@ it('goes on from a checkpoint that is older than a tile that is whole', () => {
   expect(valueIn(open(folder)).size).toBe(257);
 });
 
-it('says where its files do not fit each other', () => {
+it('fails to open when its files are inconsistent', () => {
   const folder = folderOf();
   valueIn(valueIn(open(folder)).add(entryOf(1), entryOf(2)));
   writeFileSync(join(folder, 'tile/0/000.p/2'), Buffer.alloc(64));
