@@ -1,11 +1,11 @@
 /** The contract of every `Clock` implementation. */
 import { describe, expect, test } from 'vitest';
 import type { Clock } from '../../contracts/index.ts';
-import type { Passing } from './passing.ts';
+import type { TimeDriver } from './passing.ts';
 
-export interface ClockBody {
+export interface ClockImplementation {
   readonly name: string;
-  readonly open: () => { readonly clock: Clock; readonly driver: Passing };
+  readonly open: () => { readonly clock: Clock; readonly driver: TimeDriver };
 }
 
 const YEAR_2020_MS = Date.UTC(2020, 0, 1);
@@ -15,13 +15,13 @@ const YEAR_2200_MS = Date.UTC(2200, 0, 1);
  */
 const ROUNDING_MS = 0.01;
 
-export function clockSuite({ name, open }: ClockBody): void {
+export function clockSuite({ name, open }: ClockImplementation): void {
   describe(`clock: ${name}`, () => {
     test('monotonic time never decreases', async () => {
       const { clock, driver } = open();
       let lastMs = clock.monotonicMs();
-      for (let look = 0; look < 2_000; look++) {
-        if (look % 200 === 0) await driver.pass(1);
+      for (let sample = 0; sample < 2_000; sample++) {
+        if (sample % 200 === 0) await driver.pass(1);
         const nowMs = clock.monotonicMs();
         expect(nowMs).toBeGreaterThanOrEqual(lastMs);
         lastMs = nowMs;

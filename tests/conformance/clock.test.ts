@@ -6,15 +6,15 @@ import {
 } from '../../chaos/environment/index.ts';
 import { DriftingClock, realClock } from '../../host/index.ts';
 import { clockSuite } from './clock-suite.ts';
-import { realPassing, simulatedPassing } from './passing.ts';
+import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
 
-clockSuite({ name: 'real', open: () => ({ clock: realClock, driver: realPassing }) });
+clockSuite({ name: 'real', open: () => ({ clock: realClock, driver: realTimeDriver }) });
 
 clockSuite({
   name: 'simulated',
   open: () => {
     const time = simulatedTime();
-    return { clock: time.clock, driver: simulatedPassing(time) };
+    return { clock: time.clock, driver: simulatedTimeDriver(time) };
   },
 });
 
@@ -26,6 +26,6 @@ clockSuite({
     drifting.jump(-90_000);
     drifting.setRate(0.99);
     const { clock } = portsOf(new SimulatedLife(), time, seededRandom('clock'), drifting);
-    return { clock, driver: simulatedPassing(time) };
+    return { clock, driver: simulatedTimeDriver(time) };
   },
 });

@@ -77,9 +77,10 @@ for (const { kind, isThere, make } of STORES)
       await server.stop();
       // An existing connection might not have noticed the shutdown, and would wait for a reply.
       const fresh = new ContentStore(server.address, { timers: simulatedTime().timers, log });
-      const away = [await fresh.get(content, 4), await fresh.put(content, Buffer.from('kept'))];
-      for (const answer of away) expect(answer).toMatchObject(failed('STORE_UNAVAILABLE', /away/));
-      expect(JSON.stringify(away)).not.toContain('hunter2');
+      const results = [await fresh.get(content, 4), await fresh.put(content, Buffer.from('kept'))];
+      for (const answer of results)
+        expect(answer).toMatchObject(failed('STORE_UNAVAILABLE', /away/));
+      expect(JSON.stringify(results)).not.toContain('hunter2');
       await server.start();
       expect(`${valueIn(await fresh.get(content, 4))}`).toBe('kept');
       await fresh.close();

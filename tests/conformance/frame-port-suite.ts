@@ -4,28 +4,28 @@
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { FramePort } from '../../contracts/index.ts';
-import type { Passing } from './passing.ts';
+import type { TimeDriver } from './passing.ts';
 
-export interface FramePortWorld {
+export interface FramePortFixture {
   readonly ends: readonly [FramePort, FramePort];
-  readonly driver: Passing;
+  readonly driver: TimeDriver;
 }
 
-export interface FramePortBody {
+export interface FramePortImplementation {
   readonly name: string;
-  readonly open: () => FramePortWorld;
+  readonly open: () => FramePortFixture;
 }
 
 const LARGE_BYTES = 3 * 1024 * 1024;
 
-export function framePortSuite({ name, open }: FramePortBody): void {
+export function framePortSuite({ name, open }: FramePortImplementation): void {
   describe(`frame port: ${name}`, () => {
-    let world: FramePortWorld;
+    let fixture: FramePortFixture;
     let here: FramePort;
     let there: FramePort;
     beforeEach(() => {
-      world = open();
-      [here, there] = world.ends;
+      fixture = open();
+      [here, there] = fixture.ends;
     });
     afterEach(() => {
       here.close();
@@ -39,7 +39,7 @@ export function framePortSuite({ name, open }: FramePortBody): void {
     };
     const ids = (frames: readonly Uint8Array[]) => frames.map(([id]) => id);
     const arrived = (frames: readonly unknown[], count: number) =>
-      world.driver.until(`${count} frames have arrived`, () => frames.length >= count);
+      fixture.driver.until(`${count} frames have arrived`, () => frames.length >= count);
     const upTo = (count: number) => Array.from({ length: count }, (_, id) => id);
 
     test('delivers frames in order in both directions', async () => {
@@ -111,7 +111,7 @@ export function framePortSuite({ name, open }: FramePortBody): void {
 
     test('buffers frames until a receiver is registered', async () => {
       for (const id of upTo(20)) here.post(Uint8Array.of(id));
-      await world.driver.pass(5);
+      await fixture.driver.pass(5);
       const frames = gather(there);
       here.post(Uint8Array.of(20));
       await arrived(frames, 21);
@@ -124,7 +124,7 @@ export function framePortSuite({ name, open }: FramePortBody): void {
       for (let each = 0; each < 5; each++) here.post(new Uint8Array(LARGE_BYTES));
       expect(here.backlogBytes()).toBeGreaterThanOrEqual(0);
       await arrived(frames, 5);
-      await world.driver.until('the backlog is empty', () => here.backlogBytes() === 0);
+      await fixture.driver.until('the backlog is empty', () => here.backlogBytes() === 0);
       expect(there.backlogBytes()).toBe(0);
     });
 
@@ -135,15 +135,15 @@ export function framePortSuite({ name, open }: FramePortBody): void {
         here.onClose((reason) => ends.push(`here: ${typeof reason}`));
         there.onClose((reason) => ends.push(`there: ${typeof reason}`));
       };
-      const told = (side: string) => ends.filter((end) => end.startsWith(side)).length;
+      const closeCount = (side: string) => ends.filter((end) => end.startsWith(side)).length;
 
       test('notifies the other side once, asynchronously, with a reason', async () => {
         gather(there);
         listen();
         here.close();
-        expect(told('there')).toBe(0);
-        await world.driver.until('the other side is notified', () => told('there') > 0);
-        await world.driver.pass(10);
+        expect(closeCount('there')).toBe(0);
+        await fixture.driver.until('the other side is notified', () => closeCount('there') > 0);
+        await fixture.driver.pass(10);
         expect(ends.filter((end) => end.startsWith('there'))).toEqual(['there: string']);
       });
 
@@ -153,8 +153,8 @@ export function framePortSuite({ name, open }: FramePortBody): void {
         listen();
         here.close();
         expect(ends).toEqual([]);
-        await world.driver.until('both sides are notified', () => ends.length >= 2);
-        await world.driver.pass(10);
+        await fixture.driver.until('both sides are notified', () => ends.length >= 2);
+        await fixture.driver.pass(10);
         expect([...ends].sort()).toEqual(['here: string', 'there: string']);
       });
 
@@ -165,9 +165,9 @@ export function framePortSuite({ name, open }: FramePortBody): void {
         here.close();
         there.close();
         here.close();
-        await world.driver.pass(20);
-        expect(told('here')).toBeLessThanOrEqual(1);
-        expect(told('there')).toBeLessThanOrEqual(1);
+        await fixture.driver.pass(20);
+        expect(closeCount('here')).toBeLessThanOrEqual(1);
+        expect(closeCount('there')).toBeLessThanOrEqual(1);
       });
 
       test('is delivered after the frames posted before it', async () => {
@@ -187,12 +187,12 @@ export function framePortSuite({ name, open }: FramePortBody): void {
         here.close();
         here.post(Uint8Array.of(1));
         here.post(new Uint8Array(LARGE_BYTES));
-        await world.driver.until('the other side is notified', () => told('there') > 0);
+        await fixture.driver.until('the other side is notified', () => closeCount('there') > 0);
         there.post(Uint8Array.of(2));
         there.post(new Uint8Array(LARGE_BYTES));
         there.close();
         here.close();
-        await world.driver.pass(10);
+        await fixture.driver.pass(10);
         expect([ids(atHere), ids(atThere)]).toEqual([[], []]);
       });
     });

@@ -9,14 +9,14 @@ import { framePort } from '../../host/frame-port.ts';
 import { ringEnds, ringPort } from '../../host/ring-port.ts';
 import { memoryPorts } from '../support/memory-port.ts';
 import { framePortSuite } from './frame-port-suite.ts';
-import { realPassing, simulatedPassing } from './passing.ts';
+import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
 
 framePortSuite({
   name: 'ring',
   open: () => {
     const { port1, port2 } = new MessageChannel();
     const [here, there] = ringEnds(port1, port2);
-    return { ends: [ringPort(here), ringPort(there)], driver: realPassing };
+    return { ends: [ringPort(here), ringPort(there)], driver: realTimeDriver };
   },
 });
 
@@ -24,7 +24,7 @@ framePortSuite({
   name: 'message port',
   open: () => {
     const { port1, port2 } = new MessageChannel();
-    return { ends: [framePort(port1).port, framePort(port2).port], driver: realPassing };
+    return { ends: [framePort(port1).port, framePort(port2).port], driver: realTimeDriver };
   },
 });
 
@@ -41,11 +41,11 @@ framePortSuite({
       main: async () => undefined,
     });
     const [here, there] = threads.channel();
-    return { ends: [threads.open(here), threads.open(there)], driver: simulatedPassing(time) };
+    return { ends: [threads.open(here), threads.open(there)], driver: simulatedTimeDriver(time) };
   },
 });
 
 framePortSuite({
   name: 'memory',
-  open: () => ({ ends: memoryPorts(), driver: realPassing }),
+  open: () => ({ ends: memoryPorts(), driver: realTimeDriver }),
 });

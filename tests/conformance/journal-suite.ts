@@ -10,7 +10,7 @@ import {
   type Result,
 } from '../../contracts/index.ts';
 
-export interface JournalBody {
+export interface JournalImplementation {
   readonly name: string;
   readonly durability: Durability;
   readonly open: (clock: Clock) => Promise<Journal>;
@@ -25,7 +25,7 @@ const event = (body: JournalEvent['body'], type = 'noted'): JournalEvent => ({ t
 const numbered = (count: number): JournalEvent[] =>
   Array.from({ length: count }, (_, at) => event({ at }));
 
-export function journalSuite(body: JournalBody): void {
+export function journalSuite(body: JournalImplementation): void {
   describe(`journal: ${body.name}`, () => {
     let journal: Journal;
     let nowMs = 1_000.25;

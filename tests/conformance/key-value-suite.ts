@@ -9,18 +9,18 @@ import {
 } from '../../contracts/index.ts';
 import { codeIn, valueIn } from './journal-suite.ts';
 
-export interface KeyValueBody {
+export interface KeyValueImplementation {
   readonly name: string;
   readonly open: (clock: Clock) => Promise<KeyValue>;
 }
 
-export function keyValueSuite(body: KeyValueBody): void {
-  describe(`key-value: ${body.name}`, () => {
+export function keyValueSuite(implementation: KeyValueImplementation): void {
+  describe(`key-value: ${implementation.name}`, () => {
     let store: KeyValue;
     let nowMs = 1_000;
     beforeEach(async () => {
       nowMs = 1_000;
-      store = await body.open({ wallMs: () => nowMs, monotonicMs: () => nowMs });
+      store = await implementation.open({ wallMs: () => nowMs, monotonicMs: () => nowMs });
     });
     afterEach(() => store.close());
 

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Log } from '../../contracts/index.ts';
 
-export interface LogWorld {
+export interface LogFixture {
   readonly log: Log;
   /** Returns the level, message and rendered text of each line written. */
   readonly lines: () => readonly {
@@ -12,29 +12,29 @@ export interface LogWorld {
   }[];
 }
 
-export interface LogBody {
+export interface LogImplementation {
   readonly name: string;
-  readonly open: () => LogWorld;
+  readonly open: () => LogFixture;
 }
 
 const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
-export function logSuite({ name, open }: LogBody): void {
+export function logSuite({ name, open }: LogImplementation): void {
   describe(`log: ${name}`, () => {
-    let world: LogWorld;
+    let fixture: LogFixture;
     beforeEach(() => {
-      world = open();
+      fixture = open();
     });
-    const said = () => world.lines().map(({ level, message }) => [level, message]);
+    const logged = () => fixture.lines().map(({ level, message }) => [level, message]);
 
     test('writes one line per call, in order, with its level and message', () => {
-      for (const level of LEVELS) world.log[level](`a sentence at ${level}`);
-      expect(said()).toEqual(LEVELS.map((level) => [level, `a sentence at ${level}`]));
+      for (const level of LEVELS) fixture.log[level](`a sentence at ${level}`);
+      expect(logged()).toEqual(LEVELS.map((level) => [level, `a sentence at ${level}`]));
     });
 
     test('writes the fields with the message', () => {
-      world.log.info('with fields', { url: 'nats://x', delayMs: 12.5, list: [1, 'two'] });
-      const [line] = world.lines();
+      fixture.log.info('with fields', { url: 'nats://x', delayMs: 12.5, list: [1, 'two'] });
+      const [line] = fixture.lines();
       expect(line?.message).toBe('with fields');
       for (const part of ['nats://x', '12.5', '[1,"two"]']) expect(line?.shown).toContain(part);
     });
@@ -42,9 +42,9 @@ export function logSuite({ name, open }: LogBody): void {
     test('does not throw on fields that cannot be serialised', () => {
       const cyclic: Record<string, unknown> = { name: 'cyclic' };
       cyclic.self = cyclic;
-      world.log.warn('odd fields', { cyclic, big: 1n, nothing: undefined, call: () => 1 });
-      world.log.warn('after');
-      expect(said()).toEqual([
+      fixture.log.warn('odd fields', { cyclic, big: 1n, nothing: undefined, call: () => 1 });
+      fixture.log.warn('after');
+      expect(logged()).toEqual([
         ['warn', 'odd fields'],
         ['warn', 'after'],
       ]);
@@ -52,21 +52,21 @@ export function logSuite({ name, open }: LogBody): void {
 
     test('writes a single line whatever the message and fields contain', () => {
       const odd = 'two\nlines, %s %d, "quoted", \u202e, {}';
-      world.log.error(odd, { odd });
-      world.log.error('after');
-      expect(world.lines().length).toBe(2);
+      fixture.log.error(odd, { odd });
+      fixture.log.error('after');
+      expect(fixture.lines().length).toBe(2);
     });
 
     test('does not modify the fields and returns nothing', () => {
       const fields = Object.freeze({ list: Object.freeze([1]) });
-      expect(world.log.info('frozen', fields)).toBeUndefined();
+      expect(fixture.log.info('frozen', fields)).toBeUndefined();
       expect(fields).toEqual({ list: [1] });
     });
 
     test('its methods work when destructured', () => {
-      const { info } = world.log;
+      const { info } = fixture.log;
       info('taken');
-      expect(said()).toEqual([['info', 'taken']]);
+      expect(logged()).toEqual([['info', 'taken']]);
     });
   });
 }

@@ -4,36 +4,36 @@
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { LIMITS, type PacketBus } from '../../contracts/index.ts';
-import type { Passing } from './passing.ts';
+import type { TimeDriver } from './passing.ts';
 
-export interface BusWorld {
+export interface BusFixture {
   /** Connects another client to the same bus. */
   readonly join: () => Promise<PacketBus>;
-  readonly driver: Passing;
+  readonly driver: TimeDriver;
   /** Starts an outage, and settles once every client has noticed it. */
-  readonly goAway: () => Promise<void>;
-  readonly comeBack: () => Promise<void>;
+  readonly startOutage: () => Promise<void>;
+  readonly endOutage: () => Promise<void>;
   readonly close: () => Promise<void>;
 }
 
-export interface PacketBusBody {
+export interface PacketBusImplementation {
   readonly name: string;
-  readonly open: () => Promise<BusWorld>;
+  readonly open: () => Promise<BusFixture>;
 }
 
 const PROBE = 0xff;
 const TURN_MS = 5;
 
-export function packetBusSuite({ name, open }: PacketBusBody): void {
+export function packetBusSuite({ name, open }: PacketBusImplementation): void {
   describe(`packet bus: ${name}`, () => {
-    let world: BusWorld;
+    let fixture: BusFixture;
     let alpha: PacketBus;
     let beta: PacketBus;
     beforeEach(async () => {
-      world = await open();
-      [alpha, beta] = [await world.join(), await world.join()];
+      fixture = await open();
+      [alpha, beta] = [await fixture.join(), await fixture.join()];
     });
-    afterEach(() => world.close());
+    afterEach(() => fixture.close());
 
     /**
      * Subscribes, and waits until a probe from `from` arrives, because subscriptions take effect
@@ -41,19 +41,19 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
      */
     const listen = async (bus: PacketBus, subject: string, from: PacketBus) => {
       const packets: Uint8Array[] = [];
-      let isThere = false;
+      let isActive = false;
       const end = bus.subscribe(subject, (packet) => {
-        if (packet[0] === PROBE) isThere = true;
+        if (packet[0] === PROBE) isActive = true;
         else packets.push(packet);
       });
-      await world.driver.until(`the subscription to ${subject} is active`, () => {
-        if (!isThere) from.publish(subject, Uint8Array.of(PROBE));
-        return isThere;
+      await fixture.driver.until(`the subscription to ${subject} is active`, () => {
+        if (!isActive) from.publish(subject, Uint8Array.of(PROBE));
+        return isActive;
       });
       return { packets, end };
     };
     const arrived = (packets: readonly Uint8Array[], count: number) =>
-      world.driver.until(`${count} packets have arrived`, () => packets.length >= count);
+      fixture.driver.until(`${count} packets have arrived`, () => packets.length >= count);
     const firsts = (packets: readonly Uint8Array[]) =>
       packets.map(([first]) => first).sort((a = 0, b = 0) => a - b);
 
@@ -65,7 +65,7 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
     });
 
     test('delivers in both directions and among several clients', async () => {
-      const gamma = await world.join();
+      const gamma = await fixture.join();
       const toAlpha = await listen(alpha, 'to.alpha', beta);
       const toBeta = await listen(beta, 'to.beta', alpha);
       alpha.publish('to.beta', Uint8Array.of(1));
@@ -89,24 +89,27 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
     });
 
     test('delivers a packet to every subscriber', async () => {
-      const gamma = await world.join();
-      const heard = [
+      const gamma = await fixture.join();
+      const subscribers = [
         await listen(beta, 'to.all', alpha),
         await listen(beta, 'to.all', alpha),
         await listen(gamma, 'to.all', alpha),
       ];
       alpha.publish('to.all', Uint8Array.of(7));
-      for (const { packets } of heard) await arrived(packets, 1);
-      expect(heard.map(({ packets }) => firsts(packets))).toEqual([[7], [7], [7]]);
+      for (const { packets } of subscribers) await arrived(packets, 1);
+      expect(subscribers.map(({ packets }) => firsts(packets))).toEqual([[7], [7], [7]]);
     });
 
     test('gives each subscriber its own buffer', async () => {
-      const gamma = await world.join();
-      const heard = [await listen(beta, 'to.all', alpha), await listen(gamma, 'to.all', alpha)];
+      const gamma = await fixture.join();
+      const subscribers = [
+        await listen(beta, 'to.all', alpha),
+        await listen(gamma, 'to.all', alpha),
+      ];
       alpha.publish('to.all', Uint8Array.of(7, 8));
-      for (const { packets } of heard) await arrived(packets, 1);
-      heard[0]?.packets[0]?.fill(0);
-      expect([...(heard[1]?.packets[0] ?? [])]).toEqual([7, 8]);
+      for (const { packets } of subscribers) await arrived(packets, 1);
+      subscribers[0]?.packets[0]?.fill(0);
+      expect([...(subscribers[1]?.packets[0] ?? [])]).toEqual([7, 8]);
     });
 
     test("does not echo a client's own packets", async () => {
@@ -116,7 +119,7 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       beta.publish('to.all', Uint8Array.of(2));
       await arrived(own.packets, 1);
       await arrived(other.packets, 1);
-      await world.driver.pass(TURN_MS);
+      await fixture.driver.pass(TURN_MS);
       expect([firsts(own.packets), firsts(other.packets)]).toEqual([[2], [1]]);
     });
 
@@ -166,7 +169,7 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       alpha.publish('to.three', Uint8Array.of(2));
       await arrived(two.packets, 1);
       await arrived(three.packets, 1);
-      await world.driver.pass(TURN_MS);
+      await fixture.driver.pass(TURN_MS);
       expect([one, two, three].map(({ packets }) => firsts(packets))).toEqual([[], [1], [2]]);
     });
 
@@ -191,7 +194,7 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
     test('allows publishing from within a receiver', async () => {
       beta.subscribe('ping', ([id = 0]) => beta.publish('pong', Uint8Array.of(id)));
       const { packets } = await listen(alpha, 'pong', beta);
-      await world.driver.until('the ping is answered', () => {
+      await fixture.driver.until('the ping is answered', () => {
         alpha.publish('ping', Uint8Array.of(1));
         return packets.length > 0;
       });
@@ -207,16 +210,16 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
       expect(returns).toEqual({ alpha: 0, again: 0, beta: 0 });
       for (const times of [1, 2]) {
         expect([alpha.isConnected(), beta.isConnected()]).toEqual([true, true]);
-        await world.goAway();
+        await fixture.startOutage();
         expect([alpha.isConnected(), beta.isConnected()]).toEqual([false, false]);
         expect(returns.alpha).toBe(times - 1);
-        await world.comeBack();
-        await world.driver.until(
+        await fixture.endOutage();
+        await fixture.driver.until(
           'both clients are notified',
           () => returns.alpha + returns.beta === 2 * times,
         );
         expect(returns).toEqual({ alpha: times, again: times, beta: times });
-        await world.driver.until('packets arrive again', () => {
+        await fixture.driver.until('packets arrive again', () => {
           alpha.publish('to.beta', Uint8Array.of(times));
           return packets.some(([first]) => first === times);
         });
@@ -224,17 +227,17 @@ export function packetBusSuite({ name, open }: PacketBusBody): void {
     });
 
     test('never throws during an outage, and keeps subscriptions made during it', async () => {
-      await world.goAway();
+      await fixture.startOutage();
       for (let id = 0; id < 50; id++) alpha.publish('to.beta', Uint8Array.of(id));
       const packets: Uint8Array[] = [];
       const dropped: Uint8Array[] = [];
       const end = beta.subscribe('to.beta', (packet) => dropped.push(packet));
       beta.subscribe('to.beta', (packet) => packets.push(packet));
       end();
-      await world.driver.pass(TURN_MS);
+      await fixture.driver.pass(TURN_MS);
       expect(packets).toEqual([]);
-      await world.comeBack();
-      await world.driver.until('packets arrive', () => {
+      await fixture.endOutage();
+      await fixture.driver.until('packets arrive', () => {
         alpha.publish('to.beta', Uint8Array.of(99));
         return packets.some(([first]) => first === 99);
       });

@@ -12,7 +12,7 @@ import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 import { valueIn } from './journal-suite.ts';
 import { packetBusSuite } from './packet-bus-suite.ts';
-import { realPassing, simulatedPassing } from './passing.ts';
+import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
 
 withNats.describe('over a real server', () => {
   let nats: TestNats;
@@ -26,7 +26,7 @@ withNats.describe('over a real server', () => {
     open: async () => {
       const buses: NatsBus[] = [];
       return {
-        driver: realPassing,
+        driver: realTimeDriver,
         join: async () => {
           const { log } = recordingLog();
           const bus = valueIn(await connectNats({ url: nats.url, name: 'conformance', log }));
@@ -34,14 +34,14 @@ withNats.describe('over a real server', () => {
           return bus;
         },
         // The server's supervisor restarts it after at least 100 ms.
-        goAway: async () => {
+        startOutage: async () => {
           const pid = nats.pid() as number;
           process.kill(pid, 'SIGKILL');
           await until('all clients are disconnected', () =>
             buses.every((bus) => !bus.isConnected()),
           );
         },
-        comeBack: async () =>
+        endOutage: async () =>
           void (await until('all are connected', () => buses.every((bus) => bus.isConnected()))),
         close: async () => {
           for (const bus of buses) await bus.close();
@@ -58,10 +58,10 @@ packetBusSuite({
     const bus = simulatedBus(time, seededRandom('packet bus'));
     let members = 0;
     return {
-      driver: simulatedPassing(time),
+      driver: simulatedTimeDriver(time),
       join: async () => bus.join(`member ${++members}`, new SimulatedLife()),
-      goAway: async () => bus.setDown(true),
-      comeBack: async () => bus.setDown(false),
+      startOutage: async () => bus.setDown(true),
+      endOutage: async () => bus.setDown(false),
       close: async () => undefined,
     };
   },
@@ -73,10 +73,10 @@ packetBusSuite({
     const time = simulatedTime();
     const bus = simulatedBus(time, seededRandom('packet bus'));
     return {
-      driver: simulatedPassing(time),
+      driver: simulatedTimeDriver(time),
       join: async () => bus.join('n-one', new SimulatedLife()),
-      goAway: async () => bus.setDown(true),
-      comeBack: async () => bus.setDown(false),
+      startOutage: async () => bus.setDown(true),
+      endOutage: async () => bus.setDown(false),
       close: async () => undefined,
     };
   },

@@ -11,26 +11,26 @@ import { until } from '../support/until.ts';
 // Starting real threads and processes can be slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 
-export interface Passing {
+export interface TimeDriver {
   /** Lets time pass until the condition holds. */
-  readonly until: (what: string, look: () => boolean) => Promise<void>;
+  readonly until: (what: string, condition: () => boolean) => Promise<void>;
   /** Lets at least this much time pass. */
   readonly pass: (ms: number) => Promise<void>;
 }
 
-export const realPassing: Passing = {
-  until: async (what, look) => void (await until(what, look)),
+export const realTimeDriver: TimeDriver = {
+  until: async (what, condition) => void (await until(what, condition)),
   pass: async (ms) => void (await delay(ms)),
 };
 
 const STEP_MS = 1;
 const STEPS_MAX = 100_000;
 
-export function simulatedPassing(time: SimulatedTime): Passing {
+export function simulatedTimeDriver(time: SimulatedTime): TimeDriver {
   return {
-    until: async (what, look) => {
+    until: async (what, condition) => {
       for (let step = 0; step < STEPS_MAX; step++) {
-        if (look()) return;
+        if (condition()) return;
         await time.advance(STEP_MS);
       }
       throw new Error(`timed out after ${STEPS_MAX} virtual ms waiting until ${what}`);
@@ -40,7 +40,11 @@ export function simulatedPassing(time: SimulatedTime): Passing {
 }
 
 /** Lets time pass until a promise settles, and returns its result. */
-export async function settled<T>(driver: Passing, what: string, promise: Promise<T>): Promise<T> {
+export async function settled<T>(
+  driver: TimeDriver,
+  what: string,
+  promise: Promise<T>,
+): Promise<T> {
   let isSettled = false;
   const seen = () => {
     isSettled = true;

@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { ProcessExit, ProcessHandle } from '../../contracts/index.ts';
-import type { Passing } from './passing.ts';
+import type { TimeDriver } from './passing.ts';
 
 export interface ProcessOptions {
   readonly args?: readonly string[];
@@ -11,19 +11,19 @@ export interface ProcessOptions {
   readonly cwd?: string;
 }
 
-export interface ProcessesWorld {
-  readonly driver: Passing;
+export interface ProcessesFixture {
+  readonly driver: TimeDriver;
   /** Starts a process that runs the named program. */
   readonly start: (main: string, options?: ProcessOptions) => ProcessHandle;
   /** Starts an executable that does not exist. */
   readonly startMissing: () => ProcessHandle;
 }
 
-export interface ProcessesBody {
+export interface ProcessesImplementation {
   readonly name: string;
   /** An existing directory other than the suite's working directory. */
   readonly folder: string;
-  readonly open: () => ProcessesWorld;
+  readonly open: () => ProcessesFixture;
 }
 
 interface Watched {
@@ -34,12 +34,12 @@ interface Watched {
   readonly stderr: () => string;
 }
 
-export function processesSuite({ name, folder, open }: ProcessesBody): void {
+export function processesSuite({ name, folder, open }: ProcessesImplementation): void {
   describe(`processes: ${name}`, () => {
-    let world: ProcessesWorld;
+    let fixture: ProcessesFixture;
     let running: ProcessHandle[] = [];
     beforeEach(() => {
-      world = open();
+      fixture = open();
     });
     afterEach(() => {
       for (const handle of running) handle.kill();
@@ -48,14 +48,14 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
 
     const watch = (handle: ProcessHandle): Watched => {
       running.push(handle);
-      const [data, complaints]: Uint8Array[][] = [[], []];
+      const [data, stderrChunks]: Uint8Array[][] = [[], []];
       const events: string[] = [];
       const exits: ProcessExit[] = [];
       handle.onData((bytes) => {
         data?.push(Uint8Array.from(bytes));
         events.push('data');
       });
-      handle.onStderr((bytes) => complaints?.push(Uint8Array.from(bytes)));
+      handle.onStderr((bytes) => stderrChunks?.push(Uint8Array.from(bytes)));
       handle.onExit((exit) => {
         exits.push(exit);
         events.push('exit');
@@ -65,15 +65,15 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
         events,
         exits,
         bytes: () => Buffer.concat(data ?? []),
-        stderr: () => Buffer.concat(complaints ?? []).toString(),
+        stderr: () => Buffer.concat(stderrChunks ?? []).toString(),
       };
     };
-    const start = (main: string, options?: ProcessOptions) => watch(world.start(main, options));
+    const start = (main: string, options?: ProcessOptions) => watch(fixture.start(main, options));
     const has = (child: Watched, count: number) =>
-      world.driver.until(`${count} bytes have arrived`, () => child.bytes().byteLength >= count);
+      fixture.driver.until(`${count} bytes have arrived`, () => child.bytes().byteLength >= count);
     const ended = (child: Watched) =>
-      world.driver.until('the process has exited', () => child.exits.length > 0);
-    const passOn = () => world.driver.pass(20);
+      fixture.driver.until('the process has exited', () => child.exits.length > 0);
+    const waitBriefly = () => fixture.driver.pass(20);
 
     test('runs a program and reports its PID', async () => {
       const [one, two] = [start('deaf'), start('deaf')];
@@ -97,7 +97,7 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       const args = ['one', 'two words', '$HOME', '"quoted"'];
       const child = start('report', { args, env: { SAID: 'yes' }, cwd: folder });
       let report: { args?: string[]; env?: Record<string, string>; cwd?: string } = {};
-      await world.driver.until('the process reports', () => {
+      await fixture.driver.until('the process reports', () => {
         try {
           report = JSON.parse(child.bytes().toString());
           return true;
@@ -118,7 +118,7 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       const child = start('exitWith');
       child.handle.write(Uint8Array.of(exitCode));
       await ended(child);
-      await passOn();
+      await waitBriefly();
       expect(child.exits).toEqual([{ exitCode, signal: null }]);
     });
 
@@ -137,7 +137,7 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       child.handle.write(Uint8Array.of(5));
       await ended(child);
       child.handle.onExit((exit) => others.push(exit));
-      await world.driver.until('all listeners are notified', () => others.length === 2);
+      await fixture.driver.until('all listeners are notified', () => others.length === 2);
       expect(others).toEqual([...child.exits, ...child.exits]);
     });
 
@@ -147,7 +147,7 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       await ended(child);
       expect(child.handle.write(Uint8Array.of(1))).toBe(false);
       child.handle.kill();
-      await passOn();
+      await waitBriefly();
       expect(child.exits.length).toBe(1);
     });
 
@@ -176,7 +176,7 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       let sent = 0;
       for (let each = 0; each < 8; each++)
         child.handle.write(new Uint8Array(1_000_000), () => sent++);
-      await passOn();
+      await waitBriefly();
       expect(sent).toBeLessThan(8);
       expect(child.handle.backlogBytes()).toBeGreaterThan(1_000_000);
       expect(child.handle.backlogBytes()).toBeLessThanOrEqual(8_000_000);
@@ -193,14 +193,14 @@ export function processesSuite({ name, folder, open }: ProcessesBody): void {
       expect(sentBytes).toBe(0);
       await has(child, 500_000);
       expect(sentBytes).toBe(500_000);
-      await world.driver.until('the backlog is empty', () => child.handle.backlogBytes() === 0);
+      await fixture.driver.until('the backlog is empty', () => child.handle.backlogBytes() === 0);
     });
 
     test('has no PID and exits immediately if the executable does not exist', async () => {
-      const child = watch(world.startMissing());
+      const child = watch(fixture.startMissing());
       expect(child.handle.pid).toBeUndefined();
       await ended(child);
-      await passOn();
+      await waitBriefly();
       expect(child.exits).toEqual([{ exitCode: null, signal: null }]);
       expect(child.handle.write(Uint8Array.of(1))).toBe(false);
       child.handle.kill();

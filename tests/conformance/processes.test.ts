@@ -8,7 +8,7 @@ import {
   simulatedTime,
 } from '../../chaos/environment/index.ts';
 import { realProcesses } from '../../host/index.ts';
-import { realPassing, simulatedPassing } from './passing.ts';
+import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
 import { PROCESS_MAINS } from './process-main.ts';
 import { processesSuite } from './processes-suite.ts';
 
@@ -18,7 +18,7 @@ processesSuite({
   name: 'real',
   folder: realpathSync(tmpdir()),
   open: () => ({
-    driver: realPassing,
+    driver: realTimeDriver,
     start: (main, { args = [], ...options } = {}) =>
       realProcesses.start({
         file: process.execPath,
@@ -65,7 +65,7 @@ processesSuite({
       },
     });
     return {
-      driver: simulatedPassing(time),
+      driver: simulatedTimeDriver(time),
       start: (main, { args = [], ...more } = {}) =>
         processes.start({ file: main, args, env: {}, ...more }),
       startMissing: () => processes.start({ file: '/nowhere/program', args: [], env: {} }),

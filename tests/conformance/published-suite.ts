@@ -61,8 +61,8 @@ export function publishedSuite({ name, open }: PublishedSuite): void {
       const { publish, registry, restart } = await openFor(signerLine('ann', ann));
       for (const version of ['1.0.0', '1.9.0', '1.10.0', '2.0.0'])
         valueIn(await publish(signedPackage(ann, 'a', version)));
-      for (const life of ['first', 'next']) {
-        if (life === 'next') await restart();
+      for (const incarnation of ['first', 'next']) {
+        if (incarnation === 'next') await restart();
         expect(found(registry(), 'a')).toBe('2.0.0');
         expect(found(registry(), 'a@^1')).toBe('1.10.0');
         expect(found(registry(), 'a@1.0.0')).toBe('1.0.0');

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Random } from '../../contracts/index.ts';
 
-export interface RandomBody {
+export interface RandomImplementation {
   readonly name: string;
   readonly open: () => Random;
   /** Creates a source from a seed. Omit it for a source that is not reproducible. */
@@ -11,7 +11,7 @@ export interface RandomBody {
 
 const draws = (random: Random, count = 8): number[] => Array.from({ length: count }, random.next);
 
-export function randomSuite({ name, open, seeded }: RandomBody): void {
+export function randomSuite({ name, open, seeded }: RandomImplementation): void {
   describe(`random: ${name}`, () => {
     test('draws numbers from 0 inclusive to 1 exclusive', () => {
       const drawn = draws(open(), 20_000);

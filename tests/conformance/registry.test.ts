@@ -27,11 +27,11 @@ const newFolder = () => join(root, `${++folders}`);
 
 const skill = (name: string, version: string, source = 'export default () => 1'): SkillPackage =>
   packageOf({ name, version, description: 'x', input: true, output: true }, source);
-const held = (registry: SkillRegistry) =>
+const versionsOf = (registry: SkillRegistry) =>
   registry.list().map(({ manifest }) => `${manifest.name}@${manifest.version}`);
 
 /** Each factory returns a function that reopens the same store, as a restarted node does. */
-const bodies: readonly (readonly [string, () => () => PackageStore])[] = [
+const stores: readonly (readonly [string, () => () => PackageStore])[] = [
   [
     'memory',
     () => {
@@ -58,7 +58,7 @@ it('a refresh that fails on a damaged file does not lose the other packages', as
   expect((await other.refresh()).ok).toBe(false);
   rmSync(damaged);
   valueIn(await other.refresh());
-  expect(held(other)).toEqual(['a@1.0.0']);
+  expect(versionsOf(other)).toEqual(['a@1.0.0']);
 });
 
 it("a refresh picks up another node's changes in the shared directory", async () => {
@@ -67,20 +67,20 @@ it("a refresh picks up another node's changes in the shared directory", async ()
     valueIn(await SkillRegistry.open(folderPackageStore(folder))),
     valueIn(await SkillRegistry.open(folderPackageStore(folder))),
   ];
-  const told: string[] = [];
-  other.onChange((change, name) => told.push(`${change} ${name}`));
+  const changes: string[] = [];
+  other.onChange((change, name) => changes.push(`${change} ${name}`));
   valueIn(await one.register(skill('a', '1.0.0')));
   valueIn(await one.register(skill('a', '1.1.0')));
   valueIn(await other.refresh());
-  expect(held(other)).toEqual(['a@1.0.0', 'a@1.1.0']);
+  expect(versionsOf(other)).toEqual(['a@1.0.0', 'a@1.1.0']);
   valueIn(await one.remove('a', '1.1.0'));
   valueIn(await one.remove('a', '1.0.0'));
   valueIn(await one.register(skill('a', '1.0.0', 'export default () => 2')));
   valueIn(await other.refresh());
   valueIn(await other.refresh());
   expect(valueIn(other.find('a'))).toEqual(skill('a', '1.0.0', 'export default () => 2'));
-  expect(held(other)).toEqual(['a@1.0.0']);
-  expect(told.sort()).toEqual([
+  expect(versionsOf(other)).toEqual(['a@1.0.0']);
+  expect(changes.sort()).toEqual([
     'added a@1.0.0',
     'added a@1.0.0',
     'added a@1.1.0',
@@ -89,21 +89,21 @@ it("a refresh picks up another node's changes in the shared directory", async ()
   ]);
 });
 
-describe.each(bodies)('registry: %s', (_name, body) => {
+describe.each(stores)('registry: %s', (_name, createStore) => {
   it('keeps registered packages across a restart, but not those that were only held in memory', async () => {
-    const store = body();
+    const store = createStore();
     const first = valueIn(await SkillRegistry.open(store()));
     valueIn(await first.register(skill('a', '1.0.0')));
     valueIn(await first.register(skill('a', '1.10.0')));
     valueIn(first.hold(skill('built-in', '1.0.0')));
-    expect(held(first)).toEqual(['a@1.0.0', 'a@1.10.0', 'built-in@1.0.0']);
+    expect(versionsOf(first)).toEqual(['a@1.0.0', 'a@1.10.0', 'built-in@1.0.0']);
     const second = valueIn(await SkillRegistry.open(store()));
-    expect(held(second)).toEqual(['a@1.0.0', 'a@1.10.0']);
+    expect(versionsOf(second)).toEqual(['a@1.0.0', 'a@1.10.0']);
     expect(valueIn(second.find('a@^1'))).toEqual(skill('a', '1.10.0'));
   });
 
   it('accepts the same content again and permanently rejects different content for a version', async () => {
-    const store = body();
+    const store = createStore();
     const registry = valueIn(await SkillRegistry.open(store()));
     valueIn(await registry.register(skill('a', '1.0.0')));
     valueIn(await registry.register(skill('a', '1.0.0')));
@@ -125,7 +125,7 @@ describe.each(bodies)('registry: %s', (_name, body) => {
     );
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (steps) => {
-        const store = body();
+        const store = createStore();
         const model = new Map<string, string>();
         let registry = valueIn(await SkillRegistry.open(store()));
         for (const each of steps) {
@@ -139,7 +139,7 @@ describe.each(bodies)('registry: %s', (_name, body) => {
           expect(added.ok).toBe((model.get(id) ?? text) === text);
           if (added.ok) model.set(id, text);
         }
-        expect(held(registry)).toEqual([...model.keys()].sort());
+        expect(versionsOf(registry)).toEqual([...model.keys()].sort());
         for (const [id, text] of model) expect(valueIn(registry.find(id)).source).toBe(text);
       }),
       { numRuns: 30, seed: 7 },
@@ -147,7 +147,7 @@ describe.each(bodies)('registry: %s', (_name, body) => {
   });
 });
 
-for (const [name, body] of bodies) {
+for (const [name, body] of stores) {
   publishedSuite({
     name,
     open: async (trust) => {
@@ -252,7 +252,7 @@ describe('a package directory', () => {
     const registry = valueIn(await SkillRegistry.open(folderPackageStore(folder)));
     valueIn(await registry.register(skill('a', '1.0.0')));
     writeFileSync(join(folder, 'b@1.0.0.json.new'), '{"manif');
-    expect(held(valueIn(await SkillRegistry.open(folderPackageStore(folder))))).toEqual([
+    expect(versionsOf(valueIn(await SkillRegistry.open(folderPackageStore(folder))))).toEqual([
       'a@1.0.0',
     ]);
   });

@@ -15,18 +15,18 @@ export interface OpenState {
   readonly close: () => Promise<void>;
 }
 
-export interface SharedStateBody {
+export interface SharedStateImplementation {
   readonly name: string;
   readonly open: () => Promise<OpenState>;
 }
 
-export function sharedStateSuite(body: SharedStateBody): void {
-  describe(`shared state: ${body.name}`, () => {
+export function sharedStateSuite(implementation: SharedStateImplementation): void {
+  describe(`shared state: ${implementation.name}`, () => {
     let open: OpenState;
     let state: SharedState;
     let other: SharedState;
     beforeEach(async () => {
-      open = await body.open();
+      open = await implementation.open();
       ({ state, other } = open);
     });
     afterEach(() => open.close());
@@ -217,18 +217,18 @@ export function sharedStateSuite(body: SharedStateBody): void {
        */
       const watching = (of: SharedState, prefix: string) => {
         const seen: StateChange[] = [];
-        let look = (): void => undefined;
+        let check = (): void => undefined;
         const stop = valueIn(
           of.watch(prefix, (change) => {
             seen.push(change);
-            look();
+            check();
           }),
         );
-        const until = (isSo: () => boolean): Promise<void> =>
+        const until = (condition: () => boolean): Promise<void> =>
           run(
             new Promise((resolve) => {
-              look = () => isSo() && resolve();
-              look();
+              check = () => condition() && resolve();
+              check();
             }),
           );
         return {

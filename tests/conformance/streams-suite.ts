@@ -11,85 +11,88 @@ import type {
   Streams,
 } from '../../contracts/index.ts';
 import { codeIn, valueIn } from './journal-suite.ts';
-import { type Passing, settled } from './passing.ts';
+import { settled, type TimeDriver } from './passing.ts';
 
-export interface StreamsWorld {
+export interface StreamsFixture {
   readonly streams: Streams;
-  readonly driver: Passing;
+  readonly driver: TimeDriver;
 }
 
-export interface StreamsBody {
+export interface StreamsImplementation {
   readonly name: string;
   readonly kind: StreamAddress['kind'];
-  readonly open: () => StreamsWorld;
+  readonly open: () => StreamsFixture;
 }
 
 const KNOWN = { name: 'known', key: Buffer.alloc(32, 7) };
 const TURN_MS = 20;
 
-interface Heard {
+interface Recorded {
   readonly stream: ByteStream;
   readonly bytes: () => Buffer;
   readonly closes: () => number;
 }
 
-export function streamsSuite({ name, kind, open }: StreamsBody): void {
+export function streamsSuite({ name, kind, open }: StreamsImplementation): void {
   describe(`streams: ${name}`, () => {
-    let world: StreamsWorld;
+    let fixture: StreamsFixture;
     let cleanUp: (() => Promise<void>)[] = [];
     beforeEach(() => {
-      world = open();
+      fixture = open();
     });
     afterEach(async () => {
-      for (const each of cleanUp.reverse()) await settled(world.driver, 'cleaned up', each());
+      for (const each of cleanUp.reverse()) await settled(fixture.driver, 'cleaned up', each());
       cleanUp = [];
     });
 
-    const wait = <T>(what: string, promise: Promise<T>) => settled(world.driver, what, promise);
+    const wait = <T>(what: string, promise: Promise<T>) => settled(fixture.driver, what, promise);
     const newAddress = async (): Promise<StreamAddress> => {
       if (kind === 'tls') return { kind, host: '127.0.0.1', port: 0 };
-      const folder = await wait('a folder', world.streams.socketFolder());
+      const folder = await wait('a folder', fixture.streams.socketFolder());
       cleanUp.push(folder.close);
       return { kind, path: `${folder.path}/link` };
     };
-    const hear = (stream: ByteStream): Heard => {
-      const pieces: Uint8Array[] = [];
+    const record = (stream: ByteStream): Recorded => {
+      const chunks: Uint8Array[] = [];
       let closes = 0;
-      stream.onData((bytes) => pieces.push(Uint8Array.from(bytes)));
+      stream.onData((bytes) => chunks.push(Uint8Array.from(bytes)));
       stream.onClose(() => closes++);
-      return { stream, bytes: () => Buffer.concat(pieces), closes: () => closes };
+      return { stream, bytes: () => Buffer.concat(chunks), closes: () => closes };
     };
     const keyOf = (who: string) => (who === KNOWN.name ? KNOWN.key : undefined);
     const tryListen = (
       address: StreamAddress,
       onStream: (stream: ByteStream) => void,
     ): Promise<Result<StreamListener>> =>
-      wait('listening', world.streams.listen(address, keyOf, onStream));
+      wait('listening', fixture.streams.listen(address, keyOf, onStream));
     const listen = async (onStream: (stream: ByteStream) => void, address?: StreamAddress) => {
       const listener = valueIn(await tryListen(address ?? (await newAddress()), onStream));
       cleanUp.push(listener.close);
       return listener;
     };
     const dial = (address: StreamAddress, credentials = KNOWN) =>
-      wait('dialled', world.streams.dial(address, credentials));
+      wait('dialled', fixture.streams.dial(address, credentials));
     /** Returns both ends of a connected stream. */
     const connected = async (): Promise<
-      readonly [Heard, Heard, { readonly listener: StreamListener }]
+      readonly [Recorded, Recorded, { readonly listener: StreamListener }]
     > => {
-      const welcomed: Heard[] = [];
-      const listener = await listen((stream) => welcomed.push(hear(stream)));
-      const near = hear(valueIn(await dial(listener.address)));
-      await world.driver.until('the connection is accepted', () => welcomed.length > 0);
-      return [near, welcomed[0] as Heard, { listener }];
+      const accepted: Recorded[] = [];
+      const listener = await listen((stream) => accepted.push(record(stream)));
+      const near = record(valueIn(await dial(listener.address)));
+      await fixture.driver.until('the connection is accepted', () => accepted.length > 0);
+      return [near, accepted[0] as Recorded, { listener }];
     };
-    const has = (heard: Heard, count: number) =>
-      world.driver.until(`${count} bytes have arrived`, () => heard.bytes().byteLength >= count);
-    const closed = (heard: Heard) =>
-      world.driver.until('the close is reported', () => heard.closes() > 0);
+    const has = (recorded: Recorded, count: number) =>
+      fixture.driver.until(
+        `${count} bytes have arrived`,
+        () => recorded.bytes().byteLength >= count,
+      );
+    const closed = (recorded: Recorded) =>
+      fixture.driver.until('the close is reported', () => recorded.closes() > 0);
 
     test('has a stable host ID', () => {
-      expect(world.streams.hostId()).toBe(world.streams.hostId());
-      expect(world.streams.hostId()).not.toBe('');
+      expect(fixture.streams.hostId()).toBe(fixture.streams.hostId());
+      expect(fixture.streams.hostId()).not.toBe('');
     });
 
     describe('listen', () => {
@@ -102,20 +105,20 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
       });
 
       test('fails with PORT_UNAVAILABLE on an address in use, without disturbing its listener', async () => {
-        let welcomed = 0;
-        const { address } = await listen(() => welcomed++);
+        let accepted = 0;
+        const { address } = await listen(() => accepted++);
         expect(codeIn(await tryListen(address, () => undefined))).toBe('PORT_UNAVAILABLE');
         valueIn(await dial(address)).close();
-        await world.driver.until('the connection is accepted', () => welcomed === 1);
+        await fixture.driver.until('the connection is accepted', () => accepted === 1);
       });
 
       test('can reuse an address after its listener has closed', async () => {
         const first = await listen(() => undefined);
         await wait('closed', first.close());
-        let welcomed = 0;
-        await listen(() => welcomed++, first.address);
+        let accepted = 0;
+        await listen(() => accepted++, first.address);
         valueIn(await dial(first.address)).close();
-        await world.driver.until('the connection is accepted', () => welcomed === 1);
+        await fixture.driver.until('the connection is accepted', () => accepted === 1);
       });
 
       if (kind === 'unix')
@@ -128,14 +131,14 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         const { address } = await listen((stream) =>
           stream.onData((bytes) => stream.write(Buffer.concat([Buffer.from('<'), bytes]))),
         );
-        const all: Heard[] = [];
+        const all: Recorded[] = [];
         for (const text of ['a', 'b', 'c']) {
-          const heard = hear(valueIn(await dial(address)));
-          heard.stream.write(Buffer.from(text));
-          all.push(heard);
+          const recorded = record(valueIn(await dial(address)));
+          recorded.stream.write(Buffer.from(text));
+          all.push(recorded);
         }
         for (const heard of all) await has(heard, 2);
-        expect(all.map((heard) => heard.bytes().toString())).toEqual(['<a', '<b', '<c']);
+        expect(all.map((recorded) => recorded.bytes().toString())).toEqual(['<a', '<b', '<c']);
       });
 
       test('closes its streams and refuses connections once the listener is closed', async () => {
@@ -156,7 +159,7 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
 
       if (kind === 'unix')
         test('fails when the socket directory has been removed', async () => {
-          const folder = await wait('a folder', world.streams.socketFolder());
+          const folder = await wait('a folder', fixture.streams.socketFolder());
           const { address } = await listen(() => undefined, {
             kind,
             path: `${folder.path}/link`,
@@ -175,22 +178,22 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         ])(
           'is refused with %s, and the listener never sees the connection',
           async (_what, credentials) => {
-            let welcomed = 0;
-            const { address } = await listen(() => welcomed++);
+            let accepted = 0;
+            const { address } = await listen(() => accepted++);
             expect(codeIn(await dial(address, credentials))).toBe('NODE_UNREACHABLE');
-            await world.driver.pass(TURN_MS);
-            expect(welcomed).toBe(0);
+            await fixture.driver.pass(TURN_MS);
+            expect(accepted).toBe(0);
             valueIn(await dial(address)).close();
-            await world.driver.until('the valid client is accepted', () => welcomed === 1);
+            await fixture.driver.until('the valid client is accepted', () => accepted === 1);
           },
         );
 
       if (kind === 'unix')
         test('needs no key, because access to the socket directory is the credential', async () => {
-          let welcomed = 0;
-          const { address } = await listen(() => welcomed++);
+          let accepted = 0;
+          const { address } = await listen(() => accepted++);
           valueIn(await dial(address, { name: 'stranger', key: Buffer.alloc(32) })).close();
-          await world.driver.until('the connection is accepted', () => welcomed === 1);
+          await fixture.driver.until('the connection is accepted', () => accepted === 1);
         });
     });
 
@@ -221,16 +224,16 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
       });
 
       test('buffers data until a receiver is registered', async () => {
-        const welcomed: ByteStream[] = [];
+        const accepted: ByteStream[] = [];
         const { address } = await listen((stream) => {
           stream.write(Buffer.from('welcome'));
-          welcomed.push(stream);
+          accepted.push(stream);
         });
         const near = valueIn(await dial(address));
         near.write(Buffer.from('hello'));
-        await world.driver.until('the connection is accepted', () => welcomed.length > 0);
-        await world.driver.pass(TURN_MS);
-        const [atNear, atFar] = [hear(near), hear(welcomed[0] as ByteStream)];
+        await fixture.driver.until('the connection is accepted', () => accepted.length > 0);
+        await fixture.driver.pass(TURN_MS);
+        const [atNear, atFar] = [record(near), record(accepted[0] as ByteStream)];
         await has(atNear, 7);
         await has(atFar, 5);
         expect([String(atNear.bytes()), String(atFar.bytes())]).toEqual(['welcome', 'hello']);
@@ -245,7 +248,7 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         await closed(other);
         closer.stream.close();
         other.stream.close();
-        await world.driver.pass(TURN_MS);
+        await fixture.driver.pass(TURN_MS);
         expect([near.closes(), far.closes()]).toEqual([1, 1]);
       });
 
@@ -255,7 +258,7 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         far.stream.close();
         await closed(near);
         await closed(far);
-        await world.driver.pass(TURN_MS);
+        await fixture.driver.pass(TURN_MS);
         expect([near.closes(), far.closes()]).toEqual([1, 1]);
       });
 
@@ -266,7 +269,7 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         near.stream.onClose(() => others++);
         near.stream.close();
         await closed(near);
-        await world.driver.until('all listeners are notified', () => others === 2);
+        await fixture.driver.until('all listeners are notified', () => others === 2);
       });
 
       test('delivers a prefix of the data written before a close', async () => {
@@ -286,21 +289,21 @@ export function streamsSuite({ name, kind, open }: StreamsBody): void {
         await closed(far);
         far.stream.write(Buffer.from('later'));
         await closed(near);
-        await world.driver.pass(TURN_MS);
+        await fixture.driver.pass(TURN_MS);
         expect([near.bytes().byteLength, far.bytes().byteLength]).toEqual([0, 0]);
       });
 
       test('closes without affecting other streams', async () => {
-        const welcomed: Heard[] = [];
-        const { address } = await listen((stream) => welcomed.push(hear(stream)));
-        const first = hear(valueIn(await dial(address)));
-        const second = hear(valueIn(await dial(address)));
-        await world.driver.until('both connections are accepted', () => welcomed.length === 2);
+        const accepted: Recorded[] = [];
+        const { address } = await listen((stream) => accepted.push(record(stream)));
+        const first = record(valueIn(await dial(address)));
+        const second = record(valueIn(await dial(address)));
+        await fixture.driver.until('both connections are accepted', () => accepted.length === 2);
         first.stream.close();
         await closed(first);
         second.stream.write(Buffer.from('on'));
-        await world.driver.until('the second stream still delivers', () =>
-          welcomed.some((heard) => String(heard.bytes()) === 'on'),
+        await fixture.driver.until('the second stream still delivers', () =>
+          accepted.some((recorded) => String(recorded.bytes()) === 'on'),
         );
         expect(second.closes()).toBe(0);
       });

@@ -8,20 +8,20 @@ import {
 import type { ByteStream } from '../../contracts/index.ts';
 import { realStreams } from '../../host/index.ts';
 import { codeIn, valueIn } from './journal-suite.ts';
-import { realPassing, settled, simulatedPassing } from './passing.ts';
+import { realTimeDriver, settled, simulatedTimeDriver } from './passing.ts';
 import { streamsSuite } from './streams-suite.ts';
 
 const simulation = () => {
   const time = simulatedTime();
   const streams = simulatedStreams(time, seededRandom('streams'));
-  return { streams, driver: simulatedPassing(time) };
+  return { streams, driver: simulatedTimeDriver(time) };
 };
 
 for (const kind of ['unix', 'tls'] as const) {
   streamsSuite({
     name: `real, ${kind}`,
     kind,
-    open: () => ({ streams: realStreams, driver: realPassing }),
+    open: () => ({ streams: realStreams, driver: realTimeDriver }),
   });
 
   streamsSuite({
@@ -38,10 +38,13 @@ describe('faults of simulated streams', () => {
   const KEY = Buffer.alloc(32, 7);
   const dialled = async () => {
     const { streams, driver } = simulation();
-    const lives = [new SimulatedLife(), new SimulatedLife()] as const;
-    const [one, two] = [streams.join('n-one', lives[0]), streams.join('n-two', lives[1])];
+    const incarnations = [new SimulatedLife(), new SimulatedLife()] as const;
+    const [one, two] = [
+      streams.join('n-one', incarnations[0]),
+      streams.join('n-two', incarnations[1]),
+    ];
     const log: string[] = [];
-    const hear = (side: string, stream: ByteStream) => {
+    const record = (side: string, stream: ByteStream) => {
       stream.onData((bytes) => log.push(`${side}: ${Buffer.from(bytes)}`));
       stream.onClose(() => log.push(`${side} closed`));
       return stream;
@@ -52,14 +55,14 @@ describe('faults of simulated streams', () => {
         { kind: 'tls', host: '192.0.2.2', port: 0 },
         () => KEY,
         (stream) => {
-          far = hear('two', stream);
+          far = record('two', stream);
         },
       ),
     );
     const dial = () => settled(driver, 'dialled', one.dial(address, { name: 'x', key: KEY }));
-    const near = hear('one', valueIn(await dial()));
+    const near = record('one', valueIn(await dial()));
     await driver.until('the connection is accepted', () => far !== undefined);
-    return { streams, driver, lives, log, near, far: far as ByteStream, dial };
+    return { streams, driver, lives: incarnations, log, near, far: far as ByteStream, dial };
   };
   const text = (log: readonly string[], side: string) =>
     log.flatMap((line) => (line.startsWith(`${side}: `) ? [line.slice(5)] : [])).join('');
@@ -103,8 +106,8 @@ describe('faults of simulated streams', () => {
   test.each([0, 1] as const)(
     'a crash of side %i breaks its streams, and only the other side is notified',
     async (dead) => {
-      const { driver, lives, log, dial } = await dialled();
-      lives[dead].die();
+      const { driver, lives: incarnations, log, dial } = await dialled();
+      incarnations[dead].die();
       await driver.pass(10);
       expect(log).toEqual([dead === 0 ? 'two closed' : 'one closed']);
       if (dead === 1) expect(codeIn(await dial())).toBe('NODE_UNREACHABLE');
@@ -112,15 +115,15 @@ describe('faults of simulated streams', () => {
   );
 
   test('a frozen node receives everything in order when it resumes', async () => {
-    const { driver, lives, log, near } = await dialled();
-    lives[1].hang();
+    const { driver, lives: incarnations, log, near } = await dialled();
+    incarnations[1].hang();
     near.write(Buffer.from('first '));
     near.write(Buffer.from('second'));
     await driver.pass(100);
     expect(text(log, 'two')).toBe('');
     near.close();
     await driver.pass(100);
-    lives[1].wake();
+    incarnations[1].wake();
     await driver.pass(10);
     expect(log.at(-1)).toBe('two closed');
     expect(text(log, 'two')).toBe('first second');
@@ -140,7 +143,7 @@ describe('faults of simulated streams', () => {
       ),
     );
     expect(one.hostId()).not.toBe(two.hostId());
-    const away = two.dial(address, { name: 'x', key: KEY });
-    expect(codeIn(await settled(driver, 'dialled', away))).toBe('NODE_UNREACHABLE');
+    const remoteDial = two.dial(address, { name: 'x', key: KEY });
+    expect(codeIn(await settled(driver, 'dialled', remoteDial))).toBe('NODE_UNREACHABLE');
   });
 });

@@ -10,22 +10,22 @@ export const wordsOf = (frame: Uint8Array): string[] => Buffer.from(frame).toStr
 export const frameOf = (...words: readonly (string | number)[]): Uint8Array =>
   Buffer.from(words.join(' '));
 
-const toldInBoot = (boot: unknown): boolean =>
+const shouldThrow = (boot: unknown): boolean =>
   typeof boot === 'object' && boot !== null && Reflect.get(boot, 'isThrowing') === true;
 
 export default function main({ boot, ports, control, onPeer }: ThreadStart): Promise<void> {
-  if (toldInBoot(boot)) throw new RangeError('thrown at the start');
+  if (shouldThrow(boot)) throw new RangeError('thrown at the start');
   const peers = new Map<string, FramePort>();
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const tell = (...words: readonly (string | number)[]) => control.post(frameOf(...words));
+  const report = (...words: readonly (string | number)[]) => control.post(frameOf(...words));
   onPeer((peer, port) => {
     peers.set(peer, port);
-    port.onFrame((frame) => tell('from', peer, ...wordsOf(frame)));
-    port.onClose(() => tell('closed', peer));
-    tell('met', peer);
+    port.onFrame((frame) => report('from', peer, ...wordsOf(frame)));
+    port.onClose(() => report('closed', peer));
+    report('met', peer);
   });
-  const deeds: Readonly<Record<string, (words: string[]) => void>> = {
-    echo: (words) => tell('echo', ...words),
+  const commands: Readonly<Record<string, (words: string[]) => void>> = {
+    echo: (words) => report('echo', ...words),
     /** Sends `count` numbers from one buffer, which it overwrites between sends. */
     count: ([count]) => {
       const memory = Buffer.alloc(64);
@@ -35,14 +35,16 @@ export default function main({ boot, ports, control, onPeer }: ThreadStart): Pro
         memory.fill(0xff);
       }
     },
-    boot: () => tell('boot', JSON.stringify(boot)),
+    boot: () => report('boot', JSON.stringify(boot)),
     changeBoot: () => {
       (boot as { list: number[] }).list.push(99);
-      tell('changed');
+      report('changed');
     },
     timer: ([delayMs]) => {
       const startMs = ports.clock.monotonicMs();
-      ports.timers.after(Number(delayMs), () => tell('timer', ports.clock.monotonicMs() - startMs));
+      ports.timers.after(Number(delayMs), () =>
+        report('timer', ports.clock.monotonicMs() - startMs),
+      );
     },
     to: ([peer = '', ...words]) => peers.get(peer)?.post(frameOf(...words)),
     hangUp: ([peer = '']) => peers.get(peer)?.close(),
@@ -50,10 +52,10 @@ export default function main({ boot, ports, control, onPeer }: ThreadStart): Pro
     fail: ([message]) => reject(new RangeError(message)),
     failOddly: () => reject('no error at all'),
   };
-  tell('started');
+  report('started');
   control.onFrame((frame) => {
-    const [deed = '', ...words] = wordsOf(frame);
-    deeds[deed]?.(words);
+    const [command = '', ...words] = wordsOf(frame);
+    commands[command]?.(words);
   });
   return promise;
 }

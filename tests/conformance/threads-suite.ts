@@ -1,20 +1,20 @@
 /** The contract of every `Threads` implementation. Each thread runs `thread-main.ts`. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { FramePort, ThreadExit, ThreadHandle, Threads } from '../../contracts/index.ts';
-import { type Passing, settled } from './passing.ts';
+import { settled, type TimeDriver } from './passing.ts';
 import { frameOf, wordsOf } from './thread-main.ts';
 
-export interface ThreadsWorld {
+export interface ThreadsFixture {
   readonly threads: Threads;
-  readonly driver: Passing;
+  readonly driver: TimeDriver;
 }
 
-export interface ThreadsBody {
+export interface ThreadsImplementation {
   readonly name: string;
-  readonly open: () => ThreadsWorld;
+  readonly open: () => ThreadsFixture;
 }
 
-interface Told {
+interface TestThread {
   readonly handle: ThreadHandle;
   readonly output: string[];
   readonly closed: string[];
@@ -22,16 +22,16 @@ interface Told {
   readonly waitFor: (line: string) => Promise<void>;
 }
 
-export function threadsSuite({ name, open }: ThreadsBody): void {
+export function threadsSuite({ name, open }: ThreadsImplementation): void {
   describe(`threads: ${name}`, () => {
-    let world: ThreadsWorld;
+    let fixture: ThreadsFixture;
     beforeEach(() => {
-      world = open();
+      fixture = open();
     });
-    afterEach(() => world.threads.close());
+    afterEach(() => fixture.threads.close());
 
-    const start = (thread: string, boot: unknown = {}): Told => {
-      const handle = world.threads.start({ name: thread, boot });
+    const start = (thread: string, boot: unknown = {}): TestThread => {
+      const handle = fixture.threads.start({ name: thread, boot });
       const output: string[] = [];
       const closed: string[] = [];
       handle.control.onFrame((frame) => output.push(wordsOf(frame).join(' ')));
@@ -42,11 +42,11 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
         closed,
         send: (...words) => handle.control.post(frameOf(...words)),
         waitFor: (line) =>
-          world.driver.until(`"${line}" of ${thread}`, () => output.includes(line)),
+          fixture.driver.until(`"${line}" of ${thread}`, () => output.includes(line)),
       };
     };
-    const exitOf = ({ handle }: Told): Promise<ThreadExit> =>
-      settled(world.driver, 'the thread has exited', handle.exited);
+    const exitOf = ({ handle }: TestThread): Promise<ThreadExit> =>
+      settled(fixture.driver, 'the thread has exited', handle.exited);
     const numbers = (count: number) => Array.from({ length: count }, (_, id) => `number ${id}`);
 
     describe('start', () => {
@@ -82,7 +82,7 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
       test('gives the thread its own clock and timers', async () => {
         const thread = start('t1');
         thread.send('timer', 10);
-        await world.driver.until('its timer fires', () => thread.output.length >= 2);
+        await fixture.driver.until('its timer fires', () => thread.output.length >= 2);
         const [, elapsedMs] = (thread.said[1] ?? '').split(' ');
         expect(Number(elapsedMs)).toBeGreaterThan(8);
       });
@@ -115,9 +115,9 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
         const thread = start('t1');
         thread.send('count', 200);
         thread.send('finish');
-        await world.driver.until('the close is reported', () => thread.closed.length > 0);
+        await fixture.driver.until('the close is reported', () => thread.closed.length > 0);
         await exitOf(thread);
-        await world.driver.pass(10);
+        await fixture.driver.pass(10);
         expect(thread.output).toEqual(['started', ...numbers(200)]);
         expect(thread.closed.length).toBe(1);
       });
@@ -128,7 +128,7 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
         await exitOf(thread);
         const before = thread.output.length;
         thread.send('echo', 'late');
-        await world.driver.pass(10);
+        await fixture.driver.pass(10);
         expect(thread.output.length).toBe(before);
       });
     });
@@ -169,7 +169,7 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
         const [one, two] = [start('t1'), start('t2')];
         await one.waitFor('started');
         await two.waitFor('started');
-        await settled(world.driver, 'the pool is closed', world.threads.close());
+        await settled(fixture.driver, 'the pool is closed', fixture.threads.close());
         const kinds = [(await exitOf(one)).kind, (await exitOf(two)).kind];
         expect(kinds).toEqual(['threw', 'threw']);
         expect([one.closed.length, two.closed.length]).toEqual([1, 1]);
@@ -184,14 +184,14 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
         await thread.waitFor('started');
         thread.handle.terminate(hung);
         expect(await exitOf(thread)).toEqual(hung);
-        await world.driver.until('the close is reported', () => thread.closed.length > 0);
+        await fixture.driver.until('the close is reported', () => thread.closed.length > 0);
       });
 
       test('ends a thread that has not started running yet', async () => {
         const thread = start('t1');
         thread.handle.terminate(hung);
         expect(await exitOf(thread)).toEqual(hung);
-        await world.driver.until('the close is reported', () => thread.closed.length > 0);
+        await fixture.driver.until('the close is reported', () => thread.closed.length > 0);
         expect(thread.output).toEqual([]);
       });
 
@@ -229,18 +229,18 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
       const { handle, send, waitFor } = start('t1');
       await waitFor('started');
       const first = handle.heartbeats();
-      await world.driver.until('two heartbeats', () => handle.heartbeats() >= first + 2);
+      await fixture.driver.until('two heartbeats', () => handle.heartbeats() >= first + 2);
       send('finish');
-      await settled(world.driver, 'the thread has exited', handle.exited);
+      await settled(fixture.driver, 'the thread has exited', handle.exited);
       const last = handle.heartbeats();
-      await world.driver.pass(600);
+      await fixture.driver.pass(600);
       expect(handle.heartbeats()).toBe(last);
     });
 
     describe('a channel', () => {
-      const connected = async (): Promise<readonly [Told, Told]> => {
+      const connected = async (): Promise<readonly [TestThread, TestThread]> => {
         const [one, two] = [start('t1'), start('t2')];
-        const [left, right] = world.threads.channel();
+        const [left, right] = fixture.threads.channel();
         one.handle.connect('t2', left);
         two.handle.connect('t1', right);
         await one.waitFor('met t2');
@@ -263,7 +263,7 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
 
       test('buffers frames until the other thread is connected', async () => {
         const [one, two] = [start('t1'), start('t2')];
-        const [left, right] = world.threads.channel();
+        const [left, right] = fixture.threads.channel();
         one.handle.connect('t2', left);
         await one.waitFor('met t2');
         for (let id = 0; id < 10; id++) one.send('to', 't2', id);
@@ -278,15 +278,15 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
 
       test('can be opened in the parent thread', async () => {
         const thread = start('t1');
-        const [near, far] = world.threads.channel();
-        const port: FramePort = world.threads.open(near);
+        const [near, far] = fixture.threads.channel();
+        const port: FramePort = fixture.threads.open(near);
         const output: string[] = [];
         port.onFrame((frame) => output.push(wordsOf(frame).join(' ')));
         thread.handle.connect('main', far);
         port.post(frameOf('hello'));
         await thread.waitFor('from main hello');
         thread.send('to', 'main', 'back');
-        await world.driver.until('the reply has arrived', () => output.length > 0);
+        await fixture.driver.until('the reply has arrived', () => output.length > 0);
         expect(output).toEqual(['back']);
         port.close();
         await thread.waitFor('closed main');
@@ -321,7 +321,7 @@ export function threadsSuite({ name, open }: ThreadsBody): void {
         const all = ['t1', 't2', 't3'].map((thread) => [thread, start(thread)] as const);
         for (const [at, [a, left]] of all.entries()) {
           for (const [b, right] of all.slice(at + 1)) {
-            const [one, other] = world.threads.channel();
+            const [one, other] = fixture.threads.channel();
             left.handle.connect(b, one);
             right.handle.connect(a, other);
           }

@@ -5,7 +5,7 @@ import {
   simulatedTime,
 } from '../../chaos/environment/index.ts';
 import { realThreads } from '../../host/index.ts';
-import { realPassing, simulatedPassing } from './passing.ts';
+import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
 import main from './thread-main.ts';
 import { threadsSuite } from './threads-suite.ts';
 
@@ -15,7 +15,7 @@ threadsSuite({
   name: 'real',
   open: () => ({
     threads: realThreads({ main: MAIN_URL, heapMiB: 64, maxThreads: 3 }),
-    driver: realPassing,
+    driver: realTimeDriver,
   }),
 });
 
@@ -31,6 +31,6 @@ threadsSuite({
       streams: undefined as never,
       main: async (start) => main(start),
     });
-    return { threads, driver: simulatedPassing(time) };
+    return { threads, driver: simulatedTimeDriver(time) };
   },
 });

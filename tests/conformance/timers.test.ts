@@ -6,18 +6,18 @@ import {
   simulatedTime,
 } from '../../chaos/environment/index.ts';
 import { realClock, realTimers } from '../../host/index.ts';
-import { realPassing, simulatedPassing } from './passing.ts';
+import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
 import { timersSuite } from './timers-suite.ts';
 
-const standStill = new Int32Array(new SharedArrayBuffer(4));
+const blocker = new Int32Array(new SharedArrayBuffer(4));
 
 timersSuite({
   name: 'real',
   open: () => ({
     clock: realClock,
     timers: realTimers,
-    driver: realPassing,
-    stall: async (ms) => void Atomics.wait(standStill, 0, 0, ms),
+    driver: realTimeDriver,
+    stall: async (ms) => void Atomics.wait(blocker, 0, 0, ms),
   }),
 });
 
@@ -25,7 +25,7 @@ timersSuite({
   name: 'simulated',
   open: () => {
     const time = simulatedTime();
-    const driver = simulatedPassing(time);
+    const driver = simulatedTimeDriver(time);
     return { ...time, driver, stall: driver.pass };
   },
 });
@@ -37,7 +37,7 @@ timersSuite({
     const life = new SimulatedLife();
     return {
       ...portsOf(life, time, seededRandom('timers')),
-      driver: simulatedPassing(time),
+      driver: simulatedTimeDriver(time),
       stall: async (ms) => {
         life.hang();
         await time.advance(ms);

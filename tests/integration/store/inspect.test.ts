@@ -66,9 +66,9 @@ describe('inspecting a store', () => {
   });
 
   it('verifies the write-ahead log of a killed writer without changing it', async () => {
-    const [living, folder] = [newFolder(), newFolder()];
-    const { close } = await filled(living);
-    cpSync(living, folder, { recursive: true });
+    const [live, folder] = [newFolder(), newFolder()];
+    const { close } = await filled(live);
+    cpSync(live, folder, { recursive: true });
     await close();
     const before = filesOf(folder);
     expect(before.map(([name]) => name)).toContain('j.db-wal');

@@ -86,8 +86,8 @@ withNats.describe('shared state when nats-server is killed and restarts', () => 
       const gone = `gone.${kill}`;
       last = valueIn(await state.put(gone, kill)).revision;
       const late = new Promise((settle) => {
-        const forget = nats.onLost(() => {
-          forget();
+        const removeListener = nats.onLost(() => {
+          removeListener();
           settle(state.update(gone, 'late', last));
         });
       });
@@ -195,22 +195,22 @@ withNats.describe('shared state when nats-server does not respond', () => {
   it('detects a missed write and catches up', async () => {
     const server = await start(await folder());
     const nats = await dial(server);
-    let isDeaf = false;
+    let isDropping = false;
     const subscribe = nats.connection.subscribe.bind(nats.connection);
     nats.connection.subscribe = (subject, options) =>
       subscribe(subject, {
         ...options,
         callback: (error, message) => {
-          if (!isDeaf || !subject.includes('changes')) options?.callback?.(error, message);
+          if (!isDropping || !subject.includes('changes')) options?.callback?.(error, message);
         },
       });
     const state = await openTestState(nats, 'silent');
     const watch = watching(state);
     await watch.caughtUp(1);
     for (const [at, next] of [undefined, 'b'].entries()) {
-      isDeaf = true;
+      isDropping = true;
       valueIn(await state.put('a', at));
-      isDeaf = false;
+      isDropping = false;
       if (next) valueIn(await state.put(next, 1));
       await until('the watch was lost', () => watch.count('lost') === at + 1);
       await watch.caughtUp(at + 2);

@@ -9,7 +9,7 @@ const manifest = (version: string): SkillManifest => ({
   input: true,
   output: true,
 });
-const holding = (...versions: readonly string[]): SkillCatalog => {
+const catalogWith = (...versions: readonly string[]): SkillCatalog => {
   const catalog = new SkillCatalog();
   for (const version of versions)
     catalog.add(packageOf(manifest(version), 'export default () => 1'));
@@ -23,14 +23,14 @@ describe('the catalog', () => {
     ['price@~1.2', '1.2.5'],
     ['price@1.2.0', '1.2.0'],
   ])('resolves %s to the highest matching version, %s', (wanted, version) => {
-    const found = holding('1.2.0', '1.10.0', '2.0.0', '1.2.5').find(wanted);
+    const found = catalogWith('1.2.0', '1.10.0', '2.0.0', '1.2.5').find(wanted);
     expect(found).toMatchObject({ ok: true, value: { manifest: { version } } });
   });
 
   it.each(['price@^3', 'price@nonsense', 'prise', '', '@1'])(
     'fails with SKILL_NOT_FOUND for %j',
     (wanted) => {
-      expect(holding('1.0.0').find(wanted)).toMatchObject({
+      expect(catalogWith('1.0.0').find(wanted)).toMatchObject({
         ok: false,
         error: { code: 'SKILL_NOT_FOUND' },
       });
@@ -38,7 +38,7 @@ describe('the catalog', () => {
   );
 
   it('rejects different content for an existing version', () => {
-    const catalog = holding('1.0.0');
+    const catalog = catalogWith('1.0.0');
     expect(catalog.add(packageOf(manifest('1.0.0'), 'export default () => 2'))).toMatchObject({
       ok: false,
     });

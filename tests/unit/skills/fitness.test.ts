@@ -82,8 +82,8 @@ describe('a candidate', () => {
   });
 
   it('scores lower when its outputs are not reproducible', () => {
-    const moody = [...calls(5), ...calls(5, (at) => ({ output: `other ${at}` }))];
-    expect(compareVersions(calls(5), moody).candidate.reproducible).toBe(0.5);
+    const inconsistent = [...calls(5), ...calls(5, (at) => ({ output: `other ${at}` }))];
+    expect(compareVersions(calls(5), inconsistent).candidate.reproducible).toBe(0.5);
   });
 
   it('is falsely judged better in at most 5 % of trials, however often it is compared', () => {

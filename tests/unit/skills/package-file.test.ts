@@ -164,8 +164,8 @@ it('a signed file with a changed byte never parses as the original package', () 
 });
 
 it("signatures cover DSSE's pre-authentication encoding", () => {
-  const said = Buffer.from(
+  const encoded = Buffer.from(
     preAuthentication('http://example.com/HelloWorld', Buffer.from('hello world')),
   );
-  expect(said.toString()).toBe('DSSEv1 29 http://example.com/HelloWorld 11 hello world');
+  expect(encoded.toString()).toBe('DSSEv1 29 http://example.com/HelloWorld 11 hello world');
 });

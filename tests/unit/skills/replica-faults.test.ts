@@ -36,7 +36,7 @@ interface IndexEntry {
   readonly versions: Readonly<Record<string, { contentHash: string; yanked?: string }>>;
 }
 
-interface World {
+interface Environment {
   readonly time: SimulatedTime;
   readonly random: Random;
   readonly state: SimulatedState;
@@ -44,42 +44,42 @@ interface World {
   readonly faults: { objectLoss: number };
 }
 
-function makeWorld(seed: number): World {
+function createEnvironment(seed: number): Environment {
   const [time, random] = [simulatedTime(), seededRandom(seed)];
   const state = simulatedState(time, random.fork('state'));
   const stored = memoryObjects();
   const faults = { objectLoss: 0 };
-  const away = (operation: 'get' | 'put', key: string): Result<never> | undefined =>
+  const injectLoss = (operation: 'get' | 'put', key: string): Result<never> | undefined =>
     random.next() < faults.objectLoss
       ? failure('STATE_UNAVAILABLE', { operation, key, reason: 'lost', mayHaveHappened: true })
       : undefined;
   const objects: Objects = {
-    put: async (name, bytes) => away('put', name) ?? stored.put(name, bytes),
-    get: async (name) => away('get', name) ?? stored.get(name),
+    put: async (name, bytes) => injectLoss('put', name) ?? stored.put(name, bytes),
+    get: async (name) => injectLoss('get', name) ?? stored.get(name),
   };
   return { time, random, state, objects, faults };
 }
 
 /** A node that can restart from its package store. */
 class TestNode {
-  readonly #world: World;
+  readonly #world: Environment;
   readonly #name: string;
   readonly #store = memoryPackageStore();
-  #life = new SimulatedLife();
+  #incarnation = new SimulatedLife();
   #state: SharedState | undefined;
   registry: SkillRegistry | undefined;
   replica: RegistryReplica | undefined;
 
-  constructor(world: World, name: string) {
-    this.#world = world;
+  constructor(environment: Environment, name: string) {
+    this.#world = environment;
     this.#name = name;
   }
 
   async start(): Promise<void> {
     const { state, objects, time } = this.#world;
-    this.#life.die();
-    this.#life = new SimulatedLife();
-    this.#state = state.join(this.#name, this.#life);
+    this.#incarnation.die();
+    this.#incarnation = new SimulatedLife();
+    this.#state = state.join(this.#name, this.#incarnation);
     const trust = { signers: () => signers, wallMs: time.clock.wallMs };
     const registry = valueIn(await SkillRegistry.open(this.#store, trust));
     const { log } = recordingLog();
@@ -101,8 +101,8 @@ class TestNode {
 const pick = <T>(random: Random, of: readonly T[]): T =>
   of[Math.floor(random.next() * of.length)] as T;
 
-async function act(world: World, nodes: readonly TestNode[]): Promise<void> {
-  const { random, time, state } = world;
+async function act(environment: Environment, nodes: readonly TestNode[]): Promise<void> {
+  const { random, time, state } = environment;
   const node = pick(random, nodes);
   const chance = random.next();
   if (chance < 0.5) {
@@ -118,21 +118,21 @@ async function act(world: World, nodes: readonly TestNode[]): Promise<void> {
   } else await time.advance(Math.floor(random.next() * 3_000));
 }
 
-async function trouble(seed: number, isCrashing: boolean) {
-  const world = makeWorld(seed);
-  const { state, faults, time, random } = world;
+async function runWithFaults(seed: number, isCrashing: boolean) {
+  const environment = createEnvironment(seed);
+  const { state, faults, time, random } = environment;
   const contents = new Map<string, Set<string>>();
   state.onWrite(({ text }) => {
     const { versions } = JSON.parse(text ?? '{"versions":{}}') as Pick<IndexEntry, 'versions'>;
     for (const [version, { contentHash }] of Object.entries(versions))
       contents.set(version, (contents.get(version) ?? new Set()).add(contentHash));
   });
-  const nodes = NODES.map((name) => new TestNode(world, name));
+  const nodes = NODES.map((name) => new TestNode(environment, name));
   for (const node of nodes) await node.start();
   Object.assign(state.faults, { requestLoss: 0.1, answerLoss: 0.1, watchLagMs: 50 });
   faults.objectLoss = 0.2;
   for (let step = 0; step < 40; step++) {
-    await act(world, nodes);
+    await act(environment, nodes);
     if (isCrashing && random.next() < 0.05) state.crash(3);
     if (isCrashing && random.next() < 0.2) state.heal();
   }
@@ -160,7 +160,7 @@ describe('registry replicas under faults', () => {
   it.each(seeds)(
     'converge, and never accept two contents for one version; seed %i',
     async (seed) => {
-      const { nodes, indexed, contents } = await trouble(seed, false);
+      const { nodes, indexed, contents } = await runWithFaults(seed, false);
       for (const hashes of contents.values()) expect(hashes.size).toBe(1);
       for (const node of nodes) expect(node.held()).toEqual(indexed);
     },
@@ -169,7 +169,7 @@ describe('registry replicas under faults', () => {
   it.each(seeds)(
     'lose no package when the server loses its latest writes; seed %i',
     async (seed) => {
-      const { nodes, indexed } = await trouble(seed, true);
+      const { nodes, indexed } = await runWithFaults(seed, true);
       for (const node of nodes) {
         const held = node.held();
         const refused = new Set(node.replica?.refused().map(({ version }) => version));

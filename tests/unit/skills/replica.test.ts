@@ -16,7 +16,7 @@ import { signedPackage, signerKey, signerLine } from '../../support/packages.ts'
 import { recordingLog } from '../../support/systems.ts';
 
 const [ann, eve] = [signerKey(1), signerKey(3)];
-const annCounts = (): TestTrust => ({ signers: signersNamed(signerLine('ann', ann)), wallMs: 0 });
+const trustingAnn = (): TestTrust => ({ signers: signersNamed(signerLine('ann', ann)), wallMs: 0 });
 
 let time: SimulatedTime;
 let state: SharedState;
@@ -27,7 +27,7 @@ beforeEach(() => {
   objects = memoryObjects();
 });
 
-async function startNode(trust = annCounts()) {
+async function startNode(trust = trustingAnn()) {
   const store = memoryPackageStore();
   const registry = valueIn(
     await SkillRegistry.open(store, { signers: () => trust.signers, wallMs: () => trust.wallMs }),
@@ -103,8 +103,8 @@ describe('registry replicas', () => {
     const node = await startNode();
     const signed = signedPackage(ann, 'a', '1.0.0');
     const bytes = encodePackage(signed);
-    const bent = bytes.map((byte, at) => (at === 100 ? byte ^ 1 : byte));
-    const file = await smuggle(signed, bent);
+    const corrupted = bytes.map((byte, at) => (at === 100 ? byte ^ 1 : byte));
+    const file = await smuggle(signed, corrupted);
     await node.settle();
     expect(node.held()).toEqual([]);
     expect(node.replica.refused()).toMatchObject([
@@ -131,8 +131,8 @@ describe('registry replicas', () => {
       expect.stringMatching(/^a@1\.0\.1 is refused: .*not a trusted signer/),
       expect.stringMatching(/^b@1\.0\.0 is refused: .*not a trusted signer/),
     ]);
-    const told = node.lines.filter(({ message }) => message === 'published skill rejected');
-    expect(told).toHaveLength(2);
+    const logged = node.lines.filter(({ message }) => message === 'published skill rejected');
+    expect(logged).toHaveLength(2);
   });
 
   it('reject a package indexed under a different name or version', async () => {
@@ -148,12 +148,12 @@ describe('registry replicas', () => {
   });
 
   it('accept a rejected package once its key is trusted', async () => {
-    const [one, trust] = [await startNode(), { ...annCounts(), signers: signersNamed() }];
+    const [one, trust] = [await startNode(), { ...trustingAnn(), signers: signersNamed() }];
     const two = await startNode(trust);
     valueIn(await one.replica.publish(signedPackage(ann, 'a', '1.0.0')));
     await two.settle();
     expect(two.held()).toEqual([]);
-    trust.signers = annCounts().signers;
+    trust.signers = trustingAnn().signers;
     two.replica.reconcileAll();
     await two.settle();
     expect([two.held(), two.replica.refused()]).toEqual([['a@1.0.0'], []]);
@@ -195,18 +195,18 @@ describe('registry replicas', () => {
 
   it('retry an object that was unavailable', async () => {
     const real = objects;
-    let isAway = true;
+    let isUnavailable = true;
     const reason = 'away';
     const away = { operation: 'get', key: 'x', reason, mayHaveHappened: false } as const;
     objects = {
       ...real,
-      get: async (name) => (isAway ? failure('STATE_UNAVAILABLE', away) : real.get(name)),
+      get: async (name) => (isUnavailable ? failure('STATE_UNAVAILABLE', away) : real.get(name)),
     };
     const node = await startNode();
     await smuggle(signedPackage(ann, 'a', '1.0.0'));
     await node.settle();
     expect([node.held(), node.replica.refused().length]).toEqual([[], 1]);
-    isAway = false;
+    isUnavailable = false;
     await time.advance(2_000);
     await node.settle();
     expect([node.held(), node.replica.refused()]).toEqual([['a@1.0.0'], []]);

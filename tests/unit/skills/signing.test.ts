@@ -38,7 +38,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const [ada, eve] = [signerKey(1), signerKey(2)];
 const NOW_MS = Date.parse('2026-06-01T00:00:00Z');
-const judge = (signed: SignedPackage, ...lines: readonly string[]) =>
+const verify = (signed: SignedPackage, ...lines: readonly string[]) =>
   verifySignatures(
     signed,
     valueIn(readTrustedSigners(signersFile(...lines), 'x.yaml')).signers,
@@ -48,10 +48,10 @@ const weather = signedPackage(ada, 'weather', '1.0.0');
 
 describe('a signed package', () => {
   it('is accepted with a signature by a trusted key', () => {
-    expect(valueIn(judge(weather, signerLine('Ada', ada))).name).toBe('Ada');
-    expect(judge(weather, signerLine('Ada', ada, 'skills: [weather, acme-*]')).ok).toBe(true);
+    expect(valueIn(verify(weather, signerLine('Ada', ada))).name).toBe('Ada');
+    expect(verify(weather, signerLine('Ada', ada, 'skills: [weather, acme-*]')).ok).toBe(true);
     expect(
-      judge(
+      verify(
         weather,
         signerLine('Ada', ada, 'notBefore: 2026-01-01, notAfter: "2027-01-01T00:00:00Z"'),
       ).ok,
@@ -77,7 +77,7 @@ describe('a signed package', () => {
     ],
     ['wrong', 'does not match the package content', movedSignature(), signerLine('Ada', ada)],
   ] as const)('is rejected as %s: %s', (why, reason, signed, line) => {
-    expect(judge(signed, line)).toMatchObject({
+    expect(verify(signed, line)).toMatchObject({
       ok: false,
       error: {
         code: 'SIGNATURE_REFUSED',
@@ -89,17 +89,17 @@ describe('a signed package', () => {
 
   it('is accepted if any one signature is valid, which allows key rotation', () => {
     const both = signPackage(weather, eve);
-    const rotated = judge(both, signerLine('Ada', ada, 'revoked: true'), signerLine('Eve', eve));
+    const rotated = verify(both, signerLine('Ada', ada, 'revoked: true'), signerLine('Eve', eve));
     expect(valueIn(rotated).name).toBe('Eve');
   });
 
   it('is verified again when previously valid signatures accompany different content', () => {
-    expect(judge(weather, signerLine('Ada', ada)).ok).toBe(true);
+    expect(verify(weather, signerLine('Ada', ada)).ok).toBe(true);
     const other = {
       ...weather,
       skill: packageOf(manifestOf('weather', '1.0.0'), 'export default () => 2;'),
     };
-    expect(judge(other, signerLine('Ada', ada))).toMatchObject({
+    expect(verify(other, signerLine('Ada', ada))).toMatchObject({
       error: { details: { why: 'wrong' } },
     });
   });
@@ -129,8 +129,8 @@ describe('trusted-signers.yaml', () => {
     const file = join(folder, 'trusted-signers.yaml');
     const { log, lines } = recordingLog();
     const trust = valueIn(await TrustFile.open({ file, timers: realTimers, log }));
-    let told = 0;
-    const forget = trust.onChange(() => told++);
+    let changes = 0;
+    const unsubscribe = trust.onChange(() => changes++);
     try {
       expect(trust.trust().signers).toEqual([]);
       writeFileSync(file, signersFile(signerLine('Ada', ada)));
@@ -149,9 +149,9 @@ describe('trusted-signers.yaml', () => {
       rmSync(file);
       valueIn(await trust.refresh());
       expect(trust.trust().signers).toEqual([]);
-      expect(told).toBe(3);
+      expect(changes).toBe(3);
     } finally {
-      forget();
+      unsubscribe();
       trust.close();
     }
   });

@@ -18,10 +18,10 @@ const owner = { tenant: 'default' as TenantId, agent: 'clerk' };
 const quiet = () => undefined;
 
 /** A fake embedder that treats texts with the same first letter as synonyms. */
-const embedder = (name: string, isAway = () => false): Embedder => ({
+const embedder = (name: string, isUnavailable = () => false): Embedder => ({
   name,
   embed: async (texts) =>
-    isAway()
+    isUnavailable()
       ? failure('SERVICE_FAILED', { service: 'embeddings', reason: 'it is away' })
       : success(
           texts.map((text) =>
@@ -62,15 +62,15 @@ it('a node sees its own facts immediately and those of other nodes eventually', 
 
 it('facts stored during an embedder outage, or with another embedder, are embedded later', async () => {
   const state = memoryState();
-  let isAway = true;
+  let isUnavailable = true;
   const before = open(
     state,
-    embedder('one', () => isAway),
+    embedder('one', () => isUnavailable),
   );
   valueIn(await before.remember(owner, { text: 'apple pie' }));
   expect(await recall(before, 'avocado')).toEqual([]);
   expect(await recall(before, 'pie')).toEqual(['apple pie']);
-  isAway = false;
+  isUnavailable = false;
   const after = open(state, embedder('one'));
   await until('the fact has a vector', async () => (await recall(after, 'avocado')).length === 1);
   const anew = open(state, embedder('two'));
@@ -83,8 +83,8 @@ it('facts stored during an embedder outage, or with another embedder, are embedd
 it('agents keep their facts when there are more agents than open search indexes', async () => {
   const memories = open(memoryState());
   const agents = Array.from({ length: 120 }, (_, at) => `agent ${at}`);
-  const tell = (agent: string) => memories.remember({ ...owner, agent }, { text: agent });
-  for (const told of await Promise.all(agents.map(tell))) valueIn(told);
+  const rememberFor = (agent: string) => memories.remember({ ...owner, agent }, { text: agent });
+  for (const told of await Promise.all(agents.map(rememberFor))) valueIn(told);
   const known = await Promise.all(
     agents.map((agent) => memories.recall({ ...owner, agent }, { goal: 'agent' })),
   );
@@ -149,11 +149,11 @@ it('rejects invalid arguments, and returns a failure after close', async () => {
     expect(await said[verb]?.(...given), JSON.stringify(given)).toMatchObject({
       error: { code: 'ARGUMENT_INVALID' },
     });
-  const under = Array.from({ length: 20 }, (_, at) =>
+  const pending = Array.from({ length: 20 }, (_, at) =>
     memories.remember(owner, { text: `tea ${at}` }),
   );
   await memories.close();
-  for (const result of await Promise.all(under))
+  for (const result of await Promise.all(pending))
     if (!result.ok) expect(result.error.code).toBe('STATE_UNAVAILABLE');
   expect(await memories.recall(owner, {})).toMatchObject({ error: { code: 'STATE_UNAVAILABLE' } });
 });

@@ -8,7 +8,7 @@ import { openSqliteJournal } from '../../../store/index.ts';
 import { groupCommit } from '../../../store/sqlite/group-commit.ts';
 
 /** Creates a group commit over a storage whose fsyncs the test completes by hand. */
-function world() {
+function setUp() {
   const time = simulatedTime();
   const [begun, done]: [number[][], string[]] = [[], []];
   const flushes: PromiseWithResolvers<void>[] = [];
@@ -41,7 +41,7 @@ function world() {
 }
 
 it('a write is acknowledged only after fsync, and writes submitted meanwhile share the next transaction', async () => {
-  const { time, flushes, begun, done, write } = world();
+  const { time, flushes, begun, done, write } = setUp();
   void write(1);
   await time.advance(1);
   void write(2);
@@ -58,7 +58,7 @@ it('a write is acknowledged only after fsync, and writes submitted meanwhile sha
 });
 
 it('writing stops after a failed fsync, because the state of the disk is unknown', async () => {
-  const { time, flushes, begun, done, write } = world();
+  const { time, flushes, begun, done, write } = setUp();
   void write(1);
   await time.advance(1);
   void write(2);
@@ -71,7 +71,7 @@ it('writing stops after a failed fsync, because the state of the disk is unknown
 });
 
 it('close waits until accepted writes are durable, and rejects later ones', async () => {
-  const { time, commits, flushes, done, write } = world();
+  const { time, commits, flushes, done, write } = setUp();
   void write(1);
   const closed = commits.close().then(() => done.push('closed'));
   void write(2);
@@ -93,7 +93,7 @@ it('a journal exposes an event only once it is durable, and never duplicates ear
   const sync = vi.spyOn(fs, 'fdatasync').mockImplementation((_file, settle) => {
     flushes.push(() => settle(null));
   });
-  const told = async () => {
+  const visible = async () => {
     const [read, followed] = [await journal.read('a'), await journal.follow('a', 0, 9)];
     if (!read.ok || !followed.ok) throw new Error('the journal cannot be read');
     return [read.value, followed.value.events].map((events) => events.map(({ body }) => body));
@@ -102,11 +102,11 @@ it('a journal exposes an event only once it is durable, and never duplicates ear
   for (const body of [1, 2, 3]) {
     const written = journal.append('a', [{ type: 't', body }]);
     await advance(1);
-    expect(await told()).toEqual([bodies, bodies]);
+    expect(await visible()).toEqual([bodies, bodies]);
     flushes.pop()?.();
     expect(await written).toMatchObject({ ok: true });
     bodies.push(body);
-    expect(await told()).toEqual([bodies, bodies]);
+    expect(await visible()).toEqual([bodies, bodies]);
   }
   sync.mockRestore();
   await journal.close();

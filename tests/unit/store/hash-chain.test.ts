@@ -146,13 +146,13 @@ describe('hash chain', () => {
 
   test('accepts an overlapping tombstone only at its start position', () => {
     const rows = chainOf(['a', 'a', 'a', 'a', 'b']);
-    const gap = { ...(rows[3] as Row), event: '2' };
+    const tombstone = { ...(rows[3] as Row), event: '2' };
     const start = headOf(rows.slice(0, 3));
-    const goneOn = chainVerifier(new StreamIndex(), [start], start);
-    expect(goneOn.accept(gap)).toBeUndefined();
-    expect(goneOn.accept(rows[4] as Row)).toBeUndefined();
-    expect(goneOn.head()).toEqual(headOf(rows));
-    expect(walk([...rows.slice(0, 3), gap], [])?.sequence).toBe(4);
+    const resumed = chainVerifier(new StreamIndex(), [start], start);
+    expect(resumed.accept(tombstone)).toBeUndefined();
+    expect(resumed.accept(rows[4] as Row)).toBeUndefined();
+    expect(resumed.head()).toEqual(headOf(rows));
+    expect(walk([...rows.slice(0, 3), tombstone], [])?.sequence).toBe(4);
   });
 
   test('rejects columns of the wrong type', () => {

@@ -19,7 +19,7 @@ import {
 import { rootBy } from '../../support/merkle-inclusion.ts';
 import { randomOrders } from '../../support/random-orders.ts';
 
-type Said = Parameters<typeof claimBy>[1];
+type ClaimFields = Parameters<typeof claimBy>[1];
 const hold = (job: string, amount: string): Order => ({
   kind: 'hold',
   job,
@@ -28,13 +28,13 @@ const hold = (job: string, amount: string): Order => ({
   worker: 'w',
   forMs: 60_000,
 });
-const settle = (said: Said = {}, node = 'w', key = node): Order => ({
+const settle = (fields: ClaimFields = {}, node = 'w', key = node): Order => ({
   kind: 'settle',
-  claim: claimBy(node, { cost: '30', ...said }, key),
+  claim: claimBy(node, { cost: '30', ...fields }, key),
 });
-const vote = (node: string, said: Said = {}, salt?: string): Order => ({
+const vote = (node: string, fields: ClaimFields = {}, salt?: string): Order => ({
   kind: 'vote',
-  claim: claimBy(node, { role: 'vote', ...said }),
+  claim: claimBy(node, { role: 'vote', ...fields }),
   salt,
 });
 const draw = (...verifiers: string[]): Order => ({ kind: 'draw', job: 'j1', verifiers, quorum: 2 });
@@ -62,7 +62,7 @@ async function withHold(): Promise<LedgerWorld> {
   return world;
 }
 
-async function told(file?: string): Promise<LedgerWorld> {
+async function withStory(file?: string): Promise<LedgerWorld> {
   const world = new LedgerWorld(undefined, file);
   expect(new Set(await world.book(...STORY))).toEqual(new Set(['ok']));
   return world;
@@ -166,7 +166,7 @@ describe('the ledger', () => {
   });
 
   it('charges once for a late contradiction, and refunds it when the dispute is dismissed', async () => {
-    const world = await told();
+    const world = await withStory();
     expect(await world.book(...STORY.slice(-1))).toEqual(['repeat']);
     expect(await world.balances()).toMatchObject({
       'tenant:a': '95',
@@ -212,7 +212,7 @@ describe('the ledger', () => {
   it('trusts the journal over tables that are damaged or belong to another ledger', async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), 'skein-ledger-'));
     const file = join(folder.path, 'accounts.db');
-    const world = await told(file);
+    const world = await withStory(file);
     const before = await world.settlement();
     await world.restart();
     writeFileSync(file, 'no database');
@@ -230,13 +230,13 @@ describe('the ledger', () => {
 
 describe('a settlement', () => {
   it('has the same root in every release, so that exported ledgers still verify', async () => {
-    expect((await (await told()).settlement()).root).toMatchInlineSnapshot(
+    expect((await (await withStory()).settlement()).root).toMatchInlineSnapshot(
       `"69ee17e8721090651c8cdfa832c819662d884488aa36e1c508f6383a251a3538"`,
     );
   });
 
   it('is rebuilt from an export, but not from one with a changed byte or a missing line', async () => {
-    const world = await told();
+    const world = await withStory();
     const lines: string[] = [];
     for await (const line of world.lines()) lines.push(line);
     expect(await checkBooks(lines)).toEqual(await world.settlement());
