@@ -1,7 +1,7 @@
 /** The contract of every `Clock` implementation. */
 import { describe, expect, test } from 'vitest';
 import type { Clock } from '../../contracts/index.ts';
-import type { TimeDriver } from './passing.ts';
+import type { TimeDriver } from './time-driver.ts';
 
 export interface ClockImplementation {
   readonly name: string;

@@ -6,7 +6,7 @@ import {
 } from '../../chaos/environment/index.ts';
 import { DriftingClock, realClock } from '../../host/index.ts';
 import { clockSuite } from './clock-suite.ts';
-import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
+import { realTimeDriver, simulatedTimeDriver } from './time-driver.ts';
 
 clockSuite({ name: 'real', open: () => ({ clock: realClock, driver: realTimeDriver }) });
 

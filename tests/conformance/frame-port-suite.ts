@@ -4,7 +4,7 @@
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { FramePort } from '../../contracts/index.ts';
-import type { TimeDriver } from './passing.ts';
+import type { TimeDriver } from './time-driver.ts';
 
 export interface FramePortFixture {
   readonly ends: readonly [FramePort, FramePort];

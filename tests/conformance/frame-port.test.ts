@@ -9,7 +9,7 @@ import { framePort } from '../../host/frame-port.ts';
 import { ringEnds, ringPort } from '../../host/ring-port.ts';
 import { memoryPorts } from '../support/memory-port.ts';
 import { framePortSuite } from './frame-port-suite.ts';
-import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
+import { realTimeDriver, simulatedTimeDriver } from './time-driver.ts';
 
 framePortSuite({
   name: 'ring',

@@ -4,7 +4,7 @@
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { LIMITS, type PacketBus } from '../../contracts/index.ts';
-import type { TimeDriver } from './passing.ts';
+import type { TimeDriver } from './time-driver.ts';
 
 export interface BusFixture {
   /** Connects another client to the same bus. */

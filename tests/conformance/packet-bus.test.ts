@@ -12,7 +12,7 @@ import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 import { valueIn } from './journal-suite.ts';
 import { packetBusSuite } from './packet-bus-suite.ts';
-import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
+import { realTimeDriver, simulatedTimeDriver } from './time-driver.ts';
 
 withNats.describe('over a real server', () => {
   let nats: TestNats;

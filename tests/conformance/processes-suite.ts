@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { ProcessExit, ProcessHandle } from '../../contracts/index.ts';
-import type { TimeDriver } from './passing.ts';
+import type { TimeDriver } from './time-driver.ts';
 
 export interface ProcessOptions {
   readonly args?: readonly string[];

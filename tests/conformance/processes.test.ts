@@ -8,9 +8,9 @@ import {
   simulatedTime,
 } from '../../chaos/environment/index.ts';
 import { realProcesses } from '../../host/index.ts';
-import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
 import { PROCESS_MAINS } from './process-main.ts';
 import { processesSuite } from './processes-suite.ts';
+import { realTimeDriver, simulatedTimeDriver } from './time-driver.ts';
 
 const CHILD = fileURLToPath(new URL('./process-child.ts', import.meta.url));
 

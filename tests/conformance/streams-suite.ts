@@ -11,7 +11,7 @@ import type {
   Streams,
 } from '../../contracts/index.ts';
 import { codeIn, valueIn } from './journal-suite.ts';
-import { settled, type TimeDriver } from './passing.ts';
+import { settled, type TimeDriver } from './time-driver.ts';
 
 export interface StreamsFixture {
   readonly streams: Streams;

@@ -8,8 +8,8 @@ import {
 import type { ByteStream } from '../../contracts/index.ts';
 import { realStreams } from '../../host/index.ts';
 import { codeIn, valueIn } from './journal-suite.ts';
-import { realTimeDriver, settled, simulatedTimeDriver } from './passing.ts';
 import { streamsSuite } from './streams-suite.ts';
+import { realTimeDriver, settled, simulatedTimeDriver } from './time-driver.ts';
 
 const simulation = () => {
   const time = simulatedTime();

@@ -1,8 +1,8 @@
 /** The contract of every `Threads` implementation. Each thread runs `thread-main.ts`. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { FramePort, ThreadExit, ThreadHandle, Threads } from '../../contracts/index.ts';
-import { settled, type TimeDriver } from './passing.ts';
 import { frameOf, wordsOf } from './thread-main.ts';
+import { settled, type TimeDriver } from './time-driver.ts';
 
 export interface ThreadsFixture {
   readonly threads: Threads;

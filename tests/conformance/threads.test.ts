@@ -5,9 +5,9 @@ import {
   simulatedTime,
 } from '../../chaos/environment/index.ts';
 import { realThreads } from '../../host/index.ts';
-import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
 import main from './thread-main.ts';
 import { threadsSuite } from './threads-suite.ts';
+import { realTimeDriver, simulatedTimeDriver } from './time-driver.ts';
 
 const MAIN_URL = new URL('./thread-main.ts', import.meta.url).href;
 

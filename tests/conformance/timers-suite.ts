@@ -4,7 +4,7 @@
  */
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Clock, TimerHandle, Timers } from '../../contracts/index.ts';
-import type { TimeDriver } from './passing.ts';
+import type { TimeDriver } from './time-driver.ts';
 
 export interface TimersFixture {
   readonly clock: Clock;

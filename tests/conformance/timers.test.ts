@@ -6,7 +6,7 @@ import {
   simulatedTime,
 } from '../../chaos/environment/index.ts';
 import { realClock, realTimers } from '../../host/index.ts';
-import { realTimeDriver, simulatedTimeDriver } from './passing.ts';
+import { realTimeDriver, simulatedTimeDriver } from './time-driver.ts';
 import { timersSuite } from './timers-suite.ts';
 
 const blocker = new Int32Array(new SharedArrayBuffer(4));
