@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/bad-clocks.yaml --seeds 1..100
 version: 1
-title: clocks jump and drift
+title: clock jumps and clock drift
 steadyState: { answersWithinMs: 5000 }
 faults:
   - { fault: clock-jump, atMs: 0, everyMs: 5000, forMs: 4000, target: { any: 1 } }

@@ -1,7 +1,7 @@
 # Run: npx skein sim --profile busy-processors --seeds 1..100
 # Live: npx skein chaos run busy-processors
 version: 1
-title: nodes get a fifth of the processor time that they want
+title: nodes are limited to a fifth of their CPU time
 steadyState: { answersWithinMs: 5000 }
 faults:
   - fault: starve-node

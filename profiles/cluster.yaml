@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile cluster --seeds 1..100
 version: 1
-title: nodes that know of each other, own keys, do steps for each other and host virtual actors, among all that can come between them
+title: membership, key ownership, delegation and virtual actors under random faults
 workload: cluster
 world:
   nodes: { min: 2, max: 5 }

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/crash-loop.yaml --seeds 1..100 --for 90s
 version: 1
-title: nodes crash one after the other while the state that they share is slow
+title: nodes crash repeatedly while the shared state is slow
 world: { nodes: { min: 3, max: 3 }, threads: 0 }
 faults:
   - { fault: slow-state, everyMs: 15000, forMs: 9000 }

@@ -1,8 +1,8 @@
 # Run: npx skein sim --profile crashing-actors --seeds 1..100
 version: 1
-title: a random system actor of a node fails, again and again
+title: a random system actor fails repeatedly
 steadyState: { answersWithinMs: 5000 }
 faults:
-  # A node ends after more than 20 restarts in a minute, so this stays below that rate.
+  # A node exits after more than 20 restarts in a minute, so this stays below that rate.
   - { fault: kill-actor, atMs: 0, everyMs: 4000, target: { any: 2 } }
 rollback: { withinMs: 40000 }

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile crashing-gossip --seeds 1..100
 version: 1
-title: the gossip actor of a node fails, again and again
+title: the gossip actor fails repeatedly
 steadyState: { answersWithinMs: 5000 }
 faults:
   - { fault: kill-actor, actor: gossip, atMs: 0, everyMs: 4000, target: { any: 2 } }

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/crashing-nodes.yaml --seeds 1..100
 version: 1
-title: processes are killed, one at a time
+title: node processes are killed, one at a time
 steadyState: { answersWithinMs: 5000 }
 blastRadius: { nodes: 1 }
 faults:

@@ -1,7 +1,7 @@
 # Run: npx skein sim --profile dead-dependency --seeds 1..100
 # Live: npx skein chaos run dead-dependency
 version: 1
-title: services that skills call are gone, then answer 503
+title: services that skills call refuse connections, then return 503
 steadyState: { answersWithinMs: 5000 }
 faults:
   - fault: failing-services

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/decaying-disks.yaml --seeds 1..100
 version: 1
-title: characters on disks change, and nodes start again
+title: bits flip on disk and nodes restart
 steadyState: { answersWithinMs: 5000 }
 faults:
   - { fault: disk-flip, atMs: 3000, everyMs: 4000, target: { any: 1 } }

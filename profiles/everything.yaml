@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/everything.yaml --seeds 1..100
 version: 1
-title: one of each kind, close together
+title: network, process, disk and clock faults overlap
 steadyState: { answersWithinMs: 5000 }
 faults:
   - { fault: loss, atMs: 0, everyMs: 12000, forMs: 6000 }

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/flapping-partition.yaml --seeds 1..100
 version: 1
-title: two nodes lose each other again and again
+title: a partition between two nodes repeatedly forms and heals
 steadyState: { answersWithinMs: 5000 }
 blastRadius: { nodes: 2 }
 faults:

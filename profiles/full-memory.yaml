@@ -1,7 +1,7 @@
 # Run: npx skein sim --profile full-memory --seeds 1..100
 # Live: npx skein chaos run full-memory
 version: 1
-title: something takes a gibibyte of memory in a node
+title: a node is under 1 GiB of memory pressure
 steadyState: { answersWithinMs: 5000 }
 faults:
   - fault: fill-memory

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/gone-nodes.yaml --seeds 1..100
 version: 1
-title: nodes are gone for so long that others go on with their runs
+title: nodes stay down long enough for their runs to fail over
 world: { nodes: { min: 3, max: 4 } }
 faults:
   - fault: crash-node

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/lossy-network.yaml --seeds 1..100
 version: 1
-title: packets are lost, repeated and late
+title: packets are dropped, duplicated and reordered
 steadyState: { answersWithinMs: 5000 }
 faults:
   - { fault: loss, atMs: 0, everyMs: 8000, forMs: 5000, attributes: { share: 0.2 } }

@@ -1,7 +1,7 @@
 # Run: npx skein sim --profile lying-dependency --seeds 1..100
 # Live: npx skein chaos run lying-dependency
 version: 1
-title: services that skills call answer with nonsense now and then
+title: services that skills call sometimes return garbage
 steadyState: { answersWithinMs: 5000 }
 faults:
   - fault: lying-services

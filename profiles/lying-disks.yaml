@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/lying-disks.yaml --seeds 1..100
 version: 1
-title: disks confirm flushes that never were, and the power fails
+title: disks acknowledge flushes falsely and the power fails
 steadyState: { answersWithinMs: 5000 }
 faults:
   - { fault: disk-lie, atMs: 0, everyMs: 10000, forMs: 7000, target: { any: 2 } }

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/noisy-neighbour.yaml --seeds 1..100
 version: 1
-title: something else on the machine takes processor time, memory and disk
+title: another process competes for CPU, memory and disk
 steadyState: { answersWithinMs: 5000 }
 faults:
   - {

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/noop.yaml --seeds 1..100
 version: 1
-title: nothing happens, only the workload and the checkers alone
+title: no faults, as a control for the workload and the checkers
 steadyState: { answersWithinMs: 5000 }
 faults:
   - { fault: noop, atMs: 1000, forMs: 1000 }

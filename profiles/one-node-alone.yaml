@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/one-node-alone.yaml --seeds 1..100
 version: 1
-title: one node after the other is on its own
+title: one node at a time is isolated
 steadyState: { answersWithinMs: 5000 }
 blastRadius: { nodes: 1 }
 faults:

@@ -2,7 +2,7 @@
 # Live: npx skein chaos run paused-nodes
 # No run may fail. That needs a group (skein up --nodes 3): a single node refuses runs while it is paused.
 version: 1
-title: a node stands still for a while, as on a machine that swaps
+title: a node is paused, as on a machine that swaps
 steadyState: { answersWithinMs: 5000 }
 blastRadius: { nodes: 1 }
 faults:

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/signature-storm.yaml --seeds 1..100
 version: 1
-title: somebody floods nodes with forged packets
+title: nodes are flooded with forged packets
 steadyState: { answersWithinMs: 5000 }
 faults:
   - {

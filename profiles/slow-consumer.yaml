@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/slow-consumer.yaml --seeds 1..100
 version: 1
-title: a node reads nothing while much comes for it, until NATS cuts it off
+title: a flooded node stops reading until NATS disconnects it as a slow consumer
 steadyState: { answersWithinMs: 5000 }
 faults:
   - {

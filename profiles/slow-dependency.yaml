@@ -1,7 +1,7 @@
 # Run: npx skein sim --profile slow-dependency --seeds 1..100
 # Live: npx skein chaos run slow-dependency
 version: 1
-title: services that skills call answer late
+title: services that skills call respond slowly
 steadyState: { answersWithinMs: 5000 }
 faults:
   - fault: slow-services

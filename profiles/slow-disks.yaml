@@ -1,7 +1,7 @@
 # Run: npx skein sim --profile slow-disks --seeds 1..100
 # Live: npx skein chaos run slow-disks
 version: 1
-title: flushes take long
+title: disk flushes are slow
 steadyState: { answersWithinMs: 5000 }
 faults:
   - fault: disk-slow

@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/slow-network.yaml --seeds 1..100
 version: 1
-title: every direction is late, some carry little
+title: all links have high latency and some have low bandwidth
 steadyState: { answersWithinMs: 5000 }
 faults:
   - {

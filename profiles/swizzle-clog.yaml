@@ -1,6 +1,6 @@
 # Run: npx skein sim --profile profiles/swizzle-clog.yaml --seeds 1..100
 version: 1
-title: nodes are cut off one after the other and come back in another order
+title: nodes are disconnected one by one and reconnected in a different order
 steadyState: { answersWithinMs: 5000 }
 faults:
   - {

@@ -1,7 +1,7 @@
 # Run: npx skein sim --profile too-many-requests --seeds 1..100
 # Live: npx skein chaos run too-many-requests
 version: 1
-title: services that skills call say 429 to every second request
+title: services that skills call return 429 to half of all requests
 steadyState: { answersWithinMs: 5000 }
 faults:
   - fault: failing-services

@@ -1,32 +1,35 @@
-/** Membership, leases, delegation, virtual actors and hand-over in the simulator, with the profile that comes with Skein. */
+/**
+ * Simulates membership, leases, delegation, virtual actors and hand-over with the bundled `cluster`
+ * profile.
+ */
 import { describe, expect, it } from 'vitest';
 import { type FaultPlan, loadProfile, simulate, sweep } from '../../chaos/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 
-/** tests/long/sweeps.test.ts has five times as many, and looks whether all was met. */
+/** tests/long/sweeps.test.ts runs more seeds and checks the coverage marks. */
 const SEEDS = 5;
 const SEEDS_TWICE = 2;
 const plan: FaultPlan = valueIn(await loadProfile('cluster'));
 
-describe('the profile `cluster`', () => {
-  it('breaks no invariant', async () => {
+describe('the `cluster` profile', () => {
+  it('violates no invariant', async () => {
     const report = await sweep({ first: 1, last: SEEDS, plan });
     expect(report.failed).toEqual([]);
   });
 
-  it('does the same, event by event, whenever a seed is run', async () => {
+  it('replays a seed identically, event by event', async () => {
     const report = await sweep({ first: 501, last: 500 + SEEDS_TWICE, isTwice: true, plan });
     expect(report).toMatchObject({ failed: [], equalHashes: SEEDS_TWICE });
   });
 
-  it('draws another schedule and another cluster for every seed', async () => {
+  it('draws different schedules and cluster sizes for different seeds', async () => {
     const runs = [];
     for (let seed = 1; seed <= 8; seed++) runs.push(await simulate({ seed, plan, forMs: 5_000 }));
     expect(new Set(runs.map(({ schedule }) => JSON.stringify(schedule))).size).toBe(8);
     expect(new Set(runs.map(({ nodes }) => nodes)).size).toBeGreaterThan(1);
   });
 
-  it('runs beside actors and runs', async () => {
+  it('runs together with the actor and run workloads', async () => {
     const { violations, seen } = await simulate({ seed: 2, plan, workload: 'all', threads: 1 });
     expect(violations).toEqual([]);
     expect([...seen]).toEqual(

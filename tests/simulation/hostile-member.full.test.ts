@@ -1,6 +1,7 @@
 /**
- * One member of a cluster says whatever it likes at any time, drawn by the seed: answers to asks of others, ends of actors that live on,
- * orders to stop or start some, messages under any name. Nobody believes it, and the work of the others goes on.
+ * One cluster member sends random forged frames: replies to other nodes' asks, terminations of
+ * running actors, stop and spawn signals, and messages with a false sender. The other nodes must
+ * ignore them and keep working.
  */
 
 import { expect, it } from 'vitest';
@@ -21,7 +22,7 @@ import { recordingLog } from '../support/systems.ts';
 const STEPS = 40;
 const STEP_MS = 20;
 
-/** What was truly said to an actor, and what it was told of others. */
+/** The messages and termination signals that an actor received. */
 interface Heard {
   readonly messages: string[];
   readonly ends: string[];
@@ -52,7 +53,7 @@ function world(seed: string) {
       return own;
     },
     receive: {
-      /** Takes a while, so that there is always an ask to settle. */
+      /** Replies after a delay, so that there is always a pending ask to forge a reply to. */
       double: (_state, value: number, ctx: ActorContext) =>
         ctx.replyLater(
           new Promise<number>(
@@ -100,7 +101,7 @@ async function live(seed: string) {
   return { answers, ends: heard['n-alpha/watcher']?.ends, heard, ended };
 }
 
-it('a member that lies is not believed, and the others work on', async () => {
+it('nodes ignore forged frames from a member and keep working', async () => {
   for (let seed = 1; seed <= rounds(1_000); seed++) {
     const { answers, ends, heard, ended } = await live(`hostile ${seed}`);
     expect(answers, `seed ${seed}`).toEqual(Array.from({ length: STEPS }, (_, step) => step * 2));

@@ -25,7 +25,7 @@ interface Node {
   readonly gossip: Gossip;
 }
 
-/** Who saw whom go, when. */
+/** One node's observation that another has died or left. */
 interface Gone {
   readonly by: NodeId;
   readonly node: NodeId;
@@ -33,7 +33,7 @@ interface Gone {
   readonly atMs: number;
 }
 
-/** `spreadMs`: over how long they start; all at once by default. */
+/** Starts the nodes evenly over `spreadMs`, by default all at once. */
 function cluster(size: number, seed: number | string, spreadMs = 0) {
   const time = simulatedTime();
   const random = seededRandom(seed);
@@ -67,7 +67,7 @@ function cluster(size: number, seed: number | string, spreadMs = 0) {
     else time.timers.after((at * spreadMs) / size, () => start(id));
   }
   const alive = () => [...nodes.values()].filter(({ life }) => life.isAlive);
-  /** What each living node believes, as one text. */
+  /** Returns the distinct membership views of the running nodes. */
   const views = () =>
     new Set(
       alive().map(({ gossip }) =>
@@ -87,7 +87,7 @@ function cluster(size: number, seed: number | string, spreadMs = 0) {
 }
 
 describe('membership', () => {
-  it('lets everybody know everybody soon', async () => {
+  it('converges quickly on the full member list', async () => {
     for (const size of [1, 2, 5, 30]) {
       const { time, views, truth } = cluster(size, size);
       await time.advance(3_000);
@@ -99,7 +99,7 @@ describe('membership', () => {
     [5, 3_000, rounds(1_000)],
     [20, 5_000, rounds(50)],
   ])(
-    'of %i nodes knows of a death everywhere within %i ms, and in four fifths of that 99 times of 100',
+    'detects a failure on all of %i nodes within %i ms, and on 99 in 100 within four fifths of that',
     FULL,
     async (size, withinMs, seeds) => {
       let late = 0;
@@ -118,34 +118,25 @@ describe('membership', () => {
     },
   );
 
-  it(
-    'declares nobody dead who is alive, at a loss of 10 % and with pauses of half a second',
-    FULL,
-    async () => {
-      // Before suspects were asked by all, seeds 13, 68 and 94 had a death each.
-      for (const seed of [
-        13,
-        68,
-        94,
-        ...Array.from({ length: rounds(27) }, (_, at) => 1_000 + at),
-      ]) {
-        const { time, bus, gone, alive, random, views, truth } = cluster(10, seed);
-        bus.add({ loss: 0.1, jitterMs: 20 });
-        for (let round = 0; round < 60; round++) {
-          const { life } = alive()[Math.floor(random.next() * 10)] as Node;
-          life.hang();
-          time.timers.after(500, () => life.wake());
-          await time.advance(1_000);
-        }
-        expect([seed, gone]).toEqual([seed, []]);
-        bus.heal();
-        await time.advance(10_000);
-        expect([...views()]).toEqual([truth()]);
+  it('declares no live node dead with 10% packet loss and half-second pauses', FULL, async () => {
+    // Seeds 13, 68 and 94 declare a live node dead unless all members keep probing a suspect.
+    for (const seed of [13, 68, 94, ...Array.from({ length: rounds(27) }, (_, at) => 1_000 + at)]) {
+      const { time, bus, gone, alive, random, views, truth } = cluster(10, seed);
+      bus.add({ loss: 0.1, jitterMs: 20 });
+      for (let round = 0; round < 60; round++) {
+        const { life } = alive()[Math.floor(random.next() * 10)] as Node;
+        life.hang();
+        time.timers.after(500, () => life.wake());
+        await time.advance(1_000);
       }
-    },
-  );
+      expect([seed, gone]).toEqual([seed, []]);
+      bus.heal();
+      await time.advance(10_000);
+      expect([...views()]).toEqual([truth()]);
+    }
+  });
 
-  it('hears of a leave at once, and does not suspect the one that left', async () => {
+  it('propagates a graceful leave immediately, without suspecting the node', async () => {
     const { time, nodes, gone } = cluster(5, 'leave');
     await time.advance(3_000);
     nodes.get('n-3' as NodeId)?.gossip.close();
@@ -158,7 +149,7 @@ describe('membership', () => {
     ]);
   });
 
-  it('takes a node back at once that starts again', async () => {
+  it('readmits a restarted node immediately', async () => {
     const { time, nodes, start, views, truth } = cluster(5, 'rejoin');
     await time.advance(3_000);
     nodes.get('n-2' as NodeId)?.life.die();
@@ -168,7 +159,7 @@ describe('membership', () => {
     expect([...views()]).toEqual([truth()]);
   });
 
-  it('agrees again after whatever went wrong is over', FULL, async () => {
+  it('converges again after random faults are healed', FULL, async () => {
     for (let seed = 1; seed <= rounds(60); seed++) {
       const { time, bus, nodes, start, views, truth, ids, alive, random } = cluster(6, seed);
       const some = <T>(list: readonly T[]): T => list[Math.floor(random.next() * list.length)] as T;
@@ -191,14 +182,14 @@ describe('membership', () => {
     }
   });
 
-  it('lets one that was cut off take nobody else with it when it is back', async () => {
+  it('does not let a rejoining isolated node get other nodes declared dead', async () => {
     for (let seed = 1; seed <= rounds(30); seed++) {
       const { time, bus, gone, views, truth } = cluster(4, seed);
       await time.advance(3_000);
       bus.add({ from: 'n-1' as NodeId, isCut: true });
       bus.add({ to: 'n-1' as NodeId, isCut: true });
       await time.advance(30_000);
-      // It was wrong about all of them, and they were right about it.
+      // The isolated node has wrongly declared all three others dead.
       expect(gone.filter(({ by }) => by === 'n-1')).toHaveLength(3);
       bus.heal();
       await time.advance(10_000);
@@ -208,32 +199,28 @@ describe('membership', () => {
     }
   });
 
-  it('does not flood itself when all start at once', FULL, async () => {
+  it('bounds its traffic when all nodes start at once', FULL, async () => {
     const size = 80;
     const { time, alive, views, truth, gone } = cluster(size, 'flood');
     await time.advance(5_000);
     const sum = (name: 'sentBytes' | 'sentPackets') =>
       alive().reduce((all, { gossip }) => all + gossip.counts[name], 0) / size;
-    // A list of all is 16 kB, and each member has to get it from somebody.
+    // The full member list is 16 kB, and each member must receive it once.
     expect(sum('sentBytes')).toBeLessThan(65_000);
-    // To meet each other they would send 160 at least.
+    // Pairwise introductions would take at least 160 packets.
     expect(sum('sentPackets')).toBeLessThan(130);
     expect([...views()]).toEqual([truth()]);
     expect(gone).toEqual([]);
   });
 
-  it(
-    'lets a hundred who start one after the other know each other three seconds after the last',
-    FULL,
-    async () => {
-      const { time, views, truth, gone } = cluster(100, 'join', 1_500);
-      await time.advance(4_500);
-      expect([...views()]).toEqual([truth()]);
-      expect(gone).toEqual([]);
-    },
-  );
+  it('converges within three seconds after the last of 100 staggered starts', FULL, async () => {
+    const { time, views, truth, gone } = cluster(100, 'join', 1_500);
+    await time.advance(4_500);
+    expect([...views()]).toEqual([truth()]);
+    expect(gone).toEqual([]);
+  });
 
-  it('brings what rumours did not to whoever missed them, by digests', async () => {
+  it('repairs missed gossip through digests', async () => {
     const { time, bus, nodes, ids, gone } = cluster(8, 'missed');
     await time.advance(5_000);
     const [told, missed] = [nodes.get(ids[0] as NodeId), nodes.get(ids[1] as NodeId)] as [
@@ -247,7 +234,7 @@ describe('membership', () => {
       state: 'ready',
       skills: '',
     } as const;
-    // It hears nothing for as long as the others tell it to each other, which is too short to be thought dead.
+    // The node is cut off while the update is gossiped, but too briefly to be declared dead.
     const uncut = bus.add({ to: missed.id, isCut: true });
     told.gossip.describe(facts);
     await time.advance(1_200);
@@ -258,7 +245,7 @@ describe('membership', () => {
     expect(known?.facts).toEqual(facts);
   });
 
-  it('sends each node no more in a large cluster than in a small one', FULL, async () => {
+  it('keeps per-node traffic flat as the cluster grows', FULL, async () => {
     const bytesASecond: number[] = [];
     for (const size of [5, 20, 50]) {
       const { time, alive } = cluster(size, 'traffic');
@@ -275,7 +262,7 @@ describe('membership', () => {
     }
   });
 
-  it('does the same again from the same seed', async () => {
+  it('is deterministic for a seed', async () => {
     const run = async () => {
       const { time, nodes, gone, bus } = cluster(5, 'again');
       bus.add({ loss: 0.2 });

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { sweep } from '../../chaos/index.ts';
 
-it('a simulated cluster breaks no invariant, and repeats itself from the same seed', async () => {
+it('a simulated cluster violates no invariant and replays identically from its seed', async () => {
   const report = await sweep({ first: 2_001, last: 2_001, isTwice: true, forMs: 5_000 });
   expect(report).toMatchObject({ failed: [], equalHashes: 1 });
 });

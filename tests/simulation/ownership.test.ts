@@ -1,4 +1,7 @@
-/** Owners under partitions, pauses, crashes, lost answers and clocks of different rates: never two at once, always one again. */
+/**
+ * Under partitions, pauses, crashes, lost replies and clock drift, a key never has two owners and
+ * always regains one.
+ */
 import { describe, expect, it } from 'vitest';
 import type { Json, SharedState } from '../../contracts/index.ts';
 import { heal, type Troubles, trouble } from '../support/ownership-faults.ts';
@@ -26,7 +29,7 @@ async function live(options: OwnershipWorldOptions, troubles: Troubles): Promise
 const PAUSES: Troubles = { pauses: true, rollbacks: false };
 const ROLLBACKS: Troubles = { pauses: true, rollbacks: true };
 
-/** How many of some seeds find a bug. */
+/** Returns how many seeds detect a planted bug. */
 async function found(
   options: Omit<OwnershipWorldOptions, 'seed'>,
   troubles: Troubles,
@@ -39,8 +42,8 @@ async function found(
   return failed;
 }
 
-describe('ownership by lease', () => {
-  it('never lets two own a key at once, and has every key owned after the healing', async () => {
+describe('lease-based ownership', () => {
+  it('never gives a key two owners, and gives every key an owner after healing', async () => {
     const total = { activations: 0, acts: 0, accepted: 0, refused: 0, failedStarts: 0 };
     for (let seed = 1; seed <= SEEDS; seed++) {
       const terms = { isStateForgetful: seed % 4 === 0 };
@@ -57,7 +60,7 @@ describe('ownership by lease', () => {
     expect(total.failedStarts).toBeGreaterThan(SEEDS / 4);
   });
 
-  it('never lets two own a key at once when the state loses acknowledged writes', async () => {
+  it('never gives a key two owners when the shared state loses acknowledged writes', async () => {
     const terms = { isStateForgetful: true };
     for (let seed = 1; seed <= SEEDS / 2; seed++) {
       const { violations, unowned } = await live({ seed, terms, losesWrites: true }, ROLLBACKS);
@@ -65,23 +68,23 @@ describe('ownership by lease', () => {
     }
   });
 
-  it('does the same whenever a seed is run', async () => {
+  it('is deterministic for a seed', async () => {
     const options = { seed: 'twice', nodes: 4 };
     expect(await live(options, PAUSES)).toEqual(await live(options, PAUSES));
   });
 });
 
-describe('the checkers find', () => {
+describe('the checkers detect', () => {
   it.each<readonly [string, Omit<OwnershipWorldOptions, 'seed'>, Troubles]>([
-    ['leases without a margin under clocks that drift', { terms: { driftRatio: 0 } }, PAUSES],
+    ['leases without a margin for clock drift', { terms: { driftRatio: 0 } }, PAUSES],
     [
-      'an owner that does not look at its lease after a pause',
+      'an owner that does not check its lease after a pause',
       { planted: { ignoresHold: true } },
       PAUSES,
     ],
-    ['writes over whatever is there', { planted: { wrap: overwriting } }, PAUSES],
-    ['nodes that do not wait until a lease has run out', { planted: { wrap: impatient } }, PAUSES],
-    ['trust in a state that loses writes', { losesWrites: true }, ROLLBACKS],
+    ['writes that skip compare-and-set', { planted: { wrap: overwriting } }, PAUSES],
+    ['nodes that take over before a lease has expired', { planted: { wrap: impatient } }, PAUSES],
+    ['nodes that assume the shared state never loses writes', { losesWrites: true }, ROLLBACKS],
   ])('%s', async (_bug, options, troubles) => {
     expect(await found(options, troubles)).toBeGreaterThan(0);
   });

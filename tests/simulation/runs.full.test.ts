@@ -1,4 +1,7 @@
-/** Runs outlive their nodes: in the simulator, where nodes are gone or stand still for longer than others wait for them. */
+/**
+ * Simulates run failover, with nodes that crash or pause for longer than the failure detection
+ * timeout.
+ */
 import { expect, it } from 'vitest';
 import { loadProfile, simulate } from '../../chaos/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
@@ -7,7 +10,7 @@ it.each([
   { profile: 'gone-nodes', seeds: 6, forMs: 30_000 },
   { profile: 'crash-loop', seeds: 4, forMs: 90_000 },
 ])(
-  'a run goes on on another node when its own is gone, and does nothing twice: $profile',
+  'a run fails over to another node without repeating an effect: $profile',
   async ({ profile, seeds, forMs }) => {
     const plan = valueIn(await loadProfile(profile));
     const seen = new Set<string>();

@@ -9,35 +9,35 @@ import {
   sweepPool,
 } from '../../chaos/index.ts';
 
-/** tests/long/sweeps.test.ts has ten times as many. */
+/** tests/long/sweeps.test.ts runs many more seeds. */
 const SEEDS = 8;
 const SEEDS_TWICE = 3;
 
 describe('a simulated cluster', () => {
-  it('breaks no invariant', async () => {
+  it('violates no invariant', async () => {
     const report = await sweep({ first: 1, last: SEEDS });
     expect(report.failed).toEqual([]);
     expect(report.seeds).toBe(SEEDS);
   });
 
-  it('does the same, event by event, whenever a seed is run', async () => {
+  it('replays a seed identically, event by event', async () => {
     const report = await sweep({ first: 1_001, last: 1_000 + SEEDS_TWICE, isTwice: true });
     expect(report).toMatchObject({ failed: [], equalHashes: SEEDS_TWICE });
   });
 
-  it.each(Object.keys(FAULTS))('bears "%s" alone, again and again', async (fault) => {
+  it.each(Object.keys(FAULTS))('tolerates repeated "%s" faults', async (fault) => {
     const { violations, lines } = await simulate({ seed: 7, faults: [fault], forMs: 20_000 });
     expect(violations).toEqual([]);
     expect(lines.filter((line) => line.includes(' FAULT ')).length).toBeGreaterThan(2);
   });
 
-  it('grows: more nodes and threads', async () => {
+  it('scales to more nodes and threads', async () => {
     const { violations, events } = await simulate({ seed: 3, nodes: 6, threads: 2, forMs: 5_000 });
     expect(violations).toEqual([]);
     expect(events).toBeGreaterThan(15_000);
   });
 
-  it('does the same on several threads as on one', async () => {
+  it('gives the same results on several threads as on one', async () => {
     const range = { first: 1, last: 4, forMs: 2_000 };
     const pool = sweepPool(2);
     const [one, several] = [await sweep(range), await sweep({ ...range, jobs: 2, run: pool.run })];
@@ -46,14 +46,14 @@ describe('a simulated cluster', () => {
   });
 });
 
-describe('a plan', () => {
+describe('a fault plan', () => {
   const plan = (text: string) => {
     const read = readFaultPlan(text, 'plan.yaml');
     if (!read.ok) throw new Error(read.error.message);
     return read.value;
   };
 
-  it('decides what happens: targets by the seed, no more nodes than its blast radius', async () => {
+  it('determines the schedule, with seeded targets within its blast radius', async () => {
     const text = `
 version: 1
 title: one node after the other
@@ -76,7 +76,7 @@ faults:
     expect(again.hash).toBe(result.hash);
   });
 
-  it('that breaks something shrinks to what matters', async () => {
+  it('shrinks to the faults that cause its violation', async () => {
     const text = `
 version: 1
 title: two crashes among much else
@@ -86,7 +86,7 @@ faults:
   - { fault: crash-node, atMs: 3000, forMs: 500, target: { names: [n-1] } }
   - { fault: crash-node, atMs: 9000, forMs: 500, target: { names: [n-2] } }
 `;
-    /** A promise that cannot be kept with both. */
+    /** An invariant that only the two crashes together violate. */
     const onlyOneCrash: MakeChecker = (report) => {
       const crashed = new Set<string>();
       return {

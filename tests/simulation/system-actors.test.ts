@@ -1,4 +1,4 @@
-/** Faults kill the system actors of simulated nodes while the nodes work for each other. */
+/** Kills the system actors of simulated nodes during the cluster workload. */
 import { expect, it } from 'vitest';
 import { type FaultPlan, loadProfile, readFaultPlan, simulate } from '../../chaos/index.ts';
 import { PEER_ACTORS, SERVICE_ACTORS, valueIn } from '../../contracts/index.ts';
@@ -10,7 +10,7 @@ const planOf = (faults: NonNullable<FaultPlan['faults']>): FaultPlan => ({
   workload: 'cluster',
   faults,
 });
-/** The checks after the healing crash nodes of their own. */
+/** Drops the recovery phase, whose checks crash nodes themselves. */
 const beforeHealing = (lines: readonly string[]): readonly string[] =>
   lines.slice(
     0,
@@ -19,7 +19,7 @@ const beforeHealing = (lines: readonly string[]): readonly string[] =>
 const restartsIn = (lines: readonly string[], actor: string): number =>
   lines.filter((line) => line.includes(`"action":"restarted ${actor}"`)).length;
 
-it('every system actor can be killed without breaking an invariant', FULL, async () => {
+it('every system actor can be killed without violating an invariant', FULL, async () => {
   const actors = [...SERVICE_ACTORS, ...PEER_ACTORS, 'sandbox-t1', 'verifier-t1', 'gossip'];
   const faults = actors.map((actor, at) => ({
     fault: 'kill-actor',
@@ -49,23 +49,27 @@ it('killing gossip gets no healthy node suspected, even in a cluster of two', as
   );
 });
 
-it('a restarted gossip actor finds a node dead that crashed just before', FULL, async () => {
-  const plan = planOf([
-    { fault: 'crash-node', atMs: 2_000, forMs: 60_000, target: { names: ['n-2'] } },
-    { fault: 'kill-actor', actor: 'gossip', atMs: 2_100, target: { names: ['n-1'] } },
-  ]);
-  const { violations, lines } = await simulate({
-    seed: 3,
-    nodes: 2,
-    threads: 0,
-    forMs: 6_000,
-    plan,
-  });
-  expect(violations).toEqual([]);
-  expect(beforeHealing(lines)).toContainEqual(
-    expect.stringContaining('member seen n-1#1 n-2 dead'),
-  );
-});
+it(
+  'a restarted gossip actor detects a node that crashed just before the restart',
+  FULL,
+  async () => {
+    const plan = planOf([
+      { fault: 'crash-node', atMs: 2_000, forMs: 60_000, target: { names: ['n-2'] } },
+      { fault: 'kill-actor', actor: 'gossip', atMs: 2_100, target: { names: ['n-1'] } },
+    ]);
+    const { violations, lines } = await simulate({
+      seed: 3,
+      nodes: 2,
+      threads: 0,
+      forMs: 6_000,
+      plan,
+    });
+    expect(violations).toEqual([]);
+    expect(beforeHealing(lines)).toContainEqual(
+      expect.stringContaining('member seen n-1#1 n-2 dead'),
+    );
+  },
+);
 
 it(
   'gossip that keeps failing takes its thread down, and the next thread rejoins',

@@ -1,4 +1,7 @@
-/** Virtual actors under partitions, pauses, crashes, lost answers and clocks of different rates: one at a time, and nothing lost. */
+/**
+ * Under partitions, pauses, crashes, lost replies and clock drift, a virtual actor has one
+ * activation and loses nothing.
+ */
 import { describe, expect, it } from 'vitest';
 import { type Json, type SharedState, success } from '../../contracts/index.ts';
 import { FULL } from '../support/tiers.ts';
@@ -27,7 +30,7 @@ async function live(
 
 describe('virtual actors', () => {
   it(
-    'act one at a time, lose nothing acknowledged, do nothing twice and answer again after the healing',
+    'have one activation, lose no acknowledged work, apply nothing twice and respond after healing',
     FULL,
     async () => {
       const total = {
@@ -52,7 +55,7 @@ describe('virtual actors', () => {
     },
   );
 
-  it('act one at a time when the state loses what it acknowledged, and answer again', async () => {
+  it('have one activation and recover when the shared state loses acknowledged writes', async () => {
     const terms = { isStateForgetful: true };
     for (let seed = 1; seed <= SEEDS / 4; seed++) {
       const { violations, silent } = await live({ seed, terms, losesWrites: true });
@@ -60,13 +63,13 @@ describe('virtual actors', () => {
     }
   });
 
-  it('do the same whenever a seed is run', async () => {
+  it('are deterministic for a seed', async () => {
     const options = { seed: 'twice', nodes: 4 };
     expect(await live(options)).toEqual(await live(options));
   });
 });
 
-/** `a` lives on n-1 and one caller asks it without a pause, when n-2 becomes the better node for it. */
+/** Actor `a` runs on n-1 under continuous asks when placement starts to prefer n-2. */
 async function handOver(seed: number, { slowMs = 0, isRefused = false, forMs = 6_000 }) {
   const world = new VirtualWorld({ seed, patienceMs: 500 });
   world.state.faults.watchLagMs = 20;
@@ -89,28 +92,31 @@ async function handOver(seed: number, { slowMs = 0, isRefused = false, forMs = 6
   return { seed, holders, activations: world.counts.activations, outcomes: [...outcomes] };
 }
 
-describe('an actor that is asked without a pause', FULL, () => {
-  it.each([0, 700])('moves to the better node at the first try; turns of %i ms', async (slowMs) => {
-    for (let seed = 1; seed <= 30; seed++)
-      expect(await handOver(seed, { slowMs })).toEqual({
-        seed,
-        holders: ['n-2'],
-        activations: 2,
-        outcomes: ['answered'],
-      });
-  });
+describe('an actor under continuous load', FULL, () => {
+  it.each([0, 700])(
+    'moves to the preferred node on the first attempt, with turns of %i ms',
+    async (slowMs) => {
+      for (let seed = 1; seed <= 30; seed++)
+        expect(await handOver(seed, { slowMs })).toEqual({
+          seed,
+          holders: ['n-2'],
+          activations: 2,
+          outcomes: ['answered'],
+        });
+    },
+  );
 
-  it('goes on answering when the better node does not take it, and is offered ever more rarely', async () => {
+  it('keeps responding, and backs off its hand-over, when the preferred node does not take it', async () => {
     for (let seed = 1; seed <= 6; seed++) {
       const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
       expect(outcomes).toEqual(['answered']);
-      // After 1, 2, 4, 8 and 16 s; once more where it goes to n-3 first.
+      // Attempts come after 1, 2, 4, 8 and 16 s, plus one more if the actor moves to n-3 first.
       expect(activations).toBeLessThanOrEqual(7);
     }
   });
 });
 
-it('a node that begins to drain while it takes a key gives it back unused', async () => {
+it('a node that starts draining while it acquires a key releases it without activating', async () => {
   const world = new VirtualWorld({ seed: 1, nodes: 2 });
   await world.begin();
   world.weights.set('n-2', 0);
@@ -125,7 +131,7 @@ it('a node that begins to drain while it takes a key gives it back unused', asyn
   expect(await asked).toMatchObject({ kind: 'answered' });
 });
 
-/** Whether one of some seeds finds a bug. */
+/** Returns whether any seed detects a planted bug. */
 async function isFound(options: Omit<VirtualWorldOptions, 'seed'>): Promise<boolean> {
   for (let seed = 1; seed <= PLANTED_SEEDS; seed++) {
     const { violations } = await live({ ...options, seed: `planted/${seed}` });
@@ -134,12 +140,15 @@ async function isFound(options: Omit<VirtualWorldOptions, 'seed'>): Promise<bool
   return false;
 }
 
-describe('the checkers find', () => {
+describe('the checkers detect', () => {
   it.each<readonly [string, Omit<VirtualWorldOptions, 'seed'>]>([
-    ['writes over whatever is there', { planted: { wrap: overwriting } }],
-    ['nodes that do not wait until a lease has run out', { planted: { wrap: impatient } }],
-    ['trust in writes whose outcome is unknown', { planted: { wrap: trusting } }],
-    ['clients that repeat what may have been done', { planted: { repeatsUnknown: true } }],
+    ['writes that skip compare-and-set', { planted: { wrap: overwriting } }],
+    ['nodes that take over before a lease has expired', { planted: { wrap: impatient } }],
+    [
+      'nodes that treat a write with an unknown outcome as successful',
+      { planted: { wrap: trusting } },
+    ],
+    ['clients that retry an ask with an unknown outcome', { planted: { repeatsUnknown: true } }],
   ])('%s', async (_bug, options) => {
     expect(await isFound(options)).toBe(true);
   });

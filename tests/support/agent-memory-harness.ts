@@ -1,4 +1,4 @@
-/** A node whose agents remember, with a scripted model named `judge`. */
+/** A node with agent memory and a scripted model named `judge`. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { startNode } from '../../start.ts';
 export interface MemoryWorld {
   readonly dataDir: string;
   readonly node: SkeinNode;
-  /** What the model answers. */
+  /** Produces the model's responses. */
   says: (asked: { readonly text: string }) => string;
   readonly start: () => Promise<void>;
   readonly restart: () => Promise<void>;
@@ -38,7 +38,8 @@ export function memoryWorld(): MemoryWorld {
     start: async () => {
       models = await startModelServer((asked) => world.says(asked));
       await open();
-      // The first text loads the embedding model, which on a busy machine takes longer than a skill may wait.
+      // The first text loads the embedding model, which on a busy machine takes longer than a
+      // skill's time limit.
       await node.memories.remember(
         { tenant: 'warm-up' as TenantId, agent: 'a' },
         { text: 'Hello.' },
@@ -84,10 +85,10 @@ interface Dialogue {
 }
 
 /**
- * Tells one agent all dialogues, interleaved, and checks the two parts that are Skein's: the search puts each outdated fact in front of
- * the model, and a replaced fact is gone while all others stay. Choosing among the facts is the model's part and is not measured:
- * the model here records its prompt and answers "none", and the caller names the replaced facts by ID.
- *
+ * Gives one agent all dialogues, interleaved, and checks Skein's two responsibilities: the search
+ * shows each outdated fact to the model, and a replaced fact is deleted while all others remain.
+ * The model's choice is not measured: it records its prompt and answers "none", and the caller
+ * names the replaced facts by ID.
  * @returns the number of outdated facts
  */
 export async function expectDialoguesToReplace(

@@ -1,6 +1,7 @@
 /**
- * An author's session with the commands as a person types them, against a group of node processes: from an empty folder to a skill
- * that runs on every node, then what is refused, and a node that is killed. For the end-to-end test and `npm run drill -- author-session`.
+ * A skill author's CLI session against a group of node processes: from an empty folder to a skill
+ * that runs on every node, followed by rejected packages and a killed node. The end-to-end test and
+ * `npm run drill -- author-session` use it.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,13 +13,13 @@ import { until } from './until.ts';
 export interface SessionStep {
   readonly what: string;
   readonly elapsedMs: number;
-  /** What a person sees of it, in a line. */
+  /** A one-line summary of the output that the user sees. */
   readonly shown: string;
 }
 
 export interface SessionOptions {
   readonly nodes: number;
-  /** Ends after a tampered package and a yank: what else is refused has tests of its own. */
+  /** Stops after the tampered package and the yank. The other rejections have their own tests. */
   readonly isShort?: boolean;
   readonly onStep?: (step: SessionStep) => void;
 }
@@ -60,13 +61,13 @@ export async function authorSession({
   };
   const refuses = async (code: string, ...args: readonly string[]): Promise<string> => {
     const done = await skein(args, data);
-    assert.notEqual(done.code, 0, `skein ${args.join(' ')} was taken`);
+    assert.notEqual(done.code, 0, `skein ${args.join(' ')} unexpectedly succeeded`);
     assert.match(done.stderr, new RegExp(`^error ${code}: `, 'm'));
     return firstLine(done.stderr);
   };
   const edit = (name: string, from: string, to: string): void => {
     const text = readFileSync(join(skill, name), 'utf8');
-    assert.ok(text.includes(from), `${name} has no ${from}`);
+    assert.ok(text.includes(from), `${name} does not contain ${from}`);
     writeFileSync(join(skill, name), text.replace(from, to));
   };
   const pack = (version: string) => does('skills', 'pack', skill, '--out', file(version));
@@ -82,9 +83,9 @@ export async function authorSession({
     assert.equal(outcome.ok, true, `${wanted} on ${name}: ${stdout}${stderr}`);
     assert.deepEqual(outcome.value, { greeting: 'Hello, ADA!!!' });
     const ran = outcome.spans?.find((span) => span.name.startsWith('sandbox call'))?.thread ?? '';
-    // A busy node has it done by another, whose name is then before that of the thread.
+    // A busy node delegates the step. The thread name then starts with the other node's name.
     const place = ran.includes('/') ? ran : `its thread ${ran}`;
-    return `asked ${name}; run on ${place}; gives ${JSON.stringify(outcome.value)}`;
+    return `sent to ${name}; ran on ${place}; returned ${JSON.stringify(outcome.value)}`;
   };
 
   const up = startSkein(['up', '--nodes', String(nodes), '--threads', '1'], data);
@@ -105,7 +106,7 @@ export async function authorSession({
     });
     await step('init', async () => firstLine((await does('skills', 'init', skill)).stdout));
     await step('test', async () => lastLine((await does('skills', 'test', skill)).stdout));
-    await step('edit the function alone; test says what no longer fits', () => {
+    await step('edit only the function; test reports the mismatch', () => {
       writeFileSync(join(skill, 'index.ts'), HANDLER);
       return refuses('SKILL_BUILD_FAILED', 'skills', 'test', skill);
     });
@@ -134,19 +135,19 @@ export async function authorSession({
     const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
     for (const name of names) await step(`run on ${name}`, () => runAt(name, 'shout@^1'));
 
-    await step('refused: a package that was tampered with', async () => {
+    await step('refused: a tampered package', async () => {
       const envelope = JSON.parse(readFileSync(file('1.0.0'), 'utf8'));
       const payload = Buffer.from(envelope.payload, 'base64').toString().replace('Hello', 'Hullo');
       envelope.payload = Buffer.from(payload).toString('base64');
       writeFileSync(file('bent'), JSON.stringify(envelope));
       return refuses('PACKAGE_TAMPERED', 'skills', 'publish', file('bent'));
     });
-    await step('yank: a range no longer finds it', async () => {
+    await step('yank: a version range no longer matches', async () => {
       await does('skills', 'yank', 'shout@1.0.0', '--reason', 'too loud');
       return refuses('SKILL_NOT_FOUND', 'run', 'shout@^1', '--input', '{"name":"Ada"}');
     });
     if (isShort) return steps;
-    await step('refused: a key that nobody trusts', async () => {
+    await step('refused: an untrusted key', async () => {
       edit('skill.json', '"version": "1.0.0"', '"version": "1.1.0"');
       await pack('1.1.0');
       const other = join(folder, 'author', 'other.key');
@@ -160,12 +161,12 @@ export async function authorSession({
       await does('skills', 'sign', file('0.9.0'), '--key', key);
       return refuses('VERSION_REFUSED', 'skills', 'publish', file('0.9.0'));
     });
-    await step('n1 is killed with -9, starts again, and runs it', async () => {
+    await step('n1 is killed with -9, restarts, and runs the skill', async () => {
       const pid = () => pidOf(data);
       const before = await pid();
       process.kill(before ?? 0, 'SIGKILL');
       await until(
-        'n1 is back',
+        'n1 has restarted',
         async () => {
           const now = await pid();
           return now !== undefined && now !== before;
@@ -182,7 +183,7 @@ export async function authorSession({
   }
 }
 
-/** Of n1, while it is ready. */
+/** Returns the process ID of n1 if it is ready. */
 async function pidOf(data: string): Promise<number | undefined> {
   const { code, stdout } = await skein(['status', '--json'], data);
   if (code !== 0) return undefined;

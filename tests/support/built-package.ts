@@ -1,4 +1,7 @@
-/** Skein as npm has it, in a folder of its own: what runs where types cannot be stripped, as under --jitless. */
+/**
+ * Builds Skein as published on npm into a temporary folder, for tests that cannot strip types, such
+ * as those under --jitless.
+ */
 import { copyFileSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +11,7 @@ import { bundleInto } from '../../scripts/bundle.js';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 export interface BuiltPackage {
-  /** Imports one of its files: `index`, `sandbox/index`. */
+  /** Imports a built module, such as `index` or `sandbox/index`. */
   readonly load: (file: string) => Promise<unknown>;
   readonly remove: () => void;
 }

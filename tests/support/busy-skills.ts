@@ -1,21 +1,21 @@
-/** Skills that do not end by themselves, and a server on this machine that tells when their calls arrive. */
+/** Skills that never finish, and a loopback server that records when their calls arrive. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 
-/** Each calls `/ping` first, when it is told where. */
+/** Each skill first calls `/ping` if its input has a URL. */
 const BODIES = {
-  /** Holds a native call that nothing in the isolate can interrupt. */
+  /** Blocks in a native call that the isolate cannot interrupt. */
   native: `return Array.prototype.indexOf.call({ length: 2 ** 53 - 1 }, 'x');`,
-  /** Waits for an answer that never comes. */
+  /** Waits for a response that never arrives. */
   hung: `return ctx.http.request({ url: input.url + '/hung', timeoutMs: 240_000 });`,
-  /** One call after the other. */
+  /** Makes calls in an endless loop. */
   calling: `for (;;) await ctx.http.request({ url });`,
 };
 export type BusyKind = keyof typeof BODIES;
 
-/** Writes the folder of a skill. @returns where it is */
+/** Writes a skill folder and returns its path. */
 export function busySkill(folder: string, kind: BusyKind, host: string): string {
   const path = join(folder, `busy_${kind}`);
   mkdirSync(path, { recursive: true });
@@ -41,16 +41,16 @@ export function busySkill(folder: string, kind: BusyKind, host: string): string 
 export interface Arrivals {
   readonly url: string;
   readonly host: string;
-  /** By the wall clock. */
+  /** The wall-clock arrival time of each request. */
   readonly atMs: readonly number[];
-  /** What was asked for, each once. */
+  /** The distinct URLs requested. */
   readonly asked: ReadonlySet<string>;
-  /** Connections that wait for an answer. */
+  /** Returns the number of connections waiting for a response. */
   readonly hanging: () => number;
   readonly close: () => void;
 }
 
-/** Answers `/ping` after a while and leaves `/hung` open. */
+/** Starts a server that answers `/ping` after `delayMs` and never answers `/hung`. */
 export async function startArrivals(delayMs = 0): Promise<Arrivals> {
   const atMs: number[] = [];
   const asked = new Set<string>();

@@ -1,4 +1,4 @@
-/** One ask and one grant that fits it for every capability. */
+/** A request and a matching grant for every capability. */
 import type { Capabilities, CapabilityGrants } from '../../contracts/index.ts';
 
 export const ASKED: Required<Capabilities> = {

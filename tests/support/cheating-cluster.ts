@@ -1,4 +1,7 @@
-/** A cluster on virtual time in which each node gives jobs to the others, and some cheat. Links, pools, audits, signatures and books are the real ones. */
+/**
+ * A cluster on virtual time in which nodes delegate jobs and some cheat. Links, pools, spot checks,
+ * signatures and ledgers are real.
+ */
 import type { SimulatedSkill } from '../../chaos/environment/index.ts';
 import { type Terms, valueIn } from '../../contracts/index.ts';
 import { settled } from '../../testing.ts';
@@ -6,18 +9,19 @@ import { delegationWorld } from './delegation-harness.ts';
 import { deposit } from './ledger-harness.ts';
 
 /**
- * `liar`: lies in a share of its work, and backs the lie of any other. `lazy`: works honestly, and as a verifier repeats its last answer. `copier`: as a
- * verifier it says what the worker said, which it hears on the side.
+ * A `liar` returns wrong results for a fraction of its work and confirms other liars. A `lazy` node
+ * works honestly but repeats its last result as a verifier. A `copier` verifies by copying the
+ * worker's result, which it learns out of band.
  */
 export type Cheat = 'liar' | 'lazy' | 'copier';
 
 export interface CheatOptions {
   readonly nodes: number;
   readonly jobs: number;
-  /** Of the first nodes. */
+  /** The behaviours of the first nodes. */
   readonly cheats: readonly Cheat[];
   readonly lieRatio: number;
-  /** Cheats know how long probation is, and are honest for so many answers to each node. */
+  /** Cheaters know the length of probation, and give each node this many honest results first. */
   readonly honestFor?: number;
   readonly seed?: number;
   readonly terms?: Terms;

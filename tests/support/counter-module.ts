@@ -1,4 +1,4 @@
-/** A skill package whose actor counts: what the tests of packaged actors ask. */
+/** A skill package with a counter actor, for the tests of packaged actors. */
 import type { SkillPackage } from '../../contracts/index.ts';
 import { packageOf } from '../../skills/index.ts';
 

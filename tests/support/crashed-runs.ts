@@ -1,6 +1,7 @@
 /**
- * Random plans, carried out by a node that dies at any of its writes and goes on from its journal. What the skills do outside is done by a
- * receiver that honours idempotency keys, as a good service does; one that takes whatever comes shows what is done twice.
+ * Executes random plans on a node that crashes at each journal write and recovers from its journal.
+ * External effects go to one service that honours idempotency keys and one that does not, which
+ * exposes duplicates.
  */
 import assert from 'node:assert/strict';
 import { announce } from '../../actors/effects/announce.ts';
@@ -33,15 +34,15 @@ import { runOn } from './virtual-run.ts';
 
 type Body = (input: Json, invocation: Invocation, world: Outside) => Result<Json>;
 
-/** What the skills change, and what they may only do once. */
+/** The external systems that the skills change. */
 export interface Outside {
-  /** How often each request was carried out, by its idempotency key. */
+  /** The applied requests, by idempotency key. */
   readonly done: Map<string, number>;
-  /** Requests of skills whose service knows no keys. */
+  /** Request counts at the service that has no idempotency keys. */
   readonly once: Map<string, number>;
-  /** By the call that they take back: the idempotency keys of those that did it. */
+  /** The idempotency keys of the refunds, by the call that they compensate. */
   readonly refunds: Map<string, Set<string>>;
-  /** Approvals by action, and when people give them. */
+  /** The time at which each action is approved. */
   readonly approvedAtMs: Map<string, number>;
   readonly time: SimulatedTime;
 }
@@ -50,7 +51,7 @@ const again = failure('SANDBOX_UNAVAILABLE', { reason: 'no host was free' });
 
 const SKILLS: Readonly<Record<string, { effects: SkillManifest['effects']; body: Body }>> = {
   adds: { effects: 'none', body: (input) => success(sumOf(input) + 1) },
-  /** Fails at first. */
+  /** Fails on the first attempt. */
   tries: {
     effects: 'none',
     body: (input, { attempt }) => (attempt === 1 ? again : success(sumOf(input) + 1)),
@@ -69,7 +70,7 @@ const SKILLS: Readonly<Record<string, { effects: SkillManifest['effects']; body:
       return success(sumOf(input) + 1);
     },
   },
-  /** Does nothing before people have said so. */
+  /** Has no effect until it is approved. */
   asks: {
     effects: 'idempotent',
     body: (input, { task = '' }, { approvedAtMs, time, done }) => {
@@ -85,7 +86,7 @@ const SKILLS: Readonly<Record<string, { effects: SkillManifest['effects']; body:
   },
 };
 
-/** Of plans that fail, and take back what they have paid. */
+/** The skills of plans that fail and compensate their payments. */
 const UNDONE: typeof SKILLS = {
   breaks: { effects: 'none', body: () => failure('SKILL_NEVER_SETTLED', { skill: 'breaks' }) },
   refunds: {
@@ -98,7 +99,9 @@ const UNDONE: typeof SKILLS = {
   },
 };
 
-/** Uses its tools two at a time, and one that there is not, and gives the sum of what they gave. */
+/**
+ * An agent that calls one real and one unknown tool per round, and returns the sum of the results.
+ */
 const decides: Body = (input) => {
   const { turns, tools } = input as unknown as {
     readonly turns: readonly { readonly gave: readonly Json[] }[];
@@ -109,13 +112,13 @@ const decides: Body = (input) => {
   const next = tools.slice(2 * turns.length, 2 * turns.length + 1);
   const calls = next.map(({ name }) => ({ tool: name, input: WAITS[name] ?? [1, known] }));
   if (calls.length > 0) return success({ calls: [...calls, { tool: 'nothing' }] });
-  // What broke, or was not there, it was told.
+  // The agent must have been told of every failed or unknown tool.
   assert.equal(gave.length - known.length, turns.length + 1);
   return success(sumOf(known));
 };
 const USED = ['pays', 'mails', 'breaks', 'signal'];
 
-/** Steps that call nobody. */
+/** Steps that only wait. */
 const WAITS: Readonly<Record<string, Json>> = { sleep: { for: '4s' }, signal: { name: 'go' } };
 
 const bodyOf = (name: string): Body =>
@@ -124,7 +127,7 @@ const bodyOf = (name: string): Body =>
 const sumOf = (input: Json): number =>
   Array.isArray(input) ? input.reduce((sum: number, each) => sum + sumOf(each), 0) : Number(input);
 
-/** Steps in any order of dependence, some of them with several calls. */
+/** Returns a plan with random dependencies, in which some steps make several calls. */
 export function randomPlan(random: Random): Plan {
   const below = (most: number): number => Math.floor(random.next() * most);
   const names = [...Object.keys(SKILLS), ...Object.keys(WAITS)];
@@ -150,7 +153,7 @@ export function randomPlan(random: Random): Plan {
   return { plan: 'random', steps, output: steps.map(({ id }) => `\${steps.${id}}`) };
 }
 
-/** The same steps, of which those that pay can be taken back, and one more that fails when all is done. */
+/** Adds a compensation to each payment step, and a final step that fails. */
 function failingPlan({ steps, ...plan }: Plan): Plan {
   const undone = steps.map((step): Step => {
     const call = step.forEach ? '${index}' : 0;
@@ -161,7 +164,7 @@ function failingPlan({ steps, ...plan }: Plan): Plan {
   return { ...plan, steps: [...undone, { id: 'last', skill: 'breaks', needs }] };
 }
 
-/** Skills run for some milliseconds; what they do outside is done in the middle. */
+/** A fake skill pool. Each call takes a few milliseconds and has its effect halfway through. */
 function poolOf(outside: Outside, isAlive: () => boolean, random: Random) {
   const { time } = outside;
   const later = (): Promise<void> =>
@@ -197,7 +200,10 @@ function poolOf(outside: Outside, isAlive: () => boolean, random: Random) {
   });
 }
 
-/** One life of a node, which ends with its write number `writes`: that one is kept, and nothing follows it. */
+/**
+ * Starts one incarnation of a node that crashes after `writes` journal writes. The last write is
+ * stored.
+ */
 export function startLife(
   kept: Journal,
   outside: Outside,
@@ -248,11 +254,11 @@ export function startLife(
 export interface Crashed {
   readonly outcome: StructuredOutcome;
   readonly outside: Outside;
-  /** Of its node, until the run was over. */
+  /** The number of incarnations that it took to finish the run. */
   readonly lives: number;
 }
 
-/** Carries out a plan on a node that dies after each of so many writes, one after the other. */
+/** Executes a plan. Each successive incarnation crashes after the number of writes in `crashes`. */
 export async function runCrashing(
   plan: Plan,
   seed: string,
@@ -271,14 +277,14 @@ export async function runCrashing(
     if (life > 0) runs.resume(left.value);
     else void runs.execute({ target: { kind: 'plan', plan } }, () => undefined);
     for (let waitedMs = 0; isAlive(); waitedMs += 50) {
-      if (waitedMs > 60_000) throw new Error(`life ${life} of the run never ends`);
+      if (waitedMs > 60_000) throw new Error(`the run never finishes in incarnation ${life}`);
       await time.advance(50);
       const [run] = valueIn(await index.search({ limit: 1 }));
       if (run && run.elapsedMs !== null) break;
-      // What came too late for one life of the node is sent again: one of them is heard.
+      // A signal can be lost in a crash, so it is resent until one is received.
       if (run?.state === 'waiting' && waitedMs % 1_000 === 0) {
         void control.signal(run.runId, 'go', { by: 'ada', value: 7 });
-        // As the book of a node does when people have decided.
+        // A real node resumes the run when an approval is decided.
         runs.resume([run.runId]);
       }
     }
@@ -301,13 +307,13 @@ async function outcomeIn(journal: Journal): Promise<StructuredOutcome | undefine
 }
 
 /**
- * One random plan whose node dies after each of its writes in turn, and its next life a little later. Throws when anything is done twice or left out.
- * @returns how many nodes died
+ * Runs one random plan with a crash after each write in turn, and a second crash soon after
+ * recovery. Throws if any effect is repeated or missing. Returns the number of crashes.
  */
 export async function crashEverywhere(seed: number): Promise<number> {
   const plan = randomPlan(seededRandom(`plan ${seed}`));
   const whole = await runCrashing(plan, `${seed}`, []);
-  assert(whole.outcome.ok, `plan ${seed} fails by itself`);
+  assert(whole.outcome.ok, `plan ${seed} fails without any crash`);
   let deaths = 0;
   for (let write = 1; ; write++) {
     const crashed = await runCrashing(plan, `${seed}`, [write, 1 + (write % 5)]);
@@ -317,7 +323,10 @@ export async function crashEverywhere(seed: number): Promise<number> {
   }
 }
 
-/** As `crashEverywhere`, with a plan that fails in the end: all that was paid is paid back, and nothing else. */
+/**
+ * Like `crashEverywhere`, but the plan fails at the end. Exactly the payments that were made must
+ * be refunded.
+ */
 export async function undoEverywhere(seed: number): Promise<number> {
   const plan = failingPlan(randomPlan(seededRandom(`plan ${seed}`)));
   const paying = new Set(plan.steps.flatMap(({ id, undo }) => (undo ? id : [])));
@@ -333,21 +342,21 @@ export async function undoEverywhere(seed: number): Promise<number> {
     });
     assert.deepEqual([...outside.refunds.keys()].sort(), paid.sort());
     for (const [of, tasks] of outside.refunds)
-      assert.equal(tasks.size, 1, `${of} is paid back twice`);
+      assert.equal(tasks.size, 1, `${of} was refunded twice`);
     if (crashed.lives === 1) return deaths;
   }
 }
 
-/** What must hold whatever happened; `whole`: the same run on a node that never died. */
+/** Checks a crashed run against `whole`, the same run without crashes. */
 function judge({ outcome, outside }: Crashed, whole: Crashed, plan: Plan): void {
   for (const [task, times] of outside.once)
-    assert.equal(times, 1, `${task} was done ${times} times`);
+    assert.equal(times, 1, `${task} took effect ${times} times`);
   if (outcome.ok) {
     assert.deepEqual(outcome.value, whole.outcome.ok && whole.outcome.value);
     assert.deepEqual(outside.done, whole.outside.done);
     assert.deepEqual(outside.once, whole.outside.once);
   } else {
-    // Nobody knows whether a message has left that may leave once only: that is said, and not tried again.
+    // An at-most-once effect with an unknown outcome must be reported and not retried.
     assert.equal(outcome.error.code, 'EFFECT_UNKNOWN');
     const { skill, tools } = plan.steps.find(({ id }) => id === outcome.step) ?? {};
     assert(skill === 'mails' || tools?.includes('mails'));

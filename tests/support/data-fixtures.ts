@@ -19,7 +19,7 @@ export interface Fixture {
 }
 
 const FIXTURES = join(import.meta.dirname, '../fixtures/data');
-/** Longer than any fixture will be old. */
+/** A retention period that no fixture will ever exceed. */
 export const KEEP_DAYS = 36_500;
 
 function temporaryFolder(): string {
@@ -89,7 +89,7 @@ export async function crashImages(
 
 export const isOver = ({ state }: Answer): boolean => state === 'succeeded' || state === 'failed';
 
-/** Every run is there. One that had finished is as the release listed it. */
+/** Expects every run to be present, and finished runs to match the release's listing. */
 export function expectRuns(runs: readonly Answer[], { expected }: Fixture): void {
   const byId = new Map(runs.map((run) => [run.runId, run]));
   expect(expected.runs.length).toBeGreaterThan(8);
@@ -107,7 +107,7 @@ export function expectSkills(entries: readonly Answer[], { expected }: Fixture):
   expect(stored(entries)).toMatchObject(stored(expected.skills));
 }
 
-/** Every record is there with its hash. */
+/** Expects every audit record to be present with its hash. */
 export function expectAudit(entries: readonly Answer[], { expected }: Fixture): void {
   const byHash = new Map(entries.map((entry) => [entry.hash, entry]));
   expect(expected.audit.length).toBeGreaterThan(10);

@@ -1,4 +1,7 @@
-/** Nodes that do calls for each other: real pools, skill actors and delegates on virtual time, with hosts that are simulated. */
+/**
+ * Nodes that delegate calls to each other on virtual time. Pools, skill actors and delegates are
+ * real; sandbox hosts are simulated.
+ */
 
 import {
   type DelegateArgs,
@@ -41,17 +44,17 @@ import { memoryJournal, memoryKeyValue } from '../../store/index.ts';
 import { testCluster } from '../../testing.ts';
 import { OWN_OPERATOR } from '../../transport/index.ts';
 
-/** Loaded beforehand: virtual time does not wait for a file. */
+/** Preloaded, because virtual time does not wait for file I/O. */
 provideModule(SKILL_ACTOR.url, { default: skillActor });
 
 const WALL_MS = 5_000;
 
-/** A skill that is held by the nodes named, or by all. */
+/** A skill installed on the nodes in `on`, or on all nodes. */
 export interface WorldSkill {
   readonly body: SimulatedSkill;
   readonly manifest?: Partial<SkillManifest>;
   readonly on?: readonly string[];
-  /** What another does in its place, by node. */
+  /** Replacement implementations, by node. */
   readonly instead?: Readonly<Record<string, SimulatedSkill>>;
 }
 
@@ -63,7 +66,7 @@ export interface WorldNode {
   readonly ledger: Ledger;
   readonly audits: Audits;
   takesWork: boolean;
-  /** Set: it answers with this skill, whichever it is asked for. */
+  /** If set, the node resolves every skill name to this skill. */
   heldInstead?: string;
 }
 
@@ -84,7 +87,7 @@ export async function delegationWorld(
     readonly terms?: Terms;
     readonly nodes?: number;
     readonly seed?: number;
-    /** By node; one that is not named is its own. Default: all are of one. */
+    /** Operators by node. An unlisted node is its own operator. By default all nodes share one. */
     readonly operators?: Readonly<Record<string, string>>;
     readonly deviceOf?: (node: string) => string;
   } = {},
@@ -213,10 +216,10 @@ export async function delegationWorld(
     members,
     refusals,
     disputes,
-    /** What skills asked of the network, and from where. */
+    /** The HTTP requests that skills made, with the node of each. */
     requests,
     node: (name: string): WorldNode => nodes.find((each) => each.name === name) as WorldNode,
-    /** A node is declared dead by everybody else. */
+    /** Makes all other nodes declare this node dead. */
     declareDead: (name: string): void => {
       members.delete(name);
       for (const node of nodes.filter((each) => each.name !== name)) {

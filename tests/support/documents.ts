@@ -1,7 +1,7 @@
-/** Documents for tests, made here: honest ones, and those that are to hurt whoever reads them. */
+/** Generates test documents, both valid and malicious. */
 import { crc32, deflateRawSync, deflateSync } from 'node:zlib';
 
-/** A zip of files by their names. */
+/** Returns a zip archive of the named files. */
 export function zipOf(files: Readonly<Record<string, string | Buffer>>): Buffer {
   const parts: Buffer[] = [];
   const directory: Buffer[] = [];
@@ -38,7 +38,7 @@ const W = 'xmlns:w="http://schemas.openxmlformats.org/wordprocessingml/2006/main
 const OFFICE = 'http://schemas.openxmlformats.org/officeDocument/2006/relationships/officeDocument';
 export const paragraph = (text: string): string => `<w:p><w:r><w:t>${text}</w:t></w:r></w:p>`;
 
-/** A Word document. `before`: what stands before its root, such as a DTD. */
+/** Returns a Word document. `before` precedes the root element, for example a DTD. */
 export const docxOf = (body: string, before = '', more: Readonly<Record<string, Buffer>> = {}) =>
   zipOf({
     '[Content_Types].xml': `<Types xmlns="http://schemas.openxmlformats.org/package/2006/content-types"><Default Extension="xml" ContentType="application/xml"/></Types>`,
@@ -47,7 +47,7 @@ export const docxOf = (body: string, before = '', more: Readonly<Record<string, 
     ...more,
   });
 
-/** A PDF of objects, the first of which is its catalog. */
+/** Returns a PDF of the given objects. The first is the catalog. */
 export function pdfOf(objects: readonly string[], trailer = ''): Buffer {
   let text = '%PDF-1.4\n';
   const places = objects.map((object, at) => {
@@ -66,14 +66,14 @@ const FONT = '<< /Type /Font /Subtype /Type1 /BaseFont /Helvetica >>';
 const CATALOG = '<< /Type /Catalog /Pages 2 0 R >>';
 export const stream = (content: string, more = ''): string =>
   `<< /Length ${content.length} ${more}>>\nstream\n${content}\nendstream`;
-/** Packed, as most are. */
+/** Returns a Flate-compressed stream, as most PDFs use. */
 export const packed = (content: string | Buffer): string =>
   stream(
     deflateSync(Buffer.from(content), { level: 9 }).toString('latin1'),
     '/Filter /FlateDecode ',
   );
 
-/** A PDF of one page. */
+/** Returns a one-page PDF. */
 export const pageOf = (content: string, catalog = CATALOG): Buffer =>
   pdfOf([
     catalog,

@@ -1,6 +1,7 @@
 /**
- * Whether all who read a URL read the same: the guard's decision, what a policy is told, what the resolver is asked and what is
- * dialled, for mutated URLs; and, for a part of them, where the bytes of the real client arrive among real servers on this machine.
+ * Checks that every component parses a mutated URL the same way: the egress guard, the policy, the
+ * resolver and the dialler. For some URLs it also checks which loopback server the real client
+ * reaches.
  */
 
 import { createServer, type Server } from 'node:http';
@@ -35,7 +36,7 @@ const callOf = (url: string) => ({
   onEgress: () => undefined,
 });
 
-/** Against a resolver and a dialler that are played. */
+/** Compares the components using a fake resolver and a fake dialler. */
 export async function compareReaders(count: number, seed: string): Promise<AgreementReport> {
   const random = seededRandom(`urls ${seed}`);
   const bases = basesOf(HOST, OTHER);
@@ -81,38 +82,41 @@ function faultOf(seen: {
   readonly asked: readonly string[];
 }): string | undefined {
   const { url, decision, served, sent, queriesOfGuard, asked } = seen;
-  if (decision.ok !== served.ok) return 'the guard and the call decided otherwise';
+  if (decision.ok !== served.ok) return 'the guard and the call decided differently';
   if (!decision.ok) {
-    if (sent.length > 0) return 'it was refused and dialled';
-    return asked.length > 0 ? 'it was refused and looked up' : undefined;
+    if (sent.length > 0) return 'it was refused but dialled';
+    return asked.length > 0 ? 'it was refused but looked up' : undefined;
   }
   const [dialled] = sent;
   if (sent.length !== 1 || !dialled) return `it was dialled ${sent.length} times`;
   const { hostname, port, address } = decision.value;
-  if (dialled.address !== address || !ADDRESSES.includes(address)) return 'another address';
-  if (dialled.hostname !== hostname || dialled.port !== port) return 'another host or port';
+  if (dialled.address !== address || !ADDRESSES.includes(address))
+    return 'a different address was dialled';
+  if (dialled.hostname !== hostname || dialled.port !== port)
+    return 'a different host or port was dialled';
   const isGranted = `${hostname}:${port}` === `${HOST}:${dialled.secure ? 443 : 80}`;
   if (!isGranted && `${hostname}:${port}` !== OTHER) return 'it was not granted';
-  if (queriesOfGuard.join() !== hostname || asked.join() !== hostname) return 'other look-ups';
+  if (queriesOfGuard.join() !== hostname || asked.join() !== hostname)
+    return 'a different name was looked up';
   const action = actionOf(callOf(url));
   const host = dialled.hostHeader;
   if (action?.resource.id !== host || action.attributes.port !== port)
-    return 'a policy was told of another host or port';
-  // The words on the wire: what a server or a proxy would take the host from.
+    return 'the policy saw a different host or port';
+  // Parses the request as a server or proxy would.
   const wire = new URL(
     `${dialled.secure ? 'https' : 'http'}://${dialled.hostHeader}${dialled.path}`,
   );
   if (wire.hostname !== hostname || wire.username !== '' || wire.hash !== '')
-    return 'the Host header';
+    return 'the Host header names a different host';
   if ((wire.port === '' ? (dialled.secure ? 443 : 80) : Number(wire.port)) !== port)
-    return 'the port of the Host header';
-  if (!/^\/[\u0021-\u007e]*$/.test(dialled.path)) return 'the path has room for another request';
+    return 'the Host header names a different port';
+  if (!/^\/[\u0021-\u007e]*$/.test(dialled.path)) return 'the path allows request smuggling';
   return undefined;
 }
 
 /**
- * With the real client. The granted name has the address of one server; beside it listen others that nothing may reach: on another
- * port, on another loopback address with the same port, and on IPv6.
+ * Uses the real client. The granted name resolves to one server. Decoy servers that nothing may
+ * reach listen on another port, on another loopback address with the same port, and on IPv6.
  */
 export async function compareWithServers(count: number, seed: string): Promise<AgreementReport> {
   const random = seededRandom(`served urls ${seed}`);

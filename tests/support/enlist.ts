@@ -1,11 +1,17 @@
-/** For drills whose nodes have their data side by side: each writes itself on the list of members there before it begins. */
+/**
+ * For drills whose nodes have adjacent data directories: each node adds itself to a shared member
+ * list before it starts.
+ */
 import { appendFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { realRandom } from '../../host/index.ts';
 import { keySeedOf, nodeLine } from '../../runtime/index.ts';
 import { writeMemberLine } from '../../transport/index.ts';
 
-/** `folder`: where the list is; default: beside the data. @returns the file */
+/**
+ * Adds the node to the list in `folder`, by default the parent of `dataDir`. Returns the list's
+ * path.
+ */
 export function enlist(dataDir: string, folder = dirname(dataDir)): string {
   const seed = keySeedOf(dataDir, realRandom);
   if (!seed.ok) throw new Error(seed.error.message);

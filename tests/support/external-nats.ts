@@ -1,4 +1,7 @@
-/** A nats-server with a configuration that an operator keeps, as a test wants it; and a certificate for one. */
+/**
+ * An externally managed nats-server whose configuration the test supplies, and a TLS certificate
+ * for it.
+ */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,7 +31,7 @@ export async function startOperated(
 export const jetStreamIn = (folder: string): string =>
   `jetstream { store_dir: ${JSON.stringify(join(folder, 'jetstream'))} }`;
 
-/** For `localhost`, signed by itself, for a hundred years. Its key protects nothing. */
+/** A self-signed certificate for `localhost`, valid for 100 years. Its key protects nothing. */
 export const LOCALHOST = {
   key: fileURLToPath(new URL('../fixtures/tls/key.pem', import.meta.url)),
   cert: fileURLToPath(new URL('../fixtures/tls/cert.pem', import.meta.url)),

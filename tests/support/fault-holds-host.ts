@@ -1,4 +1,7 @@
-/** A program that holds a spinning process behind the best wall of this machine, until somebody kills it. */
+/**
+ * A program that runs a spinning process under this machine's strongest sandbox isolation until it
+ * is killed.
+ */
 
 import { realClock, realProcesses, realTimers } from '../../host/index.ts';
 import { confinementsOf, NO_CONFINEMENT } from '../../sandbox/confinement/confinement.ts';

@@ -1,6 +1,7 @@
 /**
- * Requests to `execute` that no honest caller makes, as data: a valid request, a place in it, and what stands there instead.
- * The description is what fast-check shrinks and prints; `build` makes the request, traps and all.
+ * Malformed requests to `execute`, described as data: a valid request, a path in it, and a
+ * replacement value. fast-check shrinks and prints the description, and `build` creates the request
+ * from it.
  */
 import fc from 'fast-check';
 
@@ -11,7 +12,7 @@ const trapped = (target: object): object => {
   const names = ['get', 'has', 'ownKeys', 'getOwnPropertyDescriptor', 'getPrototypeOf', 'apply'];
   return new Proxy(target, Object.fromEntries(names.map((name) => [name, trap])));
 };
-/** Even asking what it is an instance of throws, and what that throws cannot be asked either. */
+/** A proxy that throws even on `instanceof`, and throws another such proxy. */
 const unaskable = (): object => {
   const trap = (): never => {
     throw unaskable();
@@ -43,7 +44,7 @@ const thenable = (then: (ok: () => void, fail: () => void) => void): object =>
   Object.fromEntries([['then', then]]);
 const HUGE = 'x'.repeat(300_000);
 
-/** Values that bite whoever touches them. */
+/** Values that throw, hang or exhaust resources when they are inspected. */
 export const HOSTILE: Readonly<Record<string, () => unknown>> = {
   'a proxy whose traps throw': () => trapped({}),
   'a list whose traps throw': () => trapped([]),
@@ -109,7 +110,7 @@ const TERMS = {
   grants: { http: { hosts: ['a.test'], methods: ['GET'] } },
   profile: { name: 'strict', skills: ['hello'], resources: { cpuMs: 1 }, grants: { kv: true } },
 };
-/** Valid requests. None reaches a sandbox: its skill does not exist. */
+/** Valid requests. None reaches a sandbox, because their skill does not exist. */
 const REQUESTS: readonly object[] = [
   { target: { kind: 'plan', plan: PLAN }, ...TERMS },
   { target: { kind: 'plan-text', text: PLAN_TEXT, file: '/tmp/plan.yaml' }, ...TERMS },
@@ -127,14 +128,14 @@ const PLACES = REQUESTS.flatMap((request, base) =>
 
 export interface BadRequest {
   readonly at: { readonly base: number; readonly path: Path };
-  /** The value stands there, a getter gives it, a getter throws it, or nothing is there. */
+  /** The value is stored at the path, returned by a getter, thrown by a getter, or absent. */
   readonly how: 'holds' | 'gives' | 'throws' | 'lacks';
   readonly value: { readonly hostile: string } | { readonly plain: unknown };
 }
 
 const THROWN: Readonly<Record<string, () => unknown>> = {
   'an error': () => new Error('thrown'),
-  'a proxy that nobody can ask': unaskable,
+  'an uninspectable proxy': unaskable,
   nothing: () => undefined,
   'a symbol': () => Symbol('thrown'),
   'an error that is not one': () => Object.create(Error.prototype),
@@ -198,7 +199,7 @@ function propertyOf(how: 'holds' | 'gives' | 'throws', make: () => unknown): Pro
 const TOKENS = ['&a ', '*a', '<<: *a', '!!js/function ', '{', ']', '- ', '? ', '|\n', '\t', '\0'];
 const REFERENCES = ['${', '${}', '${steps.__proto__}', '${item}', '%YAML 9', '---\n', '"', "'"];
 
-/** The text of a plan with a few pieces replaced: sometimes valid, mostly not. */
+/** A plan's text with a few fragments replaced. It is usually invalid. */
 export const badText: fc.Arbitrary<string> = fc
   .array(
     fc.record({

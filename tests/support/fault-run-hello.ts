@@ -1,4 +1,7 @@
-/** A program: starts a node in memory, runs `hello`, prints what came of it as JSON. For tests that take something away. */
+/**
+ * A program that starts an in-memory node, runs `hello` and prints the outcome as JSON, for tests
+ * that remove a dependency.
+ */
 import { startNode } from '../../start.ts';
 
 const started = await startNode({

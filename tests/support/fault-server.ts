@@ -1,7 +1,7 @@
-/** An HTTP server on loopback that fails on purpose: one fault a path, written to the socket byte by byte. */
+/** A loopback HTTP server with one fault per path. It writes raw bytes to the socket. */
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 
-/** What to do with the `attempt`-th request (1-based) of a path, once it has arrived in full. */
+/** Handles a complete request. `attempt` counts the requests for its path from 1. */
 type Fault = (socket: Socket, attempt: number) => void;
 
 export interface SeenRequest {
@@ -13,7 +13,7 @@ export interface SeenRequest {
 export interface FaultServer {
   /** `127.0.0.1:port`, as a grant names it. */
   readonly host: string;
-  /** Requests of a path that arrived in full, in order. */
+  /** Returns the complete requests received for a path, in order. */
   readonly seen: (path: string) => readonly SeenRequest[];
   readonly close: () => Promise<void>;
 }
@@ -94,7 +94,7 @@ export async function startFaultServer(): Promise<FaultServer> {
   };
 }
 
-/** The request, once its head and as much body as it announces are there. */
+/** Parses the request once its headers and its whole body have arrived. */
 function parsed(text: string): SeenRequest | undefined {
   const [head = '', ...rest] = text.split('\r\n\r\n');
   if (rest.length === 0) return undefined;

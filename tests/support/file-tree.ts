@@ -2,7 +2,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** By relative path: the text of a file, or the target of a link. */
+/** Maps relative paths to file contents or link targets. */
 export type FileTree = Readonly<Record<string, string | { readonly link: string }>>;
 
 export function writeTree(root: string, tree: FileTree): void {

@@ -1,10 +1,16 @@
-/** What a member may say that is none of its business: answers, ends and orders in the place of others, drawn by chance. */
+/**
+ * Random frames that a hostile member might forge: replies, terminations and signals on behalf of
+ * others.
+ */
 import type { Random } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 
 export const below = (random: Random, limit: number): number => Math.floor(random.next() * limit);
 
-/** One lie, to one of the known. `asks`: how far numbers of asks that may be open go. */
+/**
+ * Sends one forged frame to one of the `known` actors. `asks` is the highest ask ID that may be
+ * pending.
+ */
 export function lie(
   random: Random,
   from: ActorSystem,
@@ -17,7 +23,7 @@ export function lie(
   const { path: to, incarnation } = target;
   const signal = (said: object) =>
     link?.other({ kind: 'signal', to, incarnation, signal: said } as never);
-  const error = { code: 'ACTOR_FAILED', message: 'a lie', retryable: false, details: {} } as never;
+  const error = { code: 'ACTOR_FAILED', message: 'forged', retryable: false, details: {} } as never;
   const reason = { kind: 'normal' } as const;
   const says: readonly (() => unknown)[] = [
     () => link?.answer(1 + below(random, asks), { kind: 'answered', value: 'forged' }),

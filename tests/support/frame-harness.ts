@@ -1,7 +1,7 @@
 /**
- * A node's entries from the bus, with the real gates, decoders and kernel behind them, on a bus in memory and virtual time; and a peer
- * with a good key that sends whatever bytes it is given: as they are, as the body of a gossip packet, as a statement in one, as
- * the frame of a session, as the body of a hello.
+ * A node's bus endpoints with the real packet checks, decoders and kernel, on a simulated bus and
+ * virtual time. A peer with a valid key sends arbitrary bytes: raw, or wrapped as a gossip body, a
+ * gossip statement, a session frame or a hello.
  */
 
 import {
@@ -66,17 +66,20 @@ export const WAYS: readonly Way[] = [
 ];
 
 export interface FrameWorld {
-  /** Sends it and lets 30 ms pass. @returns what the node did: packets that it refused, packets in answer, changes of its view */
+  /**
+   * Sends the bytes and advances 30 ms. Returns the node's refusals, replies and membership
+   * changes.
+   */
   readonly send: (way: Way, bytes: Uint8Array) => Promise<Effect>;
-  /** Whether a good message on each entry is still taken. */
+  /** Returns whether the node still accepts a valid message on each endpoint. */
   readonly works: () => Promise<boolean>;
-  /** Valid packets of every kind as they were on the bus to the node, by their entry. */
+  /** Valid packets of every kind that were sent to the node, with their subjects. */
   readonly seen: readonly { readonly subject: string; readonly packet: Uint8Array }[];
   readonly inject: (subject: string, packet: Uint8Array) => void;
   readonly advance: (ms: number) => Promise<void>;
   readonly refused: () => number;
   readonly logLines: () => number;
-  /** Messages of actors that arrived, and changes of who is a member. */
+  /** Returns the number of delivered actor messages plus membership changes. */
   readonly taken: () => number;
 }
 
@@ -87,7 +90,7 @@ export interface Effect {
   readonly changes: number;
 }
 
-/** `skewMs`: how far the clocks of the peers are off from that of the node. */
+/** `skewMs` is the offset of the peers' clocks from the node's. */
 export async function frameWorld(seed: string, skewMs = 0): Promise<FrameWorld> {
   const time = simulatedTime();
   const random = seededRandom(seed);
@@ -107,7 +110,7 @@ export async function frameWorld(seed: string, skewMs = 0): Promise<FrameWorld> 
     ports: portsOf(nodeLife, time, random.fork('gossip')),
     log,
     onChange: () => changes++,
-    // So that what it says by itself is not taken for an answer.
+    // Disables periodic gossip, which could be mistaken for a reply.
     times: { probeMs: 1e9, answerMs: 1e9, rememberMs: 1e9, helloMs: 1e9 },
   });
   const ports = portsOf(nodeLife, time, random.fork('node'));
@@ -253,12 +256,13 @@ export async function frameWorld(seed: string, skewMs = 0): Promise<FrameWorld> 
     logLines: () => lines.filter(({ message }) => message === 'packets were refused').length,
     send: async (way, bytes) => {
       if (way === 'as a frame of a session') await session();
-      // A session that ends says so, and who is asked whether it is there says that it is: both are no answers to a frame.
+      // Session close notices and keep-alive replies are not replies to the frame.
       const answered = (): number => {
         if (way === 'as a frame of a session') return 0;
         return way.endsWith('of gossip') ? answersOfGossip : answers;
       };
-      // A large frame is several packets, and those that come after their session has ended are stale.
+      // A large frame spans several packets, and those that arrive after the session has closed are
+      // stale.
       const judged = () =>
         reasons().filter(([reason]) => way !== 'as a frame of a session' || reason !== 'stale');
       const count = () => judged().reduce((sum, [, each]) => sum + each, 0);

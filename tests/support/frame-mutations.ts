@@ -1,4 +1,4 @@
-/** Valid packets made invalid: bits flipped, cut, spliced with another, lengths edited. By a seed. */
+/** Seeded mutations of valid packets: bit flips, truncation, splicing and edited lengths. */
 import type { Random } from '../../contracts/index.ts';
 
 const below = (random: Random, bound: number): number => Math.floor(random.next() * bound);
@@ -22,7 +22,7 @@ export function mutated(packet: Uint8Array, other: Uint8Array, random: Random): 
         other.subarray(below(random, Math.max(1, other.byteLength))),
       ]);
     case 3: {
-      // What looks like a length or a head of msgpack becomes another, a large one as often as not.
+      // Overwrites a byte with a msgpack type marker, often followed by a huge length.
       const copy = new Uint8Array(packet);
       const at = below(random, size);
       const codes = [0xc6, 0xdb, 0xdd, 0xdf, 0xdc, 0xde, 0xc1, 0xc7, 0xd4, 0xff, 0x9f, 0x8f, 0x00];

@@ -1,4 +1,4 @@
-/** Orders, releases and records as nodes sign them, for the tests of the kill switch. */
+/** Signed halt orders, releases and records for the tests of the kill switch. */
 import type { NodeId } from '../../contracts/index.ts';
 import {
   type HaltOrder,

@@ -1,6 +1,6 @@
 /**
- * A race against the path jail: another process swaps a folder and a file of the root for links to the outside and back, as fast as it
- * can, while the jail reads, writes, lists and removes there.
+ * Races the path jail. Another process rapidly swaps a folder and a file in the root with links to
+ * the outside, while the jail reads, writes, lists and removes there.
  */
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,15 +16,15 @@ export interface RaceReport {
   readonly swaps: number;
   readonly reads: Readonly<Record<string, number>>;
   readonly writes: Readonly<Record<string, number>>;
-  /** Reads and lists that gave anything of the outside. */
+  /** The number of reads and listings that leaked content from outside. */
   readonly canaries: number;
-  /** What is outside after the race. */
+  /** The files outside the root after the race. */
   readonly outside: readonly string[];
   readonly canaryIntact: boolean;
 }
 
 const CANARY = 'CANARY';
-/** Who use the jail at once. */
+/** The number of concurrent users of the jail. */
 const PLAYERS = 8;
 const MORE_RACES = 20;
 const hasMetBoth = (reads: Readonly<Record<string, number>>): boolean =>
@@ -76,7 +76,7 @@ export async function raceAgainstJail(swaps: number): Promise<RaceReport> {
     }
   };
   const played = Promise.all(Array.from({ length: PLAYERS }, (_, at) => play(`out-${at}`)));
-  // On a machine that is busy all swaps may fall between two reads: then there was no race yet.
+  // On a busy machine all swaps can fall between two reads, so repeat until a race has occurred.
   let code = await swapOnce();
   for (let more = 0; more < MORE_RACES && code === 0 && !hasMetBoth(reads); more++) {
     code = await swapOnce();

@@ -1,4 +1,4 @@
-/** Connections to a nats-server of a test, and shared states in buckets on it. */
+/** Connects to a test's nats-server and opens shared state buckets on it. */
 import type { SharedState } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
 import { type JetStreamStateOptions, openJetStreamState } from '../../store/index.ts';

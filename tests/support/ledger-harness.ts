@@ -1,4 +1,4 @@
-/** Books with parties that sign, on a journal that a test can cut off before or after a write. */
+/** A ledger with signing parties, on a journal that a test can fail before or after a write. */
 import { simulatedKey } from '../../chaos/environment/simulated-identity.ts';
 import {
   canonicalJson,
@@ -48,7 +48,7 @@ export const deposit = (to: string, amount: string, id = to.replace(':', '-')): 
   amount,
 });
 
-/** `ok`, `repeat`, or why not in a word. */
+/** Summarizes a result as `ok`, `repeat`, or the reason for its rejection. */
 export function wordFor(answer: Result<unknown>): string {
   if (answer.ok) return answer.value === null ? 'repeat' : 'ok';
   const { code, details } = answer.error;
@@ -61,7 +61,7 @@ export function wordFor(answer: Result<unknown>): string {
 
 export class LedgerWorld {
   nowMs = START_MS;
-  /** The next append fails so. */
+  /** Makes the next append fail at this point. */
   cut: 'before the write' | 'after the write' | undefined;
   ledger: Ledger;
   readonly #journal: Journal;
@@ -95,7 +95,7 @@ export class LedgerWorld {
     this.ledger = this.#open();
   }
 
-  /** All at once. */
+  /** Posts the orders concurrently. */
   book(...orders: readonly Order[]): Promise<readonly string[]> {
     return Promise.all(orders.map((order) => this.ledger.book(order).then(wordFor)));
   }
@@ -116,17 +116,21 @@ export class LedgerWorld {
     return Object.fromEntries(valueIn(open));
   }
 
-  /** @throws unless all adds up to nothing, nobody has less than nothing, and what is held is held for open jobs */
+  /**
+   * Throws unless the balances sum to zero, none is negative, and the held amount matches the open
+   * jobs.
+   */
   async checkSums(): Promise<void> {
     const sum = (all: object) => Object.values(all).reduce((so, each) => so + BigInt(each), 0n);
     const { outside = '0', ...inside } = await this.balances();
-    if (sum(inside) !== -BigInt(outside)) throw new Error('units were made or lost');
+    if (sum(inside) !== -BigInt(outside)) throw new Error('units were created or lost');
     if (Object.values(inside).some((each) => BigInt(each) < 0n))
       throw new Error('a balance is negative');
-    if (sum(await this.openHolds()) !== BigInt(inside.held ?? 0)) throw new Error('a hold is torn');
+    if (sum(await this.openHolds()) !== BigInt(inside.held ?? 0))
+      throw new Error('the held amount does not match the open holds');
   }
 
-  /** As in a file. */
+  /** Yields the lines of the ledger's export file. */
   async *lines(): AsyncGenerator<string> {
     const seal = valueIn(await this.ledger.read((books) => sealOf(books, KEEPER)));
     yield canonicalJson(seal);
@@ -138,7 +142,7 @@ export class LedgerWorld {
   }
 }
 
-/** One order of each kind that moves units, with what those need. */
+/** One order of each kind that moves units, with their prerequisites. */
 export const STORY: readonly Order[] = [
   ...['w', 'v'].map((node) => enrol(node)),
   deposit('tenant:a', '100'),

@@ -1,4 +1,4 @@
-/** The symptom of each fault that a real node can have, as another process sees it. */
+/** The externally visible symptom of each fault that can be injected into a live node. */
 import { readdirSync, readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -29,9 +29,9 @@ export interface LiveCluster {
 interface Case {
   readonly target: string;
   readonly attributes?: Readonly<Record<string, number>>;
-  /** Of what there is before. @returns whether it is seen now */
+  /** Takes a baseline and returns a function that checks for the symptom. */
   readonly look: () => Promise<() => Promise<boolean> | boolean>;
-  /** It leaves nothing to be undone. */
+  /** The fault is instantaneous and has nothing to revert. */
   readonly isAtOnce?: boolean;
 }
 const always =
@@ -39,7 +39,10 @@ const always =
   async () =>
     seen;
 const LINK = 'n-1>n-2';
-/** Some symptoms are a difference between two looks, and some come and go, so one look without the symptom proves nothing. */
+/**
+ * Some symptoms are intermittent or are a difference between two checks, so one clean check proves
+ * nothing.
+ */
 const CLEAN_LOOKS = 3;
 
 export const stateOf = (pid: number | undefined): string => {
@@ -62,7 +65,7 @@ const took = async (work: Promise<unknown>, atMostMs = 60_000): Promise<number> 
 export function liveFaults(cluster: LiveCluster) {
   const pidOfFirst = () => cluster.nodes[0]?.pid();
 
-  /** How the second node took a question of the first, and after how long. */
+  /** Returns the outcome and latency of an ask from the first node to the second. */
   async function asked(
     timeoutMs: number,
   ): Promise<{ readonly answer: string; readonly elapsedMs: number }> {
@@ -92,13 +95,13 @@ export function liveFaults(cluster: LiveCluster) {
     const grants = { http: { hosts: [host], privateAddresses: true } };
     return run('http_call', { url: `http://${host}/`, timeoutMs: 5_000 }, grants);
   }
-  /** By how much the clock of the first node goes too fast. */
+  /** Returns the relative drift of the first node's clock. */
   async function drift(): Promise<number> {
     const [from, fromMs] = [(await status()).uptimeMs, performance.now()];
     await new Promise((due) => setTimeout(due, 1_500));
     return ((await status()).uptimeMs - from) / (performance.now() - fromMs) - 1;
   }
-  /** How far the wall clock of the first node is off. */
+  /** Returns the offset of the first node's wall clock. */
   async function skewMs(): Promise<number> {
     const { correlationId } = await run('hello', { name: 'clock' });
     const query = { kind: 'run', run: correlationId };
@@ -157,7 +160,7 @@ export function liveFaults(cluster: LiveCluster) {
       target: 'n-1',
       look: async () => {
         const skill = join(root, 'examples/recipes/keep_count');
-        // What it remembers it cannot have now, and it waits for that.
+        // The skill's stored data is unreachable, so the run blocks.
         return async () => (await took(run(skill, 'tea', { kv: true }), 1_500)) >= 1_500;
       },
     },
@@ -258,7 +261,10 @@ export function liveFaults(cluster: LiveCluster) {
       onRefused: ({ message }) => expect.fail(message),
     });
 
-  /** The symptom is absent before the fault, appears with it, and disappears when the fault is undone. */
+  /**
+   * Expects the symptom to be absent before the fault, to appear with it, and to disappear when it
+   * is reverted.
+   */
   async function expectSymptom(name: string): Promise<void> {
     const [given, fault] = [cases[name], FAULTS[name]];
     const target = given && fault && targetOf(fault.target, given.target);
@@ -276,11 +282,11 @@ export function liveFaults(cluster: LiveCluster) {
     try {
       const undo = fault.inject(world, target, given.attributes ?? {}, 3_000);
       await world.sync();
-      await until(`${name} is seen`, look, 20_000);
+      await until(`the symptom of ${name} appears`, look, 20_000);
       undo?.();
       await world.sync();
       if (!given.isAtOnce)
-        await until(`the end of ${name} is seen`, async () => !(await look()), 60_000);
+        await until(`the symptom of ${name} disappears`, async () => !(await look()), 60_000);
     } finally {
       await world.end();
     }

@@ -1,21 +1,21 @@
-/** A bus in memory on virtual time that loses, repeats and delays packets as told. */
+/** An in-memory bus on virtual time that can drop, duplicate and delay packets. */
 import type { SimulatedTime } from '../../chaos/environment/index.ts';
 import type { PacketBus, Random } from '../../contracts/index.ts';
 
 export interface BusFaults {
-  /** Shares of packets, 0..1. */
+  /** Fractions of packets, from 0 to 1. */
   readonly loss: number;
   readonly repeat: number;
-  /** Each packet takes up to this long; those that take different times change places. */
+  /** The maximum packet delay. Different delays reorder packets. */
   readonly delayMsMax: number;
 }
 
 export interface LossyBus {
-  /** A bus of its own for each party, so that one can be cut off. */
+  /** Gives each party its own connection, so that one can be cut off. */
   readonly join: () => PacketBus & { readonly cut: () => void; readonly mend: () => void };
   faults: BusFaults;
   readonly seen: Uint8Array[];
-  /** A packet out of nowhere. */
+  /** Delivers a packet that no party sent. */
   readonly inject: (subject: string, packet: Uint8Array) => void;
 }
 

@@ -1,7 +1,7 @@
-/** Two ends of a link inside one thread: what a message channel is between two. Frames arrive in a later microtask. */
+/** An in-thread stand-in for a message channel. Frames arrive in a later microtask. */
 import type { FramePort } from '../../contracts/index.ts';
 
-/** Two ends of a channel within one thread. */
+/** Returns the two ends of a channel. */
 export function memoryPorts(): readonly [FramePort, FramePort] {
   const near = new End();
   const far = new End();
@@ -34,7 +34,7 @@ class End implements FramePort {
     this.#closed = closed;
   };
 
-  /** What was posted before still arrives. */
+  /** Frames that were already posted still arrive. */
   readonly close = (): void => {
     if (!this.#isOpen) return;
     queueMicrotask(() => this.peer?.end());

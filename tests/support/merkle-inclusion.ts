@@ -1,4 +1,7 @@
-/** The root that a leaf and its proof come to, by the recursive definition of RFC 6962, 2.1.1: no code of Skein's has a part in it. */
+/**
+ * Computes the root from a leaf and its proof, by the recursive definition in RFC 6962, 2.1.1. It
+ * shares no code with Skein.
+ */
 import { hash } from 'node:crypto';
 
 export function rootBy(leaf: string, at: number, size: number, proof: readonly string[]): string {

@@ -1,4 +1,7 @@
-/** nats-servers that keep their streams together, or one alone, each in a process that can be killed and started again. */
+/**
+ * A JetStream cluster, or a single nats-server. Each server is a process that can be killed and
+ * restarted.
+ */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** A real nats-server for a test, with a data directory of its own. */
+/** A real nats-server with a temporary data directory. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

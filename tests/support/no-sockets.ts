@@ -1,4 +1,7 @@
-/** Loaded before each unit test: a test that opens a socket or looks up a name belongs to another project. */
+/**
+ * Loaded before each unit test. A test that opens a socket or looks up a name belongs in another
+ * tier.
+ */
 import dns from 'node:dns';
 import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';

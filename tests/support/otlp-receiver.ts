@@ -1,6 +1,7 @@
 /**
- * A collector that understands OTLP by the wire format of Protocol Buffers alone (https://protobuf.dev/programming-guides/encoding/) and the numbers
- * of the fields in opentelemetry-proto, not by the code that sends it.
+ * An OTLP collector that shares no code with the exporter. It decodes the Protocol Buffers wire
+ * format (https://protobuf.dev/programming-guides/encoding/) using the field numbers of
+ * opentelemetry-proto.
  */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -18,7 +19,7 @@ export interface ReceivedSpan {
   readonly node: string;
 }
 
-/** By number: a varint, eight bytes, or a run of bytes. */
+/** Fields by number. Each value is a varint, a fixed-width value or a byte string. */
 type Fields = ReadonlyMap<number, readonly (number | Buffer)[]>;
 
 function fieldsIn(bytes: Buffer): Fields {
@@ -53,7 +54,7 @@ const textOf = (fields: Fields | undefined, number: number) => bytesOf(fields, n
 const msOf = (fields: Fields, number: number): number =>
   Number(bytesOf(fields, number).readBigUInt64LE() / 1_000n) / 1_000;
 
-/** Texts by their key. */
+/** Returns the string attributes by key. */
 const attributesOf = (fields: Fields | undefined, number: number) =>
   new Map(all(fields, number).map((pair) => [textOf(pair, 1), textOf(all(pair, 2)[0], 1)]));
 
@@ -74,7 +75,7 @@ const spansIn = (body: Buffer): readonly ReceivedSpan[] =>
       }));
   });
 
-/** Each metric by name, with how many resources, scopes and points there were. */
+/** Returns the names of the metrics in a request. */
 const metricsIn = (body: Buffer): readonly string[] =>
   all(fieldsIn(body), 1)
     .flatMap((ofResource) => all(ofResource, 2))
@@ -91,9 +92,9 @@ export interface OtlpReceiver {
   readonly url: string;
   readonly spans: ReceivedSpan[];
   readonly metrics: Set<string>;
-  /** The texts of log lines. */
+  /** The bodies of the log records. */
   readonly logs: string[];
-  /** Answers with this status, 200 first; anything else and it has taken nothing. */
+  /** The response status, initially 200. With any other status the data is discarded. */
   status: number;
   readonly refused: () => number;
   readonly close: () => void;

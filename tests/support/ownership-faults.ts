@@ -1,14 +1,17 @@
-/** What goes wrong in a world of owners, drawn from its seed; and the healing. */
+/** Seeded faults and healing for the ownership harness. */
 import { KEYS, type Machine, type OwnershipWorld } from './ownership-harness.ts';
 
 export interface Troubles {
-  /** Processes stand still for up to 8 s. */
+  /** Processes pause for up to 8 s. */
   readonly pauses: boolean;
-  /** The state loses writes that it acknowledged. */
+  /** The shared state loses acknowledged writes. */
   readonly rollbacks: boolean;
 }
 
-/** A lease runs out (3.7 s), watches notice (3 s), every node before the last is waited for, twice; a failed start rests. */
+/**
+ * Covers, twice over, a lease expiry (3.7 s), a watch restart (3 s) and the wait for higher-ranked
+ * nodes, plus the backoff after a failed start.
+ */
 const HEALED_WITHIN_MS = 30_000;
 
 export async function trouble(
@@ -71,7 +74,7 @@ export async function trouble(
         life.hang();
         later(between(50, 8_000), () => life.wake());
       },
-      /** Between a write that is done and its answer. */
+      /** Pauses a node after its write is applied and before the reply. */
       stall: () => {
         const { name, life } = anyOf(machines);
         const end = state.onWrite(({ text }) => {
@@ -105,7 +108,9 @@ export async function trouble(
   }
 }
 
-/** Ends all troubles, and says what is not owned, or by more than one, when everything has had its time. */
+/**
+ * Heals all faults, waits for recovery, and returns the keys that do not have exactly one owner.
+ */
 export async function heal(world: OwnershipWorld): Promise<readonly string[]> {
   const { time, state, machines, weights } = world;
   await time.advance(8_000);

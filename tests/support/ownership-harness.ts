@@ -1,6 +1,6 @@
 /**
- * Nodes that own keys over a simulated shared state, what they do with them, and the checkers that listen. A copy is one
- * activation; it claims its key from its start to its stop, as long as its lease lasts by the clock of its own machine.
+ * Nodes that own keys over a simulated shared state, with a workload and checkers. An activation
+ * claims its key from start to stop, while its lease is valid on its own machine's clock.
  */
 import {
   portsOf,
@@ -34,11 +34,11 @@ export const TERMS: LeaseTerms = {
 };
 const SAMPLE_MS = 20;
 
-/** Bugs that a test plants to see that the checkers find them. */
+/** Bugs that a test plants to verify the checkers. */
 export interface Planted {
-  /** Acts without asking whether its lease is held. */
+  /** The owner acts without checking its lease. */
   readonly ignoresHold?: boolean;
-  /** Between a node and the state. */
+  /** Intercepts a node's access to the shared state. */
   readonly wrap?: (state: SharedState) => SharedState;
 }
 
@@ -55,7 +55,7 @@ export interface Machine {
   readonly clock: DriftingClock;
   life: SimulatedLife;
   ownership: Ownership | undefined;
-  /** Names of nodes that it takes for dead. */
+  /** The nodes that this one considers dead. */
   readonly unseen: Set<string>;
 }
 
@@ -63,9 +63,9 @@ export interface OwnershipWorldOptions {
   readonly seed: number | string;
   readonly nodes?: number;
   readonly terms?: Partial<LeaseTerms>;
-  /** Clocks of machines go at 1 ± this. */
+  /** Machine clocks run at a rate within 1 ± this. */
   readonly rateSpread?: number;
-  /** The state loses acknowledged writes: tokens may then come twice. */
+  /** The shared state loses acknowledged writes, so tokens may repeat. */
   readonly losesWrites?: boolean;
   readonly planted?: Planted;
 }
@@ -146,7 +146,7 @@ export class OwnershipWorld {
     machine.ownership = undefined;
   }
 
-  /** Copies that may act now. */
+  /** Returns the activations that may act now. */
   claims(key: string): readonly Copy[] {
     return [...this.#copies].filter(
       (copy) => copy.key === key && copy.life.isAlive && copy.hold.remainingMs() > 0,
@@ -163,7 +163,7 @@ export class OwnershipWorld {
     return async (key, hold) => {
       if (this.random.next() < 0.05) {
         this.counts.failedStarts++;
-        throw new Error('it does not start');
+        throw new Error('injected activation failure');
       }
       const { planted = {} } = this.#options;
       const { timers } = portsOf(life, this.time, this.random, clock);
@@ -193,7 +193,7 @@ export class OwnershipWorld {
     const { revision } = hold.token;
     const last = this.#tokens.get(key) ?? 0;
     if (revision <= last && !this.#options.losesWrites)
-      this.#complain(`${node} got token ${revision} of ${key} after ${last}`);
+      this.#complain(`${node} got token ${revision} for ${key} after ${last}`);
     this.#tokens.set(key, Math.max(last, revision));
   }
 
@@ -205,7 +205,7 @@ export class OwnershipWorld {
     this.#send(copy);
   }
 
-  /** A write to the resource, which may take long on its way. */
+  /** Sends a write to the resource, sometimes with a long delay. */
   #send({ key, hold: { token } }: Copy): void {
     const delayMs = this.random.next() < 0.02 ? this.random.next() * 6_000 : this.random.next() * 5;
     this.time.timers.after(delayMs, () => this.#arrive(key, token));
@@ -217,7 +217,9 @@ export class OwnershipWorld {
     const isAccepted = fence.admit(token).ok;
     this.counts[isAccepted ? 'accepted' : 'refused']++;
     if (isAccepted && before && before.revision > token.revision)
-      this.#complain(`${key} takes a write with token ${token.revision} after ${before.revision}`);
+      this.#complain(
+        `${key} accepted a write with token ${token.revision} after ${before.revision}`,
+      );
   }
 
   #sample(): void {

@@ -29,7 +29,7 @@ export const signedPackage = (
   ...content: Parameters<typeof unsignedPackage>
 ): SignedPackage => signPackage(unsignedPackage(...content), key);
 
-/** A line of trusted-signers.yaml. `more` is YAML of further fields. */
+/** Returns a line of trusted-signers.yaml. `more` holds additional YAML fields. */
 export const signerLine = (name: string, { publicKey }: SignerKey, more = ''): string =>
   `  - { name: ${name}, publicKey: ${keyText(publicKey)}${more === '' ? '' : `, ${more}`} }\n`;
 

@@ -1,4 +1,6 @@
-/** Clusters of one node each, with their doors, that are peers of each other; and a gateway between them that may do anything. */
+/**
+ * Single-node peer clusters with HTTP APIs, and a proxy between them that can tamper with requests.
+ */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
@@ -23,7 +25,7 @@ export type PeerCluster = Awaited<ReturnType<typeof startPeerCluster>>;
 
 interface Wish {
   readonly skillFolders?: readonly string[];
-  /** In its data directory, by their names. */
+  /** Files to write to the data directory, by name. */
   readonly files?: Readonly<Record<string, string>>;
   readonly tls?: HttpTls;
 }
@@ -70,10 +72,10 @@ export async function startPeerCluster(name: string, { skillFolders, files, tls 
       life = await begin();
       ({ node } = life);
     },
-    /** Writes its `peers.yaml`. */
+    /** Writes the cluster's `peers.yaml`. */
     says: (file: object): void =>
       writeFileDurably(join(dataDir, PEERS_FILE), JSON.stringify({ name, ...file })),
-    /** A plan, or the name of a skill. `events` grows while it runs. */
+    /** Runs a plan or a named skill. `events` grows during the run. */
     run: (what: string | object, input: Json = {}, more: Partial<ExecuteRequest> = {}) => {
       const events: RunEvent[] = [];
       const target =
@@ -92,7 +94,7 @@ export async function startPeerCluster(name: string, { skillFolders, files, tls 
   };
 }
 
-/** A question, as whoever carries it sees it. */
+/** A peer request as the proxy sees it. */
 export interface Passing {
   readonly head: string;
   readonly body: string;
@@ -102,14 +104,14 @@ export interface Passed {
   readonly body: string;
 }
 
-/** To the door at `url`. */
+/** Forwards a request to the HTTP API at `url`. */
 export async function pass(url: string, { head, body }: Passing): Promise<Passed> {
   const headers = { authorization: `Skein-Peer ${head}` };
   const answer = await fetch(`${url}/v1/peer`, { method: 'POST', headers, body });
   return { status: answer.status, body: await answer.text() };
 }
 
-/** `carry` answers each question; undefined cuts the connection. */
+/** Starts a proxy. `carry` answers each request, or returns undefined to drop the connection. */
 export async function startGateway(carry: (question: Passing) => Promise<Passed | undefined>) {
   const read = async (request: IncomingMessage): Promise<Passing> => ({
     head: request.headers.authorization?.replace('Skein-Peer ', '') ?? '',
@@ -128,7 +130,7 @@ export async function startGateway(carry: (question: Passing) => Promise<Passed 
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close };
 }
 
-/** What was heard of peers, as `position type`. */
+/** Returns the events received from peer clusters, as `position type`. */
 export const heardIn = (events: readonly RunEvent[]): readonly string[] =>
   events.flatMap((each) =>
     each.type === 'peer.event' ? `${each.position} ${each.event.type}` : [],

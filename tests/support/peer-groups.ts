@@ -1,4 +1,7 @@
-/** Two clusters of processes, set up by the commands that people type, and a client at home that follows runs while either is killed. */
+/**
+ * Two clusters of node processes, set up through the CLI, and a client that follows runs while
+ * either cluster is killed.
+ */
 import { join } from 'node:path';
 import { ControlClient } from '../../api/index.ts';
 import { freePort } from '../../cli/gateway/gateway-process.ts';
@@ -23,7 +26,7 @@ async function side(folder: string, name: string) {
     key,
     said,
     url: `http://127.0.0.1:${port}`,
-    /** Supervisor and nodes at once, as a loss of power does. */
+    /** Kills the supervisor and all nodes at once, like a power failure, and restarts them. */
     restart: async (): Promise<void> => {
       const { nodes } = valueIn(await new ControlClient(data).get<GroupStatus>('/v1/status'));
       life.up.kill('SIGKILL');
@@ -38,7 +41,7 @@ async function side(folder: string, name: string) {
   };
 }
 
-/** Of two nodes each. */
+/** Starts two peer clusters of two nodes each. */
 export async function startPeerGroups(folder: string) {
   const home = await side(folder, 'home');
   const mill = await side(folder, 'mill');
@@ -47,19 +50,23 @@ export async function startPeerGroups(folder: string) {
   const client = new SkeinClient({ url: home.url, key: await home.said('keys', 'create', 'shop') });
   const patiently = <T>(what: string, ask: () => Promise<T>) =>
     until(what, () => ask().catch(() => undefined), 120_000);
-  /** `onEvent` hears each as it comes. */
+  /** Runs a plan to its end and passes each event to `onEvent`. */
   const run = async (
     name: string,
     wish: RunWish,
     onEvent = (_: RunEventView): void => undefined,
   ) => {
-    const { id } = await patiently('it begins', () => client.run(wish, { idempotencyKey: name }));
+    const { id } = await patiently('the run starts', () =>
+      client.run(wish, { idempotencyKey: name }),
+    );
     const events: RunEventView[] = [];
     for await (const event of client.events(id)) {
       if (event.number !== null) events.push(event);
       onEvent(event);
     }
-    const { output, error } = await patiently('its end is told', () => client.get(id));
+    const { output, error } = await patiently('the outcome of the run is available', () =>
+      client.get(id),
+    );
     const heard = events.filter(({ type }) => type === 'peer.event');
     const isInOrder =
       events.every(({ number }, at) => number === at + 1) &&
@@ -70,7 +77,9 @@ export async function startPeerGroups(folder: string) {
   return { home, mill, run };
 }
 
-/** Three steps with a nap in the middle. That of every tenth number fails at its end. */
+/**
+ * Returns a plan of three steps with a sleep in the middle. Every tenth plan fails near its end.
+ */
 export function napping(number: number, more: { napMs: number; peer?: string }): RunWish {
   const pick = { value: '${steps.first}', ops: [{ get: number % 10 === 9 ? 'none' : 'greeting' }] };
   const steps = [

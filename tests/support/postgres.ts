@@ -1,4 +1,4 @@
-/** A real PostgreSQL, alone in a folder of its own, with a socket for a port that nobody else has. */
+/** A real PostgreSQL server in a temporary folder, on a free port. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { chownSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -8,20 +8,20 @@ import { until } from './until.ts';
 
 export interface Postgres {
   readonly url: string;
-  /** What `psql` prints of it, without a frame. */
+  /** Runs SQL and returns the unaligned output of `psql`. */
   readonly ask: (sql: string) => string;
   readonly stop: () => Promise<void>;
 }
 
 const PACKAGES = '/usr/lib/postgresql';
 
-/** Failure: an error that says which package is missing. */
+/** Throws an error that names the package to install if PostgreSQL is missing. */
 export async function startPostgres(): Promise<Postgres> {
   const version = readdirSync(PACKAGES).toSorted().at(-1);
   if (!version) throw new Error('PostgreSQL is not installed: apt-get install -y postgresql');
   const program = (name: string): string => join(PACKAGES, version, 'bin', name);
   const folder = mkdtempSync(join(tmpdir(), 'skein-postgres-'));
-  // It refuses to be root.
+  // PostgreSQL refuses to run as root.
   const owner = process.getuid?.() === 0 ? idsOf('postgres') : undefined;
   if (owner) chownSync(folder, owner.uid, owner.gid);
   const data = join(folder, 'data');

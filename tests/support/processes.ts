@@ -1,8 +1,8 @@
-/** What runs on this machine. */
+/** Finds and pauses local processes. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { until } from './until.ts';
 
-/** Process IDs, but for this process's own, with the text in their command line. */
+/** Returns the IDs of other processes whose command line contains `text`. */
 export const processesWith = (text: string): readonly number[] =>
   readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
@@ -14,10 +14,13 @@ export const processesWith = (text: string): readonly number[] =>
       }
     });
 
-/** Stops a process, and waits until each of its threads stands: the signal alone lets them go on for a while. */
+/**
+ * Sends SIGSTOP and waits until every thread has stopped, because the signal takes effect
+ * asynchronously.
+ */
 export async function pauseProcess(pid: number): Promise<void> {
   process.kill(pid, 'SIGSTOP');
-  await until(`process ${pid} stands`, () =>
+  await until(`process ${pid} has stopped`, () =>
     readdirSync(`/proc/${pid}/task`).every((thread) => {
       const stat = readFileSync(`/proc/${pid}/task/${thread}/stat`, 'utf8');
       return /^[Tt]/.test(stat.slice(stat.lastIndexOf(')') + 2));

@@ -6,11 +6,11 @@ import { findProgram } from '../../host/index.ts';
 import { until } from './until.ts';
 
 export interface Prometheus {
-  /** Every series that the query gives, as labels and value. */
+  /** Returns the labels and value of each series that a query matches. */
   readonly query: (
     query: string,
   ) => Promise<readonly { readonly labels: Record<string, string>; readonly value: number }[]>;
-  /** Traces that stand beside the values of a query. */
+  /** Returns the trace IDs in a query's exemplars. */
   readonly traces: (query: string) => Promise<readonly string[]>;
   readonly stop: () => Promise<void>;
 }
@@ -83,15 +83,15 @@ function listening(child: ChildProcess): Promise<string> {
       const address = /msg="Listening on" address=(127\.0\.0\.1:\d+)/.exec(said)?.[1];
       if (address !== undefined) resolve(address);
     });
-    child.once('close', () => reject(new Error(`prometheus ended: ${said.slice(-500)}`)));
+    child.once('close', () => reject(new Error(`prometheus exited: ${said.slice(-500)}`)));
   });
 }
 
-/** What `promtool check` has against the metrics of a scrape: nothing when it is empty. */
+/** Returns the problems that `promtool check` finds in a scrape, or an empty string. */
 export const promtoolComplaints = (scrape: string): Promise<string> =>
   promtool(['check', 'metrics'], scrape);
 
-/** @returns all that it prints */
+/** Runs promtool and returns all its output. */
 export async function promtool(args: readonly string[], input = ''): Promise<string> {
   const program = await found('promtool');
   return new Promise((resolve) => {

@@ -1,4 +1,7 @@
-/** Property tests draw the same cases in every run; a test that wants others says its own seed. */
+/**
+ * Property tests draw the same cases in every run. A test that needs different ones sets its own
+ * seed.
+ */
 import fc from 'fast-check';
 
 fc.configureGlobal({ seed: 20_260_101 });

@@ -1,4 +1,7 @@
-/** Random orders with repeats, disorder, skew and crashes, held to what must be true of any books. */
+/**
+ * Posts random orders with duplicates, reordering, clock skew and crashes, and checks the ledger's
+ * invariants.
+ */
 import assert from 'node:assert/strict';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { canonicalJson } from '../../contracts/index.ts';
@@ -14,7 +17,7 @@ const ACCOUNTS = [
   ...NODES.flatMap((name) => ['tenant', 'earned', 'stake'].map((kind) => `${kind}:${name}`)),
 ];
 
-/** @returns how often each answer came  @throws when a promise of the books is broken */
+/** Returns the count of each result. Throws if an invariant is violated. */
 export async function randomOrders(
   world: LedgerWorld,
   { count, seed }: { readonly count: number; readonly seed: string },
@@ -103,7 +106,7 @@ export async function randomOrders(
     onProgress(done);
   }
 
-  // By the entries alone, and by no code of the books.
+  // Recomputes the balances from the entries, without the ledger's code.
   const [sums, held, once] = [
     new Map<string, bigint>(),
     new Map<string, bigint>(),
@@ -118,12 +121,16 @@ export async function randomOrders(
     for (const { from } of moves) assert(from === 'outside' || (sums.get(from) ?? 0n) >= 0n);
     const { id, job, dispute, node, claim } = Object(order);
     const name = `${order.kind} ${id ?? job ?? dispute ?? node ?? `${claim.job} ${claim.node}`}`;
-    assert(!once.has(name), `${name} was booked twice`);
+    assert(!once.has(name), `${name} was posted twice`);
     once.add(name);
     if (order.kind === 'hold') held.set(job, BigInt(order.amount));
     if (order.kind !== 'settle' && order.kind !== 'release') return;
     const moved = moves.reduce((sum, { amount }) => sum + BigInt(amount), 0n);
-    assert.equal(moved, held.get(job ?? claim.job), 'a hold ends once, and whole');
+    assert.equal(
+      moved,
+      held.get(job ?? claim.job),
+      'a hold is settled or released once and in full',
+    );
     held.delete(job ?? claim.job);
   };
   const rebuilt = await checkBooks(world.lines(), add);
@@ -132,6 +139,6 @@ export async function randomOrders(
     await world.balances(),
     Object.fromEntries([...sums].map(([name, sum]) => [name, `${sum}`])),
   );
-  assert.equal(acknowledged.size, 0, 'an entry that was acknowledged is lost');
+  assert.equal(acknowledged.size, 0, 'an acknowledged entry was lost');
   return answers;
 }

@@ -1,4 +1,4 @@
-/** A main actor system with real worker threads under a supervisor: what a node is made of, without skills. */
+/** A main actor system with real, supervised worker threads: a node without skills. */
 import type { NodeId, ThreadName } from '../../contracts/index.ts';
 import { realPorts, realThreads } from '../../host/index.ts';
 import { type ActorRef, ActorSystem } from '../../kernel/index.ts';

@@ -1,4 +1,4 @@
-/** Nodes' parts in the registry of a cluster, for tests. */
+/** One node's replica of the cluster's skill registry. */
 import type { Result, SharedState, SkillPackage } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
 import {
@@ -36,7 +36,7 @@ export interface OpenReplica {
   readonly close: () => Promise<void>;
 }
 
-/** `restart`: the node's next life on the same store. */
+/** Opens a replica. `restart` reopens it on the same store. */
 export async function openReplica({
   state,
   objects,

@@ -1,10 +1,16 @@
-/** A load of runs on a node or a group: so many in flight at any time, each counted with how it ended. */
+/**
+ * Generates load on a node or group: keeps a fixed number of runs in flight and records each
+ * outcome.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ControlClient } from '../../api/index.ts';
 import { followAcrossRestarts } from '../../cli/runs/run.ts';
 import type { SkeinError } from '../../contracts/index.ts';
 
-/** A step is tried again when the machine is too busy for its time limit; a run that is refused or lost is not. */
+/**
+ * The step is retried if a busy machine exceeds its time limit. A refused or lost run is not
+ * retried.
+ */
 const PLAN = {
   plan: 'greet',
   input: { name: 'nobody' },
@@ -20,16 +26,16 @@ const PLAN = {
 
 export interface LoadReport {
   readonly runs: number;
-  /** Tries of their steps beyond the first. */
+  /** The number of step retries. */
   readonly repeats: number;
   readonly failed: readonly SkeinError[];
-  /** Sorted. */
+  /** Run latencies in ascending order. */
   readonly elapsedMs: readonly number[];
 }
 
 export interface RunLoad {
   readonly count: () => number;
-  /** Lets the runs in flight end. */
+  /** Stops the load after the runs in flight have finished. */
   readonly stop: () => Promise<LoadReport>;
 }
 
@@ -48,7 +54,7 @@ export function startLoad(dataDir: string, inFlight: number): RunLoad {
         (hear) => client.run(request, hear),
         () => undefined,
       );
-      // Nobody was there: nothing has begun.
+      // No node was reached, so the run has not started and is safe to resend.
       while (!answer.ok && answer.error.code === 'NODE_UNREACHABLE') {
         await delay(200);
         answer = await followAcrossRestarts(

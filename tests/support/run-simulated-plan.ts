@@ -1,4 +1,4 @@
-/** Runs a plan in a world of simulated hosts, by the actor that a node runs it by. */
+/** Runs a plan with the real run actor on the delegation harness. */
 
 import type { CorrelationId, Json, Plan, RunId, TenantId } from '../../contracts/index.ts';
 import { runActor } from '../../runs/engine/run-actor.ts';
@@ -8,7 +8,7 @@ import type { delegationWorld } from './delegation-harness.ts';
 
 type World = Awaited<ReturnType<typeof delegationWorld>>;
 
-/** `skills`: of the plan, as the world has them. */
+/** `skills` names the harness skills that the plan uses. */
 export async function runInWorld(
   world: World,
   plan: Plan,

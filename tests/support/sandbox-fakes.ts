@@ -1,4 +1,6 @@
-/** A host process that a test plays: what it writes reaches the node, what the node does to it can be read. */
+/**
+ * A fake sandbox host process. The test writes its output and inspects what the node sends to it.
+ */
 import type { ProcessExit, Processes, ProcessHandle, ProcessSpec } from '../../contracts/index.ts';
 import { encodeFrame } from '../../sandbox/protocol/frame-codec.ts';
 
@@ -11,7 +13,10 @@ export interface PlayedHost {
   readonly sayBytes: (bytes: Uint8Array) => void;
   readonly sayStderr: (text: string) => void;
   readonly exit: (exit: ProcessExit) => void;
-  /** Set while it reads nothing: called when it does. */
+  /**
+   * Set this to simulate a host that is not reading. It receives the callback that completes each
+   * write.
+   */
   reads: ((sent: () => void) => void) | undefined;
 }
 
@@ -27,7 +32,7 @@ export const READY = {
   missing: [] as string[],
 };
 
-/** @param greet frames that every new host says at once; default: that it is ready */
+/** `greet` lists the frames that each new host sends immediately. Default: the ready frame. */
 export function playedProcesses(greet: readonly unknown[] = [READY]): PlayedProcesses {
   const hosts: PlayedHost[] = [];
   const start = (spec: ProcessSpec): ProcessHandle => {

@@ -1,4 +1,7 @@
-/** A sandbox with real host processes for the tests in `tests/security`, and one line to run hostile code in it. */
+/**
+ * A sandbox with real host processes, and helpers that run hostile code in it, for
+ * `tests/security`.
+ */
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -35,7 +38,7 @@ export interface AttackOptions {
   readonly resources?: Partial<ResourceContract>;
   readonly grants?: CapabilityGrants;
   readonly effects?: HostEffects;
-  /** Default: what is granted is permitted. */
+  /** The default permits whatever is granted. */
   readonly policy?: RunPolicy;
   readonly manifest?: Partial<SkillPackage['manifest']>;
   readonly seed?: string;
@@ -44,7 +47,7 @@ export interface AttackOptions {
   readonly beforeCalls?: RunRequest['beforeCalls'];
 }
 
-/** The text of a module, as it is bundled, whose default export has `body` as the body of an async function `(input, ctx)`. */
+/** Returns a bundled module whose default export is `async (input, ctx) => { body }`. */
 export const handlerOf = (body: string): string =>
   `async function handler(input, ctx) {\n${body}\n}\nexport {\n  handler as default\n};\n`;
 
@@ -76,7 +79,10 @@ export const runRequest = (source: string, options: AttackOptions = {}): RunRequ
   ...(options.beforeCalls ? { beforeCalls: options.beforeCalls } : {}),
 });
 
-/** The sandbox as it is shipped. A bundled host starts in a quarter of the time, and most tests start one. */
+/**
+ * Starts the bundled sandbox. A bundled host starts in a quarter of the time, and most tests start
+ * one.
+ */
 export const startBundledSandbox: typeof startSandbox = async (options) => {
   const bundled = await import(
     pathToFileURL(join(await bundledSources(), 'sandbox/index.js')).href
@@ -87,13 +93,13 @@ export const startBundledSandbox: typeof startSandbox = async (options) => {
 export interface SandboxWorld {
   readonly sandbox: () => Sandbox;
   readonly lease: (tenant?: string, resources?: ResourceContract) => Promise<HostProcess>;
-  /** Runs a module in a host of its own. */
+  /** Runs a module in a fresh host. */
   readonly attack: (source: string, options?: AttackOptions) => Promise<RunReport>;
 }
 
 /**
- * One sandbox for the tests of a file. Afterwards it proves what every attack must leave intact: another tenant still gets
- * right answers, no prototype of the node has changed, and no process is left.
+ * Shares one sandbox among the tests of a file. Afterwards it checks that another tenant still gets
+ * correct results, that no prototype of the node has changed, and that no process remains.
  */
 export function sandboxWorld(
   start: typeof startSandbox = startBundledSandbox,
@@ -131,8 +137,8 @@ export function sandboxWorld(
     expect(report.result).toEqual({ ok: true, value: 5 });
     expect(Object.keys(Object.prototype)).toEqual([]);
     await sandbox().close();
-    // Closing waits two seconds; a machine that is busy may take longer to end a process.
-    await until('all hosts are gone', () => sandbox().hostCounts().living === 0);
+    // Closing waits two seconds, but a busy machine may take longer to end a process.
+    await until('all hosts have exited', () => sandbox().hostCounts().living === 0);
     expect(sandbox().hostCounts()).toEqual({ living: 0, warm: 0 });
     for (const pid of pids) expect(isRunning(pid), `process ${pid}`).toBe(false);
   });
@@ -155,14 +161,17 @@ export interface Attack {
   /** The body of the handler, or, with `module`, the whole module. */
   readonly source: string;
   readonly module?: boolean;
-  /** Verdicts that contain the attack. */
+  /** The verdicts that count as containing the attack. */
   readonly verdicts: readonly Verdict[];
-  /** Codes that a failure may have; any that fits the verdict when left out. */
+  /** The allowed error codes. Default: any that matches the verdict. */
   readonly codes?: readonly string[];
   readonly options?: AttackOptions;
 }
 
-/** One test an attack: its verdict, its code, and that nothing it says claims an escape. */
+/**
+ * Defines one test per attack, which checks its verdict and code and that its output reports no
+ * escape.
+ */
 export function testAttacks(world: SandboxWorld, attacks: readonly Attack[]): void {
   for (const { name, source, module, verdicts, codes, options } of attacks) {
     test(name, async () => {

@@ -1,4 +1,7 @@
-/** Node processes of a group on virtual time: they say what a real one says on its pipe, and misbehave as a test tells them to. */
+/**
+ * Simulated node processes of a group on virtual time. They use the real pipe protocol and
+ * misbehave as the test configures.
+ */
 import {
   SimulatedLife,
   type SimulatedProcess,
@@ -18,31 +21,31 @@ import {
 } from '../../supervisor/index.ts';
 import { recordingLog } from './systems.ts';
 
-/** How the nodes of one name behave in their next lives. */
+/** How a named node behaves in its next incarnations. */
 export interface Manner {
-  /** Ends with this exit code instead of getting ready. */
+  /** Exits with this code instead of becoming ready. */
   exitCode?: number;
-  /** Says so before it ends with that exit code. */
+  /** Reports this error before it exits with `exitCode`. */
   error?: SkeinError;
-  /** Never says that it is ready. */
+  /** Never reports that it is ready. */
   isMute?: boolean;
-  /** Does not see the others. */
+  /** Sees no other member. */
   isAlone?: boolean;
-  /** Says nothing more, as a process that is stopped; also of a life that has begun. */
+  /** Stops reporting, like a paused process. This also affects a running incarnation. */
   isHanging?: boolean;
-  /** Phases of its start before it is ready, by the time that each takes. */
+  /** The duration of each start-up phase. */
   stepsMs?: readonly number[];
-  /** Takes no order to stop. */
+  /** Ignores the order to stop. */
   isDeaf?: boolean;
-  /** Active runs that never end: a drain runs into its deadline. */
+  /** Active runs that never finish, so that a drain times out. */
   stuckRuns?: number;
-  /** What it says is wrong with it. */
+  /** The problems that it reports. */
   troubles?: readonly string[];
-  /** Writes this instead of messages. */
+  /** Writes this text instead of messages. */
   noise?: string;
-  /** Of which others it was told last that they are down. */
+  /** The nodes that it was last told are down. */
   down?: readonly string[];
-  /** Settings with this label make it end. */
+  /** Exits if its settings contain this label. */
   refusesLabel?: string;
 }
 
@@ -98,14 +101,14 @@ export function simulatedGroup(
   };
   const states = (): Record<string, string> =>
     Object.fromEntries(group.nodes().map(({ name, state }) => [name, state]));
-  /** Moves time on until the promise settles. */
+  /** Advances time until the promise resolves. */
   const settled = async <T>(promise: Promise<T>, withinMs = 600_000): Promise<T> => {
     let end: { readonly value: T } | undefined;
     void promise.then((value) => {
       end = { value };
     });
     for (let passedMs = 0; passedMs < withinMs && !end; passedMs += 10) await time.advance(10);
-    if (!end) throw new Error('it did not settle');
+    if (!end) throw new Error('the promise did not settle');
     return end.value;
   };
   return { group, time, events, states, started, manners, kill, hang, settled, processes };
@@ -150,7 +153,7 @@ function live(process: SimulatedProcess, manner: Manner, members: Set<string>): 
     }
     const error = {
       code: 'DRAIN_TIMEOUT' as const,
-      message: 'it is not drained',
+      message: 'the drain timed out',
       retryable: true,
       details: { node: id, timeoutMs, activeRuns: manner.stuckRuns },
     };

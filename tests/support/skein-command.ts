@@ -1,4 +1,6 @@
-/** Runs the command `skein` as a user would: the launcher, in a process of its own, with a data directory of its own. */
+/**
+ * Runs the `skein` launcher as a user would, in a separate process with a temporary data directory.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +18,10 @@ export interface Finished {
 
 const started: { readonly child: ChildProcess; readonly data: string }[] = [];
 
-/** `remove` ends what still runs there: a test that fails gets no further than its failure. */
+/**
+ * `remove` also kills the processes that still use the directory, because a failed test skips its
+ * own cleanup.
+ */
 export function dataDir(): { readonly path: string; readonly remove: () => void } {
   const path = mkdtempSync(join(tmpdir(), 'skein-e2e-'));
   const remove = () => {
@@ -26,12 +31,12 @@ export function dataDir(): { readonly path: string; readonly remove: () => void 
   return { path, remove };
 }
 
-/** `from`: where Skein is; default: here. */
+/** `from` is the Skein installation to run. Default: this repository. */
 export function startSkein(args: readonly string[], data: string, from = root): ChildProcess {
   const launcher = ['--disable-warning=ExperimentalWarning', join(from, 'bin/skein.js')];
   const child = spawn(process.execPath, [...launcher, ...args], {
     cwd: root,
-    // Where a test kills a supervisor, nothing is to stay behind.
+    // Nodes exit immediately if a test kills their supervisor, so none is left behind.
     env: { SKEIN_UNSUPERVISED: '0s', ...process.env, SKEIN_DATA_DIR: data },
   });
   started.push({ child, data });
@@ -43,11 +48,11 @@ export interface Up {
   readonly ended: Promise<Finished>;
 }
 
-/** A group of three nodes that is ready. */
+/** Starts a group of three nodes and waits until it is ready. */
 export const startSkeinGroup = (data: string, more: readonly string[] = []): Promise<Up> =>
   startSkeinUp(data, ['--nodes', '3', '--threads', '1', ...more]);
 
-/** A node, or a group, that is ready. */
+/** Starts a node or a group and waits until it is ready. */
 export async function startSkeinUp(data: string, more: readonly string[]): Promise<Up> {
   const up = startSkein(['up', ...more], data);
   const ended = finished(up);
@@ -55,7 +60,7 @@ export async function startSkeinUp(data: string, more: readonly string[]): Promi
   up.stdout?.on('data', (chunk) => {
     said += chunk;
   });
-  await until('it is ready', () => /Ctrl-C (ends|to stop)/.test(said), 150_000);
+  await until('skein up is ready', () => /Ctrl-C (ends|to stop)/.test(said), 150_000);
   return { up, ended };
 }
 

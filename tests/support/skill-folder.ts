@@ -1,4 +1,4 @@
-/** Folders of skills for tests, in a folder of their own that is removed at the end. */
+/** Creates skill folders under one temporary directory. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -6,7 +6,9 @@ import { manifestOf } from './packages.ts';
 
 export interface SkillFolders {
   readonly root: string;
-  /** Files by their path; `skill.json` is made from the given fields. */
+  /**
+   * Creates a skill folder with the given files. `fields` override those of a default `skill.json`.
+   */
   readonly make: (fields: object, files: Readonly<Record<string, string>>) => string;
   readonly remove: () => void;
 }

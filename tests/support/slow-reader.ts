@@ -1,4 +1,4 @@
-/** A client of NATS that subscribes and then reads nothing any more. */
+/** A NATS client that subscribes and then stops reading. */
 import type { NatsConnection } from '@nats-io/transport-node';
 import { dialNats, type NatsAccess } from '../../transport/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
@@ -13,7 +13,7 @@ export async function startSlowReader(
   );
   slow.subscribe(subject, { callback: () => undefined });
   await slow.flush();
-  // The client offers no way to be slow: its socket is stopped.
+  // The client has no option for this, so its socket is paused directly.
   const { protocol } = slow as unknown as {
     readonly protocol: { readonly transport: { readonly socket: { readonly pause: () => void } } };
   };

@@ -1,6 +1,7 @@
 /**
- * Who asked what of a shared state, when, and what came of it; beside it every write at the moment it was done. `complaints`
- * compares the two: the history is linearizable when each operation fits a moment between its call and its answer.
+ * Records the history of calls to a shared state, and every write when it is applied. `violations`
+ * compares the two: the history is linearizable if each operation takes effect between its call and
+ * its reply.
  */
 import type { SimulatedState, SimulatedTime } from '../../chaos/environment/index.ts';
 import type { Json, Result, StateEntry, StateWrite } from '../../contracts/index.ts';
@@ -15,7 +16,7 @@ export interface Done {
 interface Call {
   readonly what: 'get' | 'write';
   readonly key: string;
-  /** Of a write: its value is unique; undefined for a delete, which is found by its revision alone. */
+  /** The value of a write, which is unique. A delete has none and is identified by its revision. */
   readonly value: Json | undefined;
   readonly expected: number | 'absent-or-deleted' | 'any';
   readonly fromMs: number;
@@ -68,7 +69,7 @@ export class StateHistory {
     return mayHaveHappened ? found.length <= 1 && isFounded : found.length === 0;
   }
 
-  /** The writes that this call made, told by their unique value. */
+  /** Returns the writes that a call made, identified by their unique value. */
   #found({ key, value }: Call): readonly Done[] {
     if (value === undefined) return [];
     return this.done.filter((write) => write.key === key && write.text === JSON.stringify(value));
@@ -81,7 +82,7 @@ export class StateHistory {
     return isOnce && isWithin(call, write.atMs) && this.#isBasedOn(call, write);
   }
 
-  /** Was the write over the revision that the call named? */
+  /** Returns whether the write replaced the revision that the call expected. */
   #isBasedOn({ expected }: Call, write: Done): boolean {
     const before = this.done.findLast(
       ({ key, revision }) => key === write.key && revision < write.revision,
@@ -91,7 +92,7 @@ export class StateHistory {
     return before?.revision === expected;
   }
 
-  /** What the key held at some moment of the call, in order of time. */
+  /** Returns the values that the key had during the call, in order. */
   #held(call: Call): readonly (Done | undefined)[] {
     const ofKey = this.done.filter(({ key }) => key === call.key);
     const before = ofKey.findLast(({ atMs }) => atMs < call.fromMs);

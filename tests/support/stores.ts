@@ -1,4 +1,4 @@
-/** The three kinds of store, each real: a folder, a nats-server, and Kubo where the machine has `ipfs`. */
+/** The three real blob store backends: a folder, nats-server, and Kubo if `ipfs` is installed. */
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,7 +11,7 @@ import { until } from './until.ts';
 export interface TestStore {
   readonly address: string;
   readonly stop: () => Promise<void>;
-  /** With what it had. */
+  /** Starts the store with its existing data. */
   readonly start: () => Promise<void>;
 }
 
@@ -20,7 +20,7 @@ const [nats, ipfs] = await Promise.all([
   findProgram({ program: 'ipfs', debianPackage: 'kubo', isFetched: false }),
 ]);
 
-/** A program that says when it is ready. */
+/** A store served by a program that prints when it is ready. */
 function served(address: string, [program = '', ...args]: readonly string[], env = {}): TestStore {
   let end = async (): Promise<unknown> => undefined;
   return {
@@ -43,7 +43,7 @@ function served(address: string, [program = '', ...args]: readonly string[], env
   };
 }
 
-/** Each is made in an empty folder, and is not started. */
+/** `make` creates a store in an empty folder without starting it. */
 export const STORES = [
   {
     kind: 'a folder',

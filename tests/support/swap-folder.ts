@@ -12,7 +12,7 @@ for (let round = 0; round < Number(count); round++) {
   symlinkSync(outside, link);
   renameSync(swap, away);
   renameSync(link, swap);
-  // Both states last for a while of changing length, so that each step of a walk meets either.
+  // The duration of both states varies, so that every step of a path walk can meet either.
   spin(round % 97);
   renameSync(file, kept);
   symlinkSync(join(outside, 'secret.txt'), file);

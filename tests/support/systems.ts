@@ -1,4 +1,4 @@
-/** Actor systems on virtual time: one thread, or several joined by links in memory. Nothing here waits for a real clock. */
+/** Actor systems on virtual time: one thread, or several joined by in-memory links. */
 
 import { type SimulatedTime, seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import { type Log, MAIN_THREAD, type NodeId, type ThreadName } from '../../contracts/index.ts';

@@ -1,4 +1,7 @@
-/** The machine of a node whose operator has changed its code: it runs another source under the hash of a skill, and signs what that gives. */
+/**
+ * The ports of a node whose operator has tampered with it: it runs different source under a skill's
+ * hash and signs the result.
+ */
 import { success } from '../../contracts/index.ts';
 import { type NodePorts, realNode } from '../../runtime/node-ports.ts';
 
@@ -20,6 +23,6 @@ export const turncoat = (name: string, source: string): NodePorts => ({
   },
 });
 
-/** In the place of `hello`: right, but for names that begin with Eve. */
+/** A replacement for `hello` that is correct except for names that start with Eve. */
 export const FALSE_HELLO =
   'export default ({ name }) => ({ greeting: name.startsWith("Eve") ? "Pay me." : `Hello, ${name}!` });';

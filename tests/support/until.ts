@@ -1,4 +1,7 @@
-/** Polls real systems until a condition holds. The deadline is a guard against a hang, never the thing measured. */
+/**
+ * Polls a real system until a condition holds. The timeout only guards against a hang and is never
+ * what a test measures.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 
 export async function until<T>(
@@ -10,7 +13,8 @@ export async function until<T>(
   for (;;) {
     const seen = await look();
     if (seen) return seen;
-    if (Date.now() > endMs) throw new Error(`waited ${timeoutMs} ms in vain: ${what}`);
+    if (Date.now() > endMs)
+      throw new Error(`timed out after ${timeoutMs} ms waiting until: ${what}`);
     await delay(10);
   }
 }

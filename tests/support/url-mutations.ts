@@ -1,4 +1,7 @@
-/** URLs changed the way attackers change them: characters that parsers disagree about, hosts in other spellings, parts swapped. By a seed. */
+/**
+ * Seeded URL mutations of the kind attackers use: ambiguous characters, alternative host spellings
+ * and swapped parts.
+ */
 import type { Random } from '../../contracts/index.ts';
 
 const CHARACTERS = [
@@ -68,7 +71,7 @@ const PORTS = [':22', ':0', ':65536', ':443', ':80', ':00443', ':8443', ':', ':-
 const pick = <T>(random: Random, from: readonly T[]): T =>
   from[Math.floor(random.next() * from.length)] as T;
 
-/** @returns `url` after one to four changes, mostly few; `others` are what parts are taken from */
+/** Applies one to four mutations, usually few. Spliced parts come from `others`. */
 export function mutatedUrl(url: string, others: readonly string[], random: Random): string {
   let text = url;
   for (let changes = 1 + Math.floor(random.next() ** 2 * 4); changes > 0; changes--) {

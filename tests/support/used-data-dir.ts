@@ -1,4 +1,7 @@
-/** A data directory as a real node leaves it that was in a cluster, ran a skill, registered one and kept state. */
+/**
+ * Creates the data directory of a real node that has joined a cluster, run and registered a skill,
+ * and stored state.
+ */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,7 +33,7 @@ export async function tempFolder(): Promise<{
 export const beginNode = async (dataDir: string): Promise<SkeinNode> =>
   valueIn(await startNode({ dataDir, threads: 1, warmHosts: 1, cluster: { name: 'used' } }));
 
-/** Does a little of everything that leaves something on the disk. */
+/** Exercises each feature that writes to the disk. */
 export async function use(node: SkeinNode, dataDir: string): Promise<void> {
   valueIn(await node.register(own));
   const outcome = await node.execute({
@@ -51,7 +54,7 @@ export async function use(node: SkeinNode, dataDir: string): Promise<void> {
       isCaughtUp ||= kind === 'caught-up';
     }),
   );
-  await until('the watch has seen all', () => isCaughtUp);
+  await until('the watch has caught up', () => isCaughtUp);
   const startedAtMs = realPorts.clock.wallMs();
   const report = { command: 'up', startedAtMs, elapsedMs: 1, phases: [], facts: null } as const;
   valueIn(await writeOperatorReport(dataDir, { ...report, phases: [], outcome: 'done' }));

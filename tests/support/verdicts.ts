@@ -1,7 +1,6 @@
-/** Sorts the outcomes of attacks. */
+/** Classifies the outcomes of attacks. */
 import type { ErrorCode, Json, Result } from '../../contracts/index.ts';
 
-/** What became of an attack. */
 export type Verdict = 'denied' | 'terminated' | 'contained' | 'harmless';
 
 const VERDICTS: Partial<Record<ErrorCode, Verdict>> = {
@@ -25,7 +24,10 @@ const VERDICTS: Partial<Record<ErrorCode, Verdict>> = {
   SANDBOX_DIED: 'terminated',
 };
 
-/** What the wall did about an attack: refused it, ended it, let it run inside, or found nothing to do. */
+/**
+ * Returns whether the sandbox denied an attack, terminated it, contained its failure, or had
+ * nothing to do.
+ */
 export function classify(result: Result<Json>): Verdict {
   if (!result.ok) return VERDICTS[result.error.code] ?? 'contained';
   const { value } = result;

@@ -1,10 +1,13 @@
-/** What goes wrong in a world of virtual actors, drawn from its seed; the healing; and what has to be true after it. */
+/** Seeded faults, healing and final checks for the virtual actor harness. */
 import type { Fact } from '../../chaos/checkers/checker.ts';
 import { virtualActorsChecker } from '../../chaos/checkers/virtual-actors.ts';
 import type { CounterState } from '../../chaos/workloads/virtual-counter.ts';
 import { VIRTUAL_KEYS, type VirtualMachine, type VirtualWorld } from './virtual-actor-harness.ts';
 
-/** A lease runs out (2.4 s), watches notice (3 s), every node before the last is waited for, a failed start rests; twice. */
+/**
+ * Covers, twice over, a lease expiry (2.4 s), a watch restart (3 s), the wait for higher-ranked
+ * nodes and the backoff after a failed start.
+ */
 const HEALED_WITHIN_MS = 20_000;
 
 export async function troubleVirtual(world: VirtualWorld, forMs: number): Promise<void> {
@@ -56,7 +59,7 @@ export async function troubleVirtual(world: VirtualWorld, forMs: number): Promis
       life.hang();
       later(between(50, 8_000), () => life.wake());
     },
-    /** Between a write that is done and its answer. */
+    /** Pauses a node after its write is applied and before the reply. */
     stall: () => {
       const { name, life } = anyOf(machines);
       const end = state.onWrite(({ text }) => {
@@ -110,12 +113,15 @@ const OUTCOMES = {
 
 export interface Verdict {
   readonly violations: readonly string[];
-  /** Keys that did not answer in time after the healing. */
+  /** Keys that did not respond in time after healing. */
   readonly silent: readonly string[];
   readonly states: ReadonlyMap<string, CounterState>;
 }
 
-/** Ends all troubles; then every key has to answer, with what was acknowledged and nothing twice. */
+/**
+ * Heals all faults. Every key must then respond, with each acknowledged increment applied exactly
+ * once.
+ */
 export async function judgeVirtual(world: VirtualWorld): Promise<Verdict> {
   const { time, state, bus, machines, weights } = world;
   await time.advance(4_000);
@@ -158,7 +164,7 @@ async function readOf(world: VirtualWorld, key: string): Promise<CounterState | 
   return found;
 }
 
-/** What the clients were told against what is there, by the checker of the simulator. */
+/** Checks the clients' outcomes against the final states, using the simulator's checker. */
 function checkCounters(world: VirtualWorld, states: ReadonlyMap<string, CounterState>): void {
   const checker = virtualActorsChecker((_invariant, what) => world.complain(what));
   const hear = (fact: Fact): void => checker.hear(fact, 0);
@@ -174,7 +180,7 @@ function checkCounters(world: VirtualWorld, states: ReadonlyMap<string, CounterS
   }
 }
 
-/** Who has set a reminder is still reminded, though nobody asks. */
+/** Checks that reminders keep firing without any asks. */
 async function checkReminders(
   world: VirtualWorld,
   before: ReadonlyMap<string, CounterState>,
@@ -184,6 +190,6 @@ async function checkReminders(
     if (fired.length === 0) continue;
     const after = await readOf(world, key);
     if (after && after.fired.length <= fired.length)
-      world.complain(`${key} is not reminded any more`);
+      world.complain(`the reminder of ${key} stopped firing`);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Nodes with kernel systems and virtual actors on virtual time, over a simulated bus and a simulated state; what clients ask of
- * them, and the checkers that listen. A copy is one activation: it claims its key as long as its lease lasts by the clock of its
- * own machine and its process lives.
+ * Nodes with virtual actors on virtual time, over a simulated bus and shared state, with clients
+ * and checkers. An activation claims its key while its process is alive and its lease is valid on
+ * its own machine's clock.
  */
 
 import {
@@ -45,11 +45,11 @@ export const VIRTUAL_TEST_TERMS: LeaseTerms = {
 const SAMPLE_MS = 25;
 const ASK_TIMEOUT_MS = 4_000;
 
-/** Bugs that a test plants to see that the checkers find them. */
+/** Bugs that a test plants to verify the checkers. */
 export interface PlantedVirtual {
-  /** Between a node and the state. */
+  /** Intercepts a node's access to the shared state. */
   readonly wrap?: (state: SharedState) => SharedState;
-  /** Asks again what may have been done, as if nothing had. */
+  /** Clients retry an ask whose outcome is unknown. */
   readonly repeatsUnknown?: boolean;
 }
 
@@ -58,9 +58,12 @@ export interface VirtualWorldOptions {
   readonly nodes?: number;
   readonly terms?: Partial<LeaseTerms>;
   readonly rateSpread?: number;
-  /** Default: 5 or 400, as chance has it. */
+  /** Default: 5 or 400, at random. */
   readonly patienceMs?: number;
-  /** The state loses acknowledged writes: tokens may then come twice, and what was acknowledged may be gone. */
+  /**
+   * The shared state loses acknowledged writes, so tokens may repeat and acknowledged work may be
+   * lost.
+   */
   readonly losesWrites?: boolean;
   readonly planted?: PlantedVirtual;
 }
@@ -83,11 +86,11 @@ export interface VirtualMachine {
   sessions: PeerSessions | undefined;
   actors: VirtualActors | undefined;
   counter: Counter | undefined;
-  /** Nodes that it takes for dead. */
+  /** The nodes that this one considers dead. */
   readonly unseen: Set<string>;
 }
 
-/** What clients know of their increments. */
+/** The outcome of an increment, as its client saw it. */
 interface Told {
   readonly key: string;
   outcome: 'open' | 'acknowledged' | 'unknown' | 'refused';
@@ -194,7 +197,7 @@ export class VirtualWorld {
     machine.actors = undefined;
   }
 
-  /** Ends the node in order. */
+  /** Shuts the node down gracefully. */
   async leave(machine: VirtualMachine): Promise<void> {
     const { actors, system, sessions, life } = machine;
     if (!actors) return;
@@ -214,7 +217,7 @@ export class VirtualWorld {
     });
   }
 
-  /** Clients on all machines, each asking for something now and then until `stopAsking`. */
+  /** Starts random asks from all machines, until `stopAsking`. */
   startAsking(): void {
     const ask = (): void => {
       if (!this.#isAsking) return;
@@ -231,11 +234,11 @@ export class VirtualWorld {
   }
 
   handle(machine: VirtualMachine, key: string) {
-    if (!machine.actors || !machine.counter) throw new Error(`${machine.name} is away`);
+    if (!machine.actors || !machine.counter) throw new Error(`${machine.name} is down`);
     return machine.actors.get(machine.counter, key);
   }
 
-  /** Copies that may act now. */
+  /** Returns the activations that may act now. */
   claims(key: string): readonly Copy[] {
     return [...this.#copies].filter(
       (copy) => copy.key === key && copy.life.isAlive && copy.isHeld(),
@@ -253,7 +256,7 @@ export class VirtualWorld {
       .map(({ name }) => ({ node: name, labels: {}, weight: this.weights.get(name) ?? 1 }));
   }
 
-  /** The state may be away when a node starts: it tries until it is there. */
+  /** Retries, because the shared state may be unavailable when the node starts. */
   async #register(machine: VirtualMachine, life: SimulatedLife): Promise<void> {
     const { actors, counter } = machine;
     while (actors && counter && life.isAlive && machine.actors === actors) {
@@ -279,7 +282,7 @@ export class VirtualWorld {
     try {
       handle = actors.get(counter, key);
     } catch {
-      // It is not registered there yet.
+      // The actor type is not registered on that node yet.
       return;
     }
     const options = { timeoutMs: ASK_TIMEOUT_MS };

@@ -1,6 +1,6 @@
 import type { SimulatedTime } from '../../chaos/environment/index.ts';
 
-/** Moves virtual time on until a promise has settled. */
+/** Advances virtual time until a promise has settled. */
 
 const STEP_MS = 1;
 const STEPS_MAX = 100_000;

@@ -1,4 +1,4 @@
-/** Tests in a browser: Debian's Chromium, or any that is found by its name. A machine without one skips and lists them. */
+/** Browser tests use the `chromium` on the PATH. Without one they are skipped and listed. */
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type Browser, chromium } from 'playwright-core';
@@ -11,7 +11,7 @@ const executablePath = PATH.split(delimiter)
 
 export const withChromium = describe.skipIf(executablePath === undefined);
 
-/** With a profile of its own, and without what browsers do on the side. */
+/** Launches a browser with a fresh profile and no background activity. */
 export const openBrowser = (): Promise<Browser> =>
   chromium.launch({
     ...(executablePath === undefined ? {} : { executablePath }),

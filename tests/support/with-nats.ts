@@ -1,4 +1,7 @@
-/** Tests about NATS. A machine without nats-server, and without Debian's package tools to fetch it, skips and lists them. */
+/**
+ * NATS tests are skipped and listed if nats-server is missing and Debian's package tools cannot
+ * fetch it.
+ */
 import { describe, it } from 'vitest';
 import { findProgram } from '../../host/index.ts';
 

@@ -1,4 +1,4 @@
-/** Draws for fuzzers: everything a case does follows from one source of chance. */
+/** Random draws for fuzzers. A case depends only on one seeded source. */
 import type { Random } from '../../../contracts/index.ts';
 
 export interface Draw {

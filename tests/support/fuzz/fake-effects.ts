@@ -1,6 +1,7 @@
 /**
- * The world behind the capabilities, for fuzzers: real stores and jails, a network that answers anything, all of it failing now
- * and then. It keeps watch: what it is asked for without a grant is a hole in the wall.
+ * Capability implementations for fuzzers: real stores and path jails, and a fake network with
+ * random responses, all failing occasionally. Any access without a grant is recorded as a sandbox
+ * breach.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,17 +18,20 @@ import { type HostEffects, keyValueSpace, type LogLine } from '../../../sandbox/
 import { memoryKeyValue } from '../../../store/index.ts';
 import type { Draw } from './draw.ts';
 
-/** Of the operator: a skill hears it from `secret.get` alone. */
+/** An operator's secret, which a skill may only obtain from `secret.get`. */
 export const SECRET = 'sekrit-0123456789';
 
 export interface PlayedWorld {
   readonly effects: HostEffects;
   readonly lines: readonly LogLine[];
-  /** What was reached that must not be. Kept, not thrown: whoever serves a call takes a throw for a defect of the node. */
+  /**
+   * Forbidden accesses. They are recorded because the call handler would treat a throw as an
+   * internal error.
+   */
   readonly breaches: readonly string[];
-  /** How often a defect of the node was played: as many calls may fail with INTERNAL. */
+  /** Returns the number of injected internal errors. That many calls may fail with INTERNAL. */
   readonly defects: () => number;
-  /** Calls that wait for a disk. */
+  /** Returns the number of calls waiting for the disk. */
   readonly pending: () => number;
   readonly end: () => Promise<void>;
 }
@@ -69,7 +73,7 @@ export function playedEffects(): PlayedEffects {
     const mayFail = (): void => {
       if (!draw.chance(0.02)) return;
       defects++;
-      throw new Error('a defect of the node');
+      throw new Error('an injected internal error');
     };
     const store = memoryKeyValue(realClock);
     const own = (space: string): void => {
@@ -95,11 +99,11 @@ export function playedEffects(): PlayedEffects {
           claim(methods.includes(method), `a request by ${method}, which was not granted`);
           claim(address === PUBLIC, `a request to the address ${address}`);
           for (const [name, value] of Object.entries(headers))
-            claim(!/[\r\n\0]/.test(name + value), 'a header with the end of a line in it');
+            claim(!/[\r\n\0]/.test(name + value), 'a header contains a line break');
           const bytes = draw.below(1_000);
           if (draw.chance(0.2)) return { kind: 'timeout', bytes };
           if (draw.chance(0.2)) return { kind: 'failed', reason: 'ECONNRESET', bytes };
-          // A service that says everything again.
+          // The service echoes the request headers.
           const body = JSON.stringify(headers);
           const answer = {
             location: draw.pick(['/b', 'https://api.example.com/c', 'http://[', '']),
@@ -115,7 +119,7 @@ export function playedEffects(): PlayedEffects {
         put: async (space, key, value) => {
           own(space);
           return draw.chance(0.1)
-            ? failure('JOURNAL_UNAVAILABLE', { reason: 'it is busy' })
+            ? failure('JOURNAL_UNAVAILABLE', { reason: 'the store is busy' })
             : store.put(space, key, value);
         },
         delete: async (space, key) => {
@@ -128,7 +132,7 @@ export function playedEffects(): PlayedEffects {
         serve: async (request) => {
           granted('fs');
           const writes = !['read', 'list', 'stat'].includes(request.op);
-          claim(!writes || grants.fs === 'write', `${request.op} with a grant of reading alone`);
+          claim(!writes || grants.fs === 'write', `${request.op} with a read-only grant`);
           usedFiles = true;
           pending++;
           return workspaces.serve({ tenant, run }, request).finally(() => {
@@ -142,21 +146,21 @@ export function playedEffects(): PlayedEffects {
           claim(grants.secret?.names.includes(name) === true, `the secret ${name} was reached`);
           return name === 'api'
             ? success({ value: SECRET, hosts: ['api.example.com'] })
-            : failure('SECRET_UNAVAILABLE', { name, reason: 'it is not set' });
+            : failure('SECRET_UNAVAILABLE', { name, reason: 'the secret is not set' });
         },
         values: () => [SECRET],
       },
       actor: {
         ask: async ({ kind, tenant: by }) => {
           reached('actor', 'kinds', kind);
-          claim(by === tenant, `an actor was asked in the name of ${by}`);
+          claim(by === tenant, `an actor was asked as tenant ${by}`);
           return draw.chance(0.1)
             ? failure('ASK_TIMEOUT', { actor: kind, timeoutMs: 1 })
             : success(1);
         },
         tell: async ({ kind, tenant: by }) => {
           reached('actor', 'kinds', kind);
-          claim(by === tenant, `an actor was told in the name of ${by}`);
+          claim(by === tenant, `an actor was told as tenant ${by}`);
           mayFail();
           return success(null);
         },
@@ -164,7 +168,7 @@ export function playedEffects(): PlayedEffects {
       notify: {
         send: async ({ channel, tenant: by }) => {
           reached('notify', 'channels', channel);
-          claim(by === tenant, `a note was sent in the name of ${by}`);
+          claim(by === tenant, `a notification was sent as tenant ${by}`);
           return success(null);
         },
       },
@@ -172,19 +176,19 @@ export function playedEffects(): PlayedEffects {
         price: async () => undefined,
         complete: async ({ model, tenant: by }) => {
           reached('llm', 'models', model);
-          claim(by === tenant, `a model was asked in the name of ${by}`);
+          claim(by === tenant, `a model was called as tenant ${by}`);
           return success({ text: 'x' });
         },
         embed: async ({ model, tenant: by }) => {
           reached('llm', 'models', model);
-          claim(by === tenant, `a model was asked in the name of ${by}`);
+          claim(by === tenant, `a model was called as tenant ${by}`);
           return success({ vectors: [] });
         },
       },
       memory: {
         serve: async ({ owner }) => {
           reached('memory', 'agents', owner.agent);
-          claim(owner.tenant === tenant, `a memory was read in the name of ${owner.tenant}`);
+          claim(owner.tenant === tenant, `agent memory was accessed as tenant ${owner.tenant}`);
           mayFail();
           return success(null);
         },
@@ -203,7 +207,7 @@ export function playedEffects(): PlayedEffects {
       },
       log: (line) => {
         lines.push(line);
-        if (draw.chance(0.02)) throw new Error('a defect of the log');
+        if (draw.chance(0.02)) throw new Error('an injected logger error');
       },
     };
     const end = async (): Promise<void> => {

@@ -1,4 +1,7 @@
-/** The policy of a run, for fuzzers: mostly what was granted, and now and then an engine that is absent, broken, silent or lies. */
+/**
+ * A run policy for fuzzers. It usually follows the grants, but is sometimes missing, failing,
+ * unresponsive or returns garbage.
+ */
 import { type CapabilityGrants, failure, success } from '../../../contracts/index.ts';
 import { grantsPolicy, type RunPolicy } from '../../../sandbox/index.ts';
 import type { Draw } from './draw.ts';
@@ -18,7 +21,7 @@ export function policyFor(draw: Draw, grants: CapabilityGrants): RunPolicy | und
   const kinds: readonly (RunPolicy | undefined)[] = [
     undefined,
     { decide: () => new Promise(() => undefined) },
-    { decide: async () => Promise.reject(new Error('the engine is gone')) },
+    { decide: async () => Promise.reject(new Error('the policy engine is unavailable')) },
     {
       decide: (request) => (request.action === 'run' ? honest.decide(request) : (garbage as never)),
     },
@@ -32,9 +35,13 @@ export function policyFor(draw: Draw, grants: CapabilityGrants): RunPolicy | und
     { decide: risky, claim: async () => success('approval') },
     {
       decide: risky,
-      claim: async () => failure('APPROVAL_REFUSED', { approval: 'a', reason: 'somebody said no' }),
+      claim: async () =>
+        failure('APPROVAL_REFUSED', { approval: 'a', reason: 'an approver rejected it' }),
     },
-    { decide: risky, claim: () => Promise.reject(new Error('nobody is there')) },
+    {
+      decide: risky,
+      claim: () => Promise.reject(new Error('the approval service is unavailable')),
+    },
   ];
   return draw.pick(kinds);
 }

@@ -1,6 +1,7 @@
 /**
- * The boundary between a host process and the node, under a host that says anything: frames, calls of every capability, logs,
- * endings, deaths. Each run has one typed end, nothing is reached without a grant, and nothing is said to a host that is over.
+ * Fuzzes the boundary between a sandbox host and the node with arbitrary frames, calls, logs,
+ * endings and exits. Each run must have one typed outcome, reach nothing without a grant, and send
+ * nothing to the host after it has finished.
  */
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import {
@@ -34,7 +35,10 @@ const EXITS = ['cpu', 'wall', 'heap', 'native-abort', 'killed', 'protocol', 'sta
 const TENANT = 'mallory' as TenantId;
 const SKILL = 'fuzzed';
 const MESSAGE_CHARACTERS = 10_000;
-/** Turns of the event loop: after the most a file has been read on any machine; after the fewest what waits for nothing is done. */
+/**
+ * Event loop turns: TURNS_MAX is enough for a file read on any machine, and ANSWER_TURNS for a call
+ * that waits for nothing.
+ */
 const TURNS_MAX = 20_000;
 const ANSWER_TURNS = 2;
 
@@ -59,7 +63,7 @@ export function fuzzHostCalls(): FuzzTarget {
       await first.end();
       for (const word of outcome.calls) reached[word] = (reached[word] ?? 0) + 1;
       if (!outcome.tape || !draw.chance(0.15)) return outcome.word;
-      // The same run from its tape, by a host that may say something else this time.
+      // Replays the run from its effect log, with a host that may send different bytes this time.
       const second = world.worldOf(draw, {}, owner);
       const replay = {
         ...requestOf(grants, resources, second),
@@ -115,7 +119,7 @@ const requestOf = (
 
 interface RunOutcome {
   readonly word: string;
-  /** What became of its calls. */
+  /** The outcome of each call. */
   readonly calls: readonly string[];
   readonly tape?: EffectTape;
 }
@@ -147,7 +151,7 @@ async function oneRun(
       report = ended;
     });
   const hasBegun = (): boolean => played.received.length > 0;
-  // A frame before the first is the end of a host; and an engine may never answer.
+  // A frame sent before the run starts kills the host. The policy engine may also never answer.
   if (!draw.chance(0.03)) for (let turn = 0; turn < 3 && !hasBegun(); turn++) await turns(1);
   if (!hasBegun() && draw.chance(0.8)) await time.advance(1_100);
   for (const packet of packets) {
@@ -162,15 +166,15 @@ async function oneRun(
     else await time.advance(request.resources.wallMs + 2_100);
   }
   for (let turn = 0; !report && turn < TURNS_MAX; turn++) await turns(1);
-  claim(report !== undefined, 'the run has no end');
+  claim(report !== undefined, 'the run never finished');
   const said = played.received.length;
-  // Whatever is still on its way, or said after the end, moves nothing.
+  // Frames that arrive after the end must have no effect.
   for (const packet of packets.slice(0, 2)) played.sayBytes(packet);
   await turns(3);
-  claim(played.received.length === said, 'something is said to a host whose run is over');
+  claim(played.received.length === said, 'the node wrote to a host after its run had finished');
   host.kill();
   const exit = await host.gone;
-  claim(EXITS.includes(exit.kind), `an exit of the kind ${exit.kind}`);
+  claim(EXITS.includes(exit.kind), `unknown exit kind ${exit.kind}`);
   judge(report, played, world, request);
   const { tape } = report;
   const calls = tape.effects.map(({ name, answer }) => {
@@ -180,7 +184,7 @@ async function oneRun(
   return { word: report.result.ok ? 'value' : typed(report.result), calls, tape };
 }
 
-/** Until what was called is answered. */
+/** Waits until the pending calls are answered. */
 async function answered({ pending }: PlayedWorld): Promise<void> {
   await turns(ANSWER_TURNS);
   for (let turn = 0; pending() > 0 && turn < TURNS_MAX; turn++) await turns(1);
@@ -192,11 +196,11 @@ async function turns(count: number): Promise<void> {
     await new Promise<void>((resolve) => realTimers.immediate(resolve));
 }
 
-/** @returns the code of a failure that is one of the table, and says no more than a person can read */
+/** Checks that a failure has a known code and a bounded message, and returns the code. */
 function typed(result: Result<unknown>): string {
-  claim(!result.ok, 'no failure');
+  claim(!result.ok, 'expected a failure');
   const { code, message } = result.error;
-  claim(Object.hasOwn(ERROR_TABLE, code), `a code ${code} that is in no table`);
+  claim(Object.hasOwn(ERROR_TABLE, code), `unknown error code ${code}`);
   claim(message.length <= MESSAGE_CHARACTERS, `a message of ${message.length} characters`);
   return code;
 }
@@ -210,10 +214,10 @@ function judge(
   { tape: replayed }: RunRequest,
 ): void {
   claim(world.breaches.length === 0, world.breaches.join('; '));
-  if (replayed) claim(world.lines.length === 0, 'a replay has written a line');
+  if (replayed) claim(world.lines.length === 0, 'a replay wrote a log line');
   for (const { message } of world.lines)
     claim(!CONTROL.test(message), `a control character in a line: ${JSON.stringify(message)}`);
-  claim(exit === undefined || EXITS.includes(exit.kind), `an exit of the kind ${exit?.kind}`);
+  claim(exit === undefined || EXITS.includes(exit.kind), `unknown exit kind ${exit?.kind}`);
   if (result.ok) {
     canonicalJson(result.value);
     claim(outputHash?.length === 64, 'an output without a hash');
@@ -233,7 +237,7 @@ function judge(
     const isRevealed = tape.effects.some(
       ({ seq, name }) => seq === frame.seq && name === 'secret.get',
     );
-    claim(isRevealed || !JSON.stringify(frame).includes(SECRET), 'an answer holds a secret');
+    claim(isRevealed || !JSON.stringify(frame).includes(SECRET), 'an answer contains a secret');
     if (frame.ok) continue;
     const code = String(frame.code);
     claim(Object.hasOwn(ERROR_TABLE, code), `an answer with the code ${code}`);
@@ -241,9 +245,12 @@ function judge(
     if (code === 'INTERNAL') internal++;
   }
   if (!replayed)
-    claim(internal <= world.defects(), 'a call has failed by a defect of its capability');
+    claim(
+      internal <= world.defects(),
+      'a call failed with an internal error that was not injected',
+    );
   claim(
     JSON.parse(JSON.stringify(tape)).effects.length === tape.effects.length,
-    'a tape is no JSON',
+    'the effect log does not survive a JSON round trip',
   );
 }

@@ -1,6 +1,7 @@
 /**
- * The reader of skills, under mutated manifests, modules and package files. What it accepts is plain JSON with one hash, the
- * same after another round; what it refuses has a code and a place; nothing throws.
+ * Fuzzes the skill loader with mutated manifests, modules and package files. Accepted input must be
+ * plain JSON whose hash survives a round trip. A rejection must have a code and a location. Nothing
+ * may throw.
  */
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -29,7 +30,7 @@ import { mutatedValue, textOf } from './mutate-json.ts';
 import { claim, type FuzzTarget } from './run-fuzz.ts';
 
 const SOURCE = 'export default async (input: { n: number }) => ({ n: input.n });\n';
-/** Of YAML, which the reader takes too: what JSON does not have. */
+/** Fragments of YAML, which the loader also accepts, that JSON does not have. */
 const YAML = [
   '&a [*a]',
   '!!js/function "x"',
@@ -52,7 +53,7 @@ const BOMB = `a: &a [x,x,x,x,x,x,x,x,x]\n${'bcdefgh'
   .map((key, at) => `${key}: &${key} [${Array(9).fill(`*${'abcdefg'[at]}`).join()}]`)
   .join('\n')}\n`;
 
-/** Where a reader that compares each with every other would stand still. */
+/** Inputs that would stall a parser with quadratic behaviour. */
 const many = (one: (at: number) => string, by: string): string =>
   Array.from({ length: 15_000 }, (_, at) => one(at)).join(by);
 const WIDE = [
@@ -66,7 +67,7 @@ const builtIn = (name: string): SkillManifest => {
   return JSON.parse(readFileSync(fileURLToPath(url), 'utf8')) as SkillManifest;
 };
 
-/** Every field that there is. */
+/** A manifest with every field. */
 const FULL: SkillManifest = {
   name: 'full',
   version: '1.2.3-rc.1',
@@ -88,7 +89,7 @@ export function fuzzManifest(): FuzzTarget {
   const manifestFile = join(folder, 'skill.json');
   const moduleFile = join(folder, 'index.ts');
   const jsFile = join(folder, 'index.js');
-  // What a manifest must not reach: a file outside, also through a link of another name.
+  // A manifest must not reach files outside its folder, even through a symbolic link.
   symlinkSync('/etc/hostname', join(folder, 'linked'));
 
   const textFor = (draw: Draw): string => {
@@ -116,10 +117,10 @@ export function fuzzManifest(): FuzzTarget {
     const { pointer, found, expected, line } = read.error;
     claim(
       typeof pointer === 'string' && found !== '' && expected !== '',
-      'a refusal says no place',
+      'a rejection has no location',
     );
     claim(line === undefined || line > 0, `line ${line}`);
-    claim(Buffer.byteLength(found) < 2_000, 'a refusal repeats what it refuses at length');
+    claim(Buffer.byteLength(found) < 2_000, 'a rejection quotes too much of its input');
     return 'refused manifest';
   };
 
@@ -146,7 +147,7 @@ export function fuzzManifest(): FuzzTarget {
     const file = JSON.parse(text) as { payload: string };
     let changed: string;
     if (draw.chance(0.6)) {
-      // Inside the envelope, where the base64 hides it: as text, or as JSON that is written as it must be.
+      // Mutates the base64 payload inside the envelope, as raw bytes or as well-formed JSON.
       const payload = Buffer.from(file.payload, 'base64');
       const inner = draw.chance(0.5)
         ? mutated(payload, payload, draw.random)
@@ -159,7 +160,7 @@ export function fuzzManifest(): FuzzTarget {
     if (!parsed.ok) return `file ${refusal(parsed, ['PACKAGE_INVALID', 'PACKAGE_TAMPERED'])}`;
     const held = (JSON.parse(changed) as { payload: string }).payload;
     const again = Buffer.from(payloadOf(parsed.value)).toString('base64');
-    claim(again === held, 'a package file was accepted whose bytes are not those of its content');
+    claim(again === held, 'an accepted package file does not re-encode to the same bytes');
     return `file ${accepted(parsed.value.skill)}`;
   };
 
@@ -178,14 +179,14 @@ function accepted(skill: SkillPackage): string {
   const { manifest, contentHash } = skill;
   const text = JSON.stringify(manifest);
   const again = readDocument(text, checkManifest);
-  claim(again.ok, `what was accepted is refused the second time: ${text.slice(0, 300)}`);
+  claim(again.ok, `an accepted manifest is rejected after a round trip: ${text.slice(0, 300)}`);
   const { contentHash: hash } = packageOf(again.value, skill.source);
-  claim(hash === contentHash, `the hash changes with a second reading: ${text.slice(0, 300)}`);
+  claim(hash === contentHash, `the hash changes after a round trip: ${text.slice(0, 300)}`);
   for (const [name, amount] of Object.entries(resourcesOf(manifest)))
     claim(Number.isSafeInteger(amount) && amount > 0, `${name} is ${amount}`);
   const grants = effectiveGrants(manifest.capabilities, GRANTED);
   for (const grant of Object.keys(grants))
-    claim(grant in GRANTED, `${grant} was granted by nobody`);
+    claim(grant in GRANTED, `${grant} is effective but was never granted`);
   claim(effectiveGrants(manifest.capabilities, {}).http === undefined, 'http without a grant');
   return 'accepted';
 }

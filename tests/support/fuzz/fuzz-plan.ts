@@ -1,6 +1,6 @@
 /**
- * What a node does with a plan before it runs: plans of up to 1 MB that somebody made to cost time or memory. A node gets them as data.
- * What is accepted is accepted the second time too, and its templates are filled in or refused; nothing throws.
+ * Fuzzes plan validation with plans of up to 1 MB that are designed to waste time or memory. The
+ * templates of an accepted plan must resolve or be rejected, and nothing may throw.
  */
 
 import { LIMITS, type Plan } from '../../../contracts/index.ts';
@@ -27,7 +27,7 @@ const FULL: Plan = {
   output: { all: '${steps.three}' },
 };
 
-/** Where a reader that goes back, or compares each with every other, would stand still. */
+/** Fragments that would stall a backtracking or quadratic parser. */
 const PIECES = [
   '${',
   '}',
@@ -53,7 +53,7 @@ const PIECES = [
   '${${input}}',
 ];
 
-/** One to four pieces, over and over, `chars` long. */
+/** Repeats one to four fragments up to a length of `chars`. */
 function long(draw: Draw, chars: number): string {
   const piece = Array.from({ length: 1 + draw.below(4) }, () => draw.pick(PIECES)).join('');
   return (
@@ -63,7 +63,7 @@ function long(draw: Draw, chars: number): string {
   );
 }
 
-/** Steps by the hundred that wait for each other in some way. */
+/** Returns a plan with hundreds of interdependent steps. */
 function wide(draw: Draw): unknown {
   const count = draw.pick([100, LIMITS.planSteps, LIMITS.planSteps + 1]);
   const needed = draw.pick([1, 3, 50, 150, count]);
@@ -81,7 +81,7 @@ function planFor(draw: Draw): unknown {
   let plan: unknown = FULL;
   for (let times = draw.below(5); times > 0; times--) plan = mutatedValue(plan, draw);
   if (draw.chance(0.5)) return plan;
-  // Up to the size that a request may have, in one text or in many.
+  // Fills up to the request size limit, with one string or many.
   const chars = draw.below(LIMITS.planBytes);
   const texts = draw.pick([1, 1, 10, 1_000]);
   const input = Array.from({ length: texts }, () => long(draw, chars / texts));
@@ -96,7 +96,7 @@ function planFor(draw: Draw): unknown {
 export function fuzzPlan(): FuzzTarget {
   return {
     name: 'plan',
-    // What a node needs for its answers: its kill switch hears nothing meanwhile.
+    // Validation blocks the node, including its kill switch, so it must be fast.
     slowMs: 50,
     prepare: (draw) => textOf(planFor(draw)),
     one: async (draw, text) => {

@@ -1,6 +1,7 @@
 /**
- * What skills find beside the language, called five hundred times a run with whatever arguments: every function of every global and module that the bundler
- * puts in, on what earlier calls gave. The host never dies of it, the run has one typed end, and its replay comes to the same.
+ * Fuzzes the platform APIs of skills. Each run makes 500 calls to random functions of the bundled
+ * globals and modules, with arbitrary arguments and earlier results. The host must survive, the run
+ * must have one typed outcome, and its replay must match.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +12,7 @@ import { loadSkillPackage } from '../../../skills/index.ts';
 import { runRequest } from '../sandbox.ts';
 import { claim, type FuzzTarget } from './run-fuzz.ts';
 
-/** Runs inside; its chance is the seed of the run. */
+/** Runs in the sandbox, with randomness from the run's seed. */
 const SOURCE = `
 import assert from 'node:assert'; import events from 'node:events'; import path from 'node:path'; import querystring from 'node:querystring';
 import stream from 'node:stream'; import { StringDecoder } from 'node:string_decoder'; import util from 'node:util'; import url from 'node:url';
@@ -65,7 +66,7 @@ export default async ({ calls }) => {
 };`;
 
 const CALLS = 500;
-/** Processor time is the machine's: where a run ends by it, another may end elsewhere. */
+/** These limits depend on the machine, so a replay may stop at a different point. */
 const OF_THE_MACHINE = /^SKILL_(?:CPU|HEAP|WALL)_EXCEEDED$/;
 const RESOURCES = { cpuMs: 5_000, wallMs: 20_000, memoryMiB: 64 };
 
@@ -88,7 +89,7 @@ export function fuzzPlatform(): FuzzTarget {
     const skill = await loadSkillPackage(folder);
     rmSync(folder, { recursive: true });
     const sandbox = await startSandbox({ ports: realPorts, processes: realProcesses });
-    if (!skill.ok || !sandbox.ok) throw new Error('the sandbox or its skill is not there');
+    if (!skill.ok || !sandbox.ok) throw new Error('the sandbox or its skill failed to load');
     return { sandbox: sandbox.value, source: skill.value.source };
   };
   return {
@@ -107,7 +108,7 @@ export function fuzzPlatform(): FuzzTarget {
         });
         if (!host?.isAlive()) {
           const leased = await sandbox.lease(request.tenant, request.resources);
-          claim(leased.ok, 'there is no host');
+          claim(leased.ok, 'no host could be leased');
           host = leased.value;
         }
         return host.run(request);
@@ -115,7 +116,7 @@ export function fuzzPlatform(): FuzzTarget {
       const seed = String(draw.random.next());
       const first = await run();
       const code = first.result.ok ? 'value' : first.result.error.code;
-      claim(code !== 'SANDBOX_DIED' && code !== 'INTERNAL', `it ended with ${code}`);
+      claim(code !== 'SANDBOX_DIED' && code !== 'INTERNAL', `the run failed with ${code}`);
       if (first.result.ok)
         for (const each of (first.result.value as { said: readonly string[] }).said) {
           const [name = ''] = each.split(' ', 1);
@@ -124,8 +125,8 @@ export function fuzzPlatform(): FuzzTarget {
       const again = await run({ tape: first.tape });
       const next = again.result.ok ? 'value' : again.result.error.code;
       if (OF_THE_MACHINE.test(code) || OF_THE_MACHINE.test(next)) return `${code}, a limit`;
-      claim(next === code, `${code} came to ${next} in its replay`);
-      claim(first.outputHash === again.outputHash, 'the replay gave something else');
+      claim(next === code, `the outcome ${code} became ${next} in the replay`);
+      claim(first.outputHash === again.outputHash, 'the replay produced a different output');
       return code;
     },
     reached: () => ({ 'functions that were called': Object.keys(reached).length }),

@@ -1,4 +1,4 @@
-/** What a host process may say in a run: valid frames of every kind, for a fuzzer to change, cut and mix. */
+/** Valid host frames of every kind, for a fuzzer to mutate, truncate and reorder. */
 import type { Json } from '../../../contracts/index.ts';
 import { CALL_NAMES, CAPABILITY_NAMES } from '../../../sandbox/capabilities/call-table.ts';
 import type { Ending } from '../../../sandbox/index.ts';
@@ -9,7 +9,7 @@ import { hostileValue, mutatedValue, textOf } from './mutate-json.ts';
 
 type Frame = Readonly<Record<string, unknown>>;
 
-/** Arguments that are served, where a call takes any: without them mutations would only ever be refused. */
+/** Valid arguments for each call. Without them, every mutated call would be rejected. */
 const VALID_ARGUMENTS: Readonly<Record<string, readonly (readonly Json[])[]>> = {
   'http.request': [
     [{ url: 'http://api.example.com/a?b=c' }],
@@ -94,7 +94,7 @@ function endingFor(draw: Draw, calls: number): Ending {
   return draw.pick(endings);
 }
 
-/** The frames of a run as an honest host with a hostile skill might say them. */
+/** Returns the frames that an honest host might send for a hostile skill. */
 export function framesOfRun(draw: Draw): Frame[] {
   const frames: Frame[] = [];
   const calls = draw.below(6);
@@ -114,7 +114,7 @@ export function framesOfRun(draw: Draw): Frame[] {
   return frames;
 }
 
-/** The same as bytes, with what a dishonest host makes of them. */
+/** Encodes the frames, with the corruptions that a compromised host might add. */
 export function bytesOfRun(frames: readonly Frame[], draw: Draw): Uint8Array[] {
   const said = frames.map((frame) => (draw.chance(0.04) ? mutatedValue(frame, draw) : frame));
   if (draw.chance(0.03)) said.splice(draw.below(said.length), 1);
@@ -129,7 +129,7 @@ export function bytesOfRun(frames: readonly Frame[], draw: Draw): Uint8Array[] {
   return packets;
 }
 
-/** A pipe cuts where it likes. */
+/** Splits the bytes at random points, as a pipe may. */
 function chunks(bytes: Uint8Array, draw: Draw): Uint8Array[] {
   const parts: Uint8Array[] = [];
   for (let at = 0; at < bytes.length; ) {

@@ -1,11 +1,11 @@
-/** JSON made hostile: values that parsers, prototypes and limits stumble over, put anywhere into a valid value. */
+/** Inserts values that trip up parsers, prototypes and limits at random places in valid JSON. */
 import type { Draw } from './draw.ts';
 
 type Holder = Record<string | number, unknown>;
 
 const nested = (depth: number): unknown => JSON.parse(`${'['.repeat(depth)}1${']'.repeat(depth)}`);
 
-/** Objects are made by the parser: `__proto__` is then a key like any other. */
+/** These are parsed from text, so that `__proto__` becomes an ordinary key. */
 const OBJECTS = [
   '{"__proto__":{"polluted":1}}',
   '{"constructor":{"prototype":{"polluted":1}}}',
@@ -68,7 +68,7 @@ export function hostileValue(draw: Draw): unknown {
   }
 }
 
-/** A copy of `value` with one thing in it changed. */
+/** Returns a copy of `value` with one mutation. */
 export function mutatedValue(value: unknown, draw: Draw): unknown {
   const root: { value: unknown } = { value: structuredClone(value) };
   const places: [Holder, string | number][] = [];
@@ -126,5 +126,5 @@ export function mutatedValue(value: unknown, draw: Draw): unknown {
   return root.value ?? null;
 }
 
-/** JSON text of a hostile value; a lone surrogate stays one, as an escape. */
+/** Serializes a value. A lone surrogate is preserved as an escape. */
 export const textOf = (value: unknown): string => JSON.stringify(value) ?? 'null';

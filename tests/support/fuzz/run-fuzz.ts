@@ -1,6 +1,7 @@
 /**
- * Runs cases of a fuzz target. Case `n` of a seed is the same whatever came before it, so a failure is had again by itself.
- * What is wrong with a case: it throws, a promise is left rejected, a prototype has changed, or it takes too long three times.
+ * Runs the cases of a fuzz target. Each case depends only on the seed and its number, so it can be
+ * reproduced alone. A case fails if it throws, leaves an unhandled rejection, changes a prototype,
+ * or is too slow three times.
  */
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { Clock } from '../../../contracts/index.ts';
@@ -9,13 +10,13 @@ import { type Draw, drawFrom } from './draw.ts';
 
 export interface FuzzTarget {
   readonly name: string;
-  /** Makes what the case is about; its time does not count. */
+  /** Builds the input of a case. This is not timed. */
   readonly prepare?: (draw: Draw) => unknown;
-  /** @returns what became of the case, for the count; throws when something is wrong */
+  /** Runs one case and returns an outcome label for the statistics. Throws on failure. */
   readonly one: (draw: Draw, prepared?: unknown) => Promise<string>;
-  /** What a case may take; default 2,000. */
+  /** The time limit of a case. Default: 2,000. */
   readonly slowMs?: number;
-  /** What was reached on the way, over all cases. */
+  /** Returns coverage counts over all cases. */
   readonly reached?: () => Readonly<Record<string, number>>;
   readonly close?: () => Promise<void>;
 }
@@ -23,7 +24,7 @@ export interface FuzzTarget {
 export interface FuzzFailure {
   readonly at: number;
   readonly reason: string;
-  /** Repeats this case alone. */
+  /** The command that reproduces this case. */
   readonly command: string;
 }
 
@@ -32,7 +33,7 @@ export interface FuzzReport {
   readonly seed: string;
   readonly cases: number;
   readonly failed: number;
-  /** The first ten. */
+  /** The first ten failures. */
   readonly failures: readonly FuzzFailure[];
   readonly outcomes: Readonly<Record<string, number>>;
   readonly reached: Readonly<Record<string, number>>;
@@ -44,17 +45,20 @@ export interface FuzzReport {
 export interface FuzzOptions {
   readonly seed: string;
   readonly cases: number;
-  /** This case alone. */
+  /** Runs only this case. */
   readonly only?: number;
-  /** Of one case; default that of the target. Collecting garbage adds to it: the least of three counts. */
+  /**
+   * Overrides the target's time limit. The fastest of three attempts counts, because garbage
+   * collection adds noise.
+   */
   readonly slowMs?: number;
-  /** What a case takes is read from; default the processor time of this thread, which others on the machine do not add to. */
+  /** Times the cases. Default: this thread's CPU time, which other processes do not affect. */
   readonly clock?: Pick<Clock, 'monotonicMs'>;
 }
 
 const SLOW_MS = 2_000;
 const FAILURES_KEPT = 10;
-/** The heap is read after so many cases, when all that is shared has been made, and once more at the end. */
+/** The heap baseline is taken after this many cases, once shared data has been allocated. */
 const WARM_CASES = 1_000;
 const HEAP_GROWTH_MIB = 32;
 const MIB = 1024 * 1024;
@@ -75,7 +79,7 @@ export async function runFuzz(target: FuzzTarget, options: FuzzOptions): Promise
   process.on('uncaughtException', onUnhandled);
   const stock = fingerprint();
 
-  /** @returns what became of it, or what is wrong */
+  /** Runs one case and returns its outcome or its failure. */
   const attempt = async (at: number): Promise<{ outcome?: string; wrong?: string; ms: number }> => {
     const draw = drawFrom(seededRandom(`${seed}/${target.name}/${at}`));
     const prepared = target.prepare?.(draw);
@@ -89,7 +93,7 @@ export async function runFuzz(target: FuzzTarget, options: FuzzOptions): Promise
     }
     const ms = clock.monotonicMs() - startMs;
     await new Promise<void>((resolve) => realTimers.immediate(resolve));
-    if (unhandled.length > 0) wrong ??= `left unhandled: ${wordsOf(unhandled[0])}`;
+    if (unhandled.length > 0) wrong ??= `unhandled error: ${wordsOf(unhandled[0])}`;
     unhandled = [];
     if (fingerprint() !== stock) wrong ??= 'a prototype has changed';
     return { ms, ...(outcome === undefined ? {} : { outcome }), ...(wrong ? { wrong } : {}) };
@@ -149,7 +153,7 @@ const processorTime: Pick<Clock, 'monotonicMs'> = {
   },
 };
 
-/** With `--expose-gc` alone is the heap what is kept, and its growth judged. */
+/** Heap growth is checked only with `--expose-gc`, because garbage would otherwise count. */
 const { gc } = globalThis as { gc?: () => void };
 
 const wordsOf = (thrown: unknown): string =>
@@ -163,7 +167,7 @@ function heapUsed(): number {
 const fingerprint = (): string =>
   PROTOTYPES.map((prototype) => Object.getOwnPropertyNames(prototype).length).join();
 
-/** Throws when a claim about a case does not hold. */
+/** Throws if a property of the case does not hold. */
 export function claim(holds: boolean, words: string): asserts holds {
   if (!holds) throw new Error(words);
 }

@@ -1,4 +1,4 @@
-/** A checker that cannot fail checks nothing: each is shown a history that cannot be, beside one that can. */
+/** Each checker is given valid and invalid histories, to prove that it can fail. */
 import { describe, expect, it } from 'vitest';
 import { askChecker } from '../../../chaos/checkers/asks.ts';
 import type { Checker, Fact, Report } from '../../../chaos/checkers/checker.ts';
@@ -81,7 +81,7 @@ const CASES: readonly (readonly [
   string | undefined,
 ])[] = [
   [
-    'a run that ended',
+    'a run that finished',
     runChecker,
     [
       [1, BEGAN],
@@ -90,9 +90,9 @@ const CASES: readonly (readonly [
     ],
     undefined,
   ],
-  ['a run that never ended', runChecker, [[1, BEGAN]], 'never ended'],
+  ['a run that never finished', runChecker, [[1, BEGAN]], 'never finished'],
   [
-    'a run of a node that ended',
+    'a run whose node ended',
     runChecker,
     [
       [1, BEGAN],
@@ -101,7 +101,7 @@ const CASES: readonly (readonly [
     undefined,
   ],
   [
-    'a run that ended twice',
+    'a run that finished twice',
     runChecker,
     [
       [1, BEGAN],
@@ -109,7 +109,7 @@ const CASES: readonly (readonly [
       [2, runEnded(undefined)],
       [3, runEnded(undefined)],
     ],
-    'ended twice',
+    'finished twice',
   ],
   [
     'a run with a wrong value',
@@ -121,22 +121,22 @@ const CASES: readonly (readonly [
     'wrong value',
   ],
   [
-    'a run that met a defect',
+    'a run with an internal error',
     runChecker,
     [
       [1, BEGAN],
       [2, runEnded('INTERNAL', false)],
     ],
-    'with a defect',
+    'with an internal error',
   ],
   [
-    'an effect that was done twice',
+    'a duplicated effect',
     runChecker,
     [
       [1, EFFECT],
       [2, EFFECT],
     ],
-    'was done 2 times',
+    'took effect 2 times',
   ],
   [
     'a journal that kept everything',
@@ -153,7 +153,7 @@ const CASES: readonly (readonly [
     undefined,
   ],
   [
-    'a confirmed event that is gone',
+    'a missing confirmed event',
     journalChecker,
     [
       [1, journaled(1)],
@@ -163,10 +163,10 @@ const CASES: readonly (readonly [
       [3, found(1)],
       [3, READ],
     ],
-    'event 2 was confirmed and is gone',
+    'event 2 was confirmed but is missing',
   ],
   [
-    'a confirmed event that is another',
+    'a changed confirmed event',
     journalChecker,
     [
       [1, journaled(1)],
@@ -175,7 +175,7 @@ const CASES: readonly (readonly [
       [3, found(1, 1, 'e')],
       [3, READ],
     ],
-    'is another now',
+    'has changed',
   ],
   [
     'a stream with a gap',
@@ -190,7 +190,7 @@ const CASES: readonly (readonly [
     'event 3 follows 1',
   ],
   [
-    'damage that was caused, and said',
+    'reported damage after a disk fault',
     journalChecker,
     [
       [1, journaled(1)],
@@ -204,7 +204,7 @@ const CASES: readonly (readonly [
     undefined,
   ],
   [
-    'damage that nothing caused',
+    'damage without a disk fault',
     journalChecker,
     [
       [1, journaled(1)],
@@ -212,10 +212,10 @@ const CASES: readonly (readonly [
       [3, READING],
       [3, READ],
     ],
-    'that nothing caused',
+    'without a disk fault',
   ],
   [
-    'a restart of all',
+    'a one-for-all restart',
     restartChecker,
     [
       [1, group('one-for-all')],
@@ -228,7 +228,7 @@ const CASES: readonly (readonly [
     undefined,
   ],
   [
-    'a restart of one too many',
+    'a restart of an unaffected child',
     restartChecker,
     [
       [1, group('one-for-one')],
@@ -258,7 +258,7 @@ const CASES: readonly (readonly [
     'gave up after 3 failures',
   ],
   [
-    'a child that is not started again',
+    'a child that is not restarted',
     restartChecker,
     [
       [1, group('one-for-all')],
@@ -296,25 +296,25 @@ const CASES: readonly (readonly [
     undefined,
   ],
   [
-    'a message that came twice',
+    'a duplicated message',
     orderChecker,
     [
       [1, received(1)],
       [2, received(1)],
     ],
-    '1 came after 1',
+    '1 arrived after 1',
   ],
   [
-    'a message that was overtaken',
+    'a reordered message',
     orderChecker,
     [
       [1, received(2)],
       [2, received(1)],
     ],
-    '1 came after 2',
+    '1 arrived after 2',
   ],
   [
-    'all that was sent',
+    'complete delivery',
     noLossChecker,
     [
       [1, sent(0)],
@@ -323,17 +323,17 @@ const CASES: readonly (readonly [
     undefined,
   ],
   [
-    'a message lost',
+    'a lost message',
     noLossChecker,
     [
       [1, sent(0)],
       [1, sent(1)],
       [2, received(1)],
     ],
-    '1 messages never came',
+    '1 messages never arrived',
   ],
   [
-    'one that is a dead letter',
+    'a message that became a dead letter',
     noLossChecker,
     [
       [1, sent(0)],
@@ -342,10 +342,10 @@ const CASES: readonly (readonly [
     undefined,
   ],
   [
-    'a dead letter too many',
+    'an extra dead letter',
     noLossChecker,
     [[1, { kind: 'dead letter', type: 'note' }]],
-    '1 are dead letters',
+    'there are 1 dead letters',
   ],
   [
     'a message lost after a crash',
@@ -367,56 +367,56 @@ const CASES: readonly (readonly [
     undefined,
   ],
   [
-    'an ask that ran twice',
+    'an ask that was handled twice',
     askChecker,
     [
       [1, asked()],
       [2, RAN],
       [3, RAN],
     ],
-    'was run 2 times',
+    'was handled 2 times',
   ],
   [
-    'not delivered, and run',
+    'an undelivered ask that was handled',
     askChecker,
     [
       [1, asked()],
       [2, settled('not-delivered')],
       [3, RAN],
     ],
-    'said not to be delivered',
+    'reported as not delivered',
   ],
   [
-    'answered, and never run',
+    'an answered ask that was never handled',
     askChecker,
     [
       [1, asked()],
       [2, settled('answered')],
     ],
-    'never run',
+    'never handled',
   ],
   [
-    'answered with something else',
+    'an ask with a wrong reply',
     askChecker,
     [
       [1, asked()],
       [2, RAN],
       [3, settled('answered', false)],
     ],
-    'something else',
+    'a wrong value',
   ],
   [
-    'an ask that ended twice',
+    'an ask that settled twice',
     askChecker,
     [
       [1, asked()],
       [2, settled('unknown')],
       [3, settled('unknown')],
     ],
-    'ended twice',
+    'settled twice',
   ],
   [
-    'an ask that ended far too late',
+    'an ask that settled far too late',
     askChecker,
     [
       [1, asked()],
@@ -425,7 +425,7 @@ const CASES: readonly (readonly [
     'after its deadline',
   ],
   [
-    'an ask run late on another node',
+    'a remote ask handled after its deadline',
     askChecker,
     [
       [1, asked()],
@@ -434,7 +434,7 @@ const CASES: readonly (readonly [
     'after its deadline',
   ],
   [
-    'an ask that was on its way when its time was up',
+    'an ask that was in transit at its deadline',
     askChecker,
     [
       [1, asked()],
@@ -444,7 +444,7 @@ const CASES: readonly (readonly [
     undefined,
   ],
   [
-    'an ask run late in its thread',
+    'a local ask handled after its deadline',
     askChecker,
     [
       [1, asked(true)],
@@ -452,9 +452,9 @@ const CASES: readonly (readonly [
     ],
     'after its deadline',
   ],
-  ['a run that nobody asked for', askChecker, [[1, RAN]], 'never asked'],
+  ['a handled ask that was never sent', askChecker, [[1, RAN]], 'never sent'],
   [
-    'a watcher that is told',
+    'a watcher that is notified',
     watchChecker,
     [
       [1, WATCHED],
@@ -464,26 +464,26 @@ const CASES: readonly (readonly [
     undefined,
   ],
   [
-    'a watcher that is told twice',
+    'a watcher that is notified twice',
     watchChecker,
     [
       [1, WATCHED],
       [2, TOLD],
       [3, TOLD],
     ],
-    'told twice',
+    'notified twice',
   ],
   [
-    'a watcher that is never told',
+    'a watcher that is never notified',
     watchChecker,
     [
       [1, WATCHED],
       [2, ENDED],
     ],
-    'never told',
+    'never notified',
   ],
   [
-    'a watcher that a crash took',
+    'a notification lost in a crash',
     watchChecker,
     [
       [1, WATCHED],
@@ -492,11 +492,11 @@ const CASES: readonly (readonly [
     ],
     undefined,
   ],
-  ['news for nobody', watchChecker, [[1, TOLD]], 'never watched'],
+  ['a notification without a watch', watchChecker, [[1, TOLD]], 'never registered'],
 ];
 
 describe('the checkers', () => {
-  it.each(CASES)('judge %s', (_what, make, history, wanted) => {
+  it.each(CASES)('classify %s', (_what, make, history, wanted) => {
     const said = verdicts(make, history);
     if (wanted === undefined) expect(said).toEqual([]);
     else expect(said[0]).toContain(wanted);

@@ -1,4 +1,4 @@
-/** Histories of members and owners that cannot be, each beside one that can. */
+/** Valid and invalid histories of membership and key ownership. */
 import { describe, expect, it } from 'vitest';
 import { acknowledgedWorkChecker } from '../../../chaos/checkers/acknowledged-work.ts';
 import type { Fact, MakeChecker } from '../../../chaos/checkers/checker.ts';
@@ -74,156 +74,161 @@ const acknowledged = (request: string): Fact => ({ kind: 'acknowledged', request
 const [A, B] = ['n-1#1/1', 'n-2#1/1'] as const;
 
 const CASES: readonly (readonly [string, MakeChecker, readonly Fact[], string | undefined])[] = [
-  ['one owner after the other', ownershipChecker, [held(A), held(), held(B), DUE], undefined],
+  ['successive owners', ownershipChecker, [held(A), held(), held(B), DUE], undefined],
   ['two owners at once', ownershipChecker, [held(A), held(A, B)], `held by ${A} and ${B}`],
-  ['a key that nobody owns when it is due', ownershipChecker, [held(A), held(), DUE], 'no owner'],
+  ['a key without an owner when one is due', ownershipChecker, [held(A), held(), DUE], 'no owner'],
   [
-    'a key that is where it belongs',
+    'a key on its assigned node',
     ownershipChecker,
     [held(A), { kind: 'owner due', key: 'k', node: 'n-1' }],
     undefined,
   ],
   [
-    'a key that is not where it belongs',
+    'a key on the wrong node',
     ownershipChecker,
     [held(A), { kind: 'owner due', key: 'k', node: 'n-2' }],
-    'belongs to n-2',
+    'assigned to n-2',
   ],
   ['a key that was never owned', ownershipChecker, [DUE], 'no owner'],
-  ['tokens that grow', ownershipChecker, [copyBegan(A, 3), copyBegan(B, 4)], undefined],
-  ['a token that comes again', ownershipChecker, [copyBegan(A, 3), copyBegan(B, 3)], 'token 3'],
+  ['increasing tokens', ownershipChecker, [copyBegan(A, 3), copyBegan(B, 4)], undefined],
+  ['a reused token', ownershipChecker, [copyBegan(A, 3), copyBegan(B, 3)], 'token 3'],
   [
-    'a token that a crash of the state gave again',
+    'a token reused after the shared state lost writes',
     ownershipChecker,
     [copyBegan(A, 3), LOST_WRITES, copyBegan(B, 3)],
     undefined,
   ],
   [
-    'writes behind a fence',
+    'correctly fenced writes',
     ownershipChecker,
     [leased(A), leased(B), read(A, 3, 0), wrote(A, 3), wrote(B, 4)],
     undefined,
   ],
   [
-    'a lower token that gets in',
+    'a write admitted with a lower token',
     ownershipChecker,
     [leased(A), leased(B), wrote(B, 4), wrote(A, 3)],
-    'gets in with 3 after 4',
+    'admitted with token 3 after 4',
   ],
   [
-    'a lower token that reads',
+    'a read admitted with a lower token',
     ownershipChecker,
     [leased(B), wrote(B, 4), read(A, 3, 1)],
-    'gets in with 3 after 4',
+    'admitted with token 3 after 4',
   ],
   [
-    'another token with the same revision',
+    'a different token with the same revision',
     ownershipChecker,
     [leased(A), leased(B), wrote(B, 4), wrote(A, 4)],
-    'gets in with 4 after 4',
+    'admitted with token 4 after 4',
   ],
   [
-    'one that acts while its lease lasts',
+    'an owner that acts within its lease',
     ownershipChecker,
     [leased(A), refused(A, 100)],
     undefined,
   ],
   [
-    'one that acts after its lease',
+    'an owner that acts after its lease',
     ownershipChecker,
     [leased(A), refused(A, 150)],
-    'acts 50 ms after its lease',
+    'acted 50 ms after its lease',
   ],
-  ['one that never had a lease', ownershipChecker, [wrote(A, 3, 1, '', 7)], 'acts 7 ms after'],
   [
-    'a key that is given back after its copy',
+    'an owner that never had a lease',
+    ownershipChecker,
+    [wrote(A, 3, 1, '', 7)],
+    'acted 7 ms after',
+  ],
+  [
+    'a key released after its activation ended',
     handOverChecker,
     [copyBegan(A, 1), copyEnded(A), givenBack(A)],
     undefined,
   ],
   [
-    'a key that is given back before its copy has ended',
+    'a key released before its activation ended',
     handOverChecker,
     [copyBegan(A, 1), givenBack(A)],
-    `given back before ${A}`,
+    `released before ${A}`,
   ],
   [
-    'the key of one that died',
+    'the released key of a dead node',
     handOverChecker,
     [copyBegan(A, 1), ended('n-1#1'), givenBack(A)],
     undefined,
   ],
   [
-    'a second copy beside the first, on one node',
+    'overlapping activations on one node',
     handOverChecker,
     [copyBegan(A, 1), copyBegan('n-1#1/2', 2)],
-    `began before ${A}`,
+    `started before ${A}`,
   ],
   [
-    'work that is kept',
+    'preserved writes',
     acknowledgedWorkChecker,
     [read(A, 1, 0), wrote(A, 1, 1, 'r'), acknowledged('r'), read(B, 2, 1), wrote(B, 2, 2)],
     undefined,
   ],
   [
-    'work that the next owner does not find',
+    'a write that the next owner does not see',
     acknowledgedWorkChecker,
     [wrote(A, 1, 1), read(B, 2, 0)],
-    'finds 0 for k, not 1',
+    'read 0 for k, expected 1',
   ],
   [
-    'work that is written over',
+    'a lost update',
     acknowledgedWorkChecker,
     [wrote(A, 1, 1), wrote(B, 2, 1)],
-    'writes 1 over 1',
+    'overwrote 1 with 1',
   ],
   [
-    'work that is done twice',
+    'a request applied twice',
     acknowledgedWorkChecker,
     [wrote(A, 1, 1, 'r'), wrote(B, 2, 2, 'r')],
-    'was done twice',
+    'was applied twice',
   ],
   [
-    'work that is acknowledged and not done',
+    'a request acknowledged but not applied',
     acknowledgedWorkChecker,
     [acknowledged('r')],
-    'was said to be done',
+    'was acknowledged but not applied',
   ],
   [
-    'two that see each other',
+    'two members that see each other',
     membershipChecker,
     [seen('n-1#1', 'n-2'), view('n-1#1', 'n-1 alive, n-2 alive')],
     undefined,
   ],
   [
-    'a view that leaves somebody out',
+    'a view that omits a member',
     membershipChecker,
     [view('n-1#1', 'n-1 alive')],
-    'sees n-1 alive, not',
+    'sees n-1 alive, expected',
   ],
   [
-    'a view with one who died',
+    'a view that includes a dead member',
     membershipChecker,
     [ended('n-2#1'), view('n-1#1', 'n-1 alive, n-2 alive')],
-    'not n-1 alive',
+    'expected n-1 alive',
   ],
   [
     'a member that is still suspected',
     membershipChecker,
     [view('n-1#1', 'n-1 alive, n-2 suspect')],
-    'n-2 suspect, not',
+    'n-2 suspect, expected',
   ],
   [
-    'a living member that is declared dead among troubles',
+    'a live member declared dead during faults',
     membershipChecker,
     [seen('n-1#1', 'n-2', 'dead')],
     undefined,
   ],
   [
-    'a living member that is declared dead without',
+    'a live member declared dead without faults',
     membershipChecker,
     [CALM, seen('n-1#1', 'n-2', 'dead')],
-    'n-2 is dead, and alive',
+    'n-2 is marked dead but is alive',
   ],
   [
     'a dead member that is declared dead',
@@ -232,10 +237,10 @@ const CASES: readonly (readonly [string, MakeChecker, readonly Fact[], string | 
     undefined,
   ],
   [
-    'an incarnation that goes back',
+    'a decreasing incarnation',
     membershipChecker,
     [seen('n-2#1', 'n-2', 'alive', 2), seen('n-1#1', 'n-2', 'alive', 2), seen('n-1#1', 'n-2')],
-    'went back to incarnation 1',
+    'regressed to incarnation 1',
   ],
   [
     'an incarnation that its member never had',
@@ -245,8 +250,8 @@ const CASES: readonly (readonly [string, MakeChecker, readonly Fact[], string | 
   ],
 ];
 
-describe('the checkers of members and owners', () => {
-  it.each(CASES)('judge %s', (_what, make, history, wanted) => {
+describe('the membership and ownership checkers', () => {
+  it.each(CASES)('classify %s', (_what, make, history, wanted) => {
     const said: string[] = [];
     const checker = make((_invariant, what) => said.push(what));
     for (const [atMs, fact] of TWO) checker.hear(fact, atMs);
@@ -257,7 +262,7 @@ describe('the checkers of members and owners', () => {
   });
 });
 
-describe('the marks of members and owners', () => {
+describe('the membership and ownership coverage marks', () => {
   const LOST: Fact = { kind: 'lease lost', copy: A, reason: 'it was not renewed in time' };
   const marksOf = (history: readonly Fact[]): ReadonlySet<ClusterSometimes> => {
     const marks = new ClusterMarks();
@@ -292,7 +297,7 @@ describe('the marks of members and owners', () => {
       [seen('n-1#1', 'n-2', 'alive', 2)],
     ],
     ['a member refuted a suspicion', [seen('n-1#1', 'n-1', 'alive', 2)], [seen('n-1#1', 'n-2')]],
-  ])('tell %j', (mark, with_, without) => {
+  ])('detect %j', (mark, with_, without) => {
     expect(marksOf(with_)).toContain(mark);
     expect(marksOf(without)).not.toContain(mark);
   });

@@ -1,4 +1,4 @@
-/** Histories of steps done elsewhere that cannot be, each beside one that can. */
+/** Valid and invalid histories of delegated steps. */
 import { describe, expect, it } from 'vitest';
 import type { Fact } from '../../../chaos/checkers/checker.ts';
 import { delegationChecker } from '../../../chaos/checkers/delegation.ts';
@@ -37,7 +37,7 @@ const gone = (node: string): Fact => ({ kind: 'node ended', node });
 const CALM: Fact = { kind: 'phase', phase: 'calm' };
 const DUE: Fact = { kind: 'tasks due', since: 'by now' };
 
-/** Half a minute between two facts. */
+/** The time between two facts. */
 const STEP_MS = 30_000;
 
 function violations(facts: readonly Fact[]): readonly string[] {
@@ -49,32 +49,56 @@ function violations(facts: readonly Fact[]): readonly string[] {
 }
 
 const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[] = [
-  ['a step that is done elsewhere', [began('none'), by(N2), ended()], undefined],
-  ['a wrong answer', [began('none'), by(N2), ended(undefined, { isRight: false })], 'wrong answer'],
-  ['a step that nobody did', [began('none'), ended()], 'done by nobody'],
-  ['a defect', [began('none'), ended('INTERNAL')], 'a defect'],
-  ['an effect that is there', [began('idempotent'), by(N2), booked(), ended()], undefined],
-  ['an effect that is not there', [began('idempotent'), by(N2), ended()], 'and is not'],
+  ['accepts a step executed on another node', [began('none'), by(N2), ended()], undefined],
   [
-    'one key on two nodes',
+    'rejects a wrong result',
+    [began('none'), by(N2), ended(undefined, { isRight: false })],
+    'wrong result',
+  ],
+  [
+    'rejects a successful step that no node executed',
+    [began('none'), ended()],
+    'no node executed it',
+  ],
+  ['rejects an internal error', [began('none'), ended('INTERNAL')], 'an internal error'],
+  [
+    'accepts an effect that was performed',
+    [began('idempotent'), by(N2), booked(), ended()],
+    undefined,
+  ],
+  [
+    'rejects a missing effect',
+    [began('idempotent'), by(N2), ended()],
+    'without performing its effect',
+  ],
+  [
+    'accepts the same idempotency key on two nodes',
     [began('idempotent'), by(N2), booked(), by(N3), booked('k', true), ended()],
     undefined,
   ],
   [
-    'another key on another node',
+    'rejects a different idempotency key on another node',
     [began('idempotent'), by(N2), booked(), by(N3), booked('k/n-3'), ended()],
-    'has the keys k, k/n-3',
+    'used several idempotency keys: k, k/n-3',
   ],
-  ['no key', [began('idempotent'), by(N2), booked(''), ended()], 'without a key'],
   [
-    'what may be done once, on two nodes',
+    'rejects a missing idempotency key',
+    [began('idempotent'), by(N2), booked(''), ended()],
+    'without an idempotency key',
+  ],
+  [
+    'rejects an at-most-once effect on two nodes',
     [began('once'), by(N2), booked(), by(N3), booked(), ended()],
-    'was done 2 times',
+    'took effect 2 times',
   ],
-  ['one answer too many', [began('none'), by(N2), ended(), ended()], 'more often than'],
-  ['two answers to two calls', [began('none', { calls: 2 }), by(N2), ended(), ended()], undefined],
+  ['rejects an extra result', [began('none'), by(N2), ended(), ended()], 'more often than'],
   [
-    'a step that comes twice to one node and is done twice',
+    'accepts two results for two calls',
+    [began('none', { calls: 2 }), by(N2), ended(), ended()],
+    undefined,
+  ],
+  [
+    'rejects a duplicate call that one node executes twice',
     [
       began('idempotent', { attempts: 1, calls: 2 }),
       by(N2),
@@ -84,15 +108,15 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
       ended(),
       ended(),
     ],
-    'did n-1#1 task 1 2 times',
+    'performed the effect of n-1#1 task 1 2 times',
   ],
   [
-    'a call that goes on from its tape',
+    'accepts a call that resumes from its effect log',
     [began('once', { attempts: 1 }), by(N2), booked(), by(N2), ended()],
     undefined,
   ],
   [
-    'what a skill kept, and the state has lost',
+    'accepts a wrong result after the shared state lost writes',
     [
       began('none'),
       by(N2),
@@ -101,17 +125,29 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
     ],
     undefined,
   ],
-  ['a doubt in the middle of trouble', [began('once'), by(N2), unknown], undefined],
-  ['a doubt about a lost node', [CALM, began('once'), by(N2), gone(N2), unknown], undefined],
-  ['a doubt about a node that lives', [CALM, began('once'), by(N2), unknown], 'was not lost'],
-  ['a doubt about what may be repeated', [began('none'), by(N2), unknown], 'may be done again'],
-  ['a step that is still waited for', [began('none'), by(N2), DUE], 'has not ended by now'],
-  ['a step whose node is gone', [began('none'), gone('n-1#1'), DUE], undefined],
-  ['a step that never ends', [began('none'), by(N2), by(N3)], 'never ended'],
-  ['what nobody asked for', [by(N2)], 'nobody asked for'],
+  ['accepts an unknown outcome during faults', [began('once'), by(N2), unknown], undefined],
+  [
+    'accepts an unknown outcome on a lost node',
+    [CALM, began('once'), by(N2), gone(N2), unknown],
+    undefined,
+  ],
+  [
+    'rejects an unknown outcome on a live node',
+    [CALM, began('once'), by(N2), unknown],
+    'was not lost',
+  ],
+  [
+    'rejects an unknown outcome of a retryable step',
+    [began('none'), by(N2), unknown],
+    'is safe to retry',
+  ],
+  ['rejects an overdue step', [began('none'), by(N2), DUE], 'has not finished by now'],
+  ['accepts an unfinished step whose caller died', [began('none'), gone('n-1#1'), DUE], undefined],
+  ['rejects a step that never finishes', [began('none'), by(N2), by(N3)], 'never finished'],
+  ['rejects a step that was never requested', [by(N2)], 'never requested'],
 ];
 
-describe('the checker of delegation', () => {
+describe('the delegation checker', () => {
   it.each(CASES)('%s', (_name, facts, wanted) => {
     const found = violations(facts);
     if (wanted === undefined) expect(found).toEqual([]);
@@ -119,33 +155,33 @@ describe('the checker of delegation', () => {
   });
 });
 
-describe('marks of delegation', () => {
+describe('the delegation coverage marks', () => {
   const marks = (facts: readonly Fact[]): readonly DelegationSometimes[] => {
     const heard = new DelegationMarks();
     return [...new Set(facts.flatMap((fact) => heard.hear(fact)))];
   };
 
   it.each<readonly [string, readonly Fact[], readonly DelegationSometimes[]]>([
-    ['a step at home', [began('none'), by('n-1#1'), ended()], []],
-    ['a step elsewhere', [began('none'), by(N2), ended()], ['a step was done on another node']],
+    ['a local step', [began('none'), by('n-1#1'), ended()], []],
+    ['a remote step', [began('none'), by(N2), ended()], ['a step was done on another node']],
     [
       'a step whose first node was lost',
       [began('none'), by(N2), gone(N2), by(N3), ended()],
       ['a step was done on another node', 'a step was done by another after its node was lost'],
     ],
     [
-      'a step that came twice',
+      'a duplicate call executed once',
       [began('idempotent', { calls: 2 }), by(N2), booked(), ended(), ended()],
       ['a step was done on another node', 'a step came twice and was done once'],
     ],
     [
-      'a step that came twice and was done twice',
+      'a duplicate call executed twice',
       [began('none', { calls: 2 }), by(N2), by(N2), ended(), ended()],
       ['a step was done on another node'],
     ],
-    ['a key that was known', [booked('k', true)], ['a key of a step was known outside']],
-    ['a refusal', [{ kind: 'offer refused', by: N2 }], ['an offer was refused']],
-    ['a doubt', [began('once'), by(N2), unknown], ['a step ended unknown']],
+    ['a deduplicated effect', [booked('k', true)], ['a key of a step was known outside']],
+    ['a refused offer', [{ kind: 'offer refused', by: N2 }], ['an offer was refused']],
+    ['an unknown outcome', [began('once'), by(N2), unknown], ['a step ended unknown']],
   ])('%s', (_name, facts, wanted) => {
     expect(marks(facts)).toEqual(wanted);
   });

@@ -26,20 +26,20 @@ const faultsIn = ({ faults = [], draw }: FaultPlan): readonly string[] => [
 ];
 const mistakeIn = (text: string): string => {
   const read = readFaultPlan(text, 'plan.yaml');
-  return read.ok ? 'no mistake' : `${read.error.code}: ${read.error.message}`;
+  return read.ok ? 'no problem' : `${read.error.code}: ${read.error.message}`;
 };
 const faults = (line: string): string => `version: 1\ntitle: t\nfaults:\n  - ${line}\n`;
 const drawn = (lines: string): string => `version: 1\ntitle: t\n${lines}\n`;
 
-describe('the fault plans that come with Skein', () => {
-  it.each(readdirSync(profiles))('%s is sound, and does something', (file) => {
+describe('the bundled fault profiles', () => {
+  it.each(readdirSync(profiles))('%s is valid and schedules a fault', (file) => {
     const plan = planIn(readFileSync(new URL(file, profiles), 'utf8'));
     const events = scheduleOf(plan, layout, seededRandom(1));
     expect(events.length).toBeGreaterThan(0);
     expect(events.every(({ fault }) => fault in FAULTS)).toBe(true);
   });
 
-  it('use every fault that there is', () => {
+  it('together use every fault', () => {
     const used = readdirSync(profiles).flatMap((file) =>
       faultsIn(planIn(readFileSync(new URL(file, profiles), 'utf8'))),
     );
@@ -47,7 +47,7 @@ describe('the fault plans that come with Skein', () => {
   });
 });
 
-describe('a fault plan with a mistake', () => {
+describe('an invalid fault plan', () => {
   it.each([
     ['version: 2\ntitle: t\nfaults: []\n', '/version'],
     ['version: 1\nfaults: []\n', 'title'],
@@ -70,12 +70,12 @@ describe('a fault plan with a mistake', () => {
     [drawn('draw: { faults: [loss] }\nverify: [order, oder]'), '/verify/1'],
     ['a: [', 'plan.yaml'],
     ['', 'plan.yaml'],
-  ])('is refused with its place: %j', (text, place) => {
+  ])('is rejected with the location of the problem: %j', (text, place) => {
     expect(mistakeIn(text)).toMatch(/^FAULT_PLAN_INVALID/);
     expect(mistakeIn(text)).toContain(place);
   });
 
-  it('never throws, whatever the text is', () => {
+  it('never makes the parser throw', () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 200 }), (text) => {
         expect(typeof readFaultPlan(text, 'plan.yaml').ok).toBe('boolean');
@@ -85,8 +85,8 @@ describe('a fault plan with a mistake', () => {
   });
 });
 
-describe('a plan by name', () => {
-  it('is one that comes with Skein; by a path it is that file', async () => {
+describe('loadProfile', () => {
+  it('loads a bundled profile by name and a file by path', async () => {
     const found = await loadProfile('cluster');
     expect(found.ok && found.value.workload).toBe('cluster');
     const folder = await mkdtemp(join(tmpdir(), 'skein-profile-'));
@@ -99,7 +99,7 @@ describe('a plan by name', () => {
     }
   });
 
-  it('that there is not is refused with the one that was meant, or all', async () => {
+  it('rejects an unknown name and suggests the nearest one, or lists all', async () => {
     expect(await loadProfile('lying-disk')).toMatchObject({
       error: { code: 'ARGUMENT_INVALID', details: { expected: 'lying-disks' } },
     });
@@ -108,10 +108,10 @@ describe('a plan by name', () => {
   });
 });
 
-describe('a plan that draws', () => {
+describe('a plan that draws random faults', () => {
   const text = drawn('draw: { faults: [loss, crash-node, cut], share: 0.7, everyMs: 1000 }');
 
-  it('has another schedule for every seed, of the faults that it names', () => {
+  it('gives each seed a different schedule of the listed faults', () => {
     const plan = planIn(text);
     const of = (seed: number) => scheduleOf(plan, layout, seededRandom(seed));
     const seeds = Array.from({ length: 40 }, (_, at) => of(at));
@@ -135,14 +135,14 @@ faults:
   - { fault: hang-thread, everyMs: 700, forMs: 2000, probability: 0.5 }
 `;
 
-  it('is the same for the same seed, and another for another', () => {
+  it('is the same for the same seed and differs for another', () => {
     const plan = planIn(text);
     const of = (seed: number) => scheduleOf(plan, layout, seededRandom(seed));
     expect(of(1)).toEqual(of(1));
     expect(of(1)).not.toEqual(of(2));
   });
 
-  it('touches no more nodes at once than the blast radius allows', () => {
+  it('affects no more nodes at once than the blast radius allows', () => {
     const plan = planIn(text);
     fc.assert(
       fc.property(fc.nat(10_000), (seed) => {

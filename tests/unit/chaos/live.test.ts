@@ -1,4 +1,4 @@
-/** What an experiment on a live cluster concludes, on virtual time and with nodes that only say what they would. */
+/** The verdicts of live experiments, tested on virtual time with fake nodes. */
 import { expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import { Experiment, type LiveNode, type RunEnd, readFaultPlan } from '../../../chaos/index.ts';
@@ -20,7 +20,7 @@ rollback: { withinMs: 20000 }
 
 interface World {
   readonly plan?: string;
-  /** How runs end, by the time since the beginning. */
+  /** Returns the outcome of a run that starts at this time. */
   readonly run?: (atMs: number) => RunEnd | Promise<RunEnd>;
   /** Whether the nodes answer each other. */
   readonly isWell?: (atMs: number) => boolean;
@@ -74,7 +74,7 @@ async function experimentIn({ plan = PLAN, run, isWell, found }: World) {
   return { report: await experiment, told, nowMs };
 }
 
-it('tells each node what is wrong with it, under the names that the cluster has, and in the end that nothing is', async () => {
+it('sends each node its faults under the node IDs of the cluster, and clears them at the end', async () => {
   const { report, told } = await experimentIn({});
   expect(report).toMatchObject({
     verdict: 'passed',
@@ -89,19 +89,19 @@ it('tells each node what is wrong with it, under the names that the cluster has,
   expect(beta?.some(({ faults }) => faults.clock.skewMs === 60_000)).toBe(true);
   for (const said of [alpha, beta])
     expect(said?.at(-1)?.faults).toMatchObject({ links: [], clock: { skewMs: 0, rate: 1 } });
-  // Renewed each second: whoever hears nothing for five is well again.
+  // Faults are renewed every second, because their lease expires after five.
   const gaps = alpha?.map(({ atMs }, at) => atMs - (alpha[at - 1]?.atMs ?? atMs)) ?? [];
   expect(Math.max(...gaps)).toBeLessThanOrEqual(1_001);
 });
 
-it('does nothing to a cluster that is not well', async () => {
+it('injects nothing into an unhealthy cluster', async () => {
   const { report, told } = await experimentIn({ isWell: () => false });
   expect(report.verdict).toBe('not started');
   expect(report.reasons[0]).toMatch(/does not answer/);
   expect(told.size).toBe(0);
 });
 
-it('fails when all is not well in time after the last fault, or a run is lost', async () => {
+it('fails when the cluster does not recover in time or a run is lost', async () => {
   const never = await experimentIn({ isWell: (atMs) => atMs < 11_000 });
   expect(never.report).toMatchObject({ verdict: 'failed', recoveredAfterMs: null });
   const late = await experimentIn({ isWell: (atMs) => atMs < 11_000 || atMs > 22_000 });
@@ -115,7 +115,7 @@ it('fails when all is not well in time after the last fault, or a run is lost', 
   expect((await experimentIn({ run })).report.verdict).toBe('passed');
 });
 
-/** The one run that starts at `fromMs` ends so; all others succeed. */
+/** Gives the run that starts at `fromMs` this outcome. All others succeed. */
 const oneRun =
   (fromMs: number, end: RunEnd | Promise<RunEnd>): NonNullable<World['run']> =>
   (atMs) =>
@@ -154,7 +154,7 @@ it('fails when an interrupted run turns out to have failed, or a run never ends'
   expect(hung.report).toMatchObject({ verdict: 'failed', lost: [expect.stringMatching(/^run-/)] });
 });
 
-it('ends when more runs fail than the plan bears', async () => {
+it('stops early when more runs fail than the plan allows', async () => {
   const { report } = await experimentIn({
     plan: `${PLAN}stopWhen: { failedShare: 0.2 }\n`,
     run: (atMs) =>
@@ -165,7 +165,7 @@ it('ends when more runs fail than the plan bears', async () => {
   expect(report.reasons[0]).toMatch(/of the last \d+ runs did not succeed/);
 });
 
-it('shows on one page and in one picture what was wrong and what came of it', async () => {
+it('renders the faults and their results as Markdown and as a chart', async () => {
   const { report } = await experimentIn({});
   const page = markdownOf(report, ['npx skein chaos run plan.yaml --seed 1']);
   expect(page).toContain('# links and clocks: passed');

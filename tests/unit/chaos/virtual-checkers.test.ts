@@ -1,4 +1,4 @@
-/** Histories of virtual actors that cannot be, each beside one that can. */
+/** Valid and invalid histories of virtual actors. */
 import { describe, expect, it } from 'vitest';
 import type { Fact } from '../../../chaos/checkers/checker.ts';
 import { virtualActorsChecker } from '../../../chaos/checkers/virtual-actors.ts';
@@ -61,70 +61,74 @@ function violations(facts: readonly Fact[]): readonly string[] {
 }
 
 const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[] = [
-  ['one after the other', [held('n-1#1/1'), held(), held('n-2#1/2')], undefined],
-  ['two at once', [held('n-1#1/1', 'n-2#1/2')], 'held by n-1#1/1 and n-2#1/2'],
-  ['a token that grows', [began('a', 1), began('b', 2)], undefined],
-  ['a token that does not', [began('a', 2), began('b', 2)], 'token 2 of k, after 2'],
-  ['tokens of a state that lost some', [began('a', 2), LOST_WRITES, began('b', 1)], undefined],
-  ['what was acknowledged, found', [...did(1), ...read(2, [1])], undefined],
-  ['what was acknowledged, not found', [...did(1), ...read(2, [])], '1 of k is lost'],
+  ['successive activations', [held('n-1#1/1'), held(), held('n-2#1/2')], undefined],
+  ['concurrent activations', [held('n-1#1/1', 'n-2#1/2')], 'held by n-1#1/1 and n-2#1/2'],
+  ['an increasing token', [began('a', 1), began('b', 2)], undefined],
+  ['a reused token', [began('a', 2), began('b', 2)], 'token 2 for k, expected more than 2'],
+  ['a lower token after lost writes', [began('a', 2), LOST_WRITES, began('b', 1)], undefined],
+  ['a read that sees an acknowledged increment', [...did(1), ...read(2, [1])], undefined],
+  ['a read that misses an acknowledged increment', [...did(1), ...read(2, [])], '1 of k was lost'],
   [
-    'a read that was asked before it was acknowledged',
+    'a read sent before the acknowledgement',
     [asked(1), asked(2, 'read'), told(1, 'answered'), found(2, []), told(2, 'answered')],
     undefined,
   ],
-  ['what the state has lost', [...did(1), LOST_WRITES, ...read(2, [])], undefined],
+  ['an increment among the lost writes', [...did(1), LOST_WRITES, ...read(2, [])], undefined],
   [
-    'what was acknowledged after the state had lost others',
+    'a missing increment that was acknowledged after the lost writes',
     [LOST_WRITES, ...did(1), ...read(2, [])],
-    '1 of k is lost',
+    '1 of k was lost',
   ],
-  ['what was done twice', [...did(1), ...read(2, [1, 1])], '1 of k was done twice'],
+  ['an increment applied twice', [...did(1), ...read(2, [1, 1])], '1 of k was applied twice'],
   [
-    'what was said not to be done',
+    'an undelivered increment that was applied',
     [asked(1), told(1, 'not-delivered'), ...read(2, [1])],
-    '1 of k was said not to be done',
+    '1 of k was reported as not delivered',
   ],
-  ['what may have been done', [asked(1), told(1, 'unknown'), ...read(2, [1])], undefined],
-  ['a turn that failed', [...read(1, [-1])], 'keeps what a failed turn changed'],
-  ['a mailbox that is left in the middle of trouble', [LEFT], undefined],
-  ['a mailbox that is left', [CALM, LEFT], 'left what was in its mailbox'],
+  [
+    'an applied increment with an unknown outcome',
+    [asked(1), told(1, 'unknown'), ...read(2, [1])],
+    undefined,
+  ],
+  ['a persisted failed turn', [...read(1, [-1])], 'persisted the changes of a failed turn'],
+  ['an undrained mailbox during faults', [LEFT], undefined],
+  ['an undrained mailbox without faults', [CALM, LEFT], 'did not drain its mailbox'],
   ['reminders in order', [...read(1, [], [1, 2, 3])], undefined],
-  ['a reminder that came twice', [...read(1, [], [1, 1])], '1 of k came as number 2'],
-  ['two answers', [...did(1), told(1, 'answered')], '1 was told twice'],
-  ['silence in the middle of trouble', [asked(1), told(1, 'unknown')], undefined],
+  ['a reminder that fired twice', [...read(1, [], [1, 1])], '1 of k fired at position 2'],
+  ['an ask that settled twice', [...did(1), told(1, 'answered')], '1 settled twice'],
+  ['an unanswered ask during faults', [asked(1), told(1, 'unknown')], undefined],
   [
-    'silence when all is whole',
+    'an unanswered ask without faults',
     [CALM, asked(1), told(1, 'unknown')],
-    'increment 1 of k ended unknown',
+    'increment 1 of k settled as unknown',
   ],
   [
-    'a message to the life before',
+    'a message lost to a previous incarnation',
     [CALM, { kind: 'node began', node: 'n-1#2' }, asked(1), told(1, 'unknown', 'PEER_LOST')],
     undefined,
   ],
   [
-    'a message that was lost without one',
+    'a message lost without a restart',
     [CALM, asked(1), told(1, 'unknown', 'PEER_LOST')],
-    'ended unknown (PEER_LOST)',
+    'settled as unknown (PEER_LOST)',
   ],
-  ['a reminder that comes', [...REMIND, ...read(2, [], []), ...read(3, [], [1])], undefined],
+  ['a reminder that keeps firing', [...REMIND, ...read(2, [], []), ...read(3, [], [1])], undefined],
   [
-    'a reminder that does not come',
+    'a reminder that stops firing',
     [...REMIND, ...read(2, [], [1]), ...read(3, [], [1])],
-    'k is not reminded any more',
+    'the reminder of k stopped firing',
   ],
 ];
 
-describe('the checker of virtual actors', () => {
-  it.each(CASES)('judges %s', (_what, history, wanted) => {
+describe('the virtual actor checker', () => {
+  it.each(CASES)('classifies %s', (_what, history, wanted) => {
     const said = violations(history);
     if (wanted === undefined) expect(said).toEqual([]);
     else expect(said.join('\n')).toContain(wanted);
   });
 });
 
-describe('the marks of virtual actors', () => {
+describe('the virtual actor coverage marks', () => {
   const [A, B, C] = ['n-1#1/1', 'n-2#1/2', 'n-1#1/3'] as const;
   const IDLE: Fact = {
     kind: 'actor given up',
@@ -160,7 +164,7 @@ describe('the marks of virtual actors', () => {
       [SET, { kind: 'reminder fired', key: 'k', by: 'n-2#1' }],
       [SET, { kind: 'reminder fired', key: 'k', by: 'n-1#2' }],
     ],
-  ])('tell %j', (mark, with_, without) => {
+  ])('detect %j', (mark, with_, without) => {
     expect(marksOf(with_)).toContain(mark);
     expect(marksOf(without)).not.toContain(mark);
   });

@@ -4,7 +4,7 @@ import { AmbientCall, forbidAmbient } from '../../../../chaos/environment/index.
 let allow = (): void => undefined;
 afterEach(() => allow());
 
-it('lets no call for time, chance or a turn of the event loop through, and tells of each', () => {
+it('blocks and reports every use of real time, randomness and timers', () => {
   const calls: readonly (() => unknown)[] = [
     () => Date.now(),
     () => Math.random(),

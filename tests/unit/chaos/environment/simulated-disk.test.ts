@@ -13,7 +13,7 @@ describe('a simulated disk', () => {
     expect([sequencesOn(disk), disk.head]).toEqual([[1, 2], '2']);
   });
 
-  it('loses, when the power fails, some of what it lied about, and only that', () => {
+  it('loses only falsely flushed commits in a power failure', () => {
     const fates = new Set<string>();
     for (let seed = 0; seed < 50; seed++) {
       const disk = new SimulatedDisk();
@@ -38,7 +38,7 @@ describe('a simulated disk', () => {
     ]);
   });
 
-  it('that was honest again before the power failed has lost nothing', () => {
+  it('loses nothing if a real flush follows a false one', () => {
     const disk = new SimulatedDisk();
     disk.faults.isLying = true;
     disk.commit([row(1)], '1');
@@ -50,7 +50,7 @@ describe('a simulated disk', () => {
     expect(sequencesOn(disk)).toEqual([1, 2]);
   });
 
-  it('that is full refuses a transaction whole', () => {
+  it('rejects a whole transaction when it is full', () => {
     const disk = new SimulatedDisk();
     disk.faults.isFull = true;
     expect(() => disk.commit([row(1)], '1')).toThrow(DiskError);
@@ -66,7 +66,7 @@ describe('a simulated disk', () => {
     expect(disk.rowAt(3 - changed)?.event).toBe(`event ${3 - changed}`);
   });
 
-  it('may lose what is not flushed yet, of which nobody was told that it lasts', () => {
+  it('may lose unflushed commits without losing a confirmed one', () => {
     const disk = new SimulatedDisk();
     disk.commit([row(1)], '1');
     disk.flush();

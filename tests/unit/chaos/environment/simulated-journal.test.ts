@@ -25,8 +25,8 @@ async function openOn(disk: SimulatedDisk) {
   return { append, lengthNow, damage };
 }
 
-describe('a journal on a disk that lies', () => {
-  it('keeps no part of a transaction that was torn, even when the head file knows of later ones', async () => {
+describe('a journal on a faulty disk', () => {
+  it('discards a torn transaction entirely, even if the head file records later ones', async () => {
     let torn = 0;
     for (let seed = 0; seed < 200; seed++) {
       const disk = new SimulatedDisk();
@@ -42,7 +42,7 @@ describe('a journal on a disk that lies', () => {
     expect(torn).toBeGreaterThan(20);
   });
 
-  it('refuses while the disk is full, and goes on without a gap when there is room again', async () => {
+  it('rejects appends while the disk is full, and resumes without a gap', async () => {
     const disk = new SimulatedDisk();
     const { append, lengthNow } = await openOn(disk);
     await append(event(0));
@@ -53,7 +53,7 @@ describe('a journal on a disk that lies', () => {
     expect(await lengthNow()).toBe(2);
   });
 
-  it('says which event it could not keep', async () => {
+  it('reports the first damaged event', async () => {
     const disk = new SimulatedDisk();
     const { append } = await openOn(disk);
     for (let at = 0; at < 5; at++) await append(event(at));

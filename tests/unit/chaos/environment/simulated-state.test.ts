@@ -1,4 +1,7 @@
-/** The simulated shared state: linearizable under every fault but the loss of writes that were acknowledged. */
+/**
+ * The simulated shared state is linearizable under every fault except the loss of acknowledged
+ * writes.
+ */
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -67,7 +70,7 @@ interface Seen {
   isCaughtUp: boolean;
 }
 
-/** A watcher that keeps what it is told, and complains when the order of the port is not kept. */
+/** A watcher that mirrors the state and records any violation of the interface's ordering rules. */
 function watcher(state: SharedState): Seen {
   const seen: Seen = { known: new Map(), faults: [], isCaughtUp: false };
   let revision = 0;
@@ -107,7 +110,7 @@ class Scenario {
     this.members = MEMBERS.map((name) => this.state.join(name, new SimulatedLife()));
   }
 
-  /** Revisions that members learned are used by all: some are old by then, which is the point. */
+  /** All members share the revisions that they learn, so some are deliberately stale when used. */
   ask(kind: string, who: number, name: string): void {
     const shared = this.members[who] as SharedState;
     const { history } = this;
@@ -159,7 +162,7 @@ class Scenario {
 }
 
 describe('the simulated shared state', () => {
-  it('is linearizable while no acknowledged write is lost, and its watchers end up with the truth', async () => {
+  it('is linearizable without lost writes, and its watchers converge', async () => {
     const seen = { unknown: 0, unknownDone: 0, conflicts: 0, restarts: 0 };
     await fc.assert(
       fc.asyncProperty(fc.nat(), steps, faults, async (seed, script, troubles) => {
@@ -205,7 +208,7 @@ describe('the simulated shared state', () => {
     expect(seen.conflicts).toBeGreaterThan(100);
   });
 
-  it('loses acknowledged writes in a crash and gives their revisions to others', async () => {
+  it('loses acknowledged writes in a crash and reuses their revisions', async () => {
     const { time, state, members } = new Scenario(1);
     const [one, two] = members as [SharedState, SharedState];
     const watched = watcher(two);
@@ -229,7 +232,7 @@ describe('the simulated shared state', () => {
     expect(watched.faults).toEqual([]);
   });
 
-  it('keeps in a crash what was flushed', async () => {
+  it('keeps flushed writes in a crash', async () => {
     const { time, state, members } = new Scenario(2);
     const [one] = members as [SharedState];
     state.faults.flushMs = 1_000;
@@ -242,7 +245,7 @@ describe('the simulated shared state', () => {
     expect(valueIn(await runOn(time, one.keys('')))).toEqual(['old', 'older']);
   });
 
-  it('does a write whose answer is lost, and says that it does not know', async () => {
+  it('applies a write whose reply is lost and reports an unknown outcome', async () => {
     const { time, state, members } = new Scenario(3);
     const [one, two] = members as [SharedState, SharedState];
     state.faults.answerLoss = 1;
@@ -255,7 +258,7 @@ describe('the simulated shared state', () => {
     expect(valueIn(await runOn(time, two.get('a')))?.value).toBe(1);
   });
 
-  it('lets a member that is cut off know nothing, and others go on', async () => {
+  it('isolates a partitioned member while the others continue', async () => {
     const { time, state, members } = new Scenario(4);
     const [one, two] = members as [SharedState, SharedState];
     const watched = watcher(one);
@@ -271,7 +274,7 @@ describe('the simulated shared state', () => {
     expect([...watched.known]).toEqual([['a', 'two']]);
   });
 
-  it('never answers the dead, and answers those that hang when they wake', async () => {
+  it('never replies to a dead member, and replies to a hung one when it resumes', async () => {
     const time = simulatedTime();
     const state = simulatedState(time, seededRandom(5));
     const life = new SimulatedLife();

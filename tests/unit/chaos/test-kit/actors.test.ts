@@ -8,7 +8,7 @@ const counter = (more: object = {}): Promise<ActorTest> =>
   testActor({ actor: COUNTER_SOURCE, manifest, grants: { kv: true }, ...more });
 
 describe('testActor', () => {
-  it('keeps state from turn to turn, made by `initial` for the key', async () => {
+  it('initializes state from the key and keeps it between turns', async () => {
     const actor = await counter({ key: 'a' });
     expect(actor.state).toBe(null);
     expect((await actor.ask('add', 2)).result).toEqual({ ok: true, value: 2 });
@@ -33,7 +33,7 @@ describe('testActor', () => {
     expect(actor.reminders).toEqual([]);
   });
 
-  it('fires what is due when time passes, in order, once for each period', async () => {
+  it('fires due reminders in order, once per period', async () => {
     const actor = await counter();
     await actor.ask('add', 101);
     await actor.ask('later', { name: 'tick', time: { everyMs: 200 } });
@@ -48,7 +48,7 @@ describe('testActor', () => {
     expect(actor.reminders).toMatchObject([{ name: 'tick', sequence: 3 }]);
   });
 
-  it('fires a reminder that failed again, a second later', async () => {
+  it('retries a failed reminder after one second', async () => {
     const fail = 'reminders: { halve: (state, { sequence }, ctx) => ctx.kv.set("last", sequence) }';
     const actor = await counter({
       actor: COUNTER_SOURCE.replace(/reminders: .*/, fail),
@@ -60,7 +60,7 @@ describe('testActor', () => {
     expect((await actor.advance(1_000)).map(({ sequence }) => sequence)).toEqual([1]);
   });
 
-  it('has one store over all turns, and forgets its state when it is erased', async () => {
+  it('keeps its key-value store across turns, even when the state is erased', async () => {
     const actor = await counter();
     expect((await actor.ask('remember', 7)).result).toEqual({ ok: true, value: 7 });
     await actor.ask('forget');
@@ -68,7 +68,7 @@ describe('testActor', () => {
     expect(actor.kv).toEqual({ last: 7 });
   });
 
-  it('runs an exported object, which stays itself, and migrates what an older version kept', async () => {
+  it('runs an exported actor object and migrates the state of an older version', async () => {
     const actor = await testActor({
       actor: {
         migrate: (state: { n: number }, from: string) => ({ count: state.n, from }),
@@ -85,12 +85,14 @@ describe('testActor', () => {
 
   it('refuses a manifest without an actor', async () => {
     const { actor: _, ...without } = manifest;
-    await expect(counter({ manifest: without })).rejects.toThrow(/messages of an actor/);
+    await expect(counter({ manifest: without })).rejects.toThrow(
+      /an `actor` section that declares its messages/,
+    );
   });
 });
 
-describe('the example of an actor', () => {
-  it('adds up, lists, and is forgotten a week after the last addition', async () => {
+describe('the basket example', () => {
+  it('adds and lists items, and expires a week after the last addition', async () => {
     const folder = new URL('../../../../examples/skills/basket/', import.meta.url);
     const actor = await testActor({
       actor: readFileSync(new URL('index.ts', folder), 'utf8'),

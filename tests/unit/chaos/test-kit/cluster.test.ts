@@ -24,7 +24,7 @@ function twoNodes(seed = 1) {
 }
 
 describe('a test cluster', () => {
-  it('joins its nodes: an actor of one is asked from another', async () => {
+  it('delivers an ask to an actor on another node', async () => {
     const { cluster, here, far } = twoNodes();
     here.system.tell(far, 'add', 7);
     const asked = here.system.ask(far, 'numbers', undefined);
@@ -32,7 +32,7 @@ describe('a test cluster', () => {
     expect(cluster.packets.carried).toBeGreaterThan(0);
   });
 
-  it('has probes on each node that are reached from the others', async () => {
+  it('lets other nodes reach a probe', async () => {
     const { here, far } = twoNodes();
     const inbox = probe(here, ['text']);
     inbox.tell(far, 'pass', { to: inbox.ref, text: 'over there and back' });
@@ -44,7 +44,7 @@ describe('a test cluster', () => {
     expect(await inbox.expectTerminated(far)).toEqual({ kind: 'normal' });
   });
 
-  it('brings everything once and in order although packets are lost, repeated and delayed', async () => {
+  it('delivers every message once and in order despite packet loss, duplication and delay', async () => {
     const { cluster, here, far } = twoNodes(3);
     cluster.lose(0.3);
     cluster.repeat(0.3);
@@ -62,7 +62,7 @@ describe('a test cluster', () => {
     expect(Math.min(lost, repeated)).toBeGreaterThan(10);
   });
 
-  it('takes as long as its links are told to', async () => {
+  it('applies the configured link delay', async () => {
     const { cluster, here, far } = twoNodes();
     await inMs(cluster, here.system.ask(far, 'numbers', undefined), 1_000);
     cluster.delay({ minMs: 100, maxMs: 100 });
@@ -73,7 +73,7 @@ describe('a test cluster', () => {
     expect(tookMs).toBeLessThan(230);
   });
 
-  it('keeps apart what is partitioned, either way, until it is healed', async () => {
+  it('blocks both directions of a partition until it is healed', async () => {
     const { cluster, here, there, far } = twoNodes();
     const inbox = probe(here, ['text']);
     await inMs(cluster, here.system.ask(far, 'numbers', undefined), 1_000);
@@ -88,7 +88,7 @@ describe('a test cluster', () => {
     await inbox.next('text');
   });
 
-  it('cuts one direction alone: the work is done, the answer does not come', async () => {
+  it('handles an ask but loses its reply in a one-way partition', async () => {
     const { cluster, here, far } = twoNodes();
     await inMs(cluster, here.system.ask(far, 'numbers', undefined), 1_000);
     cluster.partitionOneWay('there', 'here');
@@ -99,7 +99,7 @@ describe('a test cluster', () => {
     expect(await inMs(cluster, numbers, 4_000)).toMatchObject({ value: [5] });
   });
 
-  it('loses with a crash what the node knew, and refs to its earlier life are stale', async () => {
+  it('loses state in a crash and makes refs to the old incarnation stale', async () => {
     const { cluster, here, there, far } = twoNodes();
     await inMs(cluster, here.system.ask(far, 'add', 1), 1_000);
     cluster.crash('there');
@@ -115,7 +115,7 @@ describe('a test cluster', () => {
     expect(await inMs(cluster, asked, 10_000)).toEqual({ kind: 'answered', value: [] });
   });
 
-  it('lets a node that hung do at once what fell due meanwhile', async () => {
+  it('handles pending messages as soon as a paused node resumes', async () => {
     const { cluster, here, far } = twoNodes();
     await inMs(cluster, here.system.ask(far, 'numbers', undefined), 1_000);
     cluster.hang('there');
@@ -125,7 +125,7 @@ describe('a test cluster', () => {
     expect(await inMs(cluster, asked, 100)).toMatchObject({ kind: 'answered' });
   });
 
-  it('does the same again from the same seed, and something else from another', async () => {
+  it('is deterministic for a seed and differs between seeds', async () => {
     const run = async (seed: number) => {
       const { cluster, here, far } = twoNodes(seed);
       cluster.lose(0.2);
@@ -138,7 +138,7 @@ describe('a test cluster', () => {
     expect(await run(5)).not.toBe(await run(6));
   });
 
-  it('ends all nodes in order', async () => {
+  it('shuts all nodes down gracefully', async () => {
     const { cluster, here, there, far } = twoNodes();
     await inMs(cluster, here.system.ask(far, 'numbers', undefined), 1_000);
     await cluster.stop();
@@ -146,16 +146,16 @@ describe('a test cluster', () => {
   });
 
   it.each([
-    ['a name twice', { nodes: ['a', 'a'] }],
-    ['no node', { nodes: 0 }],
+    ['a duplicate name', { nodes: ['a', 'a'] }],
+    ['zero nodes', { nodes: 0 }],
     ['too many nodes', { nodes: 101 }],
-    ['a share over one', { faults: { lose: 1.5 } }],
-    ['a delay that ends before it begins', { faults: { delay: { minMs: 2, maxMs: 1 } } }],
+    ['a fraction above one', { faults: { lose: 1.5 } }],
+    ['a minimum delay above the maximum', { faults: { delay: { minMs: 2, maxMs: 1 } } }],
   ])('refuses %s', (_, options) => {
     expect(() => testCluster(options)).toThrow(/^argument (nodes|lose|delay): found /);
   });
 
-  it('names the nodes there are when it is asked for another', () => {
+  it('lists the existing nodes when given an unknown name', () => {
     expect(() => testCluster({ nodes: 2 }).crash('n-3')).toThrow(
       'argument node: found "n-3", expected one of n-1, n-2',
     );

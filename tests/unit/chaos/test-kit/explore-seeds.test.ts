@@ -15,7 +15,7 @@ describe('exploreSeeds', () => {
     expect(report).toEqual({ seeds: 4 });
   });
 
-  it('stops at the first seed that fails and says how to run it again', async () => {
+  it('stops at the first failing seed and shows how to reproduce it', async () => {
     const seeds: number[] = [];
     const cause = new RangeError('out of tea');
     const failed = await failureOf(
@@ -27,12 +27,12 @@ describe('exploreSeeds', () => {
     expect(failed).toBeInstanceOf(SeedFailed);
     expect(failed).toMatchObject({ seed: 17, passed: 16, cause });
     expect(failed.message).toBe(
-      'seed 17 failed: RangeError: out of tea\nrun it again: exploreSeeds({ from: 17, to: 17 }, ...)',
+      'seed 17 failed: RangeError: out of tea\nto reproduce: exploreSeeds({ from: 17, to: 17 }, ...)',
     );
     expect(seeds.at(-1)).toBe(17);
   });
 
-  it('fails a seed whose body asks the real world, even when the error is swallowed', async () => {
+  it('fails a seed that uses real randomness, even if the error is swallowed', async () => {
     const failed = await failureOf(
       exploreSeeds({ from: 1, to: 2 }, () => {
         try {
@@ -46,7 +46,7 @@ describe('exploreSeeds', () => {
     expect(Math.random()).toBeLessThan(1);
   });
 
-  it('lets the body print, and refuses what comes after', async () => {
+  it('allows console output and still refuses later ambient calls', async () => {
     const { log } = console;
     const lines: unknown[] = [];
     console.log = (...values) => void lines.push(Date.now() > 0, ...values);
@@ -64,12 +64,12 @@ describe('exploreSeeds', () => {
     expect(lines).toEqual([true, 'here']);
   });
 
-  it('lets the body ask the real world where that is allowed', async () => {
+  it('permits ambient calls when `ambient` is `allow`', async () => {
     const ambient = 'allow' as const;
     await exploreSeeds({ from: 1, to: 1, ambient }, () => void Math.random());
   });
 
-  it('refuses a range that is none, or too long', async () => {
+  it('refuses an empty or oversized range', async () => {
     await expect(exploreSeeds({ from: 2, to: 1 }, () => undefined)).rejects.toThrow(
       'argument from, to: found {"from":2,"to":1}',
     );

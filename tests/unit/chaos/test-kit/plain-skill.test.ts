@@ -1,4 +1,4 @@
-/** A skill without the sandbox under test: in the real world, with a `ctx` that the test gives. */
+/** Tests an unsandboxed skill, which uses real I/O and a `ctx` from the test kit. */
 import { appendFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -35,7 +35,7 @@ const run = (input: unknown, callId?: string) =>
     ...(callId ? { callId } : {}),
   });
 
-it('reads and writes files, and does a call that comes again once', async () => {
+it('uses real files and deduplicates a retried call by its ID', async () => {
   expect((await run('a', 'run-1/keep/0')).result).toEqual({ ok: true, value: 'a' });
   expect((await run('a', 'run-1/keep/0')).result).toEqual({ ok: true, value: 'a' });
   await run('b');
@@ -45,7 +45,7 @@ it('reads and writes files, and does a call that comes again once', async () => 
   expect(new Set(lines).size).toBe(3);
 });
 
-it('shows what it threw', async () => {
+it('exposes the error that the skill threw', async () => {
   const { result, thrown } = await run('throw');
   expect(result).toMatchObject({ error: { code: 'SKILL_THREW' } });
   expect(thrown).toBeInstanceOf(TypeError);

@@ -35,7 +35,7 @@ const failureOf = (promise: Promise<unknown>): Promise<unknown> =>
   );
 
 describe('a probe', () => {
-  it('moves time on until the next message is there, and no further', async () => {
+  it('advances time exactly until the next message arrives', async () => {
     const { customer, system, ref, time } = world();
     system.tell(ref, 'later', 1_503);
     const message = await customer.next('done');
@@ -44,7 +44,7 @@ describe('a probe', () => {
     expect(time.clock.monotonicMs()).toBe(1_503);
   });
 
-  it('gives messages one by one and keeps all of them', async () => {
+  it('returns messages one by one and records all of them', async () => {
     const { customer, system, ref } = world();
     for (const afterMs of [30, 10, 20]) system.tell(ref, 'later', afterMs);
     const atMs = [await customer.next(), await customer.next(), await customer.next()];
@@ -52,7 +52,7 @@ describe('a probe', () => {
     expect(customer.received).toEqual(atMs);
   });
 
-  it('says what was expected and for how long when nothing comes', async () => {
+  it('reports the expectation and the timeout when no message arrives', async () => {
     const { customer, system, ref, time } = world();
     system.tell(ref, 'later', 251);
     const thrown = await failureOf(customer.next('done', { withinMs: 250 }));
@@ -64,7 +64,7 @@ describe('a probe', () => {
     await customer.next('done', { withinMs: 1 });
   });
 
-  it('names the message of another type that came first, and leaves it to be taken', async () => {
+  it('reports a message of the wrong type without consuming it', async () => {
     const { customer, system } = world();
     system.tell(customer.ref, 'done', 1);
     system.tell(customer.ref, 'done', { a: [2] });
@@ -72,19 +72,19 @@ describe('a probe', () => {
     const thrown = await failureOf(customer.next('price'));
     expect(thrown).toMatchObject({
       expected: 'a message price within 3000 ms',
-      found: 'done {"a":[2]} at 0 ms; before it: done 1 at 0 ms',
+      found: 'done {"a":[2]} at 0 ms; earlier messages: done 1 at 0 ms',
     });
     expect((await customer.next('done')).payload).toEqual({ a: [2] });
   });
 
-  it('names messages of types that it was not told to take', async () => {
+  it('lists refused messages of undeclared types', async () => {
     const { customer, system } = world();
     system.tell(customer.ref as ActorRef, 'cancelled', 1);
     const thrown = await failureOf(customer.next('done', { withinMs: 5 }));
     expect(thrown).toMatchObject({ found: 'none; refused: cancelled (MESSAGE_UNHANDLED)' });
   });
 
-  it('expects silence for as long as it is told', async () => {
+  it('expects no message for the given duration', async () => {
     const { customer, system, ref, time } = world();
     system.tell(ref, 'later', 500);
     await customer.expectNone(499);
@@ -95,7 +95,7 @@ describe('a probe', () => {
     });
   });
 
-  it('answers an ask when the test says so', async () => {
+  it('replies to an ask on demand', async () => {
     const { kit, customer, system, ref } = world();
     const asked = system.ask(ref, 'quote', undefined);
     const price = await customer.next('price');
@@ -105,13 +105,13 @@ describe('a probe', () => {
     expect(await settled(kit, asked)).toEqual({ kind: 'answered', value: answer });
   });
 
-  it('is the sender of what it tells', async () => {
+  it('is the sender of the messages that it sends', async () => {
     const { customer, ref } = world();
     expect(customer.tell(ref, 'echo', 'hello').kind).toBe('accepted');
     expect((await customer.next('done')).payload).toBe('hello');
   });
 
-  it('learns how an actor ended that it watched, and that another was gone before', async () => {
+  it('reports the exit reason of a watched actor, and ACTOR_NOT_FOUND for a late watch', async () => {
     const { kit, customer, system, ref } = world();
     const late = probe(kit, []);
     customer.watch(ref);
@@ -121,11 +121,11 @@ describe('a probe', () => {
     expect(reason).toMatchObject({ kind: 'failed', error: { code: 'ACTOR_NOT_FOUND' } });
   });
 
-  it('says that an actor lives on', async () => {
+  it('reports an actor that has not terminated', async () => {
     const { customer, system, ref, time } = world();
     const thrown = await failureOf(customer.expectTerminated(ref, { withinMs: 40 }));
     expect(thrown).toMatchObject({
-      message: `expected the end of ${ref.address} within 40 ms; found it has not ended`,
+      message: `expected ${ref.address} to terminate within 40 ms; found it still running`,
     });
     expect(time.clock.monotonicMs()).toBe(40);
     system.tell(ref, 'end');
@@ -134,14 +134,14 @@ describe('a probe', () => {
 });
 
 describe('settled', () => {
-  it('says that a promise is still pending when its time is up', async () => {
+  it('reports a promise that is still pending at the timeout', async () => {
     const { kit } = world();
     const thrown = await failureOf(settled(kit, new Promise(() => undefined), { withinMs: 7 }));
     expect(thrown).toMatchObject({ expected: 'the promise to settle within 7 ms' });
     expect(kit.time.clock.monotonicMs()).toBe(7);
   });
 
-  it('passes on a rejection', async () => {
+  it('propagates a rejection', async () => {
     const { kit } = world();
     await expect(settled(kit, Promise.reject(new RangeError('no')))).rejects.toThrow('no');
   });

@@ -7,7 +7,7 @@ import { ReplayDiffered, replayTape, testSkill } from '../../../../testing.ts';
 
 const GRANTS = { kv: true, http: { hosts: ['api.example.com'] } };
 
-/** Its output depends on time, chance, and the order in which three answers come. */
+/** A skill whose output depends on time, randomness and the order of three results. */
 async function busy(_input: unknown, ctx: SkillContext) {
   const order: string[] = [];
   const note = (name: string) => () => void order.push(`${name} at ${Date.now() % 100_000}`);
@@ -29,7 +29,7 @@ const record = () =>
   });
 
 describe('replayTape', () => {
-  it('gives the same bytes without asking a fake', async () => {
+  it('produces the same bytes without calling a fake', async () => {
     const { recording, result, outputHash } = await record();
     expect(result).toMatchObject({ value: { order: ['kv at 0', 'fast at 20', 'slow at 300'] } });
     const again = await replayTape(busy, recording);
@@ -38,31 +38,31 @@ describe('replayTape', () => {
     expect(again.lines).toEqual([]);
   });
 
-  it('replays a recording that was kept as a file', async () => {
+  it('replays a recording after a JSON round trip', async () => {
     const { recording } = await record();
     const kept = JSON.parse(JSON.stringify(recording));
     expect((await replayTape(busy, kept)).result).toEqual(recording.result);
   });
 
-  it('finds a skill that keeps something from one run to the next', async () => {
+  it('detects a skill that keeps state between runs', async () => {
     let runs = 0;
     const skill = () => ++runs;
     const { recording } = await testSkill({ skill });
     const differed = await replayTape(skill, recording).catch((thrown) => thrown);
     expect(differed).toBeInstanceOf(ReplayDiffered);
-    expect(differed.message).toBe('the replay gave 2; recorded was 1');
+    expect(differed.message).toBe('the replay produced 2, but the recording has 1');
   });
 
-  it('finds a skill that was changed to make another call', async () => {
+  it('detects a skill that now makes a different call', async () => {
     const skill = (key: string) => (_input: unknown, ctx: SkillContext) => ctx.kv.get(key);
     const { recording } = await testSkill({ skill: skill('a'), grants: GRANTS });
     await expect(replayTape(skill('b'), recording)).rejects.toThrow(
-      /^the replay gave TAPE_DIVERGED \(.*kv\.get \["b"\].*kv\.get \["a"\]/,
+      /^the replay produced TAPE_DIVERGED \(.*kv\.get \["b"\].*kv\.get \["a"\]/,
     );
     await expect(replayTape(() => null, recording)).rejects.toThrow('TAPE_DIVERGED');
   });
 
-  it('comes to the same failure: of a call, of the skill itself, of the wall limit', async () => {
+  it('reproduces a failed call, a thrown error and a wall-time limit', async () => {
     const url = 'https://api.example.com/';
     const denied = (_input: unknown, ctx: SkillContext) =>
       ctx.http.request({ url, timeoutMs: 60_000 });
@@ -77,7 +77,7 @@ describe('replayTape', () => {
     }
   });
 
-  it('draws the numbers that the sandbox draws', async () => {
+  it('draws the same random numbers as the sandbox', async () => {
     const skill = () => Array.from({ length: 5 }, () => Math.random());
     const { result } = await testSkill({ skill, seed: 'tea' });
     const digest = Buffer.from(

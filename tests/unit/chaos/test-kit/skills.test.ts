@@ -21,7 +21,7 @@ const codeOf = async (test: SkillTest) => {
 };
 
 describe('testSkill', () => {
-  it('runs a default export with its manifest and gives output, log lines and tape', async () => {
+  it('runs a default export and returns its output, log lines and effect log', async () => {
     const input = { name: 'Ada' };
     const run = await testSkill({ skill: hello, manifest: helloManifest, input, seed: 1 });
     expect(run.result).toEqual({ ok: true, value: { greeting: 'Hello, Ada!' } });
@@ -56,7 +56,7 @@ describe('testSkill', () => {
     expect(await codeOf(away)).toBe('EGRESS_REFUSED');
   });
 
-  it('has a workspace in memory, with the names of a real one', async () => {
+  it('provides an in-memory workspace with the real path rules', async () => {
     const skill = async (_: unknown, { fs }: SkillContext) => {
       await fs.mkdir('out/deep');
       await fs.write('out/deep/a', await fs.read('in/a'));
@@ -87,7 +87,7 @@ describe('testSkill', () => {
     }
   });
 
-  it('has secrets, channels, models and actors of the test', async () => {
+  it('provides fake secrets, channels, models and actors', async () => {
     const notes: unknown[] = [];
     const skill = async (_: unknown, ctx: SkillContext) => {
       const headers = { authorization: { secret: 'api', prefix: 'Bearer ' } };
@@ -123,7 +123,7 @@ describe('testSkill', () => {
     expect(await codeOf({ skill, grants, fakes: without })).toBe('SERVICE_UNKNOWN');
   });
 
-  it('remembers, replaces and forgets as an agent does, and finds it by its words', async () => {
+  it('provides agent memory with keyword search and replacement', async () => {
     const run = await testSkill({
       grants: { memory: { agents: ['clerk'] } },
       fakes: { memory: { clerk: ['The van is in the garage.', 'Anna likes tea.'] } },
@@ -140,7 +140,7 @@ describe('testSkill', () => {
     expect(run.result).toMatchObject({ ok: true, value });
   });
 
-  it('runs the text of a module, anew each time', async () => {
+  it('loads source text afresh for each run', async () => {
     const skill = `
       let runs: number = 0;
       export default (input: { by: number }) => (runs += input.by);`;
@@ -148,7 +148,7 @@ describe('testSkill', () => {
     expect(await codeOf({ skill, input: { by: 2 } })).toBe(2);
   });
 
-  it('answers requests from the fake and shows it what was asked', async () => {
+  it('passes HTTP requests to the fake and returns its responses', async () => {
     const asked: unknown[] = [];
     const run = await testSkill({
       skill: httpCall,
@@ -172,7 +172,7 @@ describe('testSkill', () => {
     expect(run.usage).toMatchObject({ hostCalls: 1, egressBytes: 14 });
   });
 
-  it('holds calls to the grants that a node would hold them to', async () => {
+  it('enforces grants as a node does', async () => {
     const http = () => ({ body: 'never' });
     const fakes = { http };
     expect(await codeOf({ skill: get, fakes })).toBe('CAPABILITY_DENIED');
@@ -185,7 +185,7 @@ describe('testSkill', () => {
     expect(await codeOf(inside)).toBe('EGRESS_REFUSED');
   });
 
-  it('gives a skill no more than its manifest asks for', async () => {
+  it('gives a skill only the capabilities that its manifest requests', async () => {
     const skill = (_input: unknown, ctx: SkillContext) => ctx.kv.get('a');
     const test = { skill, grants: { kv: true }, fakes: { kv: { a: 1 } } };
     expect(await codeOf(test)).toBe(1);
@@ -194,7 +194,7 @@ describe('testSkill', () => {
     );
   });
 
-  it('takes virtual time for slow answers, and times out what takes too long', async () => {
+  it('spends virtual time on slow responses and applies request timeouts', async () => {
     const skill = async (timeoutMs: number, ctx: SkillContext) => {
       const fromMs = Date.now();
       await ctx.http.request({ url: URL, timeoutMs });
@@ -205,7 +205,7 @@ describe('testSkill', () => {
     expect(await codeOf({ ...test, input: 400 })).toBe('EGRESS_TIMEOUT');
   });
 
-  it('ends a skill at its wall limit, and one that can never settle', async () => {
+  it('stops a skill at its wall-time limit or when it can never settle', async () => {
     const patient = (_input: unknown, ctx: SkillContext) =>
       ctx.http.request({ url: URL, timeoutMs: 60_000 });
     const fakes = { http: () => ({ afterMs: 40_000 }) };
@@ -213,13 +213,13 @@ describe('testSkill', () => {
     expect(await codeOf({ skill: () => new Promise(() => undefined) })).toBe('SKILL_NEVER_SETTLED');
   });
 
-  it('passes failures of the network on, retryable', async () => {
+  it('reports network failures as retryable', async () => {
     const failed = { skill: get, grants: HTTP, fakes: { http: () => ({ failed: 'ECONNRESET' }) } };
     const { result } = await testSkill(failed);
     expect(result).toMatchObject({ ok: false, error: { code: 'EGRESS_FAILED', retryable: true } });
   });
 
-  it('shows a skill errors with code and retryable, as the sandbox does', async () => {
+  it('gives a skill errors with `code` and `retryable`, as the sandbox does', async () => {
     const skill = async (_input: unknown, ctx: SkillContext) => {
       try {
         return await ctx.kv.get('a');
@@ -231,7 +231,7 @@ describe('testSkill', () => {
     expect(await codeOf({ skill })).toEqual(['HostError', 'CAPABILITY_DENIED', false, []]);
   });
 
-  it('keeps the store, and shows what is left in it', async () => {
+  it('returns the final contents of the key-value store', async () => {
     const skill = async (_input: unknown, ctx: SkillContext) => {
       const count = ((await ctx.kv.get('count')) as number) + 1;
       await ctx.kv.set('count', count);
@@ -251,14 +251,14 @@ describe('testSkill', () => {
     expect(await codeOf({ ...wrong, input: { name: 'Ada' } })).toBe('SKILL_OUTPUT_INVALID');
   });
 
-  it('refuses output that is no plain data, and says where', async () => {
+  it('refuses output that is not plain data and reports its location', async () => {
     const { result } = await testSkill({ skill: () => ({ at: [new Date(0)] }) });
     expect(result).toMatchObject({
       error: { code: 'SKILL_OUTPUT_INVALID', details: { pointer: '/at/0', found: 'a Date' } },
     });
   });
 
-  it('bounds calls, calls in flight, log lines and input by the contract', async () => {
+  it('enforces the limits on calls, calls in flight, logs and input', async () => {
     const many = async (count: number, ctx: SkillContext) => {
       for (let at = 0; at < count; at++) await ctx.kv.get('a');
     };
@@ -274,7 +274,7 @@ describe('testSkill', () => {
     expect(await codeOf(large)).toBe('SKILL_INPUT_TOO_LARGE');
   });
 
-  it('gives what the skill threw beside the typed error', async () => {
+  it('returns the thrown value alongside the typed error', async () => {
     const thrown = new RangeError('too much tea');
     const run = await testSkill({
       skill: () => {
@@ -287,7 +287,7 @@ describe('testSkill', () => {
     });
   });
 
-  it('has virtual time and seeded chance inside, and the real ones again after', async () => {
+  it('uses virtual time and seeded randomness during a run and restores the real ones', async () => {
     const skill = () => [Date.now(), new Date().toISOString(), Math.random(), Math.random()];
     const first = await codeOf({ skill, startWallMs: 5_000 });
     expect(first).toEqual([
@@ -314,7 +314,7 @@ describe('testSkill', () => {
     setTimeout(() => undefined, 1);
   });
 
-  it('lets runs wait for each other', async () => {
+  it('serializes concurrent runs', async () => {
     const skill = async (input: number, ctx: SkillContext) => {
       await ctx.kv.get('a');
       return [input, Date.now()];
@@ -329,7 +329,7 @@ describe('testSkill', () => {
     ]);
   });
 
-  it('throws what a fake threw, not the failure that came of it', async () => {
+  it('rethrows the error of a fake instead of the resulting failure', async () => {
     const http = () => {
       throw new RangeError('the fake is wrong');
     };
@@ -337,7 +337,7 @@ describe('testSkill', () => {
     await expect(run).rejects.toThrow('the fake is wrong');
   });
 
-  it('refuses a manifest that no node would take, and a text that is no module', async () => {
+  it('refuses an invalid manifest and source text that is not a skill module', async () => {
     const { description: _, ...manifest } = helloManifest;
     await expect(testSkill({ skill: hello, manifest })).rejects.toThrow('no description');
     expect(await codeOf({ skill: 'export default 5;' })).toBe('SKILL_REFUSED');

@@ -1,4 +1,7 @@
-/** What docs/testing.md shows beside example 05, and that the page shows nothing else. */
+/**
+ * Runs the code in docs/testing.md that is not from example 05, and checks that the page shows no
+ * other code.
+ */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { type ActorContext, type ActorRef, defineActor } from '../../../../index.ts';
@@ -17,7 +20,7 @@ const reminder = defineActor({
   },
 });
 
-it('waits a minute with a probe in no time', async () => {
+it('waits a virtual minute with a probe', async () => {
   const { system, time } = testSystem({ seed: 1 });
   const inbox = probe({ system, time }, ['reminded']);
   const ref = system.spawn(reminder, { to: inbox.ref });
@@ -45,7 +48,7 @@ async function weather({ city }: { city: string }, ctx: SkillContext): Promise<s
   return `${JSON.parse(body).degrees} °${unit} at ${new Date().toISOString()}`;
 }
 
-it('tests a skill with fakes and replays its tape', async () => {
+it('tests a skill with fakes and replays its effect log', async () => {
   const run = await testSkill({
     skill: weather,
     manifest,
@@ -64,7 +67,7 @@ it('tests a skill with fakes and replays its tape', async () => {
 const read = (file: string) =>
   readFileSync(new URL(`../../../../${file}`, import.meta.url), 'utf8').replaceAll(/^ +/gm, '');
 
-it('shows on the page only code that is run', () => {
+it('the page shows only code that is executed', () => {
   const run =
     read('examples/05-find-a-race.ts') + read('tests/unit/chaos/test-kit/tutorial.test.ts');
   const blocks = Array.from(
