@@ -7,27 +7,30 @@ import type { HaltCheck, SandboxSettings, SkillPolicy } from '../../sandbox/inde
 import { type Execution, failedExecution, type Invocation } from '../execution.ts';
 import type { skillActor } from './skill-actor.ts';
 
-/** What the pool needs of its node. */
+/** The node services and settings that the pool depends on. */
 export interface SkillPoolArgs {
   readonly kv: ActorRef;
-  /** What else there is for skills on this node. */
+  /** The actor that provides workspaces, notifications, models and virtual actors to skills. */
   readonly effects?: ActorRef;
-  /** Hears their log lines. */
+  /** The actor that receives the skills' log lines. */
   readonly lines?: ActorRef;
-  /** The operator's file of secrets. */
+  /** The path of the operator's secrets file. */
   readonly secretsFile?: string;
-  /** Host processes kept ready on each thread. */
+  /** The number of idle sandbox hosts kept ready on each thread. */
   readonly warmHosts: number;
   readonly sandbox?: SandboxSettings;
-  /** Skill actors on one thread, over all skills and tenants. */
+  /** The maximum number of skill actors on one thread, across all skills and tenants. */
   readonly slotsPerThread: number;
-  /** Decides about every run and host call. Without one everything is denied. */
+  /** Authorizes every execution and host call. Without a policy, everything is denied. */
   readonly policy?: SkillPolicy;
-  /** Of the policy that is in force now. */
+  /** Returns the generation of the current policy. */
   readonly policyGeneration?: () => number;
-  /** Why no host process may get this skill now; asked before each call. Default: every skill runs. */
+  /**
+   * Checked before each call. Returns a failure if the skill must not be loaded now. Default: every
+   * skill may run.
+   */
   readonly refusal?: (skill: SkillPackage) => Failure | undefined;
-  /** What the kill switch lets run; default: all. */
+  /** Checks the kill switch. Default: nothing is halted. */
   readonly halted?: HaltCheck;
 }
 
@@ -37,16 +40,16 @@ export interface Slot {
   readonly skill: string;
   readonly version: string;
   readonly tenant: string;
-  /** A call would not begin in it at once. */
+  /** A new call would not start immediately in this slot. */
   isBusy: boolean;
-  /** Its host process starts. Whatever is free first takes the calls that wait. */
+  /** The slot's sandbox host is starting. Queued calls go to whichever slot becomes free first. */
   isOpening: boolean;
-  /** Calls that it was given, and those of them that are over. */
+  /** The number of calls assigned to the slot, and the number of those that have finished. */
   given: number;
   over: number;
-  /** It takes no more calls, and ends with the last that it has. */
+  /** The slot accepts no more calls and stops after its last one. */
   isEnding: boolean;
-  /** It was asked to say when all of its calls wait for something outside. */
+  /** The slot has been asked to report when all its calls are blocked on I/O. */
   isAsked: boolean;
   usedAtMs: number;
 }
@@ -54,37 +57,39 @@ export interface Slot {
 export interface Waiting {
   readonly invocation: Invocation;
   readonly key: string;
-  /** Of the monotonic clock. */
+  /** When the call was queued, on the monotonic clock. */
   readonly sinceMs: number;
-  /** Of the monotonic clock. Nobody waits for it after that. */
+  /** The caller's deadline, on the monotonic clock. */
   readonly untilMs: number;
-  /** Actors that were started for it and could not be. */
+  /** The number of skill actors that failed to start for this call. */
   failedStarts: number;
   readonly start: (slot: Slot) => void;
   readonly refuse: (execution: Execution) => void;
 }
 
-/** A skill that does not run now. */
+/** A skill that is barred from running because it keeps crashing its sandbox host. */
 export interface Quarantine {
   readonly skill: string;
   readonly tenant: string;
   readonly deaths: number;
-  /** Unix epoch. */
+  /** The end of the quarantine, in Unix milliseconds. */
   readonly untilMs: number;
 }
 
 export interface PoolState extends SkillPoolArgs {
   readonly slots: Set<Slot>;
   readonly deaths: Map<string, readonly number[]>;
-  /** `endsAtMs`: of the monotonic clock. */
+  /** `endsAtMs` is on the monotonic clock. */
   readonly quarantined: Map<string, Quarantine & { readonly endsAtMs: number }>;
   waiting: Waiting[];
-  /** It will see soon whether a call has waited for long. */
+  /** A timer is set to check the queue again. */
   isLooking: boolean;
 }
-/** On top of the limits: what a busy machine adds to them, lease of a fresh host, hops, queues. */
+/** Added to a call's limits to allow for a busy machine, host startup, thread hops and queueing. */
 export const GRACE_MS = 90_000;
-/** Times that one call may be moved from an actor that ends to another, or wait for one that does not start. */
+/**
+ * How often one call may be moved off a stopping actor, or wait for an actor that fails to start.
+ */
 export const MOVES_MAX = 5;
 
 export const keyOf = ({ skill, tenant }: Invocation): string =>

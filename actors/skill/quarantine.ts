@@ -6,10 +6,10 @@ import { judgeRestart, type RestartIntensity } from '../../supervisor/index.ts';
 import { failedWith } from '../execution.ts';
 import type { PoolState, Slot } from './pool-state.ts';
 
-/** With the third death within ten minutes a skill waits for as long. */
+/** The third crash within ten minutes quarantines a skill for ten minutes. */
 const QUARANTINE: RestartIntensity = { maxRestarts: 2, windowMs: 600_000 };
 
-/** A host that was killed from outside, or did not start, says nothing about the skill. */
+/** A host that was killed externally or failed to start does not count against the skill. */
 export const isSkillsDoing = ({ kind }: SandboxExit): boolean =>
   kind === 'native-abort' || kind === 'protocol';
 
@@ -29,7 +29,7 @@ export function countDeath(
     const told = { skill: `${skill}@${version}`, tenant, deaths: limit.maxRestarts + 1, untilMs };
     state.quarantined.set(key, { ...told, endsAtMs: nowMs + limit.windowMs });
     const error = skeinError('SKILL_QUARANTINED', told);
-    ctx.log.error('a skill is quarantined', { skill: key, reason: error.message });
+    ctx.log.error('skill quarantined', { skill: key, reason: error.message });
     const [refused, kept] = [
       state.waiting.filter((w) => w.key === key),
       state.waiting.filter((w) => w.key !== key),
@@ -39,7 +39,10 @@ export function countDeath(
   }
 }
 
-/** What is no longer judged by would stay for ever, a line for each tenant and version. */
+/**
+ * Drops expired entries. Otherwise the maps would keep one entry for every tenant and version
+ * forever.
+ */
 function forgetOld({ deaths, quarantined }: PoolState, nowMs: number, windowMs: number): void {
   for (const [key, diedAtMs] of deaths)
     if (nowMs - (diedAtMs.at(-1) ?? 0) >= windowMs) deaths.delete(key);

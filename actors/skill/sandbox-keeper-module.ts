@@ -1,9 +1,9 @@
-/** Where a thread finds the sandbox keeper. */
+/** Locates the sandbox manager's module without loading it. */
 import { moduleBeside } from '../../host/index.ts';
 
 export type { SandboxKeeperArgs, SandboxStatus, ThreadOrders } from './sandbox-keeper.ts';
 
-/** The module of the keeper, which is loaded on the thread itself. */
+/** The sandbox manager's module, which each thread loads for itself. */
 export const SANDBOX_KEEPER = {
   url: moduleBeside(import.meta.url, 'sandbox-keeper'),
 };

@@ -1,7 +1,8 @@
 /**
- * Starts the sandbox of its thread, so that hosts are warm before the first call, tells which defences are in force, and holds the kill
- * switch of the thread: it hears of orders from the node, and looks into the folder of orders itself, because the thread goes on
- * serving host calls while the node's main thread hangs.
+ * The sandbox manager of one thread. It starts the sandbox so that hosts are warm before the first
+ * call, reports the isolation level, and enforces the kill switch on its thread. The node sends it
+ * halt orders, but it also polls the halt folder, because the thread keeps serving host calls even
+ * if the node's main thread hangs.
  */
 import { type Result, reasonOf } from '../../contracts/index.ts';
 import { type ProfileKind, threadCpuMs, writeProfile } from '../../host/index.ts';
@@ -40,7 +41,7 @@ export interface SandboxStatus {
   readonly warm: number;
 }
 
-/** What a thread does now, and the processor time that it has used since its start. */
+/** What a thread is doing now, and the CPU time that it has used since it started. */
 export interface ThreadActivity {
   readonly thread: string;
   readonly cpuMs: number;
@@ -48,21 +49,26 @@ export interface ThreadActivity {
   readonly actors: readonly BusyActor[];
 }
 
-/** A profile of a thread, and where it is written. */
+/** A request to profile a thread and write the result to `file`. */
 export type ProfileWish = ProfileKind & { readonly file: string };
 
-/** Those that are told of one thread. */
+/** The maximum number of busy actors reported for one thread. */
 export const BUSY_ACTORS_MAX = 20;
 
 export interface SandboxKeeperArgs {
   readonly warmHosts: number;
   readonly sandbox?: SandboxSettings;
   readonly policy?: SkillPolicy;
-  /** Where the node keeps its halt orders; without one they are heard of by message alone. */
+  /**
+   * The directory in which the node stores halt orders. Without it, orders arrive by message only.
+   */
   readonly dataDir?: string;
 }
 
-/** What the node tells a thread: all records it holds, and orders that stand for as long as they are told. */
+/**
+ * The halt state that the node sends to a thread: all stored records, and transient orders that
+ * apply until the next update.
+ */
 export interface ThreadOrders {
   readonly records: readonly HaltRecord[];
   readonly passing: readonly HaltOrder[];
@@ -77,13 +83,16 @@ interface KeeperState {
   damage: readonly HaltOrder[];
 }
 
-/** Between looks into the folder: an order that nobody tells of is carried out that late. */
+/**
+ * The polling interval for the halt folder, and so the longest delay for an order that is not
+ * announced by message.
+ */
 const LOOK_MS = 250;
 
-/** The start of a node goes first. */
+/** Delays the policy warm-up so that it does not compete with node startup. */
 const WARM_UP_MS = 500;
 
-/** Keeps the host processes of one thread. */
+/** Manages the sandbox hosts of one thread. */
 export const sandboxKeeper = defineActor({
   kind: 'sandbox-keeper',
   initial: async (
@@ -112,7 +121,7 @@ export const sandboxKeeper = defineActor({
       const { level, hostCounts } = started.value;
       return { ok: true, value: { thread: ctx.self.thread, level, ...hostCounts() } };
     },
-    /** Null: it is written. Else why it is not. */
+    /** Replies with null once the profile is written, or with the reason why it could not be. */
     profile: (_state, { file, ...wish }: ProfileWish, ctx) => {
       const written = writeProfile(wish, file, ctx.system.timers);
       return ctx.replyLater(written.then(() => null, reasonOf));
@@ -123,7 +132,10 @@ export const sandboxKeeper = defineActor({
       calls: started.ok ? started.value.atWork() : [],
       actors: busyActors(ctx.system, BUSY_ACTORS_MAX),
     }),
-    /** Stops what may not run any more. The answer says what that was on this thread, and comes when its processes are gone. */
+    /**
+     * Stops whatever the orders cover. Replies with what was stopped on this thread, after its
+     * processes have exited.
+     */
     halt: (state, { records, passing }: ThreadOrders, ctx) => {
       for (const record of records) state.records = withRecord(state.records, record);
       state.passing = passing;

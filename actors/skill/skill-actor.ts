@@ -1,4 +1,7 @@
-/** One skill of one tenant on one thread, with a sandbox host process of its own: one call computes there, while others wait for their answers. */
+/**
+ * Runs one skill for one tenant on one thread, in a dedicated sandbox host. One call computes at a
+ * time, while others may be waiting for host calls.
+ */
 import { type Attributes, type Span, SpanStatusCode, trace } from '@opentelemetry/api';
 import {
   type Log,
@@ -67,15 +70,18 @@ export interface SkillActorArgs {
   readonly skill: SkillPackage;
   readonly tenant: TenantId;
   readonly kv: ActorRef;
-  /** What else there is for skills on this node. */
+  /** The actor that provides workspaces, notifications, models and virtual actors to skills. */
   readonly effects?: ActorRef;
-  /** Hears its log lines. */
+  /** The actor that receives the skill's log lines. */
   readonly lines?: ActorRef;
-  /** The operator's file of secrets. Each thread reads it: no message has a value in it. */
+  /**
+   * The path of the operator's secrets file. Each thread reads it, so that no message carries a
+   * secret.
+   */
   readonly secretsFile?: string;
   readonly warmHosts: number;
   readonly sandbox?: SandboxSettings;
-  /** Without one everything is denied. */
+  /** Without a policy, everything is denied. */
   readonly policy?: SkillPolicy;
 }
 
@@ -85,7 +91,7 @@ interface SkillState extends SkillActorArgs {
 
 const IDLE_MS = 30_000;
 
-/** Runs calls of one skill for one tenant, in a host process of its own. */
+/** Runs the calls of one skill for one tenant in a dedicated sandbox host. */
 export const skillActor = defineActor({
   kind: 'skill',
   initial: (args: SkillActorArgs, ctx): SkillState => ({
@@ -95,10 +101,10 @@ export const skillActor = defineActor({
   receive: {
     invoke: (state, request: ExecutionRequest, ctx) =>
       ctx.replyLater(carryOut(state, request, ctx)),
-    /** Has a host process ready for the first call. */
+    /** Starts the sandbox host ahead of the first call. */
     open: (state, _none: undefined, ctx) =>
       ctx.replyLater(state.calls.then((calls) => (calls.ok ? calls.value.open() : undefined))),
-    /** Answers when one more call would begin at once: none computes, whatever waits. */
+    /** Replies when another call could start immediately, that is, when no call is computing. */
     room: (state, _none: undefined, ctx) =>
       ctx.replyLater(state.calls.then((calls) => (calls.ok ? calls.value.room() : undefined))),
   },
@@ -111,7 +117,7 @@ export const skillActor = defineActor({
 });
 export default skillActor;
 
-/** Of this machine, with the faults that are injected into this process. */
+/** The real process implementation, subject to the faults injected into this process. */
 const PROCESSES = breakableProcesses(realProcesses);
 const HTTP = breakableServices(realHttpClient, {
   ...realPorts,
@@ -119,11 +125,14 @@ const HTTP = breakableServices(realHttpClient, {
   faults: () => standingFaults().services,
 });
 
-/** What this thread starts host processes by; `processes` counts for whoever comes first. */
+/**
+ * Returns the interface through which this thread spawns sandbox hosts. The first caller's
+ * `processes` wins.
+ */
 export const processesOf = (system: ActorSystem, processes = PROCESSES): Processes =>
   system.extension('processes', () => ({ value: processes, close: async () => undefined }));
 
-/** The sandbox of this thread, started with the first skill that needs it. */
+/** Returns this thread's sandbox, and starts it on first use. */
 export function sandboxOf(
   system: ActorSystem,
   warmHosts: number,
@@ -141,12 +150,12 @@ export function sandboxOf(
   });
 }
 
-/** What the skills of this thread reach the network by; `client` counts for whoever comes first. */
+/** Returns the HTTP client of this thread's skills. The first caller's `client` wins. */
 export function httpClientOf(system: ActorSystem, client: HttpClient = HTTP): HttpClient {
   return system.extension('http', () => ({ value: client, close: async () => undefined }));
 }
 
-/** Those of this thread, read when a skill first needs one. */
+/** Returns this thread's secret store, which is read when a skill first needs a secret. */
 function secretsOf(system: ActorSystem, file: string | undefined): Secrets {
   const sources = { env: process.env, file };
   return system.extension('secrets', () => ({
@@ -170,7 +179,10 @@ function callsOf(
 const close = (state: SkillState | undefined): void =>
   void state?.calls.then((calls) => calls.ok && calls.value.close());
 
-/** Makes a call. The turn of its message is over: what belongs to that is taken before the first wait. */
+/**
+ * Executes a call. The work outlasts the actor turn, so everything it needs from `ctx` is read
+ * before the first `await`.
+ */
 async function carryOut(
   state: SkillState,
   request: ExecutionRequest,
@@ -229,7 +241,7 @@ async function carryOut(
     ...followed?.events,
     onHostWaited: (sinceMs) => recordPause(own, 'for a host process', sinceMs, clock.wallMs()),
     onHostLost: () =>
-      log.warn('a sandbox host was killed: its call goes on in another', { skill: name }),
+      log.warn('sandbox host killed; retrying its call in another host', { skill: name }),
     beforeCalls: () => announce(request.reach, send),
     ...request,
     timeLeftMs: endAtMs - clock.monotonicMs(),
@@ -253,7 +265,10 @@ async function carryOut(
   return { ...report, thread };
 }
 
-/** The calls of a run share a workspace: they are named `run/step/index`. The turn of an actor is a run of its own. */
+/**
+ * The calls of a run, named `run/step/index`, share a workspace. Each turn of a virtual actor has
+ * its own.
+ */
 function workspaceOf({ tenant }: SkillState, { task, entry }: ExecutionRequest): WorkspaceOwner {
   const [run = ''] = entry?.kind === 'actor' ? [task] : (task?.split('/') ?? []);
   return { tenant, run };
@@ -264,12 +279,12 @@ function effectsOf(state: SkillState, request: ExecutionRequest, send: Detached)
   if (!effects) return {};
   const owner = workspaceOf(state, request);
   const files = owner.run === '' ? {} : { fs: remoteFiles(effects, owner, send) };
-  // The turn of an actor is named by its address, and what comes after # or @.
+  // The task of an actor turn is the actor's address followed by a suffix that starts with # or @.
   const from = request.entry?.kind === 'actor' ? request.task?.split(/[#@]/, 1)[0] : undefined;
   return { ...remoteServices(effects, send, { from, by: callOf(request) }), ...files };
 }
 
-/** A span for each host call, there from its beginning: people look when it does not end. */
+/** Opens a span when each host call starts, so that a call that hangs is visible in the trace. */
 function followedCalls(parent: TraceContext) {
   const open = new Map<number, Span>();
   const events = {
@@ -286,11 +301,14 @@ function followedCalls(parent: TraceContext) {
       span?.end(endWallMs);
     },
   };
-  /** A host call that was cut off with its sandbox tells no end. */
+  /**
+   * A host call that is aborted together with its sandbox reports no end, so its span is closed
+   * here.
+   */
   const endAll = (endWallMs: number): void => {
     for (const span of open.values()) {
       span
-        .setStatus({ code: SpanStatusCode.ERROR, message: 'cut off with the call' })
+        .setStatus({ code: SpanStatusCode.ERROR, message: 'aborted with the skill call' })
         .end(endWallMs);
     }
     open.clear();
@@ -298,7 +316,10 @@ function followedCalls(parent: TraceContext) {
   return { events, endAll };
 }
 
-/** By whom, as whoever follows the run hears it. The turn of an actor is of none. */
+/**
+ * Turns a log line into an event for the run's followers. An actor turn belongs to no run and
+ * yields none.
+ */
 function spokenIn(request: ExecutionRequest, { level, message, fields }: LogLine) {
   const by = callOf(request);
   if (!by) return undefined;

@@ -1,7 +1,8 @@
 /**
- * The pool of skill actors: for each skill and tenant a few on the worker threads, started when they are needed. It picks an
- * idle one, or one whose calls wait for something outside, keeps replicas apart, queues what must wait, and supervises: a host that dies natively is counted against its
- * skill, and a skill that keeps dying is quarantined. A lost thread is nobody's fault and is not counted.
+ * The pool of skill actors. It starts a few for each skill and tenant on the worker threads, on
+ * demand. It routes a call to an actor that is idle or whose calls are blocked on I/O, keeps
+ * replicas on different threads, and queues the rest. A native crash of a sandbox host counts
+ * against its skill, and repeated crashes quarantine it. A lost thread does not count.
  */
 
 import {
@@ -40,12 +41,12 @@ import {
 import { countDeath, isSkillsDoing } from './quarantine.ts';
 import { assign, countFailedStart } from './slot-assignment.ts';
 
-/** What a call waits for in a trace, when nothing is free to carry it out. */
+/** The wait reason that a trace shows for a call that is queued for a slot. */
 export const SLOT_WAIT = 'for a free slot';
-/** Of one tenant: others find room in the queue. */
+/** One tenant may fill only half of the queue, which leaves capacity for the others. */
 const WAITING_OF_ONE_MAX = LIMITS.waitingCalls / 2;
 
-/** Gives each call to a skill actor that is free. */
+/** Routes each call to a free skill actor. */
 export const skillPoolActor = defineActor({
   kind: 'skill-pool',
   mailbox: { capacity: LIMITS.waitingCalls },
@@ -69,12 +70,12 @@ export const skillPoolActor = defineActor({
         return failedWith(skeinError('SKILL_QUARANTINED', quarantined), invocation);
       state.quarantined.delete(key);
       if (state.waiting.length >= LIMITS.waitingCalls)
-        return unavailable(invocation, 'too many calls wait');
+        return unavailable(invocation, 'the queue of waiting calls is full');
       const { tenant: own } = invocation;
       if (
         state.waiting.filter((each) => each.invocation.tenant === own).length >= WAITING_OF_ONE_MAX
       )
-        return unavailable(invocation, `too many calls of tenant ${own} wait`);
+        return unavailable(invocation, `tenant ${own} has too many queued calls`);
       const { ask, tell } = ctx.detached();
       const { promise, resolve } = Promise.withResolvers<Execution>();
       const { timeLeftMs = Number.POSITIVE_INFINITY } = invocation;
@@ -112,7 +113,7 @@ export const skillPoolActor = defineActor({
       assign(state, ctx);
       return ctx.replyLater(promise);
     },
-    /** A call comes back: it stood first once, so it stands first again. */
+    /** Requeues an undelivered call at the front, where it was before. */
     again: (state, waiting: Waiting, ctx) => {
       const { invocation, refuse } = waiting;
       const error = state.halted?.(subjectOf(invocation));
@@ -126,7 +127,7 @@ export const skillPoolActor = defineActor({
       ctx,
     ) => {
       if (exit && isSkillsDoing(exit)) {
-        ctx.log.warn('a sandbox host died', { skill: slot.key, exit: describeSandboxExit(exit) });
+        ctx.log.warn('sandbox host crashed', { skill: slot.key, exit: describeSandboxExit(exit) });
         countDeath(state, slot, ctx);
       }
       slot.usedAtMs = ctx.clock.monotonicMs();
@@ -136,7 +137,10 @@ export const skillPoolActor = defineActor({
       }
       assign(state, ctx);
     },
-    /** Its host has started, or its calls wait. What it was given since, it did not know of. */
+    /**
+     * The slot's host has started, or its calls are blocked on I/O. The report is stale if the slot
+     * has been assigned a call since.
+     */
     slotFree: (state, { slot, given }: { readonly slot: Slot; readonly given: number }, ctx) => {
       slot.isOpening = false;
       slot.isAsked = false;
@@ -147,7 +151,10 @@ export const skillPoolActor = defineActor({
       state.isLooking = false;
       assign(state, ctx);
     },
-    /** The kill switch was thrown: what waits is refused, and the actors of what may not run end. @returns how many */
+    /**
+     * Applies the kill switch: rejects the queued calls and stops the actors that it covers.
+     * Returns the number of actors stopped.
+     */
     halt: (state, _none: void, ctx): number => {
       const { halted = () => undefined } = state;
       state.waiting = state.waiting.filter(({ invocation, refuse }) => {
@@ -158,12 +165,13 @@ export const skillPoolActor = defineActor({
       const ending = [...state.slots].filter((slot) => halted(slot) !== undefined);
       for (const slot of ending) {
         slot.isBusy = slot.isEnding = true;
-        // The keepers of the threads end its calls, which then say why.
+        // The sandbox manager of each thread aborts the slot's calls, which then report the halt
+        // order.
         if (underWayIn(slot) === 0) ctx.stop(slot.ref);
       }
       return ending.length;
     },
-    /** A run has ended before its calls: those that wait are not made. */
+    /** Rejects the queued calls of a run that has ended. */
     giveUp: (state, run: string) => {
       state.waiting = state.waiting.filter(({ invocation, refuse }) => {
         const isOver = runOf(invocation) === run;
@@ -190,7 +198,7 @@ export const skillPoolActor = defineActor({
     },
     childFailed: (state, exit, ctx) => {
       const slot = [...state.slots].find(({ ref }) => ref.incarnation === exit.child.incarnation);
-      ctx.system.logExit('a skill actor failed', exit);
+      ctx.system.logExit('skill actor failed', exit);
       if (slot) state.slots.delete(slot);
       if (slot?.isOpening) countFailedStart(state, slot, exit.reason);
       ctx.stop(exit.child);
@@ -205,5 +213,5 @@ export const skillPoolActor = defineActor({
   },
 });
 
-/** Calls of runs are named `run/step/index`. */
+/** The calls of a run are named `run/step/index`. */
 const runOf = ({ task = '' }: Invocation): string => task.split('/', 1)[0] ?? '';

@@ -17,16 +17,19 @@ import {
   type Waiting,
 } from './pool-state.ts';
 
-/** Where a thread finds the actor of a skill. */
+/** The skill actor's module, which each worker thread loads for itself. */
 export const SKILL_ACTOR = { url: moduleBeside(import.meta.url, 'skill-actor') };
-/** What a host process takes to start, about. */
+/** The approximate startup time of a sandbox host. */
 const START_MS = 100;
-/** So long a skill without a slot waits for one of others. */
+/**
+ * How long a skill without a slot waits for another skill's slot before it gets an overflow slot.
+ */
 const SHUT_OUT_MS = 1_000;
 
 /**
- * Starts what can be started: of the tenant first that has the least under way, else in the order it came, so that whoever floods the
- * queue waits behind everybody else. A call that finds no place lets later ones pass.
+ * Starts every queued call that can start. The tenant with the fewest busy slots goes first, then
+ * arrival order, so a tenant that floods the queue waits behind the others. A call that finds no
+ * slot does not block later calls.
  */
 export function assign(state: PoolState, ctx: ActorContext): void {
   refuseLate(state, ctx.clock.monotonicMs());
@@ -35,7 +38,10 @@ export function assign(state: PoolState, ctx: ActorContext): void {
     if (isBusy) busy.set(tenant, (busy.get(tenant) ?? 0) + 1);
   const underWay = ({ invocation }: Waiting): number => busy.get(invocation.tenant) ?? 0;
   const started = new Set<Waiting>();
-  /** Skills for which nothing more can be done now: thousands may wait for one. */
+  /**
+   * Skills that cannot get a slot in this pass. Skipping them matters when thousands of calls are
+   * queued for one skill.
+   */
   const hopeless = new Set<string>();
   for (const each of state.waiting.toSorted((a, b) => underWay(a) - underWay(b))) {
     const { invocation, key, start } = each;
@@ -58,16 +64,21 @@ export function assign(state: PoolState, ctx: ActorContext): void {
   if (started.size > 0) state.waiting = state.waiting.filter((each) => !started.has(each));
 }
 
-/** The call that has waited longest gives up when it happens again and again; the next one tries anew. */
+/**
+ * After repeated start failures, the oldest queued call fails. The next call starts counting from
+ * zero.
+ */
 export function countFailedStart(state: PoolState, { key }: Slot, why: ExitReason): void {
   const first = state.waiting.find((each) => each.key === key);
   if (!first || ++first.failedStarts <= MOVES_MAX) return;
   state.waiting = state.waiting.filter((each) => each !== first);
-  first.refuse(unavailable(first.invocation, `its actor does not start: ${describeExit(why)}`));
+  first.refuse(
+    unavailable(first.invocation, `the skill actor failed to start: ${describeExit(why)}`),
+  );
 }
 const isFull = (slot: Slot): boolean => underWayIn(slot) >= LIMITS.callsOfOneHost;
 
-/** Whoever asked for them no longer waits. */
+/** Rejects the queued calls whose deadline has passed. */
 function refuseLate(state: PoolState, nowMs: number): void {
   const late = state.waiting.filter(({ untilMs }) => untilMs <= nowMs);
   if (late.length === 0) return;
@@ -75,7 +86,10 @@ function refuseLate(state: PoolState, nowMs: number): void {
   for (const { refuse, invocation } of late) refuse(failedWith(CALL_DEADLINE_PASSED, invocation));
 }
 
-/** Those that the call does not avoid; all of them when it avoids them all, as a verification does on a node with one thread. */
+/**
+ * Returns the threads that the call does not avoid, or all threads if it avoids every one, as
+ * verification does on a single-threaded node.
+ */
 function threadsFor({ avoidThreads = [] }: Invocation, { system }: ActorContext) {
   const workers = system.remote.threads.filter((name) => name !== system.thread);
   const all = workers.length > 0 ? workers : [system.thread];
@@ -83,7 +97,11 @@ function threadsFor({ avoidThreads = [] }: Invocation, { system }: ActorContext)
   return others.length > 0 ? others : all;
 }
 
-/** A process more, where there is room: at once on a thread that has none for this skill; else one after the other, for a call that has waited as long as one takes to start. @returns whether one starts */
+/**
+ * Opens another slot if there is capacity, and returns whether it did. A thread that has no slot
+ * for the skill gets one immediately. Further slots open one at a time, and only for a call that
+ * has waited as long as a host takes to start.
+ */
 function openAnother(
   state: PoolState,
   { invocation, key, sinceMs }: Waiting,
@@ -110,7 +128,10 @@ function openAnother(
   return thread !== undefined;
 }
 
-/** Has those that are at work say when one more call would begin at once: that is long before they are idle when theirs wait for something outside. */
+/**
+ * Asks busy slots to report when they could start another call. If their calls block on I/O, that
+ * is long before they are idle.
+ */
 function askForRoom({ slots }: PoolState, isFit: (slot: Slot) => boolean, ctx: ActorContext): void {
   for (const slot of slots) {
     const { isAsked, isOpening, given, ref } = slot;
@@ -160,13 +181,16 @@ function openSlot(
   ctx.pipeToSelf(opened, 'slotFree', () => ({ slot, given: 0 }));
 }
 
-/** One slot more than there are: whoever computes without end in all of them keeps out no other skill. */
+/**
+ * Allows one slot over the limit, so that a skill that computes forever in every slot cannot starve
+ * other skills.
+ */
 const sideDoor = (state: PoolState, threads: readonly ThreadName[]): ThreadName | undefined =>
   [...state.slots].every(({ isOpening }) => !isOpening)
     ? threadWithRoom(state, threads, state.slotsPerThread + 1)
     : undefined;
 
-/** The one with the fewest slots. */
+/** Returns the thread with the fewest slots, if it is below the limit. */
 function threadWithRoom(
   state: PoolState,
   threads: readonly ThreadName[],
@@ -178,8 +202,9 @@ function threadWithRoom(
 }
 
 /**
- * Makes room for a skill: the idle slot of another that was used longest ago goes. Where none is idle and the skill has no slot at all, one takes no more
- * calls and goes when those that it has are over: as long as another skill is called again and again, none would ever be idle.
+ * Frees capacity for a skill by evicting the least recently used idle slot of another skill. If
+ * none is idle and the skill has no slot at all, one slot is drained instead: a skill that is
+ * called continuously would never become idle.
  */
 function makeRoom(
   state: PoolState,
@@ -189,7 +214,7 @@ function makeRoom(
   const others = [...state.slots].filter(
     (slot) => slot.key !== key && !slot.isOpening && threads.includes(slot.ref.thread),
   );
-  // One that has just begun is there for a call that waits.
+  // A slot that has just started is about to take a queued call.
   const isWanted = (slot: Slot) => state.waiting.some((each) => each.key === slot.key);
   const idle = others.filter((slot) => !slot.isBusy && underWayIn(slot) === 0 && !isWanted(slot));
   const [oldest] = idle.sort((a, b) => a.usedAtMs - b.usedAtMs);

@@ -1,6 +1,7 @@
 /**
- * Verification by re-execution: a step is run again from its tape on other threads, and the hashes of its canonical output
- * are compared. `quorum` executions out of `replicas`, the first included, must agree.
+ * Verification by re-execution. A step is replayed from its effect log on other threads, and the
+ * hashes of the canonical outputs are compared. Of `replicas` executions, including the original,
+ * `quorum` must agree.
  */
 import {
   addUsage,
@@ -15,42 +16,48 @@ import {
 } from '../../contracts/index.ts';
 import type { Execution, Invocation } from '../execution.ts';
 
-/** Of a step that names its replicas. One that names a confidence is checked as it comes from another node. */
+/**
+ * Returns the replica settings of a step, if it has any. A step that sets `confidence` instead is
+ * spot-checked when its result arrives from another node.
+ */
 export function replicasOf({ verify }: Pick<Step, 'verify'>): Verify | undefined {
   const { replicas, quorum } = verify ?? {};
   return replicas && quorum ? { replicas, quorum } : undefined;
 }
 
-/** A call that was made and is to be checked. */
+/** A completed call that is to be verified. */
 export interface Verification {
   readonly step: string;
   readonly verify: Verify;
   readonly invocation: Invocation;
   readonly execution: Execution;
-  /** Processor time that all executions may take together which are made to verify it. */
+  /** The total CPU time allowed for all re-executions. */
   readonly cpuMs: number;
 }
 
-/** What a verification has found, and what it cost. */
+/** The result of a verification and its cost. */
 export interface Verdict {
-  /** The value that the quorum agreed on, or why there is none. */
+  /** The value that the quorum agreed on, or the reason why there is none. */
   readonly result: Result<Json>;
   readonly executions: readonly { readonly thread: string; readonly outcome: string }[];
   readonly agreeing: number;
-  /** Of the executions that were made to verify. */
+  /** The resources used by the re-executions. */
   readonly usage: Usage;
 }
 
-/** An execution that says nothing of the answer is made again, elsewhere, so often. */
+/** How often an inconclusive re-execution is retried on another thread. */
 const AGAIN_MAX = 2;
-/** Processor time is never the same twice: what the first execution just managed, an honest replica must manage too. */
+/**
+ * CPU time varies between executions. This factor lets an honest replica finish whatever the
+ * original only just finished.
+ */
 export const PATIENCE = 2;
 
-/** Processor time that the executions may take together which verify a call with a limit of so much. */
+/** Returns the total CPU time allowed for verifying a call whose own limit is `cpuMs`. */
 export const verificationMs = ({ replicas }: Verify, cpuMs: number): number =>
   (replicas - 1) * cpuMs * PATIENCE * (1 + AGAIN_MAX);
 
-/** The longest that one replay, or one ballot, is waited for. */
+/** The timeout for one replay or one ballot. */
 export const REPLAY_MS = 600_000;
 
 /** An execution as a verifier sees it, without its effect log. */
@@ -101,7 +108,10 @@ export async function runBallot(
   return { ...judge(ballot, [first, ...last]), usage };
 }
 
-/** What an execution came to, as one comparable text. An output that a limit may have shaped proves nothing. */
+/**
+ * Returns an execution's outcome as a comparable string. An output that a limit may have affected
+ * proves nothing.
+ */
 export const outcomeOf = ({
   result,
   outputHash,
@@ -111,11 +121,14 @@ export const outcomeOf = ({
   return limitTouched ? 'limit touched' : (outputHash ?? 'no hash');
 };
 
-/** A limit that was met, a thread or a host that was lost: nobody lied, and nothing was shown. */
+/**
+ * An execution that hit a limit, or lost its thread or host, is inconclusive: it is no evidence for
+ * or against the result.
+ */
 const saysSomething = ({ result, limitTouched }: Vote): boolean =>
   !limitTouched && (result.ok || !result.error.retryable);
 
-/** Whether enough executions came to the same. */
+/** Decides whether a quorum of executions produced the same output. */
 export function judge(
   { step, verify }: Pick<Verification, 'step' | 'verify'>,
   executions: readonly Vote[],
@@ -134,7 +147,7 @@ export function judge(
     return { result: success(winner.result.value), ...facts };
   }
   const hashes = outcomes.map(({ thread, outcome }) => `${thread}: ${outcome}`);
-  // To accuse somebody takes two who say different things.
+  // A disagreement requires two conclusive executions with different outcomes.
   const result =
     votes.size > 1
       ? failure('VERIFICATION_DISAGREED', { step, quorum: verify.quorum, hashes })

@@ -50,7 +50,7 @@ const LOSSES_MAX = 5;
 /** The pause after no verifier could be reached. */
 const PAUSE_MS = 100;
 
-/** Has calls re-executed on other threads and their outputs compared. */
+/** Re-executes calls on other threads and compares their outputs. */
 export const verifierActor = defineActor({
   kind: 'verifier',
   initial: ({ pool, workers = [] }: VerifierArgs, ctx: ActorContext): VerifierState => ({

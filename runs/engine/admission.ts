@@ -1,4 +1,7 @@
-/** Which runs a node takes: counted, bounded, and while it is drained none, until what is active has ended. */
+/**
+ * Admission control for runs. It counts and limits the active runs, and admits none while the node
+ * drains.
+ */
 import {
   type Clock,
   DEFAULT_TENANT,
@@ -15,7 +18,7 @@ import {
 } from '../../contracts/index.ts';
 import type { DrainReport, NodeFacts } from '../../supervisor/index.ts';
 
-/** How much a node has to do: from 1 on it is as busy as it gets. */
+/** Returns the node's load as a ratio. At 1 or more, the node is fully loaded. */
 export const loadOf = (activeRuns: number): number =>
   Math.round((activeRuns / LIMITS.busyRuns) * 100) / 100;
 
@@ -23,17 +26,18 @@ export interface RunGateOptions {
   readonly node: NodeId;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Told when the node begins to refuse runs, and when it takes them again. */
+  /** Called when the node starts draining, and when it accepts runs again. */
   readonly onWork: (work: 'ready' | 'draining') => void;
-  /** Whether there is a place for the record of one more run. Default: there is. */
+  /** Returns whether the cluster can store the event history of another run. Default: it can. */
   readonly hasRoom?: () => boolean;
 }
 
+/** Decides whether the node accepts a run, and drains the node. */
 export class RunGate {
   readonly #options: RunGateOptions;
   readonly #handOvers: (() => Promise<void>)[] = [];
   #work: NodeFacts['work'] = 'ready';
-  /** What runs hold that were given it by whoever asked for them. */
+  /** The memory held by each active run's request. */
   readonly #held = new Map<RunId, { readonly tenant: string; readonly bytes: number }>();
   #active = 0;
   #finished = 0;
@@ -53,11 +57,14 @@ export class RunGate {
     return this.#active;
   }
 
-  /** For a run that begins with that; the others go before it: JOURNAL_UNAVAILABLE, and what `enter` says. */
+  /**
+   * Admits a new run with the request `given`. Runs that have already started take priority over
+   * new ones. Fails with JOURNAL_UNAVAILABLE, OVERLOADED or NODE_DRAINING.
+   */
   admit(run: RunId, given: unknown, tenant: string = DEFAULT_TENANT): SkeinError | undefined {
     if (this.#options.hasRoom?.() === false) {
       const reason =
-        'the cluster has no room for the record of one more run: let some end, or cancel them';
+        "the cluster has no space for another run's event history; wait for runs to finish, or cancel some";
       return skeinError('JOURNAL_UNAVAILABLE', { reason });
     }
     const bytes = heldBytes(given);
@@ -67,10 +74,10 @@ export class RunGate {
         0,
       );
     const [all, own] = [heldBy(() => true), heldBy((of) => of === tenant)];
-    // Something is left for the others, whoever asks first.
+    // One tenant may use only three quarters, so that the others are not locked out.
     const isFull = own + bytes > (LIMITS.givenBytes * 3) / 4 || all + bytes > LIMITS.givenBytes;
     if (all > 0 && isFull) {
-      const reason = 'what active runs were given takes all the memory that there is for it';
+      const reason = 'the inputs of the active runs use all the memory reserved for inputs';
       return skeinError('OVERLOADED', { reason });
     }
     const refused = this.enter();
@@ -79,7 +86,7 @@ export class RunGate {
     return undefined;
   }
 
-  /** Counts a run in, or says why it is refused: NODE_DRAINING, OVERLOADED. */
+  /** Counts a run as active. Fails with NODE_DRAINING or OVERLOADED. */
   enter(): SkeinError | undefined {
     if (this.#work !== 'ready') return skeinError('NODE_DRAINING', { node: this.#options.node });
     if (this.#active >= LIMITS.concurrentRuns)
@@ -88,7 +95,7 @@ export class RunGate {
     return undefined;
   }
 
-  /** Counts a run out. */
+  /** Counts a run as no longer active. */
   leave(run: RunId): void {
     this.#held.delete(run);
     this.#active--;
@@ -96,14 +103,18 @@ export class RunGate {
     if (this.#active === 0) this.#onIdle?.();
   }
 
-  /** What has to be given away once no run is active and before the node says that it is drained. */
+  /**
+   * Registers a handover, which runs after the last active run has finished and before the node
+   * reports that it is drained.
+   */
   onDrain(handOver: () => Promise<void>): void {
     this.#handOvers.push(handOver);
   }
 
   /**
-   * Refuses runs from now on, waits for those that are active, then hands over what the node owns. Asked twice, there is one drain.
-   * Failure: DRAIN_TIMEOUT; the node goes on refusing, and may be asked again or told to `resume`.
+   * Rejects new runs, waits for the active ones, then hands over what the node owns. Concurrent
+   * calls share one drain. Fails with DRAIN_TIMEOUT, after which the node still rejects runs until
+   * it is drained again or `resume` is called.
    */
   drain(timeoutMs: number): Promise<Result<DrainReport>> {
     if (this.#drained) return this.#drained;
@@ -115,7 +126,7 @@ export class RunGate {
     return drained;
   }
 
-  /** Takes runs again. */
+  /** Accepts runs again. */
   resume(): void {
     if (this.#work === 'ready') return;
     this.#work = 'ready';
@@ -136,7 +147,7 @@ export class RunGate {
     const deadline = timers.after(timeoutMs, giveUp);
     const end = await Promise.race([this.#handOverAll(), late]);
     deadline.cancel();
-    // `resume` may have come in the same turn.
+    // `resume` may have been called in the same tick.
     if (end === 'late' || this.#giveUp !== giveUp || this.#work !== 'draining')
       return failure('DRAIN_TIMEOUT', { node, timeoutMs, activeRuns: this.#active });
     this.#work = 'drained';

@@ -1,4 +1,4 @@
-/** What a call may wait for beside its skill: people who decide about what it does, and others who do it again and compare. */
+/** How a run that waits for human approval talks to the approval actor. */
 
 import { failure, type Journal, type Result, success } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
@@ -7,7 +7,10 @@ import { loadValue, type StoredValue } from '../../store/index.ts';
 
 const ASK_MS = 10_000;
 
-/** What people have said to the actions of a run, for a node that goes on with it and may not have heard. */
+/**
+ * Loads the approval events from a run's event history into the approval actor. The node that
+ * resumes the run may not have seen them.
+ */
 export async function tellApprovals(
   approvals: ReadonlyMap<string, readonly StoredValue[]>,
   {
@@ -29,7 +32,10 @@ export async function tellApprovals(
   await system.ask(book as RefOf<typeof approvalActor>, 'take', known, { timeoutMs: ASK_MS });
 }
 
-/** Failures: APPROVAL_DENIED, APPROVAL_EXPIRED, and why nobody can say. */
+/**
+ * Returns whether a call that needs approval may proceed. Fails with APPROVAL_DENIED,
+ * APPROVAL_EXPIRED, or the error of the lookup.
+ */
 export async function decisionOn(
   approval: string,
   book: ActorRef | undefined,
@@ -38,7 +44,7 @@ export async function decisionOn(
   const ref = book as RefOf<typeof approvalActor>;
   const shown = await system.ask(ref, 'show', approval, { timeoutMs: ASK_MS });
   if (shown.kind !== 'answered') return { ok: false, error: shown.error };
-  // Nobody knows of it any more: the call itself asks anew.
+  // The approval is no longer known, so the call runs again and requests a new one.
   if (!shown.value.ok)
     return shown.value.error.code === 'APPROVAL_NOT_FOUND' ? success('go') : shown.value;
   const { state, deniedBy, reason, expiresAtMs } = shown.value.value;
@@ -49,15 +55,22 @@ export async function decisionOn(
   return failure('APPROVAL_DENIED', denied);
 }
 
+/** The approvals that runs on a node are waiting for. */
 export interface NodeApprovals {
-  /** Newest first; of one tenant, or of all. */
+  /** Lists the approvals of one tenant or of all tenants, newest first. */
   readonly list: (limit?: number, tenant?: string) => Promise<Result<readonly ApprovalView[]>>;
-  /** Failure: APPROVAL_NOT_FOUND. */
+  /** Returns one approval. Fails with APPROVAL_NOT_FOUND. */
   readonly show: (approval: string) => Promise<Result<ApprovalView>>;
-  /** Approves or denies. Failures: APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED, APPROVAL_DENIED. */
+  /**
+   * Approves or denies. Fails with APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED or
+   * APPROVAL_DENIED.
+   */
   readonly vote: (vote: Vote) => Promise<Result<ApprovalView>>;
 }
 
-/** What the run that has asked is found by. Those of one peer may share their correlation ID. */
+/**
+ * Returns an ID that finds the run that requested an approval. The run ID is preferred, because
+ * runs from one peer cluster may share a correlation ID.
+ */
 export const runOf = ({ askedBy, correlationId }: { askedBy?: string; correlationId: string }) =>
   askedBy?.startsWith('run-') ? (askedBy.split('/')[0] as string) : correlationId;

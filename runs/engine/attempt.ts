@@ -1,4 +1,4 @@
-/** One attempt of a call: what is asked of the pool, and what its failure means for the next. */
+/** One attempt of a call: the request sent to the skill pool, and the events that record it. */
 
 import type { CallContract, Granted, OfAttempt, skillPoolActor } from '../../actors/index.ts';
 import {
@@ -32,7 +32,7 @@ import type { RunLog } from '../history/run-log.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
 import { readsFiles } from './step-items.ts';
 
-/** A call as it is made. */
+/** Everything needed to make one attempt of a call. */
 export interface Attempt {
   readonly runId: string;
   readonly tenant: TenantId;
@@ -42,19 +42,25 @@ export interface Attempt {
   readonly call: number;
   readonly attempt: number;
   readonly input: Json;
-  /** Once chosen it stays: what people approve is the same, byte for byte, when the call is made again. */
+  /**
+   * Fixed for the attempt, so that a call that is re-executed after approval makes exactly the
+   * request that was approved.
+   */
   readonly startWallMs: number;
-  /** Of its run. */
+  /** The trace context of the run. */
   readonly trace: TraceContext | undefined;
-  /** What its budget lets it have of processor time, when that is less than its contract, and what it then fails of. */
+  /**
+   * Set if the budget allows less CPU time than the contract: the reduced limit, and the error to
+   * report if the call exceeds it.
+   */
   readonly short?: { readonly cpuMs: number; readonly error: SkeinError };
 }
 
-/** Of an attempt, within its run. */
+/** Returns the name of an attempt, which is unique within its run. */
 export const nameOf = ({ step, call }: Pick<Attempt, 'step' | 'call'>, attempt: number): string =>
   `${step.id}/${call}/${attempt}`;
 
-/** Of `Math.random` in a call: a replay draws the same. */
+/** Returns the seed for `Math.random` in an attempt, so that a replay draws the same numbers. */
 export const seedOf = (runId: string, { step, call, attempt }: OfAttempt): string =>
   `${runId}/${step}/${call}/${attempt}`;
 
@@ -76,7 +82,7 @@ export const invocationOf = (made: Attempt): Invocation => {
   };
 };
 
-/** Never rejects. `timeLeftMs`: of its run. */
+/** Sends an attempt to the skill pool. Never rejects. `timeLeftMs` is the run's remaining time. */
 export async function execute(
   { step, call, attempt, trace: run }: Attempt,
   invocation: Invocation,
@@ -92,10 +98,15 @@ export async function execute(
   return executionOf(answer, invocation);
 }
 
-/** Shorter waits are no news: each call that changes something outside has one. */
+/**
+ * Shorter replication waits are left out of traces, because every call with side effects has one.
+ */
 const NEWS_MS = 50;
 
-/** Whoever would go on with the run has to know of a call before it changes something outside. @returns why it may not be made */
+/**
+ * Waits until the call's start is replicated, so that a node that takes over the run knows of it
+ * before any side effect happens. Returns an error if the call must not be made.
+ */
 export async function sharedFirst(
   { step, call, attempt, trace: run }: Attempt,
   log: RunLog,
@@ -109,7 +120,10 @@ export async function sharedFirst(
   return lost;
 }
 
-/** Who may have changed something outside is over when the cluster knows it too: otherwise another node might do it again. */
+/**
+ * A run that may have had side effects finishes only once its end is replicated. Otherwise another
+ * node might repeat them.
+ */
 export async function sharedAtEnd(
   written: Promise<SkeinError | undefined>,
   { skills, log }: { readonly skills: ReadonlyMap<string, SkillPackage>; readonly log: RunLog },
@@ -118,25 +132,31 @@ export async function sharedAtEnd(
   return (await written) ?? (hasReachedOut ? log.shared() : undefined);
 }
 
-/** An attempt that was under way when an earlier life of its run ended. */
+/** Returns the failure of an attempt that was in flight when the run was interrupted. */
 export function cutOff(made: Attempt): Execution {
-  const reason = 'the run was cut off while it made the call';
+  const reason = 'the run was interrupted during the call';
   return failedWith(skeinError('THREAD_LOST', { thread: 'main', reason }), invocationOf(made));
 }
 
-/** The node of the call halted itself, and lets it run again when it can: nobody wanted it to end. */
+/**
+ * Returns whether the node halted itself. Such a call resumes when the node recovers, because no
+ * operator asked for it to stop.
+ */
 export const isOwnHalt = ({ code, details }: SkeinError): boolean =>
   code === 'HALTED' && isOwnOrder(String((details as { readonly order?: unknown }).order));
 
-/** For the record. */
+/** Returns the skill's name and version as events record them. */
 export const packageOf = ({ manifest: { name, version }, peer }: SkillPackage) =>
   peer === undefined ? { skill: name, version } : { skill: `${peer}:${name}` };
 
-/** Whether calls of it say so before they reach outside. Of a plain module nobody sees when it does. */
+/**
+ * Returns whether the skill's calls notify the run before their first side effect. The side effects
+ * of an unsandboxed skill cannot be observed.
+ */
 const announces = (skill: SkillPackage): boolean =>
   isOnce(skill) && skill.manifest.sandbox !== false;
 
-/** `granted`: what its budget lets it have. */
+/** Returns the next attempt of a call, limited to what the budget has `granted`. */
 export function nextAttempt<A extends Attempt>(
   { short: _, ...before }: A,
   granted: Result<Granted>,
@@ -149,7 +169,7 @@ export function nextAttempt<A extends Attempt>(
 
 const placeOf = ({ step, call, attempt }: Attempt) => ({ step: step.id, call, attempt });
 
-/** What is written down before it is made. */
+/** Returns the event that is recorded before an attempt is made. */
 export const startOf = (made: Attempt, { short: _, ...budget }: Granted = {}): RunEvent => ({
   type: 'attempt.started',
   ...placeOf(made),
@@ -166,7 +186,10 @@ interface Given {
   readonly hasFailed?: true;
 }
 
-/** A call has a value that its skill has not given: one that it waited for, of a rule, or what is told of its failure. */
+/**
+ * Returns the event for an output that did not come from the skill: the result of a wait, the
+ * fallback value of a failure rule, or a tool's failure report.
+ */
 export const given = (
   { step, call, skill, hasFailed }: Given,
   attempt: number | undefined,
@@ -184,11 +207,11 @@ export const given = (
   ...(hasFailed ? { hasFailed } : {}),
 });
 
-/** Whom it tells before it reaches outside. */
+/** Returns the run to notify before the attempt's first side effect, if the skill needs that. */
 export const reachOf = (made: Attempt, run: ActorRef): Pick<Invocation, 'reach'> =>
   announces(made.skill) ? { reach: { run, ...placeOf(made) } } : {};
 
-/** As the record has it. */
+/** Returns the details of an execution that `attempt.succeeded` records. */
 export const howItWasMade = ({
   thread,
   outputHash = '',
@@ -205,10 +228,13 @@ export const howItWasMade = ({
   ...(peer ? { peer } : {}),
 });
 
-/** Of calls that succeeded nobody needs more. */
+/** The effect log of a successful call is not stored if it is longer than this. */
 const TAPE_LENGTH_MAX = 1_048_576;
 
-/** Beside its output, what it takes to do a call again and compare: now, where its step is verified, or whenever somebody wants to. */
+/**
+ * Stores what is needed, besides the output, to re-execute a call and compare the results, for
+ * verification now or for a replay later.
+ */
 export function toRepeat(
   { result, tape, limitTouched, thread }: Execution,
   { verify }: Step,

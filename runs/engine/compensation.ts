@@ -1,6 +1,7 @@
 /**
- * What a run that failed, or was cancelled, does before it is over: steps with `undo` that were done are taken back, the last to begin first. That is a plan
- * of its own, worked out from the record, so that another life of the run goes on with it.
+ * Compensation (the saga pattern). Before a failed or cancelled run finishes, its completed steps
+ * that have `undo` are compensated in the reverse of their start order. The compensation is itself
+ * a plan, derived from the event history, so it resumes after a restart.
  */
 import { type Json, type Plan, type Retry, type Step, skeinError } from '../../contracts/index.ts';
 import type { RunFailure } from '../history/events.ts';
@@ -9,23 +10,23 @@ import { resolveReferences } from '../plan/references.ts';
 import type { PastValues, RunDefinition } from './run-args.ts';
 import { itemsOf, readsFiles } from './step-items.ts';
 
-/** Of the step that takes another back. No step of a plan is called like that. */
+/** Returns the ID of the step that compensates `step`. It cannot clash with a step of the plan. */
 export const undoName = (step: string): string => `undo:${step}`;
-/** Whether a step takes another back. */
+/** Returns whether a step is a compensation step. */
 export const isUndo = (step: string): boolean => step.startsWith(undoName(''));
 
-/** Nobody wants it left half done. */
+/** Compensation is retried by default, so that it is not left half done. */
 const RETRY: Retry = { attempts: 5, minMs: 500, maxMs: 30_000 };
-/** Somebody has stopped all that skills do: nothing is taken back either. */
+/** The kill switch stops all skills, so a halted run is not compensated. */
 const STOPPED = 'HALTED';
 
 type Done = Pick<RunRecord, 'failed' | 'undoing' | 'steps'>;
 
 const isDone = ({ state }: CallRecord): boolean => state === 'done';
-/** It has failed after it had reached outside: nobody knows what is left of it there. */
+/** The call failed after it may have caused a side effect, so its effect is unknown. */
 const isUnsure = ({ state, hasReached }: CallRecord): boolean =>
   state === 'failed' && hasReached !== false;
-/** It may have done something outside, and will say so when it is made again. */
+/** The call may have caused a side effect, and re-executing it will reveal the result. */
 const isOpen = ({ state, hasReached, forwarded }: CallRecord): boolean =>
   (state === 'running' || state === 'retrying' || (state === 'waiting' && Boolean(forwarded))) &&
   hasReached !== false;
@@ -43,13 +44,18 @@ const stepsWith = (
       ),
   );
 
-/** Whether a run that takes back what it did has to learn first what that is: then its plan has the steps that are to be taken back. */
+/**
+ * Returns whether a compensating run must first finish its open calls to learn what to compensate.
+ * In that phase its plan still has the original steps.
+ */
 export const findsOut = (
   { steps }: Pick<Plan, 'steps'>,
   { undoing }: Pick<Done, 'undoing'>,
 ): boolean => undoing !== undefined && !steps.some(({ id }) => isUndo(id));
 
-/** Why a run whose plan is done is not over: there is something to take back. */
+/**
+ * Returns the run's failure if the run cannot finish yet because there is something to compensate.
+ */
 export function toUndo(plan: Pick<Plan, 'steps'>, record: Done): RunFailure | undefined {
   const { failed, undoing } = record;
   if (undoing) return findsOut(plan, record) ? undoing : undefined;
@@ -58,14 +64,14 @@ export function toUndo(plan: Pick<Plan, 'steps'>, record: Done): RunFailure | un
   return isLeft ? failed : undefined;
 }
 
-/** Somebody cancels it once more, while it takes back what it did. */
+/** Returns whether a cancellation arrives during compensation, where it is ignored. */
 export const isVain = (
   { undoing }: Pick<Done, 'undoing'>,
   failed: RunFailure | undefined,
 ): boolean =>
   undoing !== undefined && failed?.step === undefined && failed?.error.code === 'RUN_CANCELLED';
 
-/** Why a run that is over has failed. */
+/** Returns the failure that a finished run reports. */
 export function endOf({
   failed,
   undoing,
@@ -79,7 +85,10 @@ export function endOf({
   };
 }
 
-/** What is left of a run that takes back what it did: another plan, with what it needs to know as its input. */
+/**
+ * Returns the definition with which a compensating run continues: a derived plan, with the data
+ * that it needs as its input.
+ */
 export function undoOf<Run extends Pick<RunDefinition, 'plan' | 'input'>>(
   definition: Run,
   past: { readonly record: Pick<RunRecord, 'steps'>; readonly values: PastValues },
@@ -91,7 +100,7 @@ export function undoOf<Run extends Pick<RunDefinition, 'plan' | 'input'>>(
   );
   if (open.length > 0) {
     const isKnown = ({ id }: Step): boolean => record.steps.get(id)?.state === 'succeeded';
-    // Whatever decided about them has decided.
+    // The conditions of these steps have already been evaluated.
     const again = plan.steps.flatMap(({ when: _, ...step }) =>
       open.some(({ id }) => id === step.id) || isKnown(step) ? [step] : [],
     );
@@ -100,7 +109,7 @@ export function undoOf<Run extends Pick<RunDefinition, 'plan' | 'input'>>(
   const given: Record<string, readonly Json[]> = {};
   const steps: Step[] = [];
   const outputs = outputsOf(plan, past);
-  // In the order in which they began.
+  // The record lists steps in start order.
   for (const id of [...record.steps.keys()].reverse()) {
     const step = plan.steps.find((each) => each.id === id);
     if (!step?.undo) continue;
@@ -132,7 +141,7 @@ export function undoOf<Run extends Pick<RunDefinition, 'plan' | 'input'>>(
       skill: step.undo.skill,
       retry: step.undo.retry ?? RETRY,
       ...(before ? { needs: [before.id] } : {}),
-      // It fails of what it lacks, and its skill is not called with less.
+      // The step fails on the missing reference instead of calling its skill with incomplete input.
       ...(missing === undefined
         ? { forEach: { items: `\${input["${id}"]}` }, input: '${item}' }
         : { input: `\${${missing}}` }),
@@ -142,7 +151,7 @@ export function undoOf<Run extends Pick<RunDefinition, 'plan' | 'input'>>(
   return { ...definition, input: given, plan: { plan: title, budget, grants, labels, steps } };
 }
 
-/** Of each step what it gave, as references of the plan find it. */
+/** Returns the output of each step, as the plan's references see it. */
 export function outputsOf(
   { steps }: Pick<Plan, 'steps'>,
   { record, values }: { readonly record: Pick<RunRecord, 'steps'>; readonly values: PastValues },
@@ -154,13 +163,13 @@ export function outputsOf(
   return Object.fromEntries(outputs);
 }
 
-/** By the values of its calls. */
+/** Builds a step's output from the values of its calls. */
 export function outputOfStep(
   { forEach }: Step,
   calls: number,
   values: ReadonlyMap<number, Json> = new Map(),
 ): Json {
   if (forEach) return Array.from({ length: calls }, (_, at) => values.get(at) ?? null);
-  // Of one with tools the last word counts.
+  // The output of a step with tools is the value of its last call.
   return values.get(Math.max(0, ...values.keys())) ?? null;
 }

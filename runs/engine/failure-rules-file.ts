@@ -1,4 +1,7 @@
-/** `failure-rules.yaml` in the data directory, or in that of the group: what an operator says about failures, read anew whenever it changes. */
+/**
+ * The operator's failure rules, in the data directory of the node or of its group. The file is
+ * reloaded whenever it changes.
+ */
 
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,11 +18,14 @@ import { writeFileDurably } from '../../store/index.ts';
 import { type FailureRule, FailureRulesSchema, mistakeInRules } from './failure-rules.ts';
 
 export const FAILURE_RULES_FILE = 'failure-rules.yaml';
-/** The last that were sound, for all nodes and over restarts. */
+/** A copy of the last valid rules, which is shared by all nodes and survives restarts. */
 const SOUND_RULES_FILE = 'failure-rules.sound.yaml';
 const check = checker(FailureRulesSchema);
 
-/** Failures: FILE_UNREADABLE, CONFIG_INVALID with the place. */
+/**
+ * Reads and validates a rules file. Fails with FILE_UNREADABLE, or with CONFIG_INVALID and the
+ * location of the problem.
+ */
 export function readFailureRules(file: string): Result<readonly FailureRule[]> {
   const read = readConfigSync(file, check);
   if (!read.ok) return read;
@@ -30,11 +36,15 @@ export function readFailureRules(file: string): Result<readonly FailureRule[]> {
 interface InForce {
   readonly file: string;
   readonly rules: readonly FailureRule[];
-  /** Why the file itself is not in force. */
+  /** Why the file's current content is not in effect. */
   readonly problem?: SkeinError;
 }
 
-/** Those that hold now. While the file is broken the last sound ones do, on every node that has the file, and over restarts. */
+/**
+ * Returns the rules in effect. While the file is invalid, the last valid rules apply, on every node
+ * that uses the file and across restarts. `groupDir` is the data directory of the node's group, if
+ * it has one.
+ */
 export function rulesInForce(dataDir: string, groupDir: string | undefined): InForce {
   const own = join(dataDir, FAILURE_RULES_FILE);
   const folder = existsSync(own) ? dataDir : (groupDir ?? dataDir);
@@ -59,11 +69,11 @@ function keep(file: string, copy: string): void {
     const text = readFileSync(file, 'utf8');
     if (!existsSync(copy) || readFileSync(copy, 'utf8') !== text) writeFileDurably(copy, text);
   } catch {
-    // A full disk: the file itself is in force.
+    // The disk may be full. The rules file itself is still in effect.
   }
 }
 
-/** For the runs of a node. */
+/** Returns a function that gives a node's runs the current rules. */
 export function failureRules(
   dataDir: string,
   findGroupDir: () => string | undefined,
@@ -78,11 +88,11 @@ export function failureRules(
     if (known?.stamp === stamp) return known.rules;
     const { file, rules, problem } = rulesInForce(dataDir, groupDir);
     if (problem)
-      log.error('failure rules are broken, and those from before hold', {
+      log.error('failure rules are invalid; keeping the previous rules', {
         reason: problem.message.slice(0, 300),
       });
     else if (known || rules.length > 0)
-      log.info('failure rules are in force', { file, rules: rules.length });
+      log.info('failure rules loaded', { file, rules: rules.length });
     known = { stamp, rules };
     return rules;
   };

@@ -1,4 +1,7 @@
-/** What an operator says about failures of calls, over what the error table and the plan say: how often again, what instead, or that a person decides. */
+/**
+ * Failure rules let an operator override the error table and the plan for failed calls: retry them,
+ * substitute a value, or pause the run for a human decision.
+ */
 
 import Type, { type Static } from 'typebox';
 import {
@@ -13,7 +16,7 @@ import { RetrySchema } from '../../contracts/schemas.ts';
 const oneOrMore = <T extends Parameters<typeof Type.Array>[0]>(one: T, description: string) =>
   Type.Union([one, Type.Array(one, { minItems: 1, maxItems: 100 })], { description });
 
-/** No call fails of these: somebody wanted an end, or the run itself came to one. */
+/** These codes end a run rather than fail a call, so no rule can match them. */
 const OF_RUNS: ReadonlySet<string> = new Set([
   'HALTED',
   'RUN_CANCELLED',
@@ -28,52 +31,58 @@ const OF_RUNS: ReadonlySet<string> = new Set([
   'PLAN_INVALID',
   'ARGUMENT_INVALID',
 ]);
-/** Whether a rule can decide about it: no call fails of what a run itself fails of. */
+/** Returns whether a call can fail with this code, and so whether a rule can match it. */
 export const isOfCalls = (code: string): boolean =>
   Object.hasOwn(ERROR_TABLE, code) && !OF_RUNS.has(code);
-/** Those that say one. */
+/** The codes whose details can include an HTTP status. */
 const WITH_STATUS: ReadonlySet<string> = new Set(['HTTP_STATUS', 'SKILL_THREW']);
 
 const RuleSchema = Type.Object(
   {
     id: Type.String({
       pattern: '^[a-z0-9][a-z0-9._-]{0,63}$',
-      description: 'Traces and logs name it.',
+      description: 'The name of the rule in traces and logs.',
     }),
     when: Type.Object(
       {
-        code: oneOrMore(Type.String({ maxLength: 100 }), 'As `skein failures` prints it.'),
+        code: oneOrMore(
+          Type.String({ maxLength: 100 }),
+          'The error code, as `skein failures` prints it.',
+        ),
         status: Type.Optional(
-          oneOrMore(Type.Integer({ minimum: 100, maximum: 599 }), 'Of a service that was asked.'),
+          oneOrMore(
+            Type.Integer({ minimum: 100, maximum: 599 }),
+            'The HTTP status that the called service returned.',
+          ),
         ),
         skill: Type.Optional(
-          Type.String({ maxLength: 200, description: 'Its name; `*` stands for anything.' }),
+          Type.String({ maxLength: 200, description: 'The name of the skill; `*` is a wildcard.' }),
         ),
       },
       closed,
     ),
     retry: Type.Optional(RetrySchema),
     value: Type.Optional(
-      Type.Unsafe<unknown>({ description: 'Counts as the output when no try is left.' }),
+      Type.Unsafe<unknown>({ description: 'The output to use when no retry is left.' }),
     ),
     ask: Type.Optional(
       Type.Boolean({
-        description: 'When no try is left the run stands still until `skein runs resume`.',
+        description: 'When no retry is left, pause the run until `skein runs resume`.',
       }),
     ),
   },
   closed,
 );
 
-/** The first that fits decides. */
+/** The schema of the rules file. The first matching rule applies. */
 export const FailureRulesSchema = Type.Object(
   { rules: Type.Array(RuleSchema, { maxItems: 1_000 }) },
   { ...closed, $id: 'https://skein.dev/schemas/failure-rules.json', title: 'Failure rules' },
 );
-/** One thing that an operator says about failures. */
+/** An operator's rule for handling failed calls. */
 export type FailureRule = Static<typeof RuleSchema>;
 
-/** @returns what is wrong with rules that have the form of some */
+/** Returns the first semantic problem in rules that already match the schema. */
 export function mistakeInRules(rules: readonly FailureRule[]): Mismatch | undefined {
   for (const [at, { id, when, retry, value, ask }] of rules.entries()) {
     const wrong = (pointer: string, found: string, expected: string): Mismatch => ({
@@ -86,37 +95,37 @@ export function mistakeInRules(rules: readonly FailureRule[]): Mismatch | undefi
     if (ofRun !== undefined)
       return wrong(
         '/when/code',
-        `${ofRun}, of which a run fails`,
-        'what a call of a skill fails of',
+        `${ofRun}, which is a failure of a run`,
+        'a code that a skill call can fail with',
       );
     if (when.status !== undefined && !codes.some((code) => WITH_STATUS.has(code)))
       return wrong(
         '/when/status',
         codes.join(),
-        'HTTP_STATUS or SKILL_THREW: others have no status',
+        'HTTP_STATUS or SKILL_THREW, the only codes that have a status',
       );
     if (ask && value !== undefined) return wrong('', `both ask and value in ${id}`, 'one of them');
     const unknown = codes.find((code) => !Object.hasOwn(ERROR_TABLE, code));
     if (unknown !== undefined) {
       const near = nearest(unknown, Object.keys(ERROR_TABLE));
-      return wrong('/when/code', unknown, near ?? 'a code of docs/errors.md');
+      return wrong('/when/code', unknown, near ?? 'an error code (see `skein failures`)');
     }
     if (rules.findIndex((rule) => rule.id === id) < at)
-      return wrong('/id', id, 'another name: a rule before has it');
+      return wrong('/id', id, 'an ID that no earlier rule has');
     if (retry === undefined && value === undefined && !ask)
-      return wrong('', `${id}, which does nothing`, 'retry, value or ask');
+      return wrong('', `rule ${id} without an action`, 'retry, value or ask');
     const first = rules.slice(0, at).find((before) => isCovered(when, before.when));
     if (first)
       return wrong(
         '',
-        `${id}, which never decides`,
-        `it before ${first.id}, which fits all the same failures`,
+        `rule ${id}, which is unreachable`,
+        `a position before ${first.id}, which matches all the same failures`,
       );
   }
   return undefined;
 }
 
-/** Whether a rule before it fits whatever this one fits. */
+/** Returns whether an earlier rule matches every failure that this one matches. */
 function isCovered(when: FailureRule['when'], before: FailureRule['when']): boolean {
   const within = (some: unknown, all: unknown): boolean =>
     [some].flat().every((each) => among(all, each));
@@ -129,7 +138,7 @@ function isCovered(when: FailureRule['when'], before: FailureRule['when']): bool
 const among = (wanted: unknown, found: unknown): boolean =>
   Array.isArray(wanted) ? wanted.includes(found) : wanted === found;
 
-/** The rule that decides about a failure. */
+/** Returns the first rule that matches a failure. */
 export const ruleFor = (
   rules: readonly FailureRule[],
   { code, details }: SkeinError,

@@ -1,4 +1,7 @@
-/** A file in pieces that end at line ends, so that a skill never needs the whole of it. One piece in memory at a time. */
+/**
+ * Splits a file into chunks at line ends, so that a skill never needs the whole file. Only one
+ * chunk is in memory at a time.
+ */
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import {
@@ -12,28 +15,33 @@ import {
 
 export interface FileChunk {
   readonly file: string;
-  /** From 0. */
+  /** The index of the chunk, from 0. */
   readonly chunk: number;
   readonly offset: number;
   readonly bytes: number;
-  /** It is all of the file, and read as base64. */
+  /** The chunk is the whole file, and is read as base64. */
   readonly isWhole?: true;
 }
 
-/** A pipe or a device may never come to an end, and opening a pipe waits for whoever writes. */
+/**
+ * Rejects anything but a regular file: a pipe or device may never end, and opening a pipe blocks
+ * until it has a writer.
+ */
 async function openRegular(file: string): Promise<FileHandle> {
   const handle = await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
   const found = await handle.stat();
   if (found.isFile()) return handle;
   await handle.close();
   throw new Error(
-    found.isDirectory() ? 'it is a folder: name its files, as in docs/*' : 'it is no regular file',
+    found.isDirectory()
+      ? 'the path is a directory; name its files, as in docs/*'
+      : 'the path is not a regular file',
   );
 }
 
 /**
- * Plans the pieces of a file: at most `chunkBytes` each; a longer line is cut where a character ends. `stopped` is asked before each is
- * read: its error ends the reading.
+ * Computes the chunks of a file, each at most `chunkBytes` long. A longer line is split at a
+ * character boundary. `stopped` is checked before each read, and its error aborts the operation.
  */
 export async function planChunks(
   file: string,
@@ -62,22 +70,22 @@ export async function planChunks(
   }
 }
 
-/** As base64 it has to fit into what a skill takes. */
+/** The largest file whose base64 encoding fits into a skill's input. */
 const WHOLE_BYTES = (LIMITS.skillIoBytesMax * 3) / 4 - 4_096;
 
-/** A file in one piece, whatever its bytes are. Failure: FILE_UNREADABLE. */
+/** Treats a file of any content as a single chunk. Fails with FILE_UNREADABLE. */
 export async function wholeFile(file: string): Promise<Result<readonly FileChunk[]>> {
   try {
     await using handle = await openRegular(file);
     const { size: bytes } = await handle.stat();
-    if (bytes > WHOLE_BYTES) throw new Error(`it has more than ${WHOLE_BYTES} bytes`);
+    if (bytes > WHOLE_BYTES) throw new Error(`the file is larger than ${WHOLE_BYTES} bytes`);
     return success([{ file, chunk: 0, offset: 0, bytes, isWhole: true }]);
   } catch (thrown) {
     return unreadable(file, thrown);
   }
 }
 
-/** The text of one piece of a file. */
+/** Reads the text of one chunk. */
 export async function readChunk(piece: FileChunk): Promise<Result<string>> {
   const { file, offset, bytes, isWhole } = piece;
   try {
@@ -93,7 +101,7 @@ export async function readChunk(piece: FileChunk): Promise<Result<string>> {
 const tooMany = (file: string, chunkBytes: number) =>
   failure('FILE_UNREADABLE', {
     file,
-    reason: `it has more than ${LIMITS.fanOut} pieces of ${chunkBytes} bytes: take larger ones`,
+    reason: `the file has more than ${LIMITS.fanOut} chunks of ${chunkBytes} bytes; use larger chunks`,
   });
 
 const NEWLINE = 0x0a;
@@ -111,6 +119,6 @@ const unreadable = (file: string, thrown: unknown) => {
   const { code } = thrown as { readonly code?: string };
   return failure('FILE_UNREADABLE', {
     file,
-    reason: code === 'ENOENT' ? 'there is no such file' : reasonOf(thrown),
+    reason: code === 'ENOENT' ? 'the file does not exist' : reasonOf(thrown),
   });
 };

@@ -1,7 +1,9 @@
 /**
- * Calls that another cluster makes, as runs of its own. The record says how many of their events were heard, and each question asks for those after
- * them: so they are on the record in order and once, whichever life of the run asks and whatever was lost or repeated on the way. A call is never
- * cut off: its next life goes on listening. While the peer is away, or its run only waits, the run here needs no process either.
+ * Calls that a peer cluster executes as runs of its own. The event history records how many of
+ * their events have been received, and each poll asks for the rest. Events are therefore recorded
+ * in order and exactly once, across restarts and lost or duplicated messages. A restart never fails
+ * such a call: polling simply resumes. While the peer cluster is unreachable or its run is
+ * suspended, the local run is suspended too.
  */
 
 import { failedWith, hashOf } from '../../actors/index.ts';
@@ -14,13 +16,16 @@ import type { Forward, Heard } from './remote-protocol.ts';
 import { termsNow } from './run-args.ts';
 import type { RunContext } from './run-context.ts';
 
-/** Between two looks: a quarter of what was waited so far, within these. */
+/** The polling interval is a quarter of the time waited so far, within these bounds. */
 const LOOK_MS_MIN = 500;
 const LOOK_MS_MAX = 600_000;
-/** Of one call: no peer fills the journal. */
+/**
+ * The maximum number of events accepted for one call, so that a peer cluster cannot fill the
+ * journal.
+ */
 const HEARD_MAX = 50_000;
 
-/** The calls of one life of a run that peers make. */
+/** Polls the forwarded calls of one incarnation of a run. */
 export class Forwarding {
   readonly #run: RunContext;
   readonly #left = new AbortController();
@@ -29,12 +34,12 @@ export class Forwarding {
     this.#run = run;
   }
 
-  /** Nobody listens in this life of the run any more. The peers go on. */
+  /** Stops polling in this incarnation of the run. The remote runs continue. */
   leave(): void {
     this.#left.abort();
   }
 
-  /** Begins a call that is on the record, or goes on with it. */
+  /** Starts or resumes a call whose start has been recorded. */
   goOn(call: LiveCall): void {
     if (this.#left.signal.aborted) return;
     const run = this.#run;
@@ -63,7 +68,7 @@ export class Forwarding {
       (await peers?.()?.forward(forward, this.#left.signal)) ??
       unknownPeer(forward.peer);
     run.after(ask(), (heard) => {
-      // The next life of the run asks the same.
+      // The next incarnation of the run repeats this poll.
       if (this.#left.signal.aborted) return;
       if (!('ok' in heard)) run.answered(call, heard);
       else if (!heard.ok) this.#fail(call, heard.error);
@@ -77,7 +82,7 @@ export class Forwarding {
     const { events, restsMs, end } = news;
     const place = { step: call.step.id, call: call.call, peer };
     if (after + events.length > HEARD_MAX) {
-      const reason = `its run has more than ${HEARD_MAX} events`;
+      const reason = `the remote run has more than ${HEARD_MAX} events`;
       return this.#fail(call, skeinError('FORWARD_UNKNOWN', { peer, reason }));
     }
     const wait = this.#waitOf(call);
@@ -86,7 +91,8 @@ export class Forwarding {
     for (const [at, event] of events.entries())
       run.emit({ type: 'peer.event', ...place, run: news.run, position: after + at + 1, event });
     if (!end && restsMs === undefined) return this.goOn(call);
-    if (!end) return this.#wait(call, { reason: 'its run there waits', isAway: false }, restsMs);
+    if (!end)
+      return this.#wait(call, { reason: 'the remote run is suspended', isAway: false }, restsMs);
     const { result, signed } = end;
     const usage = { ...NO_USAGE, ...end.usage, wallMs: Math.max(0, run.nowMs - call.startWallMs) };
     const made = result.ok ? { outputHash: hashOf(result.value), peer: signed } : {};
@@ -99,7 +105,7 @@ export class Forwarding {
     const wait = this.#waitOf(call);
     const leftMs = patienceMs - (wait?.isAway ? this.#run.nowMs - wait.sinceMs : 0);
     if (leftMs > 0) return this.#wait(call, { reason, isAway: true }, leftMs);
-    const why = `it has not answered for ${patienceMs / 1_000} s: ${reason}`;
+    const why = `the peer cluster has not responded for ${patienceMs / 1_000} s: ${reason}`;
     this.#fail(call, skeinError('FORWARD_UNKNOWN', { peer: call.skill.peer ?? '', reason: why }));
   }
 
@@ -108,7 +114,8 @@ export class Forwarding {
     const before = this.#waitOf(call);
     const sinceMs = before?.isAway === why.isAway ? before.sinceMs : nowMs;
     const usualMs = Math.min((nowMs - sinceMs) / 4, LOOK_MS_MAX);
-    // No peer has itself looked at all the time, by saying that it is about to go on.
+    // The lower bound keeps a peer cluster from forcing constant polling by claiming that its run
+    // is about to resume.
     const inMs = Math.max(LOOK_MS_MIN, usualMs / 10, Math.min(usualMs, mostMs));
     const times = { sinceMs, untilMs: Math.ceil(nowMs + inMs) };
     this.#run.waitFor(call, { kind: 'peer', peer: call.skill.peer ?? '', ...why, ...times }, true);

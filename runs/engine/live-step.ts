@@ -1,4 +1,4 @@
-/** One step under way: its calls, so many of them at once, and what they gave, in order. */
+/** A step in progress: its calls, their concurrency limit, and their results in order. */
 import { basename } from 'node:path';
 import {
   type Clock,
@@ -16,17 +16,17 @@ import type { Attempt } from './attempt.ts';
 import { type Item, readsFiles } from './step-items.ts';
 import { callsSoFar, faultOfTurn, givenTo, toldOf } from './tool-calls.ts';
 
-/** A call that is under way, or waits. */
+/** A call that is executing or waiting. */
 export interface LiveCall extends Attempt {
   readonly live: LiveStep;
-  /** Its skill, as the plan names it. */
+  /** The call's skill, as the plan names it. */
   readonly wanted: string;
 }
 
 export class LiveStep {
   readonly step: Step;
   readonly scope: Scope;
-  /** Undefined: it has one call. */
+  /** The items of a `forEach` step. Undefined for any other step. */
   items: readonly Item[] | undefined;
   readonly #skills: ReadonlyMap<string, SkillPackage>;
   readonly #clock: Clock;
@@ -60,12 +60,15 @@ export class LiveStep {
     return this.step.forEach ? this.#results : (this.#results.at(-1) ?? null);
   }
 
-  /** Nothing of it goes on any more. */
+  /** Whether no call is in flight and no further call will start. */
   get isOver(): boolean {
     return this.#inFlight === 0 && (this.#failed !== undefined || this.#next === this.calls);
   }
 
-  /** The next call that may begin now; undefined: none. It ends with `end`. */
+  /**
+   * Returns the index of the next call that may start now, if any. The caller must complete it with
+   * `end`.
+   */
   take(): number | undefined {
     const most = this.step.forEach?.inFlight ?? LIMITS.fanOutInFlight;
     if (this.#failed || this.#inFlight >= most || this.#next === this.calls) return undefined;
@@ -80,7 +83,10 @@ export class LiveStep {
     if (error) this.fail(error, index);
   }
 
-  /** What whoever used a tool hears of its failure; undefined: the step fails of it. */
+  /**
+   * Returns the report that the calling skill receives about a failed tool call. Undefined if the
+   * failure fails the step.
+   */
   toldOf(index: number, error: SkeinError): ReturnType<typeof toldOf> {
     const told = toldOf(this.step, index, this.#results, error);
     const { file } = Object(readsFiles(this.step) && this.items?.[index]);
@@ -89,20 +95,31 @@ export class LiveStep {
       : told;
   }
 
-  /** Of several calls that failed the first in order counts: what it failed of came before what stopped the others. */
+  /**
+   * If several calls fail, the one with the lowest index counts, because its error preceded the one
+   * that stopped the others.
+   */
   fail(error: SkeinError, index = 0): void {
     if (this.#failed && (this.#failed.item ?? 0) <= index) return;
     this.#failed = this.items || this.step.tools ? { error, item: index } : { error };
   }
 
-  /** Its calls are not those that an earlier life of the run began: `before` so many. */
+  /**
+   * Fails the step because it had `before` calls when the run was interrupted, and now has a
+   * different number.
+   */
   hasChanged(before: number): void {
-    const found = `${this.calls} pieces of its files, ${before} before the run was interrupted`;
+    const found = `${this.calls} file chunks instead of the ${before} before the run was interrupted`;
     const facts = { of: `step ${this.step.id}`, pointer: '/forEach/items', found };
-    this.fail(skeinError('INPUT_INVALID', { ...facts, expected: 'files that do not change' }));
+    this.fail(
+      skeinError('INPUT_INVALID', {
+        ...facts,
+        expected: 'files that do not change during the run',
+      }),
+    );
   }
 
-  /** Whom a call is made to, and with what. Failures: as of `givenTo`. */
+  /** Returns the skill and the input of a call. Fails as `targetOfCall` does. */
   givenTo(index: number, item: Json): ReturnType<typeof givenTo> {
     const scope = this.items ? { ...this.scope, item, index } : this.scope;
     return givenTo(this.step, index, { scope, gave: this.#results, skills: this.#skills });

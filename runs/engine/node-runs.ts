@@ -1,36 +1,14 @@
 /**
- * The runs of a node, from a request to its outcome. A run is what its journal says, not the actor that carries it out: one that its node left
- * behind is gone on with when the node starts again, and one that only waits for people has no actor at all.
+ * Manages the runs of a node, from request to outcome. A run is defined by its event history, not
+ * by the actor that executes it. An unfinished run resumes when the node restarts, and a suspended
+ * run has no actor at all.
  */
 
 import { SpanStatusCode } from '@opentelemetry/api';
-import {
-  type CorrelationId,
-  DEFAULT_TENANT,
-  errorOf,
-  type Journal,
-  type Json,
-  LIMITS,
-  NO_USAGE,
-  newCorrelationId,
-  newRunId,
-  type Result,
-  type RunId,
-  reasonOf,
-  type SkeinError,
-  SkeinException,
-  type StructuredOutcome,
-  skeinError,
-  success,
-  type TenantId,
-  type TraceContext,
-  valueIn,
-  within,
-} from '../../contracts/index.ts';
+import { type CorrelationId, DEFAULT_TENANT, errorOf, type Journal, type Json, LIMITS, NO_USAGE, newCorrelationId, newRunId, type Result, type RunId, reasonOf, type SkeinError, SkeinException, type StructuredOutcome, skeinError, success, type TenantId, type TraceContext, valueIn, within } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { ApprovalEvent, approvalActor, HaltCheck } from '../../sandbox/index.ts';
-import type { Contents } from '../../store/index.ts';
-import { resolveDamage } from '../../store/index.ts';
+import { type Contents, resolveDamage } from '../../store/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import type { SharedRuns } from '../failover/run-replication.ts';
 import type { RunEvent } from '../history/events.ts';
@@ -56,38 +34,41 @@ export interface NodeRunsParts extends PrepareParts, RunParts {
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
   readonly journal: Journal;
   readonly contents: Contents;
-  /** Told of the end of each run, so that nothing of it stays. */
+  /** Notified when a run finishes, so that it can release the run's resources. */
   readonly effects?: ActorRef;
-  /** What the kill switch lets run; default: all. */
+  /** Checks the kill switch. Default: nothing is halted. */
   readonly halted?: HaltCheck;
-  /** How many run at once. */
+  /** Limits the number of concurrent runs. */
   readonly gate: Pick<RunGate, 'admit' | 'enter' | 'leave'>;
   readonly index: Pick<RunIndex, 'find' | 'due'>;
   readonly counter?: RunCounter | undefined;
-  /** Keeps what was done for a run. */
+  /** Stores the spans of a run. */
   readonly traces?: Pick<KeptTraces, 'add'>;
-  /** Ends what the calls of a run are doing. */
+  /** Aborts the in-flight calls of a run. */
   readonly giveUpCalls?: (runId: RunId) => void;
-  /** Where the nodes of its cluster know of each other's runs; undefined: it is by itself. */
+  /** Returns the replicator of event histories, or undefined on a standalone node. */
   readonly shared?: (() => SharedRuns | undefined) | undefined;
-  /** It is known which runs of earlier lives other nodes have gone on with: none goes on before. Default true. */
+  /**
+   * Returns whether the node has learned which of its earlier runs other nodes have taken over. No
+   * run resumes before then. Default: true.
+   */
   readonly knowsOthers?: () => boolean;
-  /** Whether runs of earlier lives go on here. Default true. */
+  /** Whether this node resumes runs that an earlier incarnation left unfinished. Default: true. */
   readonly resumes?: boolean;
 }
 
-/** A run that this node has taken on. */
+/** The in-memory handle of a run on this node. */
 export interface Run {
   readonly runId: RunId;
   readonly tenant: TenantId;
   readonly outcome: PromiseWithResolvers<StructuredOutcome>;
-  /** `place`: of the event in the record of its run, from 1. */
+  /** `place` is the event's position in the run's event history, from 1. */
   readonly listeners: Set<(event: RunEvent, place: number) => void>;
-  /** Actors that it has had. */
+  /** The number of actors that have executed the run so far. */
   lives: number;
-  /** Of its actor. */
+  /** Settles when the run's current actor has finished. */
   done: Promise<unknown>;
-  /** Undefined: it waits. */
+  /** The run's actor. Undefined while the run is suspended. */
   ref: RefOf<typeof runActor> | undefined;
 }
 
@@ -97,33 +78,33 @@ interface Ids {
 }
 
 const GRACE_MS = 30_000;
-/** A journal that takes nothing may do so again. */
+/** The retry delay after a journal failure, which may be temporary. */
 const AGAIN_MS = 2_000;
 const GOES_ON: ReadonlySet<string> = new Set(['RUN_INTERRUPTED', 'NODE_DRAINING', 'OVERLOADED']);
-/** For the cluster to have what is new of a run. */
+/** How long to wait for a run's new events to be replicated. */
 const SHARED_MS = 2_000;
-/** Between two lots of runs that wake at the same time. */
+/** The delay between batches of runs that are due at the same time. */
 const WAKE_MS = 50;
 const NOTHING_USED = { attempts: 0, usage: NO_USAGE };
 
-/** Takes runs on, and goes on with those that wait or were left behind. */
+/** Starts runs, and resumes those that are suspended or were interrupted. */
 export class NodeRuns {
   readonly #parts: NodeRunsParts;
   readonly #runs = new Map<RunId, Run>();
-  /** Runs that are to go on at once when they have parked: what they wait for may be there. */
+  /** Runs to resume as soon as they have suspended, because what they wait for may have arrived. */
   readonly #nudged = new Set<RunId>();
-  /** Runs that go on although they are paused: somebody has said so. */
+  /** Paused runs that an operator has resumed. */
   readonly #released = new Set<RunId>();
-  /** Runs that are to go on as soon as the gate lets them in. */
+  /** Runs to resume as soon as admission control allows. */
   readonly #queue = new Set<RunId>();
-  /** Runs that are being read from the journal. */
+  /** Runs whose event history is being loaded. */
   readonly #starting = new Set<RunId>();
   readonly #wakeTimer: WakeTimer;
   #isClosing = false;
   #isResting = false;
-  /** Runs that `rest` has stopped. */
+  /** Runs that `rest` has suspended. */
   readonly #rested: RunId[] = [];
-  /** Runs that go to another node. */
+  /** Runs that are being handed over to another node. */
   readonly #leaving = new Map<RunId, PromiseWithResolvers<void>>();
 
   constructor(parts: NodeRunsParts) {
@@ -132,8 +113,9 @@ export class NodeRuns {
   }
 
   /**
-   * Never throws or rejects: whatever goes wrong, a defect of Skein included, is an outcome with a code and the correlation ID. `left`: whoever
-   * asks waits no longer; the run goes on.
+   * Starts a run and resolves to its outcome. Never throws or rejects: every error, including a bug
+   * in Skein, becomes an outcome with a code and the correlation ID. Aborting `left` detaches the
+   * caller, and the run continues.
    */
   async execute(
     request: ExecuteRequest,
@@ -153,16 +135,17 @@ export class NodeRuns {
       const elapsedMs = system.clock.monotonicMs() - startMs;
       return { ok: false, error: errorOf(thrown), ...ids, ...NOTHING_USED, elapsedMs };
     });
-    // Its next life, or another node, goes on with it; or none has begun, and whoever asks tries again.
+    // With these codes, the run either resumes later or on another node, or has not started and the
+    // caller will retry.
     if (!ended.ok && !isOnRecord && !GOES_ON.has(ended.error.code)) {
-      // Of what has no record a trace has this alone.
+      // A run without an event history has only this span in its trace.
       span.setStatus({ code: SpanStatusCode.ERROR, message: ended.error.message }).end();
       logFailure(system.log, ended);
     }
     return ended;
   }
 
-  /** Goes on with runs that have no end, unless they are paused. `isReleased`: somebody lets them go on all the same. */
+  /** Resumes unfinished runs. Paused runs resume only if `isReleased` is true. */
   resume(runs: readonly RunId[], isReleased = false): void {
     for (const runId of runs) {
       if (this.#parts.resumes === false && !this.#runs.has(runId)) continue;
@@ -173,7 +156,10 @@ export class NodeRuns {
     this.#next();
   }
 
-  /** What happens to an approval is on the record of the run that asked for it, which goes on when people have said something. */
+  /**
+   * Records an approval event in the history of the run that requested the approval, and resumes
+   * the run if the event is a vote.
+   */
   async approvalChanged(event: ApprovalEvent): Promise<void> {
     const { system, index, approvals, contents } = this.#parts;
     const { approval } = event.body;
@@ -195,27 +181,36 @@ export class NodeRuns {
     if (isVote) this.resume([runId]);
   }
 
-  /** Undefined: nobody here does anything with it or waits for it. */
+  /**
+   * Returns the run's handle, or undefined if this node neither executes the run nor has a listener
+   * for it.
+   */
   known(runId: RunId): Run | undefined {
     return this.#runs.get(runId);
   }
 
-  /** Nobody listens there any more. A run that only waits, and for which nobody waits, costs a row and no memory. */
+  /**
+   * Removes a listener. A suspended run without listeners is dropped from memory and costs only a
+   * row in the index.
+   */
   unheard(runId: RunId, listener: (event: RunEvent, place: number) => void): void {
     const run = this.#runs.get(runId);
     run?.listeners.delete(listener);
     if (run && !run.ref && run.listeners.size === 0)
-      this.#interrupted(run, 'it waits, and nobody for it');
+      this.#interrupted(run, 'the run is suspended and no client is attached');
   }
 
-  /** Whether this node goes on with it, now or when what it waits for is there. */
+  /** Returns whether this node executes the run, or will do so when its wait ends. */
   isHere({ runId, state }: Pick<RunSummary, 'runId' | 'state'>): boolean {
     if (this.#parts.shared?.()?.elsewhere.has(runId)) return false;
     const isBegun = this.#runs.has(runId) || this.#queue.has(runId) || this.#starting.has(runId);
     return isBegun || state !== 'running';
   }
 
-  /** Whether the cluster has all of its record; a cluster that is away holds nobody up. */
+  /**
+   * Returns whether the run's whole event history is replicated. Gives up after a timeout if the
+   * cluster is unreachable.
+   */
   async isShared(runId: RunId): Promise<boolean> {
     const shared = this.#parts.shared?.();
     if (!shared) return false;
@@ -223,7 +218,10 @@ export class NodeRuns {
     return kept === 'kept' && shared.has(runId);
   }
 
-  /** The kill switch was thrown. Runs end; where the node halted itself they stand still. @returns how many */
+  /**
+   * Applies the kill switch. Runs fail, or are only interrupted if the node halted itself. Returns
+   * the number of runs affected.
+   */
   halt(judge: HaltCheck): number {
     let ended = 0;
     for (const { ref, tenant } of this.#runs.values()) {
@@ -235,27 +233,33 @@ export class NodeRuns {
     return ended;
   }
 
-  /** Nothing more is begun. What is under way is waited for, then the runs stand still until `wake` or the next life of the node. */
+  /**
+   * Starts no more calls. In-flight calls finish, and the runs then stay suspended until `wake` or
+   * the node's next start.
+   */
   rest(): void {
     this.#isResting = true;
     for (const run of this.#runs.values())
       if (run.ref) this.#parts.system.tell(run.ref, 'rest', undefined);
-      else this.#interrupted(run, 'its node rests');
+      else this.#interrupted(run, 'the node has suspended its runs');
   }
 
-  /** Goes on with what `rest` has stopped. */
+  /** Resumes the runs that `rest` suspended. */
   wake(): void {
     this.#isResting = false;
     this.resume(this.#rested.splice(0));
   }
 
-  /** Lets calls that are under way end, for so long. What is left goes on with the next life of the node, or on another. */
+  /**
+   * Waits up to `timeoutMs` for in-flight calls. Unfinished runs resume when the node restarts, or
+   * on another node.
+   */
   async close(patienceMs: number): Promise<void> {
     this.rest();
     await within(this.#parts.system.timers, patienceMs, this.#idle());
     this.#isClosing = true;
     this.#wakeTimer.close();
-    for (const run of this.#runs.values()) if (!run.ref) this.#interrupted(run, 'its node ended');
+    for (const run of this.#runs.values()) if (!run.ref) this.#interrupted(run, 'the node stopped');
   }
 
   /** Settles when no run has an actor. */
@@ -263,7 +267,7 @@ export class NodeRuns {
     for (const { done } of this.#runs.values()) await done;
   }
 
-  /** Writes into the record of a run that no actor carries out now. */
+  /** Appends an event to the history of a run that currently has no actor. */
   async note(runId: RunId, { type, ...body }: RunEvent, isShared = true): Promise<Result<void>> {
     const { journal, contents } = this.#parts;
     const events = await readRun(journal, runId);
@@ -282,7 +286,10 @@ export class NodeRuns {
     return success(undefined);
   }
 
-  /** What people said goes with the run: it is on its record. */
+  /**
+   * Tells the approval actor that a run has moved. Its approvals move with it, in its event
+   * history.
+   */
   #approvalsMoved(events: readonly { readonly type: string; readonly body: Json }[]): void {
     if (!events.some(({ type }) => type === 'run.approval')) return;
     const started = events.findLast(({ type }) => type === 'run.started');
@@ -318,7 +325,7 @@ export class NodeRuns {
     return run.outcome.promise;
   }
 
-  /** The run, known to this node from now on. */
+  /** Returns the run's handle, and creates it if necessary. */
   take(runId: RunId, tenant: TenantId): Run {
     const known = this.#runs.get(runId);
     if (known) return known;
@@ -334,12 +341,12 @@ export class NodeRuns {
       ref: undefined,
     };
     this.#runs.set(runId, run);
-    // Nobody may wait for it.
+    // The outcome may be rejected while no caller awaits it.
     outcome.promise.catch(() => undefined);
     return run;
   }
 
-  /** An actor carries the run out, until it is over or only waits. The gate has let it in. */
+  /** Executes an admitted run in an actor until it finishes or suspends. */
   async #carry(
     run: Run,
     definition: RunDefinition,
@@ -378,8 +385,9 @@ export class NodeRuns {
       ref = treeOf(system).spawn('runs', runActor, args, { name });
     } catch (thrown) {
       gate.leave(runId);
-      // The node ends. What has begun goes on in its next life; the rest has not, and may be asked for elsewhere.
-      if (past) return this.#interrupted(run, 'its node ended');
+      // The node is stopping. A run that has started resumes after the restart. A new run has not
+      // started, and may be submitted elsewhere.
+      if (past) return this.#interrupted(run, 'the node stopped');
       this.#runs.delete(runId);
       return run.outcome.reject(thrown);
     }
@@ -407,7 +415,10 @@ export class NodeRuns {
     this.#next();
   }
 
-  /** Its journal takes nothing, and may do so again; or the run is another node's. */
+  /**
+   * Handles a run whose events could not be written: either another node has taken it over, or the
+   * journal failed and the run is retried.
+   */
   async #cut(run: Run, error: SkeinError): Promise<void> {
     const { system, shared } = this.#parts;
     const { runId } = run;
@@ -423,20 +434,23 @@ export class NodeRuns {
     await shared?.keep(runId);
     shared?.release(runId);
     await this.note(runId, { type: 'run.moved' }, false);
-    this.#interrupted(run, 'another node goes on with it');
+    this.#interrupted(run, 'another node has taken over the run');
   }
 
-  /** There are other nodes now that could go on with them. */
+  /** Replicates all runs, now that there are other nodes that could take them over. */
   share(): void {
     for (const runId of this.#runs.keys()) void this.#parts.shared?.()?.keep(runId);
   }
 
-  /** Gives runs to another node. Settles when what they were doing is done, and the cluster knows it. */
+  /**
+   * Hands runs over to another node. Settles when their in-flight calls have finished and are
+   * replicated.
+   */
   async leave(runs: readonly RunId[]): Promise<void> {
     const left = runs.map(async (runId) => {
       const run = this.#runs.get(runId);
       this.#queue.delete(runId);
-      // It only waits; or the node ends, which has waited for its calls, and will not again.
+      // Either the run is suspended, or the node is stopping and has already waited for its calls.
       if (!run || this.#isClosing) {
         this.#parts.shared?.()?.release(runId);
         await this.note(runId, { type: 'run.moved' }, false);
@@ -451,7 +465,10 @@ export class NodeRuns {
     await Promise.all(left);
   }
 
-  /** `place`: in the record; 0: it is on none. */
+  /**
+   * Delivers an event to the run's listeners. `place` is its position in the event history, or 0
+   * for a transient event.
+   */
   heard(runId: RunId, event: RunEvent, place = 0): void {
     const { log } = this.#parts.system;
     this.#parts.counter?.event(event);
@@ -459,14 +476,14 @@ export class NodeRuns {
       try {
         tell(event, place);
       } catch (thrown) {
-        // What a listener throws is its own affair: the run goes on.
+        // An exception in a listener must not affect the run.
         const facts = { run: runId, type: event.type, thrown: reasonOf(thrown) };
-        log.warn('a listener of run events threw', facts);
+        log.warn('run event listener threw', facts);
       }
     }
   }
 
-  /** Nothing of it is done here any more. */
+  /** Drops the run from memory. */
   #forget(runId: RunId): void {
     this.#runs.delete(runId);
     this.#leaving.get(runId)?.resolve();
@@ -484,7 +501,7 @@ export class NodeRuns {
     run.outcome.resolve(outcome);
   }
 
-  /** The cluster hears that it is over, now or when it is there again. */
+  /** Replicates the end of a run, now or when the cluster is reachable again. */
   async #shareEnd(runId: RunId): Promise<void> {
     const { shared, system } = this.#parts;
     const told = shared?.()?.keep(runId);
@@ -496,32 +513,37 @@ export class NodeRuns {
       );
   }
 
-  /** Whoever waits is told; its record has no end, so it goes on with the next start of its node. */
+  /**
+   * Fails the waiting callers with RUN_INTERRUPTED. The event history stays open, so the run can
+   * resume later.
+   */
   #interrupted({ runId, outcome }: Run, reason: string): void {
     this.#forget(runId);
     outcome.reject(new SkeinException(skeinError('RUN_INTERRUPTED', { runId, reason })));
   }
 
   #park(run: Run, { wakeAtMs, isPaused, isRested }: Parked): void {
-    if (this.#isClosing) return this.#interrupted(run, 'its node ended');
+    if (this.#isClosing) return this.#interrupted(run, 'the node stopped');
     const { runId } = run;
     const isNudged = this.#nudged.delete(runId);
     const isHeld = isPaused && !this.#released.has(runId);
     if (this.#leaving.has(runId)) return void this.#moved(run);
     if (this.#isResting) {
-      // Whoever waits for it hears the rest where it goes on.
+      // A waiting caller can follow the run wherever it resumes.
       this.#rested.push(runId);
-      this.#interrupted(run, 'its node rests');
+      this.#interrupted(run, 'the node has suspended its runs');
     }
-    // Somebody has decided, or sent something, while it was on its way here; or it was to rest, and need not any more.
+    // A vote or a signal arrived while the run was suspending, or the request to suspend it no
+    // longer applies.
     else if (!isHeld && (isNudged || isRested)) this.resume([runId]);
     else {
-      if (run.listeners.size === 0) this.#interrupted(run, 'it waits, and nobody for it');
+      if (run.listeners.size === 0)
+        this.#interrupted(run, 'the run is suspended and no client is attached');
       if (!isHeld) this.#wakeTimer.fireBy(wakeAtMs);
     }
   }
 
-  /** Goes on with runs whose time has come, some at once, and sees to the next. */
+  /** Resumes a batch of runs that are due, and sets the timer for the next batch. */
   async wakeDue(): Promise<void> {
     const { index, system, knowsOthers } = this.#parts;
     this.#wakeTimer.reset();
@@ -529,7 +551,7 @@ export class NodeRuns {
     const due = await index.due(system.clock.wallMs());
     if (!due.ok) return this.#wakeTimer.fireBy(system.clock.wallMs() + AGAIN_MS);
     this.resume(due.value.runs);
-    // Where the gate is closed they wait in the queue.
+    // Runs that were not admitted stay in the queue.
     const waitMs = this.#queue.size > 0 ? AGAIN_MS : WAKE_MS;
     const { runs, nextMs } = due.value;
     this.#wakeTimer.fireBy(runs.length > 0 ? system.clock.wallMs() + waitMs : nextMs);
@@ -545,7 +567,7 @@ export class NodeRuns {
     }
   }
 
-  /** From what the journal has of it. */
+  /** Resumes a run from its event history. */
   async #goOn(runId: RunId): Promise<void> {
     const { gate, journal, halted, system, approvals } = this.#parts;
     const recalled = await recallRun(runId, journal);
@@ -562,19 +584,22 @@ export class NodeRuns {
       return this.#carry(this.take(runId, definition.tenant), definition, { past, context });
     }
     gate.leave(runId);
-    // What was not running when the kill switch was thrown goes on when it is released.
+    // A run that was not executing when it was halted resumes once the halt is lifted.
     if (isHalted) system.timers.after(AGAIN_MS, () => this.resume([runId]));
     if (!recalled.ok) await this.giveUp(runId, recalled.error);
     this.#next();
   }
 
-  /** What the journal has lost of them nobody knows. */
+  /** Fails runs whose event histories may have lost events to journal damage. */
   async giveUpAll(runs: readonly { readonly run: RunId }[], damage: SkeinError): Promise<void> {
     for (const { run } of runs) await this.giveUp(run, damage);
     await resolveDamage(this.#parts.journal);
   }
 
-  /** Ends a run that nobody carries out now: what it did stays on the record. Failures: those of the journal. */
+  /**
+   * Fails a run that currently has no actor. Its event history is kept. Returns the journal's
+   * errors.
+   */
   async giveUp(runId: RunId, error: SkeinError, at: { step?: string } = {}): Promise<Result<void>> {
     const { journal, system } = this.#parts;
     const events = await readRun(journal, runId);
@@ -603,6 +628,7 @@ function refuseFor(error: SkeinError | undefined): void {
   if (error) throw new SkeinException(error);
 }
 
+/** Receives the events and outcomes of runs, for metrics. */
 export interface RunCounter {
   readonly event: (event: RunEvent) => void;
   readonly outcome: (outcome: StructuredOutcome) => void;

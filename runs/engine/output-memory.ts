@@ -1,13 +1,16 @@
-/** What the runs of a node hold of their steps' outputs, as memory: a few bytes of JSON can be twenty times as much. */
+/**
+ * Limits the memory that runs hold for step outputs. A value on the heap can take twenty times the
+ * size of its JSON.
+ */
 import { getHeapStatistics } from 'node:v8';
 import { type Json, type SkeinError, skeinError } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 
-/** Of the heap of the thread that runs are on: for all of them together, and for one. */
+/** The shares of the thread's heap allowed for all runs together, and for one run. */
 const ALL_RATIO = 1 / 4;
 const ONE_RATIO = 1 / 8;
 
-/** Counts the memory of what steps have given, for each run and for all. */
+/** Tracks the memory held for step outputs across all runs. */
 export class HeldOutputs {
   readonly allBytes: number;
   readonly oneBytes: number;
@@ -18,7 +21,7 @@ export class HeldOutputs {
     this.oneBytes = Math.floor(heapBytes * ONE_RATIO);
   }
 
-  /** @returns whether there is room */
+  /** Reserves memory, and returns whether enough was available. */
   take(bytes: number): boolean {
     if (this.#bytes + bytes > this.allBytes) return false;
     this.#bytes += bytes;
@@ -30,7 +33,7 @@ export class HeldOutputs {
   }
 }
 
-/** The outputs of one run. */
+/** Tracks the memory held for the outputs of one run. */
 export class OutputsOfRun {
   readonly #all: HeldOutputs;
   #bytes = 0;
@@ -39,7 +42,7 @@ export class OutputsOfRun {
     this.#all = all;
   }
 
-  /** Keeps an output until the run is over. @returns the error when there is no room for it */
+  /** Accounts for an output until the run's actor ends. Returns an error if a limit is exceeded. */
   hold(output: Json): SkeinError | undefined {
     const { oneBytes, allBytes } = this.#all;
     const bytes = heapBytesOf(output);
@@ -48,7 +51,7 @@ export class OutputsOfRun {
       return skeinError('BUDGET_EXCEEDED', { budget, limit: oneBytes, unit: 'bytes' });
     }
     if (!this.#all.take(bytes)) {
-      const reason = `the outputs of its runs fill the ${allBytes} bytes that they may take`;
+      const reason = `the outputs of the active runs exceed their memory limit of ${allBytes} bytes`;
       return skeinError('OVERLOADED', { reason });
     }
     this.#bytes += bytes;
@@ -67,7 +70,7 @@ export const heldOutputsOf = (system: ActorSystem): HeldOutputs =>
     close: async () => undefined,
   }));
 
-/** About what V8 takes for a value. */
+/** Estimates the heap size of a value in V8. */
 function heapBytesOf(value: Json): number {
   let bytes = 0;
   const rest: Json[] = [value];

@@ -1,4 +1,7 @@
-/** What a program asks for, and what it comes to: the plan that was checked, its skills, and what they may have. */
+/**
+ * Turns a request into a run definition: the validated plan, its resolved skills, and their grants
+ * and limits.
+ */
 import { dirname, isAbsolute, resolve } from 'node:path';
 import type { Origin } from '../../actors/index.ts';
 import {
@@ -33,46 +36,69 @@ import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-args.ts';
 import { ambiguousTool, skillsOf } from './tool-calls.ts';
 
-/** What is to be run, with which input and under which ceiling. */
+/**
+ * A request to start a run: the workflow or skill to execute, its input, and its limits. The
+ * request is copied and validated first. An invalid request yields a failed outcome with
+ * ARGUMENT_INVALID, and no run starts.
+ * @example
+ * const outcome = await node.execute({ target: { kind: 'skill', skill: 'hello' }, input: {} });
+ */
 export interface ExecuteRequest {
-  /** A plan as text (YAML or JSON) or as a value, or one skill: `name`, `name@range` or a folder. */
+  /**
+   * What to execute: a plan as YAML or JSON text, a plan as a value, or a single skill given as
+   * `name`, `name@range` or a folder path.
+   */
   readonly target:
     | { readonly kind: 'plan-text'; readonly text: string; readonly file?: string }
-    /** `folder`: where the folders of skills that it names begin. */
+    /**
+     * Relative skill paths are resolved against `folder`, or against the directory of `file`.
+     * Default: the working directory.
+     */
     | { readonly kind: 'plan'; readonly plan: unknown; readonly folder?: string }
     | { readonly kind: 'skill'; readonly skill: string };
+  /** The run's input, which is merged over the default input of the plan. */
   readonly input?: Json;
-  /** Chosen by who asks, to find the run again whose beginning was not heard; no other has it. Default: a new one. */
+  /**
+   * A caller-chosen run ID, with which the caller can find the run if the response is lost. An ID
+   * that is already in use fails with RUN_CONFLICT. Default: a new ID.
+   */
   readonly runId?: RunId;
+  /** The tenant that owns the run. Default: the default tenant. */
   readonly tenant?: TenantId;
-  /** For a single skill; a plan brings its own. */
+  /** The capabilities granted to a single skill. A plan declares its own grants. */
   readonly grants?: CapabilityGrants;
-  /** What the run can be found by, beside the labels of its plan. */
+  /** Labels to search for the run by, in addition to those of its plan. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** The caller's own ceiling, under that of the node. */
+  /** The caller's own resource limits. They can only tighten those of the node. */
   readonly profile?: Ceiling;
-  /** Of a run that is done for a peer. */
+  /** Set if the run is executed on behalf of a peer cluster. */
   readonly origin?: Origin;
 }
 
-/** What a request is prepared by. */
+/** The dependencies of `prepare`. */
 export interface PrepareParts {
   readonly registry: SkillRegistry;
-  /** Its log gets warnings about the request. */
+  /** Its log receives warnings about the request. */
   readonly system?: { readonly log: Log };
-  /** The operator's ceiling over every run. */
+  /** The operator's resource limits for every run. */
   readonly policy: Ceiling | undefined;
-  /** The operator's policy decides about what a run without grants asks for. Default: it gets none. */
+  /**
+   * Returns whether a policy file exists. If so, it decides what a run without grants may do.
+   * Default: such a run is granted nothing.
+   */
   readonly hasPolicyFile?: () => boolean;
-  /** Looks on other nodes for a skill that the registry lacks. Failure: SKILL_NOT_FOUND. */
+  /** Looks on other nodes for a skill that the registry lacks. Fails with SKILL_NOT_FOUND. */
   readonly findElsewhere?: ((wanted: string) => Promise<Result<SkillPackage>>) | undefined;
-  /** Other clusters. Default: there are none. */
+  /** Returns the federation feature, if it is loaded. Without it there are no peer clusters. */
   readonly peers?: (() => Pick<RemoteSteps, 'all' | 'find'> | undefined) | undefined;
 }
 
 export type Prepared = Pick<RunDefinition, 'plan' | 'input' | 'skills' | 'terms' | 'folder'>;
 
-/** What a request comes to. Failures: PLAN_INVALID, INPUT_INVALID, REFERENCE_UNRESOLVED, DELEGATION_FAILED, and those of finding its skills. */
+/**
+ * Validates a request and resolves its plan and skills. Fails with PLAN_INVALID, INPUT_INVALID,
+ * REFERENCE_UNRESOLVED, DELEGATION_FAILED, or an error of `findSkills`.
+ */
 export async function prepare(
   request: ExecuteRequest,
   parts: PrepareParts,
@@ -104,7 +130,10 @@ export async function prepare(
   return success({ plan, input, folder, skills: skills.value, terms });
 }
 
-/** The skills of a plan as they are now, by the names that it has for them. Failures: DELEGATION_FAILED, SKILL_REFUSED, SKILL_NOT_FOUND. */
+/**
+ * Resolves the current version of each skill in a plan, keyed by the name that the plan uses. Fails
+ * with DELEGATION_FAILED, SKILL_REFUSED, SKILL_NOT_FOUND or FORWARD_BARRED.
+ */
 export async function findSkills(
   plan: Plan,
   folder: string,
@@ -125,7 +154,7 @@ export async function findSkills(
       continue;
     }
     if (step.place && !findElsewhere) {
-      const reason = `step ${step.id} has a place, and this node is in no cluster`;
+      const reason = `step ${step.id} sets \`place\`, but this node is not in a cluster`;
       return failure('DELEGATION_FAILED', { skill: step.skill, reason });
     }
     const held = await findSkill(step.skill, folder, registry);
@@ -135,22 +164,23 @@ export async function findSkills(
     if (!skill.ok) return isMissing && steps.length > 1 ? notFoundBy(step.id, skill.error) : skill;
     const { manifest } = skill.value;
     if (manifest.actor && manifest.input === false) {
-      const reason = 'it has an actor and no function: `skein actors ask` sends to it';
+      const reason =
+        'the skill exports an actor but no function; send it messages with `skein actors ask`';
       return failure('SKILL_REFUSED', { skill: manifest.name, reason });
     }
     if (step.verify && manifest.sandbox === false) {
-      const reason = `step ${step.id} verifies it by doing it again, which takes the sandbox`;
+      const reason = `step ${step.id} verifies the skill by re-execution, which requires the sandbox`;
       return failure('SKILL_REFUSED', { skill: manifest.name, reason });
     }
     if (step.verify?.confidence && !isHeldHere(skill.value)) {
-      const reason = `step ${step.id} asks for a confidence, which takes the skill on this node too`;
+      const reason = `step ${step.id} sets a confidence, which requires the skill to be installed on this node too`;
       return failure('SKILL_REFUSED', { skill: manifest.name, reason });
     }
     skills.set(step.skill, skill.value);
   }
   for (const [at, step] of plan.steps.entries()) {
     const name = ambiguousTool(step, skills);
-    const wrong = { found: `two tools ${name}`, expected: 'a `name` of its own for each' };
+    const wrong = { found: `two tools named ${name}`, expected: 'a distinct `name` for each' };
     if (name !== undefined)
       return failure('PLAN_INVALID', { pointer: `/steps/${at}/tools`, ...wrong });
   }
@@ -160,7 +190,10 @@ export async function findSkills(
 const notFoundBy = (step: string, { details }: SkeinError): Result<never> =>
   failure('SKILL_NOT_FOUND', { ...(details as { readonly skill: string }), step });
 
-/** Failures: PLAN_INVALID, INPUT_INVALID. */
+/**
+ * Reads the plan and checks that the required input is present. Fails with PLAN_INVALID or
+ * INPUT_INVALID.
+ */
 function soundPlanOf(request: ExecuteRequest): Result<Plan> {
   const read = planOf(request);
   if (!read.ok) return read;
@@ -169,7 +202,7 @@ function soundPlanOf(request: ExecuteRequest): Result<Plan> {
   return wrong ? failure('INPUT_INVALID', { of: `plan ${plan.plan}`, ...wrong }) : read;
 }
 
-/** The plan that somebody names, whatever it is given. Failure: PLAN_INVALID. */
+/** Returns the plan that a request names, without checking the input. Fails with PLAN_INVALID. */
 export function planOf({ target }: Pick<ExecuteRequest, 'target'>): Result<Plan> {
   switch (target.kind) {
     case 'plan-text':
@@ -184,13 +217,16 @@ export function planOf({ target }: Pick<ExecuteRequest, 'target'>): Result<Plan>
   }
 }
 
-/** Where folders that a plan names begin. */
+/** Returns the directory against which the plan's relative paths are resolved. */
 function baseOf(target: ExecuteRequest['target']): string {
   if (target.kind === 'plan-text' && target.file !== undefined) return dirname(target.file);
   return (target.kind === 'plan' && target.folder) || process.cwd();
 }
 
-/** What can be told without a node of what is to be run: its plan, and the skills that are folders. */
+/**
+ * Validates as much of a request as is possible without a node: the plan, and the skills that are
+ * local folders.
+ */
 export async function checkTarget(request: ExecuteRequest): Promise<Result<unknown>> {
   const plan = soundPlanOf(request);
   if (!plan.ok) return plan;
@@ -207,7 +243,7 @@ export async function checkTarget(request: ExecuteRequest): Promise<Result<unkno
   return certainFault(whole.value, input, skills) ?? plan;
 }
 
-/** A word with a slash; anything else is looked up in the registry. */
+/** A name with a slash or a leading dot is a path. Any other name is looked up in the registry. */
 const isFolder = (wanted: string): boolean => wanted.includes('/') || wanted.startsWith('.');
 
 const pathOf = (base: string, folder: string): string =>

@@ -15,35 +15,38 @@ import type {
 import type { PeerEvent } from '../history/events.ts';
 import type { PeerRules } from '../plan/remote-steps.ts';
 
-/** A call, as it goes to a peer. */
+/** A request to start or poll a call on a peer cluster. */
 export interface Forward {
   readonly peer: string;
-  /** `run/step/call`: the peer makes one run of it. */
+  /** The call, as `run/step/call`. The peer cluster starts one run for it. */
   readonly task: string;
   readonly tenant: TenantId;
   readonly ceilings: readonly Ceiling[];
-  /** Keys of the clusters that the run has come through. */
+  /** The keys of the clusters that the run has passed through. */
   readonly via: readonly string[];
   readonly trace: Pick<TraceContext, 'correlationId' | 'spanId'>;
   readonly call: { readonly step: Step; readonly wanted: string; readonly input: Json };
   readonly budget: Budget;
-  /** Events that were heard. `again`: the last was a failure, and it is to go on. */
+  /**
+   * `after` is the number of events already received. `again` asks for a retry of a remote run that
+   * has failed.
+   */
   readonly after: number;
   readonly again: boolean;
-  /** It is answered at once, also when there is nothing new. */
+  /** Asks for an immediate reply, even if there is no new event. */
   readonly isLook: boolean;
 }
 
-/** What came of one question. */
+/** The reply to one poll. */
 export type Heard =
   | { readonly kind: 'away'; readonly reason: string; readonly patienceMs: number }
   | {
       readonly kind: 'news';
       readonly run: string;
       readonly events: readonly PeerEvent[];
-      /** Nobody works on it there, for so long at the most. */
+      /** The remote run is suspended for at most this long. */
       readonly restsMs?: number;
-      /** Undefined: it is not over, or is to go on. */
+      /** Undefined while the remote run is unfinished or is being retried. */
       readonly end?: {
         readonly result: Result<Json>;
         readonly usage: Partial<Usage>;

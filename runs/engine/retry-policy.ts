@@ -1,13 +1,7 @@
 /** Decides what follows a failed attempt: a retry, a pause, a fallback value or failure of the call. */
 
 import { isOnce } from '../../actors/index.ts';
-import {
-  type Json,
-  type Retry,
-  type SkeinError,
-  type SkillPackage,
-  skeinError,
-} from '../../contracts/index.ts';
+import { type Json, type Retry, type SkeinError, type SkillPackage, skeinError } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
@@ -18,26 +12,35 @@ import type { RunParts } from './run-args.ts';
 import type { RunBudget } from './run-budget.ts';
 
 const ONCE: Retry = { attempts: 1 };
-/** A lost thread, host or node is no fault of the skill: what may be repeated is simply done again. */
+/**
+ * The loss of a thread, host or node is not the skill's failure, so a repeatable call gets this
+ * many extra retries.
+ */
 const FREE_RETRIES = 2;
-/** Somebody was faster: each round of such a race has a winner, and the others read what that one has written. */
+/**
+ * The attempts allowed after write conflicts. Every round of a race has a winner, and the losers
+ * reread its write.
+ */
 const CONFLICT_TRIES = 20;
-/** Longer than that nobody waits for a service, whatever it says. */
+/** The longest `Retry-After` that is honoured. */
 const RETRY_AFTER_MS_MAX = 600_000;
 
-/** A call that came to an end because its run had no more for it says so. */
+/** Reports a budget error if the call hit a limit that the run's budget had lowered. */
 export const ofBudget = (
   error: SkeinError,
   { short }: Pick<Attempt, 'short'>,
   budget: Pick<RunBudget, 'callLeftMs' | 'outOfTime'>,
 ): SkeinError => {
   if (error.code === 'SKILL_CPU_EXCEEDED' && short) return short.error;
-  // The pool may see that the time is over before the run does.
+  // The pool may notice the deadline before the run does.
   const isLate = error.message === CALL_DEADLINE_PASSED.message && budget.callLeftMs <= 1;
   return isLate ? budget.outOfTime() : error;
 };
 
-/** Whoever was reached may have done what it was asked for, and nobody heard. */
+/**
+ * After these errors, an external system may have performed the request without its response
+ * arriving.
+ */
 const UNANSWERED: ReadonlySet<string> = new Set([
   'SANDBOX_DIED',
   'THREAD_LOST',
@@ -48,12 +51,15 @@ const UNANSWERED: ReadonlySet<string> = new Set([
   'ACTOR_RESTARTED',
 ]);
 
-/** It says nothing of what was done before, or behind it. https://www.rfc-editor.org/rfc/rfc9110#section-15.6 */
+/**
+ * These statuses do not tell whether the request was processed.
+ * https://www.rfc-editor.org/rfc/rfc9110#section-15.6
+ */
 const isFaultOfServer = ({ code, details }: SkeinError): boolean =>
   ['HTTP_STATUS', 'SKILL_THREW'].includes(code) &&
   [500, 502, 504].includes((details as { readonly status?: number }).status ?? 0);
 
-/** What a call has failed of, for whoever decides what comes next. */
+/** Returns the error on which the retry decision for a failed attempt is based. */
 export const whyFailedAt = (
   error: SkeinError,
   call: Attempt,
@@ -61,7 +67,10 @@ export const whyFailedAt = (
   hasReachedOutside: boolean,
 ): SkeinError => unknownIfOnce(ofBudget(error, call, budget), call.skill, hasReachedOutside);
 
-/** What may be done once only is not to be retried by people either, until they know. */
+/**
+ * Turns an ambiguous failure of an at-most-once call into EFFECT_UNKNOWN, so that an operator
+ * checks the side effect before retrying.
+ */
 export function unknownIfOnce(
   error: SkeinError,
   skill: SkillPackage,
@@ -70,25 +79,26 @@ export function unknownIfOnce(
   const isHarmless = !hasReachedOutside && skill.manifest.sandbox !== false;
   const isUnanswered = UNANSWERED.has(error.code) || isFaultOfServer(error);
   if (!isUnanswered || !isOnce(skill) || isHarmless) return error;
-  // No thread has to be lost where a person cancels a run.
+  // THREAD_LOST is also reported when a run is interrupted or cancelled, so its own message could
+  // mislead.
   const { reason } = error.details as { readonly reason?: string };
   const why = (error.code === 'THREAD_LOST' && reason) || error.message;
   return skeinError('EFFECT_UNKNOWN', { skill: skill.manifest.name, reason: why });
 }
 
-/** What becomes of a call that has failed. */
+/** The decision about a failed attempt. */
 export interface Next {
-  /** Null: it is not tried again. */
+  /** The delay before the retry, or null if there is none. */
   readonly retryInMs: number | null;
-  /** Of the operator, that has decided. */
+  /** The ID of the failure rule that decided. */
   readonly rule?: string;
-  /** What lets the run stand still until a person decides. */
+  /** If set, the run pauses until an operator resumes it, and this names the cause. */
   readonly pausedBy?: string;
-  /** It counts as the output. */
+  /** A fallback value to use as the output. */
   readonly instead?: Json;
 }
 
-/** By the error, the plan, and what the operator says of such failures. */
+/** Decides what follows a failed attempt, based on the error, the plan and the failure rules. */
 export function whatNext(
   call: Pick<Attempt, 'step' | 'skill' | 'attempt'>,
   error: SkeinError,
@@ -111,13 +121,14 @@ export function whatNext(
   if (!found) return { retryInMs };
   const { id: rule, ask, value } = found;
   if (retryInMs !== null) return { retryInMs, rule };
-  // What may have been done, and may be done once only, is not done again by whoever lets the run go on.
+  // Resuming would re-execute the call, which is not allowed if an at-most-once side effect may
+  // have happened.
   if (ask && !isOnce(skill) && !(skill.peer && error.code === 'EFFECT_UNKNOWN'))
     return { retryInMs: 0, rule, pausedBy: `rule ${rule}` };
   return value === undefined ? { retryInMs, rule } : { retryInMs, rule, instead: value as Json };
 }
 
-/** How long to wait before the call is tried again; null: it is not. */
+/** Returns the delay before the next attempt, or null if the call is not retried. */
 export function retryDelayMs(
   { step, skill, attempt }: Pick<Attempt, 'step' | 'skill' | 'attempt'>,
   error: SkeinError,
@@ -125,12 +136,13 @@ export function retryDelayMs(
   { random }: ActorSystem,
   rule?: FailureRule,
 ): number | null {
-  // It was tried there as often as it may be: only the peer knows whether it may be done again.
+  // The peer cluster has already applied the retry policy, and only it knows whether the call may
+  // be repeated.
   if (skill.peer) return null;
   const wanted = rule?.retry ?? step.retry ?? ONCE;
   const { attempts, minMs = 100, maxMs = 5_000, jitterRatio = 0.2 } = wanted;
   const isRetryable = error.retryable || rule?.retry !== undefined;
-  // One that was lost before it reached outside is no other than any.
+  // An at-most-once call that was lost before its first side effect can be retried like any other.
   if (isOnce(skill) && !isLost(error)) return null;
   const isFree = isLost(error) && lost < FREE_RETRIES;
   const tries = error.code === 'KEY_CHANGED' ? Math.max(attempts, CONFLICT_TRIES) : attempts;

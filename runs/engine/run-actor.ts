@@ -1,4 +1,4 @@
-/** What a run is told: by whoever began it, by its calls, by people, and by itself. */
+/** The messages that a run receives from its node, its calls, operators and itself. */
 
 import type { Cost, Granted, OfAttempt } from '../../actors/index.ts';
 import { type Json, type Result, type SkeinError, skeinError } from '../../contracts/index.ts';
@@ -7,34 +7,37 @@ import type { LiveCall } from './live-step.ts';
 import { Run } from './run.ts';
 import type { RunArgs } from './run-args.ts';
 
-/** Carries out one plan. */
+/** Executes one incarnation of a run. */
 export const runActor = defineActor({
   kind: 'run',
   initial: (args: RunArgs, ctx: ActorContext) => new Run(args, ctx),
   receive: {
     start: (run, _none: void, ctx) => ctx.replyLater(run.begin()),
-    /** Something that the run has begun is done. */
+    /** Asynchronous work that the run started has finished. */
     settled: (run, next: () => void) => run.turn(next),
-    /** A call is about to send something, or to ask a model. */
+    /** A call reserves budget before it sends a request or calls a model. */
     spend: (run, asked: { readonly call: string; readonly wanted: Cost }, ctx) => {
       const { promise, resolve: go } = Promise.withResolvers<Result<Granted>>();
       run.turn(() => run.budget.take({ ...asked, go }), false);
       return ctx.replyLater(promise);
     },
-    /** A call is about to do what may be done once only. @returns why it is not on record */
+    /**
+     * An at-most-once call is about to cause its side effect. Replies with an error if that could
+     * not be recorded.
+     */
     reach: (run, attempt: OfAttempt, ctx) => {
       const { attempt: now, state } = run.recordOf(attempt.step, attempt.call) ?? {};
-      // It was given up, though it still goes on somewhere.
+      // The attempt was abandoned, although it is still executing somewhere.
       if (now !== attempt.attempt || state !== 'running')
-        return skeinError('RUN_CANCELLED', { reason: 'the call is not waited for any more' });
+        return skeinError('RUN_CANCELLED', { reason: 'the call was abandoned' });
       const noted = run.noted(() => run.emit({ type: 'attempt.reached', ...attempt }));
       return ctx.replyLater(noted.then((lost) => lost ?? run.log.shared()));
     },
-    /** It has. */
+    /** A call releases the unused part of a reservation. */
     giveBack: (run, spent: { readonly call: string; readonly taken: Cost; readonly used: Cost }) =>
       run.turn(() => run.budget.giveBack(spent.call, spent.taken, spent.used), false),
     lookAgain: (run) => run.turn(() => run.lookAgain(), false),
-    /** @returns when it is on the record */
+    /** Delivers a signal. Replies when it is recorded. */
     signal: (
       run,
       { value, ...sent }: { readonly name: string; readonly by: string; readonly value: Json },
@@ -46,21 +49,24 @@ export const runActor = defineActor({
           run.lookAgain();
         }),
       ),
-    /** People were asked for an approval, or have said something to one. */
+    /** Records that an approval was requested or voted on. */
     approval: (run, { approval, event }: { readonly approval: string; readonly event: Json }) =>
       run.turn(
         () => run.emit({ type: 'run.approval', approval, event: run.log.store(event) }),
         false,
       ),
-    /** Nothing more is begun, by this life of the run or the next. @returns when it is on the record */
+    /** Starts no more calls, even after a restart. Replies when the pause is recorded. */
     pause: (run, by: string, ctx) => ctx.replyLater(run.noted(() => run.pause(by))),
-    /** A call may have been approved. */
+    /** Checks whether a call has been approved. */
     look: (run, call: LiveCall) => run.turn(() => run.look(call), false),
-    /** The run ends now, and what its steps still bring is nobody's: the kill switch was thrown, or somebody cancelled it. */
+    /**
+     * Ends the run at once and discards the results of in-flight calls. Sent by the kill switch and
+     * on cancellation.
+     */
     halt: (run, error: SkeinError) => run.turn(() => run.end({ error }), false),
-    /** Its node halted itself. */
+    /** Interrupts the run because its node has halted itself. */
     interrupt: (run, error: SkeinError) => run.interrupt(error),
-    /** Nothing more is begun; what is under way is waited for and written down. Then the run parks. */
+    /** Starts no more calls, records the results of in-flight calls, and then suspends the run. */
     rest: (run) => run.turn(() => run.rest(), false),
   },
   signals: {

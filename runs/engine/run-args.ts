@@ -1,4 +1,4 @@
-/** What the actor of a run is given, and how it ends. */
+/** The arguments and the result of a run actor. */
 
 import type { ContractTerms } from '../../actors/index.ts';
 import type {
@@ -21,7 +21,10 @@ import type { RunRecord } from '../history/run-record.ts';
 import type { FailureRule } from './failure-rules.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 
-/** What a run carries out, as it was at its start: whatever becomes of the files and the registry since. */
+/**
+ * What a run executes. It is fixed at the start, whatever later happens to the files or the
+ * registry.
+ */
 export interface RunDefinition {
   readonly runId: RunId;
   readonly correlationId: CorrelationId;
@@ -30,64 +33,72 @@ export interface RunDefinition {
   readonly input: Json;
   readonly skills: ReadonlyMap<string, SkillPackage>;
   readonly terms: ContractTerms;
-  /** Where folders of skills that the plan names begin. */
+  /** The directory against which the plan's relative skill paths are resolved. */
   readonly folder: string;
 }
 
-/** What a run needs of its node. */
+/** The node services that a run depends on. */
 export interface RunParts {
   readonly pool: ActorRef;
   readonly verifier: ActorRef;
-  /** Where what waits for people is decided; without it such a call fails. */
+  /** The approval actor. Without it, a call that needs approval fails. */
   readonly approvals?: ActorRef | undefined;
-  /** What the operator says about failures, as it is now. */
+  /** Returns the operator's current failure rules. */
   readonly failureRules?: (() => readonly FailureRule[]) | undefined;
-  /** Other clusters; without them a call that is to go to one fails. */
+  /**
+   * Returns the federation feature, if it is loaded. Without it, a call for a peer cluster fails.
+   */
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
-  /** What a tenant may have at most, as it is now. */
+  /** Returns a tenant's current resource limits. */
   readonly ceilingOf?: ((tenant: TenantId) => Ceiling) | undefined;
 }
 
-/** What its next call may have: what it was begun with, under what its tenant may have by now. */
+/**
+ * Returns the grants and limits for the next call: those that the run started with, capped by its
+ * tenant's current limits.
+ */
 export function termsNow({ terms, tenant, ceilingOf }: RunArgs): ContractTerms {
   const own = ceilingOf ? [ceilingOf(tenant)] : [];
   return { ...terms, ceilings: [...terms.ceilings, ...own] };
 }
 
-/** All that the actor of a run is given. */
+/** The arguments of a run actor. */
 export interface RunArgs extends RunDefinition, RunParts {
   readonly log: RunLog;
-  /** For the first event. */
+  /** The stored definition, for the `run.started` event. */
   readonly stored?: Pick<RunStarted, 'definition' | 'packages'> | undefined;
-  /** Of the span of the run. */
+  /** The trace context of the run's span. */
   readonly context?: TraceContext | undefined;
-  /** Of a run that goes on. `length`: events that there are. */
+  /** Set when the run resumes. `length` is the number of events in its history. */
   readonly past?:
     | { readonly record: RunRecord; readonly values: PastValues; readonly length: number }
     | undefined;
 }
 
-/** What its calls gave, by step and call. */
+/** The outputs of completed calls, by step and call index. */
 export type PastValues = ReadonlyMap<string, ReadonlyMap<number, Json>>;
 
-/** How the actor of a run ends: the run may go on without it. */
+/** Why a run actor ended. The run itself may continue without it. */
 export type RunEnd =
   | { readonly kind: 'over'; readonly outcome: StructuredOutcome }
-  /** It has failed, and is to take back what it did. */
+  /** The run has failed and must be compensated. */
   | { readonly kind: 'undo' }
-  /** The journal takes nothing any more: what the record lacks counts as not done, or as unknown. */
+  /**
+   * The run's events could not be written. Whatever is missing from its history counts as not done,
+   * or as unknown.
+   */
   | { readonly kind: 'cut'; readonly error: SkeinError }
-  /** It does nothing but wait. */
+  /** The run is suspended, because it is only waiting. */
   | {
       readonly kind: 'parked';
       readonly wakeAtMs: number | null;
-      /** An operator holds it. */
+      /** An operator has paused the run. */
       readonly isPaused: boolean;
-      /** It was asked to begin nothing more. */
+      /** The node asked the run to start no more calls. */
       readonly isRested: boolean;
     };
 
-/** The first event of a run that a node takes on. */
+/** Returns the first event of a new run. */
 export function startOf(args: RunArgs, node: NodeId): RunStarted {
   const { runId, correlationId, tenant, plan, skills, stored, context } = args;
   return {

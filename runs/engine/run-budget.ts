@@ -1,6 +1,8 @@
 /**
- * What a run and its steps may spend, since the run began or was last told to go on. Several calls spend at once: each takes what it may need before
- * it begins, and gives back what it did not use. So nothing is overspent, and who finds too little waits while others may still give back.
+ * The budget of a run and of its steps, counted from its start or its last manual resume. Calls
+ * spend concurrently: each reserves what it may need before it starts, and releases what it did not
+ * use. The budget is therefore never overspent. A call that finds too little waits while other
+ * calls may still release some.
  */
 import type { Cost, Granted } from '../../actors/index.ts';
 import {
@@ -17,26 +19,28 @@ import { NOTHING_SPENT, type RunRecord, type Spent } from '../history/run-record
 
 const UNITS = {
   attempts: { unit: 'attempts', budget: 'attempts' },
-  cpuMs: { unit: 'ms', budget: 'of processor time' },
-  egressBytes: { unit: 'bytes', budget: 'to and from the network' },
+  cpuMs: { unit: 'ms', budget: 'of CPU time' },
+  egressBytes: { unit: 'bytes', budget: 'of network traffic' },
   tokens: { unit: 'tokens', budget: 'of language models' },
   cost: { unit: 'of money', budget: 'for language models' },
 } as const;
 type Unit = keyof Cost;
 
-/** Somebody who is about to spend. */
+/** A request to reserve budget. */
 export interface Taking {
-  /** Its name begins with that of its step and a slash. */
+  /** The name of the call, which starts with its step's ID and a slash. */
   readonly call: string;
   readonly wanted: Cost;
-  /** At once, or when others have given something back. Failure: BUDGET_EXCEEDED. */
+  /**
+   * Called at once, or when other calls have released enough. Receives BUDGET_EXCEEDED on failure.
+   */
   readonly go: (granted: Result<Granted>) => void;
 }
 
 interface Held {
-  /** May come back. */
+  /** Reserved, and may still be released. */
   readonly open: Record<Unit, number>;
-  /** Will not, and is not on the record yet. */
+  /** Spent, but not yet in the event history. */
   readonly spent: Record<Unit, number>;
 }
 
@@ -48,7 +52,7 @@ const none = (): Record<Unit, number> => ({
   tokens: 0,
   cost: 0,
 });
-/** Money alone comes in parts. */
+/** Only money can be fractional. */
 const usable = (name: Unit, left: number): number =>
   Math.max(0, name === 'cost' ? left : Math.floor(left));
 
@@ -69,30 +73,31 @@ export class RunBudget {
     this.#clock = clock;
     this.#startMs = clock.monotonicMs();
     this.#workedMs = record.workedMs;
-    // Peers have worked on since an earlier life of the run.
+    // Forwarded calls keep running on their peer clusters across a restart, so their reservations
+    // are restored.
     for (const [step, { called }] of record.steps)
       for (const [call, { state, attempt, forwarded }] of called)
         if (forwarded && (state === 'running' || state === 'waiting'))
           this.#hold(`${step}/${call}/${attempt}`, forwarded.budget);
   }
 
-  /** Of all its lives, without the time in which nobody did anything for it. */
+  /** The run's active time over all incarnations, excluding the time it was suspended. */
   get workedMs(): number {
     return this.#workedMs + this.#clock.monotonicMs() - this.#startMs;
   }
 
-  /** Time that it may still take. */
+  /** The run's remaining time. */
   get leftMs(): number {
     const { workedMs } = this.#record.forgiven;
     return Math.max(1, Math.ceil(this.#limitMs + workedMs - this.workedMs));
   }
 
-  /** Time that one call may take, as far as its run has a say. */
+  /** The time that the run's budget allows for one call. */
   get callLeftMs(): number {
     return this.#budget.wallMs === undefined ? Number.POSITIVE_INFINITY : this.leftMs;
   }
 
-  /** A run that has spent it stands still until somebody says that it is to go on. */
+  /** Whether an exhausted budget pauses the run until an operator resumes it. */
   get isAsked(): boolean {
     return this.#budget.whenSpent === 'pause';
   }
@@ -102,7 +107,9 @@ export class RunBudget {
     return skeinError('BUDGET_EXCEEDED', { budget: 'of elapsed time', limit, unit: 'ms' });
   }
 
-  /** Whether what a call sends, or asks of models, is bounded by more than its contract. */
+  /**
+   * Returns whether a budget limits a call's network traffic or model usage beyond its contract.
+   */
   boundsCalls(step: string): boolean {
     return [this.#budget, this.#steps.get(step) ?? {}].some(
       ({ egressBytes, tokens, cost }) =>
@@ -116,7 +123,10 @@ export class RunBudget {
     else this.#queue.push(taking);
   }
 
-  /** Takes all that is left, for an attempt of which nobody knows what it needs; others that need some wait for its end. */
+  /**
+   * Reserves all the remaining budget for an attempt whose needs are unknown. Other calls that need
+   * some wait until it ends.
+   */
   takeAll({ call, go }: Omit<Taking, 'wanted'>): void {
     const limits = (Object.keys(UNITS) as Unit[]).map((name) => {
       return [
@@ -132,12 +142,12 @@ export class RunBudget {
     this.take({ call, wanted, go: hold });
   }
 
-  /** The first of its attempts is on the record. */
+  /** Holds a reservation, less the first attempt, which the event history already counts. */
   #hold(call: string, { short: _, attempts = 1, ...cost }: Granted): void {
     this.#held.set(call, { open: { ...none(), ...cost, attempts: attempts - 1 }, spent: none() });
   }
 
-  /** Of a call that goes on. */
+  /** Releases part of the reservation of a call that is still running. */
   giveBack(call: string, taken: Cost, used: Cost): void {
     const held = this.#held.get(call);
     for (const name of held ? (Object.keys(taken) as Unit[]) : []) {
@@ -148,7 +158,7 @@ export class RunBudget {
     this.#next();
   }
 
-  /** The call is over: what it used is on the record. */
+  /** Drops the reservation of a finished call, whose usage is now in the event history. */
   settle(call: string): void {
     if (this.#held.delete(call)) this.#next();
   }
@@ -159,7 +169,7 @@ export class RunBudget {
     for (const taking of queue) this.take(taking);
   }
 
-  /** Undefined: others may give something back. */
+  /** Returns undefined if the request must wait for other calls to release budget. */
   #grant({ call, wanted }: Taking): Result<Granted> | undefined {
     const granted: { [Name in Unit]?: number } = {};
     let short: SkeinError | undefined;
@@ -175,14 +185,14 @@ export class RunBudget {
       granted[name] = Math.min(amount, usable(name, left));
     }
     const held = this.#held.get(call) ?? { open: none(), spent: none() };
-    // An attempt counts on the record as soon as it begins.
+    // The event history counts an attempt as soon as it starts.
     for (const name of Object.keys(granted) as Unit[])
       if (name !== 'attempts') held.open[name] += granted[name] ?? 0;
     this.#held.set(call, held);
     return success(short ? { ...granted, short } : granted);
   }
 
-  /** Of the run, or of one of its steps. */
+  /** Returns what is left of the budget of the run, or of one step. */
   #left(name: Unit, step?: string) {
     const { [name]: limit = Number.POSITIVE_INFINITY }: Cost =
       step === undefined ? this.#budget : (this.#steps.get(step) ?? {});

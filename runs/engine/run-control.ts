@@ -1,49 +1,112 @@
-/** What people do with runs that were begun: they follow, cancel, pause and signal them, and let those go on that failed. */
+/** The public interface for controlling runs that have started. */
 
 import type { Budget, Durability, Json, Result, StructuredOutcome } from '../../contracts/index.ts';
 
 import type { RunEvent } from '../history/events.ts';
 import type { Forked, ForkRun } from '../history/fork-run.ts';
 
-/** What people and programs may do with a run that was begun, by its ID or its correlation ID. `by`: who says so. */
+/**
+ * Controls runs that have started. Every method identifies the run by its run ID or its correlation
+ * ID, works on any node of a cluster, and reports errors as a failed `Result`. `by` names the
+ * person or program that acts, and is recorded in the run's event history.
+ */
 export interface RunControl {
-  /** Tells all that has happened in it, and what comes, until it is over or whoever listens has `left`. Failures: RUN_NOT_FOUND, RUN_INTERRUPTED. */
+  /**
+   * Calls `onEvent` with the run's past events in order, then with new events as they happen, and
+   * resolves to the outcome when the run finishes. A run that failed is a successful `Result` whose
+   * outcome has `ok: false`. Aborting `left` detaches the caller without affecting the run.
+   * Fails with RUN_NOT_FOUND, or with RUN_INTERRUPTED if the run stops executing on its node. It
+   * can then be followed again.
+   * @example
+   * const followed = await node.runs.follow(runId, (event) => console.log(event.type));
+   */
   readonly follow: (
     run: string,
     onEvent?: (event: RunEvent) => void,
     left?: AbortSignal,
   ) => Promise<Result<StructuredOutcome>>;
-  /** Ends it, and what its steps are doing. Failures: RUN_NOT_FOUND, RUN_CONFLICT. */
+  /**
+   * Cancels an unfinished run. Its in-flight calls are aborted, its completed steps that have
+   * `undo` are compensated, and it fails with RUN_CANCELLED. The promise may resolve before the run
+   * has finished.
+   * Fails with RUN_NOT_FOUND, or with RUN_CONFLICT if the run has already finished.
+   * @example
+   * await node.runs.cancel(runId, 'alice');
+   */
   readonly cancel: (run: string, by: string) => Promise<Result<void>>;
-  /** Begins nothing more of it, over restarts too, until `goOn`. Failures: RUN_NOT_FOUND, RUN_CONFLICT. */
+  /**
+   * Pauses a run. In-flight calls finish, but no new call starts until `goOn`, even after a
+   * restart.
+   * Fails with RUN_NOT_FOUND, or with RUN_CONFLICT if the run is already paused or has finished.
+   * @example
+   * await node.runs.pause(runId, 'alice');
+   */
   readonly pause: (run: string, by: string) => Promise<Result<void>>;
+  /**
+   * Resumes a paused run. If its budget had paused it, the budget is renewed.
+   * Fails with RUN_NOT_FOUND, or with RUN_CONFLICT if the run is not paused.
+   * @example
+   * await node.runs.goOn(runId);
+   */
   readonly goOn: (run: string) => Promise<Result<void>>;
-  /** Sends it what a step `signal` waits for, or will wait for. Failures: as of `pause`. */
+  /**
+   * Sends a signal to a run. The signal is recorded durably and consumed by one `signal` step of
+   * that name, now or when the step starts. `value` becomes the step's output, and defaults to
+   * null.
+   * Fails with RUN_NOT_FOUND, with RUN_CONFLICT if the run has finished, or with ARGUMENT_INVALID
+   * if no step can wait for that name or too many signals are pending.
+   * @example
+   * await node.runs.signal(runId, 'paid', { by: 'billing', value: { amount: 42 } });
+   */
   readonly signal: (
     run: string,
     name: string,
     sent: { readonly by: string; readonly value?: Json },
   ) => Promise<Result<void>>;
-  /** What its record outlives: nothing, its process (`fsynced`), or also its machine (`replicated`: the cluster has it). Failure: RUN_NOT_FOUND. */
+  /**
+   * Returns what the run's event history would survive: nothing (`memory`), a crash of the process
+   * (`fsynced`), or the loss of the machine (`replicated`). Fails with RUN_NOT_FOUND.
+   */
   readonly durability: (run: string) => Promise<Result<Durability>>;
-  /** Goes on with a run that failed: what was done stays, the rest is tried again, under a new budget. Failures: as of `pause`. */
+  /**
+   * Retries a failed run under the same run ID, with a fresh budget. Completed calls keep their
+   * results, and the rest are executed again. The promise resolves when the retry is recorded; use
+   * `follow` for the outcome.
+   * Fails with RUN_NOT_FOUND, or with RUN_CONFLICT if the run has not failed or has been
+   * compensated.
+   * @example
+   * await node.runs.retry(runId, { by: 'alice', skills: true });
+   */
   readonly retry: (run: string, how: RetryRun) => Promise<Result<void>>;
-  /** Begins a new run that takes over what this one did before a step. Failures: RUN_NOT_FOUND, RUN_CONFLICT until it is over, and those of `forkRun`. */
+  /**
+   * Starts a new run that reuses this run's results up to a step, and executes that step and its
+   * dependents again. The original run is not changed.
+   * Fails with RUN_NOT_FOUND, with RUN_CONFLICT if the run has not finished, with ARGUMENT_INVALID
+   * for an unknown step, or with EFFECT_REPEATED if a side effect would be repeated.
+   * @example
+   * const forked = await node.runs.fork(runId, { by: 'alice', from: 'summarize' });
+   */
   readonly fork: (run: string, how: ForkRun) => Promise<Result<Forked>>;
 }
 
-/** How a run that failed goes on. */
+/** The options of `RunControl.retry`. */
 export interface RetryRun {
+  /** The person or program that requests the retry. */
   readonly by: string;
-  /** What failed was done after all, and this is its value. */
+  /**
+   * Treats the failed call as successful, with this output. Use it after confirming that the call's
+   * side effect did happen.
+   */
   readonly output?: Json;
-  /** With its skills as they are now. Default: as they were when the run began. */
+  /**
+   * Uses the current versions of the run's skills. Default: the versions that the run started with.
+   */
   readonly skills?: boolean;
-  /** From now on. Default: what it had, once more. */
+  /** The budget from now on. Default: the original budget, in full. */
   readonly budget?: Budget;
 }
 
-/** Of a run that another node carries out. */
+/** A batch of events from a run on another node, with its outcome if it has finished. */
 export interface Heard {
   readonly events: readonly RunEvent[];
   readonly outcome: StructuredOutcome | null;

@@ -1,23 +1,7 @@
 /** Implements `RunControl` for the runs of one node. */
 
 import { hashOf } from '../../actors/index.ts';
-import {
-  checker,
-  errorOf,
-  type Failure,
-  failure,
-  type Journal,
-  type Json,
-  LIMITS,
-  type Plan,
-  type Result,
-  type RunId,
-  type SkeinError,
-  type StructuredOutcome,
-  skeinError,
-  success,
-  within,
-} from '../../contracts/index.ts';
+import { checker, errorOf, type Failure, failure, type Journal, type Json, LIMITS, type Plan, type Result, type RunId, type SkeinError, type StructuredOutcome, skeinError, success, within } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
@@ -35,7 +19,7 @@ import type { Heard, RunControl } from './run-control.ts';
 import { toolsOf } from './tool-calls.ts';
 
 export interface RunControlParts extends PrepareParts {
-  /** What the kill switch lets run; default: all. */
+  /** Checks the kill switch. Default: nothing is halted. */
   readonly halted?: HaltCheck;
   readonly runs: NodeRuns;
   readonly accounts: { readonly wrongStepsOf: (run: RunId) => Promise<Result<readonly string[]>> };
@@ -43,16 +27,16 @@ export interface RunControlParts extends PrepareParts {
   readonly journal: Journal;
   readonly contents: Contents;
   readonly index: Pick<RunIndex, 'find'>;
-  /** False: the node is there for one command. */
+  /** False for a node that was started for a single command. */
   readonly resumesRuns?: boolean | undefined;
-  /** Of the node's own journal. */
+  /** The durability of the node's own journal. */
   readonly durability: 'memory' | 'fsynced';
 }
 
 const GATHER_MS_MAX = 500;
 const GATHERED_PER_MS = 10;
 
-/** The runs of one node. */
+/** Controls the runs of one node. */
 export class RunController implements RunControl {
   readonly #parts: RunControlParts;
 
@@ -60,7 +44,10 @@ export class RunController implements RunControl {
     this.#parts = parts;
   }
 
-  /** By its ID or its correlation ID. Failures: RUN_NOT_FOUND, RUN_CONFLICT when it is in none of the states. */
+  /**
+   * Finds a run by its run ID or correlation ID. Fails with RUN_NOT_FOUND, or with RUN_CONFLICT if
+   * it is in none of `states`.
+   */
   async #find(id: string, states?: readonly RunState[], wish = ''): Promise<Result<RunSummary>> {
     const found = await this.#parts.index.find(id);
     if (!found.ok) return found;
@@ -80,7 +67,7 @@ export class RunController implements RunControl {
     if (!found.ok) return found;
     const { runId } = found.value;
     const known = this.#parts.runs.known(runId);
-    // What comes while the past is read is told after it.
+    // Events that arrive while the history is being read are delivered after it.
     const late: (readonly [RunEvent, number])[] = [];
     let told = 0;
     let hear = (event: RunEvent, place: number): void => void late.push([event, place]);
@@ -93,16 +80,17 @@ export class RunController implements RunControl {
       told = Math.max(told, place);
       onEvent(event);
     };
-    // What stands before its last beginning is an older copy, from before it went to another node and came back.
+    // Events before the last `run.started` are a stale copy, from before the run moved to another
+    // node and back.
     const from = past.value.findLastIndex(({ type }) => type === 'run.started');
     for (const { type, body, streamSequence } of past.value.slice(Math.max(0, from)))
       hear({ type, ...(body as object) } as RunEvent, streamSequence);
     for (const [event, place] of late) hear(event, place);
     const over = await outcomeOf(runId, journal);
     if (!over.ok || over.value) return over as Result<StructuredOutcome>;
-    // Another node may go on with it: whoever waits for it here would wait in vain.
+    // Another node may have taken over the run, in which case its outcome would never arrive here.
     if (!this.#parts.runs.isHere(found.value)) {
-      const reason = 'this node does not carry it out now';
+      const reason = 'this node is not executing the run';
       return failure('RUN_INTERRUPTED', { runId, reason });
     }
     const run = known ?? this.#parts.runs.take(runId, found.value.tenant);
@@ -112,12 +100,15 @@ export class RunController implements RunControl {
     return outcome.finally(() => run.listeners.delete(listener));
   };
 
-  /** What has happened in a run after so many events, as soon as there is more, and how it ended. Failures: those of `follow`. */
+  /**
+   * Long-polls for the events after the first `delivered`, and for the outcome. Fails as `follow`
+   * does.
+   */
   async hear(id: string, told: number, waitMs: number): Promise<Result<Heard>> {
     const left = new AbortController();
     const events: RunEvent[] = [];
     const more = Promise.withResolvers<undefined>();
-    // Each question reads the whole record: of a long one many events are told at once.
+    // Every poll reads the whole history, so the events of a long history are batched for longer.
     const gatherMs = Math.min(GATHER_MS_MAX, told / GATHERED_PER_MS);
     let at = 0;
     const hear = (event: RunEvent): void => {
@@ -145,7 +136,10 @@ export class RunController implements RunControl {
     return success(undefined);
   };
 
-  /** A run that has used a wrong answer fails, though it had succeeded, and takes back what it did. To say it twice changes nothing. */
+  /**
+   * Fails and compensates a run that used a wrong result, even if the run had succeeded.
+   * Idempotent.
+   */
   async revoke({ id: dispute, task, claim }: RevokedAnswer): Promise<Result<void>> {
     const { runs, journal, system } = this.#parts;
     const [id = '', step = '', call] = task.split('/');
@@ -157,7 +151,7 @@ export class RunController implements RunControl {
     if (!recalled.ok) return recalled;
     const { record, values } = recalled.value?.past ?? {};
     const used = values?.get(step)?.get(Number(call));
-    // Replicas may have outvoted it; and a run under way may not have written it down yet.
+    // Replicas may have outvoted the result, and a running run may not have recorded it yet.
     const isUsed = used === undefined ? state === 'running' : hashOf(used) === claim.result;
     if (!record || record.undoing || !isUsed) return success(undefined);
     const error = skeinError('ANSWER_REVOKED', { node: claim.node, run: runId, step, dispute });
@@ -165,15 +159,15 @@ export class RunController implements RunControl {
     if (!ref) return this.#endWaiting(runId, error, { step });
     system.tell(ref, 'halt', error);
     await done;
-    // It may have ended by itself before it heard this.
+    // The run may have finished on its own before the message arrived.
     return this.revoke({ id: dispute, task, claim });
   }
 
-  /** Of a run that no actor carries out now. */
+  /** Fails a run that currently has no actor, and compensates it if necessary. */
   async #endWaiting(runId: RunId, error: SkeinError, at?: { step: string }): Promise<Result<void>> {
     const { runs, journal } = this.#parts;
     const recalled = await recallRun(runId, journal, error.code === 'ANSWER_REVOKED');
-    // What it has to take back is known when the store is there again.
+    // What must be compensated cannot be determined until the blob store is available again.
     if (!recalled.ok && recalled.error.code === 'STORE_UNAVAILABLE') return recalled;
     const { definition, past } = (recalled.ok && recalled.value) || {};
     const isToUndo =
@@ -199,7 +193,7 @@ export class RunController implements RunControl {
     if (!found.ok) return found;
     const { runs, system, resumesRuns } = this.#parts;
     const { runId } = found.value;
-    // The next node learns it from the record.
+    // The next node to start learns of the resume from the event history.
     if (resumesRuns === false && !runs.known(runId))
       return runs.note(runId, { type: 'run.resumed', node: system.node });
     runs.resume([runId], true);
@@ -220,8 +214,8 @@ export class RunController implements RunControl {
     const called = past?.steps.get(past.failed?.step ?? '')?.called.values() ?? [];
     if (wantsNew && [...called].some(({ forwarded }) => forwarded?.heard)) {
       const said = {
-        found: 'a step that has failed at a peer',
-        expected: '`skein fork`, for that',
+        found: 'a step that failed on a peer cluster',
+        expected: 'a local step; use `skein fork` instead',
       };
       return failure('ARGUMENT_INVALID', { argument: 'new skills', ...said });
     }
@@ -244,7 +238,7 @@ export class RunController implements RunControl {
 
   readonly fork: RunControl['fork'] = async (id, how) => {
     const { journal, halted, runs } = this.#parts;
-    // What goes on would be done by both.
+    // Both runs would execute the remaining steps of an unfinished run.
     const found = await this.#find(id, ['succeeded', 'failed'], 'fork');
     if (!found.ok) return found;
     const { runId, tenant } = found.value;
@@ -290,14 +284,17 @@ export class RunController implements RunControl {
     return noted;
   };
 
-  /** No step of the plan will ever wait for a signal of that name. Failure: ARGUMENT_INVALID. */
+  /**
+   * Fails with ARGUMENT_INVALID if too many signals are pending, or if no step can ever wait for
+   * this one.
+   */
   async #signalFault(runId: RunId, name: string): Promise<Failure | undefined> {
     const recalled = await recallRun(runId, this.#parts.journal, true);
     if (!recalled.ok) return recalled;
     const { plan, input: all } = recalled.value?.definition ?? {};
     const untaken = [...(recalled.value?.past.record.signals.values() ?? [])].flat().length;
     if (untaken >= LIMITS.untakenSignals) {
-      const found = `${untaken} signals that no step has taken yet`;
+      const found = `${untaken} signals that no step has consumed yet`;
       return failure('ARGUMENT_INVALID', { argument: 'signal', found, expected: 'fewer' });
     }
     const names = (plan?.steps ?? [])
@@ -306,15 +303,20 @@ export class RunController implements RunControl {
         const given = Object(input === '${input}' ? all : input) as { readonly name?: unknown };
         return skill === 'signal' ? [given.name] : [];
       });
-    // A name that is worked out is known when its step begins.
+    // A name that contains a reference is only known when its step starts.
     const isOpen = names.some((each) => typeof each !== 'string' || each.includes('${'));
     if (isOpen || names.includes(name)) return undefined;
     const expected =
-      names.length > 0 ? [...new Set(names)].join(' or ') : 'no signal: no step waits for one';
+      names.length > 0
+        ? [...new Set(names)].join(' or ')
+        : 'no signal, because no step waits for one';
     return failure('ARGUMENT_INVALID', { argument: 'signal', found: name, expected });
   }
 
-  /** Why the step that failed cannot have given this. Failure: SKILL_OUTPUT_INVALID. */
+  /**
+   * Checks a supplied output against the schema of the skill that failed. Fails with
+   * SKILL_OUTPUT_INVALID.
+   */
   async #outputFault(runId: RunId, output: Json): Promise<Failure | undefined> {
     const recalled = await recallRun(runId, this.#parts.journal, true);
     if (!recalled.ok) return recalled;
@@ -322,7 +324,7 @@ export class RunController implements RunControl {
     const { definition, past } = recalled.value;
     const { step: id, item = 0 } = past.record.failed ?? {};
     const step = definition.plan.steps.find((each) => each.id === id);
-    // Of a step with tools it may be one of those.
+    // In a step with tools, the failed call may be a tool call.
     const made = step?.tools && (await new CallInputs(recalled.value).of(step, item));
     const { name = '', output: schema = true } =
       definition.skills.get((made?.ok ? made.value.skill : step?.skill) ?? '')?.manifest ?? {};
@@ -332,7 +334,10 @@ export class RunController implements RunControl {
       : failure('SKILL_OUTPUT_INVALID', { skill: name, ...checked.mismatch });
   }
 
-  /** The skills of a run as they are now: a folder may have been mended, a newer version published. */
+  /**
+   * Resolves the run's skills again, because a folder may have been fixed or a newer version
+   * published.
+   */
   async #skillsNow(runId: RunId): Promise<Result<Readonly<Record<string, StoredValue>>>> {
     const { journal } = this.#parts;
     const recalled = await recallRun(runId, journal, true);
@@ -341,7 +346,7 @@ export class RunController implements RunControl {
     return this.#skillsOf(plan, folder);
   }
 
-  /** Another plan with the input that a run had, as far as it takes that. */
+  /** Prepares a different plan with those parts of the run's input that it accepts. */
   async #prepared({ definition }: Recalled, { target, input }: ForkRun) {
     if (!target) return success(undefined);
     const plan = planOf({ target });
@@ -372,7 +377,7 @@ export class RunController implements RunControl {
     return success(isShared ? 'replicated' : this.#parts.durability);
   };
 
-  /** What an event is to speak of: it is in the journal before the event is. */
+  /** Stores a value that an event will reference. It must be in the journal before the event is. */
   async #keep(value: Json): Promise<Result<StoredValue>> {
     const { stored, written } = this.#parts.contents.store(value);
     const kept = await written;

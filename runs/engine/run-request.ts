@@ -1,4 +1,4 @@
-/** A request as it comes in from a caller: copied once as plain data and checked, before anything looks at it. */
+/** Copies a caller's request as plain data and validates it before anything else reads it. */
 
 import { trace } from '@opentelemetry/api';
 import Type from 'typebox';
@@ -56,7 +56,7 @@ const RequestSchema = Type.Object(
 );
 const check = checker(RequestSchema);
 
-/** Failure: ARGUMENT_INVALID with the place. */
+/** Validates a request. Fails with ARGUMENT_INVALID and the location of the problem. */
 export function readRequest(given: unknown): Result<ExecuteRequest> {
   const copied = plainCopy(given);
   const checked = copied.ok ? check(copied.value) : copied;
@@ -71,13 +71,16 @@ export function readRequest(given: unknown): Result<ExecuteRequest> {
   } as ExecuteRequest);
 }
 
-/** Defaults inside what was given; what was not given stays open for the plan to say. */
+/** Fills in defaults within the capabilities that were given. The others are left to the plan. */
 function grantsGiven(grants: Parameters<typeof grantsFrom>[0] & object): CapabilityGrants {
   const full = Object.entries(grantsFrom(grants));
   return Object.fromEntries(full.filter(([name]) => Object.hasOwn(grants, name)));
 }
 
-/** The correlation ID of a run that begins, and the context that all that is done for it belongs under, where it is traced. */
+/**
+ * Starts the trace of a new run. Returns its correlation ID and, if tracing is on, the context for
+ * all its spans.
+ */
 export function beginTrace(
   { clock, random }: Pick<ActorSystem, 'clock' | 'random'>,
   runId: RunId,
@@ -95,7 +98,7 @@ export function beginTrace(
   return { span, correlationId, context: isTraced ? { ...context, correlationId } : undefined };
 }
 
-/** That of the peer for which it is done. */
+/** Returns the correlation ID that the requesting peer cluster sent. */
 function correlationIdIn(request: unknown): CorrelationId | undefined {
   try {
     const checked = Object(request).origin && checkOrigin(request);
@@ -106,7 +109,7 @@ function correlationIdIn(request: unknown): CorrelationId | undefined {
   }
 }
 
-/** What was asked for may be anything: whatever is wrong with it, `readRequest` says. */
+/** Extracts the run ID from an unvalidated request. `readRequest` reports any problem with it. */
 export function runIdIn(request: unknown): RunId | undefined {
   try {
     const { runId } = Object(request) as { readonly runId?: unknown };
@@ -116,13 +119,13 @@ export function runIdIn(request: unknown): RunId | undefined {
   }
 }
 
-/** Whoever chose that ID has asked for the run before, or somebody else has it. */
+/** The error for a run ID that is already in use, by a repeated request or by another caller. */
 export const begunBefore = (runId: RunId): SkeinError =>
   skeinError('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
 
-/** Tells operators of a run that has failed. */
+/** Logs a failed run for operators. */
 export function logFailure(log: Log, outcome: Extract<StructuredOutcome, { ok: false }>): void {
   const { runId: run, correlationId, step, error } = outcome;
   const facts = { run, correlationId, ...(step === undefined ? {} : { step }), code: error.code };
-  log.warn('a run failed', { ...facts, error: whyFailed(outcome) });
+  log.warn('run failed', { ...facts, error: whyFailed(outcome) });
 }

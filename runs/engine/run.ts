@@ -63,13 +63,16 @@ import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items
 import { verifyCall } from './verify-call.ts';
 import { earliest, type Wait, waitOf } from './waits.ts';
 
-/** How often a call that waits for people is looked at while the run does other things. */
+/** The polling interval for a call that awaits approval while the run is otherwise active. */
 const LOOK_EVERY_MS = 500;
-/** For less a run stays where it is. */
+/** A run is not suspended for a wait shorter than this. */
 const SHORT_MS = 2_000;
 const NO_TERMS = { grants: {}, ceilings: [] };
 
-/** One life of a run. It decides in turns; what a turn decides is written down before anything follows from it. */
+/**
+ * One incarnation of a run. It makes its decisions in actor turns, and the decisions of a turn are
+ * journaled before anything acts on them.
+ */
 export class Run implements RunContext {
   readonly args: RunArgs;
   readonly #ctx: ActorContext;
@@ -84,15 +87,18 @@ export class Run implements RunContext {
   readonly #finished = Promise.withResolvers<RunEnd>();
   #events: RunEvent[] = [];
   #begun: LiveCall[] = [];
-  /** What was begun and will be told as `settled`. Nothing: the run can only wait for people. */
+  /**
+   * The number of asynchronous operations that will report back with `settled`. At zero, the run
+   * can be suspended.
+   */
   #pending = 0;
-  /** Of these, calls that wait to be tried again. */
+  /** How many of the pending operations are retry timers. */
   #retries = 0;
   #isResting = false;
   #isInterrupted = false;
-  /** What was written last. */
+  /** The result of the latest append. */
   #written: Promise<SkeinError | undefined> = Promise.resolve(undefined);
-  /** Calls that wait for a moment or a signal. */
+  /** The calls that wait for a time or a signal. */
   readonly #paused = new Set<() => void>();
   #outcome: StructuredOutcome | undefined;
 
@@ -115,7 +121,10 @@ export class Run implements RunContext {
     return this.#ctx.clock.wallMs();
   }
 
-  /** Handles a message: what it decides is written down at its end, and what follows from that begins afterwards. */
+  /**
+   * Handles one message. Its events are appended at the end of the turn, and the calls that it
+   * scheduled start after that.
+   */
   turn(decide: () => void, wasPending = true): void {
     if (wasPending) this.#pending--;
     if (this.#outcome || this.#isInterrupted) return;
@@ -123,13 +132,16 @@ export class Run implements RunContext {
       decide();
       this.#goOn();
     } catch (thrown) {
-      // A defect of Skein: the run ends with it instead of waiting for ever.
+      // This is a bug in Skein. The run fails with it instead of hanging.
       this.end({ error: errorOf(thrown) });
     }
     if (!this.#isInterrupted) this.#write();
   }
 
-  /** This life of the run is over, and its record has no end: the next one goes on from there. */
+  /**
+   * Ends this incarnation without finishing the run. The next incarnation resumes from the event
+   * history.
+   */
   interrupt(error: SkeinError): void {
     this.#isInterrupted = true;
     this.#finish({ kind: 'cut', error }, undefined);
@@ -146,7 +158,7 @@ export class Run implements RunContext {
     this.rest();
   }
 
-  /** Settles when what a turn has decided is on the record. @returns why it is not */
+  /** Runs a turn and settles when its events are durable. Returns an error if they are not. */
   noted(decide: () => void): Promise<SkeinError | undefined> {
     if (this.#outcome) return Promise.resolve(this.#ending());
     this.turn(decide, false);
@@ -165,7 +177,7 @@ export class Run implements RunContext {
 
   // --- steps
 
-  /** A step that was done in an earlier life of the run. */
+  /** Restores a step that succeeded in an earlier incarnation. */
   #recall(step: Step): void {
     const { record, values } = this.args.past ?? {};
     const { state, calls = 0 } = record?.steps.get(step.id) ?? {};
@@ -183,7 +195,7 @@ export class Run implements RunContext {
       if (!step) break;
       this.#open(step);
     }
-    // After a failure nobody has to decide any more what its other steps wait for.
+    // After a failure, the run does not wait for the approvals or signals of its other steps.
     const isIdle = this.#live.size === 0 || (this.#record.failed !== undefined && this.#mayPark());
     if (!this.#outcome && isIdle) this.end(this.#record.failed);
   }
@@ -212,7 +224,10 @@ export class Run implements RunContext {
     this.#fill(live);
   }
 
-  /** Begins as many calls as may be in flight. Items are read when their turn comes. */
+  /**
+   * Starts as many calls as the step's concurrency limit allows. Each item is read only when its
+   * call starts.
+   */
   #fill(live: LiveStep): void {
     for (let index = live.take(); index !== undefined; index = live.take())
       this.#beginCall(live, index);
@@ -244,7 +259,7 @@ export class Run implements RunContext {
     if (!wanted.ok) return this.ended(live, index, wanted);
     const { input, skill: name } = wanted.value;
     const skill = skills.get(name) as SkillPackage;
-    // What a skill may have at a peer is not said here.
+    // The peer cluster sets the grants and limits of its own skills.
     const contract = contractOf(skill.manifest, skill.peer ? NO_TERMS : termsNow(this.args));
     if (!contract.ok) return this.ended(live, index, contract);
     const before = this.recordOf(step.id, index);
@@ -269,7 +284,7 @@ export class Run implements RunContext {
     else this.#attempt(call);
   }
 
-  /** Goes on with a call where its node left it. */
+  /** Resumes a call from its recorded state. */
   #resume(call: LiveCall, before: CallRecord): void {
     if (call.skill.peer && before.state !== 'retrying') return this.#forwarding.goOn(call);
     switch (before.state) {
@@ -305,7 +320,9 @@ export class Run implements RunContext {
 
   // --- calls
 
-  /** Takes from the budget what an attempt may cost, and writes it down; the skill is called after that. */
+  /**
+   * Reserves budget for an attempt and records its start. The skill is called once that is durable.
+   */
   #attempt(call: LiveCall): void {
     if (this.#isResting) return;
     const go = (granted: Result<Granted>): void => this.#begin(call, granted);
@@ -316,7 +333,7 @@ export class Run implements RunContext {
   }
 
   #begin(before: LiveCall, granted: Result<Granted>): void {
-    // The next life of the run begins it.
+    // The next incarnation starts the attempt.
     if (this.#isResting) return;
     const error = this.#stopped() ?? (granted.ok ? undefined : granted.error);
     if (error) return this.short(before, error);
@@ -326,9 +343,12 @@ export class Run implements RunContext {
     else this.#begun.push(call);
   }
 
-  /** Settles when what this turn decides is on the record, and known to whoever would go on with the run. @returns why a call may not be made */
+  /**
+   * Settles when this turn's events are durable and, for a call with side effects, replicated.
+   * Returns an error if the call must not be made.
+   */
   async beforeEffect(call: LiveCall): Promise<SkeinError | undefined> {
-    // The turn ends first.
+    // Lets the current turn end first.
     await undefined;
     const lost = await this.#written;
     const isShared = !lost && reachesOut(call.skill);
@@ -336,7 +356,10 @@ export class Run implements RunContext {
     return refused ?? this.#ending();
   }
 
-  /** Nothing more is begun for a call: its run fails, or stands still until somebody gives it more. */
+  /**
+   * Handles a call that cannot start: it fails, or the run pauses until an operator grants more
+   * budget.
+   */
   short({ live, call }: LiveCall, error: SkeinError): void {
     const isPause = error.code === 'BUDGET_EXCEEDED' && this.budget.isAsked;
     if (!isPause) this.ended(live, call, { ok: false, error });
@@ -355,11 +378,11 @@ export class Run implements RunContext {
       if (isOwnHalt(result.error)) return this.interrupt(result.error);
       const isHeld = result.error.code === 'APPROVAL_REQUIRED' && !isOnce(call.skill);
       if (isHeld && this.args.approvals) return this.#wait(call, answer, result.error);
-      // Who is lost tells nothing of what was done: the record does.
+      // A lost attempt cannot report its side effects, so the event history decides.
       const { hasReached = true } = this.recordOf(call.step.id, call.call) ?? {};
       return this.#failed(call, answer, hasReached || answer.usage.hostCalls > 0);
     }
-    // Its beginning is not on the record, so it was not begun.
+    // The attempt's start was not recorded, so it never ran.
     this.#record.attempts--;
     this.ended(call.live, call.call, { ok: false, error: answer });
   }
@@ -383,7 +406,7 @@ export class Run implements RunContext {
     else this.ended(live, call.call, success(value));
   }
 
-  /** `hasReachedOutside`: it may have changed something there. */
+  /** `hasReachedOutside`: the attempt may have caused a side effect. */
   #failed(call: LiveCall, execution: Execution, hasReachedOutside: boolean): void {
     const { step, skill, attempt, live } = call;
     const { result, thread, usage } = execution;
@@ -395,7 +418,7 @@ export class Run implements RunContext {
     const place = { step: step.id, call: call.call, attempt, ...packageOf(skill), thread };
     const tape = toRepeat(execution, step, this.args.log);
     this.emit({ type: 'attempt.failed', ...place, usage, error, retryInMs, ...tape, ...by });
-    // The call is made again when the run goes on.
+    // The call is retried when the run is resumed.
     if (pausedBy) return this.#isResting ? undefined : this.pause(pausedBy, { spent: error });
     if (instead !== undefined) return this.#given(call, this.args.log.store(instead), by);
     if (retryInMs === null) return this.ended(live, call.call, { ok: false, error });
@@ -410,7 +433,7 @@ export class Run implements RunContext {
 
   // --- waiting
 
-  /** A call that nobody answers but the clock, or whoever sends a signal. */
+  /** Makes a call wait for a time, a signal or a peer cluster. */
   waitFor(call: LiveCall, wait: Wait, isNew: boolean): void {
     const { step, call: index } = call;
     if (isNew) this.emit({ type: 'step.paused', step: step.id, call: index, wait });
@@ -435,23 +458,26 @@ export class Run implements RunContext {
     }
   }
 
-  /** Written down at once: a signal is heard by one step. */
+  /**
+   * Completes a call with a supplied output. The event is emitted immediately, so that only one
+   * step consumes a signal.
+   */
   #given({ step, skill, live, call, attempt }: LiveCall, output: StoredValue, by = {}): void {
     const place = { step, call, skill: skill.manifest.name };
     this.emit({ ...given(place, attempt, output), ...by });
     this.after(this.args.log.load(output), (value) => this.ended(live, call, value));
   }
 
-  /** A moment may have come, or a signal. */
+  /** Checks all waiting calls, because a timer has fired or a signal has arrived. */
   lookAgain(): void {
     const paused = [...this.#paused];
     this.#paused.clear();
     for (const look of paused) look();
   }
 
-  // --- people
+  // --- approvals
 
-  /** The action of a call waits for people: nothing of the skill does. */
+  /** Makes a call wait for approval. The skill does not keep running in the meantime. */
   #wait(call: LiveCall, { usage }: Execution, error: SkeinError): void {
     const { approval, action, risk, expiresAtMs } = (error as SkeinError<'APPROVAL_REQUIRED'>)
       .details;
@@ -482,25 +508,25 @@ export class Run implements RunContext {
       return this.#ctx.after(`look ${step.id}/${index}`, LOOK_EVERY_MS, 'look', call);
     const approval = this.#approvalOf(call);
     this.emit({ type: 'step.resumed', step: step.id, call: index, approval });
-    // The same call again, byte by byte.
+    // The call is re-executed with exactly the same request.
     this.#begun.push(call);
   }
 
-  // --- bounds
+  // --- stopping
 
-  /** Why nothing new may begin. */
+  /** Returns the reason why no new call may start, if there is one. */
   #stopped(isNew = false): SkeinError | undefined {
     const isLast = isNew && findsOut(this.args.plan, this.#record);
     const isStopped = isLast || (this.#record.failed ?? this.#outcome);
     return isStopped && skeinError('RUN_CANCELLED', { reason: 'another step failed' });
   }
 
-  /** It may have ended since a call was decided on. */
+  /** The run may have finished since the call was scheduled. */
   #ending(): SkeinError | undefined {
-    return this.#outcome && skeinError('RUN_CANCELLED', { reason: 'it is over' });
+    return this.#outcome && skeinError('RUN_CANCELLED', { reason: 'the run has finished' });
   }
 
-  // --- writing it down
+  // --- event history
 
   #started(): RunRecord {
     const started = startOf(this.args, this.#ctx.system.node);
@@ -517,18 +543,18 @@ export class Run implements RunContext {
     this.#events.push(event);
   }
 
-  /** Acts on what `work` gives, in a turn of its own. */
+  /** Handles the result of `work` in a turn of its own. */
   after<T>(work: Promise<T>, act: (value: T) => void): void {
     this.#pending++;
     const next = work.then(
       (value) => () => act(value),
-      // A defect of Skein.
+      // This is a bug in Skein.
       (thrown) => () => this.end({ error: errorOf(thrown) }),
     );
     this.#ctx.pipeToSelf(next, 'settled');
   }
 
-  /** Nothing goes on but waiting. */
+  /** Returns whether the run is only waiting, and so can be suspended. */
   #mayPark(): boolean {
     const retries = this.#isResting ? this.#retries : 0;
     return !this.#outcome && this.#begun.length === 0 && this.#pending <= retries;
@@ -567,7 +593,7 @@ export class Run implements RunContext {
     this.#ctx.stop();
   }
 
-  /** Without a failure: with its output. */
+  /** Finishes the run with a failure, or with its output if `failed` is undefined. */
   end(failed: RunFailure | undefined): void {
     if (this.#outcome || isVain(this.#record, failed)) return;
     this.#record.failed ??= failed;

@@ -1,4 +1,7 @@
-/** The items of a step with `forEach`: values of the plan, or pieces of files, which are read when their turn comes. */
+/**
+ * The items of a `forEach` step: values from the plan, or file chunks, which are read when their
+ * call starts.
+ */
 import { basename } from 'node:path';
 import {
   failure,
@@ -13,26 +16,30 @@ import { holds } from '../plan/conditions.ts';
 import { resolveReferences, type Scope } from '../plan/references.ts';
 import { type FileChunk, planChunks, readChunk, wholeFile } from './file-chunks.ts';
 
-/** One item of a step with `forEach`: a value, or where a piece of a file is. */
+/** One item of a `forEach` step: a value, or the location of a file chunk. */
 export type Item = Json | FileChunk;
 
-/** Whether its items are files. */
+/** Returns whether the step's items are files. */
 export const readsFiles = ({ forEach }: Step): boolean =>
   forEach?.chunkBytes !== undefined || forEach?.encoding !== undefined;
 
-/** Undefined: the step has one call; none, when its condition does not hold. Failures: REFERENCE_UNRESOLVED, INPUT_INVALID. */
+/**
+ * Returns a step's items: undefined if it has no `forEach`, and none if its condition is false.
+ * Fails with REFERENCE_UNRESOLVED or INPUT_INVALID.
+ */
 export function itemsOf(step: Step, scope: Scope): Result<readonly Json[] | undefined> {
   const isWanted = step.when === undefined ? success(true) : holds(step.when, scope, step.id);
   if (!isWanted.ok || !isWanted.value) return isWanted.ok ? success([]) : isWanted;
   if (!step.forEach) return success(undefined);
-  // What a skill gave does not choose what the node reads: files are named by the plan and by whoever runs it.
+  // A skill's output must not choose which files the node reads. Only the plan and its input may
+  // name files.
   const isFiles = readsFiles(step);
   const known = isFiles ? { input: scope.input, steps: {} } : scope;
   const resolved = resolveReferences(step.forEach.items, known);
   if (!resolved.ok) {
     const { reference } = resolved;
     const isOfSkill = isFiles && !reference.startsWith('input');
-    const reason = isOfSkill ? 'files are named by the plan and its input alone' : resolved.reason;
+    const reason = isOfSkill ? 'only the plan and its input may name files' : resolved.reason;
     return failure('REFERENCE_UNRESOLVED', { step: step.id, reference, reason });
   }
   const { value } = resolved;
@@ -40,10 +47,13 @@ export function itemsOf(step: Step, scope: Scope): Result<readonly Json[] | unde
   return value.length > LIMITS.fanOut ? tooMany(step, value.length) : success(value);
 }
 
-/** In the place of the bytes of a file that could not be read: its own call is told why. */
+/** Marks a file that could not be read. The error is reported by the file's own call. */
 const UNREAD = -1;
 
-/** Failures: FILE_UNREADABLE, INPUT_INVALID, and what `stopped` says. */
+/**
+ * Splits the files into chunks. Fails with FILE_UNREADABLE, INPUT_INVALID, or the error that
+ * `stopped` returns.
+ */
 export async function chunksOf(
   step: Step,
   files: readonly Json[],
@@ -55,7 +65,7 @@ export async function chunksOf(
     const { chunkBytes } = step.forEach ?? {};
     const chunks = chunkBytes ? await planChunks(file, chunkBytes, stopped) : await wholeFile(file);
     if (chunks.ok) items.push(...chunks.value);
-    // Its own call fails then, and none of the others.
+    // Only this file's call fails, and the others run.
     else if (step.mayFail && !chunkBytes)
       items.push({ file, chunk: 0, offset: 0, bytes: UNREAD, isWhole: true });
     else return chunks;
@@ -64,7 +74,7 @@ export async function chunksOf(
   return success(items);
 }
 
-/** What a skill is given for a piece of a file. Failure: FILE_UNREADABLE. */
+/** Reads a file chunk as the item that a skill receives. Fails with FILE_UNREADABLE. */
 export async function readItem(item: Item): Promise<Result<Json>> {
   const planned = item as FileChunk;
   const found = planned.bytes === UNREAD ? await wholeFile(planned.file) : success([planned]);

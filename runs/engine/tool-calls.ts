@@ -1,6 +1,8 @@
 /**
- * Steps with tools: their skill says what is to be done, the run does it, and the skill is asked again with what came of it, until it wants nothing more. Which
- * calls there are follows from what the calls before gave, so that whoever goes on with the run, or looks at it, comes to the same.
+ * Steps with tools (the agent loop). The step's skill requests tool calls, the run executes them,
+ * and the skill is called again with the results, until it requests none. The sequence of calls is
+ * derived from the outputs of earlier calls, so resuming or inspecting a run reconstructs the same
+ * sequence.
  */
 import {
   ERROR_TABLE,
@@ -17,7 +19,10 @@ import {
 } from '../../contracts/index.ts';
 import { resolveReferences, type Scope } from '../plan/references.ts';
 
-/** What the skill of a step has said, and what came of it, in the same order. */
+/**
+ * One tool-call round: the skill's output, and the results of the tool calls that it requested, in
+ * order.
+ */
 interface Turn {
   readonly said: Json;
   readonly gave: readonly Json[];
@@ -27,7 +32,7 @@ interface Use {
   readonly tool: string;
   readonly input: Json;
 }
-/** The skill of the step is asked what comes next, or uses one of its tools. */
+/** A call either asks the step's skill what to do next, or invokes one of its tools. */
 type Call = { readonly kind: 'ask'; readonly turns: readonly Turn[] } | Use;
 
 type Skills = ReadonlyMap<string, SkillPackage>;
@@ -35,11 +40,11 @@ type Tool = Exclude<NonNullable<Step['tools']>[number], string>;
 
 const TURNS = 20;
 
-/** The tools of a step, each with all that its plan says of it. */
+/** Returns the tools of a step in their long form. */
 export const toolsOf = ({ tools = [] }: Pick<Step, 'tools'>): readonly Tool[] =>
   tools.map((tool) => (typeof tool === 'string' ? { skill: tool } : tool));
 
-/** All that a step may call, as its plan names them: its own skill first. */
+/** Returns every skill that a step may call, as the plan names them, starting with its own. */
 export const skillsOf = (step: Pick<Step, 'skill' | 'tools'>): readonly string[] => [
   step.skill,
   ...toolsOf(step).map(({ skill }) => skill),
@@ -48,7 +53,7 @@ export const skillsOf = (step: Pick<Step, 'skill' | 'tools'>): readonly string[]
 const nameOf = ({ name, skill }: Tool, skills: Skills): string =>
   name ?? skills.get(skill)?.manifest.name ?? skill;
 
-/** The name of two tools that nobody can tell apart. */
+/** Returns a name that two of the step's tools share, if there is one. */
 export function ambiguousTool(step: Pick<Step, 'tools'>, skills: Skills): string | undefined {
   const names = toolsOf(step).map((tool) => nameOf(tool, skills));
   return names.find((name, at) => names.indexOf(name) < at);
@@ -59,7 +64,7 @@ interface ObjectSchema {
   readonly required?: readonly string[];
 }
 
-/** What is told of a tool to whom it is given: nothing of what the plan has settled. */
+/** Describes a tool to the step's skill, without the input fields that the plan fixes. */
 function describe(tool: Tool, skills: Skills): Json {
   const manifest = skills.get(tool.skill)?.manifest;
   const { properties = {}, required = [], ...rest } = Object(manifest?.input) as ObjectSchema;
@@ -81,7 +86,7 @@ function usesIn(said: Json | undefined): readonly Use[] {
   });
 }
 
-/** The calls of a step with tools, as far as what they gave tells. */
+/** Derives the calls of a step with tools from the outputs so far. */
 function callsIn(gave: readonly (Json | undefined)[]): readonly Call[] {
   const calls: Call[] = [];
   let turns: readonly Turn[] = [];
@@ -97,18 +102,23 @@ function callsIn(gave: readonly (Json | undefined)[]): readonly Call[] {
   }
 }
 
-/** How many calls a step without items has, as far as is known. `gave`: what they did. */
+/**
+ * Returns the number of calls known so far for a step without items. `gave` holds their outputs.
+ */
 export const callsSoFar = ({ tools }: Step, gave: readonly Json[]): number =>
   tools ? callsIn(gave).length : 1;
 
 interface Known {
   readonly scope: Scope;
-  /** By its calls before. */
+  /** The outputs of the step's earlier calls. */
   readonly gave: readonly Json[];
   readonly skills: Skills;
 }
 
-/** Which skill a call is made to, as the plan names it, and with what. Failures: REFERENCE_UNRESOLVED; SKILL_NOT_FOUND for a tool that the step has not. */
+/**
+ * Returns the skill of a call, as the plan names it, and its input. Fails with
+ * REFERENCE_UNRESOLVED, or with SKILL_NOT_FOUND for a tool that the step does not have.
+ */
 export function givenTo(
   step: Step,
   index: number,
@@ -126,7 +136,7 @@ export function givenTo(
   const { value } = found;
   if (!call) return success({ skill: step.skill, input: value });
   if (call.kind === 'use') {
-    // What the plan has settled nobody else decides about.
+    // The input that the plan fixes overrides what the skill requested.
     const input = tool?.input ? { ...Object(call.input), ...Object(value) } : call.input;
     return success({ skill: tool?.skill ?? '', input });
   }
@@ -139,10 +149,13 @@ export function givenTo(
   return success({ skill: step.skill, input });
 }
 
-/** Of a result for which there is no room. */
+/** The maximum length kept of a result that does not fit. */
 const HEAD_CHARACTERS = 20_000;
 
-/** The newest results whole, as far as there is room. Twice the same gives the same again. */
+/**
+ * Keeps the newest results whole and truncates older ones to fit `bytes`. The result must not
+ * change between versions, because replay recomputes it.
+ */
 function fitted(turns: readonly Turn[], bytes: number): readonly Turn[] {
   let left = bytes;
   const take = (value: Json): Json => {
@@ -165,7 +178,10 @@ function fitted(turns: readonly Turn[], bytes: number): readonly Turn[] {
 const toolNamed = (name: string, step: Step, skills: Skills): Tool | undefined =>
   toolsOf(step).find((each) => nameOf(each, skills) === name);
 
-/** Why a step cannot go on as its skill has just said. Failures: TURNS_EXCEEDED, SKILL_OUTPUT_INVALID. */
+/**
+ * Checks the tool calls that a skill has just requested. Returns TURNS_EXCEEDED or
+ * SKILL_OUTPUT_INVALID if the step cannot continue.
+ */
 export function faultOfTurn(
   { id: step, skill, tools, turns: most = TURNS }: Step,
   index: number,
@@ -180,7 +196,10 @@ export function faultOfTurn(
   return skeinError('SKILL_OUTPUT_INVALID', { skill, pointer: '/calls', ...wrong });
 }
 
-/** Of the sandbox and of what skills ask for; but there somebody has to see to the node, or to decide. */
+/**
+ * These sandbox and capability errors need an operator, so they fail the step instead of being
+ * reported to the skill.
+ */
 const NOT_TOLD: ReadonlySet<string> = new Set([
   'APPROVAL_REQUIRED',
   'SANDBOX_UNAVAILABLE',
@@ -197,7 +216,10 @@ const TOLD: ReadonlySet<string> = new Set([
   'SIGNAL_MISSED',
 ]);
 
-/** What is said of a failed call, and of which skill, to whoever uses a tool, or where the plan says that it may fail; undefined: the step has failed. */
+/**
+ * Returns the report that stands in for the output of a failed tool call, or of a call in a
+ * `mayFail` step. Undefined if the failure fails the step.
+ */
 export function toldOf(
   { tools, mayFail, skill }: Step,
   index: number,

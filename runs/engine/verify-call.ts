@@ -1,4 +1,7 @@
-/** A call that has a value is made again by others, under the budget of its run, and counts when enough of them agree. */
+/**
+ * Verifies a successful call by re-executing it under the run's budget. Its output counts only if a
+ * quorum agrees.
+ */
 
 import type { Execution, Granted, verifierActor } from '../../actors/index.ts';
 import { ATTEMPT_MS, replicasOf, type Verdict, verificationMs } from '../../actors/index.ts';
@@ -13,7 +16,10 @@ import { type Attempt, invocationOf, nameOf } from './attempt.ts';
 import type { LiveCall } from './live-step.ts';
 import type { RunContext } from './run-context.ts';
 
-/** Without an execution: that of an earlier life of the run. */
+/**
+ * Starts the verification of a call. Without `execution`, the one recorded by an earlier
+ * incarnation is used.
+ */
 export function verifyCall(run: RunContext, call: LiveCall, execution?: Execution): void {
   const { log, verifier } = run.args;
   const name = `${nameOf(call, call.attempt)}/verify`;
@@ -51,7 +57,10 @@ function verified(run: RunContext, call: LiveCall, verdict: Result<Verdict>): vo
   run.ended(live, index, result);
 }
 
-/** `cpuMs`: for all of it. Failures: VERIFICATION_UNAVAILABLE, and those of what was made. */
+/**
+ * Asks the verifier for a verdict. `cpuMs` covers all re-executions. Fails with
+ * VERIFICATION_UNAVAILABLE, or with the error of loading the execution.
+ */
 export async function verdictOn(
   attempt: Attempt,
   made: Execution | Promise<Result<Execution>>,
@@ -75,7 +84,7 @@ export async function verdictOn(
   return failure('VERIFICATION_UNAVAILABLE', { step: step.id, reason: answer.error.message });
 }
 
-/** A call that was made in an earlier life of its run. Failures: those of the journal. */
+/** Loads an execution that an earlier incarnation recorded. Returns the journal's errors. */
 export async function pastExecution(
   { output = { value: null }, outputHash = '', facts = { value: null } }: Partial<CallRecord> = {},
   log: RunLog,

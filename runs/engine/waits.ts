@@ -1,4 +1,7 @@
-/** Steps that call nobody: the run waits for a moment or for a signal, as the skills `sleep` and `signal` say. Pure. */
+/**
+ * The built-in skills `sleep` and `signal` execute no code: the run waits for a time or a signal.
+ * This module is pure.
+ */
 import {
   checker,
   failure,
@@ -9,11 +12,14 @@ import {
   timeSpan,
 } from '../../contracts/index.ts';
 
-/** What a call waits for. `untilMs`: of the wall clock; null: for ever. */
+/** What a call waits for. `untilMs` is a wall-clock time, or null for no deadline. */
 export type Wait =
   | { readonly kind: 'approval'; readonly approval: string; readonly untilMs: number }
   | { readonly kind: 'time'; readonly untilMs: number }
-  /** It is asked again at `untilMs`. `isAway`: it does not answer; else its own run waits. */
+  /**
+   * The peer cluster is polled again at `untilMs`. `isAway`: it is unreachable; otherwise its run
+   * is suspended.
+   */
   | {
       readonly kind: 'peer';
       readonly peer: string;
@@ -25,12 +31,15 @@ export type Wait =
   | {
       readonly kind: 'signal';
       readonly name: string;
-      /** What whoever sends it is asked. */
+      /** The prompt shown to the sender of the signal. */
       readonly question?: string;
       readonly untilMs: number | null;
     };
 
-/** Undefined: the skill is one that is called. Failure: INPUT_INVALID. */
+/**
+ * Returns the wait that a `sleep` or `signal` call stands for, or undefined for any other skill.
+ * Fails with INPUT_INVALID.
+ */
 export function waitOf(
   { manifest: { name: skill, input: schema } }: SkillPackage,
   input: Json,
@@ -53,7 +62,11 @@ export function waitOf(
     return success({ kind: 'signal', name, ...(question ? { question } : {}), untilMs });
   }
   if ((given.for === undefined) === (given.until === undefined))
-    return refuse('', given.for ? 'for and until' : 'neither for nor until', 'one of them');
+    return refuse(
+      '',
+      given.for ? 'both `for` and `until`' : 'neither `for` nor `until`',
+      'one of them',
+    );
   if (given.for !== undefined) return success({ kind: 'time', untilMs: nowMs + spanMs(given.for) });
   const untilMs = Date.parse(given.until ?? '');
   if (Number.isNaN(untilMs))
@@ -63,7 +76,7 @@ export function waitOf(
 
 const spanMs = (text: string): number => timeSpan.read(text) ?? 0;
 
-/** When the first of them is over; null: none is by itself. */
+/** Returns the earliest deadline, or null if no wait has one. */
 export function earliest(waits: readonly Wait[]): number | null {
   const all = waits.flatMap(({ untilMs }) => untilMs ?? []);
   return all.length === 0 ? null : Math.min(...all);

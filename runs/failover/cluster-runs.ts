@@ -1,6 +1,6 @@
 /**
- * Runs belong to their cluster, and so do the approvals that they wait for: whichever node is asked, it tells of those of all, and does with one what a
- * person wants where it is. Each node has an actor that answers the others.
+ * Runs and their approvals belong to the cluster. Any node answers queries about all of them, and
+ * routes a control operation to the node that has the run.
  */
 
 import type { MemberReport } from '../../cluster/index.ts';
@@ -45,7 +45,7 @@ import {
 } from './runs-actor.ts';
 
 const ASK_MS = 3_000;
-/** For a node to say that it is there: runs of one that is gone stand still for as long. */
+/** The timeout for a liveness probe. Failover of a dead node's runs is delayed by this long. */
 const HERE_MS = 1_500;
 
 export interface RunsOfAllParts extends Own {
@@ -53,6 +53,7 @@ export interface RunsOfAllParts extends Own {
   readonly members: () => readonly MemberReport[];
 }
 
+/** Queries and controls the runs of all nodes in the cluster. */
 export class RunsOfAll implements RunControl {
   readonly #parts: RunsOfAllParts;
 
@@ -62,7 +63,10 @@ export class RunsOfAll implements RunControl {
     treeOf(system).start('peers', RUNS, runsActor, { query, control, approvals, keepsRuns, isOwn });
   }
 
-  /** Of nodes that answer; of those that do not others know what goes on. */
+  /**
+   * Merges the answers of all reachable nodes. The runs of an unreachable node show up once another
+   * has taken them over.
+   */
   async query(query: RunQuery): Promise<Result<unknown>> {
     const own = await this.#parts.query(query);
     const asked = this.#others();
@@ -74,7 +78,7 @@ export class RunsOfAll implements RunControl {
     );
     if (query.kind === 'runs' && !own.ok) return own;
     if (good.length === 0) {
-      // Whoever has the run may know why it cannot be read.
+      // The node that has the run may have reported why it cannot be read.
       const unread = answers.find((each) => !each.ok && OF_STORE.has(each.error.code));
       if (unread) return unread;
       const away = others.findIndex((each) => !each.ok && each.error.code !== 'RUN_NOT_FOUND');
@@ -93,7 +97,10 @@ export class RunsOfAll implements RunControl {
     return success(newestReport(good as RunReport[]));
   }
 
-  /** Whether a node answers now and goes on with its runs, whatever others have heard of it. */
+  /**
+   * Returns whether a node responds now and is executing its runs, whatever its membership status
+   * says.
+   */
   readonly answers = async (node: NodeId): Promise<boolean> => {
     const said = await this.#ask<boolean | null>(node, 'here', null, HERE_MS);
     return said.ok && said.value !== false;
@@ -175,7 +182,10 @@ export class RunsOfAll implements RunControl {
       events.forEach(tell);
       if (outcome) return success(outcome);
       if (left?.aborted)
-        return failure('RUN_INTERRUPTED', { runId: run as RunId, reason: 'nobody listens now' });
+        return failure('RUN_INTERRUPTED', {
+          runId: run as RunId,
+          reason: 'the client has detached',
+        });
     }
   }
 
@@ -186,7 +196,7 @@ export class RunsOfAll implements RunControl {
     );
     const isConflict = !own.ok && own.error.code === 'RUN_CONFLICT';
     if (isConflict && wish === 'retry') return (await this.#whereItFailed(args)) ?? own;
-    // A node that is back may not know yet that its run has moved, and how it stands.
+    // A node that has just returned may not know yet that the run has moved, or what its state is.
     if (own.ok || !(isConflict || NOT_HERE.has(own.error.code))) return own;
     let last: Result<T> = own;
     for (const node of this.#others()) {
@@ -197,7 +207,10 @@ export class RunsOfAll implements RunControl {
     return last;
   }
 
-  /** A node that took a run for lost may still think that it goes on here. The newest record says where it has failed, and none but that one is gone on with. */
+  /**
+   * Retries a run on the node where it failed. Another node may still have a stale copy that looks
+   * active, so the newest history decides.
+   */
   async #whereItFailed<T>(args: readonly unknown[]): Promise<Result<T> | undefined> {
     const newest = await this.query({ kind: 'run', run: String(args[0]) });
     const { node, state } = newest.ok ? (newest.value as RunReport).run : {};
@@ -234,19 +247,19 @@ export class RunsOfAll implements RunControl {
     if (!ref.ok) return ref;
     const runs = ref.value as RefOf<typeof runsActor>;
     const answer = await system.ask(runs, type, payload as never, { timeoutMs });
-    // One of the two starts, ends or is cut off: what is asked is not there now, which says nothing of the run.
+    // One of the two nodes is starting, stopping or partitioned, which says nothing about the run.
     if (answer.kind !== 'answered') return failure('PEER_AWAY', { peer: node });
     return answer.value as Result<T>;
   }
 }
 
-/** Nobody who answers knows of the run, and one does not answer: whoever asks may ask again. */
+/** No reachable node has the run, but one node did not respond, so the caller may retry. */
 const unsure = (run: string, node: NodeId): Result<never> =>
-  failure('NODE_AWAY', { reason: `no node that answers has ${run}, and ${node} does not answer` });
+  failure('NODE_AWAY', { reason: `no reachable node has ${run}, and ${node} is not responding` });
 
-/** The same to whoever follows it. */
+/** The same situation, as it is reported to a caller of `follow`. */
 const silent = (run: string, node: NodeId): Result<never> => {
-  const reason = `no node that answers has it, and ${node} does not: another goes on with its runs in a moment`;
+  const reason = `no reachable node has the run, and ${node} is not responding; another node will take over its runs shortly`;
   return failure('RUN_INTERRUPTED', { runId: run as RunId, reason });
 };
 

@@ -6,11 +6,13 @@ import type { LogFilter, LogLine } from '../../telemetry/index.ts';
 import type { ReportWish, RunReport } from '../history/run-report.ts';
 import type { RunFilter, RunSummary } from '../history/run-summary.ts';
 
-/** Of a run that has moved its earlier nodes have older copies. */
+/** The nodes that a run has moved away from keep older copies of it. */
 const isNewer = (run: RunSummary, other: RunSummary): boolean =>
   run.changedAtMs > other.changedAtMs;
 
-/** Each once, newest first. As long as one node waits for people it waits, whatever others say. */
+/**
+ * Deduplicates approvals, newest first. An approval counts as waiting if it is waiting on any node.
+ */
 export function newestApprovals(views: readonly ApprovalView[]): readonly ApprovalView[] {
   const found = new Map<string, ApprovalView>();
   for (const view of views)
@@ -18,7 +20,7 @@ export function newestApprovals(views: readonly ApprovalView[]): readonly Approv
   return [...found.values()].sort((a, b) => b.requestedAtMs - a.requestedAtMs);
 }
 
-/** Counts by their names, of several nodes or threads together. */
+/** Sums named counts from several nodes or threads. */
 export function addedCounts(
   all: readonly Readonly<Record<string, number>>[],
 ): Record<string, number> {
@@ -28,7 +30,7 @@ export function addedCounts(
   return sum;
 }
 
-/** Of several nodes, oldest first. */
+/** Merges log lines from several nodes, and returns the last `limit` of them, oldest first. */
 export const newestLines = (
   lists: readonly (readonly LogLine[])[],
   limit: number,
@@ -38,7 +40,7 @@ export const newestLines = (
     .toSorted((a, b) => a.time.localeCompare(b.time))
     .slice(-limit);
 
-/** One list of several nodes, each run once. */
+/** Merges lists of runs from several nodes, keeping the newest copy of each run. */
 export function newestRuns(
   lists: readonly (readonly RunSummary[])[],
   limit = 20,
@@ -52,8 +54,8 @@ export function newestRuns(
 }
 
 /**
- * Without runs that stand so on one node alone, while another has gone on with them: somebody has let them go on there. `ask`: for the newest of
- * all nodes.
+ * Drops runs that match the filter only in a stale copy, because they have since continued on
+ * another node. `ask` fetches the newest copies from all nodes.
  */
 export async function asTheyAre(
   found: readonly RunSummary[],
@@ -73,7 +75,7 @@ export async function asTheyAre(
   });
 }
 
-/** What the node says of a run that has it now. */
+/** Returns the report from the node with the newest copy of the run. */
 export const newestReport = (reports: readonly RunReport[]): RunReport =>
   reports.reduce((best, each) => (isNewer(each.run, best.run) ? each : best));
 

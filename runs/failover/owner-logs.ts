@@ -1,40 +1,46 @@
-/** What the logs of a home come to, as a watch of the shared state tells: of however many entries, without their texts. */
+/**
+ * Watches the shared state for the replicated logs of one owner node, and summarizes them without
+ * keeping their content.
+ */
 import type { Json, NodeId, RunId, SharedState, StateChange } from '../../contracts/index.ts';
 
-/** One entry of a log: a frame, or a part of one. */
+/** One entry of a replicated log: a frame, or a part of one. */
 export interface Entry {
   readonly run: RunId;
-  /** Of this log, and no other that stood or will stand in its place, of the same run either. */
+  /**
+   * A unique ID, which tells this log from any other that uses the same slot, even for the same
+   * run.
+   */
   readonly log: string;
-  /** Of the logs of its home, from 1: the higher, the later. */
+  /** The log's sequence number on its owner node, from 1. */
   readonly number: number;
-  /** Of its frame, from 0. */
+  /** The index of this part within its frame, from 0. */
   readonly part: number;
   readonly by: NodeId;
-  /** Of a `Frame`, as JSON. */
+  /** A part of the JSON text of a `Frame`. */
   readonly text: string;
-  /** The next entry goes on with the text. */
+  /** The text continues in the next entry. */
   readonly isCut: boolean;
-  /** Whether the run is over, when its frame says anything of that. */
+  /** Whether the run has finished. Set only if the frame changes that. */
   readonly isOver?: boolean;
-  /** Of all events of the log up to here, where a frame ends. */
+  /** The digest of all events so far. Set on the last part of a frame. */
   readonly digest?: string;
 }
 
-/** The log that stands in a slot now. */
+/** A summary of the log that currently occupies a slot. */
 export interface LogFacts {
   readonly slot: number;
   readonly run: RunId;
   readonly log: string;
   readonly number: number;
-  /** Whose its last entry is. */
+  /** The node that wrote the last entry. */
   readonly by: NodeId;
   readonly isOver: boolean;
-  /** Of all its events: whoever has them needs not read them. */
+  /** The digest of all its events. A node that already has them need not read the log. */
   readonly digest: string;
-  /** Entries. */
+  /** The number of entries. */
   readonly length: number;
-  /** Of its last entry: the higher, the later. */
+  /** The revision of the last entry. A higher revision is more recent. */
   readonly revision: number;
 }
 
@@ -42,13 +48,13 @@ export const logPrefix = (home: NodeId): string => `log.${home}.`;
 
 type Seen = Omit<Entry, 'text'> & { readonly revision: number };
 
-/** Follows the logs of one home until it is closed. */
+/** Watches the logs of one owner node until it is closed. */
 export class HomeLogs {
-  /** By slot, and there by place. */
+  /** The entries by slot, then by position. */
   readonly #slots = new Map<number, Map<number, Seen>>();
   readonly #prefix: string;
   readonly #end: () => void;
-  /** How often it was told something: what has been looked at once needs no second look before that grows. */
+  /** The number of updates received. The logs need no new scan until it grows. */
   changes = 0;
   #isWhole = false;
   #tell: () => void = () => undefined;
@@ -59,7 +65,10 @@ export class HomeLogs {
     this.#end = watched.ok ? watched.value : () => undefined;
   }
 
-  /** The last log of each run, those last written to first. Undefined: the state is away, or has not told them all. */
+  /**
+   * Returns the latest log of each run, most recently written first. Undefined while the shared
+   * state is unavailable or the watch has not caught up.
+   */
   all(): readonly LogFacts[] | undefined {
     if (!this.#isWhole) return undefined;
     const found = [...this.#slots].flatMap(([slot, entries]) => factsOf(slot, entries) ?? []);
@@ -68,7 +77,7 @@ export class HomeLogs {
     return [...byRun.values()].toSorted((a, b) => b.revision - a.revision);
   }
 
-  /** Settles when `all` knows them, or will not. */
+  /** Settles when the watch has caught up or is closed. */
   whole(): Promise<void> {
     return new Promise((resolve) => {
       this.#tell = resolve;

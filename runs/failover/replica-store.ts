@@ -13,7 +13,10 @@ import { type Contents, loadValue, partsOf } from '../../store/index.ts';
 import { type Entry, type LogFacts, logPrefix } from './owner-logs.ts';
 import type { Frame } from './run-frames.ts';
 
-/** Of text in one entry, in characters: each has up to 3 bytes, and a value of the shared state 64 KiB. */
+/**
+ * The maximum text length of one entry. A character takes up to 3 bytes, and a value in the shared
+ * state is limited to 64 KiB.
+ */
 export const PART_LENGTH = 16_000;
 const AGAIN_MS = 500;
 
@@ -31,9 +34,12 @@ interface ReplicaStoreParts {
 
 export class ReplicaStore {
   readonly #parts: ReplicaStoreParts;
-  /** By key: the revision that this node wrote last, and of which log. */
+  /**
+   * For each key, the revision that this node last wrote and the number of the log that it belongs
+   * to.
+   */
   readonly #revisions = new Map<string, { readonly revision: number; readonly number: number }>();
-  /** Packages that are there. */
+  /** The hashes of the packages that are already replicated. */
   readonly #packages = new Set<string>();
   #isClosed = false;
 
@@ -42,8 +48,9 @@ export class ReplicaStore {
   }
 
   /**
-   * Tries until it is written or refused: after an answer that was lost it reads what is there. `own`: an entry of a log is written over what
-   * an earlier one has left, never over one of its own, or of one that has taken its place since. @returns false when another was first
+   * Retries until the write succeeds or loses a race, and rereads the key after a lost response. A
+   * log entry (`own`) may overwrite an entry of an earlier log, but never one of the same log or of
+   * a later one. Returns false if another node wrote first.
    */
   async write(key: string, value: Json, own?: Entry): Promise<boolean> {
     const { state, timers } = this.#parts;
@@ -69,16 +76,19 @@ export class ReplicaStore {
         if (own) this.#revisions.set(key, { revision: written.value.revision, number: own.number });
         return true;
       }
-      // The answer may be lost, or the state what this node knew of it: whose entry is there now decides.
+      // The response may be lost, or the cached revision stale. The entry that is stored now
+      // decides.
       this.#revisions.delete(key);
       if (written?.error.code === 'JOURNAL_CONFLICT') continue;
       await sleep(timers, AGAIN_MS);
     }
-    // Nobody knows whose the run is: whoever waits to learn it ends with this node.
+    // The run's owner is unknown, so the caller stays blocked until this node stops.
     return new Promise(() => undefined);
   }
 
-  /** Undefined: it cannot be read now, or another stands in its place. */
+  /**
+   * Reads a log. Returns undefined if it cannot be read now, or if another log has taken its slot.
+   */
   async readFrames(
     home: NodeId,
     { slot, log, length }: LogFacts,
@@ -89,7 +99,8 @@ export class ReplicaStore {
       const found = await this.#parts.state.get(`${logPrefix(home)}${slot}.${at}`);
       const entry = found.ok ? (found.value?.value as Entry | null | undefined) : undefined;
       if (entry?.log !== log) return undefined;
-      // Whoever wrote a frame may have ended between its parts: the next begins anew.
+      // A writer may have died between the parts of a frame. The next frame then starts again at
+      // part 0.
       text = entry.part === 0 ? entry.text : text + entry.text;
       if (!entry.isCut) frames.push(JSON.parse(text) as Frame);
     }
@@ -101,20 +112,20 @@ export class ReplicaStore {
     const value = await loadValue({ hash, bytes: 0 }, this.#parts.journal);
     if (!value.ok) return;
     const parts = partsOf(JSON.stringify(value.value), PART_LENGTH);
-    // The first is written last: who finds it finds them all.
+    // The first part is written last, so a reader that finds it finds all parts.
     for (const [at, text] of [...parts.entries()].reverse())
       await this.write(`package.${hash}.${at}`, { text, parts: parts.length });
     this.#packages.add(hash);
   }
 
-  /** @returns false when it cannot be had now */
+  /** Copies a package into the local journal. Returns false if it cannot be read now. */
   async fetchPackage(hash: string): Promise<boolean> {
     const texts: string[] = [];
     for (let parts = 1; texts.length < parts; ) {
       const found = await this.#parts.state.get(`package.${hash}.${texts.length}`);
       if (!found.ok) return false;
       const part = found.value?.value as PackagePart | null | undefined;
-      // Nobody has it: the run says so when it is read.
+      // The package is missing everywhere. Loading the run will report that.
       if (!part) return true;
       texts.push(part.text);
       parts = part.parts;

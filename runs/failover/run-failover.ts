@@ -1,6 +1,7 @@
 /**
- * Who goes on with the runs of a node that is gone. Each node has a lease on its own name; when it runs out, another takes it and the runs with
- * it, and gives both back when the node has returned. One lease a node, however many runs it has.
+ * Failover of runs. Each node holds a lease on its own name. When the lease expires, another node
+ * takes it together with the runs, and hands both back when the node returns. There is one lease
+ * per node, however many runs it has.
  */
 
 import type { MemberReport } from '../../cluster/index.ts';
@@ -28,36 +29,49 @@ export interface RunHomesParts {
   readonly contents: Contents;
   readonly members: () => readonly MemberReport[];
   readonly runs: () => NodeRuns;
-  /** Runs of this node's own journal that have no end, and those of them that do not wait. */
+  /**
+   * `open` lists the unfinished runs in this node's journal, and `unfinished` those of them that
+   * are not suspended or paused.
+   */
   readonly open: () => Promise<readonly { readonly run: RunId; readonly node: NodeId }[]>;
   readonly unfinished: () => Promise<readonly RunId[]>;
-  /** Of all runs, wherever they are. */
+  /** Controls runs on any node of the cluster. */
   readonly control: () => Pick<RunControl, 'cancel' | 'signal'>;
   readonly openState: () => Promise<Result<SharedState>>;
-  /** Learns what other nodes have done with what people approve here. */
+  /** Catches up on how other nodes have used the approvals that this node holds. */
   readonly hearApprovals: () => Promise<void>;
-  /** Whether this node may go on with runs of others: one that ends may not. */
+  /** Returns whether this node may take over other nodes' runs. A stopping node may not. */
   readonly takesWork: () => boolean;
-  /** Whether a node answers, whatever the others have heard of it. */
+  /** Returns whether a node responds, whatever its membership status says. */
   readonly answers: (node: NodeId) => Promise<boolean>;
 }
 
-/** A node that is gone is noticed within 5.5 s, and its runs go on a moment later. */
+/** The loss of a node is detected within 5.5 s, and its runs resume shortly afterwards. */
 const TERMS = { ttlMs: 5_000, stopMs: 500 };
 const PATIENCE = { patienceMs: 500, handOverAfterMs: 5_000 };
-/** How often a home is looked at that this node stands in for: its node may still have been there, or have come and gone. */
+/**
+ * How often the logs of a node that this one stands in for are rescanned. That node may have still
+ * been writing, or may have returned and failed again.
+ */
 const LOOK_EVERY_MS = 1_000;
 const AGAIN_MS = 2_000;
-/** How often it is asked how much room there is for records of runs; the last of it is for those that have begun. */
+/**
+ * How often the free space of the shared state is checked. The last tenth is reserved for runs that
+ * have already started.
+ */
 const ROOM_EVERY_MS = 5_000;
 const ROOM_MIN = 0.1;
 const TELL_TRIES = 15;
-/** A start does not wait longer for the shared state; nor one that has lost runs, which the others may know. */
+/**
+ * How long startup waits for the shared state: normally, and after journal damage, when other nodes
+ * may hold the lost runs.
+ */
 const START_MS = 3_000;
 const RECOVERY_MS = 60_000;
-/** For what is still to be shared when the node ends. */
+/** How long shutdown waits for pending replication. */
 const SETTLE_MS = 2_000;
 
+/** Takes over the runs of unavailable nodes, and recovers this node's own runs at startup. */
 export class RunHomes {
   readonly #parts: RunHomesParts;
   #shared: SharedRuns | undefined;
@@ -71,28 +85,32 @@ export class RunHomes {
     this.#parts = parts;
   }
 
-  /** Undefined until it is known which runs of earlier lives others have gone on with. */
+  /**
+   * Returns the replicator, or undefined until it is known which of this node's earlier runs others
+   * have taken over.
+   */
   readonly shared = (): SharedRuns | undefined => this.#shared;
 
   /**
-   * Goes on with what earlier lives of this node have left, but for what another node has taken over: that comes back by and by. Which that is
-   * the shared state alone knows, so nothing goes on before it was read. `damage`: the journal has lost its end; what the others do not know is
-   * given up. Settles when that is done, or takes long.
+   * Resumes the runs that earlier incarnations of this node left, except those that another node
+   * has taken over, which are handed back later. Only the shared state knows which those are, so
+   * nothing resumes until it has been read. If `damage` is set, the journal has lost its tail, and
+   * runs that were not replicated are failed. Settles when that is done or after a timeout.
    */
   async open(damage?: SkeinError): Promise<void> {
     await within(this.#parts.ports.timers, damage ? RECOVERY_MS : START_MS, this.#open(damage));
   }
 
-  /** Whether the cluster can keep the record of one more run. */
+  /** Returns whether the cluster has space for the event history of another run. */
   readonly hasRoom = (): boolean => this.#hasRoom || this.#parts.members().length < 2;
 
-  /** Other nodes have come or gone. */
+  /** Reacts to a change in membership. */
   reconsider(): void {
     this.#ownership?.reconsider();
     this.#parts.runs().share();
   }
 
-  /** The others may take over at once what this node leaves behind. */
+  /** Releases the leases, so that other nodes can take over at once. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#endHomes();
@@ -158,7 +176,8 @@ export class RunHomes {
     if (this.#isClosed) return;
     for (const run of new Set(unheard.map((word) => word.run)))
       await runs.note(run, { type: 'run.moved' }, false);
-    // What stands here of those is old, and is not to wake. Runs of other homes come back with their home, if they do.
+    // The local copies of runs that have moved are stale and must not wake. The runs of other owner
+    // nodes come back only if this node stands in for them again.
     const lost: { readonly run: RunId }[] = [];
     for (const { run, node } of await this.#parts.open()) {
       if (runs.known(run)) continue;
@@ -179,12 +198,14 @@ export class RunHomes {
   async #lookForRoom(): Promise<void> {
     if (this.#isClosed) return;
     const room = await this.#state?.room();
-    // What cannot be asked now is as it was.
+    // If the check fails, the previous answer stands.
     if (room?.ok) this.#hasRoom = room.value > ROOM_MIN;
     this.#parts.ports.timers.after(ROOM_EVERY_MS, () => void this.#lookForRoom());
   }
 
-  /** While the other nodes are not there yet it is tried again. */
+  /**
+   * Delivers missed signals and cancellations, and retries while the other nodes are unreachable.
+   */
   async #tellAgain(unheard: readonly Unheard[], triesLeft = TELL_TRIES): Promise<void> {
     const { system, ports, control } = this.#parts;
     const left: Unheard[] = [];
@@ -192,14 +213,13 @@ export class RunHomes {
       const { run, signal } = word;
       const told = signal
         ? await control().signal(run, signal.name, signal)
-        : await control().cancel(run, 'who cancelled it before');
+        : await control().cancel(run, 'an earlier request');
       const isLater = !told.ok && told.error.code !== 'RUN_CONFLICT' && triesLeft > 0;
-      const said = signal ? `the signal ${signal.name}` : 'that it is cancelled';
+      const said = signal ? `the signal ${signal.name}` : 'the cancellation';
       if (isLater) left.push(word);
-      else if (told.ok)
-        system.log.warn('a run hears late what people had said to it', { run, said });
+      else if (told.ok) system.log.warn('signal or cancellation delivered late', { run, said });
       else
-        system.log.error('a run never heard what people had said to it', {
+        system.log.error('signal or cancellation could not be delivered', {
           run,
           said,
           error: told.error,
@@ -209,13 +229,17 @@ export class RunHomes {
     ports.timers.after(AGAIN_MS, () => void this.#tellAgain(left, triesLeft - 1));
   }
 
-  /** Carries out the runs of a home, its own or that of a node that is gone. @returns what gives them back */
+  /**
+   * Executes the runs of an owner node, which is this node or one that is unavailable. Returns a
+   * function that hands them back.
+   */
   async #standFor(home: NodeId, shared: SharedRuns): Promise<() => Promise<void>> {
     const { system, ports, runs, members } = this.#parts;
     const isOwn = home === system.node;
     const logs = shared.logsOf(home);
     let isOver = false;
-    // A home that is back, or has only just joined, runs what it has itself, and is given back in a moment. One that drains does not.
+    // A node that has returned or just joined executes its own runs, and gets its lease back
+    // shortly. A draining node does not.
     const isAway = () =>
       candidatesAmong(members()).every(({ node, weight }) => node !== home || weight === 0);
     let count = 0;
@@ -230,21 +254,23 @@ export class RunHomes {
       const all = logs.all();
       if (isOwn) return shared.adopt(home, all, goOn);
       if (!this.#parts.takesWork() || !isAway()) return false;
-      // It may have come back, and gone on with its runs, before anybody has heard of it. What it writes from here on bars this node from the run.
+      // The node may have restarted and resumed its runs before membership shows it. If it writes
+      // after this check, that write fences this node off.
       const isIdle = all?.every((log) => log.isOver);
       if (!isIdle && (await this.#parts.answers(home))) return false;
       return shared.adopt(home, all, goOn);
     };
     const look = async (): Promise<void> => {
-      // It may have had its home before, and could not say so for a while.
+      // This node may have lost its lease for a while, and another may have taken over some of its
+      // runs.
       if (isOwn) await runs().leave(shared.overtaken(logs));
       const { changes } = logs;
       const isWhole = seen === changes || (await adopt());
       if (isWhole) seen = changes;
       if (count > 0 && !isOwn)
-        system.log.info('goes on with runs of a node that is gone', { home, runs: count });
+        system.log.info('taking over runs of an unavailable node', { home, runs: count });
       count = 0;
-      // Once, and after what has no end.
+      // Finished runs are copied once, after the unfinished ones.
       if (!isOwn && isWhole && !knowsEnds) await shared.remember(home, logs.all());
       knowsEnds ||= isWhole;
       if (isOver || this.#isClosed) return;
@@ -255,8 +281,10 @@ export class RunHomes {
     return async () => {
       isOver = true;
       logs.close();
-      // What a node has itself it keeps, also while it cannot say so: NATS may be away. Should another have gone on with a run, its next
-      // write is refused. Only one that drains gives its runs to others; when it ends they go on with its next life, or with whoever takes its home.
+      // A node keeps its own runs even while it cannot renew its lease, because NATS may be down.
+      // If another node has taken over a run, the next write here is rejected. Only a draining node
+      // hands its runs over. When a node stops, they resume after its restart or on the node that
+      // takes its lease.
       if (!isOwn || (isAway() && !this.#isClosed)) await runs().leave(shared.runsOf(home));
     };
   }

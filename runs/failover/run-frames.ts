@@ -1,37 +1,46 @@
-/** What the events of a run are in the log that nodes share: frames, and a digest that is the same in every journal. */
+/**
+ * The form of a run's events in the replicated log: frames, and a digest that is the same in every
+ * journal.
+ */
 import { createHash } from 'node:crypto';
 import { canonicalJson, type JournalEvent, type Json } from '../../contracts/index.ts';
 
-/** Events of a run, with the values that they speak of. */
+/** A batch of a run's events, with the values that they reference. */
 export interface Frame {
   readonly events: readonly JournalEvent[];
   readonly values: readonly Json[];
 }
 
-/** The same wherever it stands. */
+/** Returns an identity for an event that is the same in every journal. */
 export const wordOf = (event: JournalEvent & { readonly atMs?: number }): string =>
   `${(Object(event.body) as { readonly atMs?: number }).atMs ?? event.atMs} ${digestWith('', event)}`;
 
-/** How many events stand before those of its record: what an earlier copy of it has left. */
+/**
+ * Returns the index at which the current event history starts. Earlier events belong to a stale
+ * copy.
+ */
 export const startIn = (events: readonly JournalEvent[]): number =>
   Math.max(
     0,
     events.findLastIndex(({ type }) => type === 'run.started'),
   );
 
-/** Whoever goes on with a run needs no tapes, which may be large. */
+/** Removes the effect log, which can be large and is not needed to resume a run. */
 export const untaped = (body: Json): object => {
   const { tape: _, ...needed } = Object(body) as { readonly tape?: Json };
   return needed;
 };
 
-/** Of one more event: when it was written down, which each node does for itself, does not count. */
+/** Extends a digest by one event. The timestamp is excluded, because each node sets its own. */
 export const digestWith = (digest: string, { type, body }: JournalEvent): string => {
   const event = canonicalJson({ type, ...untaped(body), atMs: 0 });
   return createHash('sha256').update(digest).update(event).digest('base64url').slice(0, 22);
 };
 
-/** Whether a run is over, by the last that its events say of that; undefined: nothing. */
+/**
+ * Returns whether the run has finished after these events, or undefined if none of them changes
+ * that.
+ */
 export const isOverBy = ({ events }: Pick<Frame, 'events'>): boolean | undefined => {
   const said = events.findLast(({ type }) =>
     ['run.completed', 'run.retried', 'run.undoing'].includes(type),

@@ -1,11 +1,13 @@
 /**
- * What the nodes of a cluster know of each other's runs, so that none dies with its node. Each node writes its runs down for itself first, and
- * then here: a log for each, of which an entry is written once, by compare-and-set. So two nodes that both believe that a run is theirs meet at
- * the next entry: one of them has it, and the other learns that it has not.
+ * Replicates the event histories of runs, so that no run is lost with its node. A node journals its
+ * events locally first, then appends them to one log per run in the shared state. Each log entry is
+ * written once, by compare-and-set. If two nodes both believe that they own a run, only one can
+ * write the next entry, and the other learns that it has lost the run.
  *
- *     log.<home>.<slot>.<place>   an entry; logs that are over are written over by later runs, the oldest first, so that the bucket does not grow
- *     home.<node>                 that the node has logs
- *     package.<hash>.<part>       a skill package that runs hold on to; one that is there is not written again
+ *     log.<owner>.<slot>.<position>   a log entry; later runs reuse the slots of finished ones,
+ *                                     oldest first, so that the bucket does not grow
+ *     home.<node>                     marks a node that has logs
+ *     package.<hash>.<part>           a skill package that runs reference, written only once
  */
 
 import {
@@ -36,26 +38,29 @@ import { type Entry, HomeLogs, type LogFacts, logPrefix } from './owner-logs.ts'
 import { PART_LENGTH, ReplicaStore } from './replica-store.ts';
 import { digestWith, type Frame, isOverBy, startIn, untaped, wordOf } from './run-frames.ts';
 
-/** Where a frame begins: in its log, and in the journal of this node. */
+/** The position at which a frame starts, in the replicated log and in this node's journal. */
 type Place = Pick<Shared, 'length' | 'digest' | 'sequence'>;
 
-/** Where the record of a run stands, and how far this node has come with it. */
+/** The location of a run's replicated log, and how far replication has got. */
 interface Shared {
   readonly run: RunId;
   readonly log: string;
   readonly number: number;
   readonly home: NodeId;
   readonly slot: number;
-  /** Entries that there are. */
+  /** The number of entries in the log. */
   length: number;
-  /** Of the events in them. */
+  /** The digest of the events in those entries. */
   digest: string;
-  /** Events of the node's own journal that are in them. */
+  /** The sequence number of the last replicated event in the local journal. */
   sequence: number;
-  /** Those that this life has written, each with how much is in it: the journal can tell them again. */
+  /**
+   * The position and size of each frame that this incarnation has written. That is enough to
+   * rebuild the frames from the journal.
+   */
   readonly frames: (Place & Readonly<Record<keyof Frame, number>>)[];
   state: 'ours' | 'lost';
-  /** Under way; whoever asks meanwhile waits for one more. */
+  /** The push in progress. A caller that arrives meanwhile waits for one more push. */
   pushing: Promise<void> | undefined;
 }
 
@@ -66,36 +71,44 @@ export interface SharedRunsParts {
   readonly contents: Contents;
   readonly timers: Timers;
   readonly random: Random;
-  /** Whether there is another node that could go on with a run. */
+  /** Returns whether there is another node that could take over a run. */
   readonly isNeeded: () => boolean;
-  /** Of this node, whose records stay as they are; default 100. */
+  /** How many of this node's finished runs keep their logs. Default: 100. */
   readonly endedRunsMax?: number | undefined;
 }
 
 const FRAME_EVENTS = 100;
-/** Logs that are read at the same time. */
+/** The number of logs read concurrently. */
 const READ_AT_ONCE = 16;
-/** Of runs of a node that are over: so many logs, with so many entries each, stay as they are. */
+/**
+ * How many logs of finished runs a node keeps, and the average number of entries allowed for each.
+ */
 const ENDED_RUNS_MAX = 100;
 const ENTRIES_EACH = 10;
-/** Logs that are looked after when the state may have lost writes: those written to last. */
+/**
+ * How many of the most recently written logs are repaired after the shared state may have lost
+ * writes.
+ */
 const WRITTEN_MAX = 10_000;
 const HOMES = 'home.';
 
-/** The records of runs in the shared state of a cluster. */
+/** Replicates the event histories of runs to the cluster's shared state. */
 export class SharedRuns {
   readonly #parts: SharedRunsParts;
   readonly #store: ReplicaStore;
   readonly #runs = new Map<RunId, Shared>();
-  /** Of this node, that there are. */
+  /** The number of slots that this node has allocated. */
   #slots = 0;
-  /** Those of them whose runs are over, the oldest first, with their entries: as long as these stand others know how the runs ended. */
+  /**
+   * The slots of finished runs, oldest first, with their entry counts. Until a slot is reused,
+   * other nodes can read how its run ended.
+   */
   readonly #over = new Map<number, number>();
-  /** By home and slot: the log that this life has written to there, over or not. */
+  /** The log that this incarnation last wrote to each slot of each owner node, finished or not. */
   readonly #written = new Map<string, Shared>();
-  /** The number of the last log of this node. */
+  /** The sequence number of this node's latest log. */
   #number = 0;
-  /** Runs of this node that another was the last to go on with. */
+  /** This node's runs that another node has taken over. */
   readonly elsewhere = new Set<RunId>();
   #isClosed = false;
 
@@ -105,7 +118,10 @@ export class SharedRuns {
     this.#store = new ReplicaStore({ state, journal, contents, timers });
   }
 
-  /** Says that there are logs of this node, and tells of every node that has some. @returns what ends it */
+  /**
+   * Registers this node as an owner of logs, and reports every node that is one. Returns a function
+   * that stops the watch.
+   */
   homes(onHome: (home: NodeId) => void): () => void {
     const { state, node } = this.#parts;
     void this.#store.write(`${HOMES}${node}`, null);
@@ -118,7 +134,10 @@ export class SharedRuns {
     return watched.ok ? watched.value : () => undefined;
   }
 
-  /** Settles when all that the journal has of a run is here too: `lost` when another node has gone on with it. Waits while the state is away. */
+  /**
+   * Settles when all of a run's journaled events are replicated, or with `lost` if another node has
+   * taken it over. Waits while the shared state is unavailable.
+   */
   async keep(runId: RunId): Promise<'kept' | 'lost'> {
     const known = this.#runs.get(runId);
     if (!known && !this.#parts.isNeeded()) return 'kept';
@@ -132,17 +151,17 @@ export class SharedRuns {
     return shared.state === 'lost' ? 'lost' : 'kept';
   }
 
-  /** Whether something of it is on its way to the others. */
+  /** Returns whether some of the run's events are still being replicated. */
   isBehind(runId: RunId): boolean {
     return this.#runs.get(runId)?.pushing !== undefined;
   }
 
-  /** Whether there is a log of it here. */
+  /** Returns whether this node is replicating the run. */
   has(runId: RunId): boolean {
     return this.#runs.has(runId);
   }
 
-  /** The run is over: its place is free for the next, unless another node has gone on with it. */
+  /** Marks a run as finished, which frees its slot unless another node has taken the run over. */
   end(runId: RunId): void {
     const shared = this.#runs.get(runId);
     this.release(runId);
@@ -151,26 +170,27 @@ export class SharedRuns {
     this.#over.set(shared.slot, shared.length);
   }
 
-  /** Another node goes on with it. */
+  /** Stops replicating a run that another node takes over. */
   release(runId: RunId): void {
     const shared = this.#runs.get(runId);
     this.#runs.delete(runId);
     if (shared?.home === this.#parts.node) this.elsewhere.add(runId);
   }
 
-  /** Runs whose logs are at a home, as this node has them now. */
+  /** Returns the runs that this node currently holds for an owner node. */
   runsOf(home: NodeId): readonly RunId[] {
     return [...this.#runs].flatMap(([run, shared]) => (shared.home === home ? run : []));
   }
 
-  /** To be closed. */
+  /** Starts watching the logs of an owner node. The caller must close the result. */
   logsOf(home: NodeId): HomeLogs {
     return new HomeLogs(this.#parts.state, home);
   }
 
   /**
-   * What earlier lives of this node have left: tells of the runs to which it has written last, and learns which others have gone on with.
-   * Nothing is to be shared before: a new log could stand where one is that nobody has read. @returns false while the logs are not known
+   * Recovers the logs of this node's earlier incarnations: reports the runs that it wrote to last,
+   * and notes those that others have taken over. Nothing may be replicated before this, because a
+   * new log could overwrite an unread one. Returns false while the logs are unknown.
    */
   async recall(logs: HomeLogs, onRuns: (runs: readonly RunId[]) => void): Promise<boolean> {
     const { node } = this.#parts;
@@ -180,7 +200,7 @@ export class SharedRuns {
       this.#slots = Math.max(this.#slots, slot + 1);
       this.elsewhere.add(run);
     }
-    // What stands in the others a later log of the same run has made void.
+    // The other slots hold logs that a later log of the same run has superseded.
     const inUse = new Set((all ?? []).map(({ slot }) => slot));
     for (let slot = 0; slot < this.#slots; slot++) if (!inUse.has(slot)) this.#over.set(slot, 0);
     const own = (all ?? []).filter(({ isOver, by }) => !isOver && by === node);
@@ -191,8 +211,9 @@ export class SharedRuns {
   }
 
   /**
-   * Tells of runs of a home that have no end, now in this node's own journal too; the last to be written to come first. Whoever goes on with one
-   * writes the next entry of its log, and so finds out whether it is theirs. @returns false when some could not be read or written now
+   * Copies an owner node's unfinished runs into the local journal and reports them, most recently
+   * written first. A node that resumes one finds out whether it owns the run when it writes the
+   * next log entry. Returns false if some could not be read or written.
    */
   async adopt(
     home: NodeId,
@@ -200,18 +221,18 @@ export class SharedRuns {
     onRuns: (runs: readonly RunId[]) => void,
   ): Promise<boolean> {
     const isOwn = home === this.#parts.node;
-    // How it ended elsewhere its own node has to know too.
+    // The owner node must also learn how its runs ended on other nodes.
     const isWanted = ({ isOver, run }: LogFacts) => !isOver || (isOwn && this.elsewhere.has(run));
     return all !== undefined && this.#takeAll(home, all.filter(isWanted), onRuns);
   }
 
-  /** Has in this node's own journal too how the last runs of a home ended that is gone. */
+  /** Copies the recently finished runs of an unavailable node into the local journal. */
   async remember(home: NodeId, all: ReturnType<HomeLogs['all']>): Promise<void> {
     const ended = (all ?? []).filter(({ isOver }) => isOver);
     await this.#takeAll(home, ended, () => undefined);
   }
 
-  /** Runs of this node that another has gone on with while it could not be reached. */
+  /** Returns this node's runs that another node took over while this one was unreachable. */
   overtaken(logs: HomeLogs): readonly RunId[] {
     const { node } = this.#parts;
     return (logs.all() ?? []).flatMap(({ run, log, by, length }) => {
@@ -221,8 +242,9 @@ export class SharedRuns {
   }
 
   /**
-   * What people have said here to runs that others have gone on with since. It is not in their logs when the cluster was away then, and nobody but this
-   * node knows it.
+   * Finds signals and cancellations that this node accepted for runs that others have since taken
+   * over. If the cluster was unreachable at the time, they are in no replicated log and only this
+   * node knows of them.
    */
   async unheard(logs: HomeLogs): Promise<readonly Unheard[]> {
     const { node, journal } = this.#parts;
@@ -247,7 +269,7 @@ export class SharedRuns {
     return found;
   }
 
-  /** Settles when all that was to be written is. */
+  /** Settles when all pending writes are done. */
   async settled(): Promise<void> {
     await Promise.all([...this.#runs.values()].map(({ pushing }) => pushing));
   }
@@ -276,7 +298,10 @@ export class SharedRuns {
     return shared;
   }
 
-  /** Where a log may stand: a new place as long as few stand that are over. */
+  /**
+   * Picks a slot for a new log: a new one while few finished logs are kept, otherwise the oldest
+   * finished one.
+   */
   #place(): number {
     const entries = [...this.#over.values()].reduce((sum, length) => sum + length, 0);
     const [oldest] = this.#over.keys();
@@ -302,8 +327,9 @@ export class SharedRuns {
   }
 
   /**
-   * The state is back, and a server that lost its power has lost its last writes. They are written again, each as it was and where it
-   * was: whoever goes on with a log that ends too early would do once more what is done.
+   * Runs when the shared state is reachable again. A server that lost power may have lost its last
+   * writes, so they are repeated with the same content and keys. A node that resumed from a
+   * truncated log would repeat completed work.
    */
   async #restore(): Promise<void> {
     const { node } = this.#parts;
@@ -314,7 +340,7 @@ export class SharedRuns {
       await logs.whole();
       const all = logs.all();
       logs.close();
-      // It is away again, and this is done anew when it is back.
+      // The shared state is unavailable again. This repeats when it returns.
       if (!all) return;
       const digests = new Map(all.map(({ log, digest }) => [log, digest]));
       for (let at = 0; at < written.length; at += READ_AT_ONCE) {
@@ -325,14 +351,17 @@ export class SharedRuns {
     await this.#store.restorePackages();
   }
 
-  /** The frames behind what the state has of a log. All, where that is not what this node wrote: one may be another's by now. */
+  /**
+   * Rewrites the frames that the shared state lacks. If its digest matches none that this node
+   * wrote, all frames are rewritten, because one may now be another node's.
+   */
   async #writeAgain(shared: Shared, found: string | undefined): Promise<void> {
     if (found === shared.digest) return;
     const from = shared.frames.findIndex(({ digest }) => digest === found);
     const lost = shared.frames.slice(Math.max(0, from));
     for (const { events, values, ...place } of lost) {
       const frame = await this.#frameAfter(shared.run, place.sequence, events);
-      // One that is not as it was would look like that of another node.
+      // A frame that differs from the original would look like another node's write.
       const isSame = frame.events.length === events && frame.values.length === values;
       if (!isSame || shared.state === 'lost') return;
       await this.#append(shared, place, frame);
@@ -342,7 +371,8 @@ export class SharedRuns {
   async #frameAfter(run: RunId, sequence: number, limit: number): Promise<Frame> {
     const range = { afterStreamSequence: sequence, limit };
     const page = await this.#parts.journal.read(runStream(run), range);
-    // When it happened goes along: the journal of another node has the time at which it heard of it.
+    // The original timestamp is included, because another node's journal records only when it
+    // copied the event.
     const events = (page.ok ? page.value : []).map(({ type, body, atMs }) => ({
       type,
       body: { atMs, ...untaped(body) },
@@ -350,7 +380,7 @@ export class SharedRuns {
     return { events, values: await this.#valuesOf(events) };
   }
 
-  /** What the events speak of; packages go to a place of their own. */
+  /** Loads the values that the events reference. Packages are replicated under their own keys. */
   async #valuesOf(events: readonly JournalEvent[]): Promise<readonly Json[]> {
     const values: Json[] = [];
     for (const { body } of events) {
@@ -365,7 +395,7 @@ export class SharedRuns {
     return values;
   }
 
-  /** Writes a frame at a place, and moves that past it. */
+  /** Writes a frame at a position, and advances the position. */
   async #append(shared: Shared, place: Place, frame: Frame): Promise<void> {
     const { node: by } = this.#parts;
     const { run, log, number } = shared;
@@ -403,7 +433,9 @@ export class SharedRuns {
     return isWhole;
   }
 
-  /** What a log says is in the journal of this node then. `unknown`: it could not be read or written now. */
+  /**
+   * Copies a log into the local journal. Returns `unknown` if it could not be read or written now.
+   */
   async #take(home: NodeId, facts: LogFacts): Promise<'ours' | 'over' | 'unknown'> {
     const { run, log, number, slot, length, digest, isOver } = facts;
     const copied = await this.#copyHere(home, facts);
@@ -426,14 +458,17 @@ export class SharedRuns {
       pushing: undefined,
     });
     if (!isEnded) return 'ours';
-    // It died before it could tell the others how the run ended: they would do it once more.
+    // The node died before it replicated the run's end. Without that, other nodes would execute the
+    // run again.
     void this.keep(run).then(() => this.end(run));
     return 'over';
   }
 
   /**
-   * Into the journal of this node, unless it has all of it: then it may have more. What stands there of the run from before is void: its record
-   * begins anew. @returns how many events there are of the log, and whether this node knows more: that the run has ended
+   * Copies a log into the local journal, unless the journal already has all of it and perhaps more.
+   * A copy starts the event history afresh and supersedes earlier local events. Returns the local
+   * sequence number of the log's last event, and whether later local events show that the run has
+   * ended.
    */
   async #copyHere(
     home: NodeId,
@@ -466,7 +501,9 @@ export class SharedRuns {
     return { sequence: appended.value.lastStreamSequence, isEnded: false };
   }
 
-  /** Nobody has gone on with it since this node gave it away. Whoever paused it then has not let it go on. */
+  /**
+   * Takes back a run that no node has resumed since it was handed over. A paused run stays paused.
+   */
   async #comesBack(run: RunId, events: readonly RecordedEvent[]): Promise<void> {
     const { journal, node } = this.#parts;
     const isPaused = recordOf(events)?.paused !== undefined;
@@ -475,7 +512,7 @@ export class SharedRuns {
   }
 }
 
-/** Something that a person has said to a run; without a signal: that it is to end. */
+/** A signal that a run has missed, or a missed cancellation if `signal` is absent. */
 export interface Unheard {
   readonly run: RunId;
   readonly signal?: { readonly name: string; readonly by: string; readonly value: Json };

@@ -18,28 +18,28 @@ import type { RunControl } from '../engine/run-control.ts';
 import type { RunController } from '../engine/run-controller.ts';
 import type { RunQuery } from './merge-results.ts';
 
-/** What is done with one run; the first argument is its ID. */
+/** A control operation on one run. Its first argument is the run ID. */
 export type Steering = Exclude<keyof RunControl, 'follow'>;
 
 export interface Own {
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;
   readonly control: RunController;
   readonly approvals: NodeApprovals;
-  /** False once it drains: what it had is for others. */
+  /** Returns false once the node is draining, so that others take over its runs. */
   readonly keepsRuns: () => boolean;
-  /** Whether a node is one of this operator's own. */
+  /** Returns whether a node belongs to the same operator. */
   readonly isOwn: (node: NodeId) => boolean;
 }
 
 export const RUNS = 'runs';
-/** Whoever follows a run hears of it at least so often. */
+/** The longest time for which a poll for events is held open. */
 export const LISTEN_MS = 20_000;
 export const APPROVALS_MAX = 100;
 
 const text = Type.String({ maxLength: 1_000 });
 const some = Type.Optional(text);
 const range = { sinceMs: Type.Optional(Type.Number()), untilMs: Type.Optional(Type.Number()) };
-/** What comes from another node is looked at before it is believed. */
+/** Requests from other nodes are validated before use. */
 const checks = {
   query: checker(
     Type.Union([
@@ -96,7 +96,7 @@ const checks = {
   ),
 };
 
-/** Of what other nodes answer: what is read of it here, and shown to people. */
+/** The schemas for other nodes' replies cover the fields that are read here or shown to users. */
 const Time = Type.Number();
 const RunShape = Type.Object({
   runId: text,
@@ -135,7 +135,7 @@ export const isApproval = checker(
   }),
 );
 
-/** Answers other nodes for the runs of this one. */
+/** Serves other nodes' requests about this node's runs. */
 export const runsActor = defineActor({
   kind: RUNS,
   initial: (own: Own) => own,
@@ -151,7 +151,10 @@ export const runsActor = defineActor({
       const follow = () => (isStranger ? refuseFork(own, order.args) : steer(...order.args));
       return ctx.replyLater(ifSound(checks.steer(order), follow));
     },
-    /** What has happened in a run after so many events, as soon as there is more; with its outcome when it is over. */
+    /**
+     * Long-polls for the events after the first `told`, and for the outcome once the run has
+     * finished.
+     */
     hear: (own, request: { readonly run: string; readonly told: number }, ctx) =>
       ctx.replyLater(
         ifSound(checks.hear(request), () => own.control.hear(request.run, request.told, LISTEN_MS)),
@@ -163,10 +166,16 @@ export const runsActor = defineActor({
   },
 });
 
-/** A fork is a new run here, by any plan: it may read files, and is paid by the tenant. Failures: RUN_NOT_FOUND, ARGUMENT_INVALID. */
+/**
+ * Another operator's node may not fork a run here: a fork can use any plan, read files and spend
+ * the tenant's budget. Fails with RUN_NOT_FOUND or ARGUMENT_INVALID.
+ */
 async function refuseFork({ query }: Own, [id]: readonly Json[]): Promise<Result<unknown>> {
   const found = await query({ kind: 'run', run: String(id) });
-  const said = { found: 'one of another group', expected: 'the command to be given there' };
+  const said = {
+    found: 'a run of another group',
+    expected: 'a run of this group; fork it in the group that ran it',
+  };
   return found.ok ? failure('ARGUMENT_INVALID', { argument: 'run to fork', ...said }) : found;
 }
 

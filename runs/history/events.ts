@@ -1,4 +1,7 @@
-/** What happens in a run, as events: journaled with a gap-free sequence, shown live, and all that is ever known of the run. */
+/**
+ * The events of a run. They are journaled in a gap-free sequence, streamed to followers, and are
+ * the only source of the run's state.
+ */
 import type { Cost, OfAttempt, OfCall, Passing, PeerAnswered } from '../../actors/index.ts';
 import type {
   Budget,
@@ -20,7 +23,7 @@ export interface RunStarted {
   readonly type: 'run.started';
   readonly runId: RunId;
   readonly correlationId: CorrelationId;
-  /** That carries it out. */
+  /** The node that executes the run. */
   readonly node: NodeId;
   readonly tenant: TenantId;
   readonly plan: string;
@@ -28,15 +31,15 @@ export interface RunStarted {
   readonly labels: Readonly<Record<string, string>>;
   readonly steps: number;
   readonly budget: Budget;
-  /** Plan, input, skills and terms as they were then. */
+  /** The plan, input, skills and grants, as they were at the start. */
   readonly definition: StoredValue;
-  /** Of those skills, which the definition speaks of. */
+  /** The skill packages that the definition references. */
   readonly packages: readonly StoredValue[];
-  /** Of the span that everything done for it belongs under. */
+  /** The trace context of the run's span, which is the parent of all its other spans. */
   readonly context?: TraceContext;
-  /** Of the attempt of a peer that it is done for. */
+  /** The span of the peer cluster's attempt for which this run is executed. */
   readonly parentSpanId?: string;
-  /** What was done there before a step is taken over from it. */
+  /** Set on a fork: the run whose results before step `from` were reused. */
   readonly forkOf?: { readonly run: RunId; readonly from: string; readonly by: string };
   /**
    * The run was recorded in a data format without plan, input, step outputs and `attempt.started` events, so it can only be inspected.
@@ -45,73 +48,87 @@ export interface RunStarted {
   readonly imported?: { readonly format: number; readonly atMs: number };
 }
 
-/** What has happened in the run of a peer, as far as it says. */
+/** An event of a remote run, as the peer cluster reports it. */
 export interface PeerEvent {
   readonly type: string;
   readonly step?: string;
   readonly call?: number;
   readonly attempt?: number;
-  /** Of what has failed. */
+  /** The error code, if the event reports a failure. */
   readonly code?: string;
 }
 
-/** How a run ended; its value may stand by itself. */
+/** A run's outcome as it is journaled. A large output is stored separately. */
 export type RecordedOutcome =
   | ({ readonly ok: true; readonly value: StoredValue } & OutcomeFacts)
   | Extract<StructuredOutcome, { readonly ok: false }>;
 
-/** What happens in a run, as its journal has it. */
+/**
+ * An event of a run, distinguished by `type`. Events are journaled before listeners receive them,
+ * and arrive in order. The history starts with `run.started` and, once the run has finished, ends
+ * with `run.completed`; a retry continues it. `skill.logged` and `model.streamed` are transient:
+ * only current listeners receive them.
+ * @example
+ * await node.execute(request, (event) => {
+ *   if (event.type === 'step.failed') console.error(event.step, event.error.code);
+ * });
+ */
 export type RunEvent =
   | RunStarted
-  /** Another life of its node goes on with it; `isPaused`: as soon as somebody lets it. */
+  /** The run resumed on `node`. With `isPaused`, it stays paused until an operator resumes it. */
   | { readonly type: 'run.resumed'; readonly node: NodeId; readonly isPaused?: boolean }
-  /** Another node goes on with it: what stands here of it is old. */
+  /** Another node has taken over the run, so this copy of its history is stale. */
   | { readonly type: 'run.moved' }
-  /** An operator holds it: nothing of it goes on before they say so. */
+  /** The run was paused, and starts no calls until an operator resumes it. */
   | {
       readonly type: 'run.paused';
       readonly by: string;
-      /** It has spent its budget, which it gets once more when it goes on. */
+      /**
+       * Set if an exhausted budget or a failure rule paused the run. Resuming renews the budget.
+       */
       readonly spent?: SkeinError;
     }
-  /** It has failed, and takes back what it did before it is over. */
+  /** The run has failed, and compensates its completed steps before it finishes. */
   | ({ readonly type: 'run.undoing' } & RunFailure)
-  /** It failed, and goes on from there. */
+  /** A failed run is retried from the point of failure. */
   | {
       readonly type: 'run.retried';
       readonly by: string;
-      /** For what failed: it was done after all, with this value. */
+      /** The output supplied for the failed call, which then counts as successful. */
       readonly output?: StoredValue;
-      /** Instead of that of its plan: what a peer has left for it by now. */
+      /** A budget that replaces the plan's, such as what a requesting peer cluster has left. */
       readonly budget?: Budget;
-      /** Instead of those that it had, as the plan names them. */
+      /** Skills that replace the original ones, keyed by their names in the plan. */
       readonly skills?: Readonly<Record<string, StoredValue>>;
     }
   | { readonly type: 'step.started'; readonly step: string; readonly calls: number }
-  /** Written before the skill is called: what has none was not begun. */
-  /** `announces`: it says so before it reaches outside. */
+  /** Written before the skill is called, so an attempt without this event never started. */
+  /** With `announces`, the attempt records `attempt.reached` before its first side effect. */
   | ({
       readonly type: 'attempt.started';
       readonly startWallMs: number;
       readonly announces?: true;
-      /** That it goes to, and what it may spend there. */
+      /** The peer cluster that executes the attempt, and the budget that it may spend. */
       readonly peer?: string;
       readonly budget?: Cost;
-      /** SHA-256, hex, of an input that has a piece of a file in it, which may be another when somebody looks again. */
+      /**
+       * The SHA-256 hash, in hex, of an input that contains a file chunk. The file may change
+       * before a replay.
+       */
       readonly inputHash?: string;
     } & OfAttempt)
-  /** From here on nobody knows what it has done outside, until it ends. */
+  /** The attempt may cause side effects from here on. Their outcome is unknown until it ends. */
   | ({ readonly type: 'attempt.reached' } & OfAttempt)
   | ({
       readonly type: 'attempt.failed';
       readonly skill: string;
       readonly version?: string;
-      /** Where it was; empty when it came nowhere. */
+      /** The thread that ran the attempt, or empty if it never reached one. */
       readonly thread: string;
       readonly usage: Usage;
       readonly error: SkeinError;
       readonly retryInMs: number | null;
-      /** Of the operator, that has decided what comes next. */
+      /** The ID of the failure rule that decided what follows. */
       readonly rule?: string;
       readonly tape?: StoredValue;
     } & OfAttempt)
@@ -123,21 +140,26 @@ export type RunEvent =
       readonly outputHash: string;
       readonly usage: Usage;
       readonly output: StoredValue;
-      /** Another node did it, and the one with the run, which did it again, came to the same. */
+      /**
+       * Another node executed the call, and a spot check on the run's node gave the same result.
+       */
       readonly isAudited?: true;
-      /** Nodes of other operators that did it again, and signed the same. */
+      /** The nodes of other operators that re-executed the call and signed the same result. */
       readonly verifiedBy?: readonly string[];
       readonly peer?: PeerAnswered;
-      /** Of the operator, that has given the value. */
+      /** The ID of the failure rule that supplied the output. */
       readonly rule?: string;
-      /** The call has failed, and its output says of what. */
+      /** The call failed, and its output describes the error. */
       readonly hasFailed?: true;
-      /** Where the step is verified: what it takes to do the call again. */
+      /** For a verified step, the data needed to re-execute the call. */
       readonly facts?: StoredValue;
-      /** What it was told from outside, a list of `TapedEffect`, if it asked: for replays. The record of the node that made it alone has it. */
+      /**
+       * The effect log for replay, a list of `TapedEffect`, if the call made host calls. It is not
+       * replicated to other nodes.
+       */
       readonly tape?: StoredValue;
     } & OfAttempt)
-  /** The action of a call waits for people; the call is made again when they have approved it. */
+  /** A call waits for approval, and is re-executed once it is approved. */
   | ({
       readonly type: 'step.waiting';
       readonly approval: string;
@@ -147,9 +169,12 @@ export type RunEvent =
       readonly usage: Usage;
     } & OfCall)
   | ({ readonly type: 'step.resumed'; readonly approval: string } & OfCall)
-  /** It waits for a moment, or for a signal. */
+  /** A call waits for a time, a signal or a peer cluster. */
   | ({ readonly type: 'step.paused'; readonly wait: Wait } & OfCall)
-  /** Of the `run` that a peer makes of a call; `position`: among the events of that, from 1, without a gap. */
+  /**
+   * An event of the remote `run` that executes a call. `position` is its gap-free position in that
+   * run, from 1.
+   */
   | ({
       readonly type: 'peer.event';
       readonly peer: string;
@@ -157,18 +182,24 @@ export type RunEvent =
       readonly position: number;
       readonly event: PeerEvent;
     } & OfCall)
-  /** The call waits for its peer no longer. */
+  /** The call no longer waits for its peer cluster. */
   | ({ readonly type: 'peer.reached'; readonly peer: string } & OfCall)
-  /** Somebody has sent it one. */
+  /** The run received a signal. */
   | {
       readonly type: 'run.signalled';
       readonly name: string;
       readonly by: string;
       readonly value: StoredValue;
     }
-  /** What happened to an approval that it asked for, an `ApprovalEvent`: whichever node goes on with it knows. */
+  /**
+   * An `ApprovalEvent` of an approval that the run requested. It is recorded so that any node can
+   * resume the run.
+   */
   | { readonly type: 'run.approval'; readonly approval: string; readonly event: StoredValue }
-  /** It does nothing but wait, and needs no process. `wakeAtMs`: when it has waited long enough; null: for ever. */
+  /**
+   * The run is suspended and holds no actor. It wakes at `wakeAtMs`, or only on an external event
+   * if that is null.
+   */
   | { readonly type: 'run.parked'; readonly wakeAtMs: number | null }
   | ({
       readonly type: 'step.verified';
@@ -176,9 +207,9 @@ export type RunEvent =
       readonly agreeing: number;
       readonly replicas: number;
       readonly executions: readonly { readonly thread: string; readonly outcome: string }[];
-      /** Of the replicas. */
+      /** The resources that the replicas used. */
       readonly usage: Usage;
-      /** What the quorum agreed on; none: it did not. */
+      /** The output that the quorum agreed on. Absent if there was no quorum. */
       readonly output?: StoredValue;
     } & OfCall)
   | { readonly type: 'step.succeeded'; readonly step: string; readonly elapsedMs: number }
@@ -195,10 +226,13 @@ const PASSING: ReadonlySet<string> = new Set([
   'skill.logged',
   'model.streamed',
 ] satisfies Passing['type'][]);
-/** Whether it is on no record, and so has no place among the events of its run. */
+/**
+ * Returns whether an event is transient: it is not journaled and has no position in the event
+ * history.
+ */
 export const isPassing = ({ type }: Pick<RunEvent, 'type'>): boolean => PASSING.has(type);
 
-/** Why a run is to end. */
+/** The failure that ends a run. */
 export interface RunFailure {
   readonly error: SkeinError;
   readonly step?: string;

@@ -1,4 +1,7 @@
-/** A new run out of one that was: what was done before a step is taken over, and the rest is done once more, with other input or mended skills. */
+/**
+ * Forks a run. The new run reuses the results before a step and executes the rest again, optionally
+ * with different input, skills or plan.
+ */
 
 import { reachesOut } from '../../actors/index.ts';
 import {
@@ -27,27 +30,30 @@ import type { Recalled, StoredDefinition } from './load-run.ts';
 import { CallInputs } from './recording.ts';
 import { runStream } from './run-log.ts';
 
-/** Where it begins, and what is other than before. */
+/** The options of `RunControl.fork`. */
 export interface ForkRun {
   readonly by: string;
-  /** The first step that is done once more, or `STEP/CALL` in the middle of one with tools. Default: the one that failed. */
+  /**
+   * The first step to execute again, or `STEP/CALL` to start within a step with tools. Default: the
+   * step that failed.
+   */
   readonly from?: string;
-  /** Laid over the input that the run had. */
+  /** Input that is merged over the original run's input. */
   readonly input?: Json;
-  /** With its skills as they are now. */
+  /** Uses the current versions of the run's skills. */
   readonly skills?: boolean;
-  /** By another plan: steps that it has changed are done once more. */
+  /** A different plan to follow. The steps that it changes are executed again. */
   readonly target?: ExecuteRequest['target'];
-  /** What it may change outside a second time is known, and wanted. */
+  /** Allows the fork to repeat side effects of the original run. */
   readonly mayRepeat?: boolean;
 }
 
-/** The new run. */
+/** The run that a fork created. */
 export interface Forked {
   readonly runId: RunId;
-  /** Taken over. */
+  /** The steps whose results were reused. */
   readonly kept: readonly string[];
-  /** To be done. */
+  /** The steps that will be executed. */
   readonly steps: readonly string[];
 }
 
@@ -55,15 +61,18 @@ export interface ForkParts {
   readonly system: ActorSystem;
   readonly journal: Journal;
   readonly contents: Contents;
-  /** Those that it is to have instead of its own. */
+  /** Skills that replace those of the original run. */
   readonly skills: Readonly<Record<string, StoredValue>>;
-  /** The plan that it is to follow instead of its own, prepared with the input. */
+  /** A plan that replaces the original one, already prepared with its input. */
   readonly next?: Prepared | undefined;
-  /** They have used an answer that an audit found wrong: nothing of them is taken over. */
+  /** Steps that used a result that a spot check found wrong. They are never reused. */
   readonly wrongSteps: readonly string[];
 }
 
-/** Writes its record as far as it is known; whoever goes on with runs does the rest. Failures: ARGUMENT_INVALID, INPUT_INVALID, EFFECT_REPEATED. */
+/**
+ * Writes the start of the fork's event history; the caller then resumes it. Fails with
+ * ARGUMENT_INVALID, INPUT_INVALID or EFFECT_REPEATED.
+ */
 export async function forkRun(
   recalled: Recalled,
   { by, from, input: given, mayRepeat = false }: ForkRun,
@@ -84,17 +93,20 @@ export async function forkRun(
   const input = next ? next.input : mergeInput(definition.input, given);
   const wrong = inputFault(plan, input, given);
   if (wrong) return failure('INPUT_INVALID', { of: `plan ${plan.plan}`, ...wrong });
-  // Files of a run stay with it: who wrote some does it again.
+  // A workspace belongs to one run, so the steps that wrote files are executed again.
   const writers = ids.filter((id) =>
     skillsOfStep(id, definition).some(({ manifest }) => manifest.capabilities?.fs === 'write'),
   );
   const undone = ids.filter(
     (id) => record.steps.get(id)?.state !== 'succeeded' || record.steps.has(undoName(id)),
   );
-  // With what waits for one of them, so that all is done in its order.
+  // Their dependents are executed again too, which preserves the order.
   const later = stepsFrom(plan, [first, ...revoked, ...changed, ...writers, ...undone]);
   const isKept = (id: string): boolean => !later.has(id);
-  /** Of the step that it begins in the middle of, calls that are not done again. Some before that place may have been under way. */
+  /**
+   * In the step where the fork starts, the calls that are reused. Some calls before the starting
+   * point may not have completed.
+   */
   const isDone = (id: string, call: number): boolean =>
     id === first && call < firstCall && record.steps.get(id)?.called.get(call)?.state === 'done';
   const repeated = await stepsThatRepeat(
@@ -115,7 +127,8 @@ export async function forkRun(
   if (written?.ok === false) return written;
   const runId = newRunId(system.random);
   const { context, correlationId } = beginTrace(system, runId);
-  // One that came from another node says when it began there.
+  // An event that was replicated from another node carries its original timestamp, which is
+  // dropped.
   const { context: _, atMs: __, ...started }: RunStarted & { atMs?: number } = record.started;
   const packages = Object.values(skills).flatMap((each) => ('hash' in each ? each : []));
   const events: RunEvent[] = [
@@ -161,13 +174,13 @@ async function writeDown(
   return back.ok ? journal.append(runStream(runId), recorded, { expectedStreamSequence: 0 }) : back;
 }
 
-/** In another plan: what is new in it, and what says something else there. */
+/** Returns the steps that are new or different in the new plan. */
 const stepsChanged = (before: Plan, now: Plan): readonly string[] => {
   const known = new Set(before.steps.map((step) => canonicalJson(step)));
   return now.steps.flatMap((step) => (known.has(canonicalJson(step)) ? [] : step.id));
 };
 
-/** They, and all that waits for one of them. */
+/** Returns the given steps and all steps that depend on them. */
 function stepsFrom({ steps }: Plan, first: readonly string[]): ReadonlySet<string> {
   const found = new Set(first);
   for (let size = 0; size < found.size; ) {
@@ -186,7 +199,7 @@ function whereItFailed({ definition, past }: Recalled): string | undefined {
   return hasTools && item !== undefined ? `${step}/${item}` : step;
 }
 
-/** Where it is to begin. Failure: ARGUMENT_INVALID. */
+/** Parses the fork's starting point. Fails with ARGUMENT_INVALID. */
 function placeOf(
   from: string | undefined,
   { definition: { plan }, past: { record } }: Pick<Recalled, 'definition' | 'past'>,
@@ -195,11 +208,11 @@ function placeOf(
   const step = plan.steps.find((each) => each.id === id);
   const refuse = (expected: string) =>
     failure('ARGUMENT_INVALID', { argument: 'from', found: from ?? 'none', expected });
-  if (!step) return refuse(`a step to begin with: ${plan.steps.map((each) => each.id).join(', ')}`);
+  if (!step) return refuse(`a step to start from: ${plan.steps.map((each) => each.id).join(', ')}`);
   if (call === undefined) return success({ step: id, call: 0 });
   const { called = new Map() } = record.steps.get(id) ?? {};
   if (step.tools && called.has(Number(call))) return success({ step: id, call: Number(call) });
-  return refuse(step.tools ? `one of its ${called.size} calls, from ${id}/0` : id);
+  return refuse(step.tools ? `one of the step's ${called.size} calls, numbered from ${id}/0` : id);
 }
 
 const skillsOfStep = (id: string, { plan, skills }: Pick<RunDefinition, 'plan' | 'skills'>) =>
@@ -208,7 +221,7 @@ const skillsOfStep = (id: string, { plan, skills }: Pick<RunDefinition, 'plan' |
     .flatMap(skillsOf)
     .flatMap((name) => skills.get(name) ?? []);
 
-/** Those that have done something outside, as far as their run knows, which would be done again. */
+/** Returns the steps whose recorded side effects the fork would repeat. */
 async function stepsThatRepeat(
   ids: readonly string[],
   recalled: Recalled,

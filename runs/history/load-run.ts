@@ -1,4 +1,4 @@
-/** A run as its journal has it: what it takes to go on with it, and how it ended. */
+/** Loads a run from the journal: the state needed to resume it, or its outcome. */
 
 import {
   failure,
@@ -16,7 +16,7 @@ import type { RunArgs, RunDefinition } from '../engine/run-args.ts';
 import { type RunLog, runStream } from './run-log.ts';
 import { recordOf } from './run-record.ts';
 
-/** What is written of a run at its start, beside its events. */
+/** The definition that is stored when a run starts. */
 export interface StoredDefinition
   extends Pick<RunDefinition, 'plan' | 'input' | 'terms' | 'folder'> {
   readonly skills: Readonly<Record<string, StoredValue>>;
@@ -24,14 +24,17 @@ export interface StoredDefinition
 
 export type Past = NonNullable<RunArgs['past']>;
 
-/** All that it takes to go on with a run. */
+/** Everything needed to resume a run. */
 export interface Recalled {
   readonly definition: RunDefinition;
   readonly past: Past;
   readonly context: TraceContext | undefined;
 }
 
-/** A run as its journal has it. Undefined: it is over. Failures: RUN_HISTORY_INCOMPLETE, and those of the journal. */
+/**
+ * Loads a run. Returns undefined for a finished run unless `isOver` is true. Fails with
+ * RUN_HISTORY_INCOMPLETE or an error of the journal.
+ */
 export async function recallRun(
   runId: RunId,
   journal: JournalReader,
@@ -44,7 +47,7 @@ export async function recallRun(
   return failure('RUN_HISTORY_INCOMPLETE', { runId, format: imported.format, lacks });
 }
 
-/** Like `recallRun`, but also returns an imported run, whose definition is only an outline. */
+/** Like `loadRun`, but also returns an imported run, whose definition is only an outline. */
 export async function recallForReport(
   runId: RunId,
   journal: JournalReader,
@@ -83,7 +86,7 @@ export async function recallForReport(
   });
 }
 
-/** All events of a run, page by page. */
+/** Reads all events of a run, page by page. */
 export async function readRun(
   journal: JournalReader,
   runId: string,
@@ -96,7 +99,10 @@ export async function readRun(
   }
 }
 
-/** How a run ended; null: it is not over. Failures: RUN_NOT_FOUND, and those of the journal. */
+/**
+ * Returns a run's outcome, or null if it has not finished. Fails with RUN_NOT_FOUND or an error of
+ * the journal.
+ */
 export async function outcomeOf(
   runId: RunId,
   journal: JournalReader,
@@ -111,7 +117,7 @@ export async function outcomeOf(
   return value.ok ? success({ ...outcome, value: value.value }) : value;
 }
 
-/** Plan, input and skills as they are now: what `recallRun` gives back. */
+/** Stores the plan, input and skills that `loadRun` later returns. */
 export function storeDefinition(
   { plan, input, terms, skills, folder }: RunDefinition,
   log: RunLog,
@@ -122,7 +128,7 @@ export function storeDefinition(
   const definition = { plan, input, terms, folder, skills: Object.fromEntries(packages) };
   return {
     definition: log.store(definition as unknown as Json),
-    // Small ones stand in the definition itself.
+    // Small packages are stored inline in the definition.
     packages: packages.flatMap(([, stored]) => ('hash' in stored ? stored : [])),
   };
 }

@@ -1,4 +1,7 @@
-/** A run as whoever repeats it needs it: each call that was made, with what it was given, what it was told from outside, and how it ended. */
+/**
+ * A recording holds what is needed to replay a run: each call with its input, its effect log and
+ * its result.
+ */
 import { readFile } from 'node:fs/promises';
 import Type from 'typebox';
 import type { ContractTerms } from '../../actors/index.ts';
@@ -36,22 +39,22 @@ import type { RunEvent } from './events.ts';
 import { outcomeOf, type Recalled, readRun, recallRun } from './load-run.ts';
 import type { RunIndex } from './run-index.ts';
 
-/** One call, as it was made. */
+/** One recorded attempt of a call. */
 export interface RecordedCall {
   readonly step: string;
   readonly call: number;
   readonly attempt: number;
-  /** In `skills`. */
+  /** An index into `skills`. */
   readonly skill: number;
   readonly startWallMs: number;
-  /** Where it cannot be told any more: why. */
+  /** The input, or the reason why it can no longer be reconstructed. */
   readonly input: Result<Json>;
-  /** What it was told from outside; null: the record has not kept it. */
+  /** The effect log, or null if it was not stored. */
   readonly effects: readonly TapedEffect[] | null;
   readonly result: Result<Json>;
 }
 
-/** Plain JSON, for a file. */
+/** A run as plain JSON, for export to a file. */
 export interface RunRecording {
   readonly format: typeof RECORDING;
   readonly runId: RunId;
@@ -63,9 +66,9 @@ export interface RunRecording {
   readonly terms: ContractTerms;
   readonly skills: readonly SkillPackage[];
   readonly calls: readonly RecordedCall[];
-  /** Steps that only waited, and what came: nothing of them is repeated. */
+  /** Calls that only waited, with the values that they received. They are not replayed. */
   readonly waited?: readonly Omit<RecordedCall, 'skill'>[];
-  /** Null: it is not over. */
+  /** Null if the run has not finished. */
   readonly outcome: StructuredOutcome | null;
 }
 
@@ -120,7 +123,7 @@ const isRecording = checker(
   }),
 );
 
-/** What `skein export` has written. Failures: FILE_UNREADABLE, RECORDING_INVALID. */
+/** Reads a file that `skein export` wrote. Fails with FILE_UNREADABLE or RECORDING_INVALID. */
 export async function readRecording(file: string): Promise<Result<RunRecording>> {
   let text: string;
   try {
@@ -134,11 +137,14 @@ export async function readRecording(file: string): Promise<Result<RunRecording>>
   const astray = recording.calls.findIndex(({ skill }) => !recording.skills[skill]);
   if (astray < 0) return success(recording);
   const found = `skill ${recording.calls[astray]?.skill}`;
-  const expected = `a place in skills, of which there are ${recording.skills.length}`;
+  const expected = `an index into \`skills\`, which has ${recording.skills.length} entries`;
   return failure('RECORDING_INVALID', { file, pointer: `/calls/${astray}/skill`, found, expected });
 }
 
-/** By its ID or its correlation ID. Failures: RUN_NOT_FOUND, and those of the journal. */
+/**
+ * Builds the recording of a run, given its run ID or correlation ID. Fails with RUN_NOT_FOUND or an
+ * error of the journal.
+ */
 export async function recordingOf(
   id: string,
   journal: JournalReader,
@@ -188,7 +194,7 @@ class CallReader {
   readonly waited: Omit<RecordedCall, 'skill'>[] = [];
   readonly #journal: JournalReader;
   readonly #inputs: CallInputs;
-  /** As the plan names them: their place in `skills`. */
+  /** The index in `skills` for each skill name in the plan. */
   readonly #places = new Map<string, number>();
 
   constructor(recalled: Recalled, journal: JournalReader) {
@@ -202,7 +208,7 @@ class CallReader {
     for (const { type, body, atMs } of events) {
       const event = { type, ...(body as object) } as RunEvent;
       if (event.type === 'run.started') {
-        // What stands before its last beginning is an older copy.
+        // Events before the last `run.started` are a stale copy.
         calls.length = 0;
         this.waited.length = 0;
         const taken = await this.#takeFirst(event.definition);
@@ -224,7 +230,8 @@ class CallReader {
       const result = await this.#resultOf(event);
       const made = await this.#inputs.of(step, call);
       const found = made.ok ? success(made.value.input) : made;
-      // A step that only waits calls nobody; nor does who gives another value for a call that has failed.
+      // No skill was called if the step only waited, or if an output was supplied for a failed
+      // call.
       if (startWallMs === undefined) {
         const place = { step: id, call, attempt, startWallMs: atMs };
         this.waited.push({ ...place, input: found, effects: [], result });
@@ -233,8 +240,10 @@ class CallReader {
       const effects = await this.#effectsOf(event);
       if (!effects.ok) return effects;
       const isOther = found.ok && inputHash !== undefined && hashOf(found.value) !== inputHash;
-      const reason = 'it has changed since the run';
-      const input = isOther ? failure('FILE_UNREADABLE', { file: `of step ${id}`, reason }) : found;
+      const reason = 'the file has changed since the run';
+      const input = isOther
+        ? failure('FILE_UNREADABLE', { file: `the file of step ${id}`, reason })
+        : found;
       const skill = this.#places.get(made.ok ? made.value.skill : step.skill) ?? 0;
       const place = { step: id, call, attempt, skill, startWallMs };
       calls.push({ ...place, input, effects: effects.value, result });
@@ -242,7 +251,7 @@ class CallReader {
     return success(calls);
   }
 
-  /** The skills that the run began with, which the definition speaks of. */
+  /** Loads the skills that the run started with from its definition. */
   async #takeFirst(definition: StoredValue): Promise<Result<void>> {
     const stored = await loadValue(definition, this.#journal);
     if (!stored.ok) return stored;
@@ -268,7 +277,7 @@ class CallReader {
     const { tape, usage, thread } = event;
     const facts = event.type === 'attempt.succeeded' ? event.facts : undefined;
     const stored = tape ?? facts;
-    // Of one that was cut off with its node nobody knows what it heard.
+    // The effect log of an attempt that was interrupted with its node is unknown.
     if (!stored) return success(usage.hostCalls > 0 || thread === '' ? null : []);
     const loaded = await loadValue(stored, this.#journal);
     if (!loaded.ok) return loaded;
@@ -286,7 +295,7 @@ interface Facts {
   readonly tape: { readonly effects: readonly TapedEffect[] };
 }
 
-/** The steps by which a run took back what it had done, and what they find as their input. */
+/** Returns the compensation steps of a run and their input. */
 function takenBack({ definition, past }: Recalled): {
   readonly steps: readonly Step[];
   readonly input: Json;
@@ -296,9 +305,9 @@ function takenBack({ definition, past }: Recalled): {
   return { steps: plan.steps.filter(({ id }) => isUndo(id)), input };
 }
 
-/** What the calls of a run were given, worked out again from its plan and from what its steps gave. */
+/** Reconstructs the inputs of a run's calls from its plan and its step outputs. */
 export class CallInputs {
-  /** Of its plan, and those that took them back. */
+  /** The steps of the plan, followed by their compensation steps. */
   readonly steps: readonly Step[];
   readonly #recalled: Recalled;
   readonly #scope: Scope;
@@ -314,7 +323,10 @@ export class CallInputs {
     this.steps = [...plan.steps, ...undo.steps];
   }
 
-  /** Whom it was made to, as the plan names them, and with what. Failures: REFERENCE_UNRESOLVED, and FILE_UNREADABLE where it was a piece of a file. */
+  /**
+   * Returns the skill of a call, as the plan names it, and its input. Fails with
+   * REFERENCE_UNRESOLVED, or with FILE_UNREADABLE for a file chunk.
+   */
   async of(step: Step, index: number): Promise<ReturnType<typeof givenTo>> {
     const items = await this.#itemsOf(step);
     if (!items.ok) return items;
@@ -326,7 +338,7 @@ export class CallInputs {
     const own = items.value ? { ...scope, item: read.value, index } : scope;
     const { definition, past } = this.#recalled;
     const gave: Json[] = [];
-    // Of others no call knows what the rest gave.
+    // Only in a step with tools does a call depend on the outputs of the other calls.
     for (const [call, value] of (step.tools && past.values.get(step.id)) ?? []) gave[call] = value;
     return givenTo(step, index, { scope: own, gave, skills: definition.skills });
   }

@@ -1,4 +1,7 @@
-/** Repeats the calls of a recorded run in a sandbox, each from its tape: nothing outside is asked, and honest code comes to the same. */
+/**
+ * Replays the calls of a recorded run in a sandbox, each from its effect log. Nothing external is
+ * contacted, and deterministic code gives the same result.
+ */
 import { contractOf, resourcesOf } from '../../actors/index.ts';
 import {
   canonicalJson,
@@ -11,13 +14,16 @@ import { grantsPolicy, type RunQueue, type Sandbox } from '../../sandbox/index.t
 import { seedOf } from '../engine/attempt.ts';
 import type { RecordedCall, RunRecording } from './recording.ts';
 
-/** `cut off`: the call was ended from outside then, or by a limit, which says nothing of its code. */
+/**
+ * The result of a replay. `cut off` means that the original call was ended externally or by a
+ * limit, which says nothing about its code.
+ */
 export interface Replayed {
   readonly verdict: 'same' | 'different' | 'cut off' | 'not repeated';
   readonly now: Result<Json>;
 }
 
-/** What a call fails of that others end, or that takes longer than it may. */
+/** The codes of calls that were ended externally or exceeded a limit. */
 const CUT_OFF: ReadonlySet<string> = new Set([
   'THREAD_LOST',
   'PEER_LOST',
@@ -40,14 +46,20 @@ const CUT_OFF: ReadonlySet<string> = new Set([
   'POLICY_DENIED',
   'ACTOR_RESTARTED',
 ]);
-/** Whether a call failed of what others did, and not of its code or its own limits. */
+/**
+ * Returns whether a call failed for an external reason, rather than because of its code or its own
+ * limits.
+ */
 export const isCutOff = (code: string): boolean =>
   (CUT_OFF.has(code) && !/^SKILL_\w+_EXCEEDED$/.test(code)) ||
   ['FUNDS_SHORT', 'ANSWER_DOUBTED'].includes(code);
-/** What was just within a limit of processor time then has to be within it now. */
+/**
+ * CPU time varies, so a replay gets this multiple of the limit. A call that only just met it must
+ * still pass.
+ */
 const PATIENCE = 4;
 
-/** Repeats calls of one recorded run. */
+/** Replays the calls of one recorded run. */
 export class Replay {
   readonly #recording: RunRecording;
   readonly #sandbox: Pick<Sandbox, 'queue'>;
@@ -58,7 +70,7 @@ export class Replay {
     this.#sandbox = sandbox;
   }
 
-  /** Never rejects. `mended`: in the place of the skill that it was made with. */
+  /** Replays one call. Never rejects. `replacement` is run instead of the recorded skill. */
   async repeat(made: RecordedCall, mended?: SkillPackage): Promise<Replayed> {
     const { runId, correlationId, tenant, terms, skills } = this.#recording;
     const skill = mended ?? (skills[made.skill] as SkillPackage);
@@ -107,17 +119,22 @@ export class Replay {
   }
 }
 
-/** What is missing for a replay. Failures: TAPE_MISSING, and why its input is not known. */
+/**
+ * Returns the reason why a call cannot be replayed: TAPE_MISSING, or the error that makes its input
+ * unknown.
+ */
 export function whyNot({ skills }: RunRecording, { effects, input, skill, result }: RecordedCall) {
   const { manifest, peer } = skills[skill] as SkillPackage;
   const said = (reason: string) => failure('TAPE_MISSING', { skill: manifest.name, reason });
-  if (peer !== undefined) return said(`peer ${peer} has made the call, and has its record`);
-  if (manifest.sandbox === false) return said('it runs without the sandbox, and has no tape');
+  if (peer !== undefined)
+    return said(`peer cluster ${peer} executed the call and holds its event history`);
+  if (manifest.sandbox === false)
+    return said('the skill runs without the sandbox, so it has no effect log');
   if (!effects && !result.ok && CUT_OFF.has(result.error.code))
-    return said('it ended in the middle, and nobody knows what it had heard by then');
+    return said('the call was interrupted, and its effect log was lost');
   if (!effects)
     return said(
-      'the record has not kept what it was told from outside: it was too long, or is on the node that made the call',
+      'the effect log was not stored: it was too long, or it is on the node that executed the call',
     );
   return input.ok ? undefined : input;
 }
@@ -125,7 +142,10 @@ export function whyNot({ skills }: RunRecording, { effects, input, skill, result
 const textOf = (result: Result<Json>): string =>
   result.ok ? canonicalJson(result.value) : `${result.error.code} ${result.error.message}`;
 
-/** What `skein skills test` repeats when it lies in the folder `tapes` of a skill. `result`: what the call is to come to. */
+/**
+ * Builds a file for a skill's `tapes` folder, which `skein skills test` replays. `result` is the
+ * expected result.
+ */
 export function tapeFileOf(
   { runId, skills, terms }: RunRecording,
   made: RecordedCall,
@@ -139,20 +159,20 @@ export function tapeFileOf(
   return { manifest, input: given, grants: contract.ok ? contract.value.grants : {}, tape, result };
 }
 
-/** A place where two values are not the same. */
+/** A location at which two values differ. */
 export interface Difference {
   /** JSON Pointer. */
   readonly pointer: string;
-  /** What stands there; undefined: nothing. */
+  /** The two values at that location. Undefined means absent. */
   readonly one: Json | undefined;
   readonly other: Json | undefined;
 }
 
-/** Undefined: they are the same. */
+/** Returns the first difference between two values, or undefined if they are equal. */
 export const firstDifference = (one: Json, other: Json): Difference | undefined =>
   differences(one, other).next().value as Difference | undefined;
 
-/** All of them, in the order in which the two have their parts. */
+/** Yields every difference between two values, in key order. */
 export function* differences(one: Json, other: Json): Generator<Difference> {
   const areAlike =
     typeof one === 'object' && typeof other === 'object' && one !== null && other !== null;

@@ -1,6 +1,7 @@
 /**
- * Keeps the journal of a node within its bounds: runs that have been over for long enough are forgotten, and when it is too large the oldest of
- * them sooner. Once in the life of a node it also looks for damage among the events that its opening did not judge.
+ * Keeps a node's journal within its limits. Finished runs are deleted when their retention period
+ * ends, or earlier, oldest first, if the journal is too large. Once per node start it also verifies
+ * the older events, which opening the journal does not check.
  */
 
 import {
@@ -21,21 +22,24 @@ import type { ValueMover } from './value-mover.ts';
 
 const DAY_MS = 86_400_000;
 const MIB = 1_048_576;
-/** For how long runs that are over are kept, and how much in all. */
+/** The retention periods for finished runs, and the size limit of the journal. */
 export interface KeepSettings {
-  /** Default 30 days. */
+  /** How long succeeded runs are kept. Default: 30 days. */
   readonly succeededMs?: number | undefined;
-  /** Default 90 days. */
+  /** How long failed runs are kept. Default: 90 days. */
   readonly failedMs?: number | undefined;
-  /** Beyond it the oldest are forgotten sooner. Default 10,240. */
+  /** Above this size, the oldest finished runs are deleted early. Default: 10,240. */
   readonly journalMiB?: number | undefined;
 }
 
-/** So often, too, the table of runs keeps up with the journal, and the next start of the node need not. */
+/**
+ * The cleanup interval. Each pass also brings the run index up to date, which shortens the next
+ * startup.
+ */
 const EVERY_MS = 10_000;
-/** Forgotten in one transaction, which holds up the node for 5 ms. */
+/** The number of runs deleted in one transaction, which blocks the node for about 5 ms. */
 const AT_ONCE = 25;
-/** Between two parts of the journal that are looked at. */
+/** The pause between batches of the journal verification. */
 const PAUSE_MS = 20;
 const NOT_AT_ALL: Keeping = { succeededMs: 0, failedMs: 0 };
 
@@ -51,7 +55,7 @@ export interface RetentionParts {
   readonly keep: KeepSettings | undefined;
 }
 
-/** Forgets what a node need not keep any more. */
+/** Deletes the data that a node no longer needs to keep. */
 export class Retention {
   readonly #parts: RetentionParts;
   readonly #mover: ValueMover | undefined;
@@ -63,11 +67,12 @@ export class Retention {
   constructor(parts: RetentionParts) {
     this.#parts = parts;
     this.#mover = parts.mover;
-    // Whoever has mistyped a store learns it now.
+    // With a blob store, the first pass starts at once, so that a misconfiguration is reported
+    // immediately.
     this.#timer = parts.timers.after(parts.mover?.hasStore ? 0 : EVERY_MS, () => void this.#look());
   }
 
-  /** What is wrong with the operator's store, as of some seconds ago. */
+  /** The blob store's problem, if the last pass found one. */
   get storeProblem(): string | undefined {
     return this.#mover?.problem;
   }
@@ -82,14 +87,14 @@ export class Retention {
       await this.tidy();
       if (!this.#isChecked && !this.#isClosed) await this.#check();
     } catch (thrown) {
-      // The table of runs is on a disk that may be full.
+      // The disk that holds the run index may be full.
       if (!this.#isClosed)
-        this.#parts.log.warn('the journal could not be tidied', { reason: reasonOf(thrown) });
+        this.#parts.log.warn('journal cleanup failed', { reason: reasonOf(thrown) });
     }
     if (!this.#isClosed) this.#timer = this.#parts.timers.after(EVERY_MS, () => void this.#look());
   }
 
-  /** Moves and forgets what is due. */
+  /** Offloads the values and deletes the runs that are due. */
   async tidy(): Promise<void> {
     await this.#mover?.round(() => this.#isClosed);
     const { clock, log, keep = {} } = this.#parts;
@@ -109,17 +114,20 @@ export class Retention {
       isTooLarge = gone.bytes > journalMiB * MIB;
       if (gone.count > 0 || (isTooLarge && !wasTooLarge)) continue;
       if (isTooLarge && !this.#isFull)
-        log.warn('the journal is too large, and holds nothing that may be forgotten', {
+        log.warn('journal exceeds its size limit and has no finished runs to delete', {
           bytes: gone.bytes,
           journalMiB,
         });
       this.#isFull = isTooLarge;
       break;
     }
-    if (forgotten > 0) log.info('runs that are over were forgotten', { forgotten });
+    if (forgotten > 0) log.info('finished runs deleted', { forgotten });
   }
 
-  /** @returns what is left, and how much has gone; undefined when the journal takes nothing now */
+  /**
+   * Returns the journal's remaining size and the number of items deleted, or undefined if the
+   * journal is not writable.
+   */
   async #forget(
     over: readonly Pick<RunSummary, 'runId' | 'correlationId'>[],
   ): Promise<{ readonly bytes: number; readonly count: number } | undefined> {
@@ -127,7 +135,7 @@ export class Retention {
     const runs = over.map(({ runId }) => runId);
     const traces = over.map(({ correlationId }) => traceStream(correlationId));
     const forgotten = await journal.forget([...runs.map(runStream), ...traces]);
-    // What a node that ends does not tell its table, the next life of it finds again.
+    // If the node stops before it updates the index, the next incarnation finds these runs again.
     if (!forgotten.ok || this.#isClosed) return undefined;
     index.drop(runs);
     const values = await contents.forget(index.unspoken(AT_ONCE));
@@ -146,7 +154,7 @@ export class Retention {
     if (this.#isClosed) return;
     this.#isChecked = true;
     if (!verified.ok)
-      log.error('an older event of the journal is damaged: the run that it is of cannot be read', {
+      log.error('journal event is corrupt; its run cannot be read', {
         error: verified.error.message,
       });
   }

@@ -5,7 +5,7 @@ import { type Json, LIMITS, type RecordedEvent } from '../../contracts/index.ts'
 import { hashesIn, valuesIn } from '../../store/index.ts';
 import type { RunEvent } from './events.ts';
 
-/** Another node goes on with it: nobody is told of it here. */
+/** The state of a run that another node has taken over. Queries on this node omit such runs. */
 export const MOVED = 'moved';
 
 const SCHEMA = `
@@ -27,7 +27,10 @@ const SCHEMA = `
 export const VIEW = { schema: SCHEMA, version: 9 };
 const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
 
-/** Hashes of the packages that an event speaks of: of a run that begins, or that goes on with others. */
+/**
+ * Returns the hashes of the packages that an event references, when a run starts or is retried with
+ * new skills.
+ */
 export const packagesIn = (body: Json): readonly string[] => {
   const { packages = [], skills = [] } = Object(body) as Readonly<Record<string, Json>>;
   return hashesIn([packages, Object.values(Object(skills) as Record<string, Json>)]);
@@ -35,7 +38,10 @@ export const packagesIn = (body: Json): readonly string[] => {
 
 type Prepare = (sql: string) => StatementSync;
 
-/** A package stands once for all its runs: it would not be worth its way to the store. */
+/**
+ * Records the values that an event references. A package is stored once for all its runs, so it is
+ * never worth offloading.
+ */
 function speakOf(prepare: Prepare, run: string, body: Json): void {
   const speak = prepare('INSERT OR IGNORE INTO spoken VALUES (?, ?, ?)');
   for (const hash of packagesIn(body)) speak.run(hash, run, 0);
@@ -49,7 +55,7 @@ export function indexEvent(
   { stream, type, body, atMs: writtenAtMs }: RecordedEvent,
 ): void {
   const run = stream.slice('run/'.length);
-  // Another node has told of it, and counts it.
+  // An event with its own `atMs` was replicated from another node, which counts the run's outcome.
   const { atMs = writtenAtMs, atMs: heardAtMs } = body as { readonly atMs?: number };
   speakOf(prepare, run, body);
   const event = { type, ...(body as object) } as RunEvent;
@@ -78,7 +84,8 @@ export function indexEvent(
     case 'run.parked':
       change(`state = 'waiting', wake = ?`, event.wakeAtMs);
       return;
-    // Said while no node ran, or to one that ended then: whoever comes next goes on.
+    // The event may have arrived while no node was running, or while one was stopping. Making the
+    // run due lets the next node resume it.
     case 'run.signalled':
     case 'run.approval':
       change(`wake = iif(state = 'waiting', ?, wake)`, atMs);

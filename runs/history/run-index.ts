@@ -1,57 +1,49 @@
 /**
- * What is looked for among the runs of a node: a row each, in a table that follows the journal. It holds nothing that the journal does not
- * say; one that is missing, damaged or of another journal is made anew.
+ * The searchable index of a node's runs: a table with one row per run, derived from the journal. It
+ * holds nothing that the journal does not, so it is rebuilt if it is missing, corrupt or from
+ * another journal.
  */
 
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
-import {
-  type JournalPage,
-  type NodeId,
-  type Result,
-  type RunId,
-  reasonOf,
-  success,
-  type TenantId,
-  type Timers,
-} from '../../contracts/index.ts';
+import { type JournalPage, type NodeId, type Result, type RunId, reasonOf, success, type TenantId, type Timers } from '../../contracts/index.ts';
 import { type JournalReader, openView, unavailable } from '../../store/index.ts';
 import { indexEvent, MOVED, VIEW } from './run-index-tables.ts';
 import type { RunFilter, RunState, RunSummary } from './run-summary.ts';
 
-/** In the place of a run that spoke of a value and is forgotten. */
+/** Stands in for a deleted run in the references to a value. */
 const NOBODY = '';
 
-/** How long runs that are over can be looked up. */
+/** The retention periods for finished runs. */
 export interface Keeping {
   readonly succeededMs: number;
   readonly failedMs: number;
 }
 
 const SUMMARY = `run AS runId, plan, correlation AS correlationId, tenant, node, started AS startedAtMs, state, code, elapsed AS elapsedMs, changed AS changedAtMs`;
-/** Runs that are woken at once. */
+/** The maximum number of runs woken in one batch. */
 const DUE_MAX = 50;
-/** Events that are taken in at once. */
+/** The number of events indexed in one batch. */
 const PAGE = 1_000;
 const PAGES_TOGETHER = 20;
 
-/** The runs of one journal, to search. */
+/** Searches the runs of one journal. */
 export class RunIndex {
   #database: DatabaseSync;
   readonly #journal: JournalReader;
   readonly #timers: Pick<Timers, 'immediate'>;
   readonly #statements = new Map<string, StatementSync>();
   #following: Promise<Result<void>> | undefined;
-  /** Of the journal. */
+  /** The journal sequence number up to which events are indexed. */
   #lookedAt: number | undefined;
 
-  /** `file`: undefined for one that is not kept. */
+  /** Without `file`, the index is kept in memory. */
   constructor(journal: JournalReader, timers: Pick<Timers, 'immediate'>, file?: string) {
     this.#journal = journal;
     this.#timers = timers;
     this.#database = openView(file, VIEW);
   }
 
-  /** Newest first. Failures: those of the journal. */
+  /** Returns the matching runs, newest first, or an error of the journal. */
   async search(filter: RunFilter): Promise<Result<readonly RunSummary[]>> {
     const { state = null, plan = null, skill = null, label = null, sinceMs = null } = filter;
     const { untilMs = null, tenant = null, isOpen = false } = filter;
@@ -88,22 +80,22 @@ export class RunIndex {
     );
   }
 
-  /** By its ID or its correlation ID; undefined: there is none. */
+  /** Finds a run by its run ID or correlation ID. */
   async find(id: string): Promise<Result<RunSummary | undefined>> {
     const select = `SELECT ${SUMMARY} FROM runs
       WHERE (run = ?1 OR correlation = ?1) AND state <> '${MOVED}' LIMIT 1`;
-    // As people say it who have seen it somewhere.
+    // Users often omit the `run-` prefix.
     const named = /^[0-9a-f]{16}$/.test(id) ? `run-${id}` : id;
     return this.#ask(() => this.#sql(select).get(named) as unknown as RunSummary | undefined);
   }
 
-  /** Those of one trace: several, where a peer has given them. */
+  /** Returns the runs of one trace. There can be several if a peer cluster requested them. */
   async correlated(correlationId: string): Promise<Result<readonly { readonly run: RunId }[]>> {
     const select = `SELECT run FROM runs WHERE correlation = ? AND state <> '${MOVED}' ORDER BY started DESC LIMIT 100`;
     return this.#ask(() => this.#sql(select).all(correlationId) as unknown as { run: RunId }[]);
   }
 
-  /** Runs that wait no longer, so many at once, and when the next does. */
+  /** Returns a batch of suspended runs that are due, and the time at which the next one is. */
   async due(
     nowMs: number,
   ): Promise<Result<{ readonly runs: readonly RunId[]; readonly nextMs: number | null }>> {
@@ -116,7 +108,7 @@ export class RunIndex {
     });
   }
 
-  /** Runs that are not over, those that wait included. */
+  /** Returns all unfinished runs, including suspended and paused ones. */
   async open(): Promise<
     Result<readonly { readonly run: RunId; readonly tenant: TenantId; readonly node: NodeId }[]>
   > {
@@ -124,7 +116,7 @@ export class RunIndex {
     return this.#ask(() => this.#sql(select).all() as never);
   }
 
-  /** How many have no end, by how they stand. */
+  /** Counts the unfinished runs by state. */
   async counts(): Promise<Result<readonly (readonly [RunState, number])[]>> {
     const states = ['running', 'waiting', 'paused'] as const;
     const select = 'SELECT count(*) AS runs FROM runs WHERE state = ?';
@@ -133,7 +125,7 @@ export class RunIndex {
     );
   }
 
-  /** How many have ended since, by their outcome code or OK. */
+  /** Counts the runs that have finished since a time, by error code or OK. */
   async ends(sinceMs: number): Promise<Result<Readonly<Record<string, number>>>> {
     const select = `SELECT coalesce(code, 'OK') AS code, count(*) AS runs FROM runs
       WHERE state IN ('succeeded', 'failed') AND changed >= ? AND heard = 0 GROUP BY 1`;
@@ -143,7 +135,7 @@ export class RunIndex {
     });
   }
 
-  /** Runs that have no end and do not wait, oldest first. */
+  /** Returns the unfinished runs that are neither suspended nor paused, oldest first. */
   async unfinished(): Promise<Result<readonly RunId[]>> {
     const select = `SELECT run FROM runs WHERE state = 'running' ORDER BY started`;
     return this.#ask(() =>
@@ -153,7 +145,10 @@ export class RunIndex {
     );
   }
 
-  /** Runs that have been over for longer than they are kept, oldest first. For an imported run that time starts at the migration. */
+  /**
+   * Returns the finished runs whose retention period has ended, oldest first. For an imported run,
+   * that period starts at the migration.
+   */
   async expired(
     { succeededMs, failedMs }: Keeping,
     nowMs: number,
@@ -166,12 +161,12 @@ export class RunIndex {
     );
   }
 
-  /** The journal has forgotten these runs. */
+  /** Removes runs that have been deleted from the journal. */
   drop(runs: readonly RunId[]): void {
     const spoken = this.#sql('DELETE FROM spoken WHERE run = ? RETURNING hash');
     const mark = this.#sql('INSERT OR IGNORE INTO spoken VALUES (?, ?, 0)');
     const remove = this.#sql('DELETE FROM runs WHERE run = ?');
-    // The table may be keeping up with the journal just now.
+    // A catch-up transaction may be open, so this uses a savepoint.
     this.#database.exec('SAVEPOINT dropping');
     for (const run of runs) {
       for (const { hash } of spoken.all(run)) mark.run(hash as string, NOBODY);
@@ -180,7 +175,7 @@ export class RunIndex {
     this.#database.exec('RELEASE dropping');
   }
 
-  /** Hashes of values that only forgotten runs spoke of. */
+  /** Returns the hashes of values that only deleted runs referenced. */
   unspoken(limit: number): readonly string[] {
     const select = `SELECT hash FROM spoken AS one WHERE run = ?1
       AND NOT EXISTS (SELECT 1 FROM spoken WHERE hash = one.hash AND run <> ?1) LIMIT ?2`;
@@ -188,7 +183,7 @@ export class RunIndex {
     return rows.map(({ hash }) => hash as string);
   }
 
-  /** The journal has forgotten these values. */
+  /** Removes values that have been deleted from the journal. */
   dropValues(hashes: readonly string[]): void {
     const remove = this.#sql('DELETE FROM spoken WHERE hash = ? AND run = ?');
     for (const hash of hashes) {
@@ -197,7 +192,10 @@ export class RunIndex {
     }
   }
 
-  /** Hashes of large values that may be in the journal, and that none but runs speak of that were over by then. `hash`: this one alone. */
+  /**
+   * Returns the hashes of large values that may still be in the journal, and that are referenced
+   * only by runs that had finished by `overSinceMs`. `hash` restricts the result to one value.
+   */
   async movable(
     overSinceMs: number,
     limit: number,
@@ -213,26 +211,26 @@ export class RunIndex {
     );
   }
 
-  /** The hash of a value that has left the journal, of the run that ended last among those that have one. */
+  /** Returns the hash of an offloaded value, from the most recently finished run that has one. */
   async lastMoved(): Promise<Result<string | undefined>> {
     const select = `SELECT hash FROM spoken JOIN runs USING (run)
       WHERE large AND state IN ('succeeded', 'failed') AND hash NOT IN unmoved ORDER BY changed DESC LIMIT 1`;
     return this.#ask(() => this.#sql(select).get()?.hash as string | undefined);
   }
 
-  /** The journal has this value no more. */
+  /** Records that a value is no longer in the journal. */
   moved(hash: string): void {
     this.#sql('DELETE FROM unmoved WHERE hash = ?').run(hash);
   }
 
-  /** Each is made once. */
+  /** Returns a cached prepared statement. */
   #sql(text: string): StatementSync {
     const statement = this.#statements.get(text) ?? this.#database.prepare(text);
     this.#statements.set(text, statement);
     return statement;
   }
 
-  /** Lets the node do something else, on the way through a long journal. */
+  /** Yields to the event loop during a long catch-up. */
   pause(): Promise<void> {
     return new Promise((go) => this.#timers.immediate(go));
   }
@@ -241,19 +239,22 @@ export class RunIndex {
     this.#database.close();
   }
 
-  /** Asks the table when it has kept up with the journal, and is still open then. */
+  /**
+   * Runs a query after the index has caught up with the journal, unless it has been closed
+   * meanwhile.
+   */
   async #ask<Answer>(query: () => Answer): Promise<Result<Answer>> {
     const followed = await this.#follow();
     if (!followed.ok) return followed;
-    return this.#database.isOpen ? success(query()) : unavailable('it is closed');
+    return this.#database.isOpen ? success(query()) : unavailable('the run index is closed');
   }
 
-  /** Takes in what the journal has since. Whoever asks meanwhile waits for the same. */
+  /** Indexes the journal's new events. Concurrent callers share one catch-up. */
   #follow(): Promise<Result<void>> {
     this.#following ??= this.#catchUp()
       .catch((thrown: unknown) => {
         if (!this.#database.isOpen) return unavailable(reasonOf(thrown));
-        // A full disk is when people look: the table is made anew in memory.
+        // Operators need the index most when the disk is full, so it is rebuilt in memory.
         this.#database.close();
         this.#database = openView(undefined, VIEW);
         this.#statements.clear();
@@ -270,27 +271,31 @@ export class RunIndex {
   async #catchUp(): Promise<Result<void>> {
     this.#lookedAt ??= await this.#place();
     for (let pages = 0; ; pages++) {
-      // What changes the same places costs less together.
+      // Several pages share a transaction, because they tend to update the same rows.
       if (pages % PAGES_TOGETHER === 0) this.#database.exec('BEGIN');
       const fromSequence = this.#lookedAt;
       const page = await this.#journal.follow('run/', fromSequence, PAGE);
-      if (!this.#database.isOpen) return unavailable('it is closed');
+      if (!this.#database.isOpen) return unavailable('the run index is closed');
       const isOver = page.ok
         ? page.value.sequence === this.#lookedAt
         : page.error.code !== 'JOURNAL_CORRUPT';
       if (page.ok && !isOver) this.#take(page.value);
-      // One that is damaged is not to hide the others: whoever reads that run is told.
+      // A corrupt event is skipped so that it does not hide other runs. Reading its run reports the
+      // error.
       else if (!page.ok && !isOver)
         this.#lookedAt = (page.error.details as { readonly sequence: number }).sequence;
       if (isOver || (pages + 1) % PAGES_TOGETHER === 0) this.#database.exec('COMMIT');
       if (isOver) return page.ok ? success(undefined) : page;
-      // A long way is no reason to hold up the node.
+      // A long catch-up must not block the node.
       if (this.#lookedAt - fromSequence >= PAGE) await this.pause();
-      if (!this.#database.isOpen) return unavailable('it is closed');
+      if (!this.#database.isOpen) return unavailable('the run index is closed');
     }
   }
 
-  /** How far it has followed; 0 when the journal is not the one that it followed. */
+  /**
+   * Returns the sequence number indexed so far. Resets the index and returns 0 if it belongs to
+   * another journal.
+   */
   async #place(): Promise<number> {
     const { sequence = 0, hash } = this.#sql('SELECT sequence, hash FROM place').get() ?? {};
     const at = Number(sequence);

@@ -1,4 +1,7 @@
-/** Where a run is written down: each event is in the journal before anybody hears of it, and before anything follows from it. */
+/**
+ * Writes a run's event history. Each event is in the journal before any listener receives it, and
+ * before anything acts on it.
+ */
 import {
   type Journal,
   type Json,
@@ -13,7 +16,7 @@ import {
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
 import type { RunEvent } from './events.ts';
 
-/** The stream of a run in its node's journal. */
+/** Returns the name of a run's stream in the journal. */
 export const runStream = (runId: string): string => `run/${runId}`;
 
 export interface RunLogParts {
@@ -21,21 +24,25 @@ export interface RunLogParts {
   readonly contents: Contents;
   readonly timers: Timers;
   readonly runId: RunId;
-  /** Events that it has already. */
+  /** The number of events already in the history. */
   readonly length: number;
-  /** Lets the cluster know what the journal has of the run. Default: the run is this node's alone. */
+  /** Replicates the run's journaled events. Default: no replication. */
   readonly share?: (() => Promise<'kept' | 'lost'>) | undefined;
-  /** `place`: of the event in the record, from 1. */
+  /** `place` is the event's position in the history, from 1. */
   readonly onEvent: (event: RunEvent, place: number) => void;
 }
 
-/** For a disk that is full to have room again. What has happened outside by then would else be nobody's knowledge. */
+/**
+ * How long to wait for a full disk to get free space. Giving up would lose the record of side
+ * effects that have already happened.
+ */
 const PATIENCE_MS = 60_000;
 const AGAIN_MS = 1_000;
 
 /**
- * Appends in order; each append expects what came before it. After one that was refused there is none, so that a record may end early but has
- * no gap, and two that carry out one run cannot both write.
+ * Appends in order, each time with the expected sequence number. After one append is rejected, no
+ * more are made. A history may therefore end early but has no gaps, and two actors cannot both
+ * write to one run.
  */
 export class RunLog {
   readonly #parts: RunLogParts;
@@ -51,12 +58,15 @@ export class RunLog {
     this.#isBegun = parts.length > 0;
   }
 
-  /** The journal knows of the run. */
+  /** Whether the journal has any event of the run. */
   get isBegun(): boolean {
     return this.#isBegun;
   }
 
-  /** For an event of the next append. `isFixed`: an object that never changes. */
+  /**
+   * Stores a value for an event of the next append. `isFixed` promises that the object is never
+   * mutated.
+   */
   store(value: Json, isFixed = false): StoredValue {
     const { contents } = this.#parts;
     const { stored, written } = isFixed
@@ -71,10 +81,13 @@ export class RunLog {
     return stored;
   }
 
-  /** Writes again what a journal did not take that takes nothing for a while. A run that has not begun is refused instead. */
+  /**
+   * Retries a write while the journal is temporarily not writable. A run that has not started yet
+   * is rejected instead.
+   */
   async #patiently<T>(write: () => Promise<Result<T>>, refused: Result<T>): Promise<Result<T>> {
     let written = refused;
-    // What is to stand before it may have been late.
+    // The preceding append may have been delayed.
     if (!written.ok && written.error.code === 'JOURNAL_CONFLICT') written = await write();
     for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += AGAIN_MS) {
       if (written.ok || written.error.code !== 'JOURNAL_UNAVAILABLE' || !this.#isBegun) break;
@@ -84,12 +97,15 @@ export class RunLog {
     return written;
   }
 
-  /** Failures: those of `loadValue`. */
+  /** Loads a stored value. Fails as `loadValue` does. */
   load(stored: StoredValue): Promise<Result<Json>> {
     return loadValue(stored, this.#parts.journal);
   }
 
-  /** Settles when the events are as durable as the journal makes them; with the error when they are not, and then nothing may follow. */
+  /**
+   * Settles when the events are as durable as the journal makes them. If it returns an error,
+   * nothing may act on them.
+   */
   append(events: readonly RunEvent[]): Promise<SkeinError | undefined> {
     if (this.#lost) return Promise.resolve(this.#lost);
     const { journal, runId, onEvent } = this.#parts;
@@ -115,11 +131,14 @@ export class RunLog {
     return this.#last;
   }
 
-  /** Settles when the cluster knows it all; with the error when another node has gone on with the run. */
+  /**
+   * Settles when all events are replicated. Returns an error if another node has taken over the
+   * run.
+   */
   async shared(): Promise<SkeinError | undefined> {
     const { share, runId } = this.#parts;
     if ((await share?.()) !== 'lost') return this.#lost;
-    const reason = 'another node goes on with it';
+    const reason = 'another node has taken over the run';
     this.#lost ??= skeinError('RUN_INTERRUPTED', { runId, reason });
     return this.#lost;
   }
