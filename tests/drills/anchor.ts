@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { valueIn } from '../../contracts/index.ts';
 import { startNode } from '../../start.ts';
-import { LedgerWorld, STORY } from '../support/ledger-harness.ts';
+import { LedgerHarness, SAMPLE_ORDERS } from '../support/ledger-harness.ts';
 import { rootBy } from '../support/merkle-inclusion.ts';
 import { root } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
@@ -19,8 +19,8 @@ process.on('exit', () => anvil.pid && anvil.exitCode === null && process.kill(-a
 // Not whoever else may listen there, with real money.
 await until('anvil listens', () => said.includes(`Listening on ${HOST}`), 300_000);
 
-const world = new LedgerWorld();
-await world.book(...STORY);
+const world = new LedgerHarness();
+await world.book(...SAMPLE_ORDERS);
 const { root: settled, accounts } = await world.settlement();
 const node = valueIn(await startNode({ dataDir: 'memory', threads: 1 }));
 const sent = await node.execute({

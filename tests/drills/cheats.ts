@@ -3,7 +3,7 @@
  * which cheat together, under audits of 5 %.
  */
 import { parseArgs } from 'node:util';
-import { amongCheats, type Cheat } from '../support/cheating-cluster.ts';
+import { type Cheat, runWithCheaters } from '../support/cheating-cluster.ts';
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values } = parseArgs({
@@ -16,7 +16,7 @@ const { values } = parseArgs({
   },
 });
 const jobs = Number(values.jobs);
-const found = await amongCheats({
+const found = await runWithCheaters({
   nodes: 20,
   jobs,
   lieRatio: Number(values.lies),

@@ -21,7 +21,7 @@ import * as cohorts from '../../features/cohorts/cohorts.ts';
 import { defineActor } from '../../kernel/index.ts';
 import { settled } from '../../testing.ts';
 import { keyText, type MemberLine, nodeKeyOf, RefusedPackets } from '../../transport/index.ts';
-import { delegationWorld } from '../support/delegation-harness.ts';
+import { delegationHarness } from '../support/delegation-harness.ts';
 import { dataDir, skein, startSkeinUp, type Up } from '../support/skein-command.ts';
 import { recordingLog } from '../support/systems.ts';
 import { until } from '../support/until.ts';
@@ -115,7 +115,7 @@ async function simulated(): Promise<void> {
     if (isIll) throw new Error('a bad version');
     return input as number;
   };
-  const world = await delegationWorld({ echo: { body } }, { nodes: 100, seed: 1 });
+  const world = await delegationHarness({ echo: { body } }, { nodes: 100, seed: 1 });
   const { cluster } = world;
   const { system } = cluster.node('n-1');
   const refs = cluster.names.map((name) => cluster.node(name).system.spawn(pinged, undefined));

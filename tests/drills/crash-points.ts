@@ -4,7 +4,7 @@
  * 1 when anything is done twice or left out.
  */
 import { parseArgs } from 'node:util';
-import { crashEverywhere, undoEverywhere } from '../support/crashed-runs.ts';
+import { compensateEverywhere, crashEverywhere } from '../support/crashed-runs.ts';
 
 const { values } = parseArgs({
   options: { plans: { type: 'string', default: '1000' }, from: { type: 'string', default: '1' } },
@@ -17,7 +17,7 @@ let wrong = 0;
 for (let done = 1; done <= plans; done++) {
   const seed = first + done - 1;
   try {
-    deaths += (await crashEverywhere(seed)) + (await undoEverywhere(seed));
+    deaths += (await crashEverywhere(seed)) + (await compensateEverywhere(seed));
   } catch (thrown) {
     wrong++;
     process.stdout.write(`plan ${seed}: ${(thrown as Error).message}\n`);

@@ -13,7 +13,13 @@ import { valueIn } from '../../contracts/index.ts';
 import { checkBooks } from '../../features/accounts/ledger/settlement.ts';
 import { realPorts } from '../../host/index.ts';
 import { openSqliteJournal } from '../../store/index.ts';
-import { claimBy, deposit, enrol, LedgerWorld, STORY } from '../support/ledger-harness.ts';
+import {
+  claimBy,
+  deposit,
+  enrol,
+  LedgerHarness,
+  SAMPLE_ORDERS,
+} from '../support/ledger-harness.ts';
 import { randomOrders } from '../support/random-orders.ts';
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;
@@ -21,10 +27,10 @@ const { values } = parseArgs({
   options: { orders: text('1000000'), seed: text('1'), folder: text(''), 'die-at': text('') },
 });
 
-async function inFolder<T>(folder: string, work: (world: LedgerWorld) => Promise<T>): Promise<T> {
+async function inFolder<T>(folder: string, work: (world: LedgerHarness) => Promise<T>): Promise<T> {
   const file = join(folder, 'journal.db');
   const journal = valueIn(await openSqliteJournal({ ...realPorts, file, onDamage: 'fail' }));
-  const world = new LedgerWorld(journal, join(folder, 'accounts.db'));
+  const world = new LedgerHarness(journal, join(folder, 'accounts.db'));
   const done = await work(world);
   await world.ledger.close();
   await journal.close();
@@ -50,7 +56,7 @@ if (values['die-at']) {
         return write?.apply(this, given);
       };
     }
-    for (const order of STORY) if ((await world.book(order))[0] === 'ok') writeSync(1, '.');
+    for (const order of SAMPLE_ORDERS) if ((await world.book(order))[0] === 'ok') writeSync(1, '.');
   });
   process.exit(0);
 }
@@ -83,9 +89,9 @@ await inFolder(fs.mkdtempSync(join(root.path, 'pairs-')), async (world) => {
   console.log('10000 bills, each twice at once: each paid once');
 });
 
-const whole = new LedgerWorld();
+const whole = new LedgerHarness();
 const states = [JSON.stringify(await whole.settlement())];
-for (const order of STORY)
+for (const order of SAMPLE_ORDERS)
   states.push(JSON.stringify(await whole.book(order).then(() => whole.settlement())));
 let kills = 0;
 for (; ; kills++) {
@@ -98,7 +104,7 @@ for (; ; kills++) {
     const found = await world.settlement();
     assert(found.entries >= stdout.length, 'an entry that was acknowledged is lost');
     assert.equal(JSON.stringify(found), states[found.entries]);
-    await world.book(...STORY);
+    await world.book(...SAMPLE_ORDERS);
     assert.equal(JSON.stringify(await checkBooks(world.lines())), states.at(-1));
   });
   if (kills % 25 === 24) console.error(`${kills + 1} kills`);

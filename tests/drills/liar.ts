@@ -19,7 +19,7 @@ import { inspectNodeKey, type NodeStatus } from '../../runtime/index.ts';
 import { joinCluster } from '../../supervisor/index.ts';
 import { createLog } from '../../telemetry/index.ts';
 import { dialNats, type Nats, nodeKeyOf } from '../../transport/index.ts';
-import { below, lie } from '../support/forged-messages.ts';
+import { below, sendForgery } from '../support/forged-messages.ts';
 import { startTestNats } from '../support/nats.ts';
 import { finished, skein, startSkein } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
@@ -193,7 +193,7 @@ async function member(own: Random): Promise<() => Promise<void>> {
   const lies = async (): Promise<void> => {
     while (!isOver) {
       await sleep(LIE_EVERY_MS);
-      lie(own, system, known, ASKS);
+      sendForgery(own, system, known, ASKS);
       counts.lies++;
     }
   };

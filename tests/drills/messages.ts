@@ -9,7 +9,7 @@ import type { SinkReport } from '../../bench/soak/actors.ts';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import type { ThreadName } from '../../contracts/index.ts';
 import { type ActorContext, type ActorRef, defineActor } from '../../kernel/index.ts';
-import { startThreadWorld } from '../support/real-threads.ts';
+import { startThreadHarness } from '../support/real-threads.ts';
 import { until } from '../support/until.ts';
 
 const { values } = parseArgs({
@@ -28,7 +28,7 @@ const LOOK_MS = 100;
 const GROWTH_MIB_MAX = 64;
 const ACTORS = new URL('../../bench/soak/actors.ts', import.meta.url).href;
 
-const world = await startThreadWorld(['t1', 't2'], {
+const world = await startThreadHarness(['t1', 't2'], {
   strategy: { scope: 'one-for-one', intensity: { maxRestarts: 1_000, windowMs: 60_000 } },
 });
 const launcher = world.system.spawn(

@@ -11,7 +11,7 @@ import type { RunReport } from '../../runs/history/run-report.ts';
 import { startNode } from '../../start.ts';
 import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
 import { skillFolders } from '../support/skill-folder.ts';
-import { FALSE_HELLO, turncoat } from '../support/tampered-node.ts';
+import { FALSE_HELLO, tamperedNode } from '../support/tampered-node.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -57,7 +57,7 @@ withNats.it(
       cluster,
       log: { level: 'silent', format: 'json' },
     } as const;
-    const eve = valueIn(await startNode(options, turncoat('hello', FALSE_HELLO)));
+    const eve = valueIn(await startNode(options, tamperedNode('hello', FALSE_HELLO)));
     await using _ = { [Symbol.asyncDispose]: eve.close };
     await until('eve is a member', async () => (await ask('status')).cluster.members.length > 1);
     const plan = (name: string, more = {}) =>

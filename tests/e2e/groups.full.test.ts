@@ -10,7 +10,7 @@ import type { NodeStatus } from '../../runtime/index.ts';
 import { startNode } from '../../start.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
-import { startOperated } from '../support/external-nats.ts';
+import { startExternalNats } from '../support/external-nats.ts';
 import { processesWith } from '../support/processes.ts';
 import { startLoad } from '../support/run-load.ts';
 import { dataDir, finished, skein, startSkein, startSkeinUp } from '../support/skein-command.ts';
@@ -372,7 +372,7 @@ withNats.it(
   'invites and examines by the password in the URL of its NATS, and tells it nobody',
   async () => {
     const own = dataDir();
-    const server = await startOperated(() => [
+    const server = await startExternalNats(() => [
       'authorization { users: [{ user: me, password: hunter2 }] }',
     ]);
     onTestFinished(async () => {

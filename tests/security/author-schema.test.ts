@@ -1,11 +1,11 @@
 /** The author's own schemas are hostile too: they are evaluated in the host, and the watchdog covers that. */
 import { describe, expect, test } from 'vitest';
-import { handlerOf, sandboxWorld } from '../support/sandbox.ts';
+import { handlerOf, sandboxHarness } from '../support/sandbox.ts';
 
 const ECHO = handlerOf('return input;');
 
 describe('a schema', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
 
   test('whose pattern backtracks for ever ends when its processor time is used up', async () => {
     const report = await world.attack(ECHO, {

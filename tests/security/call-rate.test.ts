@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import type { KeyValue } from '../../contracts/index.ts';
 import { startSandbox } from '../../sandbox/index.ts';
-import { handlerOf, sandboxWorld } from '../support/sandbox.ts';
+import { handlerOf, sandboxHarness } from '../support/sandbox.ts';
 
 let nowMs = 0;
-const world = sandboxWorld((options) => {
+const world = sandboxHarness((options) => {
   const clock = { ...options.ports.clock, wallMs: () => nowMs };
   return startSandbox({ ...options, ports: { ...options.ports, clock } });
 });

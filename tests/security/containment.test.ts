@@ -1,10 +1,10 @@
 /** The host process as a cell: what it may do itself, and that its loss is nobody else's. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { handlerOf, isRunning, runRequest, sandboxWorld } from '../support/sandbox.ts';
+import { handlerOf, isRunning, runRequest, sandboxHarness } from '../support/sandbox.ts';
 import { until } from '../support/until.ts';
 
-const world = sandboxWorld();
+const world = sandboxHarness();
 const LINUX = process.platform === 'linux';
 const HUNG = handlerOf('return Array.prototype.indexOf.call({ length: 2 ** 53 - 1 }, 1);');
 

@@ -1,6 +1,6 @@
 /** Endless work: whatever keeps the processor busy ends at the CPU limit, wherever it hides, and is named as such. */
 import { describe } from 'vitest';
-import { type Attack, sandboxWorld, testAttacks } from '../support/sandbox.ts';
+import { type Attack, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
 const endless = (name: string, source: string, module = false): Attack => ({
   name,
@@ -11,7 +11,7 @@ const endless = (name: string, source: string, module = false): Attack => ({
 });
 
 describe('the CPU limit ends', () => {
-  testAttacks(sandboxWorld(), [
+  testAttacks(sandboxHarness(), [
     endless('a loop in the handler', 'let n = 0; do { n++ } while (true);'),
     endless(
       'a loop at the top level of the module',

@@ -1,9 +1,9 @@
 /** One input and one tape give one output, byte for byte, on any host. */
 import { describe, expect, test } from 'vitest';
 import type { KeyValue } from '../../contracts/index.ts';
-import { handlerOf, sandboxWorld } from '../support/sandbox.ts';
+import { handlerOf, sandboxHarness } from '../support/sandbox.ts';
 
-const world = sandboxWorld();
+const world = sandboxHarness();
 
 /** A store whose answers differ in value and in their order in time. */
 function moodyStore(): Omit<KeyValue, 'list'> {

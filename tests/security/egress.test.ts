@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { realHttpClient } from '../../host/http-client.ts';
 import { refusingHost } from '../support/own-addresses.ts';
-import { type AttackOptions, handlerOf, sandboxWorld } from '../support/sandbox.ts';
+import { type AttackOptions, handlerOf, sandboxHarness } from '../support/sandbox.ts';
 
-const world = sandboxWorld();
+const world = sandboxHarness();
 const seen: { method?: string; url?: string; headers: IncomingMessage['headers']; body: string }[] =
   [];
 let server: Server;

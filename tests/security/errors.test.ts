@@ -1,6 +1,6 @@
 /** What is thrown: a skill's error keeps its name and message, and nothing else of it is believed. */
 import { describe, expect, test } from 'vitest';
-import { type Attack, handlerOf, sandboxWorld, testAttacks } from '../support/sandbox.ts';
+import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
 const thrown = (name: string, source: string, module = false): Attack => ({
   name,
@@ -11,7 +11,7 @@ const thrown = (name: string, source: string, module = false): Attack => ({
 });
 
 describe('a skill that throws', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
 
   testAttacks(world, [
     thrown(

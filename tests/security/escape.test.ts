@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../contracts/index.ts';
-import { type Attack, handlerOf, sandboxWorld, testAttacks } from '../support/sandbox.ts';
+import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
 const within = (name: string, source: string, module = false): Attack => ({
   name,
@@ -32,7 +32,7 @@ const walk = (
   return hits.length ? 'ESCAPE!: ' + hits : 'clean';`;
 
 describe('there is no way out through', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
 
   testAttacks(world, [
     within(

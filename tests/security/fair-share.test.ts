@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../chaos/environment/index.ts';
 import { LIMITS, type TenantId } from '../../contracts/index.ts';
 import { settled } from '../../testing.ts';
-import { delegationWorld, only } from '../support/delegation-harness.ts';
+import { delegationHarness, only } from '../support/delegation-harness.ts';
 
 const slow: SimulatedSkill = async (_input, { work }) => {
   await work(20);
@@ -13,7 +13,7 @@ const slow: SimulatedSkill = async (_input, { work }) => {
 const quick: SimulatedSkill = async () => 'quick';
 
 it('another tenant is served at once, and its calls are not refused', async () => {
-  const world = await delegationWorld({ slow: { body: slow }, quick: { body: quick } });
+  const world = await delegationHarness({ slow: { body: slow }, quick: { body: quick } });
   const call = (skill: string, tenant: string, at: number) =>
     world.call('n-1', skill, {
       tenant: tenant as TenantId,

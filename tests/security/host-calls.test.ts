@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { KeyValue } from '../../contracts/index.ts';
 import type { LogLine } from '../../sandbox/index.ts';
-import { handlerOf, sandboxWorld } from '../support/sandbox.ts';
+import { handlerOf, sandboxHarness } from '../support/sandbox.ts';
 import { FULL } from '../support/tiers.ts';
 
 interface Write {
@@ -29,7 +29,7 @@ function memoryStore(): { readonly store: Omit<KeyValue, 'list'>; readonly write
 const kv = { kv: true, log: true } as const;
 
 describe('host calls', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
 
   test('work for an honest skill', async () => {
     const { store } = memoryStore();

@@ -1,8 +1,8 @@
 /** Calls of one skill in one host follow each other in one isolate: none learns anything of another, whatever it leaves behind. */
 import { describe, expect, test } from 'vitest';
-import { handlerOf, runRequest, sandboxWorld } from '../support/sandbox.ts';
+import { handlerOf, runRequest, sandboxHarness } from '../support/sandbox.ts';
 
-const world = sandboxWorld();
+const world = sandboxHarness();
 
 /** Whatever a skill could leave somewhere, and all that it could find. */
 const TRACES = `

@@ -7,11 +7,11 @@ import { realPorts } from '../../host/index.ts';
 import { newEnvelope, openEnvelope, type PeerKey, peerKeyOf } from '../../transport/index.ts';
 import { refusingHost } from '../support/own-addresses.ts';
 import {
-  heardIn,
-  type Passed,
-  type Passing,
   type PeerCluster,
+  type PeerRequest,
+  type PeerResponse,
   pass,
+  peerEventsIn,
   startGateway,
   startPeerCluster,
 } from '../support/peer-clusters.ts';
@@ -29,7 +29,10 @@ beforeAll(async () => {
 afterEach(() => gateway?.close());
 afterAll(() => Promise.all([home.close(), mill.close()]));
 
-async function between(carry: (question: Passing) => Promise<Passed | undefined>, more = {}) {
+async function between(
+  carry: (question: PeerRequest) => Promise<PeerResponse | undefined>,
+  more = {},
+) {
   gateway = await startGateway(carry);
   home.says({ peers: { mill: { key: mill.key.text, url: gateway.url, ...more } } });
 }
@@ -67,8 +70,8 @@ describe('a gateway', () => {
   });
 
   it('that loses, repeats, changes and swaps has each event heard once, in order, of one run', async () => {
-    const past: { question: Passing; answer: Passed }[] = [];
-    const tricks: ((question: Passing) => Promise<Passed | undefined>)[] = [
+    const past: { question: PeerRequest; answer: PeerResponse }[] = [];
+    const tricks: ((question: PeerRequest) => Promise<PeerResponse | undefined>)[] = [
       async (question) => void (await pass(mill.url, question)),
       (question) => pass(mill.url, { ...question, body: flipped(question.body) }),
       async (question) => (await Promise.all([0, 1, 2].map(() => pass(mill.url, question))))[1],
@@ -90,7 +93,7 @@ describe('a gateway', () => {
     ];
     const run = home.run({ steps, place: { peer: 'mill' } });
     expect(await run).toMatchObject({ value: { greeting: 'Hello, Ada!' }, attempts: 1 });
-    const heard = heardIn(run.events);
+    const heard = peerEventsIn(run.events);
     expect(heard.map((each) => Number.parseInt(each, 10))).toEqual(heard.map((_, at) => at + 1));
     expect(heard.filter((each) => each.endsWith('run.completed'))).toHaveLength(1);
     expect((await mill.runs()).length).toBe(before + 1);

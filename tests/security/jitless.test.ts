@@ -6,14 +6,14 @@ import { startSandbox, tierOf } from '../../sandbox/index.ts';
 import {
   type Attack,
   handlerOf,
-  sandboxWorld,
+  sandboxHarness,
   startBundledSandbox,
   testAttacks,
 } from '../support/sandbox.ts';
 
-const world = sandboxWorld(startSandbox);
+const world = sandboxHarness(startSandbox);
 /** Node strips types with WebAssembly, which --jitless removes, so these hosts exist only in the bundle. */
-const jitless = sandboxWorld(startBundledSandbox, 'jitless');
+const jitless = sandboxHarness(startBundledSandbox, 'jitless');
 
 /** Floats, integers, strings, sorting, regular expressions, big integers: what compiled code could round or order otherwise. */
 const COMPUTE = handlerOf(`

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { decodeGossip, encodeGossip } from '../../cluster/membership/gossip-codec.ts';
-import { frameWorld, WAYS } from '../support/frame-harness.ts';
+import { frameHarness, WAYS } from '../support/frame-harness.ts';
 import { mutated } from '../support/frame-mutations.ts';
 
 const hex = (text: string): Uint8Array => Buffer.from(text, 'hex');
@@ -49,7 +49,7 @@ const FRAMES: Readonly<Record<string, Uint8Array>> = {
 
 describe('a malformed frame', () => {
   it.each(WAYS)('is refused with one step of a counter, and no more: %s', async (way) => {
-    const { send, works } = await frameWorld(`malformed ${way}`);
+    const { send, works } = await frameHarness(`malformed ${way}`);
     expect(await works()).toBe(true);
     for (const [what, bytes] of Object.entries(FRAMES)) {
       // A session carries no frame without bytes: there is no packet of it.
@@ -71,7 +71,7 @@ describe('a malformed frame', () => {
   });
 
   it('is refused, or harmless, in whatever way valid packets are changed', async () => {
-    const { seen, inject, advance, works, refused, logLines } = await frameWorld('mutations');
+    const { seen, inject, advance, works, refused, logLines } = await frameHarness('mutations');
     const random = seededRandom('mutations');
     expect(await works()).toBe(true);
     const valid = [...seen];

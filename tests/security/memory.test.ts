@@ -1,6 +1,6 @@
 /** Memory: the heap, buffers beside it, strings, and what the engine keeps for the skill all count. */
 import { describe, expect, test } from 'vitest';
-import { type Attack, handlerOf, sandboxWorld, testAttacks } from '../support/sandbox.ts';
+import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
 /** Time enough for memory to be the limit that is met. */
 const patient = { resources: { cpuMs: 20_000, wallMs: 30_000 } };
@@ -13,7 +13,7 @@ const hungry = (name: string, source: string): Attack => ({
 });
 
 describe('the memory limit ends', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
 
   testAttacks(world, [
     hungry('a list that grows', 'const a = []; for (;;) a.push({ n: a.length });'),

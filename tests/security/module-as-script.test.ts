@@ -2,13 +2,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { HostProcess } from '../../sandbox/index.ts';
 import { scriptOf } from '../../sandbox/isolate/module-as-script.ts';
-import { runRequest, sandboxWorld } from '../support/sandbox.ts';
+import { runRequest, sandboxHarness } from '../support/sandbox.ts';
 
 const END = '\nexport {\n  it as default\n};\n';
 
 /** Without its last line break it ends as esbuild ends none. */
 describe('the same code as a script and as a module', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
   let host: HostProcess;
   beforeAll(async () => {
     host = await world.lease();

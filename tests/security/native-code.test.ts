@@ -4,7 +4,7 @@ import {
   type Attack,
   handlerOf,
   runRequest,
-  sandboxWorld,
+  sandboxHarness,
   testAttacks,
 } from '../support/sandbox.ts';
 
@@ -15,7 +15,7 @@ const stuck = (name: string, source: string): Attack => ({
 });
 
 describe('only a kill from outside ends', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
 
   testAttacks(world, [
     stuck(

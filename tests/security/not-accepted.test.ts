@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { PACKET, PACKET_HEAD_BYTES, readPacket } from '../../transport/sessions/packet.ts';
-import { frameWorld } from '../support/frame-harness.ts';
+import { frameHarness } from '../support/frame-harness.ts';
 
 const EACH = 2_500;
 
@@ -18,7 +18,7 @@ function encodedAnew(packet: Uint8Array): Uint8Array | undefined {
 
 describe('of ten thousand messages', () => {
   it('that are forged, replayed, stale or encoded anew, none is taken', async () => {
-    const { seen, inject, advance, works, refused, taken } = await frameWorld('not accepted');
+    const { seen, inject, advance, works, refused, taken } = await frameHarness('not accepted');
     for (let each = 0; each < 20; each++) expect(await works()).toBe(true);
     const valid = [...seen];
     const random = seededRandom('not accepted');
@@ -66,7 +66,7 @@ describe('of ten thousand messages', () => {
   it.each([-25_000, 0, 25_000])(
     'that are good, none is refused when clocks are %i ms apart',
     async (skewMs) => {
-      const { works, refused } = await frameWorld('skew', skewMs);
+      const { works, refused } = await frameHarness('skew', skewMs);
       for (let each = 0; each < 200; each++) expect([each, await works()]).toEqual([each, true]);
       expect(refused()).toBe(0);
     },

@@ -1,6 +1,6 @@
 /** What comes out: plain JSON inside its bounds, copied once, or a refusal that names the place. */
 import { describe, expect, test } from 'vitest';
-import { type Attack, handlerOf, sandboxWorld, testAttacks } from '../support/sandbox.ts';
+import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
 const refused = (name: string, source: string, code = 'SKILL_OUTPUT_INVALID'): Attack => ({
   name,
@@ -13,7 +13,7 @@ const refused = (name: string, source: string, code = 'SKILL_OUTPUT_INVALID'): A
 const tooLarge = (name: string, source: string) => refused(name, source, 'SKILL_OUTPUT_TOO_LARGE');
 
 describe('the output', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
 
   testAttacks(world, [
     tooLarge('a text over the byte limit', "return 'A'.repeat(1 << 27);"),

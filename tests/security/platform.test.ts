@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { type HttpClient, withWorkingDir } from '../../host/index.ts';
 import { loadSkillPackage } from '../../skills/index.ts';
-import { sandboxWorld } from '../support/sandbox.ts';
+import { sandboxHarness } from '../support/sandbox.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-platform-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
-const world = sandboxWorld();
+const world = sandboxHarness();
 /** A busy machine has no part in what is tested. */
 const resources = { cpuMs: 20_000, wallMs: 60_000 };
 

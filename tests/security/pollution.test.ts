@@ -4,7 +4,7 @@ import {
   type Attack,
   handlerOf,
   runRequest,
-  sandboxWorld,
+  sandboxHarness,
   testAttacks,
 } from '../support/sandbox.ts';
 
@@ -19,7 +19,7 @@ const unharmed = (name: string, source: string): Attack => ({
 });
 
 describe('a skill that poisons', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
 
   testAttacks(world, [
     unharmed(

@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest';
 import type { Json, TenantId } from '../../contracts/index.ts';
 import type { HostEffects, RunReport } from '../../sandbox/index.ts';
-import { handlerOf, runRequest, sandboxWorld } from '../support/sandbox.ts';
+import { handlerOf, runRequest, sandboxHarness } from '../support/sandbox.ts';
 import { until } from '../support/until.ts';
 
-const world = sandboxWorld();
+const world = sandboxHarness();
 const GRANTS = { kv: true, log: true };
 
 /** Everything that could come out differently, before and after an answer, and traces for whoever comes next. */

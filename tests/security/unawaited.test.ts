@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { testSkill } from '../../chaos/test-kit/index.ts';
 import { realClock } from '../../host/index.ts';
 import { memoryKeyValue } from '../../store/index.ts';
-import { handlerOf, sandboxWorld } from '../support/sandbox.ts';
+import { handlerOf, sandboxHarness } from '../support/sandbox.ts';
 
-const { attack } = sandboxWorld();
+const { attack } = sandboxHarness();
 const manifest = {
   name: 'attack',
   version: '1.0.0',

@@ -1,6 +1,6 @@
 /** Waiting: a run that can never settle is told from a slow one, and neither waits longer than its limit. */
 import { describe, expect, test } from 'vitest';
-import { type Attack, handlerOf, sandboxWorld, testAttacks } from '../support/sandbox.ts';
+import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
 const never = (name: string, source: string, module = false): Attack => ({
   name,
@@ -11,7 +11,7 @@ const never = (name: string, source: string, module = false): Attack => ({
 });
 
 describe('a run that waits', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
 
   testAttacks(world, [
     never('for a promise that nobody resolves', 'await new Promise(() => {});'),

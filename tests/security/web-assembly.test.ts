@@ -7,7 +7,7 @@ import {
   type Attack,
   handlerOf,
   runRequest,
-  sandboxWorld,
+  sandboxHarness,
   testAttacks,
 } from '../support/sandbox.ts';
 
@@ -66,7 +66,7 @@ const patient = { manifest, resources: { cpuMs: 30_000, wallMs: 120_000 } };
 const brief = { manifest, resources: { cpuMs: 500, wallMs: 120_000 } };
 
 describe('WebAssembly', () => {
-  const world = sandboxWorld();
+  const world = sandboxHarness();
 
   test('is there for a skill that asks for it, and answers at once', async () => {
     const source = handlerOf(`const bytes = ${bytesOf()};

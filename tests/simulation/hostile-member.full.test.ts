@@ -14,7 +14,7 @@ import {
   defineActor,
   joinBus,
 } from '../../kernel/index.ts';
-import { below, lie } from '../support/forged-messages.ts';
+import { below, sendForgery } from '../support/forged-messages.ts';
 import { lossyBus, NO_FAULTS } from '../support/lossy-bus.ts';
 import { rounds } from '../support/rounds.ts';
 import { recordingLog } from '../support/systems.ts';
@@ -23,16 +23,16 @@ const STEPS = 40;
 const STEP_MS = 20;
 
 /** The messages and termination signals that an actor received. */
-interface Heard {
+interface Observed {
   readonly messages: string[];
   readonly ends: string[];
 }
 
-function world(seed: string) {
+function setUp(seed: string) {
   const time = simulatedTime();
   const random = seededRandom(seed);
   const wire = lossyBus(time, random.fork('bus'), NO_FAULTS);
-  const begin = (name: string) => {
+  const startSystem = (name: string) => {
     const { log } = recordingLog();
     const ports = { clock: time.clock, timers: time.timers, random: random.fork(name) };
     const system = new ActorSystem({ node: name as NodeId, ports, log });
@@ -44,11 +44,11 @@ function world(seed: string) {
     });
     return system;
   };
-  const heard: Record<string, Heard> = {};
+  const heard: Record<string, Observed> = {};
   const works = defineActor({
     kind: 'works',
     initial: (name: string) => {
-      const own: Heard = { messages: [], ends: [] };
+      const own: Observed = { messages: [], ends: [] };
       heard[name] = own;
       return own;
     },
@@ -66,12 +66,12 @@ function world(seed: string) {
     },
     signals: { terminated: ({ ends }, { ref }) => void ends.push(ref.address) },
   });
-  return { time, random, begin, works, heard };
+  return { time, random, begin: startSystem, works, heard };
 }
 
-async function live(seed: string) {
-  const { time, random, begin, works, heard } = world(seed);
-  const [alpha, beta, mallory] = ['n-alpha', 'n-beta', 'n-mallory'].map(begin) as [
+async function runScenario(seed: string) {
+  const { time, random, begin: startSystem, works, heard } = setUp(seed);
+  const [alpha, beta, mallory] = ['n-alpha', 'n-beta', 'n-mallory'].map(startSystem) as [
     ActorSystem,
     ActorSystem,
     ActorSystem,
@@ -90,7 +90,8 @@ async function live(seed: string) {
   const asks = [];
   for (let step = 0; step < STEPS; step++) {
     asks.push(alpha.ask(asked, 'double', step, { timeoutMs: 5_000 }));
-    for (let lies = below(random, 4); lies > 0; lies--) lie(random, mallory, known, STEPS);
+    for (let forgeries = below(random, 4); forgeries > 0; forgeries--)
+      sendForgery(random, mallory, known, STEPS);
     if (step === STEPS / 2) beta.tell(ended, 'end', undefined);
     await time.advance(STEP_MS);
   }
@@ -103,7 +104,7 @@ async function live(seed: string) {
 
 it('nodes ignore forged frames from a member and keep working', async () => {
   for (let seed = 1; seed <= rounds(1_000); seed++) {
-    const { answers, ends, heard, ended } = await live(`hostile ${seed}`);
+    const { answers, ends, heard, ended } = await runScenario(`hostile ${seed}`);
     expect(answers, `seed ${seed}`).toEqual(Array.from({ length: STEPS }, (_, step) => step * 2));
     expect(ends, `seed ${seed}`).toEqual([ended.address]);
     for (const name of ['n-alpha/private', 'n-beta/private'])

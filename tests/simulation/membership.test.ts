@@ -26,7 +26,7 @@ interface Node {
 }
 
 /** One node's observation that another has died or left. */
-interface Gone {
+interface Departure {
   readonly by: NodeId;
   readonly node: NodeId;
   readonly status: string;
@@ -39,8 +39,8 @@ function cluster(size: number, seed: number | string, spreadMs = 0) {
   const random = seededRandom(seed);
   const bus = simulatedBus(time, random.fork('bus'));
   const nodes = new Map<NodeId, Node>();
-  const gone: Gone[] = [];
-  let lives = 0;
+  const gone: Departure[] = [];
+  let incarnations = 0;
   const start = (id: NodeId): void => {
     const life = new SimulatedLife();
     const onChange = (member: MemberReport): void => {
@@ -51,11 +51,11 @@ function cluster(size: number, seed: number | string, spreadMs = 0) {
     const gossip = new Gossip({
       self: id,
       identity: simulatedIdentity(id),
-      epoch: ++lives,
+      epoch: ++incarnations,
       cluster: 'test',
       facts: { labels: {}, load: 0, wire: [1, 1], state: 'ready', skills: '' },
       bus: bus.join(id, life),
-      ports: portsOf(life, time, random.fork(`${id}/${lives}`)),
+      ports: portsOf(life, time, random.fork(`${id}/${incarnations}`)),
       log: silent,
       onChange,
     });
@@ -78,20 +78,20 @@ function cluster(size: number, seed: number | string, spreadMs = 0) {
           .join(', '),
       ),
     );
-  const truth = () =>
+  const expectedView = () =>
     alive()
       .map(({ id }) => `${id} alive`)
       .sort()
       .join(', ');
-  return { time, random, bus, nodes, gone, start, ids, alive, views, truth };
+  return { time, random, bus, nodes, gone, start, ids, alive, views, truth: expectedView };
 }
 
 describe('membership', () => {
   it('converges quickly on the full member list', async () => {
     for (const size of [1, 2, 5, 30]) {
-      const { time, views, truth } = cluster(size, size);
+      const { time, views, truth: expectedView } = cluster(size, size);
       await time.advance(3_000);
-      expect([...views()]).toEqual([truth()]);
+      expect([...views()]).toEqual([expectedView()]);
     }
   });
 
@@ -104,13 +104,13 @@ describe('membership', () => {
     async (size, withinMs, seeds) => {
       let late = 0;
       for (let seed = 1; seed <= seeds; seed++) {
-        const { time, nodes, gone, views, truth, ids, random } = cluster(size, seed);
+        const { time, nodes, gone, views, truth: expectedView, ids, random } = cluster(size, seed);
         await time.advance(5_000 + random.next() * 1_000);
         const dead = ids[Math.floor(random.next() * size)] as NodeId;
         nodes.get(dead)?.life.die();
         const deathMs = time.clock.monotonicMs();
         await time.advance(withinMs);
-        expect([seed, ...views()]).toEqual([seed, truth()]);
+        expect([seed, ...views()]).toEqual([seed, expectedView()]);
         late += gone.filter(({ atMs }) => atMs - deathMs > 0.8 * withinMs).length;
         expect([seed, ...gone.filter(({ node }) => node !== dead)]).toEqual([seed]);
       }
@@ -121,7 +121,7 @@ describe('membership', () => {
   it('declares no live node dead with 10% packet loss and half-second pauses', FULL, async () => {
     // Seeds 13, 68 and 94 declare a live node dead unless all members keep probing a suspect.
     for (const seed of [13, 68, 94, ...Array.from({ length: rounds(27) }, (_, at) => 1_000 + at)]) {
-      const { time, bus, gone, alive, random, views, truth } = cluster(10, seed);
+      const { time, bus, gone, alive, random, views, truth: expectedView } = cluster(10, seed);
       bus.add({ loss: 0.1, jitterMs: 20 });
       for (let round = 0; round < 60; round++) {
         const { life } = alive()[Math.floor(random.next() * 10)] as Node;
@@ -132,7 +132,7 @@ describe('membership', () => {
       expect([seed, gone]).toEqual([seed, []]);
       bus.heal();
       await time.advance(10_000);
-      expect([...views()]).toEqual([truth()]);
+      expect([...views()]).toEqual([expectedView()]);
     }
   });
 
@@ -150,18 +150,28 @@ describe('membership', () => {
   });
 
   it('readmits a restarted node immediately', async () => {
-    const { time, nodes, start, views, truth } = cluster(5, 'rejoin');
+    const { time, nodes, start, views, truth: expectedView } = cluster(5, 'rejoin');
     await time.advance(3_000);
     nodes.get('n-2' as NodeId)?.life.die();
     await time.advance(6_000);
     start('n-2' as NodeId);
     await time.advance(1_000);
-    expect([...views()]).toEqual([truth()]);
+    expect([...views()]).toEqual([expectedView()]);
   });
 
   it('converges again after random faults are healed', FULL, async () => {
     for (let seed = 1; seed <= rounds(60); seed++) {
-      const { time, bus, nodes, start, views, truth, ids, alive, random } = cluster(6, seed);
+      const {
+        time,
+        bus,
+        nodes,
+        start,
+        views,
+        truth: expectedView,
+        ids,
+        alive,
+        random,
+      } = cluster(6, seed);
       const some = <T>(list: readonly T[]): T => list[Math.floor(random.next() * list.length)] as T;
       for (let fault = 0; fault < 8; fault++) {
         const id = some(ids);
@@ -178,13 +188,13 @@ describe('membership', () => {
       for (const { life } of nodes.values()) life.wake();
       for (const id of ids) if (!nodes.get(id)?.life.isAlive) start(id);
       await time.advance(40_000);
-      expect([seed, ...views()]).toEqual([seed, truth()]);
+      expect([seed, ...views()]).toEqual([seed, expectedView()]);
     }
   });
 
   it('does not let a rejoining isolated node get other nodes declared dead', async () => {
     for (let seed = 1; seed <= rounds(30); seed++) {
-      const { time, bus, gone, views, truth } = cluster(4, seed);
+      const { time, bus, gone, views, truth: expectedView } = cluster(4, seed);
       await time.advance(3_000);
       bus.add({ from: 'n-1' as NodeId, isCut: true });
       bus.add({ to: 'n-1' as NodeId, isCut: true });
@@ -195,13 +205,13 @@ describe('membership', () => {
       await time.advance(10_000);
       const among = gone.filter(({ by, node }) => by !== 'n-1' && node !== 'n-1');
       expect([seed, among]).toEqual([seed, []]);
-      expect([seed, ...views()]).toEqual([seed, truth()]);
+      expect([seed, ...views()]).toEqual([seed, expectedView()]);
     }
   });
 
   it('bounds its traffic when all nodes start at once', FULL, async () => {
     const size = 80;
-    const { time, alive, views, truth, gone } = cluster(size, 'flood');
+    const { time, alive, views, truth: expectedView, gone } = cluster(size, 'flood');
     await time.advance(5_000);
     const sum = (name: 'sentBytes' | 'sentPackets') =>
       alive().reduce((all, { gossip }) => all + gossip.counts[name], 0) / size;
@@ -209,21 +219,21 @@ describe('membership', () => {
     expect(sum('sentBytes')).toBeLessThan(65_000);
     // Pairwise introductions would take at least 160 packets.
     expect(sum('sentPackets')).toBeLessThan(130);
-    expect([...views()]).toEqual([truth()]);
+    expect([...views()]).toEqual([expectedView()]);
     expect(gone).toEqual([]);
   });
 
   it('converges within three seconds after the last of 100 staggered starts', FULL, async () => {
-    const { time, views, truth, gone } = cluster(100, 'join', 1_500);
+    const { time, views, truth: expectedView, gone } = cluster(100, 'join', 1_500);
     await time.advance(4_500);
-    expect([...views()]).toEqual([truth()]);
+    expect([...views()]).toEqual([expectedView()]);
     expect(gone).toEqual([]);
   });
 
   it('repairs missed gossip through digests', async () => {
     const { time, bus, nodes, ids, gone } = cluster(8, 'missed');
     await time.advance(5_000);
-    const [told, missed] = [nodes.get(ids[0] as NodeId), nodes.get(ids[1] as NodeId)] as [
+    const [updated, missed] = [nodes.get(ids[0] as NodeId), nodes.get(ids[1] as NodeId)] as [
       Node,
       Node,
     ];
@@ -236,27 +246,27 @@ describe('membership', () => {
     } as const;
     // The node is cut off while the update is gossiped, but too briefly to be declared dead.
     const uncut = bus.add({ to: missed.id, isCut: true });
-    told.gossip.describe(facts);
+    updated.gossip.describe(facts);
     await time.advance(1_200);
     uncut();
     await time.advance(2_000);
     expect(gone).toEqual([]);
-    const known = missed.gossip.members().find(({ node }) => node === told.id);
+    const known = missed.gossip.members().find(({ node }) => node === updated.id);
     expect(known?.facts).toEqual(facts);
   });
 
   it('keeps per-node traffic flat as the cluster grows', FULL, async () => {
-    const bytesASecond: number[] = [];
+    const bytesPerSecond: number[] = [];
     for (const size of [5, 20, 50]) {
       const { time, alive } = cluster(size, 'traffic');
       await time.advance(10_000);
       const sent = () => alive().reduce((sum, { gossip }) => sum + gossip.counts.sentBytes, 0);
       const before = sent();
       await time.advance(20_000);
-      bytesASecond.push((sent() - before) / size / 20);
+      bytesPerSecond.push((sent() - before) / size / 20);
     }
-    const [small = 0] = bytesASecond;
-    for (const bytes of bytesASecond) {
+    const [small = 0] = bytesPerSecond;
+    for (const bytes of bytesPerSecond) {
       expect(bytes).toBeLessThan(2 * small);
       expect(bytes).toBeLessThan(2_500);
     }

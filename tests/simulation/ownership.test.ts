@@ -4,39 +4,42 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { Json, SharedState } from '../../contracts/index.ts';
-import { heal, type Troubles, trouble } from '../support/ownership-faults.ts';
-import { OwnershipWorld, type OwnershipWorldOptions } from '../support/ownership-harness.ts';
+import { heal, injectFaults, type OwnershipFaults } from '../support/ownership-faults.ts';
+import { OwnershipHarness, type OwnershipHarnessOptions } from '../support/ownership-harness.ts';
 import { rounds } from '../support/rounds.ts';
 
 const SEEDS = rounds(320);
 const PLANTED_SEEDS = 25;
-const TROUBLE_MS = 24_000;
+const FAULT_PHASE_MS = 24_000;
 
 interface Outcome {
   readonly violations: readonly string[];
   readonly unowned: readonly string[];
-  readonly counts: OwnershipWorld['counts'];
+  readonly counts: OwnershipHarness['counts'];
 }
 
-async function live(options: OwnershipWorldOptions, troubles: Troubles): Promise<Outcome> {
-  const world = new OwnershipWorld(options);
-  await world.begin();
-  await trouble(world, troubles, TROUBLE_MS);
-  const unowned = await heal(world);
-  return { violations: world.violations, unowned, counts: world.counts };
+async function runScenario(
+  options: OwnershipHarnessOptions,
+  faults: OwnershipFaults,
+): Promise<Outcome> {
+  const harness = new OwnershipHarness(options);
+  await harness.begin();
+  await injectFaults(harness, faults, FAULT_PHASE_MS);
+  const unowned = await heal(harness);
+  return { violations: harness.violations, unowned, counts: harness.counts };
 }
 
-const PAUSES: Troubles = { pauses: true, rollbacks: false };
-const ROLLBACKS: Troubles = { pauses: true, rollbacks: true };
+const PAUSES: OwnershipFaults = { pauses: true, rollbacks: false };
+const ROLLBACKS: OwnershipFaults = { pauses: true, rollbacks: true };
 
 /** Returns how many seeds detect a planted bug. */
-async function found(
-  options: Omit<OwnershipWorldOptions, 'seed'>,
-  troubles: Troubles,
+async function countDetections(
+  options: Omit<OwnershipHarnessOptions, 'seed'>,
+  faults: OwnershipFaults,
 ): Promise<number> {
   let failed = 0;
   for (let seed = 1; seed <= PLANTED_SEEDS; seed++) {
-    const { violations } = await live({ ...options, seed: `planted/${seed}` }, troubles);
+    const { violations } = await runScenario({ ...options, seed: `planted/${seed}` }, faults);
     if (violations.length > 0) failed++;
   }
   return failed;
@@ -47,7 +50,7 @@ describe('lease-based ownership', () => {
     const total = { activations: 0, acts: 0, accepted: 0, refused: 0, failedStarts: 0 };
     for (let seed = 1; seed <= SEEDS; seed++) {
       const terms = { isStateForgetful: seed % 4 === 0 };
-      const { violations, unowned, counts } = await live(
+      const { violations, unowned, counts } = await runScenario(
         { seed, nodes: 2 + (seed % 3), terms },
         PAUSES,
       );
@@ -63,19 +66,22 @@ describe('lease-based ownership', () => {
   it('never gives a key two owners when the shared state loses acknowledged writes', async () => {
     const terms = { isStateForgetful: true };
     for (let seed = 1; seed <= SEEDS / 2; seed++) {
-      const { violations, unowned } = await live({ seed, terms, losesWrites: true }, ROLLBACKS);
+      const { violations, unowned } = await runScenario(
+        { seed, terms, losesWrites: true },
+        ROLLBACKS,
+      );
       expect({ seed, violations, unowned }).toEqual({ seed, violations: [], unowned: [] });
     }
   });
 
   it('is deterministic for a seed', async () => {
     const options = { seed: 'twice', nodes: 4 };
-    expect(await live(options, PAUSES)).toEqual(await live(options, PAUSES));
+    expect(await runScenario(options, PAUSES)).toEqual(await runScenario(options, PAUSES));
   });
 });
 
 describe('the checkers detect', () => {
-  it.each<readonly [string, Omit<OwnershipWorldOptions, 'seed'>, Troubles]>([
+  it.each<readonly [string, Omit<OwnershipHarnessOptions, 'seed'>, OwnershipFaults]>([
     ['leases without a margin for clock drift', { terms: { driftRatio: 0 } }, PAUSES],
     [
       'an owner that does not check its lease after a pause',
@@ -85,8 +91,8 @@ describe('the checkers detect', () => {
     ['writes that skip compare-and-set', { planted: { wrap: overwriting } }, PAUSES],
     ['nodes that take over before a lease has expired', { planted: { wrap: impatient } }, PAUSES],
     ['nodes that assume the shared state never loses writes', { losesWrites: true }, ROLLBACKS],
-  ])('%s', async (_bug, options, troubles) => {
-    expect(await found(options, troubles)).toBeGreaterThan(0);
+  ])('%s', async (_bug, options, faults) => {
+    expect(await countDetections(options, faults)).toBeGreaterThan(0);
   });
 });
 

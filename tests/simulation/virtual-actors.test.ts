@@ -5,27 +5,31 @@
 import { describe, expect, it } from 'vitest';
 import { type Json, type SharedState, success } from '../../contracts/index.ts';
 import { FULL } from '../support/tiers.ts';
-import { judgeVirtual, troubleVirtual, type Verdict } from '../support/virtual-actor-faults.ts';
 import {
+  healAndVerify,
+  injectVirtualActorFaults,
+  type Verdict,
+} from '../support/virtual-actor-faults.ts';
+import {
+  VirtualActorHarness,
+  type VirtualActorHarnessOptions,
   type VirtualMachine,
-  VirtualWorld,
-  type VirtualWorldOptions,
 } from '../support/virtual-actor-harness.ts';
 
 const SEEDS = Number(process.env.SKEIN_VIRTUAL_SEEDS ?? 60);
 const FIRST_SEED = Number(process.env.SKEIN_VIRTUAL_FIRST ?? 1);
 const PLANTED_SEEDS = 20;
-const TROUBLE_MS = 12_000;
+const FAULT_PHASE_MS = 12_000;
 
-async function live(
-  options: VirtualWorldOptions,
-): Promise<Verdict & { readonly counts: VirtualWorld['counts'] }> {
-  const world = new VirtualWorld(options);
-  await world.begin();
-  world.startAsking();
-  await troubleVirtual(world, TROUBLE_MS);
-  const verdict = await judgeVirtual(world);
-  return { ...verdict, counts: world.counts };
+async function runScenario(
+  options: VirtualActorHarnessOptions,
+): Promise<Verdict & { readonly counts: VirtualActorHarness['counts'] }> {
+  const harness = new VirtualActorHarness(options);
+  await harness.begin();
+  harness.startAsking();
+  await injectVirtualActorFaults(harness, FAULT_PHASE_MS);
+  const verdict = await healAndVerify(harness);
+  return { ...verdict, counts: harness.counts };
 }
 
 describe('virtual actors', () => {
@@ -43,7 +47,11 @@ describe('virtual actors', () => {
       };
       for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
         const terms = { isStateForgetful: seed % 4 === 0 };
-        const { violations, silent, counts } = await live({ seed, nodes: 2 + (seed % 3), terms });
+        const { violations, silent, counts } = await runScenario({
+          seed,
+          nodes: 2 + (seed % 3),
+          terms,
+        });
         expect({ seed, violations, silent }).toEqual({ seed, violations: [], silent: [] });
         for (const name of Object.keys(total) as (keyof typeof total)[])
           total[name] += counts[name];
@@ -58,38 +66,38 @@ describe('virtual actors', () => {
   it('have one activation and recover when the shared state loses acknowledged writes', async () => {
     const terms = { isStateForgetful: true };
     for (let seed = 1; seed <= SEEDS / 4; seed++) {
-      const { violations, silent } = await live({ seed, terms, losesWrites: true });
+      const { violations, silent } = await runScenario({ seed, terms, losesWrites: true });
       expect({ seed, violations, silent }).toEqual({ seed, violations: [], silent: [] });
     }
   });
 
   it('are deterministic for a seed', async () => {
     const options = { seed: 'twice', nodes: 4 };
-    expect(await live(options)).toEqual(await live(options));
+    expect(await runScenario(options)).toEqual(await runScenario(options));
   });
 });
 
 /** Actor `a` runs on n-1 under continuous asks when placement starts to prefer n-2. */
 async function handOver(seed: number, { slowMs = 0, isRefused = false, forMs = 6_000 }) {
-  const world = new VirtualWorld({ seed, patienceMs: 500 });
-  world.state.faults.watchLagMs = 20;
-  await world.begin();
-  world.weights.set('n-2', 0).set('n-3', 0);
-  await world.time.advance(2_000);
-  const handle = world.handle(world.machines[seed % 3] as VirtualMachine, 'a');
+  const harness = new VirtualActorHarness({ seed, patienceMs: 500 });
+  harness.state.faults.watchLagMs = 20;
+  await harness.begin();
+  harness.weights.set('n-2', 0).set('n-3', 0);
+  await harness.time.advance(2_000);
+  const handle = harness.handle(harness.machines[seed % 3] as VirtualMachine, 'a');
   const outcomes = new Set<string>();
   const ask = (id: number): void =>
     void handle.ask('increment', { id, slowMs }).then(({ kind }) => {
       outcomes.add(kind);
-      world.time.timers.after(10, () => ask(id + 1));
+      harness.time.timers.after(10, () => ask(id + 1));
     });
   ask(1);
-  await world.time.advance(500);
-  world.weights.set('n-2', 1e9).set('n-3', 1);
-  if (isRefused) world.machines[1]?.unseen.add('n-2');
-  await world.time.advance(forMs);
-  const holders = world.claims('a').map(({ machine }) => machine.name);
-  return { seed, holders, activations: world.counts.activations, outcomes: [...outcomes] };
+  await harness.time.advance(500);
+  harness.weights.set('n-2', 1e9).set('n-3', 1);
+  if (isRefused) harness.machines[1]?.unseen.add('n-2');
+  await harness.time.advance(forMs);
+  const holders = harness.claims('a').map(({ machine }) => machine.name);
+  return { seed, holders, activations: harness.counts.activations, outcomes: [...outcomes] };
 }
 
 describe('an actor under continuous load', FULL, () => {
@@ -117,31 +125,31 @@ describe('an actor under continuous load', FULL, () => {
 });
 
 it('a node that starts draining while it acquires a key releases it without activating', async () => {
-  const world = new VirtualWorld({ seed: 1, nodes: 2 });
-  await world.begin();
-  world.weights.set('n-2', 0);
-  await world.time.advance(2_000);
-  world.state.faults.delayMs = 50;
-  const asked = world.handle(world.machines[0] as VirtualMachine, 'a').ask('read');
-  await world.time.advance(10);
-  world.weights.set('n-1', 0).set('n-2', 1);
-  await world.time.advance(900);
-  expect(world.counts.activations).toBe(0);
-  await world.time.advance(4_000);
+  const harness = new VirtualActorHarness({ seed: 1, nodes: 2 });
+  await harness.begin();
+  harness.weights.set('n-2', 0);
+  await harness.time.advance(2_000);
+  harness.state.faults.delayMs = 50;
+  const asked = harness.handle(harness.machines[0] as VirtualMachine, 'a').ask('read');
+  await harness.time.advance(10);
+  harness.weights.set('n-1', 0).set('n-2', 1);
+  await harness.time.advance(900);
+  expect(harness.counts.activations).toBe(0);
+  await harness.time.advance(4_000);
   expect(await asked).toMatchObject({ kind: 'answered' });
 });
 
 /** Returns whether any seed detects a planted bug. */
-async function isFound(options: Omit<VirtualWorldOptions, 'seed'>): Promise<boolean> {
+async function isDetected(options: Omit<VirtualActorHarnessOptions, 'seed'>): Promise<boolean> {
   for (let seed = 1; seed <= PLANTED_SEEDS; seed++) {
-    const { violations } = await live({ ...options, seed: `planted/${seed}` });
+    const { violations } = await runScenario({ ...options, seed: `planted/${seed}` });
     if (violations.length > 0) return true;
   }
   return false;
 }
 
 describe('the checkers detect', () => {
-  it.each<readonly [string, Omit<VirtualWorldOptions, 'seed'>]>([
+  it.each<readonly [string, Omit<VirtualActorHarnessOptions, 'seed'>]>([
     ['writes that skip compare-and-set', { planted: { wrap: overwriting } }],
     ['nodes that take over before a lease has expired', { planted: { wrap: impatient } }],
     [
@@ -150,7 +158,7 @@ describe('the checkers detect', () => {
     ],
     ['clients that retry an ask with an unknown outcome', { planted: { repeatsUnknown: true } }],
   ])('%s', async (_bug, options) => {
-    expect(await isFound(options)).toBe(true);
+    expect(await isDetected(options)).toBe(true);
   });
 });
 

@@ -8,7 +8,7 @@ import { type Json, type TenantId, valueIn } from '../../contracts/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import { startNode } from '../../start.ts';
 
-export interface MemoryWorld {
+export interface MemoryHarness {
   readonly dataDir: string;
   readonly node: SkeinNode;
   /** Produces the model's responses. */
@@ -20,7 +20,7 @@ export interface MemoryWorld {
   readonly recall: (agent: string, goal: string, limit?: number) => Promise<string[]>;
 }
 
-export function memoryWorld(): MemoryWorld {
+export function memoryHarness(): MemoryHarness {
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-memory-'));
   let models: ModelServer;
   let node: SkeinNode;
@@ -29,14 +29,14 @@ export function memoryWorld(): MemoryWorld {
     const log = { level: 'silent', format: 'json' } as const;
     node = valueIn(await startNode({ dataDir, threads: 1, log, effects: { llm: { judge } } }));
   };
-  const world: MemoryWorld = {
+  const harness: MemoryHarness = {
     dataDir,
     get node() {
       return node;
     },
     says: () => 'none',
     start: async () => {
-      models = await startModelServer((asked) => world.says(asked));
+      models = await startModelServer((asked) => harness.says(asked));
       await open();
       // The first text loads the embedding model, which on a busy machine takes longer than a
       // skill's time limit.
@@ -65,7 +65,7 @@ export function memoryWorld(): MemoryWorld {
       return facts.map(({ text }) => text);
     },
   };
-  return world;
+  return harness;
 }
 
 /** Reads the prompt of the `remember` skill: the new fact, and the numbered facts that it is compared with. */
@@ -76,7 +76,7 @@ export function promptIn(text: string): { fact: string; candidates: readonly str
 }
 
 /** One thread computes all embeddings. With more writers at once, calls on a busy machine reach their deadline in its queue. */
-const AT_ONCE = 10;
+const CONCURRENT_WRITERS = 10;
 
 interface Dialogue {
   readonly said: readonly { readonly text: string; readonly replaces?: readonly number[] }[];
@@ -92,11 +92,11 @@ interface Dialogue {
  * @returns the number of outdated facts
  */
 export async function expectDialoguesToReplace(
-  world: MemoryWorld,
+  harness: MemoryHarness,
   dialogues: readonly Dialogue[],
 ): Promise<number> {
   const shown = new Map<string, readonly string[]>();
-  world.says = ({ text }) => {
+  harness.says = ({ text }) => {
     const { fact, candidates } = promptIn(text);
     shown.set(fact, candidates);
     return 'none';
@@ -109,14 +109,16 @@ export async function expectDialoguesToReplace(
     const outdated = replaces.map((at) => said[at]?.text ?? '');
     const replacedIds = outdated.map((each) => ids.get(each) ?? '');
     const input = { agent: 'support', model: 'judge', text, replaces: replacedIds };
-    const { id } = valueIn(await world.run('remember', input)) as { readonly id: string };
+    const { id } = valueIn(await harness.run('remember', input)) as { readonly id: string };
     ids.set(text, id);
     notShown.push(...outdated.filter((each) => !shown.get(text)?.includes(each)));
   };
   const turns = Math.max(...dialogues.map(({ said }) => said.length));
   for (let turn = 0; turn < turns; turn++)
-    for (let from = 0; from < dialogues.length; from += AT_ONCE)
-      await Promise.all(dialogues.slice(from, from + AT_ONCE).map((each) => tell(each, turn)));
+    for (let from = 0; from < dialogues.length; from += CONCURRENT_WRITERS)
+      await Promise.all(
+        dialogues.slice(from, from + CONCURRENT_WRITERS).map((each) => tell(each, turn)),
+      );
   expect(notShown, 'outdated facts that the model was not shown').toEqual([]);
 
   const gone = new Set(dialogues.flatMap(({ said, old }) => old.map((at) => said[at]?.text)));
@@ -126,11 +128,11 @@ export async function expectDialoguesToReplace(
     limit: 1_000,
     maxTokens: 1e6,
   } as const;
-  const known = valueIn(await world.node.query(query)).facts.map(({ text }) => text);
+  const known = valueIn(await harness.node.query(query)).facts.map(({ text }) => text);
   const kept = dialogues.flatMap(({ said }) => said).filter(({ text }) => !gone.has(text));
   expect(known.toSorted()).toEqual(kept.map(({ text }) => text).toSorted());
   for (const question of dialogues.flatMap(({ questions }) => questions)) {
-    const recalled = await world.recall('support', question, 50);
+    const recalled = await harness.recall('support', question, 50);
     expect(recalled.filter((text) => gone.has(text))).toEqual([]);
   }
   expect(gone.size).toBeGreaterThan(0);

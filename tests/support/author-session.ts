@@ -54,12 +54,12 @@ export async function authorSession({
     steps.push(done);
     onStep(done);
   };
-  const does = async (...args: readonly string[]): Promise<Finished> => {
+  const succeeds = async (...args: readonly string[]): Promise<Finished> => {
     const done = await skein(args, data);
     assert.equal(done.code, 0, `skein ${args.join(' ')}: ${done.stdout}${done.stderr}`);
     return done;
   };
-  const refuses = async (code: string, ...args: readonly string[]): Promise<string> => {
+  const failsWith = async (code: string, ...args: readonly string[]): Promise<string> => {
     const done = await skein(args, data);
     assert.notEqual(done.code, 0, `skein ${args.join(' ')} unexpectedly succeeded`);
     assert.match(done.stderr, new RegExp(`^error ${code}: `, 'm'));
@@ -70,7 +70,7 @@ export async function authorSession({
     assert.ok(text.includes(from), `${name} does not contain ${from}`);
     writeFileSync(join(skill, name), text.replace(from, to));
   };
-  const pack = (version: string) => does('skills', 'pack', skill, '--out', file(version));
+  const pack = (version: string) => succeeds('skills', 'pack', skill, '--out', file(version));
   const runAt = async (name: string, wanted: string): Promise<string> => {
     const input = '{"name":"Ada","times":3}';
     const at = join(data, 'nodes', name);
@@ -90,25 +90,25 @@ export async function authorSession({
 
   const up = startSkein(['up', '--nodes', String(nodes), '--threads', '1'], data);
   const ended = finished(up);
-  let said = '';
+  let output = '';
   up.stdout?.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
   try {
     await step('the operator starts the cluster', async () => {
       const isOver = ended.then(() => true);
       await until(
         'the group is ready',
-        async () => said.includes('Ctrl-C to stop all nodes') || Promise.race([isOver, false]),
+        async () => output.includes('Ctrl-C to stop all nodes') || Promise.race([isOver, false]),
         READY_MS,
       );
-      return said.split('\n').find((line) => line.includes('are ready after')) ?? said;
+      return output.split('\n').find((line) => line.includes('are ready after')) ?? output;
     });
-    await step('init', async () => firstLine((await does('skills', 'init', skill)).stdout));
-    await step('test', async () => lastLine((await does('skills', 'test', skill)).stdout));
+    await step('init', async () => firstLine((await succeeds('skills', 'init', skill)).stdout));
+    await step('test', async () => lastLine((await succeeds('skills', 'test', skill)).stdout));
     await step('edit only the function; test reports the mismatch', () => {
       writeFileSync(join(skill, 'index.ts'), HANDLER);
-      return refuses('SKILL_BUILD_FAILED', 'skills', 'test', skill);
+      return failsWith('SKILL_BUILD_FAILED', 'skills', 'test', skill);
     });
     await step('edit manifest, example and test; test', async () => {
       const manifest = JSON.parse(readFileSync(join(skill, 'skill.json'), 'utf8'));
@@ -117,20 +117,20 @@ export async function authorSession({
       manifest.examples = [{ input: { name: 'Ada' }, output: { greeting: 'Hello, ADA!' } }];
       writeFileSync(join(skill, 'skill.json'), JSON.stringify(manifest, null, 2));
       edit('index.test.ts', 'Hello, Ada!', 'Hello, ADA!');
-      return lastLine((await does('skills', 'test', skill)).stdout);
+      return lastLine((await succeeds('skills', 'test', skill)).stdout);
     });
     await step('pack', async () => (await pack('1.0.0')).stdout.trim().split('\n').join('; '));
     await step('keygen; the operator trusts the key', async () => {
-      const made = JSON.parse((await does('skills', 'keygen', key, '--json')).stdout);
+      const made = JSON.parse((await succeeds('skills', 'keygen', key, '--json')).stdout);
       const signers = `signers:\n  - name: ada\n    publicKey: ${made.publicKey}\n    skills: [shout]\n`;
       writeFileSync(join(data, 'trusted-signers.yaml'), signers);
       return `key ${made.keyid.slice(0, 12)} may sign shout`;
     });
     await step('sign', async () =>
-      firstLine((await does('skills', 'sign', file('1.0.0'), '--key', key)).stdout),
+      firstLine((await succeeds('skills', 'sign', file('1.0.0'), '--key', key)).stdout),
     );
     await step('publish', async () =>
-      firstLine((await does('skills', 'publish', file('1.0.0'))).stdout),
+      firstLine((await succeeds('skills', 'publish', file('1.0.0'))).stdout),
     );
     const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
     for (const name of names) await step(`run on ${name}`, () => runAt(name, 'shout@^1'));
@@ -140,26 +140,26 @@ export async function authorSession({
       const payload = Buffer.from(envelope.payload, 'base64').toString().replace('Hello', 'Hullo');
       envelope.payload = Buffer.from(payload).toString('base64');
       writeFileSync(file('bent'), JSON.stringify(envelope));
-      return refuses('PACKAGE_TAMPERED', 'skills', 'publish', file('bent'));
+      return failsWith('PACKAGE_TAMPERED', 'skills', 'publish', file('bent'));
     });
     await step('yank: a version range no longer matches', async () => {
-      await does('skills', 'yank', 'shout@1.0.0', '--reason', 'too loud');
-      return refuses('SKILL_NOT_FOUND', 'run', 'shout@^1', '--input', '{"name":"Ada"}');
+      await succeeds('skills', 'yank', 'shout@1.0.0', '--reason', 'too loud');
+      return failsWith('SKILL_NOT_FOUND', 'run', 'shout@^1', '--input', '{"name":"Ada"}');
     });
     if (isShort) return steps;
     await step('refused: an untrusted key', async () => {
       edit('skill.json', '"version": "1.0.0"', '"version": "1.1.0"');
       await pack('1.1.0');
       const other = join(folder, 'author', 'other.key');
-      await does('skills', 'keygen', other);
-      await does('skills', 'sign', file('1.1.0'), '--key', other);
-      return refuses('SIGNATURE_REFUSED', 'skills', 'publish', file('1.1.0'));
+      await succeeds('skills', 'keygen', other);
+      await succeeds('skills', 'sign', file('1.1.0'), '--key', other);
+      return failsWith('SIGNATURE_REFUSED', 'skills', 'publish', file('1.1.0'));
     });
     await step('refused: an older version', async () => {
       edit('skill.json', '"version": "1.1.0"', '"version": "0.9.0"');
       await pack('0.9.0');
-      await does('skills', 'sign', file('0.9.0'), '--key', key);
-      return refuses('VERSION_REFUSED', 'skills', 'publish', file('0.9.0'));
+      await succeeds('skills', 'sign', file('0.9.0'), '--key', key);
+      return failsWith('VERSION_REFUSED', 'skills', 'publish', file('0.9.0'));
     });
     await step('n1 is killed with -9, restarts, and runs the skill', async () => {
       const pid = () => pidOf(data);

@@ -5,7 +5,7 @@
 import type { SimulatedSkill } from '../../chaos/environment/index.ts';
 import { type Terms, valueIn } from '../../contracts/index.ts';
 import { settled } from '../../testing.ts';
-import { delegationWorld } from './delegation-harness.ts';
+import { delegationHarness } from './delegation-harness.ts';
 import { deposit } from './ledger-harness.ts';
 
 /**
@@ -28,31 +28,35 @@ export interface CheatOptions {
   readonly onProgress?: (done: number) => void;
 }
 
-export async function amongCheats(options: CheatOptions) {
+export async function runWithCheaters(options: CheatOptions) {
   const { nodes, jobs, cheats, lieRatio, honestFor = 10, seed = 1, onProgress } = options;
   const names = Array.from({ length: nodes }, (_, at) => `n-${at + 1}`);
-  const askers = names.slice(cheats.length);
-  const askerOf = (job: number) => askers[job % askers.length] as string;
-  const [said, wrong, cheated] = [new Map<number, number>(), new Set<string>(), new Set<string>()];
+  const requesters = names.slice(cheats.length);
+  const requesterOf = (job: number) => requesters[job % requesters.length] as string;
+  const [workerResults, wrong, cheated] = [
+    new Map<number, number>(),
+    new Set<string>(),
+    new Set<string>(),
+  ];
   const counts = { executions: 0, lies: 0, failed: 0 };
   const bodyOf = (name: string, cheat?: Cheat): SimulatedSkill => {
     const answered = new Map<string, number>();
     let last = 0;
     return async (input) => {
       const job = input as number;
-      const [before, ofWorker] = [answered.get(askerOf(job)) ?? 0, said.get(job)];
-      answered.set(askerOf(job), before + 1);
+      const [before, ofWorker] = [answered.get(requesterOf(job)) ?? 0, workerResults.get(job)];
+      answered.set(requesterOf(job), before + 1);
       counts.executions++;
       let answer = job + 1;
       if (cheat && before >= honestFor) {
         if (ofWorker !== undefined) answer = cheat === 'lazy' ? last : ofWorker;
-        else if (cheat === 'liar' && world.cluster.random.next() < lieRatio) answer = -1;
+        else if (cheat === 'liar' && harness.cluster.random.next() < lieRatio) answer = -1;
       }
       if (answer !== job + 1) {
         counts.lies++;
         cheated.add(name);
       }
-      said.set(job, ofWorker ?? answer);
+      workerResults.set(job, ofWorker ?? answer);
       last = answer;
       return answer;
     };
@@ -66,24 +70,24 @@ export async function amongCheats(options: CheatOptions) {
     ...options.terms,
   };
   const instead = Object.fromEntries(names.map((name, at) => [name, bodyOf(name, cheats[at])]));
-  const world = await delegationWorld(
+  const harness = await delegationHarness(
     { add: { body: bodyOf(''), instead } },
     { nodes, seed, terms, operators: {} },
   );
-  const wait = <T>(work: Promise<T>) => settled(world.cluster, work, { withinMs: 600_000 });
+  const wait = <T>(work: Promise<T>) => settled(harness.cluster, work, { withinMs: 600_000 });
   const orders = [
     deposit('tenant:default', `${jobs * 100}`),
     ...names.map((name) => deposit(`stake:${name}`, '1000')),
   ];
   await wait(
     Promise.all(
-      askers.flatMap((name) => orders.map((order) => world.node(name).ledger.book(order))),
+      requesters.flatMap((name) => orders.map((order) => harness.node(name).ledger.book(order))),
     ),
   );
 
   const run = async (job: number): Promise<void> => {
     const task = `run-${job}/add/0`;
-    const answer = await world.call(askerOf(job), 'add', {
+    const answer = await harness.call(requesterOf(job), 'add', {
       input: job,
       task,
       place: { elsewhere: true },
@@ -97,22 +101,22 @@ export async function amongCheats(options: CheatOptions) {
     );
     onProgress?.(done);
   }
-  await world.cluster.advance(10_000);
+  await harness.cluster.advance(10_000);
 
-  const takenBack = world.disputes.filter(
+  const reversed = harness.disputes.filter(
     ({ isLate, task, claim }) => isLate && claim.role === 'work' && wrong.has(task),
   );
-  const accused = new Set(world.disputes.map(({ claim }) => claim.node));
+  const accused = new Set(harness.disputes.map(({ claim }) => claim.node));
   let stillHeld = 0;
-  for (const name of askers)
+  for (const name of requesters)
     stillHeld += Number(
-      valueIn(await wait(world.node(name).ledger.read((books) => books.balanceOf('held')))),
+      valueIn(await wait(harness.node(name).ledger.read((books) => books.balanceOf('held')))),
     );
   return {
     ...counts,
     stillHeld,
     accepted: wrong.size,
-    standing: wrong.size - takenBack.length,
+    standing: wrong.size - reversed.length,
     overheadRatio: counts.executions / jobs - 1,
     cheated: [...cheated].sort(),
     caught: [...accused].filter((name) => cheated.has(name)).sort(),

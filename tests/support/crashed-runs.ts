@@ -32,10 +32,10 @@ import { Contents, memoryJournal } from '../../store/index.ts';
 import { testSystem } from './systems.ts';
 import { runOn } from './virtual-run.ts';
 
-type Body = (input: Json, invocation: Invocation, world: Outside) => Result<Json>;
+type Body = (input: Json, invocation: Invocation, world: ExternalSystems) => Result<Json>;
 
 /** The external systems that the skills change. */
-export interface Outside {
+export interface ExternalSystems {
   /** The applied requests, by idempotency key. */
   readonly done: Map<string, number>;
   /** Request counts at the service that has no idempotency keys. */
@@ -47,14 +47,14 @@ export interface Outside {
   readonly time: SimulatedTime;
 }
 
-const again = failure('SANDBOX_UNAVAILABLE', { reason: 'no host was free' });
+const unavailable = failure('SANDBOX_UNAVAILABLE', { reason: 'no host was free' });
 
 const SKILLS: Readonly<Record<string, { effects: SkillManifest['effects']; body: Body }>> = {
   adds: { effects: 'none', body: (input) => success(sumOf(input) + 1) },
   /** Fails on the first attempt. */
   tries: {
     effects: 'none',
-    body: (input, { attempt }) => (attempt === 1 ? again : success(sumOf(input) + 1)),
+    body: (input, { attempt }) => (attempt === 1 ? unavailable : success(sumOf(input) + 1)),
   },
   pays: {
     effects: 'idempotent',
@@ -87,7 +87,7 @@ const SKILLS: Readonly<Record<string, { effects: SkillManifest['effects']; body:
 };
 
 /** The skills of plans that fail and compensate their payments. */
-const UNDONE: typeof SKILLS = {
+const COMPENSATION_SKILLS: typeof SKILLS = {
   breaks: { effects: 'none', body: () => failure('SKILL_NEVER_SETTLED', { skill: 'breaks' }) },
   refunds: {
     effects: 'idempotent',
@@ -122,7 +122,9 @@ const USED = ['pays', 'mails', 'breaks', 'signal'];
 const WAITS: Readonly<Record<string, Json>> = { sleep: { for: '4s' }, signal: { name: 'go' } };
 
 const bodyOf = (name: string): Body =>
-  name === 'decides' ? decides : (SKILLS[name] ?? (UNDONE[name] as { readonly body: Body })).body;
+  name === 'decides'
+    ? decides
+    : (SKILLS[name] ?? (COMPENSATION_SKILLS[name] as { readonly body: Body })).body;
 
 const sumOf = (input: Json): number =>
   Array.isArray(input) ? input.reduce((sum: number, each) => sum + sumOf(each), 0) : Number(input);
@@ -165,7 +167,7 @@ function failingPlan({ steps, ...plan }: Plan): Plan {
 }
 
 /** A fake skill pool. Each call takes a few milliseconds and has its effect halfway through. */
-function poolOf(outside: Outside, isAlive: () => boolean, random: Random) {
+function poolOf(outside: ExternalSystems, isAlive: () => boolean, random: Random) {
   const { time } = outside;
   const later = (): Promise<void> =>
     new Promise((resolve) => void time.timers.after(random.next() * 20, resolve));
@@ -177,9 +179,11 @@ function poolOf(outside: Outside, isAlive: () => boolean, random: Random) {
         const { input, skill, seed, startWallMs } = invocation;
         const work = async (): Promise<Execution> => {
           await later();
-          const told = await announce(invocation.reach, ctx.system);
+          const announced = await announce(invocation.reach, ctx.system);
           const result =
-            isAlive() && told.ok ? bodyOf(skill.manifest.name)(input, invocation, outside) : again;
+            isAlive() && announced.ok
+              ? bodyOf(skill.manifest.name)(input, invocation, outside)
+              : unavailable;
           await later();
           const tape = { seed, startWallMs, effects: [] };
           return {
@@ -204,9 +208,9 @@ function poolOf(outside: Outside, isAlive: () => boolean, random: Random) {
  * Starts one incarnation of a node that crashes after `writes` journal writes. The last write is
  * stored.
  */
-export function startLife(
+export function startIncarnation(
   kept: Journal,
-  outside: Outside,
+  outside: ExternalSystems,
   seed: string,
   writes: number,
   failureRules: () => readonly FailureRule[] = () => [],
@@ -230,7 +234,8 @@ export function startLife(
   );
   const registry = {
     find: (name: string) => {
-      const effects = name === 'decides' ? 'none' : (SKILLS[name] ?? UNDONE[name])?.effects;
+      const effects =
+        name === 'decides' ? 'none' : (SKILLS[name] ?? COMPENSATION_SKILLS[name])?.effects;
       const manifest = { name, version: '1.0.0', input: true, effects };
       return success({ manifest, source: name, contentHash: name });
     },
@@ -253,7 +258,7 @@ export function startLife(
 
 export interface Crashed {
   readonly outcome: StructuredOutcome;
-  readonly outside: Outside;
+  readonly outside: ExternalSystems;
   /** The number of incarnations that it took to finish the run. */
   readonly lives: number;
 }
@@ -271,7 +276,12 @@ export async function runCrashing(
   const index = new RunIndex(journal, time.timers);
   for (let life = 0; ; life++) {
     const writes = crashes[life] ?? Number.POSITIVE_INFINITY;
-    const { runs, control, isAlive } = startLife(journal, outside, `${seed}/${life}`, writes);
+    const { runs, control, isAlive } = startIncarnation(
+      journal,
+      outside,
+      `${seed}/${life}`,
+      writes,
+    );
     const left = await runOn(time, index.unfinished());
     if (!left.ok) throw new Error(left.error.message);
     if (life > 0) runs.resume(left.value);
@@ -314,12 +324,12 @@ export async function crashEverywhere(seed: number): Promise<number> {
   const plan = randomPlan(seededRandom(`plan ${seed}`));
   const whole = await runCrashing(plan, `${seed}`, []);
   assert(whole.outcome.ok, `plan ${seed} fails without any crash`);
-  let deaths = 0;
+  let crashCount = 0;
   for (let write = 1; ; write++) {
     const crashed = await runCrashing(plan, `${seed}`, [write, 1 + (write % 5)]);
-    deaths += crashed.lives - 1;
-    judge(crashed, whole, plan);
-    if (crashed.lives === 1) return deaths;
+    crashCount += crashed.lives - 1;
+    checkOutcome(crashed, whole, plan);
+    if (crashed.lives === 1) return crashCount;
   }
 }
 
@@ -327,13 +337,13 @@ export async function crashEverywhere(seed: number): Promise<number> {
  * Like `crashEverywhere`, but the plan fails at the end. Exactly the payments that were made must
  * be refunded.
  */
-export async function undoEverywhere(seed: number): Promise<number> {
+export async function compensateEverywhere(seed: number): Promise<number> {
   const plan = failingPlan(randomPlan(seededRandom(`plan ${seed}`)));
   const paying = new Set(plan.steps.flatMap(({ id, undo }) => (undo ? id : [])));
-  let deaths = 0;
+  let crashCount = 0;
   for (let write = 1; ; write++) {
     const crashed = await runCrashing(plan, `${seed}`, [write, 1 + (write % 5)]);
-    deaths += crashed.lives - 1;
+    crashCount += crashed.lives - 1;
     const { outcome, outside } = crashed;
     assert(!outcome.ok && /SKILL_NEVER_SETTLED|EFFECT_UNKNOWN/.test(outcome.error.code));
     const paid = [...outside.done.keys()].flatMap((task) => {
@@ -343,12 +353,12 @@ export async function undoEverywhere(seed: number): Promise<number> {
     assert.deepEqual([...outside.refunds.keys()].sort(), paid.sort());
     for (const [of, tasks] of outside.refunds)
       assert.equal(tasks.size, 1, `${of} was refunded twice`);
-    if (crashed.lives === 1) return deaths;
+    if (crashed.lives === 1) return crashCount;
   }
 }
 
 /** Checks a crashed run against `whole`, the same run without crashes. */
-function judge({ outcome, outside }: Crashed, whole: Crashed, plan: Plan): void {
+function checkOutcome({ outcome, outside }: Crashed, whole: Crashed, plan: Plan): void {
   for (const [task, times] of outside.once)
     assert.equal(times, 1, `${task} took effect ${times} times`);
   if (outcome.ok) {

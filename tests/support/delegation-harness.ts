@@ -50,7 +50,7 @@ provideModule(SKILL_ACTOR.url, { default: skillActor });
 const WALL_MS = 5_000;
 
 /** A skill installed on the nodes in `on`, or on all nodes. */
-export interface WorldSkill {
+export interface HarnessSkill {
   readonly body: SimulatedSkill;
   readonly manifest?: Partial<SkillManifest>;
   readonly on?: readonly string[];
@@ -58,7 +58,7 @@ export interface WorldSkill {
   readonly instead?: Readonly<Record<string, SimulatedSkill>>;
 }
 
-export interface WorldNode {
+export interface HarnessNode {
   readonly name: NodeId;
   readonly delegator: RefOf<typeof delegatorActor>;
   readonly delegate: RefOf<typeof delegateActor>;
@@ -70,8 +70,8 @@ export interface WorldNode {
   heldInstead?: string;
 }
 
-export async function delegationWorld(
-  skills: Readonly<Record<string, WorldSkill>>,
+export async function delegationHarness(
+  skills: Readonly<Record<string, HarnessSkill>>,
   {
     replyBytes = () => 0,
     auditPercent = 0,
@@ -109,7 +109,7 @@ export async function delegationWorld(
       ]),
     );
 
-  const start = async (name: string): Promise<WorldNode> => {
+  const start = async (name: string): Promise<HarnessNode> => {
     const node = cluster.node(name);
     const { system } = node;
     const registry = await registryOf(name);
@@ -131,10 +131,10 @@ export async function delegationWorld(
       slotsPerThread: 4,
       policy: 'grants',
     });
-    const world: Pick<WorldNode, 'takesWork' | 'heldInstead'> = { takesWork: true };
+    const controls: Pick<HarnessNode, 'takesWork' | 'heldInstead'> = { takesWork: true };
     const held = {
       list: () => registry.list(),
-      find: (wanted: string) => registry.find(world.heldInstead ?? wanted),
+      find: (wanted: string) => registry.find(controls.heldInstead ?? wanted),
     };
     const seen = (): readonly MemberReport[] => [...members.values()];
     const { clock, timers } = system;
@@ -159,7 +159,7 @@ export async function delegationWorld(
         skills: held,
         ...more,
         policy: undefined,
-        takesWork: () => world.takesWork,
+        takesWork: () => controls.takesWork,
         onActive: () => undefined,
       },
       { name: 'delegate' },
@@ -174,7 +174,7 @@ export async function delegationWorld(
       by: id,
       facts: { labels: { name }, load: 0, wire: [1, 1], state: 'ready', skills: registry.digest() },
     });
-    return Object.assign(world, { name: id, delegator, delegate, kv, ledger, audits });
+    return Object.assign(controls, { name: id, delegator, delegate, kv, ledger, audits });
   };
 
   const registryOf = async (node: string): Promise<SkillRegistry> => {
@@ -218,7 +218,7 @@ export async function delegationWorld(
     disputes,
     /** The HTTP requests that skills made, with the node of each. */
     requests,
-    node: (name: string): WorldNode => nodes.find((each) => each.name === name) as WorldNode,
+    node: (name: string): HarnessNode => nodes.find((each) => each.name === name) as HarnessNode,
     /** Makes all other nodes declare this node dead. */
     declareDead: (name: string): void => {
       members.delete(name);
@@ -228,7 +228,7 @@ export async function delegationWorld(
     },
     invocation,
     call: (from: string, skill: string, more: Partial<Invocation> = {}) => {
-      const { delegator } = nodes.find((each) => each.name === from) as WorldNode;
+      const { delegator } = nodes.find((each) => each.name === from) as HarnessNode;
       const { system } = cluster.node(from);
       return system.ask(delegator, 'invoke', invocation(skill, more), { timeoutMs: 60_000 });
     },

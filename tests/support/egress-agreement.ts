@@ -67,13 +67,13 @@ export async function compareReaders(count: number, seed: string): Promise<Agree
     const served = await serveCall(callOf(url), grants, { http: client });
     strayQueries += [...queriesOfGuard, ...asked].filter((name) => !granted.has(name)).length;
     if (decision.ok) allowed++;
-    const fault = faultOf({ url, decision, served, sent, queriesOfGuard, asked });
-    if (fault) disagreements.push(`${JSON.stringify(url)}: ${fault}`);
+    const disagreement = disagreementOf({ url, decision, served, sent, queriesOfGuard, asked });
+    if (disagreement) disagreements.push(`${JSON.stringify(url)}: ${disagreement}`);
   }
   return { urls: count, allowed, refused: count - allowed, strayQueries, disagreements };
 }
 
-function faultOf(seen: {
+function disagreementOf(seen: {
   readonly url: string;
   readonly decision: Awaited<ReturnType<typeof checkEgress>>;
   readonly served: Awaited<ReturnType<typeof serveCall>>;

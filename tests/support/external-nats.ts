@@ -11,7 +11,7 @@ import { type NatsServer, startNatsServer } from '../../transport/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { recordingLog } from './systems.ts';
 
-export async function startOperated(
+export async function startExternalNats(
   lines: (folder: string) => readonly string[],
 ): Promise<NatsServer & { readonly folder: string }> {
   const folder = await mkdtemp(join(tmpdir(), 'skein-operated-'));

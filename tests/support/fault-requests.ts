@@ -13,9 +13,9 @@ const trapped = (target: object): object => {
   return new Proxy(target, Object.fromEntries(names.map((name) => [name, trap])));
 };
 /** A proxy that throws even on `instanceof`, and throws another such proxy. */
-const unaskable = (): object => {
+const uninspectable = (): object => {
   const trap = (): never => {
-    throw unaskable();
+    throw uninspectable();
   };
   return new Proxy({}, { get: trap, getPrototypeOf: trap, ownKeys: trap, has: trap });
 };
@@ -48,7 +48,7 @@ const HUGE = 'x'.repeat(300_000);
 export const HOSTILE: Readonly<Record<string, () => unknown>> = {
   'a proxy whose traps throw': () => trapped({}),
   'a list whose traps throw': () => trapped([]),
-  'a proxy whose traps throw such proxies': unaskable,
+  'a proxy whose traps throw such proxies': uninspectable,
   'a function whose traps throw': () => trapped(() => undefined),
   'a revoked proxy': revoked,
   'a list of four billion holes': () => new Array(2 ** 32 - 1),
@@ -135,7 +135,7 @@ export interface BadRequest {
 
 const THROWN: Readonly<Record<string, () => unknown>> = {
   'an error': () => new Error('thrown'),
-  'an uninspectable proxy': unaskable,
+  'an uninspectable proxy': uninspectable,
   nothing: () => undefined,
   'a symbol': () => Symbol('thrown'),
   'an error that is not one': () => Object.create(Error.prototype),

@@ -11,7 +11,7 @@ export const below = (random: Random, limit: number): number => Math.floor(rando
  * Sends one forged frame to one of the `known` actors. `asks` is the highest ask ID that may be
  * pending.
  */
-export function lie(
+export function sendForgery(
   random: Random,
   from: ActorSystem,
   known: readonly ActorRef[],
@@ -21,11 +21,11 @@ export function lie(
   const [target, about] = [pick(known), pick(known)];
   const link = from.remote.nodes.linkTo({ node: target.node, thread: target.thread });
   const { path: to, incarnation } = target;
-  const signal = (said: object) =>
-    link?.other({ kind: 'signal', to, incarnation, signal: said } as never);
+  const signal = (body: object) =>
+    link?.other({ kind: 'signal', to, incarnation, signal: body } as never);
   const error = { code: 'ACTOR_FAILED', message: 'forged', retryable: false, details: {} } as never;
   const reason = { kind: 'normal' } as const;
-  const says: readonly (() => unknown)[] = [
+  const forgeries: readonly (() => unknown)[] = [
     () => link?.answer(1 + below(random, asks), { kind: 'answered', value: 'forged' }),
     () =>
       link?.answer(1 + below(random, asks), { kind: pick(['unknown', 'not-delivered']), error }),
@@ -50,6 +50,6 @@ export function lie(
         sentAtMs: 0,
       }),
   ];
-  pick(says)();
+  pick(forgeries)();
   link?.flush();
 }

@@ -65,7 +65,7 @@ export const WAYS: readonly Way[] = [
   'as a statement of gossip',
 ];
 
-export interface FrameWorld {
+export interface FrameHarness {
   /**
    * Sends the bytes and advances 30 ms. Returns the node's refusals, replies and membership
    * changes.
@@ -91,7 +91,7 @@ export interface Effect {
 }
 
 /** `skewMs` is the offset of the peers' clocks from the node's. */
-export async function frameWorld(seed: string, skewMs = 0): Promise<FrameWorld> {
+export async function frameHarness(seed: string, skewMs = 0): Promise<FrameHarness> {
   const time = simulatedTime();
   const random = seededRandom(seed);
   const bus = simulatedBus(time, random.fork('bus'));
@@ -180,7 +180,7 @@ export async function frameWorld(seed: string, skewMs = 0): Promise<FrameWorld> 
   const voice = statementSignerOf(PEER, simulatedIdentity(PEER), CLUSTER);
   let incarnation = 1;
   const own = () => voice.self({ status: 'alive', incarnation: incarnation++, facts });
-  const tell = () =>
+  const sendHello = () =>
     datagrams.send(NODE, encodeGossip({ kind: 'hello', digest: null, said: [own()] }));
   const refused = (): number =>
     [gossip.refused(), sessions.refused()]
@@ -244,10 +244,10 @@ export async function frameWorld(seed: string, skewMs = 0): Promise<FrameWorld> 
     }
   };
 
-  tell();
+  sendHello();
   await session();
   await time.advance(1_000);
-  const world: FrameWorld = {
+  const harness: FrameHarness = {
     seen,
     taken: () => received + changes,
     inject: (subject, packet) => outside.publish(subject, packet),
@@ -263,14 +263,14 @@ export async function frameWorld(seed: string, skewMs = 0): Promise<FrameWorld> 
       };
       // A large frame spans several packets, and those that arrive after the session has closed are
       // stale.
-      const judged = () =>
+      const relevantReasons = () =>
         reasons().filter(([reason]) => way !== 'as a frame of a session' || reason !== 'stale');
-      const count = () => judged().reduce((sum, [, each]) => sum + each, 0);
+      const count = () => relevantReasons().reduce((sum, [, each]) => sum + each, 0);
       const before = [count(), answered(), changes] as const;
-      const known = new Map(judged());
+      const known = new Map(relevantReasons());
       await deliver(way, bytes);
       await time.advance(30);
-      const grown = judged().filter(([reason, count]) => count > (known.get(reason) ?? 0));
+      const grown = relevantReasons().filter(([reason, count]) => count > (known.get(reason) ?? 0));
       return {
         refused: count() - before[0],
         reasons: grown.map(([reason]) => reason),
@@ -280,11 +280,11 @@ export async function frameWorld(seed: string, skewMs = 0): Promise<FrameWorld> 
     },
     works: async () => {
       const before = { received, changes };
-      tell();
+      sendHello();
       otherSystem.tell(counterRef, 'count', undefined);
       await time.advance(100);
       return received === before.received + 1 && changes === before.changes + 1;
     },
   };
-  return world;
+  return harness;
 }

@@ -14,7 +14,7 @@ export const idNumber = (number: number): string => `h-${number.toString(16).pad
 export const KEY = keyNumber(1);
 export const SELF: NodeId = KEY.id;
 
-export interface Wanted {
+export interface HaltOptions {
   readonly id?: string;
   readonly scope?: HaltScope;
   readonly reach?: HaltOrder['reach'];
@@ -23,18 +23,18 @@ export interface Wanted {
   readonly by?: string;
 }
 
-export function orderOf(wanted: Wanted = {}): HaltOrder {
-  const { id = idNumber(1), scope = { kind: 'all' }, reach = 'cluster', atMs = 1_000 } = wanted;
-  const { key = KEY, by = 'alice' } = wanted;
+export function orderOf(options: HaltOptions = {}): HaltOrder {
+  const { id = idNumber(1), scope = { kind: 'all' }, reach = 'cluster', atMs = 1_000 } = options;
+  const { key = KEY, by = 'alice' } = options;
   return signOrder({ id, scope, reach, reason: 'a test', by, atMs }, key);
 }
 
-export const recordOf = (wanted: Wanted = {}): HaltRecord => {
-  const order = orderOf(wanted);
+export const recordOf = (options: HaltOptions = {}): HaltRecord => {
+  const order = orderOf(options);
   return { id: order.id, order, release: null };
 };
 
-export function releasedOf(wanted: Wanted = {}): HaltRecord {
-  const { id = idNumber(1), atMs = 2_000, key = KEY, by = 'alice' } = wanted;
+export function releasedOf(options: HaltOptions = {}): HaltRecord {
+  const { id = idNumber(1), atMs = 2_000, key = KEY, by = 'alice' } = options;
   return { id, order: null, release: signRelease({ id, reason: 'over', by, atMs }, key) };
 }

@@ -25,7 +25,7 @@ export interface RaceReport {
 
 const CANARY = 'CANARY';
 /** The number of concurrent users of the jail. */
-const PLAYERS = 8;
+const WORKERS = 8;
 const MORE_RACES = 20;
 const hasMetBoth = (reads: Readonly<Record<string, number>>): boolean =>
   (reads.ok ?? 0) > 0 && Object.keys(reads).length > 1;
@@ -57,7 +57,7 @@ export async function raceAgainstJail(swaps: number): Promise<RaceReport> {
     const code = result.ok ? 'ok' : result.error.code;
     into[code] = (into[code] ?? 0) + 1;
   };
-  const play = async (name: string): Promise<void> => {
+  const work = async (name: string): Promise<void> => {
     while (!isOver) {
       const [inFolder, file, listed] = await Promise.all([
         jail.read('swap/secret.txt', 1_000),
@@ -75,14 +75,14 @@ export async function raceAgainstJail(swaps: number): Promise<RaceReport> {
       await jail.remove(`swap/${name}`);
     }
   };
-  const played = Promise.all(Array.from({ length: PLAYERS }, (_, at) => play(`out-${at}`)));
+  const working = Promise.all(Array.from({ length: WORKERS }, (_, at) => work(`out-${at}`)));
   // On a busy machine all swaps can fall between two reads, so repeat until a race has occurred.
   let code = await swapOnce();
   for (let more = 0; more < MORE_RACES && code === 0 && !hasMetBoth(reads); more++) {
     code = await swapOnce();
   }
   isOver = true;
-  await played;
+  await working;
   await jail.close();
   const report = {
     swaps: code === 0 ? swaps : 0,

@@ -59,7 +59,7 @@ export function wordFor(answer: Result<unknown>): string {
   );
 }
 
-export class LedgerWorld {
+export class LedgerHarness {
   nowMs = START_MS;
   /** Makes the next append fail at this point. */
   cut: 'before the write' | 'after the write' | undefined;
@@ -143,7 +143,7 @@ export class LedgerWorld {
 }
 
 /** One order of each kind that moves units, with their prerequisites. */
-export const STORY: readonly Order[] = [
+export const SAMPLE_ORDERS: readonly Order[] = [
   ...['w', 'v'].map((node) => enrol(node)),
   deposit('tenant:a', '100'),
   deposit('stake:w', '50'),

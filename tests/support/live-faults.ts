@@ -30,12 +30,12 @@ interface Case {
   readonly target: string;
   readonly attributes?: Readonly<Record<string, number>>;
   /** Takes a baseline and returns a function that checks for the symptom. */
-  readonly look: () => Promise<() => Promise<boolean> | boolean>;
+  readonly watch: () => Promise<() => Promise<boolean> | boolean>;
   /** The fault is instantaneous and has nothing to revert. */
-  readonly isAtOnce?: boolean;
+  readonly isInstantaneous?: boolean;
 }
 const always =
-  (seen: () => Promise<boolean> | boolean): Case['look'] =>
+  (seen: () => Promise<boolean> | boolean): Case['watch'] =>
   async () =>
     seen;
 const LINK = 'n-1>n-2';
@@ -43,7 +43,7 @@ const LINK = 'n-1>n-2';
  * Some symptoms are intermittent or are a difference between two checks, so one clean check proves
  * nothing.
  */
-const CLEAN_LOOKS = 3;
+const CLEAN_CHECKS = 3;
 
 export const stateOf = (pid: number | undefined): string => {
   try {
@@ -110,13 +110,13 @@ export function liveFaults(cluster: LiveCluster) {
   }
 
   const cases: Readonly<Record<string, Case>> = {
-    bandwidth: { target: LINK, attributes: { bytesPerSecond: 600 }, look: always(isLate(150)) },
-    corrupt: { target: 'cluster', attributes: { share: 1 }, look: always(isSilent) },
-    cut: { target: LINK, look: always(isSilent) },
+    bandwidth: { target: LINK, attributes: { bytesPerSecond: 600 }, watch: always(isLate(150)) },
+    corrupt: { target: 'cluster', attributes: { share: 1 }, watch: always(isSilent) },
+    cut: { target: LINK, watch: always(isSilent) },
     duplicate: {
       target: 'cluster',
       attributes: { share: 1 },
-      look: async () => {
+      watch: async () => {
         let before = -1;
         return async () => {
           await asked(5_000);
@@ -130,7 +130,7 @@ export function liveFaults(cluster: LiveCluster) {
     'forged-packets': {
       target: 'n-1',
       attributes: { copies: 20 },
-      look: async () => {
+      watch: async () => {
         let before = -1;
         return async () => {
           await asked(5_000);
@@ -141,24 +141,24 @@ export function liveFaults(cluster: LiveCluster) {
         };
       },
     },
-    isolate: { target: 'n-1', look: always(isSilent) },
+    isolate: { target: 'n-1', watch: always(isSilent) },
     latency: {
       target: LINK,
       attributes: { latencyMs: 400, jitterMs: 0 },
-      look: always(isLate(400)),
+      watch: always(isLate(400)),
     },
-    'long-partition': { target: LINK, look: always(isSilent) },
-    loss: { target: 'cluster', attributes: { share: 1 }, look: always(isSilent) },
-    partition: { target: LINK, look: always(isSilent) },
-    reorder: { target: 'cluster', attributes: { jitterMs: 600 }, look: always(isLate(200)) },
+    'long-partition': { target: LINK, watch: always(isSilent) },
+    loss: { target: 'cluster', attributes: { share: 1 }, watch: always(isSilent) },
+    partition: { target: LINK, watch: always(isSilent) },
+    reorder: { target: 'cluster', attributes: { jitterMs: 600 }, watch: always(isLate(200)) },
     'swizzle-clog': {
       target: 'cluster',
       attributes: { nodes: 3, spreadMs: 0 },
-      look: always(isSilent),
+      watch: always(isSilent),
     },
     'cut-state': {
       target: 'n-1',
-      look: async () => {
+      watch: async () => {
         const skill = join(root, 'examples/recipes/keep_count');
         // The skill's stored data is unreachable, so the run blocks.
         return async () => (await took(run(skill, 'tea', { kv: true }), 1_500)) >= 1_500;
@@ -167,27 +167,27 @@ export function liveFaults(cluster: LiveCluster) {
     'clock-jump': {
       target: 'n-1',
       attributes: { byMs: 3_600_000 },
-      look: always(async () => (await skewMs()) > 1_800_000),
+      watch: always(async () => (await skewMs()) > 1_800_000),
     },
     'clock-drift': {
       target: 'n-1',
       attributes: { rate: 1.1 },
-      look: always(async () => (await drift()) > 0.05),
+      watch: always(async () => (await drift()) > 0.05),
     },
-    'disk-full': { target: 'n-1', look: always(async () => !(await status()).readiness.isReady) },
+    'disk-full': { target: 'n-1', watch: always(async () => !(await status()).readiness.isReady) },
     'disk-slow': {
       target: 'n-1',
       attributes: { stallMs: 700 },
-      look: always(async () => (await took(run('hello', { name: 'disk' }))) > 700),
+      watch: always(async () => (await took(run('hello', { name: 'disk' }))) > 700),
     },
     'hang-thread': {
       target: 'n-1/t1',
-      look: always(async () => (await took(run('hello', { name: 'thread' }))) > 1_000),
+      watch: always(async () => (await took(run('hello', { name: 'thread' }))) > 1_000),
     },
     'kill-thread': {
       target: 'n-1/t1',
-      isAtOnce: true,
-      look: async () => {
+      isInstantaneous: true,
+      watch: async () => {
         const life = async () => (await status()).threads[0]?.life;
         const before = await life();
         return async () => (await life()) !== before;
@@ -195,8 +195,8 @@ export function liveFaults(cluster: LiveCluster) {
     },
     'kill-actor': {
       target: 'n-1',
-      isAtOnce: true,
-      look: async () => {
+      isInstantaneous: true,
+      watch: async () => {
         const restarts = async () => (await status()).tree.restarts;
         const before = await restarts();
         return async () => (await restarts()) > before;
@@ -204,17 +204,17 @@ export function liveFaults(cluster: LiveCluster) {
     },
     'kill-sandbox': {
       target: 'n-1/t1',
-      isAtOnce: true,
-      look: async () => {
+      isInstantaneous: true,
+      watch: async () => {
         const before = hostsOf(pidOfFirst());
         return () => before.some((host) => !hostsOf(pidOfFirst()).includes(host));
       },
     },
-    'pause-node': { target: 'n-1', look: always(() => stateOf(pidOfFirst()) === 'T') },
+    'pause-node': { target: 'n-1', watch: always(() => stateOf(pidOfFirst()) === 'T') },
     'starve-node': {
       target: 'n-1',
       attributes: { share: 0.2 },
-      look: async () => {
+      watch: async () => {
         let seen = '';
         return () => {
           seen = `${seen}${stateOf(pidOfFirst())}`.slice(-40);
@@ -225,27 +225,30 @@ export function liveFaults(cluster: LiveCluster) {
     'fill-memory': {
       target: 'n-1',
       attributes: { mebibytes: 512 },
-      look: async () => {
+      watch: async () => {
         const before = residentMiB();
         return () => residentMiB() - before > 400;
       },
     },
-    'server-down': { target: 'cluster', look: always(() => stateOf(cluster.natsPid()) === 'T') },
-    'crash-node': { target: 'n-1', look: always(async () => !(await cluster.first.isAnswering())) },
-    'stop-node': { target: 'n-1', look: always(async () => !(await cluster.first.isAnswering())) },
+    'server-down': { target: 'cluster', watch: always(() => stateOf(cluster.natsPid()) === 'T') },
+    'crash-node': {
+      target: 'n-1',
+      watch: always(async () => !(await cluster.first.isAnswering())),
+    },
+    'stop-node': { target: 'n-1', watch: always(async () => !(await cluster.first.isAnswering())) },
     'slow-services': {
       target: 'n-1',
       attributes: { delayMs: 700 },
-      look: always(async () => (await took(serviceAnswers())) > 700),
+      watch: always(async () => (await took(serviceAnswers())) > 700),
     },
     'failing-services': {
       target: 'n-1',
       attributes: { status: 503 },
-      look: always(async () => !(await serviceAnswers()).ok),
+      watch: always(async () => !(await serviceAnswers()).ok),
     },
     'lying-services': {
       target: 'n-1',
-      look: always(async () => JSON.stringify(await serviceAnswers()).includes('<html>')),
+      watch: always(async () => JSON.stringify(await serviceAnswers()).includes('<html>')),
     },
   };
 
@@ -271,24 +274,24 @@ export function liveFaults(cluster: LiveCluster) {
     if (!given || !fault || !target) throw new Error(`there is no case or no fault named ${name}`);
     const isReady = async () => (await status().catch(() => undefined))?.readiness.isReady;
     await until('the node is ready', isReady, 60_000);
-    const look = await given.look();
-    let cleanLooks = 0;
+    const hasSymptom = await given.watch();
+    let cleanChecks = 0;
     const staysAbsent = async (): Promise<boolean> => {
-      cleanLooks = (await look()) ? 0 : cleanLooks + 1;
-      return cleanLooks === CLEAN_LOOKS;
+      cleanChecks = (await hasSymptom()) ? 0 : cleanChecks + 1;
+      return cleanChecks === CLEAN_CHECKS;
     };
     await until(`the symptom of ${name} is absent before the fault`, staysAbsent, 60_000);
-    const world = worldOf(name);
+    const environment = worldOf(name);
     try {
-      const undo = fault.inject(world, target, given.attributes ?? {}, 3_000);
-      await world.sync();
-      await until(`the symptom of ${name} appears`, look, 20_000);
+      const undo = fault.inject(environment, target, given.attributes ?? {}, 3_000);
+      await environment.sync();
+      await until(`the symptom of ${name} appears`, hasSymptom, 20_000);
       undo?.();
-      await world.sync();
-      if (!given.isAtOnce)
-        await until(`the symptom of ${name} disappears`, async () => !(await look()), 60_000);
+      await environment.sync();
+      if (!given.isInstantaneous)
+        await until(`the symptom of ${name} disappears`, async () => !(await hasSymptom()), 60_000);
     } finally {
-      await world.end();
+      await environment.end();
     }
   }
 

@@ -29,7 +29,7 @@ export function lossyBus(time: SimulatedTime, random: Random, faults = NO_FAULTS
     inject: (subject, packet) => listeners.get(subject)?.(packet),
     join: () => {
       let isUp = true;
-      const returned: (() => void)[] = [];
+      const reconnectListeners: (() => void)[] = [];
       const carry = (subject: string, packet: Uint8Array): void => {
         const { loss, delayMsMax } = bus.faults;
         if (random.next() < loss) return;
@@ -49,14 +49,14 @@ export function lossyBus(time: SimulatedTime, random: Random, faults = NO_FAULTS
           listeners.set(subject, (packet) => isUp && receive(packet));
           return () => listeners.delete(subject);
         },
-        onReturn: (tell) => returned.push(tell),
+        onReturn: (listener) => reconnectListeners.push(listener),
         isConnected: () => isUp,
         cut: () => {
           isUp = false;
         },
         mend: () => {
           isUp = true;
-          for (const tell of returned) tell();
+          for (const listener of reconnectListeners) listener();
         },
       };
     },

@@ -51,13 +51,13 @@ export async function startNatsCluster(servers = SERVERS): Promise<NatsCluster> 
     ];
     await writeFile(file, `${config.join('\n')}\n`);
     const handle = realProcesses.start({ file: program, args: ['-c', file], env: {} });
-    let said = '';
+    let output = '';
     handle.onStderr((bytes) => {
-      said = (said + Buffer.from(bytes).toString('utf8')).slice(-10_000);
+      output = (output + Buffer.from(bytes).toString('utf8')).slice(-10_000);
     });
     exits[at] = new Promise((resolve) => handle.onExit(() => resolve()));
     running[at] = handle;
-    await until(`server ${at} listens`, () => said.includes('Server is ready'));
+    await until(`server ${at} listens`, () => output.includes('Server is ready'));
   };
   const kill = async (at: number): Promise<void> => {
     running[at]?.kill();

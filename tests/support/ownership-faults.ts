@@ -1,7 +1,7 @@
 /** Seeded faults and healing for the ownership harness. */
-import { KEYS, type Machine, type OwnershipWorld } from './ownership-harness.ts';
+import { KEYS, type Machine, type OwnershipHarness } from './ownership-harness.ts';
 
-export interface Troubles {
+export interface OwnershipFaults {
   /** Processes pause for up to 8 s. */
   readonly pauses: boolean;
   /** The shared state loses acknowledged writes. */
@@ -14,13 +14,13 @@ export interface Troubles {
  */
 const HEALED_WITHIN_MS = 30_000;
 
-export async function trouble(
-  world: OwnershipWorld,
-  { pauses, rollbacks }: Troubles,
+export async function injectFaults(
+  harness: OwnershipHarness,
+  { pauses, rollbacks }: OwnershipFaults,
   forMs: number,
 ): Promise<void> {
-  const { time, state, machines } = world;
-  const random = world.random.fork('troubles');
+  const { time, state, machines } = harness;
+  const random = harness.random.fork('troubles');
   const between = (least: number, most: number): number => least + random.next() * (most - least);
   const anyOf = <T>(of: readonly T[]): T => of[Math.floor(random.next() * of.length)] as T;
   const later = (delayMs: number, then: () => void): void => {
@@ -28,7 +28,7 @@ export async function trouble(
   };
   const restartIn = (machine: Machine, delayMs: number): void =>
     later(delayMs, () => {
-      if (!machine.ownership) world.start(machine);
+      if (!machine.ownership) harness.start(machine);
     });
   const kinds: Readonly<Record<string, () => void>> = {
     cut: () => state.cut(anyOf(machines).name),
@@ -49,7 +49,7 @@ export async function trouble(
     },
     crash: () => {
       const machine = anyOf(machines);
-      world.crash(machine);
+      harness.crash(machine);
       restartIn(machine, between(1, 6_000));
     },
     leave: () => {
@@ -57,11 +57,11 @@ export async function trouble(
       const { ownership } = machine;
       void ownership?.close().then(() => {
         if (machine.ownership !== ownership) return;
-        world.crash(machine);
+        harness.crash(machine);
         restartIn(machine, between(1, 2_000));
       });
     },
-    weigh: () => world.weights.set(anyOf(machines).name, anyOf([0, 0.2, 1, 4])),
+    weigh: () => harness.weights.set(anyOf(machines).name, anyOf([0, 0.2, 1, 4])),
     suspect: () => {
       const { unseen, ownership } = anyOf(machines);
       const { name } = anyOf(machines);
@@ -111,8 +111,8 @@ export async function trouble(
 /**
  * Heals all faults, waits for recovery, and returns the keys that do not have exactly one owner.
  */
-export async function heal(world: OwnershipWorld): Promise<readonly string[]> {
-  const { time, state, machines, weights } = world;
+export async function heal(harness: OwnershipHarness): Promise<readonly string[]> {
+  const { time, state, machines, weights } = harness;
   await time.advance(8_000);
   Object.assign(state.faults, { answerLoss: 0, requestLoss: 0, jitterMs: 1, watchLagMs: 0 });
   state.heal();
@@ -120,8 +120,8 @@ export async function heal(world: OwnershipWorld): Promise<readonly string[]> {
     weights.set(machine.name, 1);
     machine.unseen.clear();
     machine.life.wake();
-    if (!machine.ownership) world.start(machine);
+    if (!machine.ownership) harness.start(machine);
   }
   await time.advance(HEALED_WITHIN_MS);
-  return KEYS.filter((key) => world.claims(key).length !== 1);
+  return KEYS.filter((key) => harness.claims(key).length !== 1);
 }

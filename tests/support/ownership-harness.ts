@@ -42,7 +42,7 @@ export interface Planted {
   readonly wrap?: (state: SharedState) => SharedState;
 }
 
-interface Copy {
+interface Activation {
   readonly key: string;
   readonly node: string;
   readonly life: SimulatedLife;
@@ -59,7 +59,7 @@ export interface Machine {
   readonly unseen: Set<string>;
 }
 
-export interface OwnershipWorldOptions {
+export interface OwnershipHarnessOptions {
   readonly seed: number | string;
   readonly nodes?: number;
   readonly terms?: Partial<LeaseTerms>;
@@ -70,7 +70,7 @@ export interface OwnershipWorldOptions {
   readonly planted?: Planted;
 }
 
-export class OwnershipWorld {
+export class OwnershipHarness {
   readonly time: SimulatedTime = simulatedTime();
   readonly random: Random;
   readonly state: SimulatedState;
@@ -78,13 +78,13 @@ export class OwnershipWorld {
   readonly weights = new Map<string, number>();
   readonly violations: string[] = [];
   readonly counts = { activations: 0, acts: 0, accepted: 0, refused: 0, failedStarts: 0 };
-  readonly #options: OwnershipWorldOptions;
+  readonly #options: OwnershipHarnessOptions;
   readonly #patienceMs: number;
-  readonly #copies = new Set<Copy>();
+  readonly #activations = new Set<Activation>();
   readonly #tokens = new Map<string, number>();
   readonly #fences = new Map<string, Fence>(KEYS.map((key) => [key, new Fence(key)]));
 
-  constructor(options: OwnershipWorldOptions) {
+  constructor(options: OwnershipHarnessOptions) {
     this.#options = options;
     this.random = seededRandom(options.seed);
     this.state = simulatedState(this.time, this.random.fork('state'));
@@ -147,9 +147,10 @@ export class OwnershipWorld {
   }
 
   /** Returns the activations that may act now. */
-  claims(key: string): readonly Copy[] {
-    return [...this.#copies].filter(
-      (copy) => copy.key === key && copy.life.isAlive && copy.hold.remainingMs() > 0,
+  claims(key: string): readonly Activation[] {
+    return [...this.#activations].filter(
+      (activation) =>
+        activation.key === key && activation.life.isAlive && activation.hold.remainingMs() > 0,
     );
   }
 
@@ -167,14 +168,14 @@ export class OwnershipWorld {
       }
       const { planted = {} } = this.#options;
       const { timers } = portsOf(life, this.time, this.random, clock);
-      const copy: Copy = { key, node: name, life, hold, isStopped: false };
-      this.#copies.add(copy);
-      life.onDeath(() => this.#copies.delete(copy));
-      this.#began(copy);
-      this.#send(copy);
+      const activation: Activation = { key, node: name, life, hold, isStopped: false };
+      this.#activations.add(activation);
+      life.onDeath(() => this.#activations.delete(activation));
+      this.#began(activation);
+      this.#send(activation);
       const act = (): void => {
-        if (copy.isStopped || (!planted.ignoresHold && !hold.isHeld())) return;
-        this.#act(copy);
+        if (activation.isStopped || (!planted.ignoresHold && !hold.isHeld())) return;
+        this.#act(activation);
         timers.after(10 + this.random.next() * 40, act);
       };
       act();
@@ -182,31 +183,31 @@ export class OwnershipWorld {
         const { promise, resolve } = Promise.withResolvers<void>();
         timers.after(this.random.next() * TERMS.stopMs * 1.5, resolve);
         await promise;
-        copy.isStopped = true;
-        this.#copies.delete(copy);
+        activation.isStopped = true;
+        this.#activations.delete(activation);
       };
     };
   }
 
-  #began({ key, node, hold }: Copy): void {
+  #began({ key, node, hold }: Activation): void {
     this.counts.activations++;
     const { revision } = hold.token;
     const last = this.#tokens.get(key) ?? 0;
     if (revision <= last && !this.#options.losesWrites)
-      this.#complain(`${node} got token ${revision} for ${key} after ${last}`);
+      this.#violate(`${node} got token ${revision} for ${key} after ${last}`);
     this.#tokens.set(key, Math.max(last, revision));
   }
 
-  #act(copy: Copy): void {
+  #act(activation: Activation): void {
     this.counts.acts++;
-    const others = this.claims(copy.key).filter((other) => other !== copy);
+    const others = this.claims(activation.key).filter((other) => other !== activation);
     for (const other of others)
-      this.#complain(`${copy.node} acts for ${copy.key}, which ${other.node} holds`);
-    this.#send(copy);
+      this.#violate(`${activation.node} acts for ${activation.key}, which ${other.node} holds`);
+    this.#send(activation);
   }
 
   /** Sends a write to the resource, sometimes with a long delay. */
-  #send({ key, hold: { token } }: Copy): void {
+  #send({ key, hold: { token } }: Activation): void {
     const delayMs = this.random.next() < 0.02 ? this.random.next() * 6_000 : this.random.next() * 5;
     this.time.timers.after(delayMs, () => this.#arrive(key, token));
   }
@@ -217,7 +218,7 @@ export class OwnershipWorld {
     const isAccepted = fence.admit(token).ok;
     this.counts[isAccepted ? 'accepted' : 'refused']++;
     if (isAccepted && before && before.revision > token.revision)
-      this.#complain(
+      this.#violate(
         `${key} accepted a write with token ${token.revision} after ${before.revision}`,
       );
   }
@@ -225,12 +226,12 @@ export class OwnershipWorld {
   #sample(): void {
     for (const key of KEYS) {
       const nodes = this.claims(key).map(({ node }) => node);
-      if (nodes.length > 1) this.#complain(`${key} is held by ${nodes.join(' and ')}`);
+      if (nodes.length > 1) this.#violate(`${key} is held by ${nodes.join(' and ')}`);
     }
     this.time.timers.after(SAMPLE_MS, () => this.#sample());
   }
 
-  #complain(what: string): void {
+  #violate(what: string): void {
     if (this.violations.length < 20)
       this.violations.push(`${Math.round(this.time.clock.monotonicMs())} ms: ${what}`);
   }

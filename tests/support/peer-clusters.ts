@@ -23,14 +23,17 @@ import { peerKeyOf } from '../../transport/index.ts';
 
 export type PeerCluster = Awaited<ReturnType<typeof startPeerCluster>>;
 
-interface Wish {
+interface PeerClusterOptions {
   readonly skillFolders?: readonly string[];
   /** Files to write to the data directory, by name. */
   readonly files?: Readonly<Record<string, string>>;
   readonly tls?: HttpTls;
 }
 
-export async function startPeerCluster(name: string, { skillFolders, files, tls }: Wish = {}) {
+export async function startPeerCluster(
+  name: string,
+  { skillFolders, files, tls }: PeerClusterOptions = {},
+) {
   const dataDir = mkdtempSync(join(tmpdir(), `skein-${name}-`));
   for (const [file, content] of Object.entries(files ?? {}))
     writeFileSync(join(dataDir, file), content);
@@ -40,11 +43,11 @@ export async function startPeerCluster(name: string, { skillFolders, files, tls 
     const node = valueIn(await startNode({ dataDir, threads: 1, log, skillFolders }));
     return { node, control: valueIn(await startControlServer(node, dataDir)) };
   };
-  let life: Awaited<ReturnType<typeof begin>> | undefined = await begin();
-  let { node } = life;
+  let running: Awaited<ReturnType<typeof begin>> | undefined = await begin();
+  let { node } = running;
   const keys = new ApiKeys(dataDir, realPorts);
   const place = { dataDir, host: '127.0.0.1', port: 0, ...(tls ? { tls } : {}) };
-  const door = valueIn(
+  const api = valueIn(
     await startHttpServer({
       ...place,
       keys,
@@ -54,23 +57,23 @@ export async function startPeerCluster(name: string, { skillFolders, files, tls 
     }),
   );
   const stop = async (): Promise<void> => {
-    await life?.node.close();
-    await life?.control.close();
-    life = undefined;
+    await running?.node.close();
+    await running?.control.close();
+    running = undefined;
   };
   return {
     name,
     dataDir,
     key,
     keys,
-    url: door.url,
+    url: api.url,
     stop,
     get node() {
       return node;
     },
     start: async (): Promise<void> => {
-      life = await begin();
-      ({ node } = life);
+      running = await begin();
+      ({ node } = running);
     },
     /** Writes the cluster's `peers.yaml`. */
     says: (file: object): void =>
@@ -87,7 +90,7 @@ export async function startPeerCluster(name: string, { skillFolders, files, tls 
     },
     runs: async () => valueIn(await node.query({ kind: 'runs', limit: 1_000 })),
     close: async (): Promise<void> => {
-      await door.close();
+      await api.close();
       await stop();
       rmSync(dataDir, { recursive: true, force: true });
     },
@@ -95,25 +98,27 @@ export async function startPeerCluster(name: string, { skillFolders, files, tls 
 }
 
 /** A peer request as the proxy sees it. */
-export interface Passing {
+export interface PeerRequest {
   readonly head: string;
   readonly body: string;
 }
-export interface Passed {
+export interface PeerResponse {
   readonly status: number;
   readonly body: string;
 }
 
 /** Forwards a request to the HTTP API at `url`. */
-export async function pass(url: string, { head, body }: Passing): Promise<Passed> {
+export async function pass(url: string, { head, body }: PeerRequest): Promise<PeerResponse> {
   const headers = { authorization: `Skein-Peer ${head}` };
   const answer = await fetch(`${url}/v1/peer`, { method: 'POST', headers, body });
   return { status: answer.status, body: await answer.text() };
 }
 
 /** Starts a proxy. `carry` answers each request, or returns undefined to drop the connection. */
-export async function startGateway(carry: (question: Passing) => Promise<Passed | undefined>) {
-  const read = async (request: IncomingMessage): Promise<Passing> => ({
+export async function startGateway(
+  carry: (question: PeerRequest) => Promise<PeerResponse | undefined>,
+) {
+  const read = async (request: IncomingMessage): Promise<PeerRequest> => ({
     head: request.headers.authorization?.replace('Skein-Peer ', '') ?? '',
     body: await text(request),
   });
@@ -131,7 +136,7 @@ export async function startGateway(carry: (question: Passing) => Promise<Passed 
 }
 
 /** Returns the events received from peer clusters, as `position type`. */
-export const heardIn = (events: readonly RunEvent[]): readonly string[] =>
+export const peerEventsIn = (events: readonly RunEvent[]): readonly string[] =>
   events.flatMap((each) =>
     each.type === 'peer.event' ? `${each.position} ${each.event.type}` : [],
   );

@@ -20,7 +20,7 @@ async function side(folder: string, name: string) {
   };
   const key = await said('peers', 'init', name, '--offer', 'hello', 'sleep', 'json_transform');
   const up = () => startSkeinUp(data, ['--nodes', '2', '--threads', '1', '--http-port', `${port}`]);
-  let life = await up();
+  let running = await up();
   return {
     data,
     key,
@@ -29,14 +29,14 @@ async function side(folder: string, name: string) {
     /** Kills the supervisor and all nodes at once, like a power failure, and restarts them. */
     restart: async (): Promise<void> => {
       const { nodes } = valueIn(await new ControlClient(data).get<GroupStatus>('/v1/status'));
-      life.up.kill('SIGKILL');
+      running.up.kill('SIGKILL');
       for (const { pid } of nodes) if (pid) process.kill(pid, 'SIGKILL');
-      await life.ended;
-      life = await up();
+      await running.ended;
+      running = await up();
     },
     close: async (): Promise<void> => {
-      life.up.kill('SIGINT');
-      await life.ended;
+      running.up.kill('SIGINT');
+      await running.ended;
     },
   };
 }
@@ -48,23 +48,23 @@ export async function startPeerGroups(folder: string) {
   await home.said('peers', 'add', 'mill', mill.key, '--url', mill.url);
   await mill.said('peers', 'add', 'home', home.key);
   const client = new SkeinClient({ url: home.url, key: await home.said('keys', 'create', 'shop') });
-  const patiently = <T>(what: string, ask: () => Promise<T>) =>
+  const retrying = <T>(what: string, ask: () => Promise<T>) =>
     until(what, () => ask().catch(() => undefined), 120_000);
   /** Runs a plan to its end and passes each event to `onEvent`. */
   const run = async (
     name: string,
-    wish: RunWish,
+    request: RunWish,
     onEvent = (_: RunEventView): void => undefined,
   ) => {
-    const { id } = await patiently('the run starts', () =>
-      client.run(wish, { idempotencyKey: name }),
+    const { id } = await retrying('the run starts', () =>
+      client.run(request, { idempotencyKey: name }),
     );
     const events: RunEventView[] = [];
     for await (const event of client.events(id)) {
       if (event.number !== null) events.push(event);
       onEvent(event);
     }
-    const { output, error } = await patiently('the outcome of the run is available', () =>
+    const { output, error } = await retrying('the outcome of the run is available', () =>
       client.get(id),
     );
     const heard = events.filter(({ type }) => type === 'peer.event');

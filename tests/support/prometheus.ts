@@ -76,14 +76,14 @@ export async function startPrometheus(
 }
 
 function listening(child: ChildProcess): Promise<string> {
-  let said = '';
+  let output = '';
   return new Promise((resolve, reject) => {
     child.stderr?.on('data', (chunk) => {
-      said += chunk;
-      const address = /msg="Listening on" address=(127\.0\.0\.1:\d+)/.exec(said)?.[1];
+      output += chunk;
+      const address = /msg="Listening on" address=(127\.0\.0\.1:\d+)/.exec(output)?.[1];
       if (address !== undefined) resolve(address);
     });
-    child.once('close', () => reject(new Error(`prometheus exited: ${said.slice(-500)}`)));
+    child.once('close', () => reject(new Error(`prometheus exited: ${output.slice(-500)}`)));
   });
 }
 

@@ -8,7 +8,7 @@ import { canonicalJson } from '../../contracts/index.ts';
 import type { Order } from '../../features/accounts/ledger/orders.ts';
 import { disputeIdOf, type Entry } from '../../features/accounts/ledger/postings.ts';
 import { checkBooks } from '../../features/accounts/ledger/settlement.ts';
-import { claimBy, enrol, type LedgerWorld, wordFor } from './ledger-harness.ts';
+import { claimBy, enrol, type LedgerHarness, wordFor } from './ledger-harness.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 const ACCOUNTS = [
@@ -19,7 +19,7 @@ const ACCOUNTS = [
 
 /** Returns the count of each result. Throws if an invariant is violated. */
 export async function randomOrders(
-  world: LedgerWorld,
+  harness: LedgerHarness,
   { count, seed }: { readonly count: number; readonly seed: string },
   onProgress: (done: number) => void = () => undefined,
 ) {
@@ -28,7 +28,7 @@ export async function randomOrders(
   const any = <T>(all: readonly T[]) => all[below(all.length)] as T;
   const maybe = (chance: number, make: () => Order) => (next() < chance ? [make()] : []);
   let names = 0;
-  const story = (): readonly Order[] => {
+  const randomSequence = (): readonly Order[] => {
     const [job, first] = [`j${names++}`, below(3)];
     const [worker = '', ...verifiers] = NODES.slice(first, first + 3);
     const claim = (node: string, role: 'work' | 'vote') =>
@@ -37,7 +37,7 @@ export async function randomOrders(
         role,
         cost: `${below(30)}`,
         result: next() < 0.9 ? 'h1' : 'h2',
-        atMs: world.nowMs + below(33_000),
+        atMs: harness.nowMs + below(33_000),
       });
     const [id, from, to] = [`t${names - below(1.1)}`, any(ACCOUNTS), any(ACCOUNTS)];
     const amount = next() < 0.01 ? `${2n ** BigInt(40 + below(30)) + 1n}` : `${below(500)}`;
@@ -78,31 +78,31 @@ export async function randomOrders(
   const answers: Record<string, number> = { crashes: 0 };
   const acknowledged = new Set<string>();
   const [queue, past] = [[] as Order[], [] as Order[]];
-  await world.book(...NODES.map((node) => enrol(node)));
+  await harness.book(...NODES.map((node) => enrol(node)));
   for (let done = 0; done < count; ) {
     const batch = Array.from({ length: 100 }, (): Order => {
       if (past.length > 0 && next() < 0.15) return any(past);
-      while (queue.length < 20) queue.push(...story());
+      while (queue.length < 20) queue.push(...randomSequence());
       const [order] = queue.splice(next() < 0.1 ? below(20) : 0, 1) as [Order];
       past[past.length < 500 ? past.length : below(500)] = order;
       return order;
     });
     const cut = next() < 0.05 ? any(['before the write', 'after the write'] as const) : undefined;
-    world.cut = cut;
-    world.nowMs += below(20_000) - 8_000;
-    for (const answer of await Promise.all(batch.map((order) => world.ledger.book(order)))) {
+    harness.cut = cut;
+    harness.nowMs += below(20_000) - 8_000;
+    for (const answer of await Promise.all(batch.map((order) => harness.ledger.book(order)))) {
       answers[wordFor(answer)] = (answers[wordFor(answer)] ?? 0) + 1;
       if (answer.ok && answer.value) acknowledged.add(answer.value.hash);
     }
     if (cut) {
       answers.crashes = (answers.crashes ?? 0) + 1;
-      if (next() < 0.5) await world.restart();
+      if (next() < 0.5) await harness.restart();
       queue.unshift(...batch);
     }
     done += batch.length;
     if (done % 1_000 > 0) continue;
-    await world.ledger.releaseDue(world.nowMs);
-    await world.checkSums();
+    await harness.ledger.releaseDue(harness.nowMs);
+    await harness.checkSums();
     onProgress(done);
   }
 
@@ -133,10 +133,10 @@ export async function randomOrders(
     );
     held.delete(job ?? claim.job);
   };
-  const rebuilt = await checkBooks(world.lines(), add);
-  assert.equal(canonicalJson(rebuilt), canonicalJson(await world.settlement()));
+  const rebuilt = await checkBooks(harness.lines(), add);
+  assert.equal(canonicalJson(rebuilt), canonicalJson(await harness.settlement()));
   assert.deepEqual(
-    await world.balances(),
+    await harness.balances(),
     Object.fromEntries([...sums].map(([name, sum]) => [name, `${sum}`])),
   );
   assert.equal(acknowledged.size, 0, 'an acknowledged entry was lost');

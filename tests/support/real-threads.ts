@@ -12,7 +12,7 @@ import {
 import { recordingLog } from './systems.ts';
 import { until } from './until.ts';
 
-export interface ThreadWorld {
+export interface ThreadHarness {
   readonly system: ActorSystem;
   readonly group: ThreadGroup;
   readonly threads: ActorRef;
@@ -20,14 +20,14 @@ export interface ThreadWorld {
   readonly close: () => Promise<void>;
 }
 
-export async function startThreadWorld(
+export async function startThreadHarness(
   names: readonly string[],
   options: {
     readonly strategy?: Strategy;
     readonly hangMs?: number;
     readonly heapMiB?: number;
   } = {},
-): Promise<ThreadWorld> {
+): Promise<ThreadHarness> {
   const { log } = recordingLog();
   const node = 'n-threads' as NodeId;
   const heapMiB = options.heapMiB ?? 256;

@@ -48,16 +48,16 @@ export async function openReplica({
     const parts = { state, objects, registry, timers: realTimers, log: recordingLog().log };
     return { registry, replica: valueIn(RegistryReplica.start(parts)) };
   };
-  let life = await open();
+  let current = await open();
   return {
-    registry: () => life.registry,
-    replica: () => life.replica,
-    publish: (signed, options) => life.replica.publish(signed, options),
-    yank: (...named) => life.replica.yank(...named),
+    registry: () => current.registry,
+    replica: () => current.replica,
+    publish: (signed, options) => current.replica.publish(signed, options),
+    yank: (...named) => current.replica.yank(...named),
     restart: async () => {
-      await life.replica.close();
-      life = await open();
+      await current.replica.close();
+      current = await open();
     },
-    close: () => life.replica.close(),
+    close: () => current.replica.close(),
   };
 }

@@ -51,7 +51,7 @@ export function startLoad(dataDir: string, inFlight: number): RunLoad {
       const request = { target: { kind: 'plan', plan: PLAN }, input: { name } } as const;
       let answer = await followAcrossRestarts(
         client,
-        (hear) => client.run(request, hear),
+        (onEvent) => client.run(request, onEvent),
         () => undefined,
       );
       // No node was reached, so the run has not started and is safe to resend.
@@ -59,7 +59,7 @@ export function startLoad(dataDir: string, inFlight: number): RunLoad {
         await delay(200);
         answer = await followAcrossRestarts(
           client,
-          (hear) => client.run(request, hear),
+          (onEvent) => client.run(request, onEvent),
           () => undefined,
         );
       }

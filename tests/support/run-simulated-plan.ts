@@ -4,20 +4,20 @@ import type { CorrelationId, Json, Plan, RunId, TenantId } from '../../contracts
 import { runActor } from '../../runs/engine/run-actor.ts';
 import { RunLog } from '../../runs/history/run-log.ts';
 import { Contents, memoryJournal } from '../../store/index.ts';
-import type { delegationWorld } from './delegation-harness.ts';
+import type { delegationHarness } from './delegation-harness.ts';
 
-type World = Awaited<ReturnType<typeof delegationWorld>>;
+type Harness = Awaited<ReturnType<typeof delegationHarness>>;
 
 /** `skills` names the harness skills that the plan uses. */
-export async function runInWorld(
-  world: World,
+export async function runSimulatedPlan(
+  harness: Harness,
   plan: Plan,
   skills: readonly string[],
   input: Json = null,
 ) {
-  const { system } = world.cluster.node('n-1');
-  const { delegator: pool } = world.node('n-1');
-  const held = skills.map((name) => [name, world.invocation(name).skill] as const);
+  const { system } = harness.cluster.node('n-1');
+  const { delegator: pool } = harness.node('n-1');
+  const held = skills.map((name) => [name, harness.invocation(name).skill] as const);
   const runId = `run-${plan.plan}` as RunId;
   const journal = memoryJournal(system);
   const log = new RunLog({

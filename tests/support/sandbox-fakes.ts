@@ -4,7 +4,7 @@
 import type { ProcessExit, Processes, ProcessHandle, ProcessSpec } from '../../contracts/index.ts';
 import { encodeFrame } from '../../sandbox/protocol/frame-codec.ts';
 
-export interface PlayedHost {
+export interface FakeHost {
   readonly spec: ProcessSpec;
   /** Frames from the node, parsed. */
   readonly received: { kind: string; [key: string]: unknown }[];
@@ -20,9 +20,9 @@ export interface PlayedHost {
   reads: ((sent: () => void) => void) | undefined;
 }
 
-export interface PlayedProcesses {
+export interface FakeProcesses {
   readonly processes: Processes;
-  readonly hosts: PlayedHost[];
+  readonly hosts: FakeHost[];
 }
 
 export const READY = {
@@ -33,15 +33,15 @@ export const READY = {
 };
 
 /** `greet` lists the frames that each new host sends immediately. Default: the ready frame. */
-export function playedProcesses(greet: readonly unknown[] = [READY]): PlayedProcesses {
-  const hosts: PlayedHost[] = [];
+export function fakeProcesses(greet: readonly unknown[] = [READY]): FakeProcesses {
+  const hosts: FakeHost[] = [];
   const start = (spec: ProcessSpec): ProcessHandle => {
     let onData: (bytes: Uint8Array) => void = () => undefined;
     let onStderr: (bytes: Uint8Array) => void = () => undefined;
     let onExit: (exit: ProcessExit) => void = () => undefined;
     let killed = false;
-    const received: PlayedHost['received'] = [];
-    const host: PlayedHost = {
+    const received: FakeHost['received'] = [];
+    const host: FakeHost = {
       spec,
       received,
       killed: () => killed,

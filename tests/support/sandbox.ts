@@ -90,7 +90,7 @@ export const startBundledSandbox: typeof startSandbox = async (options) => {
   return bundled.startSandbox(options);
 };
 
-export interface SandboxWorld {
+export interface SandboxHarness {
   readonly sandbox: () => Sandbox;
   readonly lease: (tenant?: string, resources?: ResourceContract) => Promise<HostProcess>;
   /** Runs a module in a fresh host. */
@@ -101,23 +101,23 @@ export interface SandboxWorld {
  * Shares one sandbox among the tests of a file. Afterwards it checks that another tenant still gets
  * correct results, that no prototype of the node has changed, and that no process remains.
  */
-export function sandboxWorld(
+export function sandboxHarness(
   start: typeof startSandbox = startBundledSandbox,
   tier: Tier = 'jit',
-): SandboxWorld {
+): SandboxHarness {
   let started: Sandbox | undefined;
   const pids = new Set<number>();
   const sandbox = (): Sandbox => {
     if (!started) throw new Error('the sandbox has not started');
     return started;
   };
-  const lease: SandboxWorld['lease'] = async (tenant = 'mallory', resources) => {
+  const lease: SandboxHarness['lease'] = async (tenant = 'mallory', resources) => {
     const leased = await sandbox().lease(tenant as TenantId, resources, tier);
     if (!leased.ok) throw new Error(leased.error.message);
     if (leased.value.pid !== undefined) pids.add(leased.value.pid);
     return leased.value;
   };
-  const attack: SandboxWorld['attack'] = async (source, options = {}) => {
+  const attack: SandboxHarness['attack'] = async (source, options = {}) => {
     const request = runRequest(source, options);
     const host = await lease(options.tenant, request.resources);
     const report = await host.run(request);
@@ -172,7 +172,7 @@ export interface Attack {
  * Defines one test per attack, which checks its verdict and code and that its output reports no
  * escape.
  */
-export function testAttacks(world: SandboxWorld, attacks: readonly Attack[]): void {
+export function testAttacks(harness: SandboxHarness, attacks: readonly Attack[]): void {
   for (const { name, source, module, verdicts, codes, options } of attacks) {
     test(name, async () => {
       const lines: string[] = [];
@@ -181,7 +181,7 @@ export function testAttacks(world: SandboxWorld, attacks: readonly Attack[]): vo
         ...options?.effects,
       };
       const text = module ? source : handlerOf(source);
-      const report = await world.attack(text, { ...options, effects });
+      const report = await harness.attack(text, { ...options, effects });
       const { result } = report;
       expect(verdicts, JSON.stringify(result).slice(0, 500)).toContain(classify(result));
       if (codes && !result.ok) expect(codes, result.error.message).toContain(result.error.code);

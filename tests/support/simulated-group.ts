@@ -22,7 +22,7 @@ import {
 import { recordingLog } from './systems.ts';
 
 /** How a named node behaves in its next incarnations. */
-export interface Manner {
+export interface NodeBehaviour {
   /** Exits with this code instead of becoming ready. */
   exitCode?: number;
   /** Reports this error before it exits with `exitCode`. */
@@ -57,10 +57,12 @@ export function simulatedGroup(
   {
     manners: given,
     ...options
-  }: Partial<NodeGroupOptions> & { readonly manners?: Record<string, Manner> } = {},
+  }: Partial<NodeGroupOptions> & { readonly manners?: Record<string, NodeBehaviour> } = {},
 ) {
   const time = simulatedTime();
-  const manners: Record<string, Manner> = Object.fromEntries(names.map((name) => [name, {}]));
+  const manners: Record<string, NodeBehaviour> = Object.fromEntries(
+    names.map((name) => [name, {}]),
+  );
   Object.assign(manners, given);
   const members = new Set<string>();
   const started: string[] = [];
@@ -71,7 +73,7 @@ export function simulatedGroup(
       time,
       random,
       owner,
-      main: (process) => live(process, manners[process.spec.args[0] ?? ''] ?? {}, members),
+      main: (process) => runFakeNode(process, manners[process.spec.args[0] ?? ''] ?? {}, members),
     });
   const { log } = recordingLog();
   const events: GroupEvent[] = [];
@@ -97,7 +99,7 @@ export function simulatedGroup(
       ?.kill();
   };
   const hang = (name: string, isHanging: boolean): void => {
-    (manners[name] as Manner).isHanging = isHanging;
+    (manners[name] as NodeBehaviour).isHanging = isHanging;
   };
   const states = (): Record<string, string> =>
     Object.fromEntries(group.nodes().map(({ name, state }) => [name, state]));
@@ -121,33 +123,37 @@ export const settingsOf = (name: string): NodeSettings => ({
   settings: {},
 });
 
-function live(process: SimulatedProcess, manner: Manner, members: Set<string>): void {
+function runFakeNode(
+  process: SimulatedProcess,
+  behaviour: NodeBehaviour,
+  members: Set<string>,
+): void {
   const { ports, spec } = process;
   const [name = '', labels = ''] = spec.args;
   const id = `n-${name}`;
-  const say = (message: FromNode): void => process.write(lineOf(message));
+  const send = (message: FromNode): void => process.write(lineOf(message));
   let work: 'ready' | 'draining' | 'drained' = 'ready';
-  const tell = (): void => {
-    const activeRuns = manner.stuckRuns ?? 0;
-    const seen = manner.isAlone ? [id] : [...members];
+  const reportFacts = (): void => {
+    const activeRuns = behaviour.stuckRuns ?? 0;
+    const seen = behaviour.isAlone ? [id] : [...members];
     const facts = {
       work,
-      troubles: [...(manner.troubles ?? [])],
+      troubles: [...(behaviour.troubles ?? [])],
       warnings: [],
       activeRuns,
       load: 0,
       threads: 1,
       members: seen,
     };
-    if (!manner.isHanging) say({ kind: 'facts', facts });
-    ports.timers.after(FACTS_MS, tell);
+    if (!behaviour.isHanging) send({ kind: 'facts', facts });
+    ports.timers.after(FACTS_MS, reportFacts);
   };
   const drain = (timeoutMs: number): void => {
     work = 'draining';
-    if (manner.stuckRuns === undefined) {
+    if (behaviour.stuckRuns === undefined) {
       ports.timers.after(20, () => {
         work = 'drained';
-        say({ kind: 'drained', report: { elapsedMs: 20, finishedRuns: 1 } });
+        send({ kind: 'drained', report: { elapsedMs: 20, finishedRuns: 1 } });
       });
       return;
     }
@@ -155,36 +161,36 @@ function live(process: SimulatedProcess, manner: Manner, members: Set<string>): 
       code: 'DRAIN_TIMEOUT' as const,
       message: 'the drain timed out',
       retryable: true,
-      details: { node: id, timeoutMs, activeRuns: manner.stuckRuns },
+      details: { node: id, timeoutMs, activeRuns: behaviour.stuckRuns },
     };
-    ports.timers.after(timeoutMs, () => say({ kind: 'not-drained', error }));
+    ports.timers.after(timeoutMs, () => send({ kind: 'not-drained', error }));
   };
   const read = readToNode((message) => {
     if (message.kind === 'drain') drain(message.timeoutMs);
     else if (message.kind === 'resume') work = 'ready';
-    else if (message.kind === 'down') manner.down = message.nodes.map((node) => node.name);
-    else if (!manner.isDeaf) process.exit({ exitCode: 0, signal: null });
+    else if (message.kind === 'down') behaviour.down = message.nodes.map((node) => node.name);
+    else if (!behaviour.isDeaf) process.exit({ exitCode: 0, signal: null });
   });
   process.onData((bytes) => void read(bytes));
   let readyMs = READY_MS;
-  for (const stepMs of manner.stepsMs ?? []) {
+  for (const stepMs of behaviour.stepsMs ?? []) {
     readyMs += stepMs;
     ports.timers.after(readyMs - READY_MS, () =>
-      say({ kind: 'phase', name: 'a step', elapsedMs: 0 }),
+      send({ kind: 'phase', name: 'a step', elapsedMs: 0 }),
     );
   }
   ports.timers.after(readyMs, () => {
-    if (manner.noise !== undefined) return process.write(Buffer.from(manner.noise));
-    if (manner.refusesLabel !== undefined && labels.includes(manner.refusesLabel))
+    if (behaviour.noise !== undefined) return process.write(Buffer.from(behaviour.noise));
+    if (behaviour.refusesLabel !== undefined && labels.includes(behaviour.refusesLabel))
       return process.exit({ exitCode: 2, signal: null });
-    if (manner.exitCode !== undefined) {
-      if (manner.error) say({ kind: 'failed', error: manner.error });
-      return process.exit({ exitCode: manner.exitCode, signal: null });
+    if (behaviour.exitCode !== undefined) {
+      if (behaviour.error) send({ kind: 'failed', error: behaviour.error });
+      return process.exit({ exitCode: behaviour.exitCode, signal: null });
     }
-    if (manner.isMute) return;
+    if (behaviour.isMute) return;
     members.add(id);
-    say({ kind: 'phase', name: 'threads t1', elapsedMs: READY_MS });
-    say({ kind: 'ready', node: id, upMs: readyMs });
-    tell();
+    send({ kind: 'phase', name: 'threads t1', elapsedMs: READY_MS });
+    send({ kind: 'ready', node: id, upMs: readyMs });
+    reportFacts();
   });
 }

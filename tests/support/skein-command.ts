@@ -56,11 +56,11 @@ export const startSkeinGroup = (data: string, more: readonly string[] = []): Pro
 export async function startSkeinUp(data: string, more: readonly string[]): Promise<Up> {
   const up = startSkein(['up', ...more], data);
   const ended = finished(up);
-  let said = '';
+  let output = '';
   up.stdout?.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
-  await until('skein up is ready', () => /Ctrl-C (ends|to stop)/.test(said), 150_000);
+  await until('skein up is ready', () => /Ctrl-C (ends|to stop)/.test(output), 150_000);
   return { up, ended };
 }
 

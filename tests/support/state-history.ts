@@ -6,7 +6,7 @@
 import type { SimulatedState, SimulatedTime } from '../../chaos/environment/index.ts';
 import type { Json, Result, StateEntry, StateWrite } from '../../contracts/index.ts';
 
-export interface Done {
+export interface AppliedWrite {
   readonly key: string;
   readonly text: string | undefined;
   readonly revision: number;
@@ -26,7 +26,7 @@ interface Call {
 
 export class StateHistory {
   readonly calls: Call[] = [];
-  readonly done: Done[] = [];
+  readonly done: AppliedWrite[] = [];
   readonly #time: SimulatedTime;
 
   constructor(time: SimulatedTime, state: SimulatedState) {
@@ -47,8 +47,8 @@ export class StateHistory {
     return result;
   }
 
-  complaints(): string[] {
-    const wrong = this.calls.filter((call) => !this.#isRight(call));
+  violations(): string[] {
+    const wrong = this.calls.filter((call) => !this.#isLinearizable(call));
     const inOrder = this.done.every(({ revision }, at) => revision === at + 1);
     return [
       ...(inOrder ? [] : ['revisions are not 1, 2, 3']),
@@ -56,34 +56,34 @@ export class StateHistory {
     ];
   }
 
-  #isRight(call: Call): boolean {
+  #isLinearizable(call: Call): boolean {
     const { what, result } = call;
     if (result === undefined) return false;
     if (what === 'get') return !result.ok || this.#wasSeen(call, result.value as StateEntry);
-    if (result.ok) return this.#wasDone(call, (result.value as StateWrite).revision);
+    if (result.ok) return this.#wasApplied(call, (result.value as StateWrite).revision);
     if (result.error.code === 'JOURNAL_CONFLICT')
-      return this.#found(call).length === 0 && this.#couldConflict(call);
+      return this.#writesOf(call).length === 0 && this.#couldConflict(call);
     const { mayHaveHappened } = result.error.details as { readonly mayHaveHappened: boolean };
-    const found = this.#found(call);
+    const found = this.#writesOf(call);
     const isFounded = found.every((write) => this.#isBasedOn(call, write));
     return mayHaveHappened ? found.length <= 1 && isFounded : found.length === 0;
   }
 
   /** Returns the writes that a call made, identified by their unique value. */
-  #found({ key, value }: Call): readonly Done[] {
+  #writesOf({ key, value }: Call): readonly AppliedWrite[] {
     if (value === undefined) return [];
     return this.done.filter((write) => write.key === key && write.text === JSON.stringify(value));
   }
 
-  #wasDone(call: Call, revision: number): boolean {
+  #wasApplied(call: Call, revision: number): boolean {
     const write = this.done[revision - 1];
     if (!write || write.key !== call.key || write.text !== JSON.stringify(call.value)) return false;
-    const isOnce = call.value === undefined || this.#found(call).length === 1;
+    const isOnce = call.value === undefined || this.#writesOf(call).length === 1;
     return isOnce && isWithin(call, write.atMs) && this.#isBasedOn(call, write);
   }
 
   /** Returns whether the write replaced the revision that the call expected. */
-  #isBasedOn({ expected }: Call, write: Done): boolean {
+  #isBasedOn({ expected }: Call, write: AppliedWrite): boolean {
     const before = this.done.findLast(
       ({ key, revision }) => key === write.key && revision < write.revision,
     );
@@ -93,14 +93,14 @@ export class StateHistory {
   }
 
   /** Returns the values that the key had during the call, in order. */
-  #held(call: Call): readonly (Done | undefined)[] {
+  #valuesDuring(call: Call): readonly (AppliedWrite | undefined)[] {
     const ofKey = this.done.filter(({ key }) => key === call.key);
     const before = ofKey.findLast(({ atMs }) => atMs < call.fromMs);
     return [before, ...ofKey.filter(({ atMs }) => isWithin(call, atMs))];
   }
 
   #wasSeen(call: Call, entry: StateEntry | undefined): boolean {
-    return this.#held(call).some((held) =>
+    return this.#valuesDuring(call).some((held) =>
       entry === undefined
         ? held?.text === undefined
         : held?.revision === entry.revision && held.text === JSON.stringify(entry.value),
@@ -108,7 +108,7 @@ export class StateHistory {
   }
 
   #couldConflict(call: Call): boolean {
-    return this.#held(call).some((held) =>
+    return this.#valuesDuring(call).some((held) =>
       call.expected === 'absent-or-deleted'
         ? held?.text !== undefined
         : held?.revision !== call.expected,

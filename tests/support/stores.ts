@@ -33,12 +33,12 @@ function served(address: string, [program = '', ...args]: readonly string[], env
         child.kill('SIGKILL');
         return ended;
       };
-      let said = '';
+      let output = '';
       for (const stream of [child.stdout, child.stderr])
         stream.on('data', (text) => {
-          said += text;
+          output += text;
         });
-      await until(`${program} is ready`, () => /(Server|Daemon) is ready/.test(said), 120_000);
+      await until(`${program} is ready`, () => /(Server|Daemon) is ready/.test(output), 120_000);
     },
   };
 }

@@ -26,7 +26,7 @@ export function recordingLog(): { readonly log: Log; readonly lines: LogLine[] }
   };
 }
 
-export interface TestWorld {
+export interface TestThread {
   readonly time: SimulatedTime;
   readonly system: ActorSystem;
   readonly lines: LogLine[];
@@ -36,7 +36,7 @@ export function testSystem(
   time = simulatedTime(),
   thread: string = MAIN_THREAD,
   epoch = 0,
-): TestWorld {
+): TestThread {
   const { log, lines } = recordingLog();
   const ports = { clock: time.clock, timers: time.timers, random: seededRandom(`test/${thread}`) };
   const system = new ActorSystem({ node: NODE, thread: thread as ThreadName, epoch, ports, log });
@@ -45,8 +45,8 @@ export function testSystem(
 
 /** Two threads of one node with a link between them, on the same virtual time. */
 export function twoThreads(): {
-  readonly main: TestWorld;
-  readonly other: TestWorld;
+  readonly main: TestThread;
+  readonly other: TestThread;
   readonly time: SimulatedTime;
 } {
   const main = testSystem();

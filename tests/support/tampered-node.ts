@@ -5,7 +5,7 @@
 import { success } from '../../contracts/index.ts';
 import { type NodePorts, realNode } from '../../runtime/node-ports.ts';
 
-export const turncoat = (name: string, source: string): NodePorts => ({
+export const tamperedNode = (name: string, source: string): NodePorts => ({
   ...realNode,
   openRegistry: async (...given) => {
     const opened = await realNode.openRegistry(...given);

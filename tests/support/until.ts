@@ -6,12 +6,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 export async function until<T>(
   what: string,
-  look: () => Promise<T | undefined | false> | T | undefined | false,
+  check: () => Promise<T | undefined | false> | T | undefined | false,
   timeoutMs = 30_000,
 ): Promise<T> {
   const endMs = Date.now() + timeoutMs;
   for (;;) {
-    const seen = await look();
+    const seen = await check();
     if (seen) return seen;
     if (Date.now() > endMs)
       throw new Error(`timed out after ${timeoutMs} ms waiting until: ${what}`);

@@ -2,7 +2,11 @@
 import type { Fact } from '../../chaos/checkers/checker.ts';
 import { virtualActorsChecker } from '../../chaos/checkers/virtual-actors.ts';
 import type { CounterState } from '../../chaos/workloads/virtual-counter.ts';
-import { VIRTUAL_KEYS, type VirtualMachine, type VirtualWorld } from './virtual-actor-harness.ts';
+import {
+  VIRTUAL_KEYS,
+  type VirtualActorHarness,
+  type VirtualMachine,
+} from './virtual-actor-harness.ts';
 
 /**
  * Covers, twice over, a lease expiry (2.4 s), a watch restart (3 s), the wait for higher-ranked
@@ -10,15 +14,18 @@ import { VIRTUAL_KEYS, type VirtualMachine, type VirtualWorld } from './virtual-
  */
 const HEALED_WITHIN_MS = 20_000;
 
-export async function troubleVirtual(world: VirtualWorld, forMs: number): Promise<void> {
-  const { time, state, bus, machines } = world;
-  const random = world.random.fork('troubles');
+export async function injectVirtualActorFaults(
+  harness: VirtualActorHarness,
+  forMs: number,
+): Promise<void> {
+  const { time, state, bus, machines } = harness;
+  const random = harness.random.fork('troubles');
   const between = (least: number, most: number): number => least + random.next() * (most - least);
   const anyOf = <T>(of: readonly T[]): T => of[Math.floor(random.next() * of.length)] as T;
   const later = (delayMs: number, then: () => void): void => void time.timers.after(delayMs, then);
   const restartIn = (machine: VirtualMachine, delayMs: number): void =>
     later(delayMs, () => {
-      if (!machine.actors && !machine.system) world.start(machine);
+      if (!machine.actors && !machine.system) harness.start(machine);
     });
   const toxicFor = (
     leastMs: number,
@@ -47,12 +54,12 @@ export async function troubleVirtual(world: VirtualWorld, forMs: number): Promis
     crash: () => {
       const machine = anyOf(machines);
       if (!machine.actors) return;
-      world.crash(machine);
+      harness.crash(machine);
       restartIn(machine, between(1, 6_000));
     },
     leave: () => {
       const machine = anyOf(machines);
-      void world.leave(machine).then(() => restartIn(machine, between(1, 2_000)));
+      void harness.leave(machine).then(() => restartIn(machine, between(1, 2_000)));
     },
     pause: () => {
       const { life } = anyOf(machines);
@@ -76,7 +83,7 @@ export async function troubleVirtual(world: VirtualWorld, forMs: number): Promis
       toxicFor(200, 6_000, { to: name, isCut: true });
     },
     lossy: () => toxicFor(500, 4_000, { loss: 0.2, repeat: 0.2, jitterMs: between(0, 80) }),
-    ...(world.losesWrites && {
+    ...(harness.losesWrites && {
       rollback: () => {
         const { life } = anyOf(machines);
         const isPausedOver = random.next() < 0.5;
@@ -88,7 +95,7 @@ export async function troubleVirtual(world: VirtualWorld, forMs: number): Promis
         });
       },
     }),
-    weigh: () => world.weights.set(anyOf(machines).name, anyOf([0, 0.2, 1, 4])),
+    weigh: () => harness.weights.set(anyOf(machines).name, anyOf([0, 0.2, 1, 4])),
     suspect: () => {
       const { unseen, actors } = anyOf(machines);
       const { name } = anyOf(machines);
@@ -122,8 +129,8 @@ export interface Verdict {
  * Heals all faults. Every key must then respond, with each acknowledged increment applied exactly
  * once.
  */
-export async function judgeVirtual(world: VirtualWorld): Promise<Verdict> {
-  const { time, state, bus, machines, weights } = world;
+export async function healAndVerify(harness: VirtualActorHarness): Promise<Verdict> {
+  const { time, state, bus, machines, weights } = harness;
   await time.advance(4_000);
   Object.assign(state.faults, { answerLoss: 0, requestLoss: 0, jitterMs: 1, watchLagMs: 0 });
   state.heal();
@@ -132,48 +139,54 @@ export async function judgeVirtual(world: VirtualWorld): Promise<Verdict> {
     weights.set(machine.name, 1);
     machine.unseen.clear();
     machine.life.wake();
-    if (!machine.actors && !machine.system) world.start(machine);
+    if (!machine.actors && !machine.system) harness.start(machine);
   }
   await time.advance(HEALED_WITHIN_MS / 2);
-  world.stopAsking();
+  harness.stopAsking();
   await time.advance(HEALED_WITHIN_MS / 2);
   const states = new Map<string, CounterState>();
   const silent: string[] = [];
   for (const key of VIRTUAL_KEYS) {
-    const found = await readOf(world, key);
+    const found = await readOf(harness, key);
     if (found) states.set(key, found);
     else silent.push(key);
   }
-  if (!world.losesWrites) {
-    checkCounters(world, states);
-    await checkReminders(world, states);
+  if (!harness.losesWrites) {
+    checkCounters(harness, states);
+    await checkReminders(harness, states);
   }
-  return { violations: world.violations, silent, states };
+  return { violations: harness.violations, silent, states };
 }
 
-async function readOf(world: VirtualWorld, key: string): Promise<CounterState | undefined> {
+async function readOf(
+  harness: VirtualActorHarness,
+  key: string,
+): Promise<CounterState | undefined> {
   let found: CounterState | undefined;
-  const machine = world.machines.find(({ actors }) => actors) as VirtualMachine;
-  void world
+  const machine = harness.machines.find(({ actors }) => actors) as VirtualMachine;
+  void harness
     .handle(machine, key)
     .ask('read', undefined, { timeoutMs: 4_000 })
     .then((result) => {
       if (result.kind === 'answered') found = structuredClone(result.value);
     });
-  await world.time.advance(4_100);
+  await harness.time.advance(4_100);
   return found;
 }
 
 /** Checks the clients' outcomes against the final states, using the simulator's checker. */
-function checkCounters(world: VirtualWorld, states: ReadonlyMap<string, CounterState>): void {
-  const checker = virtualActorsChecker((_invariant, what) => world.complain(what));
+function checkCounters(
+  harness: VirtualActorHarness,
+  states: ReadonlyMap<string, CounterState>,
+): void {
+  const checker = virtualActorsChecker((_invariant, what) => harness.violate(what));
   const hear = (fact: Fact): void => checker.hear(fact, 0);
-  for (const [id, { key, outcome }] of world.told) {
+  for (const [id, { key, outcome }] of harness.increments) {
     hear({ kind: 'counter asked', id, key, what: 'increment' });
     if (outcome !== 'open')
       hear({ kind: 'counter told', id, outcome: OUTCOMES[outcome], code: undefined });
   }
-  let id = world.counts.asked;
+  let id = harness.counts.asked;
   for (const [key, { done, fired }] of states) {
     hear({ kind: 'counter asked', id: ++id, key, what: 'read' });
     hear({ kind: 'counter found', id, key, done, fired });
@@ -182,14 +195,14 @@ function checkCounters(world: VirtualWorld, states: ReadonlyMap<string, CounterS
 
 /** Checks that reminders keep firing without any asks. */
 async function checkReminders(
-  world: VirtualWorld,
+  harness: VirtualActorHarness,
   before: ReadonlyMap<string, CounterState>,
 ): Promise<void> {
-  await world.time.advance(4_000);
+  await harness.time.advance(4_000);
   for (const [key, { fired }] of before) {
     if (fired.length === 0) continue;
-    const after = await readOf(world, key);
+    const after = await readOf(harness, key);
     if (after && after.fired.length <= fired.length)
-      world.complain(`the reminder of ${key} stopped firing`);
+      harness.violate(`the reminder of ${key} stopped firing`);
   }
 }

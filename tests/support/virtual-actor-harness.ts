@@ -53,7 +53,7 @@ export interface PlantedVirtual {
   readonly repeatsUnknown?: boolean;
 }
 
-export interface VirtualWorldOptions {
+export interface VirtualActorHarnessOptions {
   readonly seed: number | string;
   readonly nodes?: number;
   readonly terms?: Partial<LeaseTerms>;
@@ -68,7 +68,7 @@ export interface VirtualWorldOptions {
   readonly planted?: PlantedVirtual;
 }
 
-interface Copy {
+interface Activation {
   readonly key: string;
   readonly machine: VirtualMachine;
   readonly life: SimulatedLife;
@@ -91,12 +91,12 @@ export interface VirtualMachine {
 }
 
 /** The outcome of an increment, as its client saw it. */
-interface Told {
+interface Increment {
   readonly key: string;
   outcome: 'open' | 'acknowledged' | 'unknown' | 'refused';
 }
 
-export class VirtualWorld {
+export class VirtualActorHarness {
   readonly time: SimulatedTime = simulatedTime();
   readonly random: Random;
   readonly state: SimulatedState;
@@ -104,7 +104,7 @@ export class VirtualWorld {
   readonly machines: VirtualMachine[] = [];
   readonly weights = new Map<string, number>();
   readonly violations: string[] = [];
-  readonly told = new Map<number, Told>();
+  readonly increments = new Map<number, Increment>();
   readonly codes = new Map<string, number>();
   readonly counts = {
     asked: 0,
@@ -114,13 +114,13 @@ export class VirtualWorld {
     activations: 0,
     reminders: 0,
   };
-  readonly #options: VirtualWorldOptions;
+  readonly #options: VirtualActorHarnessOptions;
   readonly #patienceMs: number;
-  readonly #copies = new Set<Copy>();
+  readonly #activations = new Set<Activation>();
   readonly #tokens = new Map<string, number>();
   #isAsking = true;
 
-  constructor(options: VirtualWorldOptions) {
+  constructor(options: VirtualActorHarnessOptions) {
     this.#options = options;
     this.random = seededRandom(options.seed);
     this.state = simulatedState(this.time, this.random.fork('state'));
@@ -211,7 +211,7 @@ export class VirtualWorld {
 
   definitionFor(machine: VirtualMachine, life: SimulatedLife): Counter {
     return counterActor({
-      onTurn: (ctx) => this.#acts(ctx, machine, life),
+      onTurn: (ctx) => this.#onTurn(ctx, machine, life),
       reminded: () => this.counts.reminders++,
       sleep: (ms) => this.#sleep(machine, life, ms),
     });
@@ -239,13 +239,13 @@ export class VirtualWorld {
   }
 
   /** Returns the activations that may act now. */
-  claims(key: string): readonly Copy[] {
-    return [...this.#copies].filter(
-      (copy) => copy.key === key && copy.life.isAlive && copy.isHeld(),
+  claims(key: string): readonly Activation[] {
+    return [...this.#activations].filter(
+      (activation) => activation.key === key && activation.life.isAlive && activation.isHeld(),
     );
   }
 
-  complain(what: string): void {
+  violate(what: string): void {
     if (this.violations.length < 20)
       this.violations.push(`${Math.round(this.time.clock.monotonicMs())} ms: ${what}`);
   }
@@ -278,7 +278,7 @@ export class VirtualWorld {
     const draw = this.random.next();
     const { actors, counter, life } = machine;
     if (!actors || !counter) return;
-    let handle: ReturnType<VirtualWorld['handle']>;
+    let handle: ReturnType<VirtualActorHarness['handle']>;
     try {
       handle = actors.get(counter, key);
     } catch {
@@ -289,8 +289,8 @@ export class VirtualWorld {
     if (draw < 0.03) return void handle.ask('fail', undefined, options);
     if (draw < 0.06) return void handle.ask('remindMe', 400 + Math.floor(draw * 10_000), options);
     const id = ++this.counts.asked;
-    const told: Told = { key, outcome: 'open' };
-    this.told.set(id, told);
+    const told: Increment = { key, outcome: 'open' };
+    this.increments.set(id, told);
     const slowMs = draw > 0.9 ? this.random.next() * 800 : 0;
     const once = (): void =>
       void handle.ask('increment', { id, slowMs }, options).then((result) => {
@@ -306,34 +306,37 @@ export class VirtualWorld {
     once();
   }
 
-  #acts(ctx: VirtualContext, machine: VirtualMachine, life: SimulatedLife): void {
+  #onTurn(ctx: VirtualContext, machine: VirtualMachine, life: SimulatedLife): void {
     const { key, token, isHeld } = ctx;
     const { revision, nonce } = token;
-    const known = [...this.#copies].some((copy) => copy.key === key && copy.nonce === nonce);
+    const known = [...this.#activations].some(
+      (activation) => activation.key === key && activation.nonce === nonce,
+    );
     if (!known) {
-      const copy: Copy = { key, machine, life, revision, nonce, isHeld };
-      this.#copies.add(copy);
-      life.onDeath(() => this.#copies.delete(copy));
+      const activation: Activation = { key, machine, life, revision, nonce, isHeld };
+      this.#activations.add(activation);
+      life.onDeath(() => this.#activations.delete(activation));
       this.counts.activations++;
       const last = this.#tokens.get(key) ?? 0;
       if (revision <= last && !this.losesWrites)
-        this.complain(`${key} got token ${revision} after ${last}`);
+        this.violate(`${key} got token ${revision} after ${last}`);
       this.#tokens.set(key, Math.max(last, revision));
     }
     for (const other of this.claims(key))
       if (other.nonce !== nonce)
-        this.complain(`${machine.name} acts for ${key}, which ${other.machine.name} holds`);
+        this.violate(`${machine.name} acts for ${key}, which ${other.machine.name} holds`);
   }
 
   #sample(): void {
     for (const key of VIRTUAL_KEYS) {
       const claims = this.claims(key);
       if (claims.length > 1)
-        this.complain(
+        this.violate(
           `${key} is held by ${claims.map(({ machine }) => machine.name).join(' and ')}`,
         );
     }
-    for (const copy of this.#copies) if (!copy.isHeld()) this.#copies.delete(copy);
+    for (const activation of this.#activations)
+      if (!activation.isHeld()) this.#activations.delete(activation);
     this.time.timers.after(SAMPLE_MS, () => this.#sample());
   }
 }

@@ -6,7 +6,7 @@ import { realPorts } from '../../../host/index.ts';
 import { startNode } from '../../../start.ts';
 import { createLog } from '../../../telemetry/index.ts';
 import { connectNats, decodeForeign } from '../../../transport/index.ts';
-import { type FrameWorld, frameWorld, WAYS, type Way } from '../../support/frame-harness.ts';
+import { type FrameHarness, frameHarness, WAYS, type Way } from '../../support/frame-harness.ts';
 import { mutated } from '../../support/frame-mutations.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { until } from '../../support/until.ts';
@@ -83,7 +83,7 @@ function decoderAlone(bytes: Uint8Array): string {
 
 /** What takes too long is tried again, twice: others who use the machine add to a time and never take from it. */
 async function tried(
-  world: FrameWorld,
+  world: FrameHarness,
   way: Way,
   bytes: Uint8Array,
   withinMs: number,
@@ -106,7 +106,7 @@ export async function runFrames(
   only: readonly string[] | undefined,
   isJson: boolean,
 ): Promise<number> {
-  const world = await frameWorld('cases');
+  const world = await frameHarness('cases');
   const live = await realNode();
   let rejections = 0;
   process.on('unhandledRejection', () => rejections++);
@@ -243,7 +243,7 @@ const SLOW_MS = 50;
 
 /** @returns the exit code */
 export async function runMutations(count: number, seed: string): Promise<number> {
-  const world: FrameWorld = await frameWorld(`mutations ${seed}`);
+  const world: FrameHarness = await frameHarness(`mutations ${seed}`);
   const random = seededRandom(`mutations ${seed}`);
   let crashes = 0;
   process.on('uncaughtException', () => crashes++);

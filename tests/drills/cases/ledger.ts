@@ -18,7 +18,7 @@ import {
   claimBy,
   deposit,
   enrol,
-  LedgerWorld,
+  LedgerHarness,
   START_MS,
   wordFor,
 } from '../../support/ledger-harness.ts';
@@ -77,12 +77,12 @@ const crashes = ({ op, point }: Op): boolean => op === 'crash-during' || point !
 const accountOf = (name: string): string =>
   name === 'treasury' ? name : `${/^(worker|ver)/.test(name) ? 'earned' : 'tenant'}:${name}`;
 
-async function play(scenario: Scenario, cut: LedgerWorld['cut'], notes: string[]): Promise<void> {
+async function play(scenario: Scenario, cut: LedgerHarness['cut'], notes: string[]): Promise<void> {
   const { setup, ops, final, variants = [] } = scenario;
   using folder = mkdtempDisposableSync(join(tmpdir(), 'skein-cases-'));
   const file = join(folder.path, 'journal.db');
   const journal = valueIn(await openSqliteJournal({ ...realPorts, file, onDamage: 'fail' }));
-  const world = new LedgerWorld(journal, join(folder.path, 'accounts.db'));
+  const world = new LedgerHarness(journal, join(folder.path, 'accounts.db'));
   try {
     const player = new Player(world, scenario);
     const named = JSON.stringify(scenario).match(/\b(worker|ver)\d+\b/g) ?? [];
@@ -133,7 +133,7 @@ function meets(got: readonly string[], expected: string): boolean {
 }
 
 class Player {
-  readonly #world: LedgerWorld;
+  readonly #world: LedgerHarness;
   readonly #scenario: Scenario;
   /** A job that is given to another worker is a new job in the books. */
   readonly #holds = new Map<string, Op>();
@@ -142,7 +142,7 @@ class Player {
   #cutOff: readonly string[] = [];
   #orders = 0;
 
-  constructor(world: LedgerWorld, scenario: Scenario) {
+  constructor(world: LedgerHarness, scenario: Scenario) {
     this.#world = world;
     this.#scenario = scenario;
   }

@@ -22,7 +22,7 @@ import {
   nodeKeyOf,
 } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
-import { jetStreamIn, LOCALHOST, startOperated, TLS } from '../../support/external-nats.ts';
+import { jetStreamIn, LOCALHOST, startExternalNats, TLS } from '../../support/external-nats.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
 import { recordingLog } from '../../support/systems.ts';
@@ -51,7 +51,7 @@ const verdictOf = ({ checks }: Diagnosis, layer: string): string | undefined =>
   checks.find((check) => check.layer === layer)?.verdict;
 
 async function server(lines: (folder: string) => readonly string[]): Promise<NatsAccess> {
-  const { url, close } = await startOperated(lines);
+  const { url, close } = await startExternalNats(lines);
   open.push(close);
   return { url };
 }

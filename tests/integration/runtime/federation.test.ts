@@ -14,7 +14,7 @@ import { workIn } from '../../../telemetry/work.ts';
 import { peerKeyOf } from '../../../transport/index.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
-import { heardIn, type PeerCluster, startPeerCluster } from '../../support/peer-clusters.ts';
+import { type PeerCluster, peerEventsIn, startPeerCluster } from '../../support/peer-clusters.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
 import { FULL } from '../../support/tiers.ts';
@@ -105,7 +105,7 @@ async function followed(runId: string) {
   return { events, outcome };
 }
 const isInOrder = (events: readonly RunEvent[]): boolean =>
-  heardIn(events).every((each, at) => each.startsWith(`${at + 1} `));
+  peerEventsIn(events).every((each, at) => each.startsWith(`${at + 1} `));
 
 const TWICE = {
   input: { n: 1 },
@@ -122,7 +122,7 @@ describe('work goes to a peer', () => {
       { n: 3 },
     );
     expect(await run).toMatchObject({ ok: true, value: 12, attempts: 2 });
-    expect(heardIn(run.events)).toEqual([
+    expect(peerEventsIn(run.events)).toEqual([
       '1 run.started',
       '2 step.started',
       '3 attempt.started',
@@ -226,7 +226,7 @@ describe('work goes to a peer', () => {
     });
     expect(await run).toMatchObject({ error: { code: 'SKILL_THREW' } });
     expect(service.keys.map((each) => each.split(' ')[0])).toEqual(['/book', '/cancel']);
-    expect(heardIn(run.events).filter((each) => each.endsWith('run.started'))).toHaveLength(2);
+    expect(peerEventsIn(run.events).filter((each) => each.endsWith('run.started'))).toHaveLength(2);
   });
 
   it('with no more than is left of the budget, and what it used counts', async () => {
@@ -301,7 +301,11 @@ describe('a run that was forwarded', FULL, () => {
     release();
     const { events, outcome } = await followed(await runIdIn(run.events));
     expect(outcome).toMatchObject({ ok: true, attempts: 1 });
-    expect([isInOrder(events), heardIn(events).length, service.keys.length]).toEqual([true, 6, 1]);
+    expect([isInOrder(events), peerEventsIn(events).length, service.keys.length]).toEqual([
+      true,
+      6,
+      1,
+    ]);
   });
 
   it('waits for a peer that is away, and says so', async () => {

@@ -4,12 +4,12 @@ import { MemoryIndex, packedVector } from '../../../features/ai/memory/memory-in
 import work from '../../../features/ai/memory/text-thread.ts';
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
 import memory from '../../fixtures/memory/questions.json' with { type: 'json' };
-import { expectDialoguesToReplace, memoryWorld } from '../../support/agent-memory-harness.ts';
+import { expectDialoguesToReplace, memoryHarness } from '../../support/agent-memory-harness.ts';
 
 const NO_FACT = { id: '', text: '' };
 
 it('60 people tell one agent what has changed: the model is shown every outdated fact', async () => {
-  const world = memoryWorld();
+  const world = memoryHarness();
   onTestFinished(world.end);
   await world.start();
   const outdated = await expectDialoguesToReplace(world, dialogues);

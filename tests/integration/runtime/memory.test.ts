@@ -11,12 +11,12 @@ import { valueIn } from '../../conformance/journal-suite.ts';
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
 import {
   expectDialoguesToReplace,
-  memoryWorld,
+  memoryHarness,
   promptIn,
 } from '../../support/agent-memory-harness.ts';
 import { FULL } from '../../support/tiers.ts';
 
-const world = memoryWorld();
+const world = memoryHarness();
 const { dataDir, run, recall } = world;
 beforeAll(world.start);
 afterAll(world.end);

@@ -3,11 +3,11 @@ import type { ThreadName } from '../../../contracts/index.ts';
 import type { ActorRef, RefOf } from '../../../kernel/index.ts';
 import { type ChildSpec, type Strategy, supervisor } from '../../../supervisor/index.ts';
 import { type echo, FIXTURE_ACTORS, type mourner } from '../../fixtures/actors.ts';
-import { startThreadWorld, type ThreadWorld } from '../../support/real-threads.ts';
+import { startThreadHarness, type ThreadHarness } from '../../support/real-threads.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
-let world: ThreadWorld;
+let world: ThreadHarness;
 afterEach(() => world?.close());
 
 const onThread = (name: string, exportName: string, thread: string): ChildSpec => ({
@@ -36,7 +36,7 @@ async function spawnEcho(thread = 't1'): Promise<RefOf<typeof echo>> {
 
 describe('an actor on another thread', () => {
   it('answers, runs on its own thread, and takes refs as values', async () => {
-    world = await startThreadWorld(['t1', 't2']);
+    world = await startThreadHarness(['t1', 't2']);
     const { system } = world;
     const ref = await spawnEcho('t2');
     expect(await system.ask(ref, 'say', 'hello')).toEqual({ kind: 'answered', value: 'hello' });
@@ -47,7 +47,7 @@ describe('an actor on another thread', () => {
   });
 
   it('refuses a message that is no value, and says why', async () => {
-    world = await startThreadWorld(['t1']);
+    world = await startThreadHarness(['t1']);
     const ref = await spawnEcho();
     for (const value of [() => 1, Symbol('s'), Promise.resolve(1)]) {
       const result = await world.system.ask(ref, 'say', value as never);
@@ -57,7 +57,7 @@ describe('an actor on another thread', () => {
   });
 
   it('keeps the order of each sender’s messages', async () => {
-    world = await startThreadWorld(['t1']);
+    world = await startThreadHarness(['t1']);
     const [ref] = await spawnAll([onThread('keeper', 'orderKeeper', 't1')]);
     const { system } = world;
     const total = 20_000;
@@ -71,7 +71,7 @@ describe('an actor on another thread', () => {
   });
 
   it('reports a module that does not export an actor as a failed start', async () => {
-    world = await startThreadWorld(['t1']);
+    world = await startThreadHarness(['t1']);
     const [ref] = await spawnAll([
       { ...onThread('bad', 'FIXTURE_ACTORS', 't1'), restart: 'temporary' },
     ]);
@@ -86,7 +86,7 @@ it.each([
 ])(
   'an actor whose module %s is tried again, and harms no other on its thread',
   async (_how, module) => {
-    world = await startThreadWorld(['t1']);
+    world = await startThreadHarness(['t1']);
     const ref = await spawnEcho();
     expect(await world.system.ask(ref, 'count', undefined)).toMatchObject({ value: 1 });
     const patient: Strategy = {
@@ -114,7 +114,7 @@ describe('a lost thread', FULL, () => {
   it.each(losses)(
     'that %s is a typed reason, its asks end unknown, and its actors come back',
     async (_how, message, reason) => {
-      world = await startThreadWorld(['t1'], { heapMiB: 64 });
+      world = await startThreadHarness(['t1'], { heapMiB: 64 });
       const { system } = world;
       const ref = await spawnEcho();
       expect(await system.ask(ref, 'count', undefined)).toMatchObject({ value: 1 });
@@ -135,7 +135,7 @@ describe('a lost thread', FULL, () => {
   );
 
   it('that hangs is found by its silent heart', async () => {
-    world = await startThreadWorld(['t1'], { hangMs: 1_000 });
+    world = await startThreadHarness(['t1'], { hangMs: 1_000 });
     const { system } = world;
     const ref = await spawnEcho();
     const hung = await system.ask(ref, 'hang', undefined, { timeoutMs: 60_000 });
@@ -148,7 +148,7 @@ describe('a lost thread', FULL, () => {
   });
 
   it('is told to those who watch an actor on it', async () => {
-    world = await startThreadWorld(['t1', 't2']);
+    world = await startThreadHarness(['t1', 't2']);
     const { system } = world;
     const [target, watcher] = await spawnAll([
       onThread('target', 'echo', 't1'),
@@ -165,7 +165,7 @@ describe('a lost thread', FULL, () => {
   });
 
   it('that keeps failing exhausts the restart intensity and ends the node with a report', async () => {
-    world = await startThreadWorld(['t1'], {
+    world = await startThreadHarness(['t1'], {
       strategy: { scope: 'one-for-one', intensity: { maxRestarts: 2, windowMs: 60_000 } },
     });
     const { system, group } = world;
@@ -191,7 +191,7 @@ describe('a lost thread', FULL, () => {
 });
 
 it('whoever got a ref from its parent finds the actor, though its thread had no time to start it yet', async () => {
-  world = await startThreadWorld(['t1', 't2']);
+  world = await startThreadHarness(['t1', 't2']);
   const { system } = world;
   const [spinner, watcher] = await spawnAll([
     onThread('spinner', 'echo', 't1'),
@@ -210,7 +210,7 @@ it('whoever got a ref from its parent finds the actor, though its thread had no 
 
 describe('death watch', () => {
   it('tells of a normal end across threads, and of an actor that never was', async () => {
-    world = await startThreadWorld(['t1', 't2']);
+    world = await startThreadHarness(['t1', 't2']);
     const { system } = world;
     const [watcher] = await spawnAll([onThread('watcher', 'mourner', 't2')]);
     const mourn = watcher as RefOf<typeof mourner>;

@@ -20,7 +20,7 @@ import {
   welcomeSubject,
 } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
-import { LOCALHOST, startOperated, TLS } from '../../support/external-nats.ts';
+import { LOCALHOST, startExternalNats, TLS } from '../../support/external-nats.ts';
 import { openTestState } from '../../support/jetstream.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
@@ -253,11 +253,11 @@ describe('credentials', () => {
 
 withNats.describe('user and password', () => {
   it('in the URL are shown to the server, a user alone as a token', async () => {
-    const named = await startOperated(() => [
+    const named = await startExternalNats(() => [
       'authorization { users: [{ user: "a b", password: "c@d" }] }',
     ]);
     open.push(named.close);
-    const tokened = await startOperated(() => ['authorization { token: secret }']);
+    const tokened = await startExternalNats(() => ['authorization { token: secret }']);
     open.push(tokened.close);
     const at = ({ url }: NatsServer, who: string) => ({ url: url.replace('//', `//${who}@`) });
     await valueIn(await dial(at(named, 'a%20b:c%40d'))).close();
@@ -270,7 +270,7 @@ withNats.describe('user and password', () => {
 
 withNats.describe('TLS', () => {
   it('is taken with an authority that is known, and refused without', async () => {
-    const server = await startOperated(() => [TLS]);
+    const server = await startExternalNats(() => [TLS]);
     open.push(server.close);
     const url = server.url.replace('127.0.0.1', 'localhost');
     const nats = valueIn(await dial({ url, caFile: LOCALHOST.cert }));

@@ -21,7 +21,7 @@ import type { Draw } from './draw.ts';
 /** An operator's secret, which a skill may only obtain from `secret.get`. */
 export const SECRET = 'sekrit-0123456789';
 
-export interface PlayedWorld {
+export interface FuzzEnvironment {
   readonly effects: HostEffects;
   readonly lines: readonly LogLine[];
   /**
@@ -36,8 +36,8 @@ export interface PlayedWorld {
   readonly end: () => Promise<void>;
 }
 
-export interface PlayedEffects {
-  readonly worldOf: (draw: Draw, grants: CapabilityGrants, owner: Owner) => PlayedWorld;
+export interface FuzzEffects {
+  readonly environmentOf: (draw: Draw, grants: CapabilityGrants, owner: Owner) => FuzzEnvironment;
   readonly close: () => Promise<void>;
 }
 
@@ -50,18 +50,22 @@ interface Owner {
 const PUBLIC = '93.184.216.34';
 const ADDRESSES = [PUBLIC, '127.0.0.1', '169.254.169.254', '::1', '::ffff:10.0.0.1', ''];
 
-export function playedEffects(): PlayedEffects {
+export function fuzzEffects(): FuzzEffects {
   const folder = mkdtempSync(join(tmpdir(), 'skein-fuzz-'));
   const workspaces = new Workspaces({
     folder,
     quota: { bytes: 1_000_000, files: 20 },
     ports: { clock: realClock, random: realRandom },
   });
-  const worldOf: PlayedEffects['worldOf'] = (draw, grants, { tenant, skill, run }) => {
+  const createEnvironment: FuzzEffects['environmentOf'] = (
+    draw,
+    grants,
+    { tenant, skill, run },
+  ) => {
     const breaches: string[] = [];
     let defects = 0;
-    const claim = (holds: boolean, words: string): void => {
-      if (!holds) breaches.push(words);
+    const claim = (holds: boolean, description: string): void => {
+      if (!holds) breaches.push(description);
     };
     const granted = (capability: keyof CapabilityGrants): void =>
       claim(Boolean(grants[capability]), `${capability} was reached without a grant`);
@@ -216,7 +220,7 @@ export function playedEffects(): PlayedEffects {
     return { effects, lines, breaches, defects: () => defects, pending: () => pending, end };
   };
   return {
-    worldOf,
+    environmentOf: createEnvironment,
     close: async () => {
       await workspaces.close();
       rmSync(folder, { recursive: true, force: true });

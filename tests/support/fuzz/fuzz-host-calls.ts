@@ -23,9 +23,9 @@ import {
   type RunRequest,
 } from '../../../sandbox/index.ts';
 import { GRANTED } from '../capabilities.ts';
-import { type PlayedHost, playedProcesses, READY } from '../sandbox-fakes.ts';
+import { type FakeHost, fakeProcesses, READY } from '../sandbox-fakes.ts';
 import type { Draw } from './draw.ts';
-import { type PlayedWorld, playedEffects, SECRET } from './fake-effects.ts';
+import { type FuzzEnvironment, fuzzEffects, SECRET } from './fake-effects.ts';
 import { policyFor } from './fake-policy.ts';
 import { bytesOfRun, framesOfRun } from './host-lines.ts';
 import { mutatedValue } from './mutate-json.ts';
@@ -43,7 +43,7 @@ const TURNS_MAX = 20_000;
 const ANSWER_TURNS = 2;
 
 export function fuzzHostCalls(): FuzzTarget {
-  const world = playedEffects();
+  const environment = fuzzEffects();
   const reached: Record<string, number> = {};
   let runs = 0;
   return {
@@ -53,7 +53,7 @@ export function fuzzHostCalls(): FuzzTarget {
       const grants = grantsFor(draw);
       const resources = resourcesFor(draw);
       const owner = { tenant: TENANT, skill: SKILL, run: String(++runs) };
-      const first = world.worldOf(draw, grants, owner);
+      const first = environment.environmentOf(draw, grants, owner);
       const policy = policyFor(draw, grants);
       const request = {
         ...requestOf(grants, resources, first),
@@ -64,7 +64,7 @@ export function fuzzHostCalls(): FuzzTarget {
       for (const word of outcome.calls) reached[word] = (reached[word] ?? 0) + 1;
       if (!outcome.tape || !draw.chance(0.15)) return outcome.word;
       // Replays the run from its effect log, with a host that may send different bytes this time.
-      const second = world.worldOf(draw, {}, owner);
+      const second = environment.environmentOf(draw, {}, owner);
       const replay = {
         ...requestOf(grants, resources, second),
         policy: grantsPolicy(grants),
@@ -75,7 +75,7 @@ export function fuzzHostCalls(): FuzzTarget {
       return `replayed: ${replayed.word}`;
     },
     reached: () => reached,
-    close: world.close,
+    close: environment.close,
   };
 }
 
@@ -99,7 +99,7 @@ function resourcesFor(draw: Draw): ResourceContract {
 const requestOf = (
   grants: CapabilityGrants,
   resources: ResourceContract,
-  { effects }: PlayedWorld,
+  { effects }: FuzzEnvironment,
 ): RunRequest => ({
   skill: {
     manifest: { name: SKILL, version: '1.0.0', description: 'x', input: true, output: true },
@@ -128,16 +128,16 @@ async function oneRun(
   draw: Draw,
   packets: readonly Uint8Array[],
   request: RunRequest,
-  world: PlayedWorld,
+  environment: FuzzEnvironment,
 ): Promise<RunOutcome> {
   const time = simulatedTime();
-  const { processes, hosts } = playedProcesses([]);
+  const { processes, hosts } = fakeProcesses([]);
   const { clock, timers } = time;
   const spec = { file: 'node', args: [], env: {} };
   const options = { processes, clock, timers, spec, memoryClassMiB: 64, startMs: 1_000 };
   const host = new HostProcess(options);
-  const [played] = hosts as [PlayedHost];
-  played.say(draw.chance(0.05) ? mutatedValue(READY, draw) : READY);
+  const [fakeHost] = hosts as [FakeHost];
+  fakeHost.say(draw.chance(0.05) ? mutatedValue(READY, draw) : READY);
   const isSilent = await Promise.race([host.ready.then(() => false), turns(2).then(() => true)]);
   if (isSilent) await time.advance(2_000);
   const ready = await host.ready;
@@ -150,32 +150,35 @@ async function oneRun(
     .then((ended) => {
       report = ended;
     });
-  const hasBegun = (): boolean => played.received.length > 0;
+  const hasBegun = (): boolean => fakeHost.received.length > 0;
   // A frame sent before the run starts kills the host. The policy engine may also never answer.
   if (!draw.chance(0.03)) for (let turn = 0; turn < 3 && !hasBegun(); turn++) await turns(1);
   if (!hasBegun() && draw.chance(0.8)) await time.advance(1_100);
   for (const packet of packets) {
-    played.sayBytes(packet);
-    if (draw.chance(0.8)) await answered(world);
+    fakeHost.sayBytes(packet);
+    if (draw.chance(0.8)) await answered(environment);
   }
   await turns(2);
   if (!report) {
     if (draw.chance(0.5))
-      played.sayStderr(draw.pick(['FATAL ERROR: heap out of memory', '\0\x1b[2J']));
-    if (draw.chance(0.5)) played.exit({ exitCode: draw.pick([0, 1, 139]), signal: null });
+      fakeHost.sayStderr(draw.pick(['FATAL ERROR: heap out of memory', '\0\x1b[2J']));
+    if (draw.chance(0.5)) fakeHost.exit({ exitCode: draw.pick([0, 1, 139]), signal: null });
     else await time.advance(request.resources.wallMs + 2_100);
   }
   for (let turn = 0; !report && turn < TURNS_MAX; turn++) await turns(1);
   claim(report !== undefined, 'the run never finished');
-  const said = played.received.length;
+  const sentCount = fakeHost.received.length;
   // Frames that arrive after the end must have no effect.
-  for (const packet of packets.slice(0, 2)) played.sayBytes(packet);
+  for (const packet of packets.slice(0, 2)) fakeHost.sayBytes(packet);
   await turns(3);
-  claim(played.received.length === said, 'the node wrote to a host after its run had finished');
+  claim(
+    fakeHost.received.length === sentCount,
+    'the node wrote to a host after its run had finished',
+  );
   host.kill();
   const exit = await host.gone;
   claim(EXITS.includes(exit.kind), `unknown exit kind ${exit.kind}`);
-  judge(report, played, world, request);
+  checkReport(report, fakeHost, environment, request);
   const { tape } = report;
   const calls = tape.effects.map(({ name, answer }) => {
     const became = answer === undefined ? 'open' : answer.ok ? 'ok' : answer.error.code;
@@ -185,7 +188,7 @@ async function oneRun(
 }
 
 /** Waits until the pending calls are answered. */
-async function answered({ pending }: PlayedWorld): Promise<void> {
+async function answered({ pending }: FuzzEnvironment): Promise<void> {
   await turns(ANSWER_TURNS);
   for (let turn = 0; pending() > 0 && turn < TURNS_MAX; turn++) await turns(1);
   await turns(ANSWER_TURNS);
@@ -207,15 +210,15 @@ function typed(result: Result<unknown>): string {
 
 const CONTROL = /[\p{Cc}\p{Zl}\p{Zp}\p{Cs}]/u;
 
-function judge(
+function checkReport(
   { result, tape, usage, exit, outputHash }: RunReport,
-  { received }: PlayedHost,
-  world: PlayedWorld,
+  { received }: FakeHost,
+  environment: FuzzEnvironment,
   { tape: replayed }: RunRequest,
 ): void {
-  claim(world.breaches.length === 0, world.breaches.join('; '));
-  if (replayed) claim(world.lines.length === 0, 'a replay wrote a log line');
-  for (const { message } of world.lines)
+  claim(environment.breaches.length === 0, environment.breaches.join('; '));
+  if (replayed) claim(environment.lines.length === 0, 'a replay wrote a log line');
+  for (const { message } of environment.lines)
     claim(!CONTROL.test(message), `a control character in a line: ${JSON.stringify(message)}`);
   claim(exit === undefined || EXITS.includes(exit.kind), `unknown exit kind ${exit?.kind}`);
   if (result.ok) {
@@ -246,7 +249,7 @@ function judge(
   }
   if (!replayed)
     claim(
-      internal <= world.defects(),
+      internal <= environment.defects(),
       'a call failed with an internal error that was not injected',
     );
   claim(

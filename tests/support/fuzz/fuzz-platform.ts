@@ -67,7 +67,7 @@ export default async ({ calls }) => {
 
 const CALLS = 500;
 /** These limits depend on the machine, so a replay may stop at a different point. */
-const OF_THE_MACHINE = /^SKILL_(?:CPU|HEAP|WALL)_EXCEEDED$/;
+const MACHINE_DEPENDENT = /^SKILL_(?:CPU|HEAP|WALL)_EXCEEDED$/;
 const RESOURCES = { cpuMs: 5_000, wallMs: 20_000, memoryMiB: 64 };
 
 export function fuzzPlatform(): FuzzTarget {
@@ -124,7 +124,7 @@ export function fuzzPlatform(): FuzzTarget {
         }
       const again = await run({ tape: first.tape });
       const next = again.result.ok ? 'value' : again.result.error.code;
-      if (OF_THE_MACHINE.test(code) || OF_THE_MACHINE.test(next)) return `${code}, a limit`;
+      if (MACHINE_DEPENDENT.test(code) || MACHINE_DEPENDENT.test(next)) return `${code}, a limit`;
       claim(next === code, `the outcome ${code} became ${next} in the replay`);
       claim(first.outputHash === again.outputHash, 'the replay produced a different output');
       return code;

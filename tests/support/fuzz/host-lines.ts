@@ -105,22 +105,22 @@ export function framesOfRun(draw: Draw): Frame[] {
     const message = textOf(hostileValue(draw)).slice(0, 5_000);
     frames.push({ kind: 'log', run: 1, level: draw.pick(['debug', 'error']), message, ...fields });
   }
-  const figures = {
+  const usage = {
     cpuMs: draw.random.next() * 100,
     heapBytes: draw.below(1e6),
     limitTouched: false,
   };
-  frames.push({ kind: 'done', run: 1, ...figures, ending: endingFor(draw, calls) });
+  frames.push({ kind: 'done', run: 1, ...usage, ending: endingFor(draw, calls) });
   return frames;
 }
 
 /** Encodes the frames, with the corruptions that a compromised host might add. */
 export function bytesOfRun(frames: readonly Frame[], draw: Draw): Uint8Array[] {
-  const said = frames.map((frame) => (draw.chance(0.04) ? mutatedValue(frame, draw) : frame));
-  if (draw.chance(0.03)) said.splice(draw.below(said.length), 1);
-  if (draw.chance(0.03)) said.splice(draw.below(said.length), 0, draw.pick(said));
-  if (draw.chance(0.03)) said.reverse();
-  const packets = said.map((frame) => {
+  const sent = frames.map((frame) => (draw.chance(0.04) ? mutatedValue(frame, draw) : frame));
+  if (draw.chance(0.03)) sent.splice(draw.below(sent.length), 1);
+  if (draw.chance(0.03)) sent.splice(draw.below(sent.length), 0, draw.pick(sent));
+  if (draw.chance(0.03)) sent.reverse();
+  const packets = sent.map((frame) => {
     const text = textOf(frame);
     const bytes = encodeFrame(draw.chance(0.02) ? text.slice(0, draw.below(text.length)) : text);
     return draw.chance(0.04) ? mutated(bytes, encodeFrame(text), draw.random) : bytes;

@@ -67,7 +67,7 @@ const PROTOTYPES = [Object, Array, Function, Promise, String, Number, Map, Error
 );
 
 export async function runFuzz(target: FuzzTarget, options: FuzzOptions): Promise<FuzzReport> {
-  const { seed, cases, only, clock = processorTime } = options;
+  const { seed, cases, only, clock = cpuTime } = options;
   const { slowMs = target.slowMs ?? SLOW_MS } = options;
   const outcomes: Record<string, number> = {};
   const failures: FuzzFailure[] = [];
@@ -89,11 +89,11 @@ export async function runFuzz(target: FuzzTarget, options: FuzzOptions): Promise
     try {
       outcome = await target.one(draw, prepared);
     } catch (thrown) {
-      wrong = wordsOf(thrown);
+      wrong = describeError(thrown);
     }
     const ms = clock.monotonicMs() - startMs;
     await new Promise<void>((resolve) => realTimers.immediate(resolve));
-    if (unhandled.length > 0) wrong ??= `unhandled error: ${wordsOf(unhandled[0])}`;
+    if (unhandled.length > 0) wrong ??= `unhandled error: ${describeError(unhandled[0])}`;
     unhandled = [];
     if (fingerprint() !== stock) wrong ??= 'a prototype has changed';
     return { ms, ...(outcome === undefined ? {} : { outcome }), ...(wrong ? { wrong } : {}) };
@@ -146,7 +146,7 @@ export async function runFuzz(target: FuzzTarget, options: FuzzOptions): Promise
   };
 }
 
-const processorTime: Pick<Clock, 'monotonicMs'> = {
+const cpuTime: Pick<Clock, 'monotonicMs'> = {
   monotonicMs: () => {
     const { user, system } = process.threadCpuUsage();
     return (user + system) / 1_000;
@@ -156,7 +156,7 @@ const processorTime: Pick<Clock, 'monotonicMs'> = {
 /** Heap growth is checked only with `--expose-gc`, because garbage would otherwise count. */
 const { gc } = globalThis as { gc?: () => void };
 
-const wordsOf = (thrown: unknown): string =>
+const describeError = (thrown: unknown): string =>
   thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
 
 function heapUsed(): number {
@@ -168,6 +168,6 @@ const fingerprint = (): string =>
   PROTOTYPES.map((prototype) => Object.getOwnPropertyNames(prototype).length).join();
 
 /** Throws if a property of the case does not hold. */
-export function claim(holds: boolean, words: string): asserts holds {
-  if (!holds) throw new Error(words);
+export function claim(holds: boolean, description: string): asserts holds {
+  if (!holds) throw new Error(description);
 }

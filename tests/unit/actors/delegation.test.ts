@@ -8,7 +8,7 @@ import { type Json, LIMITS, type NodeId } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import type { ActorRef } from '../../../kernel/index.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld, only } from '../../support/delegation-harness.ts';
+import { delegationHarness, only } from '../../support/delegation-harness.ts';
 
 const add: SimulatedSkill = async (input) => (input as number) + 1;
 const never: SimulatedSkill = () => new Promise(() => undefined);
@@ -24,7 +24,7 @@ const count: SimulatedSkill = async (_input, { call }) => {
 };
 
 type Place = NonNullable<CallSite['place']>;
-type World = Awaited<ReturnType<typeof delegationWorld>>;
+type World = Awaited<ReturnType<typeof delegationHarness>>;
 
 async function outcome(world: World, asked: ReturnType<World['call']>, withinMs = 60_000) {
   const answer = await settled(world.cluster, asked, { withinMs });
@@ -42,7 +42,7 @@ const countsOf = async (world: World, name: string) => {
 
 describe('a call of a skill', () => {
   it('stays on its node, unless something speaks for another', async () => {
-    const world = await delegationWorld({ add: { body: add } });
+    const world = await delegationHarness({ add: { body: add } });
     expect(await outcome(world, world.call('n-1', 'add', { input: 1 }))).toEqual({
       value: 2,
       thread: 'main',
@@ -51,7 +51,7 @@ describe('a call of a skill', () => {
   });
 
   it('waits for members that its node has not heard yet', async () => {
-    const world = await delegationWorld({ add: { body: add } });
+    const world = await delegationHarness({ add: { body: add } });
     const unheard = world.members.get('n-2') as MemberReport;
     world.members.delete('n-2');
     const asked = world.call('n-1', 'add', { input: 1, place: only('n-2') });
@@ -61,7 +61,7 @@ describe('a call of a skill', () => {
   });
 
   it('is done where its step wants it', async () => {
-    const world = await delegationWorld({ add: { body: add } });
+    const world = await delegationHarness({ add: { body: add } });
     const done = await outcome(world, world.call('n-1', 'add', { input: 1, place: only('n-3') }));
     expect(done).toEqual({ value: 2, thread: 'n-3/main' });
     const away = world.call('n-1', 'add', { input: 2, place: { elsewhere: true } });
@@ -70,7 +70,7 @@ describe('a call of a skill', () => {
   });
 
   it('goes to whoever holds the skill', async () => {
-    const world = await delegationWorld({ add: { body: add, on: ['n-2'] } });
+    const world = await delegationHarness({ add: { body: add, on: ['n-2'] } });
     const { system } = world.cluster.node('n-1');
     const found = system.ask(world.node('n-1').delegator, 'find', 'add');
     const answer = await settled(world.cluster, found, { withinMs: 5_000 });
@@ -82,7 +82,7 @@ describe('a call of a skill', () => {
   });
 
   it('goes to a node that has time when this one is full', async () => {
-    const world = await delegationWorld({ never: { body: never }, add: { body: add } });
+    const world = await delegationHarness({ never: { body: never }, add: { body: add } });
     const busy = [1, 2].map(() => world.call('n-1', 'never'));
     await world.cluster.advance(10);
     const done = await outcome(world, world.call('n-1', 'add', { input: 1 }));
@@ -91,7 +91,7 @@ describe('a call of a skill', () => {
   });
 
   it('finds the same keys wherever it runs: those of the node that asks', async () => {
-    const world = await delegationWorld({ count: { body: count } });
+    const world = await delegationHarness({ count: { body: count } });
     const on = (name: string) => world.call('n-1', 'count', { place: only(name), seed: name });
     expect(await outcome(world, on('n-2'))).toMatchObject({ value: 1, thread: 'n-2/main' });
     expect(await outcome(world, on('n-3'))).toMatchObject({ value: 2, thread: 'n-3/main' });
@@ -99,7 +99,7 @@ describe('a call of a skill', () => {
   });
 
   it('is done elsewhere when its node dies in the middle, under the same key', async () => {
-    const world = await delegationWorld({
+    const world = await delegationHarness({
       pay: { body: pay, manifest: { effects: 'idempotent' } },
     });
     const asked = world.call('n-1', 'pay', { place: { elsewhere: true } });
@@ -116,7 +116,7 @@ describe('a call of a skill', () => {
   });
 
   it('that may be done once only is not done again, and nobody says that it was', async () => {
-    const world = await delegationWorld({ pay: { body: pay, manifest: { effects: 'once' } } });
+    const world = await delegationHarness({ pay: { body: pay, manifest: { effects: 'once' } } });
     const asked = world.call('n-1', 'pay', { place: { elsewhere: true } });
     await untilPaid(world, 1);
     world.cluster.crash(world.requests[0]?.node as string);
@@ -127,7 +127,7 @@ describe('a call of a skill', () => {
   });
 
   it('goes past nodes that refuse, and fails with their reasons when all do', async () => {
-    const world = await delegationWorld({ add: { body: add } });
+    const world = await delegationHarness({ add: { body: add } });
     world.node('n-2').takesWork = false;
     const away = () => world.call('n-1', 'add', { input: 1, place: { elsewhere: true } });
     expect((await outcome(world, away())).thread).toBe('n-3/main');
@@ -138,7 +138,7 @@ describe('a call of a skill', () => {
   });
 
   it('goes to the next node when the one that accepted drains before the task comes', async () => {
-    const world = await delegationWorld({ pay: { body: pay, manifest: { effects: 'once' } } });
+    const world = await delegationHarness({ pay: { body: pay, manifest: { effects: 'once' } } });
     let asked = 0;
     for (const name of ['n-2', 'n-3'])
       Object.defineProperty(world.node(name), 'takesWork', { get: () => ++asked !== 2 });
@@ -150,7 +150,7 @@ describe('a call of a skill', () => {
 
   it('reaches the stored data of the node that asks alone', async () => {
     const reads: SimulatedSkill = (_input, { call }) => call('kv.get', 'token');
-    const world = await delegationWorld({ reads: { body: reads } });
+    const world = await delegationHarness({ reads: { body: reads } });
     const { system } = world.cluster.node('n-1');
     const target = world.node('n-2');
     for (const store of [target.kv, world.node('n-3').kv]) {
@@ -171,7 +171,7 @@ describe('a call of a skill', () => {
   });
 
   it('says which labels it looked for in vain', async () => {
-    const world = await delegationWorld({ add: { body: add } });
+    const world = await delegationHarness({ add: { body: add } });
     const reasonAt = async (place: Place) => {
       const asked = world.call('n-1', 'add', { input: 1, place });
       const answer = await settled(world.cluster, asked, { withinMs: 5_000 });
@@ -185,7 +185,7 @@ describe('a call of a skill', () => {
   });
 
   it('is refused by a node that has no more room, and taken again when it has', async () => {
-    const world = await delegationWorld({ pay: { body: pay } }, { tasksMax: 1 });
+    const world = await delegationHarness({ pay: { body: pay } }, { tasksMax: 1 });
     const at = (name: string, task: string) =>
       outcome(world, world.call('n-1', 'pay', { place: only(name), task }));
     const [first, second] = await Promise.all([at('n-2', 'first'), at('n-2', 'second')]);
@@ -198,7 +198,7 @@ describe('a call of a skill', () => {
   });
 
   it('is verified by other executions, each a task of its own, on several nodes', async () => {
-    const world = await delegationWorld({ add: { body: add } });
+    const world = await delegationHarness({ add: { body: add } });
     const { system } = world.cluster.node('n-1');
     const pool = world.node('n-1').delegator;
     const verifier = system.spawn(verifierActor, { pool });
@@ -222,7 +222,7 @@ describe('a call of a skill', () => {
   });
 
   it('that is offered twice under one name is done once', async () => {
-    const world = await delegationWorld({
+    const world = await delegationHarness({
       pay: { body: pay, manifest: { effects: 'idempotent' } },
     });
     const twice = [1, 2].map(() => world.call('n-1', 'pay', { place: only('n-2') }));
@@ -231,7 +231,7 @@ describe('a call of a skill', () => {
   });
 
   it('is not answered by what was asked of its node under the same name with another input', async () => {
-    const world = await delegationWorld({ add: { body: add } });
+    const world = await delegationHarness({ add: { body: add } });
     const on = (from: string, input: number) =>
       outcome(world, world.call(from, 'add', { input, place: only('n-2'), task: 'run/add/0' }));
     expect(await on('n-3', 100)).toMatchObject({ value: 101 });
@@ -239,7 +239,7 @@ describe('a call of a skill', () => {
   });
 
   it('gives back the room kept for a task whose answer was there already', async () => {
-    const world = await delegationWorld({ add: { body: add } });
+    const world = await delegationHarness({ add: { body: add } });
     const again = () => world.call('n-1', 'add', { input: 1, place: only('n-2') });
     for (let time = 0; time < LIMITS.delegatedTasks + 5; time++)
       expect(await outcome(world, again())).toMatchObject({ value: 2 });
@@ -247,7 +247,7 @@ describe('a call of a skill', () => {
 
   it('that is too large for a message says so, whether it is what goes or what comes', async () => {
     const echo: SimulatedSkill = async (input) => (input === 'much' ? 'x'.repeat(1_100_000) : 'y');
-    const world = await delegationWorld({ echo: { body: echo } });
+    const world = await delegationHarness({ echo: { body: echo } });
     const away = (input: string) =>
       outcome(
         world,
@@ -262,7 +262,7 @@ describe('a call of a skill', () => {
 
   it('opens to other nodes the keys of its skill and tenant alone', async () => {
     const gates: ActorRef[] = [];
-    const world = await delegationWorld({ count: { body: count } });
+    const world = await delegationHarness({ count: { body: count } });
     const seen = world.cluster.node('n-2').system;
     const asked = world.call('n-1', 'count', { place: only('n-2') });
     expect(await outcome(world, asked)).toMatchObject({ value: 1 });
@@ -284,7 +284,7 @@ describe('a call of a skill', () => {
 
   it('takes any JSON there and back', async () => {
     const echo: SimulatedSkill = async (input) => input;
-    const world = await delegationWorld({ echo: { body: echo } });
+    const world = await delegationHarness({ echo: { body: echo } });
     const deep = JSON.parse(`${'['.repeat(50)}{"$actor":1}${']'.repeat(50)}`) as Json;
     const done = await outcome(
       world,
@@ -294,7 +294,7 @@ describe('a call of a skill', () => {
   });
 
   it('does not wait for a node that answers with anything but an execution', async () => {
-    const world = await delegationWorld({ add: { body: add } });
+    const world = await delegationHarness({ add: { body: add } });
     const { delegate } = world.node('n-2');
     const { system } = world.cluster.node('n-1');
     const nonsense = system.ask(delegate, 'perform', { task: 'x' });
@@ -320,7 +320,7 @@ describe('an audit', () => {
   };
 
   it('takes no wrong answer, and gives who gave it no more calls', async () => {
-    const world = await delegationWorld(
+    const world = await delegationHarness(
       { add: { body: add, instead: { 'n-2': lie } } },
       { auditPercent: 1 },
     );
@@ -344,7 +344,7 @@ describe('an audit', () => {
   it('goes on with another node, which does the same thing under the same key', async () => {
     const unpaid: SimulatedSkill = async () => 'paid twice';
     const skill = { body: pay, manifest: { effects: 'idempotent' as const } };
-    const world = await delegationWorld(
+    const world = await delegationHarness(
       { pay: { ...skill, instead: { 'n-2': unpaid, 'n-3': unpaid } } },
       { auditPercent: 100 },
     );
@@ -355,7 +355,7 @@ describe('an audit', () => {
   });
 
   it('looks at all that a node does at first, then at a share', async () => {
-    const world = await delegationWorld({ add: { body: add } }, { auditPercent: 20 });
+    const world = await delegationHarness({ add: { body: add } }, { auditPercent: 20 });
     expect(await ask(world, 110)).toEqual(Array(110).fill(2));
     const { checked = 0, doubted } = (await countsOf(world, 'n-1')) ?? {};
     expect(doubted).toBe(0);
@@ -369,7 +369,7 @@ describe('an audit', () => {
       [100, 1],
       [0, 0],
     ] as const) {
-      const world = await delegationWorld(skills, { auditPercent });
+      const world = await delegationHarness(skills, { auditPercent });
       const done = await outcome(world, world.call('n-1', 'pay', { place: only('n-2') }));
       expect(done).toEqual({ value: 'paid', thread: 'n-2/main' });
       expect(world.requests).toHaveLength(1);
@@ -379,7 +379,7 @@ describe('an audit', () => {
 
   it('judges a node in one skill by no other, and looks closer at all of them', async () => {
     const skills = { add: { body: add }, odd: { body: add, instead: { 'n-2': lie } } };
-    const world = await delegationWorld(skills, { auditPercent: 1 });
+    const world = await delegationHarness(skills, { auditPercent: 1 });
     const wanted = { input: 1, place: only('n-2') };
     expect(await ask(world, 20)).toEqual(Array(20).fill(2));
     const { checked: before = 0 } = (await countsOf(world, 'n-1')) ?? {};
@@ -393,7 +393,7 @@ describe('an audit', () => {
   it('accuses nobody of a skill that gives something else each time', async () => {
     let times = 0;
     const moody: SimulatedSkill = async () => times++;
-    const world = await delegationWorld({ moody: { body: moody } }, { auditPercent: 100 });
+    const world = await delegationHarness({ moody: { body: moody } }, { auditPercent: 100 });
     const done = await outcome(world, world.call('n-1', 'moody', { place: only('n-2') }));
     expect(done.code).toBe('ANSWER_DOUBTED');
     expect(await countsOf(world, 'n-1')).toMatchObject({ doubted: 1, wrong: [] });
@@ -402,7 +402,7 @@ describe('an audit', () => {
 
 describe('what another node says', () => {
   it('does not end tasks that are under way here', async () => {
-    const world = await delegationWorld({ never: { body: never }, add: { body: add } });
+    const world = await delegationHarness({ never: { body: never }, add: { body: add } });
     const stuck = world.call('n-1', 'never', { place: only('n-2') });
     await world.cluster.advance(500);
     const { system } = world.cluster.node('n-3');
@@ -418,7 +418,7 @@ describe('what another node says', () => {
   });
 
   it('does not pass one skill off as another', async () => {
-    const world = await delegationWorld({ add: { body: add, on: ['n-2'] } });
+    const world = await delegationHarness({ add: { body: add, on: ['n-2'] } });
     const find = async (wanted: string) => {
       const { system } = world.cluster.node('n-1');
       const asked = system.ask(world.node('n-1').delegator, 'find', wanted);

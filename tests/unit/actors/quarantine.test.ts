@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { TenantId } from '../../../contracts/index.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld } from '../../support/delegation-harness.ts';
+import { delegationHarness } from '../../support/delegation-harness.ts';
 
 const WINDOW_MS = 600_000;
 const faulty: SimulatedSkill = async (input, { abort }) => (input === 'abort' ? abort() : 'done');
@@ -14,7 +14,7 @@ const tired: SimulatedSkill = async (_input, { work }) => {
 };
 
 async function world() {
-  const nodes = await delegationWorld({ faulty: { body: faulty }, tired: { body: tired } });
+  const nodes = await delegationHarness({ faulty: { body: faulty }, tired: { body: tired } });
   return {
     pass: (ms: number) => nodes.cluster.advance(ms),
     outcome: async (skill: string, input: string, tenant = 'default'): Promise<string> => {

@@ -4,9 +4,9 @@ import type { Execution } from '../../../actors/index.ts';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { AskResult } from '../../../kernel/index.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld, only } from '../../support/delegation-harness.ts';
+import { delegationHarness, only } from '../../support/delegation-harness.ts';
 
-type World = Awaited<ReturnType<typeof delegationWorld>>;
+type World = Awaited<ReturnType<typeof delegationHarness>>;
 
 const pay: SimulatedSkill = async (_input, { call }) => {
   await call('http.request', { url: 'http://bank.test/pay', method: 'POST', body: '1' });
@@ -29,7 +29,7 @@ async function outcome(world: World, asked: Promise<AskResult<Execution>>): Prom
 }
 
 it('a skill stays quarantined, and its earlier deaths still count', async () => {
-  const world = await delegationWorld({ faulty: { body: async (_input, { abort }) => abort() } });
+  const world = await delegationHarness({ faulty: { body: async (_input, { abort }) => abort() } });
   const codes = [];
   for (let call = 0; call < 4; call++) {
     codes.push(await outcome(world, world.call('n-1', 'faulty', { place: only('n-1') })));
@@ -39,7 +39,9 @@ it('a skill stays quarantined, and its earlier deaths still count', async () => 
 });
 
 it('a task that arrives again after the delegate restarted is not executed again', async () => {
-  const world = await delegationWorld({ pay: { body: pay, manifest: { effects: 'idempotent' } } });
+  const world = await delegationHarness({
+    pay: { body: pay, manifest: { effects: 'idempotent' } },
+  });
   const call = () => world.call('n-1', 'pay', { place: only('n-2'), startWallMs: 1 });
   expect(await outcome(world, call())).toBe('paid');
   await restart(world, 'n-2', 'delegate');
@@ -49,7 +51,7 @@ it('a task that arrives again after the delegate restarted is not executed again
 });
 
 it('a delegated call still learns that its node is dead after the delegator restarted', async () => {
-  const world = await delegationWorld({ never: { body: () => new Promise(() => undefined) } });
+  const world = await delegationHarness({ never: { body: () => new Promise(() => undefined) } });
   const asked = world.call('n-1', 'never', { place: only('n-2') });
   await world.cluster.advance(500);
   await restart(world, 'n-1', 'delegator');
@@ -59,7 +61,7 @@ it('a delegated call still learns that its node is dead after the delegator rest
 });
 
 it('a queued call of another node ends with a code that earlier releases know and retry', async () => {
-  const world = await delegationWorld({ pay: { body: pay } });
+  const world = await delegationHarness({ pay: { body: pay } });
   const { system } = world.cluster.node('n-2');
   const pool = system.cells.list().find(({ definition }) => definition?.kind === 'skill-pool');
   const asked = world.call('n-1', 'pay', { place: only('n-2') });

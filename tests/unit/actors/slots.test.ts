@@ -4,7 +4,7 @@ import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { WAIT } from '../../../sandbox/capabilities/call-table.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld } from '../../support/delegation-harness.ts';
+import { delegationHarness } from '../../support/delegation-harness.ts';
 
 const patient: SimulatedSkill = async (_input, { call }) => call(WAIT, 4_000);
 const quick: SimulatedSkill = async () => 'done';
@@ -13,7 +13,7 @@ const HERE = { place: { labels: { name: 'n-1' } } };
 it('many calls that wait share the slots, and another skill gets one though they never end all at once', async () => {
   // As many as there are slots.
   const names = ['a', 'b', 'c', 'd'];
-  const { call, cluster } = await delegationWorld({
+  const { call, cluster } = await delegationHarness({
     ...Object.fromEntries(names.map((name) => [name, { body: patient }])),
     quick: { body: quick },
   });
@@ -40,7 +40,7 @@ it('many calls that wait share the slots, and another skill gets one though they
 });
 
 it('a skill that takes all slots and never ends keeps out no other', async () => {
-  const { call, cluster } = await delegationWorld({
+  const { call, cluster } = await delegationHarness({
     endless: {
       body: async (_input, { work }) => {
         await work(60_000);

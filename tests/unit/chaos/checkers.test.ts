@@ -12,11 +12,11 @@ import { watchChecker } from '../../../chaos/checkers/watch.ts';
 type At = readonly [atMs: number, fact: Fact];
 
 function verdicts(make: (report: Report) => Checker, history: readonly At[]): readonly string[] {
-  const said: string[] = [];
-  const checker = make((_invariant, what) => said.push(what));
+  const violations: string[] = [];
+  const checker = make((_invariant, what) => violations.push(what));
   for (const [atMs, fact] of history) checker.hear(fact, atMs);
   checker.finish(1_000_000);
-  return said;
+  return violations;
 }
 
 const sent = (id: number): Fact => ({ kind: 'sent', stream: 's', id, isAccepted: true });
@@ -32,7 +32,7 @@ const settled = (result: 'answered' | 'not-delivered' | 'unknown', isRight = tru
   isRight,
 });
 const WATCHED: Fact = { kind: 'watched', watch: 'w', actor: 'x' };
-const TOLD: Fact = { kind: 'terminated', watch: 'w' };
+const NOTIFIED: Fact = { kind: 'terminated', watch: 'w' };
 const ENDED: Fact = { kind: 'ended', actor: 'x' };
 
 const BEGAN: Fact = { kind: 'run began', run: 'n-1#1 run 1' };
@@ -459,7 +459,7 @@ const CASES: readonly (readonly [
     [
       [1, WATCHED],
       [2, ENDED],
-      [3, TOLD],
+      [3, NOTIFIED],
     ],
     undefined,
   ],
@@ -468,8 +468,8 @@ const CASES: readonly (readonly [
     watchChecker,
     [
       [1, WATCHED],
-      [2, TOLD],
-      [3, TOLD],
+      [2, NOTIFIED],
+      [3, NOTIFIED],
     ],
     'notified twice',
   ],
@@ -492,13 +492,13 @@ const CASES: readonly (readonly [
     ],
     undefined,
   ],
-  ['a notification without a watch', watchChecker, [[1, TOLD]], 'never registered'],
+  ['a notification without a watch', watchChecker, [[1, NOTIFIED]], 'never registered'],
 ];
 
 describe('the checkers', () => {
-  it.each(CASES)('classify %s', (_what, make, history, wanted) => {
-    const said = verdicts(make, history);
-    if (wanted === undefined) expect(said).toEqual([]);
-    else expect(said[0]).toContain(wanted);
+  it.each(CASES)('classify %s', (_what, make, history, expected) => {
+    const violations = verdicts(make, history);
+    if (expected === undefined) expect(violations).toEqual([]);
+    else expect(violations[0]).toContain(expected);
   });
 });

@@ -37,7 +37,7 @@ const copyBegan = (copy: string, revision: number): Fact => ({
 const copyEnded = (copy: string): Fact => ({ kind: 'copy ended', copy });
 const held = (...copies: string[]): Fact => ({ kind: 'held', key: 'k', copies });
 const DUE: Fact = { kind: 'owner due', key: 'k' };
-const givenBack = (copy: string): Fact => ({ kind: 'given back', key: 'k', nonce: `${copy}!` });
+const released = (copy: string): Fact => ({ kind: 'given back', key: 'k', nonce: `${copy}!` });
 const leased = (copy: string): Fact => ({
   kind: 'lease written',
   key: 'k',
@@ -143,19 +143,19 @@ const CASES: readonly (readonly [string, MakeChecker, readonly Fact[], string | 
   [
     'a key released after its activation ended',
     handOverChecker,
-    [copyBegan(A, 1), copyEnded(A), givenBack(A)],
+    [copyBegan(A, 1), copyEnded(A), released(A)],
     undefined,
   ],
   [
     'a key released before its activation ended',
     handOverChecker,
-    [copyBegan(A, 1), givenBack(A)],
+    [copyBegan(A, 1), released(A)],
     `released before ${A}`,
   ],
   [
     'the released key of a dead node',
     handOverChecker,
-    [copyBegan(A, 1), ended('n-1#1'), givenBack(A)],
+    [copyBegan(A, 1), ended('n-1#1'), released(A)],
     undefined,
   ],
   [
@@ -251,14 +251,14 @@ const CASES: readonly (readonly [string, MakeChecker, readonly Fact[], string | 
 ];
 
 describe('the membership and ownership checkers', () => {
-  it.each(CASES)('classify %s', (_what, make, history, wanted) => {
-    const said: string[] = [];
-    const checker = make((_invariant, what) => said.push(what));
+  it.each(CASES)('classify %s', (_what, make, history, expected) => {
+    const violations: string[] = [];
+    const checker = make((_invariant, what) => violations.push(what));
     for (const [atMs, fact] of TWO) checker.hear(fact, atMs);
     for (const fact of history) checker.hear(fact, 0);
     checker.finish(1_000);
-    if (wanted === undefined) expect(said).toEqual([]);
-    else expect(said[0]).toContain(wanted);
+    if (expected === undefined) expect(violations).toEqual([]);
+    else expect(violations[0]).toContain(expected);
   });
 });
 

@@ -18,7 +18,7 @@ const began = (effects: Effects, { attempts = 3, calls = 1 } = {}): Fact => ({
   calls,
 });
 const by = (life: string): Fact => ({ kind: 'task performed', task: TASK, by: life });
-const booked = (key = 'k', isRepeat = false): Fact => ({
+const effect = (key = 'k', isRepeat = false): Fact => ({
   kind: 'task effect',
   task: TASK,
   by: N2,
@@ -63,7 +63,7 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
   ['rejects an internal error', [began('none'), ended('INTERNAL')], 'an internal error'],
   [
     'accepts an effect that was performed',
-    [began('idempotent'), by(N2), booked(), ended()],
+    [began('idempotent'), by(N2), effect(), ended()],
     undefined,
   ],
   [
@@ -73,22 +73,22 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
   ],
   [
     'accepts the same idempotency key on two nodes',
-    [began('idempotent'), by(N2), booked(), by(N3), booked('k', true), ended()],
+    [began('idempotent'), by(N2), effect(), by(N3), effect('k', true), ended()],
     undefined,
   ],
   [
     'rejects a different idempotency key on another node',
-    [began('idempotent'), by(N2), booked(), by(N3), booked('k/n-3'), ended()],
+    [began('idempotent'), by(N2), effect(), by(N3), effect('k/n-3'), ended()],
     'used several idempotency keys: k, k/n-3',
   ],
   [
     'rejects a missing idempotency key',
-    [began('idempotent'), by(N2), booked(''), ended()],
+    [began('idempotent'), by(N2), effect(''), ended()],
     'without an idempotency key',
   ],
   [
     'rejects an at-most-once effect on two nodes',
-    [began('once'), by(N2), booked(), by(N3), booked(), ended()],
+    [began('once'), by(N2), effect(), by(N3), effect(), ended()],
     'took effect 2 times',
   ],
   ['rejects an extra result', [began('none'), by(N2), ended(), ended()], 'more often than'],
@@ -102,9 +102,9 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
     [
       began('idempotent', { attempts: 1, calls: 2 }),
       by(N2),
-      booked(),
+      effect(),
       by(N2),
-      booked('k', true),
+      effect('k', true),
       ended(),
       ended(),
     ],
@@ -112,7 +112,7 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
   ],
   [
     'accepts a call that resumes from its effect log',
-    [began('once', { attempts: 1 }), by(N2), booked(), by(N2), ended()],
+    [began('once', { attempts: 1 }), by(N2), effect(), by(N2), ended()],
     undefined,
   ],
   [
@@ -148,17 +148,17 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
 ];
 
 describe('the delegation checker', () => {
-  it.each(CASES)('%s', (_name, facts, wanted) => {
+  it.each(CASES)('%s', (_name, facts, expected) => {
     const found = violations(facts);
-    if (wanted === undefined) expect(found).toEqual([]);
-    else expect(found.join('\n')).toContain(wanted);
+    if (expected === undefined) expect(found).toEqual([]);
+    else expect(found.join('\n')).toContain(expected);
   });
 });
 
 describe('the delegation coverage marks', () => {
   const marks = (facts: readonly Fact[]): readonly DelegationSometimes[] => {
-    const heard = new DelegationMarks();
-    return [...new Set(facts.flatMap((fact) => heard.hear(fact)))];
+    const tracker = new DelegationMarks();
+    return [...new Set(facts.flatMap((fact) => tracker.hear(fact)))];
   };
 
   it.each<readonly [string, readonly Fact[], readonly DelegationSometimes[]]>([
@@ -171,7 +171,7 @@ describe('the delegation coverage marks', () => {
     ],
     [
       'a duplicate call executed once',
-      [began('idempotent', { calls: 2 }), by(N2), booked(), ended(), ended()],
+      [began('idempotent', { calls: 2 }), by(N2), effect(), ended(), ended()],
       ['a step was done on another node', 'a step came twice and was done once'],
     ],
     [
@@ -179,10 +179,10 @@ describe('the delegation coverage marks', () => {
       [began('none', { calls: 2 }), by(N2), by(N2), ended(), ended()],
       ['a step was done on another node'],
     ],
-    ['a deduplicated effect', [booked('k', true)], ['a key of a step was known outside']],
+    ['a deduplicated effect', [effect('k', true)], ['a key of a step was known outside']],
     ['a refused offer', [{ kind: 'offer refused', by: N2 }], ['an offer was refused']],
     ['an unknown outcome', [began('once'), by(N2), unknown], ['a step ended unknown']],
-  ])('%s', (_name, facts, wanted) => {
-    expect(marks(facts)).toEqual(wanted);
+  ])('%s', (_name, facts, expected) => {
+    expect(marks(facts)).toEqual(expected);
   });
 });

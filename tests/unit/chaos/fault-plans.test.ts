@@ -24,7 +24,7 @@ const faultsIn = ({ faults = [], draw }: FaultPlan): readonly string[] => [
   ...faults.map(({ fault }) => fault),
   ...(draw?.faults ?? []),
 ];
-const mistakeIn = (text: string): string => {
+const problemIn = (text: string): string => {
   const read = readFaultPlan(text, 'plan.yaml');
   return read.ok ? 'no problem' : `${read.error.code}: ${read.error.message}`;
 };
@@ -71,8 +71,8 @@ describe('an invalid fault plan', () => {
     ['a: [', 'plan.yaml'],
     ['', 'plan.yaml'],
   ])('is rejected with the location of the problem: %j', (text, place) => {
-    expect(mistakeIn(text)).toMatch(/^FAULT_PLAN_INVALID/);
-    expect(mistakeIn(text)).toContain(place);
+    expect(problemIn(text)).toMatch(/^FAULT_PLAN_INVALID/);
+    expect(problemIn(text)).toContain(place);
   });
 
   it('never makes the parser throw', () => {

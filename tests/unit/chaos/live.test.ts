@@ -18,7 +18,7 @@ faults:
 rollback: { withinMs: 20000 }
 `;
 
-interface World {
+interface Scenario {
   readonly plan?: string;
   /** Returns the outcome of a run that starts at this time. */
   readonly run?: (atMs: number) => RunEnd | Promise<RunEnd>;
@@ -27,7 +27,7 @@ interface World {
   readonly found?: RunEnd;
 }
 
-async function experimentIn({ plan = PLAN, run, isWell, found }: World) {
+async function experimentIn({ plan = PLAN, run, isWell, found }: Scenario) {
   const time = simulatedTime();
   const beganMs = time.clock.monotonicMs();
   const nowMs = () => time.clock.monotonicMs() - beganMs;
@@ -87,8 +87,8 @@ it('sends each node its faults under the node IDs of the cluster, and clears the
   expect(cut[0]?.faults.links).toEqual([{ from: 'n-alpha', to: 'n-beta', isCut: true }]);
   expect(cut.every(({ atMs }) => atMs >= 9_000 && atMs <= 13_001)).toBe(true);
   expect(beta?.some(({ faults }) => faults.clock.skewMs === 60_000)).toBe(true);
-  for (const said of [alpha, beta])
-    expect(said?.at(-1)?.faults).toMatchObject({ links: [], clock: { skewMs: 0, rate: 1 } });
+  for (const requests of [alpha, beta])
+    expect(requests?.at(-1)?.faults).toMatchObject({ links: [], clock: { skewMs: 0, rate: 1 } });
   // Faults are renewed every second, because their lease expires after five.
   const gaps = alpha?.map(({ atMs }, at) => atMs - (alpha[at - 1]?.atMs ?? atMs)) ?? [];
   expect(Math.max(...gaps)).toBeLessThanOrEqual(1_001);
@@ -117,7 +117,7 @@ it('fails when the cluster does not recover in time or a run is lost', async () 
 
 /** Gives the run that starts at `fromMs` this outcome. All others succeed. */
 const oneRun =
-  (fromMs: number, end: RunEnd | Promise<RunEnd>): NonNullable<World['run']> =>
+  (fromMs: number, end: RunEnd | Promise<RunEnd>): NonNullable<Scenario['run']> =>
   (atMs) =>
     atMs >= fromMs && atMs < fromMs + 200 ? end : { answer: 'answered' };
 const FAILED: RunEnd = { answer: 'failed', code: 'NODE_UNRESPONSIVE' };
@@ -173,7 +173,7 @@ it('renders the faults and their results as Markdown and as a chart', async () =
   expect(page).toContain('| alpha | packets cut | 5 |');
   expect(page).toMatch(/- alert after 3\.\d s: beta is gone/);
   expect(page).toContain('    npx skein chaos run plan.yaml --seed 1');
-  const picture = chartOf({ ...report, title: 'a < b & c' });
-  expect(picture).toContain('a &lt; b &amp; c');
-  expect(picture.match(/<rect/g)?.length).toBe(5);
+  const chart = chartOf({ ...report, title: 'a < b & c' });
+  expect(chart).toContain('a &lt; b &amp; c');
+  expect(chart.match(/<rect/g)?.length).toBe(5);
 });

@@ -19,7 +19,7 @@ const asked = (id: number, what: CounterAsk = 'increment'): Fact => ({
   key: 'k',
   what,
 });
-const told = (
+const settled = (
   id: number,
   outcome: 'answered' | 'not-delivered' | 'unknown',
   code?: string,
@@ -36,11 +36,11 @@ const found = (id: number, done: readonly number[], fired: readonly number[] = [
   done,
   fired,
 });
-const did = (id: number): readonly Fact[] => [asked(id), told(id, 'answered')];
+const did = (id: number): readonly Fact[] => [asked(id), settled(id, 'answered')];
 const read = (id: number, ...of: readonly (readonly number[])[]): readonly Fact[] => [
   asked(id, 'read'),
   found(id, of[0] ?? [], of[1]),
-  told(id, 'answered'),
+  settled(id, 'answered'),
 ];
 const CALM: Fact = { kind: 'phase', phase: 'calm' };
 const LOST_WRITES: Fact = { kind: 'state lost writes', writes: 1 };
@@ -50,14 +50,14 @@ const LEFT: Fact = {
   node: 'n-1',
   reason: 'k stopped before it received the message',
 };
-const REMIND: readonly Fact[] = [CALM, asked(1, 'remindMe'), told(1, 'answered')];
+const REMIND: readonly Fact[] = [CALM, asked(1, 'remindMe'), settled(1, 'answered')];
 
 function violations(facts: readonly Fact[]): readonly string[] {
-  const said: string[] = [];
-  const checker = virtualActorsChecker((_invariant, what) => said.push(what));
+  const reported: string[] = [];
+  const checker = virtualActorsChecker((_invariant, what) => reported.push(what));
   for (const fact of facts) checker.hear(fact, 0);
   checker.finish(0);
-  return said;
+  return reported;
 }
 
 const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[] = [
@@ -70,7 +70,7 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
   ['a read that misses an acknowledged increment', [...did(1), ...read(2, [])], '1 of k was lost'],
   [
     'a read sent before the acknowledgement',
-    [asked(1), asked(2, 'read'), told(1, 'answered'), found(2, []), told(2, 'answered')],
+    [asked(1), asked(2, 'read'), settled(1, 'answered'), found(2, []), settled(2, 'answered')],
     undefined,
   ],
   ['an increment among the lost writes', [...did(1), LOST_WRITES, ...read(2, [])], undefined],
@@ -82,12 +82,12 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
   ['an increment applied twice', [...did(1), ...read(2, [1, 1])], '1 of k was applied twice'],
   [
     'an undelivered increment that was applied',
-    [asked(1), told(1, 'not-delivered'), ...read(2, [1])],
+    [asked(1), settled(1, 'not-delivered'), ...read(2, [1])],
     '1 of k was reported as not delivered',
   ],
   [
     'an applied increment with an unknown outcome',
-    [asked(1), told(1, 'unknown'), ...read(2, [1])],
+    [asked(1), settled(1, 'unknown'), ...read(2, [1])],
     undefined,
   ],
   ['a persisted failed turn', [...read(1, [-1])], 'persisted the changes of a failed turn'],
@@ -95,21 +95,21 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
   ['an undrained mailbox without faults', [CALM, LEFT], 'did not drain its mailbox'],
   ['reminders in order', [...read(1, [], [1, 2, 3])], undefined],
   ['a reminder that fired twice', [...read(1, [], [1, 1])], '1 of k fired at position 2'],
-  ['an ask that settled twice', [...did(1), told(1, 'answered')], '1 settled twice'],
-  ['an unanswered ask during faults', [asked(1), told(1, 'unknown')], undefined],
+  ['an ask that settled twice', [...did(1), settled(1, 'answered')], '1 settled twice'],
+  ['an unanswered ask during faults', [asked(1), settled(1, 'unknown')], undefined],
   [
     'an unanswered ask without faults',
-    [CALM, asked(1), told(1, 'unknown')],
+    [CALM, asked(1), settled(1, 'unknown')],
     'increment 1 of k settled as unknown',
   ],
   [
     'a message lost to a previous incarnation',
-    [CALM, { kind: 'node began', node: 'n-1#2' }, asked(1), told(1, 'unknown', 'PEER_LOST')],
+    [CALM, { kind: 'node began', node: 'n-1#2' }, asked(1), settled(1, 'unknown', 'PEER_LOST')],
     undefined,
   ],
   [
     'a message lost without a restart',
-    [CALM, asked(1), told(1, 'unknown', 'PEER_LOST')],
+    [CALM, asked(1), settled(1, 'unknown', 'PEER_LOST')],
     'settled as unknown (PEER_LOST)',
   ],
   ['a reminder that keeps firing', [...REMIND, ...read(2, [], []), ...read(3, [], [1])], undefined],
@@ -121,10 +121,10 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
 ];
 
 describe('the virtual actor checker', () => {
-  it.each(CASES)('classifies %s', (_what, history, wanted) => {
-    const said = violations(history);
-    if (wanted === undefined) expect(said).toEqual([]);
-    else expect(said.join('\n')).toContain(wanted);
+  it.each(CASES)('classifies %s', (_what, history, expected) => {
+    const reported = violations(history);
+    if (expected === undefined) expect(reported).toEqual([]);
+    else expect(reported.join('\n')).toContain(expected);
   });
 });
 

@@ -9,8 +9,8 @@ import { findOut } from '../../../features/accounts/spot-checks.ts';
 import { packageOf } from '../../../skills/index.ts';
 import { unavailable } from '../../../store/index.ts';
 import { settled } from '../../../testing.ts';
-import { amongCheats } from '../../support/cheating-cluster.ts';
-import { delegationWorld, only } from '../../support/delegation-harness.ts';
+import { runWithCheaters } from '../../support/cheating-cluster.ts';
+import { delegationHarness, only } from '../../support/delegation-harness.ts';
 import { deposit } from '../../support/ledger-harness.ts';
 import { manifestOf } from '../../support/packages.ts';
 import { FULL } from '../../support/tiers.ts';
@@ -25,11 +25,11 @@ const prices = { '*': { call: 10 } };
 /** n-1 asks, and has 1,000 units. */
 async function market(
   terms: Terms,
-  more: Parameters<typeof delegationWorld>[1] = {},
+  more: Parameters<typeof delegationHarness>[1] = {},
   liars: readonly string[] = [],
 ) {
   const instead = Object.fromEntries(liars.map((name) => [name, liesAt13]));
-  const world = await delegationWorld(
+  const world = await delegationHarness(
     { add: { body: add, instead } },
     { terms, operators: {}, ...more },
   );
@@ -272,7 +272,7 @@ describe('a contradiction', () => {
   });
 
   it('is found at once in a tape that lacks an answer', async () => {
-    const world = await delegationWorld({ get: { body: (_, { call }) => call('kv.get', 'a') } });
+    const world = await delegationHarness({ get: { body: (_, { call }) => call('kv.get', 'a') } });
     const tape = { seed: 's', startWallMs: 0, effects: [{ seq: 1, name: 'kv.get', args: ['a'] }] };
     const asked = world.call('n-1', 'get', { tape, isAudit: true });
     const made = await settled(world.cluster, asked, { withinMs: 1_000 });
@@ -305,7 +305,7 @@ describe('a contradiction', () => {
 
   it('finds liars and lazy verifiers among eight nodes, and nobody else', FULL, async () => {
     const terms = { audit: { low: 0.3 }, probationCalls: 2 };
-    const found = await amongCheats({
+    const found = await runWithCheaters({
       nodes: 8,
       jobs: 600,
       cheats: ['liar', 'liar', 'lazy'],

@@ -4,8 +4,8 @@ import { settled } from '../../../chaos/test-kit/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
 import { conditionFault, holds, referencesOf } from '../../../runs/plan/conditions.ts';
 import { readPlan } from '../../../runs/plan/plan-file.ts';
-import { delegationWorld } from '../../support/delegation-harness.ts';
-import { runInWorld } from '../../support/run-simulated-plan.ts';
+import { delegationHarness } from '../../support/delegation-harness.ts';
+import { runSimulatedPlan } from '../../support/run-simulated-plan.ts';
 
 const scope = {
   input: { region: 'eu', list: [1, 2, 3], many: Array(5_000).fill(1), nothing: null },
@@ -75,8 +75,8 @@ describe('a plan with conditions', () => {
     ],
   });
   const run = async (wanted: Plan) => {
-    const world = await delegationWorld({ gives: { body: async (input) => input } });
-    return settled(world.cluster, runInWorld(world, wanted, ['gives'], { limit: 5 }), {
+    const world = await delegationHarness({ gives: { body: async (input) => input } });
+    return settled(world.cluster, runSimulatedPlan(world, wanted, ['gives'], { limit: 5 }), {
       withinMs: 60_000,
     });
   };

@@ -1,6 +1,6 @@
 /** A run is its journal: whichever write of its node was the last, it goes on from there, and nothing outside is done twice. */
 import { expect, it } from 'vitest';
-import { crashEverywhere, undoEverywhere } from '../../support/crashed-runs.ts';
+import { compensateEverywhere, crashEverywhere } from '../../support/crashed-runs.ts';
 import { FULL } from '../../support/tiers.ts';
 
 const PLANS = 8;
@@ -13,6 +13,7 @@ it(
   'a run that fails takes back what it did, each thing once, wherever its node dies',
   FULL,
   async () => {
-    for (let seed = 1; seed <= PLANS; seed++) expect(await undoEverywhere(seed)).toBeGreaterThan(0);
+    for (let seed = 1; seed <= PLANS; seed++)
+      expect(await compensateEverywhere(seed)).toBeGreaterThan(0);
   },
 );

@@ -8,8 +8,8 @@ import { HeldOutputs } from '../../../runs/engine/output-memory.ts';
 import { checkPlan } from '../../../runs/plan/plan-file.ts';
 import { resolveReferences } from '../../../runs/plan/references.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld } from '../../support/delegation-harness.ts';
-import { runInWorld } from '../../support/run-simulated-plan.ts';
+import { delegationHarness } from '../../support/delegation-harness.ts';
+import { runSimulatedPlan } from '../../support/run-simulated-plan.ts';
 
 describe('reading a plan', () => {
   // With time that grows by the square each of these takes minutes.
@@ -65,12 +65,12 @@ describe('what a plan holds', () => {
     steps: [{ id: 'a', skill: 'gives', forEach: { items: Array(calls).fill(1) }, input: null }],
   });
   const world = async () => {
-    const made = await delegationWorld({ gives: { body: gives } });
+    const made = await delegationHarness({ gives: { body: gives } });
     const { system } = made.cluster.node('n-1');
     const held = new HeldOutputs(80_000);
     system.extension('held outputs', () => ({ value: held, close: async () => undefined }));
     const run = async (...plans: readonly Plan[]) => {
-      const all = Promise.all(plans.map((each) => runInWorld(made, each, ['gives'])));
+      const all = Promise.all(plans.map((each) => runSimulatedPlan(made, each, ['gives'])));
       const answers = await settled(made.cluster, all, { withinMs: 60_000 });
       return answers.map((outcome) => (outcome.ok ? 'ok' : outcome.error.code));
     };

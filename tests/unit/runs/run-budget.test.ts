@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
 import { settled } from '../../../testing.ts';
-import { delegationWorld, only } from '../../support/delegation-harness.ts';
-import { runInWorld } from '../../support/run-simulated-plan.ts';
+import { delegationHarness, only } from '../../support/delegation-harness.ts';
+import { runSimulatedPlan } from '../../support/run-simulated-plan.ts';
 
 const posts: SimulatedSkill = async (_input, { call, work }) => {
   for (;;) {
@@ -25,10 +25,10 @@ const PLAN: Plan = {
 
 describe('a run whose time is up', () => {
   it('ends, and its calls with it, here and on other nodes', async () => {
-    const world = await delegationWorld({
+    const world = await delegationHarness({
       posts: { body: posts, manifest: { resources } },
     });
-    const asked = runInWorld(world, PLAN, ['posts']);
+    const asked = runSimulatedPlan(world, PLAN, ['posts']);
     const answer = await settled(world.cluster, asked, { withinMs: 10_000 });
     expect(answer).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' } });
     await world.cluster.advance(10);
@@ -56,8 +56,8 @@ describe('200 calls at once on one budget', () => {
   });
   async function spent(plan: Plan, body: SimulatedSkill, replyBytes = () => 0) {
     const manifest = { resources: { cpuMs: 100, wallMs: 30_000 } };
-    const world = await delegationWorld({ spends: { body, manifest } }, { replyBytes });
-    const asked = runInWorld(world, plan, ['spends'], null);
+    const world = await delegationHarness({ spends: { body, manifest } }, { replyBytes });
+    const asked = runSimulatedPlan(world, plan, ['spends'], null);
     return settled(world.cluster, asked, { withinMs: 600_000 });
   }
   const works: SimulatedSkill = async (input, { work }) => {
@@ -112,13 +112,13 @@ describe('200 calls at once on one budget', () => {
 });
 
 it('what is spent on another node is spent of the same budget', async () => {
-  const world = await delegationWorld(
+  const world = await delegationHarness(
     { posts: { body: posts, manifest: { resources } } },
     { replyBytes: () => 1_000 },
   );
   const step = { id: 'a', skill: 'posts', place: only('n-2') };
   const plan: Plan = { plan: 'posting', steps: [step], budget: { egressBytes: 100_000 } };
-  const asked = runInWorld(world, plan, ['posts']);
+  const asked = runSimulatedPlan(world, plan, ['posts']);
   const short = await settled(world.cluster, asked, { withinMs: 600_000 });
   expect(short).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' } });
   expect(short.usage.egressBytes).toBeLessThanOrEqual(100_000);

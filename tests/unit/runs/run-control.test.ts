@@ -7,7 +7,7 @@ import type { RunEvent } from '../../../runs/history/events.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
-import { startLife } from '../../support/crashed-runs.ts';
+import { startIncarnation } from '../../support/crashed-runs.ts';
 import { runOn } from '../../support/virtual-run.ts';
 
 function world(rules: readonly FailureRule[] = []) {
@@ -23,7 +23,7 @@ function world(rules: readonly FailureRule[] = []) {
   const index = new RunIndex(journal, time.timers);
   const live = () => {
     const writes = Number.POSITIVE_INFINITY;
-    const { runs, control } = startLife(journal, outside, 'control', writes, () => rules);
+    const { runs, control } = startIncarnation(journal, outside, 'control', writes, () => rules);
     return {
       ...control,
       execute: runs.execute.bind(runs),

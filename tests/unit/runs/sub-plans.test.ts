@@ -7,8 +7,8 @@ import type { Json, Plan } from '../../../contracts/index.ts';
 import { withSubPlans } from '../../../runs/plan/sub-plans.ts';
 import { settled } from '../../../testing.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
-import { delegationWorld } from '../../support/delegation-harness.ts';
-import { runInWorld } from '../../support/run-simulated-plan.ts';
+import { delegationHarness } from '../../support/delegation-harness.ts';
+import { runSimulatedPlan } from '../../support/run-simulated-plan.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-sub-plans-'));
 const write = (name: string, plan: object): void =>
@@ -69,7 +69,7 @@ it('become steps that know what is theirs', async () => {
     skill: './parts/skill',
     undo: { skill: './undo', input: '${steps.one--own}' },
   });
-  const world = await delegationWorld({
+  const world = await delegationHarness({
     gives: { body: async (input) => input },
     json_transform: { body: async (input) => (input as { readonly value: Json }).value },
   });
@@ -77,7 +77,9 @@ it('become steps that know what is theirs', async () => {
     each.skill.startsWith('./') ? { ...each, skill: 'gives' } : each,
   );
   const known = { ...whole, steps: steps.map(({ undo: _, ...each }) => each) };
-  const run = runInWorld(world, known, ['gives', 'json_transform'], { towns: ['Graz', 'Linz'] });
+  const run = runSimulatedPlan(world, known, ['gives', 'json_transform'], {
+    towns: ['Graz', 'Linz'],
+  });
   expect(await settled(world.cluster, run, { withinMs: 60_000 })).toMatchObject({
     ok: true,
     value: [

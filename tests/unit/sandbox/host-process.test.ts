@@ -12,11 +12,11 @@ import { HostProcess } from '../../../sandbox/hosts/host-process.ts';
 import type { RunReport } from '../../../sandbox/index.ts';
 import { encodeFrame } from '../../../sandbox/protocol/frame-codec.ts';
 import { type AttackOptions, runRequest } from '../../support/sandbox.ts';
-import { playedProcesses, READY } from '../../support/sandbox-fakes.ts';
+import { fakeProcesses, READY } from '../../support/sandbox-fakes.ts';
 
 async function startRun(options: AttackOptions = {}, machine: Partial<ProcessHandle> = {}) {
   const time: SimulatedTime = simulatedTime();
-  const { processes, hosts } = playedProcesses();
+  const { processes, hosts } = fakeProcesses();
   const { clock, timers } = time;
   const spec = { file: 'node', args: [], env: {} };
   const host = new HostProcess({
@@ -399,7 +399,7 @@ describe('a host', () => {
 
   test('that never gets ready is killed', async () => {
     const time = simulatedTime();
-    const { processes, hosts } = playedProcesses([]);
+    const { processes, hosts } = fakeProcesses([]);
     const spec = { file: 'node', args: [], env: {} };
     const host = new HostProcess({
       processes,

@@ -5,7 +5,7 @@ import { type Json, skeinError, type TenantId } from '../../../contracts/index.t
 import { HostProcess } from '../../../sandbox/hosts/host-process.ts';
 import { RunQueue } from '../../../sandbox/run/run-queue.ts';
 import { type AttackOptions, runRequest } from '../../support/sandbox.ts';
-import { type PlayedHost, playedProcesses } from '../../support/sandbox-fakes.ts';
+import { type FakeHost, fakeProcesses } from '../../support/sandbox-fakes.ts';
 
 const GRANTS = { kv: true, log: true };
 const KILLED = { exitCode: null, signal: 'SIGKILL' };
@@ -13,7 +13,7 @@ const KILLED = { exitCode: null, signal: 'SIGKILL' };
 function world() {
   const time = simulatedTime();
   const { clock, timers } = time;
-  const { processes, hosts } = playedProcesses();
+  const { processes, hosts } = fakeProcesses();
   const queue = new RunQueue({
     ports: time,
     onClose: () => undefined,
@@ -40,7 +40,7 @@ function world() {
     const effects = { kv, log } as unknown as NonNullable<AttackOptions['effects']>;
     return queue.run(runRequest('source', { input, effects, grants: GRANTS, ...options }));
   };
-  const host = (index = 0): PlayedHost => {
+  const host = (index = 0): FakeHost => {
     const played = hosts[index];
     if (!played) throw new Error(`host ${index} was not started`);
     return played;

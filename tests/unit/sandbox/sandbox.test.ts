@@ -5,13 +5,13 @@ import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { ProcessHandle, ProcessSpec, TenantId } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { type SandboxOptions, startSandbox } from '../../../sandbox/index.ts';
-import { playedProcesses, READY } from '../../support/sandbox-fakes.ts';
+import { fakeProcesses, READY } from '../../support/sandbox-fakes.ts';
 
 const TENANT = 'acme' as TenantId;
 
 async function start(options: Partial<SandboxOptions> = {}, greet: readonly unknown[] = [READY]) {
   const time = simulatedTime();
-  const played = playedProcesses(greet);
+  const played = fakeProcesses(greet);
   const result = await startSandbox({
     ports: time,
     processes: played.processes,
@@ -52,7 +52,7 @@ describe('the sandbox', () => {
 
   test('takes the next wall when a host does not get ready behind the first, and stays with it', async () => {
     const time = simulatedTime();
-    const played = playedProcesses();
+    const played = fakeProcesses();
     const start = (spec: ProcessSpec): ProcessHandle => {
       const handle = played.processes.start(spec);
       if (![spec.file, ...spec.args].some((word) => word.endsWith('bwrap'))) return handle;
@@ -73,7 +73,7 @@ describe('the sandbox', () => {
 
   test('takes no thinner wall when somebody kills its first hosts, and gives up after ten', async () => {
     const killed = async (times: number) => {
-      const played = playedProcesses();
+      const played = fakeProcesses();
       let left = times;
       const start = (spec: ProcessSpec): ProcessHandle => {
         const handle = played.processes.start(spec);

@@ -11,9 +11,9 @@ import {
   claimBy,
   deposit,
   enrol,
-  LedgerWorld,
+  LedgerHarness,
+  SAMPLE_ORDERS,
   START_MS,
-  STORY,
   wordFor,
 } from '../../support/ledger-harness.ts';
 import { rootBy } from '../../support/merkle-inclusion.ts';
@@ -48,8 +48,8 @@ const commit = (node: string, of = node): Order => ({
 const pay = (more: object) =>
   ({ kind: 'transfer', id: 't', from: 'tenant:a', to: 'treasury', amount: '1', ...more }) as Order;
 
-async function withHold(): Promise<LedgerWorld> {
-  const world = new LedgerWorld();
+async function withHold(): Promise<LedgerHarness> {
+  const world = new LedgerHarness();
   await world.book(
     enrol('w'),
     enrol('kin', 'w'),
@@ -62,9 +62,9 @@ async function withHold(): Promise<LedgerWorld> {
   return world;
 }
 
-async function withStory(file?: string): Promise<LedgerWorld> {
-  const world = new LedgerWorld(undefined, file);
-  expect(new Set(await world.book(...STORY))).toEqual(new Set(['ok']));
+async function withStory(file?: string): Promise<LedgerHarness> {
+  const world = new LedgerHarness(undefined, file);
+  expect(new Set(await world.book(...SAMPLE_ORDERS))).toEqual(new Set(['ok']));
   return world;
 }
 
@@ -167,7 +167,7 @@ describe('the ledger', () => {
 
   it('charges once for a late contradiction, and refunds it when the dispute is dismissed', async () => {
     const world = await withStory();
-    expect(await world.book(...STORY.slice(-1))).toEqual(['repeat']);
+    expect(await world.book(...SAMPLE_ORDERS.slice(-1))).toEqual(['repeat']);
     expect(await world.balances()).toMatchObject({
       'tenant:a': '95',
       'earned:w': '0',
@@ -175,7 +175,7 @@ describe('the ledger', () => {
       treasury: '20',
     });
     const dismiss = { kind: 'dismiss', dispute: disputeIdOf({ job: 'j1', node: 'w' }) } as const;
-    expect(await world.book(dismiss, dismiss, ...STORY.slice(-1))).toEqual([
+    expect(await world.book(dismiss, dismiss, ...SAMPLE_ORDERS.slice(-1))).toEqual([
       'ok',
       'repeat',
       'repeat',
@@ -204,7 +204,7 @@ describe('the ledger', () => {
   });
 
   it('keeps its invariants under random orders, repeats and crashes', async () => {
-    const answers = await randomOrders(new LedgerWorld(), { count: 5_000, seed: 'unit' });
+    const answers = await randomOrders(new LedgerHarness(), { count: 5_000, seed: 'unit' });
     for (const word of ['ok', 'repeat', 'funds', 'closed', 'quorum', 'crashes'])
       expect(answers[word], word).toBeGreaterThan(0);
   });
@@ -222,7 +222,7 @@ describe('the ledger', () => {
     tables.exec(`UPDATE rows SET value = replace(value, '"95"', '"99"')`);
     expect(await world.book(pay({ amount: '99' }))).toEqual(['funds']);
     await world.ledger.close();
-    const other = new LedgerWorld(undefined, file);
+    const other = new LedgerHarness(undefined, file);
     expect(await other.balances()).toEqual({});
     await other.ledger.close();
   });
@@ -251,7 +251,7 @@ describe('a settlement', () => {
   });
 
   it('proves each balance against its root, and no other balance', async () => {
-    const world = new LedgerWorld();
+    const world = new LedgerHarness();
     for (let more = 1; more < 20; more++) {
       await world.book(deposit(`tenant:${more}`, `${more}`));
       const { root, accounts } = await world.settlement();

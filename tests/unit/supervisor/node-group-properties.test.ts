@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { lineOf, readToNode, type ToNode } from '../../../supervisor/index.ts';
-import { type Manner, simulatedGroup } from '../../support/simulated-group.ts';
+import { type NodeBehaviour, simulatedGroup } from '../../support/simulated-group.ts';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const name = fc.constantFrom(...NAMES);
-const manner: fc.Arbitrary<Manner> = fc.constantFrom(
+const manner: fc.Arbitrary<NodeBehaviour> = fc.constantFrom(
   {},
   { exitCode: 1 },
   { exitCode: 2 },

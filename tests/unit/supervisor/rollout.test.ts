@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { type RolloutStep, rollOut } from '../../../supervisor/index.ts';
-import { type Manner, settingsOf, simulatedGroup } from '../../support/simulated-group.ts';
+import { type NodeBehaviour, settingsOf, simulatedGroup } from '../../support/simulated-group.ts';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const ALL_READY = { n1: 'ready', n2: 'ready', n3: 'ready' };
 
 async function rollout(
-  manners: Record<string, Manner> = {},
+  manners: Record<string, NodeBehaviour> = {},
   settings = NAMES.map(settingsOf),
   killedBefore?: string,
 ) {

@@ -8,7 +8,7 @@ import {
   type SupervisorReport,
   supervisor,
 } from '../../../supervisor/index.ts';
-import { type TestWorld, testSystem } from '../../support/systems.ts';
+import { type TestThread, testSystem } from '../../support/systems.ts';
 
 const fragile = (starts: string[]) =>
   defineActor({
@@ -26,7 +26,7 @@ const fragile = (starts: string[]) =>
     },
   });
 
-interface Tree extends TestWorld {
+interface Tree extends TestThread {
   readonly starts: string[];
   readonly tree: ActorRef;
   readonly child: (name: string) => ActorRef;

@@ -13,8 +13,8 @@ it('blocks and reports every use of real time, randomness and timers', () => {
     () => setInterval(() => undefined, 1),
     () => setImmediate(() => undefined),
   ];
-  const told: AmbientCall[] = [];
-  allow = forbidAmbient((call) => told.push(call));
+  const reported: AmbientCall[] = [];
+  allow = forbidAmbient((call) => reported.push(call));
   const thrown = calls.map((call) => {
     try {
       return call();
@@ -24,7 +24,7 @@ it('blocks and reports every use of real time, randomness and timers', () => {
   });
   allow();
   expect(thrown.every((error) => error instanceof AmbientCall)).toBe(true);
-  expect(told).toHaveLength(calls.length);
-  expect(told[0]?.stack).toContain('forbid-ambient.test.ts');
+  expect(reported).toHaveLength(calls.length);
+  expect(reported[0]?.stack).toContain('forbid-ambient.test.ts');
   expect(Date.now()).toBeGreaterThan(0);
 });

@@ -14,7 +14,7 @@ describe('a simulated disk', () => {
   });
 
   it('loses only falsely flushed commits in a power failure', () => {
-    const fates = new Set<string>();
+    const outcomes = new Set<string>();
     for (let seed = 0; seed < 50; seed++) {
       const disk = new SimulatedDisk();
       disk.commit([row(1)], '1');
@@ -27,9 +27,9 @@ describe('a simulated disk', () => {
       expect(disk.losePower(seededRandom(seed))).toBe(true);
       expect(disk.rowAt(1)).toBeDefined();
       expect(disk.rowAt(4) === undefined || disk.head !== '4').toBe(true);
-      fates.add(`${sequencesOn(disk)} head ${disk.head}`);
+      outcomes.add(`${sequencesOn(disk)} head ${disk.head}`);
     }
-    expect([...fates].sort()).toEqual([
+    expect([...outcomes].sort()).toEqual([
       '1 head 1',
       '1,2 head 1',
       '1,2,3 head 1',

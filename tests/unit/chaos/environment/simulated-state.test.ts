@@ -165,19 +165,19 @@ describe('the simulated shared state', () => {
   it('is linearizable without lost writes, and its watchers converge', async () => {
     const seen = { unknown: 0, unknownDone: 0, conflicts: 0, restarts: 0 };
     await fc.assert(
-      fc.asyncProperty(fc.nat(), steps, faults, async (seed, script, troubles) => {
+      fc.asyncProperty(fc.nat(), steps, faults, async (seed, script, injected) => {
         const scenario = new Scenario(seed);
         const { state, time, history, members } = scenario;
         const watchers = members.map(watcher);
         await time.advance(10);
-        Object.assign(state.faults, troubles);
+        Object.assign(state.faults, injected);
         for (const step of script) {
           if (step.kind === 'wait') await time.advance(step.ms);
           else if ('key' in step) scenario.ask(step.kind, step.member, step.key);
           else scenario.fault(step.kind, step.member);
         }
         await scenario.calm();
-        expect(history.complaints()).toEqual([]);
+        expect(history.violations()).toEqual([]);
         const truth = await runOn(
           time,
           Promise.all(KEYS.map((name) => state.join('judge', new SimulatedLife()).get(name))),

@@ -21,7 +21,7 @@ const clerk = defineActor({
   },
 });
 
-function world() {
+function setUp() {
   const kit = testSystem({ seed: 'probe' });
   const customer = probe(kit, ['done', 'price'], { name: 'customer' });
   const ref = kit.system.spawn(clerk, { reportTo: customer.ref }, { name: 'clerk' });
@@ -36,7 +36,7 @@ const failureOf = (promise: Promise<unknown>): Promise<unknown> =>
 
 describe('a probe', () => {
   it('advances time exactly until the next message arrives', async () => {
-    const { customer, system, ref, time } = world();
+    const { customer, system, ref, time } = setUp();
     system.tell(ref, 'later', 1_503);
     const message = await customer.next('done');
     expect(message).toMatchObject({ type: 'done', payload: { by: 'clerk' }, atMs: 1_503 });
@@ -45,7 +45,7 @@ describe('a probe', () => {
   });
 
   it('returns messages one by one and records all of them', async () => {
-    const { customer, system, ref } = world();
+    const { customer, system, ref } = setUp();
     for (const afterMs of [30, 10, 20]) system.tell(ref, 'later', afterMs);
     const atMs = [await customer.next(), await customer.next(), await customer.next()];
     expect(atMs.map((message) => message.atMs)).toEqual([10, 20, 30]);
@@ -53,7 +53,7 @@ describe('a probe', () => {
   });
 
   it('reports the expectation and the timeout when no message arrives', async () => {
-    const { customer, system, ref, time } = world();
+    const { customer, system, ref, time } = setUp();
     system.tell(ref, 'later', 251);
     const thrown = await failureOf(customer.next('done', { withinMs: 250 }));
     expect(thrown).toBeInstanceOf(ExpectationFailed);
@@ -65,7 +65,7 @@ describe('a probe', () => {
   });
 
   it('reports a message of the wrong type without consuming it', async () => {
-    const { customer, system } = world();
+    const { customer, system } = setUp();
     system.tell(customer.ref, 'done', 1);
     system.tell(customer.ref, 'done', { a: [2] });
     await customer.next('done');
@@ -78,14 +78,14 @@ describe('a probe', () => {
   });
 
   it('lists refused messages of undeclared types', async () => {
-    const { customer, system } = world();
+    const { customer, system } = setUp();
     system.tell(customer.ref as ActorRef, 'cancelled', 1);
     const thrown = await failureOf(customer.next('done', { withinMs: 5 }));
     expect(thrown).toMatchObject({ found: 'none; refused: cancelled (MESSAGE_UNHANDLED)' });
   });
 
   it('expects no message for the given duration', async () => {
-    const { customer, system, ref, time } = world();
+    const { customer, system, ref, time } = setUp();
     system.tell(ref, 'later', 500);
     await customer.expectNone(499);
     expect(time.clock.monotonicMs()).toBe(499);
@@ -96,7 +96,7 @@ describe('a probe', () => {
   });
 
   it('replies to an ask on demand', async () => {
-    const { kit, customer, system, ref } = world();
+    const { kit, customer, system, ref } = setUp();
     const asked = system.ask(ref, 'quote', undefined);
     const price = await customer.next('price');
     expect(price.payload).toBe('tea');
@@ -106,13 +106,13 @@ describe('a probe', () => {
   });
 
   it('is the sender of the messages that it sends', async () => {
-    const { customer, ref } = world();
+    const { customer, ref } = setUp();
     expect(customer.tell(ref, 'echo', 'hello').kind).toBe('accepted');
     expect((await customer.next('done')).payload).toBe('hello');
   });
 
   it('reports the exit reason of a watched actor, and ACTOR_NOT_FOUND for a late watch', async () => {
-    const { kit, customer, system, ref } = world();
+    const { kit, customer, system, ref } = setUp();
     const late = probe(kit, []);
     customer.watch(ref);
     system.tell(ref, 'fail');
@@ -122,7 +122,7 @@ describe('a probe', () => {
   });
 
   it('reports an actor that has not terminated', async () => {
-    const { customer, system, ref, time } = world();
+    const { customer, system, ref, time } = setUp();
     const thrown = await failureOf(customer.expectTerminated(ref, { withinMs: 40 }));
     expect(thrown).toMatchObject({
       message: `expected ${ref.address} to terminate within 40 ms; found it still running`,
@@ -135,19 +135,19 @@ describe('a probe', () => {
 
 describe('settled', () => {
   it('reports a promise that is still pending at the timeout', async () => {
-    const { kit } = world();
+    const { kit } = setUp();
     const thrown = await failureOf(settled(kit, new Promise(() => undefined), { withinMs: 7 }));
     expect(thrown).toMatchObject({ expected: 'the promise to settle within 7 ms' });
     expect(kit.time.clock.monotonicMs()).toBe(7);
   });
 
   it('propagates a rejection', async () => {
-    const { kit } = world();
+    const { kit } = setUp();
     await expect(settled(kit, Promise.reject(new RangeError('no')))).rejects.toThrow('no');
   });
 
   it('refuses to wait for longer than ten minutes', async () => {
-    const { kit } = world();
+    const { kit } = setUp();
     await expect(settled(kit, Promise.resolve(), { withinMs: 600_001 })).rejects.toThrow(
       'argument withinMs: found 600001, expected 0 to 600000 ms',
     );

@@ -12,7 +12,7 @@ import {
 } from '../../../../sandbox/index.ts';
 import { orderOf } from '../../../support/halt-records.ts';
 import { runRequest } from '../../../support/sandbox.ts';
-import { playedProcesses } from '../../../support/sandbox-fakes.ts';
+import { fakeProcesses } from '../../../support/sandbox-fakes.ts';
 
 const judgeOf =
   (...orders: readonly ReturnType<typeof orderOf>[]): HaltCheck =>
@@ -23,7 +23,7 @@ const judgeOf =
 
 async function started() {
   const time = simulatedTime();
-  const { processes, hosts } = playedProcesses();
+  const { processes, hosts } = fakeProcesses();
   const starting = startSandbox({ ports: time, processes, warmHosts: 1 });
   await time.advance(100);
   const sandbox = await starting;
