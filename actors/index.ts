@@ -48,7 +48,7 @@ export { isOnce, reachesOut } from './side-effects.ts';
 export type { Quarantine, SkillPoolArgs } from './skill/pool-state.ts';
 export {
   BUSY_ACTORS_MAX,
-  type ProfileWish,
+  type ProfileRequest,
   sandboxKeeper,
   type ThreadActivity,
 } from './skill/sandbox-keeper.ts';
@@ -62,9 +62,9 @@ export { httpClientOf, processesOf, skillActor } from './skill/skill-actor.ts';
 export { SLOT_WAIT, skillPoolActor } from './skill/skill-pool-actor.ts';
 export { SKILL_ACTOR } from './skill/slot-assignment.ts';
 export {
+  CPU_ALLOWANCE_FACTOR,
   judge,
   outcomeOf,
-  PATIENCE,
   replicasOf,
   type Verdict,
   type Verification,

@@ -1,10 +1,10 @@
 /** Workflow runs: plans, the engine that executes them, their event histories, and failover. */
 
 export { loadOf, RunGate } from './engine/admission.ts';
-export { type NodeApprovals, runOf, tellApprovals } from './engine/approvals.ts';
+export { type NodeApprovals, restoreApprovals, runOf } from './engine/approvals.ts';
 export { undoName } from './engine/compensation.ts';
 export type { FailureRule } from './engine/failure-rules.ts';
-export { isOfCalls } from './engine/failure-rules.ts';
+export { isCallFailureCode } from './engine/failure-rules.ts';
 export {
   FAILURE_RULES_FILE,
   failureRules,
@@ -15,26 +15,26 @@ export type { RunCounter } from './engine/node-runs.ts';
 export { NodeRuns } from './engine/node-runs.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';
-export type { Forward, Heard, RemoteSteps } from './engine/remote-protocol.ts';
+export type { Forward, ForwardReply, RemoteSteps } from './engine/remote-protocol.ts';
 export type { RunDefinition } from './engine/run-args.ts';
 export type { RetryRun, RunControl } from './engine/run-control.ts';
 export { RunController } from './engine/run-controller.ts';
 export { readRequest } from './engine/run-request.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
 export { toolsOf } from './engine/tool-calls.ts';
-export { RunsOfAll } from './failover/cluster-runs.ts';
+export { ClusterRuns } from './failover/cluster-runs.ts';
 export type { RunQuery } from './failover/merge-results.ts';
 export {
-  addedCounts,
-  asTheyAre,
   newestApprovals,
   newestLines,
   newestReport,
   newestRuns,
+  sumCounts,
+  withoutStaleMatches,
 } from './failover/merge-results.ts';
-export { RunHomes } from './failover/run-failover.ts';
+export { RunFailover } from './failover/run-failover.ts';
 export type { RunEvent, RunStarted } from './history/events.ts';
-export { isPassing } from './history/events.ts';
+export { isTransient } from './history/events.ts';
 export type { Forked, ForkRun } from './history/fork-run.ts';
 export { outcomeOf, readRun } from './history/load-run.ts';
 export type { RecordedCall, RunRecording } from './history/recording.ts';
@@ -46,7 +46,7 @@ export {
   isCutOff,
   Replay,
   tapeFileOf,
-  whyNot,
+  whyNotReplayable,
 } from './history/replay.ts';
 export type { KeepSettings } from './history/retention.ts';
 export { Retention } from './history/retention.ts';

@@ -8,16 +8,16 @@ import { success } from '../contracts/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
 import type { NodeApprovals, PrepareParts, ScheduledRuns } from '../runs/index.ts';
 import {
+  ClusterRuns,
   failureRules,
   KeptTraces,
   NodeRuns,
   Retention,
   type RunControl,
   RunController,
+  RunFailover,
   RunGate,
-  RunHomes,
   RunIndex,
-  RunsOfAll,
   traceIn,
   ValueMover,
 } from '../runs/index.ts';
@@ -61,12 +61,12 @@ export class NodeParts {
   readonly trace: Trace;
   readonly traces: KeptTraces;
   readonly runs: NodeRuns;
-  readonly runsOfAll: RunsOfAll | undefined;
+  readonly runsOfAll: ClusterRuns | undefined;
   /** Reaches the runs of the whole cluster, as does `approvals`. */
   readonly control: RunControl;
   readonly approvals: NodeApprovals;
   readonly retention: Retention;
-  readonly homes: RunHomes | undefined;
+  readonly homes: RunFailover | undefined;
   /** These three are set during startup. */
   virtual: NodeVirtual | undefined;
   actors: NodeActors | undefined;
@@ -279,8 +279,8 @@ export class NodeParts {
     });
   }
 
-  #openRunsOfAll(cluster: Cluster): RunsOfAll {
-    return new RunsOfAll({
+  #openRunsOfAll(cluster: Cluster): ClusterRuns {
+    return new ClusterRuns({
       system: this.base.main.system,
       members: this.members,
       control: this.#ownControl,
@@ -318,11 +318,11 @@ export class NodeParts {
     });
   }
 
-  #openHomes(cluster: Cluster): RunHomes {
+  #openHomes(cluster: Cluster): RunFailover {
     const { system } = this.base.main;
     const { journal } = this.base.opened.stores;
     const { approvals } = this.services.rules.refs;
-    return new RunHomes({
+    return new RunFailover({
       system,
       ports: this.base.ports,
       journal,

@@ -1,5 +1,5 @@
 /** A node as a program holds it: what it can be asked and told. */
-import type { CallContract, ProfileWish, Quarantine, SandboxStatus } from '../actors/index.ts';
+import type { CallContract, ProfileRequest, Quarantine, SandboxStatus } from '../actors/index.ts';
 import type { VirtualActors } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
@@ -145,7 +145,7 @@ export interface SkeinNode {
   /** What its threads, skills and actors do now. */
   readonly activity: () => Promise<NodeActivity>;
   /** Writes a profile of one of its threads into a new file. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE. */
-  readonly profile: (thread: string, wish: ProfileWish) => Promise<Result<null>>;
+  readonly profile: (thread: string, wish: ProfileRequest) => Promise<Result<null>>;
   readonly deadLetters: () => readonly DeadLetter[];
   /** Sends one of them again; false: it is no longer there. */
   readonly resend: (letter: number) => boolean;

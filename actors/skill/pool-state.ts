@@ -45,16 +45,16 @@ export interface Slot {
   /** The slot's sandbox host is starting. Queued calls go to whichever slot becomes free first. */
   isOpening: boolean;
   /** The number of calls assigned to the slot, and the number of those that have finished. */
-  given: number;
-  over: number;
+  assigned: number;
+  finished: number;
   /** The slot accepts no more calls and stops after its last one. */
-  isEnding: boolean;
+  isRetiring: boolean;
   /** The slot has been asked to report when all its calls are blocked on I/O. */
-  isAsked: boolean;
+  isAskedForCapacity: boolean;
   usedAtMs: number;
 }
 
-export interface Waiting {
+export interface QueuedCall {
   readonly invocation: Invocation;
   readonly key: string;
   /** When the call was queued, on the monotonic clock. */
@@ -81,9 +81,9 @@ export interface PoolState extends SkillPoolArgs {
   readonly deaths: Map<string, readonly number[]>;
   /** `endsAtMs` is on the monotonic clock. */
   readonly quarantined: Map<string, Quarantine & { readonly endsAtMs: number }>;
-  waiting: Waiting[];
+  waiting: QueuedCall[];
   /** A timer is set to check the queue again. */
-  isLooking: boolean;
+  isCheckScheduled: boolean;
 }
 /** Added to a call's limits to allow for a busy machine, host startup, thread hops and queueing. */
 export const GRACE_MS = 90_000;
@@ -101,7 +101,7 @@ export const subjectOf = ({ skill: { manifest }, tenant }: Invocation) => ({
   tenant,
 });
 
-export const underWayIn = ({ given, over }: Slot): number => given - over;
+export const inFlightIn = ({ assigned: given, finished: over }: Slot): number => given - over;
 
 export const unavailable = (invocation: Invocation, reason: string): Execution =>
   failedExecution(failure('SANDBOX_UNAVAILABLE', { reason }), invocation, '');

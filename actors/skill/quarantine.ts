@@ -10,25 +10,30 @@ import type { PoolState, Slot } from './pool-state.ts';
 const QUARANTINE: RestartIntensity = { maxRestarts: 2, windowMs: 600_000 };
 
 /** A host that was killed externally or failed to start does not count against the skill. */
-export const isSkillsDoing = ({ kind }: SandboxExit): boolean =>
+export const isCausedBySkill = ({ kind }: SandboxExit): boolean =>
   kind === 'native-abort' || kind === 'protocol';
 
-export function countDeath(
+export function recordCrash(
   state: PoolState,
   { key, skill, version, tenant }: Slot,
   ctx: ActorContext,
 ): void {
   const limit = QUARANTINE;
   const nowMs = ctx.clock.monotonicMs();
-  forgetOld(state, nowMs, limit.windowMs);
+  dropExpired(state, nowMs, limit.windowMs);
   const verdict = judgeRestart(state.deaths.get(key) ?? [], nowMs, limit);
   if (verdict.kind === 'restart') state.deaths.set(key, verdict.recent);
   else {
     state.deaths.delete(key);
     const untilMs = ctx.clock.wallMs() + limit.windowMs;
-    const told = { skill: `${skill}@${version}`, tenant, deaths: limit.maxRestarts + 1, untilMs };
-    state.quarantined.set(key, { ...told, endsAtMs: nowMs + limit.windowMs });
-    const error = skeinError('SKILL_QUARANTINED', told);
+    const quarantine = {
+      skill: `${skill}@${version}`,
+      tenant,
+      deaths: limit.maxRestarts + 1,
+      untilMs,
+    };
+    state.quarantined.set(key, { ...quarantine, endsAtMs: nowMs + limit.windowMs });
+    const error = skeinError('SKILL_QUARANTINED', quarantine);
     ctx.log.error('skill quarantined', { skill: key, reason: error.message });
     const [refused, kept] = [
       state.waiting.filter((w) => w.key === key),
@@ -43,7 +48,7 @@ export function countDeath(
  * Drops expired entries. Otherwise the maps would keep one entry for every tenant and version
  * forever.
  */
-function forgetOld({ deaths, quarantined }: PoolState, nowMs: number, windowMs: number): void {
+function dropExpired({ deaths, quarantined }: PoolState, nowMs: number, windowMs: number): void {
   for (const [key, diedAtMs] of deaths)
     if (nowMs - (diedAtMs.at(-1) ?? 0) >= windowMs) deaths.delete(key);
   for (const [key, { endsAtMs }] of quarantined) if (endsAtMs <= nowMs) quarantined.delete(key);

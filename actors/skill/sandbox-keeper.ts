@@ -50,7 +50,7 @@ export interface ThreadActivity {
 }
 
 /** A request to profile a thread and write the result to `file`. */
-export type ProfileWish = ProfileKind & { readonly file: string };
+export type ProfileRequest = ProfileKind & { readonly file: string };
 
 /** The maximum number of busy actors reported for one thread. */
 export const BUSY_ACTORS_MAX = 20;
@@ -74,7 +74,7 @@ export interface ThreadOrders {
   readonly passing: readonly HaltOrder[];
 }
 
-interface KeeperState {
+interface ManagerState {
   readonly started: Result<Sandbox>;
   readonly folder: HaltFolder | undefined;
   readonly node: string;
@@ -87,7 +87,7 @@ interface KeeperState {
  * The polling interval for the halt folder, and so the longest delay for an order that is not
  * announced by message.
  */
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 /** Delays the policy warm-up so that it does not compete with node startup. */
 const WARM_UP_MS = 500;
@@ -98,11 +98,11 @@ export const sandboxKeeper = defineActor({
   initial: async (
     { warmHosts, sandbox, policy, dataDir }: SandboxKeeperArgs,
     ctx: ActorContext,
-  ): Promise<KeeperState> => {
+  ): Promise<ManagerState> => {
     const folder = dataDir === undefined ? undefined : new HaltFolder(dataDir);
     const started = await sandboxOf(ctx.system, warmHosts, sandbox);
     // Some halt orders arrive by message only. A restart that forgot them would lift them on this thread.
-    const state = keptAcrossRestarts<KeeperState>(ctx, () => ({
+    const state = keptAcrossRestarts<ManagerState>(ctx, () => ({
       started,
       folder,
       node: ctx.system.node,
@@ -111,7 +111,7 @@ export const sandboxKeeper = defineActor({
       damage: [],
     }));
     look(state);
-    if (folder) ctx.every('look', LOOK_MS, 'look');
+    if (folder) ctx.every('look', POLL_MS, 'look');
     ctx.after('warm up', WARM_UP_MS, 'warmUp', policy);
     return state;
   },
@@ -122,8 +122,8 @@ export const sandboxKeeper = defineActor({
       return { ok: true, value: { thread: ctx.self.thread, level, ...hostCounts() } };
     },
     /** Replies with null once the profile is written, or with the reason why it could not be. */
-    profile: (_state, { file, ...wish }: ProfileWish, ctx) => {
-      const written = writeProfile(wish, file, ctx.system.timers);
+    profile: (_state, { file, ...request }: ProfileRequest, ctx) => {
+      const written = writeProfile(request, file, ctx.system.timers);
       return ctx.replyLater(written.then(() => null, reasonOf));
     },
     activity: ({ started }, _none: void, ctx): ThreadActivity => ({
@@ -139,7 +139,7 @@ export const sandboxKeeper = defineActor({
     halt: (state, { records, passing }: ThreadOrders, ctx) => {
       for (const record of records) state.records = withRecord(state.records, record);
       state.passing = passing;
-      return ctx.replyLater(carryOut(state));
+      return ctx.replyLater(enforceOrders(state));
     },
     giveUp: ({ started }, run: string) => {
       if (started.ok) started.value.giveUp(run);
@@ -153,20 +153,20 @@ export const sandboxKeeper = defineActor({
 });
 export default sandboxKeeper;
 
-function look(state: KeeperState): void {
+function look(state: ManagerState): void {
   const content = state.folder?.changed();
   if (!content) return;
   const before = state.records;
   for (const record of content.records) state.records = withRecord(state.records, record);
-  const isNews = state.records !== before || content.damage.length !== state.damage.length;
+  const hasChanged = state.records !== before || content.damage.length !== state.damage.length;
   state.damage = content.damage;
-  if (isNews) void carryOut(state);
+  if (hasChanged) void enforceOrders(state);
 }
 
-async function carryOut(state: KeeperState): Promise<Stopped> {
-  const standing = [...state.passing, ...state.damage, ...activeOrders(state.records)];
+async function enforceOrders(state: ManagerState): Promise<Stopped> {
+  const active = [...state.passing, ...state.damage, ...activeOrders(state.records)];
   const judge: HaltCheck = (subject) => {
-    const order = orderCovering(standing, subject, state.node);
+    const order = orderCovering(active, subject, state.node);
     return order && haltedError(order);
   };
   if (!state.started.ok) return NOTHING_STOPPED;

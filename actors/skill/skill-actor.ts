@@ -100,7 +100,7 @@ export const skillActor = defineActor({
   }),
   receive: {
     invoke: (state, request: ExecutionRequest, ctx) =>
-      ctx.replyLater(carryOut(state, request, ctx)),
+      ctx.replyLater(executeCall(state, request, ctx)),
     /** Starts the sandbox host ahead of the first call. */
     open: (state, _none: undefined, ctx) =>
       ctx.replyLater(state.calls.then((calls) => (calls.ok ? calls.value.open() : undefined))),
@@ -183,7 +183,7 @@ const close = (state: SkillState | undefined): void =>
  * Executes a call. The work outlasts the actor turn, so everything it needs from `ctx` is read
  * before the first `await`.
  */
-async function carryOut(
+async function executeCall(
   state: SkillState,
   request: ExecutionRequest,
   ctx: ActorContext,
@@ -212,7 +212,7 @@ async function carryOut(
         )
     : undefined;
   const own = span && traceOf(span);
-  const followed = own && followedCalls(own);
+  const spans = own && hostCallSpans(own);
   const faults = new Set(whatIsWrong());
   const policy = await runPolicyOf(system, state.policy, request);
   recordPause(own, 'for the policy', startTime, clock.wallMs());
@@ -234,11 +234,11 @@ async function carryOut(
       clock,
       log: (line) => {
         writeLine(line, log);
-        const said = spokenIn(request, line);
-        if (said && state.lines) send.tell(state.lines as RefOf<typeof linesActor>, 'line', said);
+        const entry = logEventOf(request, line);
+        if (entry && state.lines) send.tell(state.lines as RefOf<typeof linesActor>, 'line', entry);
       },
     },
-    ...followed?.events,
+    ...spans?.events,
     onHostWaited: (sinceMs) => recordPause(own, 'for a host process', sinceMs, clock.wallMs()),
     onHostLost: () =>
       log.warn('sandbox host killed; retrying its call in another host', { skill: name }),
@@ -247,7 +247,7 @@ async function carryOut(
     timeLeftMs: endAtMs - clock.monotonicMs(),
     ...(policy ? { policy } : {}),
   });
-  followed?.endAll(clock.wallMs());
+  spans?.endAll(clock.wallMs());
   const report = { ...ended, usage: { ...ended.usage, ...counted } };
   if (state.effects && request.entry?.kind === 'actor') {
     send.tell(state.effects, 'runEnded', workspaceOf(state, request));
@@ -285,7 +285,7 @@ function effectsOf(state: SkillState, request: ExecutionRequest, send: Detached)
 }
 
 /** Opens a span when each host call starts, so that a call that hangs is visible in the trace. */
-function followedCalls(parent: TraceContext) {
+function hostCallSpans(parent: TraceContext) {
   const open = new Map<number, Span>();
   const events = {
     onHostCallBegun: ({ seq, name, startWallMs: startTime, detail }: HostCallBegun): void => {
@@ -320,12 +320,12 @@ function followedCalls(parent: TraceContext) {
  * Turns a log line into an event for the run's followers. An actor turn belongs to no run and
  * yields none.
  */
-function spokenIn(request: ExecutionRequest, { level, message, fields }: LogLine) {
+function logEventOf(request: ExecutionRequest, { level, message, fields }: LogLine) {
   const by = callOf(request);
   if (!by) return undefined;
   const { run, ...place } = by;
-  const said = { level, message, ...(fields === undefined ? {} : { fields }) };
-  return { run, line: { type: 'skill.logged', ...place, ...said } as const };
+  const entry = { level, message, ...(fields === undefined ? {} : { fields }) };
+  return { run, line: { type: 'skill.logged', ...place, ...entry } as const };
 }
 
 function callOf({ task, entry }: ExecutionRequest): CallOfRun | undefined {

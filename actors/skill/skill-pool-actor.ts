@@ -28,23 +28,23 @@ import {
 } from '../execution.ts';
 import {
   GRACE_MS,
+  inFlightIn,
   keyOf,
   MOVES_MAX,
   type PoolState,
+  type QueuedCall,
   type SkillPoolArgs,
   type Slot,
   subjectOf,
   unavailable,
-  underWayIn,
-  type Waiting,
 } from './pool-state.ts';
-import { countDeath, isSkillsDoing } from './quarantine.ts';
+import { isCausedBySkill, recordCrash } from './quarantine.ts';
 import { assign, countFailedStart } from './slot-assignment.ts';
 
 /** The wait reason that a trace shows for a call that is queued for a slot. */
 export const SLOT_WAIT = 'for a free slot';
 /** One tenant may fill only half of the queue, which leaves capacity for the others. */
-const WAITING_OF_ONE_MAX = LIMITS.waitingCalls / 2;
+const QUEUED_PER_TENANT_MAX = LIMITS.waitingCalls / 2;
 
 /** Routes each call to a free skill actor. */
 export const skillPoolActor = defineActor({
@@ -56,7 +56,7 @@ export const skillPoolActor = defineActor({
     ...keptAcrossRestarts(ctx, () => ({ deaths: new Map(), quarantined: new Map() })),
     slots: new Set(),
     waiting: [],
-    isLooking: false,
+    isCheckScheduled: false,
   }),
   receive: {
     invoke: (state, invocation: Invocation, ctx) => {
@@ -73,7 +73,8 @@ export const skillPoolActor = defineActor({
         return unavailable(invocation, 'the queue of waiting calls is full');
       const { tenant: own } = invocation;
       if (
-        state.waiting.filter((each) => each.invocation.tenant === own).length >= WAITING_OF_ONE_MAX
+        state.waiting.filter((each) => each.invocation.tenant === own).length >=
+        QUEUED_PER_TENANT_MAX
       )
         return unavailable(invocation, `tenant ${own} has too many queued calls`);
       const { ask, tell } = ctx.detached();
@@ -108,13 +109,13 @@ export const skillPoolActor = defineActor({
       };
       const sinceMs = ctx.clock.monotonicMs();
       const call = { invocation, key, sinceMs, untilMs, failedStarts: 0 };
-      const waiting: Waiting = { ...call, start, refuse: resolve };
+      const waiting: QueuedCall = { ...call, start, refuse: resolve };
       state.waiting.push(waiting);
       assign(state, ctx);
       return ctx.replyLater(promise);
     },
     /** Requeues an undelivered call at the front, where it was before. */
-    again: (state, waiting: Waiting, ctx) => {
+    again: (state, waiting: QueuedCall, ctx) => {
       const { invocation, refuse } = waiting;
       const error = state.halted?.(subjectOf(invocation));
       if (error) return refuse(failedWith(error, invocation));
@@ -126,14 +127,14 @@ export const skillPoolActor = defineActor({
       { slot, exit }: { readonly slot: Slot; readonly exit?: SandboxExit },
       ctx,
     ) => {
-      if (exit && isSkillsDoing(exit)) {
+      if (exit && isCausedBySkill(exit)) {
         ctx.log.warn('sandbox host crashed', { skill: slot.key, exit: describeSandboxExit(exit) });
-        countDeath(state, slot, ctx);
+        recordCrash(state, slot, ctx);
       }
       slot.usedAtMs = ctx.clock.monotonicMs();
-      if (++slot.over === slot.given) {
-        slot.isBusy = slot.isEnding;
-        if (slot.isEnding) ctx.stop(slot.ref);
+      if (++slot.finished === slot.assigned) {
+        slot.isBusy = slot.isRetiring;
+        if (slot.isRetiring) ctx.stop(slot.ref);
       }
       assign(state, ctx);
     },
@@ -143,12 +144,12 @@ export const skillPoolActor = defineActor({
      */
     slotFree: (state, { slot, given }: { readonly slot: Slot; readonly given: number }, ctx) => {
       slot.isOpening = false;
-      slot.isAsked = false;
-      if (slot.given === given) slot.isBusy = slot.isEnding;
+      slot.isAskedForCapacity = false;
+      if (slot.assigned === given) slot.isBusy = slot.isRetiring;
       assign(state, ctx);
     },
     look: (state, _none: void, ctx) => {
-      state.isLooking = false;
+      state.isCheckScheduled = false;
       assign(state, ctx);
     },
     /**
@@ -164,10 +165,10 @@ export const skillPoolActor = defineActor({
       });
       const ending = [...state.slots].filter((slot) => halted(slot) !== undefined);
       for (const slot of ending) {
-        slot.isBusy = slot.isEnding = true;
+        slot.isBusy = slot.isRetiring = true;
         // The sandbox manager of each thread aborts the slot's calls, which then report the halt
         // order.
-        if (underWayIn(slot) === 0) ctx.stop(slot.ref);
+        if (inFlightIn(slot) === 0) ctx.stop(slot.ref);
       }
       return ending.length;
     },
@@ -183,8 +184,8 @@ export const skillPoolActor = defineActor({
       slots: state.slots.size,
       busy: [...state.slots].filter((slot) => slot.isBusy).length,
       waiting: state.waiting.length,
-      quarantined: [...state.quarantined.values()].flatMap(({ endsAtMs, ...told }) =>
-        endsAtMs > ctx.clock.monotonicMs() ? [told] : [],
+      quarantined: [...state.quarantined.values()].flatMap(({ endsAtMs, ...quarantine }) =>
+        endsAtMs > ctx.clock.monotonicMs() ? [quarantine] : [],
       ),
     }),
   },

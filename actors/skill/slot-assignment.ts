@@ -7,14 +7,14 @@ import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { failedWith, type Invocation } from '../execution.ts';
 import {
   GRACE_MS,
+  inFlightIn,
   keyOf,
   MOVES_MAX,
   type PoolState,
+  type QueuedCall,
   type Slot,
   subjectOf,
   unavailable,
-  underWayIn,
-  type Waiting,
 } from './pool-state.ts';
 
 /** The skill actor's module, which each worker thread loads for itself. */
@@ -24,7 +24,7 @@ const START_MS = 100;
 /**
  * How long a skill without a slot waits for another skill's slot before it gets an overflow slot.
  */
-const SHUT_OUT_MS = 1_000;
+const STARVATION_MS = 1_000;
 
 /**
  * Starts every queued call that can start. The tenant with the fewest busy slots goes first, then
@@ -32,32 +32,32 @@ const SHUT_OUT_MS = 1_000;
  * slot does not block later calls.
  */
 export function assign(state: PoolState, ctx: ActorContext): void {
-  refuseLate(state, ctx.clock.monotonicMs());
+  rejectExpired(state, ctx.clock.monotonicMs());
   const busy = new Map<string, number>();
   for (const { tenant, isBusy } of state.slots)
     if (isBusy) busy.set(tenant, (busy.get(tenant) ?? 0) + 1);
-  const underWay = ({ invocation }: Waiting): number => busy.get(invocation.tenant) ?? 0;
-  const started = new Set<Waiting>();
+  const busySlotsOf = ({ invocation }: QueuedCall): number => busy.get(invocation.tenant) ?? 0;
+  const started = new Set<QueuedCall>();
   /**
    * Skills that cannot get a slot in this pass. Skipping them matters when thousands of calls are
    * queued for one skill.
    */
-  const hopeless = new Set<string>();
-  for (const each of state.waiting.toSorted((a, b) => underWay(a) - underWay(b))) {
+  const blocked = new Set<string>();
+  for (const each of state.waiting.toSorted((a, b) => busySlotsOf(a) - busySlotsOf(b))) {
     const { invocation, key, start } = each;
-    if (hopeless.has(key) && !invocation.avoidThreads) continue;
+    if (blocked.has(key) && !invocation.avoidThreads) continue;
     const threads = threadsFor(invocation, ctx);
     const isFit = (one: Slot): boolean => one.key === key && threads.includes(one.ref.thread);
     const free = [...state.slots].filter((one) => !one.isBusy && !isFull(one) && isFit(one));
-    const [slot] = free.sort((a, b) => underWayIn(a) - underWayIn(b));
-    const isOpened = (!slot || underWayIn(slot) > 0) && openAnother(state, each, { threads, ctx });
+    const [slot] = free.sort((a, b) => inFlightIn(a) - inFlightIn(b));
+    const isOpened = (!slot || inFlightIn(slot) > 0) && openAnother(state, each, { threads, ctx });
     if (!slot) {
-      askForRoom(state, isFit, ctx);
-      if (!isOpened && !invocation.avoidThreads) hopeless.add(key);
+      askForCapacity(state, isFit, ctx);
+      if (!isOpened && !invocation.avoidThreads) blocked.add(key);
       continue;
     }
     slot.isBusy = true;
-    slot.given++;
+    slot.assigned++;
     started.add(each);
     start(slot);
   }
@@ -76,10 +76,10 @@ export function countFailedStart(state: PoolState, { key }: Slot, why: ExitReaso
     unavailable(first.invocation, `the skill actor failed to start: ${describeExit(why)}`),
   );
 }
-const isFull = (slot: Slot): boolean => underWayIn(slot) >= LIMITS.callsOfOneHost;
+const isFull = (slot: Slot): boolean => inFlightIn(slot) >= LIMITS.callsOfOneHost;
 
 /** Rejects the queued calls whose deadline has passed. */
-function refuseLate(state: PoolState, nowMs: number): void {
+function rejectExpired(state: PoolState, nowMs: number): void {
   const late = state.waiting.filter(({ untilMs }) => untilMs <= nowMs);
   if (late.length === 0) return;
   state.waiting = state.waiting.filter((each) => !late.includes(each));
@@ -104,7 +104,7 @@ function threadsFor({ avoidThreads = [] }: Invocation, { system }: ActorContext)
  */
 function openAnother(
   state: PoolState,
-  { invocation, key, sinceMs }: Waiting,
+  { invocation, key, sinceMs }: QueuedCall,
   { threads, ctx }: { readonly threads: readonly ThreadName[]; readonly ctx: ActorContext },
 ): boolean {
   const own = [...state.slots].filter((slot) => slot.key === key);
@@ -112,17 +112,17 @@ function openAnother(
   const waitsOnMs = sinceMs + START_MS - ctx.clock.monotonicMs();
   const isDue = waitsOnMs <= 0 && !own.some(({ isOpening }) => isOpening);
   const hasNone = own.length === 0;
-  const shutOutMs = ctx.clock.monotonicMs() - sinceMs;
+  const starvedMs = ctx.clock.monotonicMs() - sinceMs;
   const thread =
-    threadWithRoom(state, isDue ? threads : without) ??
-    (hasNone && shutOutMs >= SHUT_OUT_MS ? sideDoor(state, threads) : undefined);
+    leastLoadedThread(state, isDue ? threads : without) ??
+    (hasNone && starvedMs >= STARVATION_MS ? overflowThread(state, threads) : undefined);
   if (thread !== undefined) openSlot(state, invocation, { thread, ctx });
   else {
-    if (isDue || hasNone) makeRoom(state, { key, hasOne: !hasNone }, { threads, ctx });
-    const lookInMs = hasNone ? SHUT_OUT_MS - shutOutMs : waitsOnMs;
-    if (lookInMs > 0 && !state.isLooking) {
-      state.isLooking = true;
-      ctx.after('look', lookInMs, 'look');
+    if (isDue || hasNone) evictSlot(state, { key, hasOne: !hasNone }, { threads, ctx });
+    const checkInMs = hasNone ? STARVATION_MS - starvedMs : waitsOnMs;
+    if (checkInMs > 0 && !state.isCheckScheduled) {
+      state.isCheckScheduled = true;
+      ctx.after('look', checkInMs, 'look');
     }
   }
   return thread !== undefined;
@@ -132,11 +132,15 @@ function openAnother(
  * Asks busy slots to report when they could start another call. If their calls block on I/O, that
  * is long before they are idle.
  */
-function askForRoom({ slots }: PoolState, isFit: (slot: Slot) => boolean, ctx: ActorContext): void {
+function askForCapacity(
+  { slots }: PoolState,
+  isFit: (slot: Slot) => boolean,
+  ctx: ActorContext,
+): void {
   for (const slot of slots) {
-    const { isAsked, isOpening, given, ref } = slot;
+    const { isAskedForCapacity: isAsked, isOpening, assigned: given, ref } = slot;
     if (isAsked || isOpening || isFull(slot) || !isFit(slot)) continue;
-    slot.isAsked = true;
+    slot.isAskedForCapacity = true;
     const answer = ctx.detached().ask(ref, 'room', undefined, { timeoutMs: GRACE_MS });
     ctx.pipeToSelf(answer, 'slotFree', (room) => ({
       slot,
@@ -170,10 +174,10 @@ function openSlot(
     ...subjectOf(invocation),
     isBusy: true,
     isOpening: true,
-    isAsked: false,
-    isEnding: false,
-    given: 0,
-    over: 0,
+    isAskedForCapacity: false,
+    isRetiring: false,
+    assigned: 0,
+    finished: 0,
     usedAtMs: ctx.clock.monotonicMs(),
   };
   state.slots.add(slot);
@@ -185,13 +189,16 @@ function openSlot(
  * Allows one slot over the limit, so that a skill that computes forever in every slot cannot starve
  * other skills.
  */
-const sideDoor = (state: PoolState, threads: readonly ThreadName[]): ThreadName | undefined =>
+const overflowThread = (
+  state: PoolState,
+  threads: readonly ThreadName[],
+): ThreadName | undefined =>
   [...state.slots].every(({ isOpening }) => !isOpening)
-    ? threadWithRoom(state, threads, state.slotsPerThread + 1)
+    ? leastLoadedThread(state, threads, state.slotsPerThread + 1)
     : undefined;
 
 /** Returns the thread with the fewest slots, if it is below the limit. */
-function threadWithRoom(
+function leastLoadedThread(
   state: PoolState,
   threads: readonly ThreadName[],
   slotsMax = state.slotsPerThread,
@@ -206,7 +213,7 @@ function threadWithRoom(
  * none is idle and the skill has no slot at all, one slot is drained instead: a skill that is
  * called continuously would never become idle.
  */
-function makeRoom(
+function evictSlot(
   state: PoolState,
   { key, hasOne }: { readonly key: string; readonly hasOne: boolean },
   { threads, ctx }: { readonly threads: readonly ThreadName[]; readonly ctx: ActorContext },
@@ -216,13 +223,13 @@ function makeRoom(
   );
   // A slot that has just started is about to take a queued call.
   const isWanted = (slot: Slot) => state.waiting.some((each) => each.key === slot.key);
-  const idle = others.filter((slot) => !slot.isBusy && underWayIn(slot) === 0 && !isWanted(slot));
+  const idle = others.filter((slot) => !slot.isBusy && inFlightIn(slot) === 0 && !isWanted(slot));
   const [oldest] = idle.sort((a, b) => a.usedAtMs - b.usedAtMs);
   if (oldest) {
-    oldest.isBusy = oldest.isEnding = true;
+    oldest.isBusy = oldest.isRetiring = true;
     ctx.stop(oldest.ref);
-  } else if (!hasOne && !others.some(({ isEnding }) => isEnding)) {
-    const [emptiest] = others.sort((a, b) => underWayIn(a) - underWayIn(b));
-    if (emptiest) emptiest.isBusy = emptiest.isEnding = true;
+  } else if (!hasOne && !others.some(({ isRetiring: isEnding }) => isEnding)) {
+    const [emptiest] = others.sort((a, b) => inFlightIn(a) - inFlightIn(b));
+    if (emptiest) emptiest.isBusy = emptiest.isRetiring = true;
   }
 }

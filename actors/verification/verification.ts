@@ -46,16 +46,16 @@ export interface Verdict {
 }
 
 /** How often an inconclusive re-execution is retried on another thread. */
-const AGAIN_MAX = 2;
+const RETRIES_MAX = 2;
 /**
  * CPU time varies between executions. This factor lets an honest replica finish whatever the
  * original only just finished.
  */
-export const PATIENCE = 2;
+export const CPU_ALLOWANCE_FACTOR = 2;
 
 /** Returns the total CPU time allowed for verifying a call whose own limit is `cpuMs`. */
 export const verificationMs = ({ replicas }: Verify, cpuMs: number): number =>
-  (replicas - 1) * cpuMs * PATIENCE * (1 + AGAIN_MAX);
+  (replicas - 1) * cpuMs * CPU_ALLOWANCE_FACTOR * (1 + RETRIES_MAX);
 
 /** The timeout for one replay or one ballot. */
 export const REPLAY_MS = 600_000;
@@ -86,7 +86,7 @@ export async function runBallot(
 ): Promise<Verdict> {
   const { first, verify, callCpuMs, cpuMs: allMs } = ballot;
   const mostMs = Math.floor(allMs / (verify.replicas - 1));
-  const cpuMs = Math.max(1, Math.min(mostMs, callCpuMs * PATIENCE));
+  const cpuMs = Math.max(1, Math.min(mostMs, callCpuMs * CPU_ALLOWANCE_FACTOR));
   let leftMs = allMs;
   const votesOf = async (replica: number): Promise<readonly Vote[]> => {
     const made: Vote[] = [];
@@ -96,7 +96,7 @@ export async function runBallot(
       const last = await replay({ replica, round, avoidThreads, cpuMs });
       if (last) made.push(last);
       leftMs += cpuMs - (last?.usage.cpuMs ?? 0);
-      const isEnough = (last && saysSomething(last)) || round === AGAIN_MAX || leftMs < cpuMs;
+      const isEnough = (last && isConclusive(last)) || round === RETRIES_MAX || leftMs < cpuMs;
       if (isEnough) return made;
     }
   };
@@ -125,7 +125,7 @@ export const outcomeOf = ({
  * An execution that hit a limit, or lost its thread or host, is inconclusive: it is no evidence for
  * or against the result.
  */
-const saysSomething = ({ result, limitTouched }: Vote): boolean =>
+const isConclusive = ({ result, limitTouched }: Vote): boolean =>
   !limitTouched && (result.ok || !result.error.retryable);
 
 /** Decides whether a quorum of executions produced the same output. */
@@ -135,7 +135,7 @@ export function judge(
 ): Omit<Verdict, 'usage'> {
   const outcomes = executions.map((each) => ({ thread: each.thread, outcome: outcomeOf(each) }));
   const votes = new Map<string, Vote[]>();
-  for (const each of executions.filter(saysSomething)) {
+  for (const each of executions.filter(isConclusive)) {
     const outcome = outcomeOf(each);
     votes.set(outcome, [...(votes.get(outcome) ?? []), each]);
   }

@@ -13,8 +13,6 @@ import { NODE_FEATURES } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
 import { backUp, type Ends, type GroupOperator, type GroupStatus } from '../../ops/index.ts';
 import {
-  addedCounts,
-  asTheyAre,
   newestApprovals,
   newestLines,
   newestReport,
@@ -22,6 +20,8 @@ import {
   type RunRecording,
   type RunReport,
   type RunSummary,
+  sumCounts,
+  withoutStaleMatches,
 } from '../../runs/index.ts';
 import type { BackedUp, StandingAlert } from '../../runtime/index.ts';
 import {
@@ -309,7 +309,7 @@ export async function askAll(
   const one = asOne(query, good);
   if (query.kind !== 'runs') return success(one);
   return success(
-    await asTheyAre(one as readonly RunSummary[], query, async (again) => {
+    await withoutStaleMatches(one as readonly RunSummary[], query, async (again) => {
       const now = await askAll(asked, { ...again, isHere: true });
       return now.ok ? (now.value as readonly RunSummary[]) : [];
     }),
@@ -332,7 +332,7 @@ function asOne(query: JournalQuery, answers: readonly unknown[]): unknown {
     case 'recording':
       return fullest(answers as readonly RunRecording[]);
     case 'ends':
-      return addedCounts(answers as readonly Ends[]);
+      return sumCounts(answers as readonly Ends[]);
     case 'logs':
       return newestLines(answers as readonly LogLine[][], query.limit);
     case 'trace':

@@ -15,7 +15,7 @@ import {
   type StructuredOutcome,
 } from '../../contracts/index.ts';
 import type { GroupOperator } from '../../ops/index.ts';
-import { isPassing, type RunEvent } from '../../runs/index.ts';
+import { isTransient, type RunEvent } from '../../runs/index.ts';
 import { isOwnOrder } from '../../sandbox/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
 import { ControlClient, type ControlRun, type RunAnswer } from './client.ts';
@@ -139,7 +139,7 @@ export class GroupRuns {
     let runId: string | undefined;
     const hear = (event: RunEvent): void => {
       if (event.type === 'run.started') runId = event.runId;
-      if (!isPassing(event)) told++;
+      if (!isTransient(event)) told++;
       onEvent(event);
     };
     this.#count(name, 1);
@@ -213,7 +213,7 @@ export class GroupRuns {
       for (const { state, name, dataDir } of this.#group.nodes()) {
         let at = 0;
         const hear = (event: RunEvent): void => {
-          if (isPassing(event)) return onEvent(event);
+          if (isTransient(event)) return onEvent(event);
           if (++at <= known) return;
           known = at;
           untilMs = clock.monotonicMs() + BACK_MS;

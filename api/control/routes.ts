@@ -4,7 +4,7 @@
  */
 
 import Type, { type Static, type TSchema } from 'typebox';
-import type { ActorMessage, ProfileWish } from '../../actors/index.ts';
+import type { ActorMessage, ProfileRequest } from '../../actors/index.ts';
 import {
   type Checked,
   checker,
@@ -385,7 +385,7 @@ export const ROUTES: readonly Route[] = [
     group: ({ operator }, { name }) => operator.resume(name),
   }),
   ofNode('profile', Profile, (node, { thread, ...wish }) =>
-    node.profile(thread, wish as ProfileWish),
+    node.profile(thread, wish as ProfileRequest),
   ),
   /** A dead letter, once more. */
   ofNode('resend', closed({ letter: Type.Integer({ minimum: 1 }) }), (node, { letter }) =>

@@ -1,7 +1,7 @@
 /** What happens in runs as server-sent events. Each has its number, so that whoever was cut off goes on after the last that came. */
 import type { ServerResponse } from 'node:http';
 import type { Timers } from '../../contracts/index.ts';
-import { isPassing, type RunEvent } from '../../runs/index.ts';
+import { isTransient, type RunEvent } from '../../runs/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import { eventOf } from './run-views.ts';
 
@@ -106,7 +106,7 @@ export class EventStreams {
       const seen = eventOf(event);
       if (!seen) return;
       const text = `event: ${event.type}\ndata: ${JSON.stringify(seen)}\n\n`;
-      const isKept = !isPassing(event);
+      const isKept = !isTransient(event);
       if (isKept) events.push(`id: ${events.length + 1}\n${text}`);
       for (const tell of readers) tell(isKept ? undefined : text);
     };

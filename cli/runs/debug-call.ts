@@ -7,7 +7,12 @@ import { pathToFileURL } from 'node:url';
 import { ReplayDiffered, replayTape, type SkillRun } from '../../chaos/test-kit/index.ts';
 import { failure, printable, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { stopAt } from '../../host/index.ts';
-import { type RecordedCall, type RunRecording, tapeFileOf, whyNot } from '../../runs/index.ts';
+import {
+  type RecordedCall,
+  type RunRecording,
+  tapeFileOf,
+  whyNotReplayable,
+} from '../../runs/index.ts';
 import { findEntry, readManifest } from '../../skills/index.ts';
 import { bold, type GlobalOptions, printLine, printNote, reportError } from '../shared/output.ts';
 
@@ -24,7 +29,7 @@ export async function debugCall(
   folder: string,
   { json }: GlobalOptions,
 ): Promise<number> {
-  const missing = whyNot(recording, call);
+  const missing = whyNotReplayable(recording, call);
   if (missing) return reportError(missing.error, json);
   const entry = await entryOf(folder);
   if (!entry.ok) return reportError(entry.error, json);

@@ -26,7 +26,7 @@ import {
   type RunRecording,
   readRecording,
   tapeFileOf,
-  whyNot,
+  whyNotReplayable,
 } from '../../runs/index.ts';
 import { startSandbox } from '../../sandbox/index.ts';
 import { loadSkillPackage } from '../../skills/index.ts';
@@ -75,7 +75,9 @@ export async function exportCommand(
   const path = resolve(file ?? `${runId}.json`);
   const written = writeNew(path, recording.value);
   if (!written.ok) return reportError(written.error, json);
-  const lacking = calls.flatMap((call) => whyNot(recording.value, call)?.error.message ?? []);
+  const lacking = calls.flatMap(
+    (call) => whyNotReplayable(recording.value, call)?.error.message ?? [],
+  );
   if (json) printJson({ run: runId, file: path, calls: calls.length, lacking: lacking.length });
   else {
     printLine(`${green('written')} ${path}: ${many(calls.length)}`);

@@ -21,7 +21,7 @@ import {
   whyFailed,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { isPassing, type RunEvent } from '../../runs/history/events.ts';
+import { isTransient, type RunEvent } from '../../runs/history/events.ts';
 import type { RunReport } from '../../runs/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { retryWhileBusy } from '../shared/ask-node.ts';
@@ -252,7 +252,7 @@ export async function followAcrossRestarts(
   let runId: string | undefined;
   const forward = (event: Parameters<typeof onEvent>[0]): void => {
     if (event.type === 'run.started') runId = event.runId;
-    if (isPassing(event)) return onEvent(event);
+    if (isTransient(event)) return onEvent(event);
     if (++at <= delivered) return;
     delivered = at;
     onEvent(event);

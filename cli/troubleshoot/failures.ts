@@ -16,7 +16,7 @@ import {
 import { realPorts } from '../../host/index.ts';
 import {
   type FailureRule,
-  isOfCalls,
+  isCallFailureCode,
   type RunFilter,
   type RunReport,
   rulesInForce,
@@ -109,7 +109,7 @@ function rulesFor(causes: readonly Cause[]): string {
       .join('-')
       .toLowerCase()
       .replace(/[^a-z0-9.-]+/g, '-');
-    if (!isOfCalls(code) || name === undefined || seen.has(id)) return [];
+    if (!isCallFailureCode(code) || name === undefined || seen.has(id)) return [];
     seen.add(id);
     const when = { code, ...(status ? { status: Number(status) } : {}), skill: name };
     const isRetryable = ERROR_TABLE[code as ErrorCode].retryable;

@@ -6,12 +6,12 @@
 import type { Question, SpotCheckResult, skillPoolActor, Verifiers } from '../../actors/index.ts';
 import {
   ATTEMPT_MS,
+  CPU_ALLOWANCE_FACTOR,
   delegateOf,
   type Execution,
   failedExecution,
   hasLabels,
   outcomeOf,
-  PATIENCE,
   revealsSecret,
 } from '../../actors/index.ts';
 import type { MemberReport } from '../../cluster/index.ts';
@@ -274,7 +274,7 @@ export async function findOut(
   const patient = {
     ...asked,
     isAudit: true as const,
-    resources: { ...resources, cpuMs: resources.cpuMs * PATIENCE },
+    resources: { ...resources, cpuMs: resources.cpuMs * CPU_ALLOWANCE_FACTOR },
   };
   const heard = tape.effects.flatMap(({ answer }) =>
     answer?.ok === false ? answer.error.code : [],

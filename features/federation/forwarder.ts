@@ -22,7 +22,7 @@ import type { RunIndex } from '../../runs/index.ts';
 import {
   type CallRecord,
   type Forward,
-  type Heard,
+  type ForwardReply,
   nameIn,
   ofPeer,
   type RemoteSteps,
@@ -84,7 +84,7 @@ export class Forwarder implements RemoteSteps {
     return failure('FORWARD_BARRED', { peer: name, reason });
   };
 
-  async forward(forward: Forward, left: AbortSignal): Promise<Result<Heard>> {
+  async forward(forward: Forward, left: AbortSignal): Promise<Result<ForwardReply>> {
     const { task, after, again, isLook, budget, trace, via, call } = forward;
     const found = this.find(forward.peer);
     if (!found.ok) return found;
@@ -219,7 +219,7 @@ function planOf({ call: { step, wanted } }: Forward): Plan {
 function heardIn(
   { run, events: told, restsMs, outcome }: PeerNews,
   { forward, peer, plan }: { forward: Forward; peer: Peer; plan: Plan },
-): Result<Heard> {
+): Result<ForwardReply> {
   const events = told.map(({ type, step, call, attempt, code }) => ({
     type,
     step: step?.toWellFormed(),

@@ -11,10 +11,10 @@ const ASK_MS = 10_000;
  * Loads the approval events from a run's event history into the approval actor. The node that
  * resumes the run may not have seen them.
  */
-export async function tellApprovals(
+export async function restoreApprovals(
   approvals: ReadonlyMap<string, readonly StoredValue[]>,
   {
-    approvals: book,
+    approvals: approvalsRef,
     journal,
     system,
   }: {
@@ -24,12 +24,14 @@ export async function tellApprovals(
   },
 ): Promise<void> {
   const stored = [...approvals.values()].flat();
-  if (!book || stored.length === 0) return;
+  if (!approvalsRef || stored.length === 0) return;
   const loaded = await Promise.all(stored.map((event) => loadValue(event, journal)));
   const known = loaded.flatMap((event) =>
     event.ok ? [event.value as unknown as ApprovalEvent] : [],
   );
-  await system.ask(book as RefOf<typeof approvalActor>, 'take', known, { timeoutMs: ASK_MS });
+  await system.ask(approvalsRef as RefOf<typeof approvalActor>, 'take', known, {
+    timeoutMs: ASK_MS,
+  });
 }
 
 /**
@@ -38,10 +40,10 @@ export async function tellApprovals(
  */
 export async function decisionOn(
   approval: string,
-  book: ActorRef | undefined,
+  approvalsRef: ActorRef | undefined,
   system: ActorSystem,
 ): Promise<Result<'go' | 'wait'>> {
-  const ref = book as RefOf<typeof approvalActor>;
+  const ref = approvalsRef as RefOf<typeof approvalActor>;
   const shown = await system.ask(ref, 'show', approval, { timeoutMs: ASK_MS });
   if (shown.kind !== 'answered') return { ok: false, error: shown.error };
   // The approval is no longer known, so the call runs again and requests a new one.

@@ -101,21 +101,21 @@ export async function execute(
 /**
  * Shorter replication waits are left out of traces, because every call with side effects has one.
  */
-const NEWS_MS = 50;
+const TRACED_WAIT_MS = 50;
 
 /**
  * Waits until the call's start is replicated, so that a node that takes over the run knows of it
  * before any side effect happens. Returns an error if the call must not be made.
  */
-export async function sharedFirst(
+export async function replicateBeforeEffect(
   { step, call, attempt, trace: run }: Attempt,
   log: RunLog,
   { wallMs }: Clock,
 ): Promise<SkeinError | undefined> {
   const sinceMs = wallMs();
-  const lost = await log.shared();
+  const lost = await log.replicated();
   const trace = traceOfAttempt(run, { step: step.id, call }, attempt);
-  if (wallMs() - sinceMs > NEWS_MS)
+  if (wallMs() - sinceMs > TRACED_WAIT_MS)
     recordPause(trace, 'until other nodes knew of the call', sinceMs, wallMs());
   return lost;
 }
@@ -124,16 +124,16 @@ export async function sharedFirst(
  * A run that may have had side effects finishes only once its end is replicated. Otherwise another
  * node might repeat them.
  */
-export async function sharedAtEnd(
+export async function replicateAtEnd(
   written: Promise<SkeinError | undefined>,
   { skills, log }: { readonly skills: ReadonlyMap<string, SkillPackage>; readonly log: RunLog },
 ): Promise<SkeinError | undefined> {
   const hasReachedOut = [...skills.values()].some(reachesOut);
-  return (await written) ?? (hasReachedOut ? log.shared() : undefined);
+  return (await written) ?? (hasReachedOut ? log.replicated() : undefined);
 }
 
 /** Returns the failure of an attempt that was in flight when the run was interrupted. */
-export function cutOff(made: Attempt): Execution {
+export function interruptedExecution(made: Attempt): Execution {
   const reason = 'the run was interrupted during the call';
   return failedWith(skeinError('THREAD_LOST', { thread: 'main', reason }), invocationOf(made));
 }
@@ -170,7 +170,7 @@ export function nextAttempt<A extends Attempt>(
 const placeOf = ({ step, call, attempt }: Attempt) => ({ step: step.id, call, attempt });
 
 /** Returns the event that is recorded before an attempt is made. */
-export const startOf = (made: Attempt, { short: _, ...budget }: Granted = {}): RunEvent => ({
+export const attemptStarted = (made: Attempt, { short: _, ...budget }: Granted = {}): RunEvent => ({
   type: 'attempt.started',
   ...placeOf(made),
   startWallMs: made.startWallMs,
@@ -179,7 +179,7 @@ export const startOf = (made: Attempt, { short: _, ...budget }: Granted = {}): R
   ...(readsFiles(made.step) ? { inputHash: hashOf(made.input) } : {}),
 });
 
-interface Given {
+interface SuppliedFor {
   readonly step: Step;
   readonly call: number;
   readonly skill: string;
@@ -190,8 +190,8 @@ interface Given {
  * Returns the event for an output that did not come from the skill: the result of a wait, the
  * fallback value of a failure rule, or a tool's failure report.
  */
-export const given = (
-  { step, call, skill, hasFailed }: Given,
+export const suppliedOutput = (
+  { step, call, skill, hasFailed }: SuppliedFor,
   attempt: number | undefined,
   output: StoredValue,
 ): Extract<RunEvent, { readonly type: 'attempt.succeeded' }> => ({
@@ -212,7 +212,7 @@ export const reachOf = (made: Attempt, run: ActorRef): Pick<Invocation, 'reach'>
   announces(made.skill) ? { reach: { run, ...placeOf(made) } } : {};
 
 /** Returns the details of an execution that `attempt.succeeded` records. */
-export const howItWasMade = ({
+export const executionDetails = ({
   thread,
   outputHash = '',
   usage,
@@ -229,13 +229,13 @@ export const howItWasMade = ({
 });
 
 /** The effect log of a successful call is not stored if it is longer than this. */
-const TAPE_LENGTH_MAX = 1_048_576;
+const EFFECT_LOG_LENGTH_MAX = 1_048_576;
 
 /**
  * Stores what is needed, besides the output, to re-execute a call and compare the results, for
  * verification now or for a replay later.
  */
-export function toRepeat(
+export function storeReplayData(
   { result, tape, limitTouched, thread }: Execution,
   { verify }: Step,
   log: RunLog,
@@ -244,6 +244,6 @@ export function toRepeat(
   if (verify?.replicas && result.ok) return { facts: store({ tape, limitTouched, thread }) };
   const { effects } = tape;
   if (effects.length === 0 || effects.some(revealsSecret)) return {};
-  const isShort = !result.ok || JSON.stringify(effects).length <= TAPE_LENGTH_MAX;
+  const isShort = !result.ok || JSON.stringify(effects).length <= EFFECT_LOG_LENGTH_MAX;
   return isShort ? { tape: store(effects) } : {};
 }

@@ -24,7 +24,7 @@ type Done = Pick<RunRecord, 'failed' | 'undoing' | 'steps'>;
 
 const isDone = ({ state }: CallRecord): boolean => state === 'done';
 /** The call failed after it may have caused a side effect, so its effect is unknown. */
-const isUnsure = ({ state, hasReached }: CallRecord): boolean =>
+const hasUnknownEffect = ({ state, hasReached }: CallRecord): boolean =>
   state === 'failed' && hasReached !== false;
 /** The call may have caused a side effect, and re-executing it will reveal the result. */
 const isOpen = ({ state, hasReached, forwarded }: CallRecord): boolean =>
@@ -40,7 +40,7 @@ const stepsWith = (
     ({ id, undo }) =>
       undo &&
       [...(record.steps.get(id)?.called.values() ?? [])].some(
-        (call) => is(call) || (undo.always === true && isUnsure(call)),
+        (call) => is(call) || (undo.always === true && hasUnknownEffect(call)),
       ),
   );
 
@@ -48,7 +48,7 @@ const stepsWith = (
  * Returns whether a compensating run must first finish its open calls to learn what to compensate.
  * In that phase its plan still has the original steps.
  */
-export const findsOut = (
+export const isResolvingOpenCalls = (
   { steps }: Pick<Plan, 'steps'>,
   { undoing }: Pick<Done, 'undoing'>,
 ): boolean => undoing !== undefined && !steps.some(({ id }) => isUndo(id));
@@ -56,23 +56,26 @@ export const findsOut = (
 /**
  * Returns the run's failure if the run cannot finish yet because there is something to compensate.
  */
-export function toUndo(plan: Pick<Plan, 'steps'>, record: Done): RunFailure | undefined {
+export function pendingCompensation(
+  plan: Pick<Plan, 'steps'>,
+  record: Done,
+): RunFailure | undefined {
   const { failed, undoing } = record;
-  if (undoing) return findsOut(plan, record) ? undoing : undefined;
+  if (undoing) return isResolvingOpenCalls(plan, record) ? undoing : undefined;
   if (!failed || failed.error.code === STOPPED) return undefined;
   const isLeft = stepsWith(plan, record, (call) => isDone(call) || isOpen(call)).length > 0;
   return isLeft ? failed : undefined;
 }
 
 /** Returns whether a cancellation arrives during compensation, where it is ignored. */
-export const isVain = (
+export const isCancelDuringUndo = (
   { undoing }: Pick<Done, 'undoing'>,
   failed: RunFailure | undefined,
 ): boolean =>
   undoing !== undefined && failed?.step === undefined && failed?.error.code === 'RUN_CANCELLED';
 
 /** Returns the failure that a finished run reports. */
-export function endOf({
+export function finalFailure({
   failed,
   undoing,
 }: Pick<Done, 'failed' | 'undoing'>): RunFailure | undefined {
@@ -89,7 +92,7 @@ export function endOf({
  * Returns the definition with which a compensating run continues: a derived plan, with the data
  * that it needs as its input.
  */
-export function undoOf<Run extends Pick<RunDefinition, 'plan' | 'input'>>(
+export function compensationOf<Run extends Pick<RunDefinition, 'plan' | 'input'>>(
   definition: Run,
   past: { readonly record: Pick<RunRecord, 'steps'>; readonly values: PastValues },
 ): Run {
@@ -119,7 +122,7 @@ export function undoOf<Run extends Pick<RunDefinition, 'plan' | 'input'>>(
     let missing: string | undefined;
     const done = values.get(id) ?? new Map<number, Json>();
     const unsure = [...(record.steps.get(id)?.called ?? [])].flatMap(([call, made]) =>
-      step.undo?.always && isUnsure(made) ? [[call, null] as const] : [],
+      step.undo?.always && hasUnknownEffect(made) ? [[call, null] as const] : [],
     );
     for (const [call, output] of [...done, ...unsure]) {
       const own = { ...outputs, [id]: output };

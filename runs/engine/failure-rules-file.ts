@@ -15,11 +15,11 @@ import {
 } from '../../contracts/index.ts';
 import { fileStamp, readConfigSync } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
-import { type FailureRule, FailureRulesSchema, mistakeInRules } from './failure-rules.ts';
+import { type FailureRule, FailureRulesSchema, problemInRules } from './failure-rules.ts';
 
 export const FAILURE_RULES_FILE = 'failure-rules.yaml';
 /** A copy of the last valid rules, which is shared by all nodes and survives restarts. */
-const SOUND_RULES_FILE = 'failure-rules.sound.yaml';
+const LAST_VALID_FILE = 'failure-rules.sound.yaml';
 const check = checker(FailureRulesSchema);
 
 /**
@@ -29,7 +29,7 @@ const check = checker(FailureRulesSchema);
 export function readFailureRules(file: string): Result<readonly FailureRule[]> {
   const read = readConfigSync(file, check);
   if (!read.ok) return read;
-  const wrong = mistakeInRules(read.value.rules);
+  const wrong = problemInRules(read.value.rules);
   return wrong ? failure('CONFIG_INVALID', { file, ...wrong }) : success(read.value.rules);
 }
 
@@ -48,19 +48,19 @@ interface InForce {
 export function rulesInForce(dataDir: string, groupDir: string | undefined): InForce {
   const own = join(dataDir, FAILURE_RULES_FILE);
   const folder = existsSync(own) ? dataDir : (groupDir ?? dataDir);
-  const [file, sound] = [FAILURE_RULES_FILE, SOUND_RULES_FILE].map((name) =>
+  const [file, lastValid] = [FAILURE_RULES_FILE, LAST_VALID_FILE].map((name) =>
     join(folder, name),
   ) as [string, string];
   if (!existsSync(file)) {
-    rmSync(sound, { force: true });
+    rmSync(lastValid, { force: true });
     return { file, rules: [] };
   }
   const read = readFailureRules(file);
   if (read.ok) {
-    keep(file, sound);
+    keep(file, lastValid);
     return { file, rules: read.value };
   }
-  const before = existsSync(sound) ? readFailureRules(sound) : success([]);
+  const before = existsSync(lastValid) ? readFailureRules(lastValid) : success([]);
   return { file, rules: before.ok ? before.value : [], problem: read.error };
 }
 

@@ -17,7 +17,7 @@ const oneOrMore = <T extends Parameters<typeof Type.Array>[0]>(one: T, descripti
   Type.Union([one, Type.Array(one, { minItems: 1, maxItems: 100 })], { description });
 
 /** These codes end a run rather than fail a call, so no rule can match them. */
-const OF_RUNS: ReadonlySet<string> = new Set([
+const RUN_FAILURE_CODES: ReadonlySet<string> = new Set([
   'HALTED',
   'RUN_CANCELLED',
   'BUDGET_EXCEEDED',
@@ -32,8 +32,8 @@ const OF_RUNS: ReadonlySet<string> = new Set([
   'ARGUMENT_INVALID',
 ]);
 /** Returns whether a call can fail with this code, and so whether a rule can match it. */
-export const isOfCalls = (code: string): boolean =>
-  Object.hasOwn(ERROR_TABLE, code) && !OF_RUNS.has(code);
+export const isCallFailureCode = (code: string): boolean =>
+  Object.hasOwn(ERROR_TABLE, code) && !RUN_FAILURE_CODES.has(code);
 /** The codes whose details can include an HTTP status. */
 const WITH_STATUS: ReadonlySet<string> = new Set(['HTTP_STATUS', 'SKILL_THREW']);
 
@@ -83,7 +83,7 @@ export const FailureRulesSchema = Type.Object(
 export type FailureRule = Static<typeof RuleSchema>;
 
 /** Returns the first semantic problem in rules that already match the schema. */
-export function mistakeInRules(rules: readonly FailureRule[]): Mismatch | undefined {
+export function problemInRules(rules: readonly FailureRule[]): Mismatch | undefined {
   for (const [at, { id, when, retry, value, ask }] of rules.entries()) {
     const wrong = (pointer: string, found: string, expected: string): Mismatch => ({
       pointer: `/rules/${at}${pointer}`,
@@ -91,7 +91,7 @@ export function mistakeInRules(rules: readonly FailureRule[]): Mismatch | undefi
       expected,
     });
     const codes = [when.code].flat();
-    const ofRun = codes.find((code) => OF_RUNS.has(code));
+    const ofRun = codes.find((code) => RUN_FAILURE_CODES.has(code));
     if (ofRun !== undefined)
       return wrong(
         '/when/code',

@@ -12,23 +12,23 @@ import { traceOfAttempt } from '../history/run-trace.ts';
 import { unknownPeer } from '../plan/remote-steps.ts';
 import { invocationOf } from './attempt.ts';
 import type { LiveCall } from './live-step.ts';
-import type { Forward, Heard } from './remote-protocol.ts';
+import type { Forward, ForwardReply } from './remote-protocol.ts';
 import { termsNow } from './run-args.ts';
 import type { RunContext } from './run-context.ts';
 
 /** The polling interval is a quarter of the time waited so far, within these bounds. */
-const LOOK_MS_MIN = 500;
-const LOOK_MS_MAX = 600_000;
+const POLL_MS_MIN = 500;
+const POLL_MS_MAX = 600_000;
 /**
  * The maximum number of events accepted for one call, so that a peer cluster cannot fill the
  * journal.
  */
-const HEARD_MAX = 50_000;
+const EVENTS_MAX = 50_000;
 
 /** Polls the forwarded calls of one incarnation of a run. */
 export class Forwarding {
   readonly #run: RunContext;
-  readonly #left = new AbortController();
+  readonly #stopped = new AbortController();
 
   constructor(run: RunContext) {
     this.#run = run;
@@ -36,12 +36,12 @@ export class Forwarding {
 
   /** Stops polling in this incarnation of the run. The remote runs continue. */
   leave(): void {
-    this.#left.abort();
+    this.#stopped.abort();
   }
 
   /** Starts or resumes a call whose start has been recorded. */
   goOn(call: LiveCall): void {
-    if (this.#left.signal.aborted) return;
+    if (this.#stopped.signal.aborted) return;
     const run = this.#run;
     const { runId, correlationId, tenant, terms, peers } = run.args;
     const place = { step: call.step.id, call: call.call };
@@ -63,26 +63,30 @@ export class Forwarding {
       after: forwarded?.heard ?? 0,
       again: forwarded?.isOver ?? false,
     };
-    const ask = async (): Promise<Result<Heard> | SkeinError> =>
+    const ask = async (): Promise<Result<ForwardReply> | SkeinError> =>
       (await run.beforeEffect(call)) ??
-      (await peers?.()?.forward(forward, this.#left.signal)) ??
+      (await peers?.()?.forward(forward, this.#stopped.signal)) ??
       unknownPeer(forward.peer);
-    run.after(ask(), (heard) => {
+    run.after(ask(), (reply) => {
       // The next incarnation of the run repeats this poll.
-      if (this.#left.signal.aborted) return;
-      if (!('ok' in heard)) run.answered(call, heard);
-      else if (!heard.ok) this.#fail(call, heard.error);
-      else if (heard.value.kind === 'news') this.#hear(call, forward, heard.value);
-      else this.#miss(call, heard.value);
+      if (this.#stopped.signal.aborted) return;
+      if (!('ok' in reply)) run.onAttemptDone(call, reply);
+      else if (!reply.ok) this.#fail(call, reply.error);
+      else if (reply.value.kind === 'news') this.#onProgress(call, forward, reply.value);
+      else this.#onUnreachable(call, reply.value);
     });
   }
 
-  #hear(call: LiveCall, { peer, after }: Forward, news: Extract<Heard, { kind: 'news' }>): void {
+  #onProgress(
+    call: LiveCall,
+    { peer, after }: Forward,
+    news: Extract<ForwardReply, { kind: 'news' }>,
+  ): void {
     const run = this.#run;
     const { events, restsMs, end } = news;
     const place = { step: call.step.id, call: call.call, peer };
-    if (after + events.length > HEARD_MAX) {
-      const reason = `the remote run has more than ${HEARD_MAX} events`;
+    if (after + events.length > EVENTS_MAX) {
+      const reason = `the remote run has more than ${EVENTS_MAX} events`;
       return this.#fail(call, skeinError('FORWARD_UNKNOWN', { peer, reason }));
     }
     const wait = this.#waitOf(call);
@@ -98,10 +102,13 @@ export class Forwarding {
     const made = result.ok ? { outputHash: hashOf(result.value), peer: signed } : {};
     const { seed, startWallMs } = invocationOf(call);
     const tape = { seed, startWallMs, effects: [] };
-    run.answered(call, { result, usage, tape, limitTouched: false, thread: '', ...made });
+    run.onAttemptDone(call, { result, usage, tape, limitTouched: false, thread: '', ...made });
   }
 
-  #miss(call: LiveCall, { reason, patienceMs }: Extract<Heard, { kind: 'away' }>): void {
+  #onUnreachable(
+    call: LiveCall,
+    { reason, patienceMs }: Extract<ForwardReply, { kind: 'away' }>,
+  ): void {
     const wait = this.#waitOf(call);
     const leftMs = patienceMs - (wait?.isAway ? this.#run.nowMs - wait.sinceMs : 0);
     if (leftMs > 0) return this.#wait(call, { reason, isAway: true }, leftMs);
@@ -109,14 +116,14 @@ export class Forwarding {
     this.#fail(call, skeinError('FORWARD_UNKNOWN', { peer: call.skill.peer ?? '', reason: why }));
   }
 
-  #wait(call: LiveCall, why: { reason: string; isAway: boolean }, mostMs = LOOK_MS_MAX): void {
+  #wait(call: LiveCall, why: { reason: string; isAway: boolean }, mostMs = POLL_MS_MAX): void {
     const { nowMs } = this.#run;
     const before = this.#waitOf(call);
     const sinceMs = before?.isAway === why.isAway ? before.sinceMs : nowMs;
-    const usualMs = Math.min((nowMs - sinceMs) / 4, LOOK_MS_MAX);
+    const usualMs = Math.min((nowMs - sinceMs) / 4, POLL_MS_MAX);
     // The lower bound keeps a peer cluster from forcing constant polling by claiming that its run
     // is about to resume.
-    const inMs = Math.max(LOOK_MS_MIN, usualMs / 10, Math.min(usualMs, mostMs));
+    const inMs = Math.max(POLL_MS_MIN, usualMs / 10, Math.min(usualMs, mostMs));
     const times = { sinceMs, untilMs: Math.ceil(nowMs + inMs) };
     this.#run.waitFor(call, { kind: 'peer', peer: call.skill.peer ?? '', ...why, ...times }, true);
   }
@@ -127,6 +134,6 @@ export class Forwarding {
   }
 
   #fail(call: LiveCall, error: SkeinError): void {
-    this.#run.answered(call, failedWith(error, invocationOf(call)));
+    this.#run.onAttemptDone(call, failedWith(error, invocationOf(call)));
   }
 }

@@ -14,7 +14,7 @@ import type { RunFailure } from '../history/events.ts';
 import type { Scope } from '../plan/references.ts';
 import type { Attempt } from './attempt.ts';
 import { type Item, readsFiles } from './step-items.ts';
-import { callsSoFar, faultOfTurn, givenTo, toldOf } from './tool-calls.ts';
+import { callsSoFar, errorOfToolRound, failureReportOf, targetOfCall } from './tool-calls.ts';
 
 /** A call that is executing or waiting. */
 export interface LiveCall extends Attempt {
@@ -79,7 +79,7 @@ export class LiveStep {
   end(index: number, result: Result<Json>): void {
     this.#inFlight--;
     if (result.ok) this.#results[index] = result.value;
-    const error = result.ok ? faultOfTurn(this.step, index, this.#results) : result.error;
+    const error = result.ok ? errorOfToolRound(this.step, index, this.#results) : result.error;
     if (error) this.fail(error, index);
   }
 
@@ -87,12 +87,12 @@ export class LiveStep {
    * Returns the report that the calling skill receives about a failed tool call. Undefined if the
    * failure fails the step.
    */
-  toldOf(index: number, error: SkeinError): ReturnType<typeof toldOf> {
-    const told = toldOf(this.step, index, this.#results, error);
+  failureReportOf(index: number, error: SkeinError): ReturnType<typeof failureReportOf> {
+    const report = failureReportOf(this.step, index, this.#results, error);
     const { file } = Object(readsFiles(this.step) && this.items?.[index]);
-    return told && file
-      ? { ...told, value: { name: basename(file), ...(told.value as object) } }
-      : told;
+    return report && file
+      ? { ...report, value: { name: basename(file), ...(report.value as object) } }
+      : report;
   }
 
   /**
@@ -108,7 +108,7 @@ export class LiveStep {
    * Fails the step because it had `before` calls when the run was interrupted, and now has a
    * different number.
    */
-  hasChanged(before: number): void {
+  failAsChanged(before: number): void {
     const found = `${this.calls} file chunks instead of the ${before} before the run was interrupted`;
     const facts = { of: `step ${this.step.id}`, pointer: '/forEach/items', found };
     this.fail(
@@ -120,8 +120,8 @@ export class LiveStep {
   }
 
   /** Returns the skill and the input of a call. Fails as `targetOfCall` does. */
-  givenTo(index: number, item: Json): ReturnType<typeof givenTo> {
+  targetOf(index: number, item: Json): ReturnType<typeof targetOfCall> {
     const scope = this.items ? { ...this.scope, item, index } : this.scope;
-    return givenTo(this.step, index, { scope, gave: this.#results, skills: this.#skills });
+    return targetOfCall(this.step, index, { scope, gave: this.#results, skills: this.#skills });
   }
 }

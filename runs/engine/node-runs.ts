@@ -5,28 +5,50 @@
  */
 
 import { SpanStatusCode } from '@opentelemetry/api';
-import { type CorrelationId, DEFAULT_TENANT, errorOf, type Journal, type Json, LIMITS, NO_USAGE, newCorrelationId, newRunId, type Result, type RunId, reasonOf, type SkeinError, SkeinException, type StructuredOutcome, skeinError, success, type TenantId, type TraceContext, valueIn, within } from '../../contracts/index.ts';
+import {
+  type CorrelationId,
+  DEFAULT_TENANT,
+  errorOf,
+  type Journal,
+  type Json,
+  LIMITS,
+  NO_USAGE,
+  newCorrelationId,
+  newRunId,
+  type Result,
+  type RunId,
+  reasonOf,
+  type SkeinError,
+  SkeinException,
+  type StructuredOutcome,
+  skeinError,
+  success,
+  type TenantId,
+  type TraceContext,
+  valueIn,
+  within,
+} from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { ApprovalEvent, approvalActor, HaltCheck } from '../../sandbox/index.ts';
 import { type Contents, resolveDamage } from '../../store/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import type { SharedRuns } from '../failover/run-replication.ts';
+import type { RunReplicator } from '../failover/run-replication.ts';
 import type { RunEvent } from '../history/events.ts';
-import { type Past, readRun, recallRun, storeDefinition } from '../history/load-run.ts';
+import { loadRun, type Past, readRun, storeDefinition } from '../history/load-run.ts';
 import type { RunIndex } from '../history/run-index.ts';
 import { RunLog, runStream } from '../history/run-log.ts';
 import { recordOf } from '../history/run-record.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { KeptTraces } from '../history/stored-traces.ts';
 import type { RunGate } from './admission.ts';
-import { runOf, tellApprovals } from './approvals.ts';
+import { restoreApprovals, runOf } from './approvals.ts';
 import { isOwnHalt } from './attempt.ts';
-import { undoOf } from './compensation.ts';
+import { compensationOf } from './compensation.ts';
 import { type ExecuteRequest, type Prepared, type PrepareParts, prepare } from './prepare-run.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import { runActor } from './run-actor.ts';
 import type { RunDefinition, RunEnd, RunParts } from './run-args.ts';
-import { beginTrace, begunBefore, logFailure, readRequest, runIdIn } from './run-request.ts';
+import { beginTrace, duplicateRunId, logFailure, readRequest, runIdIn } from './run-request.ts';
 import { WakeTimer } from './wake-timer.ts';
 
 export interface NodeRunsParts extends PrepareParts, RunParts {
@@ -47,7 +69,7 @@ export interface NodeRunsParts extends PrepareParts, RunParts {
   /** Aborts the in-flight calls of a run. */
   readonly giveUpCalls?: (runId: RunId) => void;
   /** Returns the replicator of event histories, or undefined on a standalone node. */
-  readonly shared?: (() => SharedRuns | undefined) | undefined;
+  readonly shared?: (() => RunReplicator | undefined) | undefined;
   /**
    * Returns whether the node has learned which of its earlier runs other nodes have taken over. No
    * run resumes before then. Default: true.
@@ -58,14 +80,14 @@ export interface NodeRunsParts extends PrepareParts, RunParts {
 }
 
 /** The in-memory handle of a run on this node. */
-export interface Run {
+export interface RunHandle {
   readonly runId: RunId;
   readonly tenant: TenantId;
   readonly outcome: PromiseWithResolvers<StructuredOutcome>;
   /** `place` is the event's position in the run's event history, from 1. */
   readonly listeners: Set<(event: RunEvent, place: number) => void>;
   /** The number of actors that have executed the run so far. */
-  lives: number;
+  incarnations: number;
   /** Settles when the run's current actor has finished. */
   done: Promise<unknown>;
   /** The run's actor. Undefined while the run is suspended. */
@@ -79,10 +101,10 @@ interface Ids {
 
 const GRACE_MS = 30_000;
 /** The retry delay after a journal failure, which may be temporary. */
-const AGAIN_MS = 2_000;
-const GOES_ON: ReadonlySet<string> = new Set(['RUN_INTERRUPTED', 'NODE_DRAINING', 'OVERLOADED']);
+const RETRY_MS = 2_000;
+const NOT_FINAL: ReadonlySet<string> = new Set(['RUN_INTERRUPTED', 'NODE_DRAINING', 'OVERLOADED']);
 /** How long to wait for a run's new events to be replicated. */
-const SHARED_MS = 2_000;
+const REPLICATION_WAIT_MS = 2_000;
 /** The delay between batches of runs that are due at the same time. */
 const WAKE_MS = 50;
 const NOTHING_USED = { attempts: 0, usage: NO_USAGE };
@@ -90,7 +112,7 @@ const NOTHING_USED = { attempts: 0, usage: NO_USAGE };
 /** Starts runs, and resumes those that are suspended or were interrupted. */
 export class NodeRuns {
   readonly #parts: NodeRunsParts;
-  readonly #runs = new Map<RunId, Run>();
+  readonly #runs = new Map<RunId, RunHandle>();
   /** Runs to resume as soon as they have suspended, because what they wait for may have arrived. */
   readonly #nudged = new Set<RunId>();
   /** Paused runs that an operator has resumed. */
@@ -127,7 +149,7 @@ export class NodeRuns {
     const runId = runIdIn(request) ?? newRunId(system.random);
     const { span, correlationId, context } = beginTrace(system, runId, request);
     const ids = { runId, correlationId };
-    left?.addEventListener('abort', () => this.unheard(runId, onEvent));
+    left?.addEventListener('abort', () => this.removeListener(runId, onEvent));
     const begun = this.#begin(request, ids, context, onEvent);
     let isOnRecord = true;
     const ended = await begun.catch((thrown): StructuredOutcome => {
@@ -137,7 +159,7 @@ export class NodeRuns {
     });
     // With these codes, the run either resumes later or on another node, or has not started and the
     // caller will retry.
-    if (!ended.ok && !isOnRecord && !GOES_ON.has(ended.error.code)) {
+    if (!ended.ok && !isOnRecord && !NOT_FINAL.has(ended.error.code)) {
       // A run without an event history has only this span in its trace.
       span.setStatus({ code: SpanStatusCode.ERROR, message: ended.error.message }).end();
       logFailure(system.log, ended);
@@ -163,8 +185,8 @@ export class NodeRuns {
   async approvalChanged(event: ApprovalEvent): Promise<void> {
     const { system, index, approvals, contents } = this.#parts;
     const { approval } = event.body;
-    const book = approvals as RefOf<typeof approvalActor>;
-    const shown = await system.ask(book, 'show', approval);
+    const approvalsRef = approvals as RefOf<typeof approvalActor>;
+    const shown = await system.ask(approvalsRef, 'show', approval);
     const facts = shown.kind === 'answered' && shown.value.ok ? shown.value.value : undefined;
     const found = facts && (await index.find(runOf(facts)));
     if (!found?.ok || !found.value) return;
@@ -185,7 +207,7 @@ export class NodeRuns {
    * Returns the run's handle, or undefined if this node neither executes the run nor has a listener
    * for it.
    */
-  known(runId: RunId): Run | undefined {
+  known(runId: RunId): RunHandle | undefined {
     return this.#runs.get(runId);
   }
 
@@ -193,7 +215,7 @@ export class NodeRuns {
    * Removes a listener. A suspended run without listeners is dropped from memory and costs only a
    * row in the index.
    */
-  unheard(runId: RunId, listener: (event: RunEvent, place: number) => void): void {
+  removeListener(runId: RunId, listener: (event: RunEvent, place: number) => void): void {
     const run = this.#runs.get(runId);
     run?.listeners.delete(listener);
     if (run && !run.ref && run.listeners.size === 0)
@@ -211,10 +233,14 @@ export class NodeRuns {
    * Returns whether the run's whole event history is replicated. Gives up after a timeout if the
    * cluster is unreachable.
    */
-  async isShared(runId: RunId): Promise<boolean> {
+  async isReplicated(runId: RunId): Promise<boolean> {
     const shared = this.#parts.shared?.();
     if (!shared) return false;
-    const kept = await within(this.#parts.system.timers, SHARED_MS, shared.keep(runId));
+    const kept = await within(
+      this.#parts.system.timers,
+      REPLICATION_WAIT_MS,
+      shared.replicate(runId),
+    );
     return kept === 'kept' && shared.has(runId);
   }
 
@@ -254,9 +280,9 @@ export class NodeRuns {
    * Waits up to `timeoutMs` for in-flight calls. Unfinished runs resume when the node restarts, or
    * on another node.
    */
-  async close(patienceMs: number): Promise<void> {
+  async close(timeoutMs: number): Promise<void> {
     this.rest();
-    await within(this.#parts.system.timers, patienceMs, this.#idle());
+    await within(this.#parts.system.timers, timeoutMs, this.#idle());
     this.#isClosing = true;
     this.#wakeTimer.close();
     for (const run of this.#runs.values()) if (!run.ref) this.#interrupted(run, 'the node stopped');
@@ -268,7 +294,11 @@ export class NodeRuns {
   }
 
   /** Appends an event to the history of a run that currently has no actor. */
-  async note(runId: RunId, { type, ...body }: RunEvent, isShared = true): Promise<Result<void>> {
+  async note(
+    runId: RunId,
+    { type, ...body }: RunEvent,
+    isReplicated = true,
+  ): Promise<Result<void>> {
     const { journal, contents } = this.#parts;
     const events = await readRun(journal, runId);
     if (!events.ok) return events;
@@ -281,7 +311,7 @@ export class NodeRuns {
     if (!noted.ok) return noted;
     const run = this.#runs.get(runId);
     if (run) this.heard(runId, { type, ...body } as RunEvent, noted.value.lastStreamSequence);
-    if (isShared) void this.#parts.shared?.()?.keep(runId);
+    if (isReplicated) void this.#parts.shared?.()?.replicate(runId);
     if (type === 'run.moved') this.#approvalsMoved(events.value);
     return success(undefined);
   }
@@ -294,8 +324,8 @@ export class NodeRuns {
     if (!events.some(({ type }) => type === 'run.approval')) return;
     const started = events.findLast(({ type }) => type === 'run.started');
     const { correlationId, runId } = Object(started?.body) as Ids;
-    const book = this.#parts.approvals as RefOf<typeof approvalActor>;
-    if (started) this.#parts.system.tell(book, 'moved', { correlationId, runId });
+    const approvalsRef = this.#parts.approvals as RefOf<typeof approvalActor>;
+    if (started) this.#parts.system.tell(approvalsRef, 'moved', { correlationId, runId });
   }
 
   async #begin(
@@ -313,7 +343,7 @@ export class NodeRuns {
       prepared = valueIn(await prepare(request, this.#parts));
       refuseFor(halted?.({ tenant }));
       const before = request.runId && valueIn(await index.find(ids.runId));
-      refuseFor(before || this.#runs.has(ids.runId) ? begunBefore(ids.runId) : undefined);
+      refuseFor(before || this.#runs.has(ids.runId) ? duplicateRunId(ids.runId) : undefined);
     } catch (thrown) {
       gate.leave(ids.runId);
       throw thrown;
@@ -321,22 +351,22 @@ export class NodeRuns {
     const run = this.take(ids.runId, tenant);
     run.listeners.add(onEvent);
     const definition = { ...ids, ...prepared, tenant };
-    void this.#carry(run, definition, { context });
+    void this.#execute(run, definition, { context });
     return run.outcome.promise;
   }
 
   /** Returns the run's handle, and creates it if necessary. */
-  take(runId: RunId, tenant: TenantId): Run {
+  take(runId: RunId, tenant: TenantId): RunHandle {
     const known = this.#runs.get(runId);
     if (known) return known;
     const outcome = Promise.withResolvers<StructuredOutcome>();
-    const listeners: Run['listeners'] = new Set();
-    const run: Run = {
+    const listeners: RunHandle['listeners'] = new Set();
+    const run: RunHandle = {
       runId,
       tenant,
       outcome,
       listeners,
-      lives: 0,
+      incarnations: 0,
       done: Promise.resolve(),
       ref: undefined,
     };
@@ -347,8 +377,8 @@ export class NodeRuns {
   }
 
   /** Executes an admitted run in an actor until it finishes or suspends. */
-  async #carry(
-    run: Run,
+  async #execute(
+    run: RunHandle,
     definition: RunDefinition,
     { context, past }: { readonly context?: TraceContext | undefined; readonly past?: Past },
   ): Promise<void> {
@@ -360,7 +390,7 @@ export class NodeRuns {
       runId,
       length: past?.length ?? 0,
       timers: system.timers,
-      share: async () => this.#parts.shared?.()?.keep(runId) ?? 'kept',
+      share: async () => this.#parts.shared?.()?.replicate(runId) ?? 'kept',
       onEvent: (event, place) => this.heard(runId, event, place),
     });
     const stored = past ? undefined : storeDefinition(definition, log);
@@ -378,8 +408,8 @@ export class NodeRuns {
       ceilingOf,
       peers,
     };
-    run.lives++;
-    const name = run.lives === 1 ? runId : `${runId}.${run.lives}`;
+    run.incarnations++;
+    const name = run.incarnations === 1 ? runId : `${runId}.${run.incarnations}`;
     let ref: RefOf<typeof runActor>;
     try {
       ref = treeOf(system).spawn('runs', runActor, args, { name });
@@ -408,10 +438,10 @@ export class NodeRuns {
     if (end?.kind === 'over' && [...definition.skills.values()].some(({ peer }) => peer))
       void peers?.()?.withdraw(runId);
     if (answer.kind !== 'answered') this.#interrupted(run, answer.error.message);
-    else if (answer.value.kind === 'over') this.#over(run, answer.value.outcome);
+    else if (answer.value.kind === 'over') this.#onFinished(run, answer.value.outcome);
     else if (answer.value.kind === 'parked') this.#park(run, answer.value);
     else if (answer.value.kind === 'undo') this.resume([runId]);
-    else await this.#cut(run, answer.value.error);
+    else await this.#onWriteFailed(run, answer.value.error);
     this.#next();
   }
 
@@ -419,19 +449,19 @@ export class NodeRuns {
    * Handles a run whose events could not be written: either another node has taken it over, or the
    * journal failed and the run is retried.
    */
-  async #cut(run: Run, error: SkeinError): Promise<void> {
+  async #onWriteFailed(run: RunHandle, error: SkeinError): Promise<void> {
     const { system, shared } = this.#parts;
     const { runId } = run;
-    const isMoved = (await shared?.()?.keep(runId)) === 'lost';
+    const isMoved = (await shared?.()?.replicate(runId)) === 'lost';
     if (isMoved) return this.#moved(run);
     this.#interrupted(run, error.message);
-    system.timers.after(AGAIN_MS, () => this.resume([runId]));
+    system.timers.after(RETRY_MS, () => this.resume([runId]));
   }
 
-  async #moved(run: Run): Promise<void> {
+  async #moved(run: RunHandle): Promise<void> {
     const { runId } = run;
     const shared = this.#parts.shared?.();
-    await shared?.keep(runId);
+    await shared?.replicate(runId);
     shared?.release(runId);
     await this.note(runId, { type: 'run.moved' }, false);
     this.#interrupted(run, 'another node has taken over the run');
@@ -439,7 +469,7 @@ export class NodeRuns {
 
   /** Replicates all runs, now that there are other nodes that could take them over. */
   share(): void {
-    for (const runId of this.#runs.keys()) void this.#parts.shared?.()?.keep(runId);
+    for (const runId of this.#runs.keys()) void this.#parts.shared?.()?.replicate(runId);
   }
 
   /**
@@ -472,9 +502,9 @@ export class NodeRuns {
   heard(runId: RunId, event: RunEvent, place = 0): void {
     const { log } = this.#parts.system;
     this.#parts.counter?.event(event);
-    for (const tell of this.#runs.get(runId)?.listeners ?? []) {
+    for (const listener of this.#runs.get(runId)?.listeners ?? []) {
       try {
-        tell(event, place);
+        listener(event, place);
       } catch (thrown) {
         // An exception in a listener must not affect the run.
         const facts = { run: runId, type: event.type, thrown: reasonOf(thrown) };
@@ -490,7 +520,7 @@ export class NodeRuns {
     this.#leaving.delete(runId);
   }
 
-  #over(run: Run, outcome: StructuredOutcome): void {
+  #onFinished(run: RunHandle, outcome: StructuredOutcome): void {
     const { system, effects, counter } = this.#parts;
     const { runId, tenant } = run;
     this.#forget(runId);
@@ -504,12 +534,12 @@ export class NodeRuns {
   /** Replicates the end of a run, now or when the cluster is reachable again. */
   async #shareEnd(runId: RunId): Promise<void> {
     const { shared, system } = this.#parts;
-    const told = shared?.()?.keep(runId);
-    if (told)
+    const replicated = shared?.()?.replicate(runId);
+    if (replicated)
       await within(
         system.timers,
-        SHARED_MS,
-        told.then(() => shared?.()?.end(runId)),
+        REPLICATION_WAIT_MS,
+        replicated.then(() => shared?.()?.end(runId)),
       );
   }
 
@@ -517,12 +547,12 @@ export class NodeRuns {
    * Fails the waiting callers with RUN_INTERRUPTED. The event history stays open, so the run can
    * resume later.
    */
-  #interrupted({ runId, outcome }: Run, reason: string): void {
+  #interrupted({ runId, outcome }: RunHandle, reason: string): void {
     this.#forget(runId);
     outcome.reject(new SkeinException(skeinError('RUN_INTERRUPTED', { runId, reason })));
   }
 
-  #park(run: Run, { wakeAtMs, isPaused, isRested }: Parked): void {
+  #park(run: RunHandle, { wakeAtMs, isPaused, isRested }: Parked): void {
     if (this.#isClosing) return this.#interrupted(run, 'the node stopped');
     const { runId } = run;
     const isNudged = this.#nudged.delete(runId);
@@ -549,10 +579,10 @@ export class NodeRuns {
     this.#wakeTimer.reset();
     if (knowsOthers?.() === false) return;
     const due = await index.due(system.clock.wallMs());
-    if (!due.ok) return this.#wakeTimer.fireBy(system.clock.wallMs() + AGAIN_MS);
+    if (!due.ok) return this.#wakeTimer.fireBy(system.clock.wallMs() + RETRY_MS);
     this.resume(due.value.runs);
     // Runs that were not admitted stay in the queue.
-    const waitMs = this.#queue.size > 0 ? AGAIN_MS : WAKE_MS;
+    const waitMs = this.#queue.size > 0 ? RETRY_MS : WAKE_MS;
     const { runs, nextMs } = due.value;
     this.#wakeTimer.fireBy(runs.length > 0 ? system.clock.wallMs() + waitMs : nextMs);
   }
@@ -563,14 +593,14 @@ export class NodeRuns {
       if (this.#isClosing || this.#isResting || this.#parts.gate.enter()) return;
       this.#queue.delete(runId);
       this.#starting.add(runId);
-      void this.#goOn(runId);
+      void this.#resumeFromHistory(runId);
     }
   }
 
   /** Resumes a run from its event history. */
-  async #goOn(runId: RunId): Promise<void> {
+  async #resumeFromHistory(runId: RunId): Promise<void> {
     const { gate, journal, halted, system, approvals } = this.#parts;
-    const recalled = await recallRun(runId, journal);
+    const recalled = await loadRun(runId, journal);
     this.#starting.delete(runId);
     const found = recalled.ok ? recalled.value : undefined;
     const isHalted = found && halted?.({ tenant: found.definition.tenant }) !== undefined;
@@ -579,13 +609,13 @@ export class NodeRuns {
       this.#released.delete(runId);
       const { past, context } = found;
       const { undoing } = past.record;
-      const definition = undoing ? undoOf(found.definition, past) : found.definition;
-      await tellApprovals(past.record.approvals, { approvals, journal, system });
-      return this.#carry(this.take(runId, definition.tenant), definition, { past, context });
+      const definition = undoing ? compensationOf(found.definition, past) : found.definition;
+      await restoreApprovals(past.record.approvals, { approvals, journal, system });
+      return this.#execute(this.take(runId, definition.tenant), definition, { past, context });
     }
     gate.leave(runId);
     // A run that was not executing when it was halted resumes once the halt is lifted.
-    if (isHalted) system.timers.after(AGAIN_MS, () => this.resume([runId]));
+    if (isHalted) system.timers.after(RETRY_MS, () => this.resume([runId]));
     if (!recalled.ok) await this.giveUp(runId, recalled.error);
     this.#next();
   }
@@ -613,7 +643,7 @@ export class NodeRuns {
     if (!written.ok) return written;
     void this.#parts.peers?.()?.withdraw(runId);
     const run = this.#runs.get(runId);
-    if (run) this.#over(run, outcome);
+    if (run) this.#onFinished(run, outcome);
     else {
       logFailure(system.log, outcome);
       await this.#shareEnd(runId);

@@ -28,7 +28,7 @@ export class HeldOutputs {
     return true;
   }
 
-  giveBack(bytes: number): void {
+  release(bytes: number): void {
     this.#bytes -= bytes;
   }
 }
@@ -58,8 +58,8 @@ export class OutputsOfRun {
     return undefined;
   }
 
-  giveBack(): void {
-    this.#all.giveBack(this.#bytes);
+  release(): void {
+    this.#all.release(this.#bytes);
     this.#bytes = 0;
   }
 }

@@ -105,7 +105,7 @@ export async function prepare(
 ): Promise<Result<Prepared>> {
   const { policy, hasPolicyFile } = parts;
   const { target, profile, grants, origin, tenant = DEFAULT_TENANT } = request;
-  const read = soundPlanOf(request);
+  const read = validPlanOf(request);
   if (!read.ok) return read;
   const unread = unreadInputWarning(read.value, request.input);
   if (unread !== undefined) parts.system?.log.warn(unread);
@@ -120,8 +120,8 @@ export async function prepare(
   const skills = await findSkills(plan, folder, parts);
   if (!skills.ok) return skills;
   const input = mergeInput(plan.input, request.input);
-  const fault = certainFault(plan, input, skills.value);
-  if (fault) return fault;
+  const problem = certainFault(plan, input, skills.value);
+  if (problem) return problem;
   const isLeftToPolicy =
     hasPolicyFile?.() === true && plan.grants === undefined && grants === undefined;
   const ceilings = [policy, profile].filter((ceiling) => ceiling !== undefined);
@@ -194,7 +194,7 @@ const notFoundBy = (step: string, { details }: SkeinError): Result<never> =>
  * Reads the plan and checks that the required input is present. Fails with PLAN_INVALID or
  * INPUT_INVALID.
  */
-function soundPlanOf(request: ExecuteRequest): Result<Plan> {
+function validPlanOf(request: ExecuteRequest): Result<Plan> {
   const read = planOf(request);
   if (!read.ok) return read;
   const plan = read.value;
@@ -228,7 +228,7 @@ function baseOf(target: ExecuteRequest['target']): string {
  * local folders.
  */
 export async function checkTarget(request: ExecuteRequest): Promise<Result<unknown>> {
-  const plan = soundPlanOf(request);
+  const plan = validPlanOf(request);
   if (!plan.ok) return plan;
   const folder = baseOf(request.target);
   const whole = await withSubPlans(plan.value, folder);

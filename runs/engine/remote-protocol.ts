@@ -38,7 +38,7 @@ export interface Forward {
 }
 
 /** The reply to one poll. */
-export type Heard =
+export type ForwardReply =
   | { readonly kind: 'away'; readonly reason: string; readonly patienceMs: number }
   | {
       readonly kind: 'news';
@@ -61,7 +61,7 @@ export interface RemoteSteps {
   /** Checks that steps can be sent to the named peer cluster. Fails with FORWARD_BARRED. */
   readonly find: (name: string) => Result<unknown>;
   /** Starts or polls a remote call. Never rejects; a failure is the failure of the call. */
-  readonly forward: (forward: Forward, left: AbortSignal) => Promise<Result<Heard>>;
+  readonly forward: (forward: Forward, left: AbortSignal) => Promise<Result<ForwardReply>>;
   /** Cancels the remote calls of a run that has finished. */
   readonly withdraw: (runId: RunId) => Promise<void>;
 }

@@ -1,7 +1,13 @@
 /** Decides what follows a failed attempt: a retry, a pause, a fallback value or failure of the call. */
 
 import { isOnce } from '../../actors/index.ts';
-import { type Json, type Retry, type SkeinError, type SkillPackage, skeinError } from '../../contracts/index.ts';
+import {
+  type Json,
+  type Retry,
+  type SkeinError,
+  type SkillPackage,
+  skeinError,
+} from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
@@ -26,7 +32,7 @@ const CONFLICT_TRIES = 20;
 const RETRY_AFTER_MS_MAX = 600_000;
 
 /** Reports a budget error if the call hit a limit that the run's budget had lowered. */
-export const ofBudget = (
+export const attributeToBudget = (
   error: SkeinError,
   { short }: Pick<Attempt, 'short'>,
   budget: Pick<RunBudget, 'callLeftMs' | 'outOfTime'>,
@@ -55,17 +61,18 @@ const UNANSWERED: ReadonlySet<string> = new Set([
  * These statuses do not tell whether the request was processed.
  * https://www.rfc-editor.org/rfc/rfc9110#section-15.6
  */
-const isFaultOfServer = ({ code, details }: SkeinError): boolean =>
+const isAmbiguousServerError = ({ code, details }: SkeinError): boolean =>
   ['HTTP_STATUS', 'SKILL_THREW'].includes(code) &&
   [500, 502, 504].includes((details as { readonly status?: number }).status ?? 0);
 
 /** Returns the error on which the retry decision for a failed attempt is based. */
-export const whyFailedAt = (
+export const classifyFailure = (
   error: SkeinError,
   call: Attempt,
   budget: Pick<RunBudget, 'callLeftMs' | 'outOfTime'>,
   hasReachedOutside: boolean,
-): SkeinError => unknownIfOnce(ofBudget(error, call, budget), call.skill, hasReachedOutside);
+): SkeinError =>
+  unknownIfOnce(attributeToBudget(error, call, budget), call.skill, hasReachedOutside);
 
 /**
  * Turns an ambiguous failure of an at-most-once call into EFFECT_UNKNOWN, so that an operator
@@ -77,7 +84,7 @@ export function unknownIfOnce(
   hasReachedOutside: boolean,
 ): SkeinError {
   const isHarmless = !hasReachedOutside && skill.manifest.sandbox !== false;
-  const isUnanswered = UNANSWERED.has(error.code) || isFaultOfServer(error);
+  const isUnanswered = UNANSWERED.has(error.code) || isAmbiguousServerError(error);
   if (!isUnanswered || !isOnce(skill) || isHarmless) return error;
   // THREAD_LOST is also reported when a run is interrupted or cancelled, so its own message could
   // mislead.
@@ -87,7 +94,7 @@ export function unknownIfOnce(
 }
 
 /** The decision about a failed attempt. */
-export interface Next {
+export interface RetryDecision {
   /** The delay before the retry, or null if there is none. */
   readonly retryInMs: number | null;
   /** The ID of the failure rule that decided. */
@@ -99,7 +106,7 @@ export interface Next {
 }
 
 /** Decides what follows a failed attempt, based on the error, the plan and the failure rules. */
-export function whatNext(
+export function decideRetry(
   call: Pick<Attempt, 'step' | 'skill' | 'attempt'>,
   error: SkeinError,
   before: Partial<CallRecord>,
@@ -112,9 +119,9 @@ export function whatNext(
     readonly args: Pick<RunParts, 'failureRules'>;
     readonly budget: Pick<RunBudget, 'isAsked'>;
   },
-): Next {
+): RetryDecision {
   const { skill } = call;
-  if (error.code === 'BUDGET_EXCEEDED' && budget.isAsked && !isOnce(skill))
+  if (error.code === 'BUDGET_EXCEEDED' && budget.pausesWhenSpent && !isOnce(skill))
     return { retryInMs: 0, pausedBy: 'its budget' };
   const found = ruleFor(failureRules(), error, skill.manifest.name);
   const retryInMs = retryDelayMs(call, error, before, system, found);

@@ -30,13 +30,13 @@ export const runActor = defineActor({
       // The attempt was abandoned, although it is still executing somewhere.
       if (now !== attempt.attempt || state !== 'running')
         return skeinError('RUN_CANCELLED', { reason: 'the call was abandoned' });
-      const noted = run.noted(() => run.emit({ type: 'attempt.reached', ...attempt }));
-      return ctx.replyLater(noted.then((lost) => lost ?? run.log.shared()));
+      const noted = run.commit(() => run.emit({ type: 'attempt.reached', ...attempt }));
+      return ctx.replyLater(noted.then((lost) => lost ?? run.log.replicated()));
     },
     /** A call releases the unused part of a reservation. */
     giveBack: (run, spent: { readonly call: string; readonly taken: Cost; readonly used: Cost }) =>
-      run.turn(() => run.budget.giveBack(spent.call, spent.taken, spent.used), false),
-    lookAgain: (run) => run.turn(() => run.lookAgain(), false),
+      run.turn(() => run.budget.release(spent.call, spent.taken, spent.used), false),
+    lookAgain: (run) => run.turn(() => run.checkWaits(), false),
     /** Delivers a signal. Replies when it is recorded. */
     signal: (
       run,
@@ -44,9 +44,9 @@ export const runActor = defineActor({
       ctx,
     ) =>
       ctx.replyLater(
-        run.noted(() => {
+        run.commit(() => {
           run.emit({ type: 'run.signalled', ...sent, value: run.log.store(value) });
-          run.lookAgain();
+          run.checkWaits();
         }),
       ),
     /** Records that an approval was requested or voted on. */
@@ -56,9 +56,9 @@ export const runActor = defineActor({
         false,
       ),
     /** Starts no more calls, even after a restart. Replies when the pause is recorded. */
-    pause: (run, by: string, ctx) => ctx.replyLater(run.noted(() => run.pause(by))),
+    pause: (run, by: string, ctx) => ctx.replyLater(run.commit(() => run.pause(by))),
     /** Checks whether a call has been approved. */
-    look: (run, call: LiveCall) => run.turn(() => run.look(call), false),
+    look: (run, call: LiveCall) => run.turn(() => run.checkApproval(call), false),
     /**
      * Ends the run at once and discards the results of in-flight calls. Sent by the kill switch and
      * on cancellation.

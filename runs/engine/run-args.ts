@@ -99,7 +99,7 @@ export type RunEnd =
     };
 
 /** Returns the first event of a new run. */
-export function startOf(args: RunArgs, node: NodeId): RunStarted {
+export function runStarted(args: RunArgs, node: NodeId): RunStarted {
   const { runId, correlationId, tenant, plan, skills, stored, context } = args;
   return {
     type: 'run.started',

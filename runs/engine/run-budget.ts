@@ -27,7 +27,7 @@ const UNITS = {
 type Unit = keyof Cost;
 
 /** A request to reserve budget. */
-export interface Taking {
+export interface Reservation {
   /** The name of the call, which starts with its step's ID and a slash. */
   readonly call: string;
   readonly wanted: Cost;
@@ -64,7 +64,7 @@ export class RunBudget {
   readonly #startMs: number;
   readonly #workedMs: number;
   readonly #held = new Map<string, Held>();
-  #queue: Taking[] = [];
+  #queue: Reservation[] = [];
 
   constructor({ budget = {}, steps }: Plan, record: RunRecord, clock: Clock) {
     this.#budget = record.budget ?? budget;
@@ -98,7 +98,7 @@ export class RunBudget {
   }
 
   /** Whether an exhausted budget pauses the run until an operator resumes it. */
-  get isAsked(): boolean {
+  get pausesWhenSpent(): boolean {
     return this.#budget.whenSpent === 'pause';
   }
 
@@ -117,17 +117,17 @@ export class RunBudget {
     );
   }
 
-  take(taking: Taking): void {
-    const granted = this.#grant(taking);
-    if (granted) taking.go(granted);
-    else this.#queue.push(taking);
+  take(reservation: Reservation): void {
+    const granted = this.#grant(reservation);
+    if (granted) reservation.go(granted);
+    else this.#queue.push(reservation);
   }
 
   /**
    * Reserves all the remaining budget for an attempt whose needs are unknown. Other calls that need
    * some wait until it ends.
    */
-  takeAll({ call, go }: Omit<Taking, 'wanted'>): void {
+  reserveAll({ call, go }: Omit<Reservation, 'wanted'>): void {
     const limits = (Object.keys(UNITS) as Unit[]).map((name) => {
       return [
         name,
@@ -148,7 +148,7 @@ export class RunBudget {
   }
 
   /** Releases part of the reservation of a call that is still running. */
-  giveBack(call: string, taken: Cost, used: Cost): void {
+  release(call: string, taken: Cost, used: Cost): void {
     const held = this.#held.get(call);
     for (const name of held ? (Object.keys(taken) as Unit[]) : []) {
       if (!held) continue;
@@ -166,11 +166,11 @@ export class RunBudget {
   #next(): void {
     const queue = this.#queue;
     this.#queue = [];
-    for (const taking of queue) this.take(taking);
+    for (const reservation of queue) this.take(reservation);
   }
 
   /** Returns undefined if the request must wait for other calls to release budget. */
-  #grant({ call, wanted }: Taking): Result<Granted> | undefined {
+  #grant({ call, wanted }: Reservation): Result<Granted> | undefined {
     const granted: { [Name in Unit]?: number } = {};
     let short: SkeinError | undefined;
     for (const [name, amount] of Object.entries(wanted) as [Unit, number][]) {

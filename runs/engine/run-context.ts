@@ -28,9 +28,9 @@ export interface RunContext {
   /** Makes a call wait for a time, a signal or a peer cluster. `isNew`: the wait is not in the event history yet. */
   waitFor(call: LiveCall, wait: Wait, isNew: boolean): void;
   /** Records the result of an attempt, or the error that kept it from starting. */
-  answered(call: LiveCall, answer: Execution | SkeinError): void;
+  onAttemptDone(call: LiveCall, answer: Execution | SkeinError): void;
   /** Fails a call that cannot start, or pauses the run if its budget is exhausted and the plan asks for that. */
-  short(call: LiveCall, error: SkeinError): void;
+  cannotStart(call: LiveCall, error: SkeinError): void;
   /** Completes a call and starts the next calls of its step. */
-  ended(live: LiveStep, index: number, result: Result<Json>): void;
+  completeCall(live: LiveStep, index: number, result: Result<Json>): void;
 }

@@ -107,7 +107,7 @@ export interface RetryRun {
 }
 
 /** A batch of events from a run on another node, with its outcome if it has finished. */
-export interface Heard {
+export interface EventBatch {
   readonly events: readonly RunEvent[];
   readonly outcome: StructuredOutcome | null;
 }

@@ -1,21 +1,37 @@
 /** Implements `RunControl` for the runs of one node. */
 
 import { hashOf } from '../../actors/index.ts';
-import { checker, errorOf, type Failure, failure, type Journal, type Json, LIMITS, type Plan, type Result, type RunId, type SkeinError, type StructuredOutcome, skeinError, success, within } from '../../contracts/index.ts';
+import {
+  checker,
+  errorOf,
+  type Failure,
+  failure,
+  type Journal,
+  type Json,
+  LIMITS,
+  type Plan,
+  type Result,
+  type RunId,
+  type SkeinError,
+  type StructuredOutcome,
+  skeinError,
+  success,
+  within,
+} from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
-import { isPassing, type RunEvent } from '../history/events.ts';
+import { isTransient, type RunEvent } from '../history/events.ts';
 import { type ForkRun, forkRun } from '../history/fork-run.ts';
-import { outcomeOf, type Recalled, readRun, recallRun } from '../history/load-run.ts';
+import { type LoadedRun, loadRun, outcomeOf, readRun } from '../history/load-run.ts';
 import { CallInputs } from '../history/recording.ts';
 import type { RunIndex } from '../history/run-index.ts';
 import type { RunState, RunSummary } from '../history/run-summary.ts';
 import { mergeInput, takenBy } from '../plan/plan-file.ts';
-import { toUndo } from './compensation.ts';
+import { pendingCompensation } from './compensation.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { findSkills, type PrepareParts, planOf, prepare } from './prepare-run.ts';
-import type { Heard, RunControl } from './run-control.ts';
+import type { EventBatch, RunControl } from './run-control.ts';
 import { toolsOf } from './tool-calls.ts';
 
 export interface RunControlParts extends PrepareParts {
@@ -69,15 +85,15 @@ export class RunController implements RunControl {
     const known = this.#parts.runs.known(runId);
     // Events that arrive while the history is being read are delivered after it.
     const late: (readonly [RunEvent, number])[] = [];
-    let told = 0;
+    let delivered = 0;
     let hear = (event: RunEvent, place: number): void => void late.push([event, place]);
     const listener = (event: RunEvent, place: number): void => hear(event, place);
     known?.listeners.add(listener);
     const past = await readRun(journal, runId);
     if (!past.ok) return past;
     hear = (event, place) => {
-      if (place > 0 && place <= told) return;
-      told = Math.max(told, place);
+      if (place > 0 && place <= delivered) return;
+      delivered = Math.max(delivered, place);
       onEvent(event);
     };
     // Events before the last `run.started` are a stale copy, from before the run moved to another
@@ -95,7 +111,7 @@ export class RunController implements RunControl {
     }
     const run = known ?? this.#parts.runs.take(runId, found.value.tenant);
     run.listeners.add(listener);
-    left?.addEventListener('abort', () => this.#parts.runs.unheard(runId, listener));
+    left?.addEventListener('abort', () => this.#parts.runs.removeListener(runId, listener));
     const outcome = run.outcome.promise.then(success, (thrown) => failureOf(thrown));
     return outcome.finally(() => run.listeners.delete(listener));
   };
@@ -104,15 +120,15 @@ export class RunController implements RunControl {
    * Long-polls for the events after the first `delivered`, and for the outcome. Fails as `follow`
    * does.
    */
-  async hear(id: string, told: number, waitMs: number): Promise<Result<Heard>> {
+  async pollEvents(id: string, delivered: number, waitMs: number): Promise<Result<EventBatch>> {
     const left = new AbortController();
     const events: RunEvent[] = [];
     const more = Promise.withResolvers<undefined>();
     // Every poll reads the whole history, so the events of a long history are batched for longer.
-    const gatherMs = Math.min(GATHER_MS_MAX, told / GATHERED_PER_MS);
+    const gatherMs = Math.min(GATHER_MS_MAX, delivered / GATHERED_PER_MS);
     let at = 0;
     const hear = (event: RunEvent): void => {
-      if (isPassing(event) || ++at <= told) return;
+      if (isTransient(event) || ++at <= delivered) return;
       if (events.length === 0)
         this.#parts.system.timers.after(gatherMs, () => more.resolve(undefined));
       events.push(event);
@@ -131,7 +147,7 @@ export class RunController implements RunControl {
     const { runId } = found.value;
     const error = skeinError('RUN_CANCELLED', { reason: `${by} cancelled it` });
     const ref = this.#parts.runs.known(runId)?.ref;
-    if (!ref) return this.#endWaiting(runId, error);
+    if (!ref) return this.#failSuspended(runId, error);
     this.#parts.system.tell(ref, 'halt', error);
     return success(undefined);
   };
@@ -147,7 +163,7 @@ export class RunController implements RunControl {
     if (!found.ok) return found.error.code === 'RUN_NOT_FOUND' ? success(undefined) : found;
     const { runId, code, state } = found.value;
     const recalled =
-      code === 'ANSWER_REVOKED' ? success(undefined) : await recallRun(runId, journal, true);
+      code === 'ANSWER_REVOKED' ? success(undefined) : await loadRun(runId, journal, true);
     if (!recalled.ok) return recalled;
     const { record, values } = recalled.value?.past ?? {};
     const used = values?.get(step)?.get(Number(call));
@@ -156,7 +172,7 @@ export class RunController implements RunControl {
     if (!record || record.undoing || !isUsed) return success(undefined);
     const error = skeinError('ANSWER_REVOKED', { node: claim.node, run: runId, step, dispute });
     const { ref, done } = runs.known(runId) ?? {};
-    if (!ref) return this.#endWaiting(runId, error, { step });
+    if (!ref) return this.#failSuspended(runId, error, { step });
     system.tell(ref, 'halt', error);
     await done;
     // The run may have finished on its own before the message arrived.
@@ -164,14 +180,20 @@ export class RunController implements RunControl {
   }
 
   /** Fails a run that currently has no actor, and compensates it if necessary. */
-  async #endWaiting(runId: RunId, error: SkeinError, at?: { step: string }): Promise<Result<void>> {
+  async #failSuspended(
+    runId: RunId,
+    error: SkeinError,
+    at?: { step: string },
+  ): Promise<Result<void>> {
     const { runs, journal } = this.#parts;
-    const recalled = await recallRun(runId, journal, error.code === 'ANSWER_REVOKED');
+    const recalled = await loadRun(runId, journal, error.code === 'ANSWER_REVOKED');
     // What must be compensated cannot be determined until the blob store is available again.
     if (!recalled.ok && recalled.error.code === 'STORE_UNAVAILABLE') return recalled;
     const { definition, past } = (recalled.ok && recalled.value) || {};
     const isToUndo =
-      definition && past && toUndo(definition.plan, { ...past.record, failed: { error } });
+      definition &&
+      past &&
+      pendingCompensation(definition.plan, { ...past.record, failed: { error } });
     if (!isToUndo) return runs.giveUp(runId, error, at);
     const noted = await runs.note(runId, { type: 'run.undoing', error, ...at });
     if (noted.ok) runs.resume([runId], true);
@@ -200,13 +222,13 @@ export class RunController implements RunControl {
     return success(undefined);
   };
 
-  readonly retry: RunControl['retry'] = async (id, { output, skills: wantsNew, ...said }) => {
+  readonly retry: RunControl['retry'] = async (id, { output, skills: wantsNew, ...rest }) => {
     const found = await this.#find(id, ['failed'], 'retry');
     if (!found.ok) return found;
     const { runId, tenant } = found.value;
     const halted = this.#parts.halted?.({ tenant });
     if (halted) return { ok: false, error: halted };
-    const recalled = await recallRun(runId, this.#parts.journal, true);
+    const recalled = await loadRun(runId, this.#parts.journal, true);
     if (!recalled.ok) return recalled;
     const past = recalled.value?.past.record;
     if (found.value.code === 'ANSWER_REVOKED' || (past?.undoing && !past.failed))
@@ -219,15 +241,15 @@ export class RunController implements RunControl {
       };
       return failure('ARGUMENT_INVALID', { argument: 'new skills', ...said });
     }
-    const wrong = output === undefined ? undefined : await this.#outputFault(runId, output);
+    const wrong = output === undefined ? undefined : await this.#checkOutput(runId, output);
     if (wrong) return wrong;
     const skills = wantsNew ? await this.#skillsNow(runId) : success(undefined);
     if (!skills.ok) return skills;
-    const kept = output === undefined ? success(undefined) : await this.#keep(output);
+    const kept = output === undefined ? success(undefined) : await this.#store(output);
     if (!kept.ok) return kept;
     const event = {
       type: 'run.retried',
-      ...said,
+      ...rest,
       output: kept.value,
       skills: skills.value,
     } as const;
@@ -244,7 +266,7 @@ export class RunController implements RunControl {
     const { runId, tenant } = found.value;
     const isHalted = halted?.({ tenant });
     if (isHalted) return { ok: false, error: isHalted };
-    const recalled = await recallRun(runId, journal, true);
+    const recalled = await loadRun(runId, journal, true);
     if (!recalled.ok) return recalled;
     if (!recalled.value) return failure('RUN_NOT_FOUND', { runId: id });
     const next = how.target ? await this.#prepared(recalled.value, how) : success(undefined);
@@ -271,12 +293,12 @@ export class RunController implements RunControl {
     const found = await this.#find(id, ['running', 'waiting', 'paused'], 'signal');
     if (!found.ok) return found;
     const { runId } = found.value;
-    const wrong = await this.#signalFault(runId, name);
+    const wrong = await this.#checkSignal(runId, name);
     if (wrong) return wrong;
     const ref = this.#parts.runs.known(runId)?.ref;
     const sent = ref && (await this.#parts.system.ask(ref, 'signal', { name, by, value }));
     if (sent?.kind === 'answered') return resultOf(sent.value);
-    const kept = await this.#keep(value);
+    const kept = await this.#store(value);
     if (!kept.ok) return kept;
     const event = { type: 'run.signalled', name, by, value: kept.value } as const;
     const noted = await this.#parts.runs.note(runId, event);
@@ -288,8 +310,8 @@ export class RunController implements RunControl {
    * Fails with ARGUMENT_INVALID if too many signals are pending, or if no step can ever wait for
    * this one.
    */
-  async #signalFault(runId: RunId, name: string): Promise<Failure | undefined> {
-    const recalled = await recallRun(runId, this.#parts.journal, true);
+  async #checkSignal(runId: RunId, name: string): Promise<Failure | undefined> {
+    const recalled = await loadRun(runId, this.#parts.journal, true);
     if (!recalled.ok) return recalled;
     const { plan, input: all } = recalled.value?.definition ?? {};
     const untaken = [...(recalled.value?.past.record.signals.values() ?? [])].flat().length;
@@ -317,8 +339,8 @@ export class RunController implements RunControl {
    * Checks a supplied output against the schema of the skill that failed. Fails with
    * SKILL_OUTPUT_INVALID.
    */
-  async #outputFault(runId: RunId, output: Json): Promise<Failure | undefined> {
-    const recalled = await recallRun(runId, this.#parts.journal, true);
+  async #checkOutput(runId: RunId, output: Json): Promise<Failure | undefined> {
+    const recalled = await loadRun(runId, this.#parts.journal, true);
     if (!recalled.ok) return recalled;
     if (!recalled.value) return undefined;
     const { definition, past } = recalled.value;
@@ -340,14 +362,14 @@ export class RunController implements RunControl {
    */
   async #skillsNow(runId: RunId): Promise<Result<Readonly<Record<string, StoredValue>>>> {
     const { journal } = this.#parts;
-    const recalled = await recallRun(runId, journal, true);
+    const recalled = await loadRun(runId, journal, true);
     if (!recalled.ok || !recalled.value) return recalled.ok ? success({}) : recalled;
     const { plan, folder } = recalled.value.definition;
     return this.#skillsOf(plan, folder);
   }
 
   /** Prepares a different plan with those parts of the run's input that it accepts. */
-  async #prepared({ definition }: Recalled, { target, input }: ForkRun) {
+  async #prepared({ definition }: LoadedRun, { target, input }: ForkRun) {
     if (!target) return success(undefined);
     const plan = planOf({ target });
     if (!plan.ok) return plan;
@@ -363,7 +385,7 @@ export class RunController implements RunControl {
     if (!skills.ok) return skills;
     const stored = new Map<string, StoredValue>();
     for (const [wanted, skill] of skills.value) {
-      const kept = await this.#keep(skill as unknown as Json);
+      const kept = await this.#store(skill as unknown as Json);
       if (!kept.ok) return kept;
       stored.set(wanted, kept.value);
     }
@@ -373,12 +395,12 @@ export class RunController implements RunControl {
   readonly durability: RunControl['durability'] = async (id) => {
     const found = await this.#find(id);
     if (!found.ok) return found;
-    const isShared = await this.#parts.runs.isShared(found.value.runId);
+    const isShared = await this.#parts.runs.isReplicated(found.value.runId);
     return success(isShared ? 'replicated' : this.#parts.durability);
   };
 
   /** Stores a value that an event will reference. It must be in the journal before the event is. */
-  async #keep(value: Json): Promise<Result<StoredValue>> {
+  async #store(value: Json): Promise<Result<StoredValue>> {
     const { stored, written } = this.#parts.contents.store(value);
     const kept = await written;
     return kept?.ok === false ? kept : success(stored);

@@ -120,7 +120,7 @@ export function runIdIn(request: unknown): RunId | undefined {
 }
 
 /** The error for a run ID that is already in use, by a repeated request or by another caller. */
-export const begunBefore = (runId: RunId): SkeinError =>
+export const duplicateRunId = (runId: RunId): SkeinError =>
   skeinError('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
 
 /** Logs a failed run for operators. */

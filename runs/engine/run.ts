@@ -36,27 +36,33 @@ import { WaitingSteps } from '../plan/plan-graph.ts';
 import { outputOf } from '../plan/references.ts';
 import { decisionOn } from './approvals.ts';
 import {
-  cutOff,
   execute,
-  given,
-  howItWasMade,
+  executionDetails,
+  interruptedExecution,
   invocationOf,
   isOwnHalt,
   nameOf,
   nextAttempt,
   packageOf,
   reachOf,
-  sharedAtEnd,
-  sharedFirst,
-  startOf as startOfAttempt,
-  toRepeat,
+  replicateAtEnd,
+  replicateBeforeEffect,
+  attemptStarted as startOfAttempt,
+  storeReplayData,
+  suppliedOutput,
 } from './attempt.ts';
-import { endOf, findsOut, isVain, outputOfStep, toUndo } from './compensation.ts';
+import {
+  finalFailure,
+  isCancelDuringUndo,
+  isResolvingOpenCalls,
+  outputOfStep,
+  pendingCompensation,
+} from './compensation.ts';
 import { Forwarding } from './forwarding.ts';
 import { type LiveCall, LiveStep } from './live-step.ts';
 import { heldOutputsOf, OutputsOfRun } from './output-memory.ts';
-import { whatNext, whyFailedAt } from './retry-policy.ts';
-import { type RunArgs, type RunEnd, startOf, termsNow } from './run-args.ts';
+import { classifyFailure, decideRetry } from './retry-policy.ts';
+import { type RunArgs, type RunEnd, runStarted, termsNow } from './run-args.ts';
 import { RunBudget } from './run-budget.ts';
 import type { RunContext } from './run-context.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items.ts';
@@ -64,9 +70,9 @@ import { verifyCall } from './verify-call.ts';
 import { earliest, type Wait, waitOf } from './waits.ts';
 
 /** The polling interval for a call that awaits approval while the run is otherwise active. */
-const LOOK_EVERY_MS = 500;
+const APPROVAL_POLL_MS = 500;
 /** A run is not suspended for a wait shorter than this. */
-const SHORT_MS = 2_000;
+const SUSPEND_MIN_MS = 2_000;
 const NO_TERMS = { grants: {}, ceilings: [] };
 
 /**
@@ -86,7 +92,7 @@ export class Run implements RunContext {
   readonly #forwarding = new Forwarding(this);
   readonly #finished = Promise.withResolvers<RunEnd>();
   #events: RunEvent[] = [];
-  #begun: LiveCall[] = [];
+  #scheduled: LiveCall[] = [];
   /**
    * The number of asynchronous operations that will report back with `settled`. At zero, the run
    * can be suspended.
@@ -99,7 +105,7 @@ export class Run implements RunContext {
   /** The result of the latest append. */
   #written: Promise<SkeinError | undefined> = Promise.resolve(undefined);
   /** The calls that wait for a time or a signal. */
-  readonly #paused = new Set<() => void>();
+  readonly #waitingCalls = new Set<() => void>();
   #outcome: StructuredOutcome | undefined;
 
   constructor(args: RunArgs, ctx: ActorContext) {
@@ -130,7 +136,7 @@ export class Run implements RunContext {
     if (this.#outcome || this.#isInterrupted) return;
     try {
       decide();
-      this.#goOn();
+      this.#advance();
     } catch (thrown) {
       // This is a bug in Skein. The run fails with it instead of hanging.
       this.end({ error: errorOf(thrown) });
@@ -159,7 +165,7 @@ export class Run implements RunContext {
   }
 
   /** Runs a turn and settles when its events are durable. Returns an error if they are not. */
-  noted(decide: () => void): Promise<SkeinError | undefined> {
+  commit(decide: () => void): Promise<SkeinError | undefined> {
     if (this.#outcome) return Promise.resolve(this.#ending());
     this.turn(decide, false);
     return this.#written;
@@ -170,7 +176,7 @@ export class Run implements RunContext {
     this.turn(() => {
       if (past) this.emit({ type: 'run.resumed', node: this.#ctx.system.node });
       this.#ctx.after('time', this.budget.leftMs, 'halt', this.budget.outOfTime());
-      for (const step of plan.steps) this.#recall(step);
+      for (const step of plan.steps) this.#restore(step);
     }, false);
     return this.#finished.promise;
   }
@@ -178,7 +184,7 @@ export class Run implements RunContext {
   // --- steps
 
   /** Restores a step that succeeded in an earlier incarnation. */
-  #recall(step: Step): void {
+  #restore(step: Step): void {
     const { record, values } = this.args.past ?? {};
     const { state, calls = 0 } = record?.steps.get(step.id) ?? {};
     if (state !== 'succeeded') return;
@@ -189,7 +195,7 @@ export class Run implements RunContext {
     this.#waiting.done(step.id);
   }
 
-  #goOn(): void {
+  #advance(): void {
     while (!this.#outcome && !this.#record.failed) {
       const step = this.#waiting.take();
       if (!step) break;
@@ -220,7 +226,7 @@ export class Run implements RunContext {
     live.items = items.value;
     const before = this.#record.steps.get(step.id);
     if (!before) this.emit({ type: 'step.started', step: step.id, calls: live.calls });
-    else if (before.calls !== live.calls) live.hasChanged(before.calls);
+    else if (before.calls !== live.calls) live.failAsChanged(before.calls);
     this.#fill(live);
   }
 
@@ -247,7 +253,7 @@ export class Run implements RunContext {
     const item = items?.[index];
     if (items && readsFiles(step))
       this.after(readItem(item as Item), (read) =>
-        read.ok ? this.#callWith(live, index, read.value) : this.ended(live, index, read),
+        read.ok ? this.#callWith(live, index, read.value) : this.completeCall(live, index, read),
       );
     else this.#callWith(live, index, item as Json);
   }
@@ -255,16 +261,16 @@ export class Run implements RunContext {
   #callWith(live: LiveStep, index: number, item: Json): void {
     const { step } = live;
     const { runId, tenant, skills } = this.args;
-    const wanted = live.givenTo(index, item);
-    if (!wanted.ok) return this.ended(live, index, wanted);
+    const wanted = live.targetOf(index, item);
+    if (!wanted.ok) return this.completeCall(live, index, wanted);
     const { input, skill: name } = wanted.value;
     const skill = skills.get(name) as SkillPackage;
     // The peer cluster sets the grants and limits of its own skills.
     const contract = contractOf(skill.manifest, skill.peer ? NO_TERMS : termsNow(this.args));
-    if (!contract.ok) return this.ended(live, index, contract);
+    if (!contract.ok) return this.completeCall(live, index, contract);
     const before = this.recordOf(step.id, index);
     const wait = skill.peer ? undefined : waitOf(skill, input, this.nowMs);
-    if (wait?.ok === false) return this.ended(live, index, wait);
+    if (wait?.ok === false) return this.completeCall(live, index, wait);
     const call: LiveCall = {
       live,
       runId,
@@ -289,22 +295,25 @@ export class Run implements RunContext {
     if (call.skill.peer && before.state !== 'retrying') return this.#forwarding.goOn(call);
     switch (before.state) {
       case 'waiting':
-        return this.look(call);
+        return this.checkApproval(call);
       case 'checking':
         return verifyCall(this, call);
       case 'running':
-        return this.#failed(call, cutOff(call), before.hasReached !== false);
+        return this.#failed(call, interruptedExecution(call), before.hasReached !== false);
       default:
         return this.#attempt(call);
     }
   }
 
-  ended(live: LiveStep, index: number, result: Result<Json>): void {
-    const told = result.ok ? undefined : live.toldOf(index, result.error);
+  completeCall(live: LiveStep, index: number, result: Result<Json>): void {
+    const report = result.ok ? undefined : live.failureReportOf(index, result.error);
     const { attempt } = this.recordOf(live.step.id, index) ?? {};
     const place = { step: live.step, call: index };
-    if (told) this.emit(given({ ...place, ...told }, attempt, this.args.log.store(told.value)));
-    live.end(index, told ? success(told.value) : result);
+    if (report)
+      this.emit(
+        suppliedOutput({ ...place, ...report }, attempt, this.args.log.store(report.value)),
+      );
+    live.end(index, report ? success(report.value) : result);
     this.#fill(live);
   }
 
@@ -326,21 +335,21 @@ export class Run implements RunContext {
   #attempt(call: LiveCall): void {
     if (this.#isResting) return;
     const go = (granted: Result<Granted>): void => this.#begin(call, granted);
-    const taking = { call: nameOf(call, call.attempt + 1), go };
+    const reservation = { call: nameOf(call, call.attempt + 1), go };
     const wanted = { attempts: 1, cpuMs: call.contract.resources.cpuMs };
-    if (call.skill.peer) this.budget.takeAll(taking);
-    else this.budget.take({ ...taking, wanted });
+    if (call.skill.peer) this.budget.reserveAll(reservation);
+    else this.budget.take({ ...reservation, wanted });
   }
 
   #begin(before: LiveCall, granted: Result<Granted>): void {
     // The next incarnation starts the attempt.
     if (this.#isResting) return;
     const error = this.#stopped() ?? (granted.ok ? undefined : granted.error);
-    if (error) return this.short(before, error);
+    if (error) return this.cannotStart(before, error);
     const call = nextAttempt(before, granted, this.nowMs);
     this.emit(startOfAttempt(call, granted.ok ? granted.value : {}));
     if (call.skill.peer) this.#forwarding.goOn(call);
-    else this.#begun.push(call);
+    else this.#scheduled.push(call);
   }
 
   /**
@@ -350,9 +359,11 @@ export class Run implements RunContext {
   async beforeEffect(call: LiveCall): Promise<SkeinError | undefined> {
     // Lets the current turn end first.
     await undefined;
-    const lost = await this.#written;
-    const isShared = !lost && reachesOut(call.skill);
-    const refused = isShared ? await sharedFirst(call, this.log, this.#ctx.clock) : lost;
+    const writeError = await this.#written;
+    const isShared = !writeError && reachesOut(call.skill);
+    const refused = isShared
+      ? await replicateBeforeEffect(call, this.log, this.#ctx.clock)
+      : writeError;
     return refused ?? this.#ending();
   }
 
@@ -360,31 +371,31 @@ export class Run implements RunContext {
    * Handles a call that cannot start: it fails, or the run pauses until an operator grants more
    * budget.
    */
-  short({ live, call }: LiveCall, error: SkeinError): void {
-    const isPause = error.code === 'BUDGET_EXCEEDED' && this.budget.isAsked;
-    if (!isPause) this.ended(live, call, { ok: false, error });
+  cannotStart({ live, call }: LiveCall, error: SkeinError): void {
+    const isPause = error.code === 'BUDGET_EXCEEDED' && this.budget.pausesWhenSpent;
+    if (!isPause) this.completeCall(live, call, { ok: false, error });
     else if (!this.#isResting) this.pause('its budget', { spent: error });
   }
 
-  answered(call: LiveCall, answer: Execution | SkeinError): void {
-    this.#judge(call, answer);
+  onAttemptDone(call: LiveCall, answer: Execution | SkeinError): void {
+    this.#onAnswer(call, answer);
     this.budget.settle(nameOf(call, call.attempt));
   }
 
-  #judge(call: LiveCall, answer: Execution | SkeinError): void {
+  #onAnswer(call: LiveCall, answer: Execution | SkeinError): void {
     if ('result' in answer) {
       const { result } = answer;
       if (result.ok) return this.#succeeded(call, answer, result.value);
       if (isOwnHalt(result.error)) return this.interrupt(result.error);
       const isHeld = result.error.code === 'APPROVAL_REQUIRED' && !isOnce(call.skill);
-      if (isHeld && this.args.approvals) return this.#wait(call, answer, result.error);
+      if (isHeld && this.args.approvals) return this.#awaitApproval(call, answer, result.error);
       // A lost attempt cannot report its side effects, so the event history decides.
       const { hasReached = true } = this.recordOf(call.step.id, call.call) ?? {};
       return this.#failed(call, answer, hasReached || answer.usage.hostCalls > 0);
     }
     // The attempt's start was not recorded, so it never ran.
     this.#record.attempts--;
-    this.ended(call.live, call.call, { ok: false, error: answer });
+    this.completeCall(call.live, call.call, { ok: false, error: answer });
   }
 
   #succeeded(call: LiveCall, execution: Execution, value: Json): void {
@@ -396,14 +407,14 @@ export class Run implements RunContext {
       call: call.call,
       attempt,
       ...packageOf(skill),
-      ...howItWasMade(execution),
+      ...executionDetails(execution),
       output,
-      ...toRepeat(execution, step, this.args.log),
+      ...storeReplayData(execution, step, this.args.log),
     });
     const refused = this.#held.hold(value);
-    if (refused) this.ended(live, call.call, { ok: false, error: refused });
+    if (refused) this.completeCall(live, call.call, { ok: false, error: refused });
     else if (replicasOf(step)) verifyCall(this, call, execution);
-    else this.ended(live, call.call, success(value));
+    else this.completeCall(live, call.call, success(value));
   }
 
   /** `hasReachedOutside`: the attempt may have caused a side effect. */
@@ -411,17 +422,17 @@ export class Run implements RunContext {
     const { step, skill, attempt, live } = call;
     const { result, thread, usage } = execution;
     if (result.ok) return;
-    const error = whyFailedAt(result.error, call, this.budget, hasReachedOutside);
+    const error = classifyFailure(result.error, call, this.budget, hasReachedOutside);
     const before = this.recordOf(step.id, call.call) ?? {};
     const terms = { system: this.#ctx.system, args: this.args, budget: this.budget };
-    const { retryInMs, pausedBy, instead, ...by } = whatNext(call, error, before, terms);
+    const { retryInMs, pausedBy, instead, ...by } = decideRetry(call, error, before, terms);
     const place = { step: step.id, call: call.call, attempt, ...packageOf(skill), thread };
-    const tape = toRepeat(execution, step, this.args.log);
+    const tape = storeReplayData(execution, step, this.args.log);
     this.emit({ type: 'attempt.failed', ...place, usage, error, retryInMs, ...tape, ...by });
     // The call is retried when the run is resumed.
     if (pausedBy) return this.#isResting ? undefined : this.pause(pausedBy, { spent: error });
-    if (instead !== undefined) return this.#given(call, this.args.log.store(instead), by);
-    if (retryInMs === null) return this.ended(live, call.call, { ok: false, error });
+    if (instead !== undefined) return this.#completeWith(call, this.args.log.store(instead), by);
+    if (retryInMs === null) return this.completeCall(live, call.call, { ok: false, error });
     this.#pending++;
     this.#retries++;
     const again = (): void => {
@@ -440,19 +451,19 @@ export class Run implements RunContext {
     const leftMs = (wait.untilMs ?? Number.POSITIVE_INFINITY) - this.nowMs;
     const [signal] = wait.kind === 'signal' ? (this.#record.signals.get(wait.name) ?? []) : [];
     if (signal || (leftMs <= 0 && wait.kind === 'time')) {
-      this.#given(call, signal ?? { value: null });
+      this.#completeWith(call, signal ?? { value: null });
     } else if (leftMs <= 0 && wait.kind === 'peer') {
       this.#forwarding.goOn(call);
     } else if (leftMs <= 0) {
       const name = wait.kind === 'signal' ? wait.name : '';
       const missed = failure('SIGNAL_MISSED', { step: step.id, signal: name });
-      this.ended(call.live, index, missed);
-    } else if (leftMs < SHORT_MS) {
+      this.completeCall(call.live, index, missed);
+    } else if (leftMs < SUSPEND_MIN_MS) {
       this.#pending++;
       const again = (): void => this.waitFor(call, wait, false);
       this.#ctx.after(`wait ${step.id}/${index}`, leftMs, 'settled', again);
     } else {
-      this.#paused.add(() => this.waitFor(call, wait, false));
+      this.#waitingCalls.add(() => this.waitFor(call, wait, false));
       const lookInMs = Math.min(leftMs, ATTEMPT_MS);
       this.#ctx.after(`wait ${step.id}/${index}`, lookInMs, 'lookAgain');
     }
@@ -462,32 +473,36 @@ export class Run implements RunContext {
    * Completes a call with a supplied output. The event is emitted immediately, so that only one
    * step consumes a signal.
    */
-  #given({ step, skill, live, call, attempt }: LiveCall, output: StoredValue, by = {}): void {
+  #completeWith(
+    { step, skill, live, call, attempt }: LiveCall,
+    output: StoredValue,
+    by = {},
+  ): void {
     const place = { step, call, skill: skill.manifest.name };
-    this.emit({ ...given(place, attempt, output), ...by });
-    this.after(this.args.log.load(output), (value) => this.ended(live, call, value));
+    this.emit({ ...suppliedOutput(place, attempt, output), ...by });
+    this.after(this.args.log.load(output), (value) => this.completeCall(live, call, value));
   }
 
   /** Checks all waiting calls, because a timer has fired or a signal has arrived. */
-  lookAgain(): void {
-    const paused = [...this.#paused];
-    this.#paused.clear();
+  checkWaits(): void {
+    const paused = [...this.#waitingCalls];
+    this.#waitingCalls.clear();
     for (const look of paused) look();
   }
 
   // --- approvals
 
   /** Makes a call wait for approval. The skill does not keep running in the meantime. */
-  #wait(call: LiveCall, { usage }: Execution, error: SkeinError): void {
+  #awaitApproval(call: LiveCall, { usage }: Execution, error: SkeinError): void {
     const { approval, action, risk, expiresAtMs } = (error as SkeinError<'APPROVAL_REQUIRED'>)
       .details;
     const place = { step: call.step.id, call: call.call };
     const held = { approval, action, risk, expiresAtMs, usage };
     this.emit({ type: 'step.waiting', ...place, ...held });
-    this.look(call);
+    this.checkApproval(call);
   }
 
-  look(call: LiveCall): void {
+  checkApproval(call: LiveCall): void {
     const approval = this.#approvalOf(call);
     const decision = decisionOn(approval, this.args.approvals, this.#ctx.system);
     this.after(decision, (decided) => this.#decided(call, decided));
@@ -501,22 +516,22 @@ export class Run implements RunContext {
   #decided(call: LiveCall, decision: Result<'go' | 'wait'>): void {
     const { step, call: index, live } = call;
     const stopped = this.#stopped();
-    if (stopped) return this.ended(live, index, { ok: false, error: stopped });
+    if (stopped) return this.completeCall(live, index, { ok: false, error: stopped });
     if (!decision.ok)
       return this.#failed(call, failedWith(decision.error, invocationOf(call)), false);
     if (decision.value === 'wait')
-      return this.#ctx.after(`look ${step.id}/${index}`, LOOK_EVERY_MS, 'look', call);
+      return this.#ctx.after(`look ${step.id}/${index}`, APPROVAL_POLL_MS, 'look', call);
     const approval = this.#approvalOf(call);
     this.emit({ type: 'step.resumed', step: step.id, call: index, approval });
     // The call is re-executed with exactly the same request.
-    this.#begun.push(call);
+    this.#scheduled.push(call);
   }
 
   // --- stopping
 
   /** Returns the reason why no new call may start, if there is one. */
   #stopped(isNew = false): SkeinError | undefined {
-    const isLast = isNew && findsOut(this.args.plan, this.#record);
+    const isLast = isNew && isResolvingOpenCalls(this.args.plan, this.#record);
     const isStopped = isLast || (this.#record.failed ?? this.#outcome);
     return isStopped && skeinError('RUN_CANCELLED', { reason: 'another step failed' });
   }
@@ -529,7 +544,7 @@ export class Run implements RunContext {
   // --- event history
 
   #started(): RunRecord {
-    const started = startOf(this.args, this.#ctx.system.node);
+    const started = runStarted(this.args, this.#ctx.system.node);
     this.#events.push(started);
     return newRecord(started, this.nowMs);
   }
@@ -557,16 +572,16 @@ export class Run implements RunContext {
   /** Returns whether the run is only waiting, and so can be suspended. */
   #mayPark(): boolean {
     const retries = this.#isResting ? this.#retries : 0;
-    return !this.#outcome && this.#begun.length === 0 && this.#pending <= retries;
+    return !this.#outcome && this.#scheduled.length === 0 && this.#pending <= retries;
   }
 
   #write(): void {
     const mayPark = this.#mayPark();
     const wakeAtMs = earliest(mayPark ? waitsIn(this.#record) : []);
     if (mayPark && !this.#isResting) this.emit({ type: 'run.parked', wakeAtMs });
-    const [events, begun] = [this.#events, this.#begun];
+    const [events, begun] = [this.#events, this.#scheduled];
     this.#events = [];
-    this.#begun = [];
+    this.#scheduled = [];
     const { log, pool } = this.args;
     const [system, outcome] = [this.#ctx.system, this.#outcome];
     if (events.length > 0) this.#written = log.append(events);
@@ -574,7 +589,7 @@ export class Run implements RunContext {
     if (outcome) {
       const isOver = this.#record.outcome !== undefined;
       const end: RunEnd = isOver ? { kind: 'over', outcome } : { kind: 'undo' };
-      void sharedAtEnd(written, this.args).then((lost) => this.#finish(end, lost));
+      void replicateAtEnd(written, this.args).then((writeError) => this.#finish(end, writeError));
       return this.#ctx.stop();
     }
     for (const call of begun) {
@@ -585,17 +600,19 @@ export class Run implements RunContext {
       const { callLeftMs } = this.budget;
       const answer = async (): Promise<Execution | SkeinError> =>
         (await this.beforeEffect(call)) ?? execute(call, invocation, { system, pool }, callLeftMs);
-      this.after(answer(), (execution) => this.answered(call, execution));
+      this.after(answer(), (execution) => this.onAttemptDone(call, execution));
     }
     if (!mayPark) return;
-    const stands = { isPaused: this.#record.paused !== undefined, isRested: this.#isResting };
-    void written.then((lost) => this.#finish({ kind: 'parked', wakeAtMs, ...stands }, lost));
+    const state = { isPaused: this.#record.paused !== undefined, isRested: this.#isResting };
+    void written.then((writeError) =>
+      this.#finish({ kind: 'parked', wakeAtMs, ...state }, writeError),
+    );
     this.#ctx.stop();
   }
 
   /** Finishes the run with a failure, or with its output if `failed` is undefined. */
   end(failed: RunFailure | undefined): void {
-    if (this.#outcome || isVain(this.#record, failed)) return;
+    if (this.#outcome || isCancelDuringUndo(this.#record, failed)) return;
     this.#record.failed ??= failed;
     const { runId, pool } = this.args;
     if (this.#live.size > 0) this.#ctx.tell(pool as RefOf<typeof skillPoolActor>, 'giveUp', runId);
@@ -604,7 +621,7 @@ export class Run implements RunContext {
     for (const id of this.#waiting.ids) this.emit({ type: 'step.skipped', step: id, because });
     const outcome = this.#result();
     this.#outcome = outcome;
-    const undoing = toUndo(this.args.plan, this.#record);
+    const undoing = pendingCompensation(this.args.plan, this.#record);
     if (undoing) return this.emit({ type: 'run.undoing', ...undoing });
     const recorded: RecordedOutcome = outcome.ok
       ? { ...outcome, value: this.args.log.store(outcome.value as Json) }
@@ -612,13 +629,13 @@ export class Run implements RunContext {
     this.emit({ type: 'run.completed', outcome: recorded });
   }
 
-  #finish(end: RunEnd, lost: SkeinError | undefined): void {
-    this.#held.giveBack();
+  #finish(end: RunEnd, writeError: SkeinError | undefined): void {
+    this.#held.release();
     this.#forwarding.leave();
-    if (!lost) this.#finished.resolve(end);
-    else if (this.args.log.isBegun) this.#finished.resolve({ kind: 'cut', error: lost });
+    if (!writeError) this.#finished.resolve(end);
+    else if (this.args.log.isBegun) this.#finished.resolve({ kind: 'cut', error: writeError });
     else {
-      const outcome = { ok: false, error: lost, ...this.#facts() } as const;
+      const outcome = { ok: false, error: writeError, ...this.#facts() } as const;
       this.#finished.resolve({ kind: 'over', outcome });
     }
   }
@@ -630,7 +647,7 @@ export class Run implements RunContext {
   }
 
   #result(): StructuredOutcome {
-    const failed = endOf(this.#record);
+    const failed = finalFailure(this.#record);
     const facts = this.#facts();
     if (failed) return { ok: false, ...failed, ...facts };
     const output = outputOf(this.args.plan, { input: this.args.input, steps: this.#outputs });

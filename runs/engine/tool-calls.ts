@@ -119,7 +119,7 @@ interface Known {
  * Returns the skill of a call, as the plan names it, and its input. Fails with
  * REFERENCE_UNRESOLVED, or with SKILL_NOT_FOUND for a tool that the step does not have.
  */
-export function givenTo(
+export function targetOfCall(
   step: Step,
   index: number,
   { scope, gave, skills }: Known,
@@ -142,7 +142,7 @@ export function givenTo(
   }
   const { turns: all } = call;
   const { inputBytes = LIMITS.skillInputBytes } = skills.get(step.skill)?.manifest.resources ?? {};
-  const turns = fitted(all, inputBytes / 2);
+  const turns = truncateToFit(all, inputBytes / 2);
   const turnsLeft = (step.turns ?? TURNS) - turns.length - 1;
   const tools = toolsOf(step).map((each) => describe(each, skills));
   const input = { ...Object(value), tools, turns, turnsLeft } as Json;
@@ -156,7 +156,7 @@ const HEAD_CHARACTERS = 20_000;
  * Keeps the newest results whole and truncates older ones to fit `bytes`. The result must not
  * change between versions, because replay recomputes it.
  */
-function fitted(turns: readonly Turn[], bytes: number): readonly Turn[] {
+function truncateToFit(turns: readonly Turn[], bytes: number): readonly Turn[] {
   let left = bytes;
   const take = (value: Json): Json => {
     const text = JSON.stringify(value);
@@ -182,7 +182,7 @@ const toolNamed = (name: string, step: Step, skills: Skills): Tool | undefined =
  * Checks the tool calls that a skill has just requested. Returns TURNS_EXCEEDED or
  * SKILL_OUTPUT_INVALID if the step cannot continue.
  */
-export function faultOfTurn(
+export function errorOfToolRound(
   { id: step, skill, tools, turns: most = TURNS }: Step,
   index: number,
   gave: readonly Json[],
@@ -200,13 +200,13 @@ export function faultOfTurn(
  * These sandbox and capability errors need an operator, so they fail the step instead of being
  * reported to the skill.
  */
-const NOT_TOLD: ReadonlySet<string> = new Set([
+const NOT_REPORTED: ReadonlySet<string> = new Set([
   'APPROVAL_REQUIRED',
   'SANDBOX_UNAVAILABLE',
   'SANDBOX_UNSUPPORTED',
   'SANDBOX_LEVEL_UNREACHED',
 ]);
-const TOLD: ReadonlySet<string> = new Set([
+const REPORTED: ReadonlySet<string> = new Set([
   'FILE_UNREADABLE',
   'FORWARD_BARRED',
   'FORWARD_REFUSED',
@@ -220,7 +220,7 @@ const TOLD: ReadonlySet<string> = new Set([
  * Returns the report that stands in for the output of a failed tool call, or of a call in a
  * `mayFail` step. Undefined if the failure fails the step.
  */
-export function toldOf(
+export function failureReportOf(
   { tools, mayFail, skill }: Step,
   index: number,
   gave: readonly Json[],
@@ -228,14 +228,14 @@ export function toldOf(
 ): { readonly skill: string; readonly value: Json; readonly hasFailed: true } | undefined {
   const call = tools && callsIn(gave)[index];
   const isOfCall = ['sandbox', 'capability'].includes(ERROR_TABLE[code].category);
-  const isTold = TOLD.has(code) || (isOfCall && !NOT_TOLD.has(code));
+  const isReported = REPORTED.has(code) || (isOfCall && !NOT_REPORTED.has(code));
   const name =
     call?.kind === 'use'
       ? escapeLoneSurrogates(call.tool.slice(0, 100))
       : mayFail
         ? skill
         : undefined;
-  return name === undefined || !isTold
+  return name === undefined || !isReported
     ? undefined
     : { skill: name, value: { error: { code, message } }, hasFailed: true };
 }

@@ -25,7 +25,7 @@ export function verifyCall(run: RunContext, call: LiveCall, execution?: Executio
   const name = `${nameOf(call, call.attempt)}/verify`;
   const made = execution ?? pastExecution(run.recordOf(call.step.id, call.call), log);
   const go = (granted: Result<Granted>): void => {
-    if (!granted.ok) return run.short(call, granted.error);
+    if (!granted.ok) return run.cannotStart(call, granted.error);
     const parts = { verifier, system: run.system, cpuMs: granted.value.cpuMs ?? 0 };
     run.after(verdictOn(call, made, parts), (verdict) => {
       verified(run, call, verdict);
@@ -39,7 +39,7 @@ export function verifyCall(run: RunContext, call: LiveCall, execution?: Executio
 
 function verified(run: RunContext, call: LiveCall, verdict: Result<Verdict>): void {
   const { step, skill, live, call: index } = call;
-  if (!verdict.ok) return run.ended(live, index, verdict);
+  if (!verdict.ok) return run.completeCall(live, index, verdict);
   const { result, agreeing, executions, usage } = verdict.value;
   const { replicas = 0 } = step.verify ?? {};
   const output = result.ok ? { output: run.log.store(result.value) } : {};
@@ -54,7 +54,7 @@ function verified(run: RunContext, call: LiveCall, verdict: Result<Verdict>): vo
     usage,
     ...output,
   });
-  run.ended(live, index, result);
+  run.completeCall(live, index, result);
 }
 
 /**

@@ -17,47 +17,47 @@ import type { ApprovalView } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
-import type { Heard, RunControl } from '../engine/run-control.ts';
-import { isPassing, type RunEvent } from '../history/events.ts';
+import type { EventBatch, RunControl } from '../engine/run-control.ts';
+import { isTransient, type RunEvent } from '../history/events.ts';
 import type { RunReport } from '../history/run-report.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { RunQuery } from './merge-results.ts';
 import {
-  addedCounts,
-  asTheyAre,
   newestApprovals,
   newestLines,
   newestReport,
   newestRuns,
+  sumCounts,
+  withoutStaleMatches,
 } from './merge-results.ts';
 import {
   APPROVALS_MAX,
+  type ControlOperation,
   isApproval,
   isEnds,
   isLogs,
   isReport,
   isRuns,
-  LISTEN_MS,
-  type Own,
+  LONG_POLL_MS,
+  type LocalRuns,
   RUNS,
   runsActor,
-  type Steering,
 } from './runs-actor.ts';
 
 const ASK_MS = 3_000;
 /** The timeout for a liveness probe. Failover of a dead node's runs is delayed by this long. */
-const HERE_MS = 1_500;
+const PROBE_MS = 1_500;
 
-export interface RunsOfAllParts extends Own {
+export interface ClusterRunsParts extends LocalRuns {
   readonly system: ActorSystem;
   readonly members: () => readonly MemberReport[];
 }
 
 /** Queries and controls the runs of all nodes in the cluster. */
-export class RunsOfAll implements RunControl {
-  readonly #parts: RunsOfAllParts;
+export class ClusterRuns implements RunControl {
+  readonly #parts: ClusterRunsParts;
 
-  constructor(parts: RunsOfAllParts) {
+  constructor(parts: ClusterRunsParts) {
     this.#parts = parts;
     const { system, query, control, approvals, keepsRuns, isOwn } = parts;
     treeOf(system).start('peers', RUNS, runsActor, { query, control, approvals, keepsRuns, isOwn });
@@ -72,27 +72,31 @@ export class RunsOfAll implements RunControl {
     const asked = this.#others();
     const others = await Promise.all(asked.map((node) => this.#ask<unknown>(node, 'query', query)));
     const answers = [own, ...others];
-    const isSound = { runs: isRuns, logs: isLogs, ends: isEnds }[query.kind as string] ?? isReport;
+    const validate = { runs: isRuns, logs: isLogs, ends: isEnds }[query.kind as string] ?? isReport;
     const good = answers.flatMap((answer) =>
-      answer.ok && isSound(answer.value).ok ? [answer.value] : [],
+      answer.ok && validate(answer.value).ok ? [answer.value] : [],
     );
     if (query.kind === 'runs' && !own.ok) return own;
     if (good.length === 0) {
       // The node that has the run may have reported why it cannot be read.
-      const unread = answers.find((each) => !each.ok && OF_STORE.has(each.error.code));
+      const unread = answers.find((each) => !each.ok && STORE_ERRORS.has(each.error.code));
       if (unread) return unread;
       const away = others.findIndex((each) => !each.ok && each.error.code !== 'RUN_NOT_FOUND');
       const run = 'run' in query ? query.run : String((query as { runId?: unknown }).runId);
-      return away < 0 ? own : unsure(run, asked[away] as NodeId);
+      return away < 0 ? own : nodeUnreachable(run, asked[away] as NodeId);
     }
-    if (query.kind === 'ends') return success(addedCounts(good as Record<string, number>[]));
+    if (query.kind === 'ends') return success(sumCounts(good as Record<string, number>[]));
     if (query.kind === 'logs') return success(newestLines(good as LogLine[][], query.limit));
     if (query.kind === 'runs')
       return success(
-        await asTheyAre(newestRuns(good as RunSummary[][], query.limit), query, async (again) => {
-          const now = await this.query(again);
-          return now.ok ? (now.value as readonly RunSummary[]) : [];
-        }),
+        await withoutStaleMatches(
+          newestRuns(good as RunSummary[][], query.limit),
+          query,
+          async (again) => {
+            const now = await this.query(again);
+            return now.ok ? (now.value as readonly RunSummary[]) : [];
+          },
+        ),
       );
     return success(newestReport(good as RunReport[]));
   }
@@ -102,8 +106,8 @@ export class RunsOfAll implements RunControl {
    * says.
    */
   readonly answers = async (node: NodeId): Promise<boolean> => {
-    const said = await this.#ask<boolean | null>(node, 'here', null, HERE_MS);
-    return said.ok && said.value !== false;
+    const reply = await this.#ask<boolean | null>(node, 'here', null, PROBE_MS);
+    return reply.ok && reply.value !== false;
   };
 
   readonly approvals: NodeApprovals = {
@@ -142,44 +146,44 @@ export class RunsOfAll implements RunControl {
     },
   };
 
-  readonly cancel: RunControl['cancel'] = (...args) => this.#steer('cancel', args);
-  readonly pause: RunControl['pause'] = (...args) => this.#steer('pause', args);
-  readonly goOn: RunControl['goOn'] = (...args) => this.#steer('goOn', args);
-  readonly signal: RunControl['signal'] = (...args) => this.#steer('signal', args);
-  readonly retry: RunControl['retry'] = (...args) => this.#steer('retry', args);
-  readonly fork: RunControl['fork'] = (...args) => this.#steer('fork', args);
-  readonly durability: RunControl['durability'] = (...args) => this.#steer('durability', args);
+  readonly cancel: RunControl['cancel'] = (...args) => this.#route('cancel', args);
+  readonly pause: RunControl['pause'] = (...args) => this.#route('pause', args);
+  readonly goOn: RunControl['goOn'] = (...args) => this.#route('goOn', args);
+  readonly signal: RunControl['signal'] = (...args) => this.#route('signal', args);
+  readonly retry: RunControl['retry'] = (...args) => this.#route('retry', args);
+  readonly fork: RunControl['fork'] = (...args) => this.#route('fork', args);
+  readonly durability: RunControl['durability'] = (...args) => this.#route('durability', args);
 
   readonly follow: RunControl['follow'] = async (run, onEvent = () => undefined, left) => {
     let told = 0;
-    const tell = (event: RunEvent): void => {
-      if (!isPassing(event)) told++;
+    const deliver = (event: RunEvent): void => {
+      if (!isTransient(event)) told++;
       onEvent(event);
     };
-    const own = await this.#parts.control.follow(run, tell, left);
+    const own = await this.#parts.control.follow(run, deliver, left);
     if (own.ok || !NOT_HERE.has(own.error.code)) return own;
     let last: Result<StructuredOutcome> = own;
     for (const node of this.#others()) {
-      const heard = await this.#hear(node, run, () => told, tell, left);
-      if (heard.ok || left?.aborted || !NOT_HERE.has(heard.error.code)) return heard;
-      if (heard.error.code !== 'RUN_NOT_FOUND') last = silent(run, node);
+      const batch = await this.#followRemote(node, run, () => told, deliver, left);
+      if (batch.ok || left?.aborted || !NOT_HERE.has(batch.error.code)) return batch;
+      if (batch.error.code !== 'RUN_NOT_FOUND') last = followInterrupted(run, node);
     }
     return last;
   };
 
-  async #hear(
+  async #followRemote(
     node: NodeId,
     run: string,
     told: () => number,
-    tell: (event: RunEvent) => void,
+    deliver: (event: RunEvent) => void,
     left: AbortSignal | undefined,
   ): Promise<Result<StructuredOutcome>> {
     for (;;) {
       const request = { run, told: told() };
-      const heard = await this.#ask<Heard>(node, 'hear', request, LISTEN_MS + ASK_MS);
-      if (!heard.ok) return heard;
-      const { events, outcome } = heard.value;
-      events.forEach(tell);
+      const batch = await this.#ask<EventBatch>(node, 'hear', request, LONG_POLL_MS + ASK_MS);
+      if (!batch.ok) return batch;
+      const { events, outcome } = batch.value;
+      events.forEach(deliver);
       if (outcome) return success(outcome);
       if (left?.aborted)
         return failure('RUN_INTERRUPTED', {
@@ -189,20 +193,21 @@ export class RunsOfAll implements RunControl {
     }
   }
 
-  async #steer<T>(wish: Steering, args: readonly unknown[]): Promise<Result<T>> {
+  async #route<T>(operation: ControlOperation, args: readonly unknown[]): Promise<Result<T>> {
     const { control } = this.#parts;
-    const own = await (control[wish] as (...args: readonly unknown[]) => Promise<Result<T>>)(
+    const own = await (control[operation] as (...args: readonly unknown[]) => Promise<Result<T>>)(
       ...args,
     );
     const isConflict = !own.ok && own.error.code === 'RUN_CONFLICT';
-    if (isConflict && wish === 'retry') return (await this.#whereItFailed(args)) ?? own;
+    if (isConflict && operation === 'retry') return (await this.#retryWhereItFailed(args)) ?? own;
     // A node that has just returned may not know yet that the run has moved, or what its state is.
     if (own.ok || !(isConflict || NOT_HERE.has(own.error.code))) return own;
     let last: Result<T> = own;
     for (const node of this.#others()) {
-      const there = await this.#ask<T>(node, 'steer', { wish, args });
+      const there = await this.#ask<T>(node, 'steer', { wish: operation, args });
       if (there.ok || !NOT_HERE.has(there.error.code)) return there;
-      if (there.error.code !== 'RUN_NOT_FOUND' && !isConflict) last = unsure(String(args[0]), node);
+      if (there.error.code !== 'RUN_NOT_FOUND' && !isConflict)
+        last = nodeUnreachable(String(args[0]), node);
     }
     return last;
   }
@@ -211,7 +216,7 @@ export class RunsOfAll implements RunControl {
    * Retries a run on the node where it failed. Another node may still have a stale copy that looks
    * active, so the newest history decides.
    */
-  async #whereItFailed<T>(args: readonly unknown[]): Promise<Result<T> | undefined> {
+  async #retryWhereItFailed<T>(args: readonly unknown[]): Promise<Result<T> | undefined> {
     const newest = await this.query({ kind: 'run', run: String(args[0]) });
     const { node, state } = newest.ok ? (newest.value as RunReport).run : {};
     const isElsewhere = state === 'failed' && node !== this.#parts.system.node;
@@ -254,14 +259,14 @@ export class RunsOfAll implements RunControl {
 }
 
 /** No reachable node has the run, but one node did not respond, so the caller may retry. */
-const unsure = (run: string, node: NodeId): Result<never> =>
+const nodeUnreachable = (run: string, node: NodeId): Result<never> =>
   failure('NODE_AWAY', { reason: `no reachable node has ${run}, and ${node} is not responding` });
 
 /** The same situation, as it is reported to a caller of `follow`. */
-const silent = (run: string, node: NodeId): Result<never> => {
+const followInterrupted = (run: string, node: NodeId): Result<never> => {
   const reason = `no reachable node has the run, and ${node} is not responding; another node will take over its runs shortly`;
   return failure('RUN_INTERRUPTED', { runId: run as RunId, reason });
 };
 
-const OF_STORE: ReadonlySet<string> = new Set(['STORE_UNAVAILABLE', 'CONTENT_DAMAGED']);
+const STORE_ERRORS: ReadonlySet<string> = new Set(['STORE_UNAVAILABLE', 'CONTENT_DAMAGED']);
 const NOT_HERE: ReadonlySet<string> = new Set(['RUN_NOT_FOUND', 'RUN_INTERRUPTED', 'PEER_AWAY']);

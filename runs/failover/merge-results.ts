@@ -21,7 +21,7 @@ export function newestApprovals(views: readonly ApprovalView[]): readonly Approv
 }
 
 /** Sums named counts from several nodes or threads. */
-export function addedCounts(
+export function sumCounts(
   all: readonly Readonly<Record<string, number>>[],
 ): Record<string, number> {
   const sum: Record<string, number> = {};
@@ -57,7 +57,7 @@ export function newestRuns(
  * Drops runs that match the filter only in a stale copy, because they have since continued on
  * another node. `ask` fetches the newest copies from all nodes.
  */
-export async function asTheyAre(
+export async function withoutStaleMatches(
   found: readonly RunSummary[],
   { state, code }: Pick<RunFilter, 'state' | 'code'>,
   ask: (query: RunQuery & { readonly kind: 'runs' }) => Promise<readonly RunSummary[]>,

@@ -44,23 +44,23 @@ export interface LogFacts {
   readonly revision: number;
 }
 
-export const logPrefix = (home: NodeId): string => `log.${home}.`;
+export const logPrefix = (owner: NodeId): string => `log.${owner}.`;
 
 type Seen = Omit<Entry, 'text'> & { readonly revision: number };
 
 /** Watches the logs of one owner node until it is closed. */
-export class HomeLogs {
+export class OwnerLogs {
   /** The entries by slot, then by position. */
   readonly #slots = new Map<number, Map<number, Seen>>();
   readonly #prefix: string;
   readonly #end: () => void;
   /** The number of updates received. The logs need no new scan until it grows. */
   changes = 0;
-  #isWhole = false;
-  #tell: () => void = () => undefined;
+  #isCaughtUp = false;
+  #notify: () => void = () => undefined;
 
-  constructor(state: SharedState, home: NodeId) {
-    this.#prefix = logPrefix(home);
+  constructor(state: SharedState, owner: NodeId) {
+    this.#prefix = logPrefix(owner);
     const watched = state.watch(this.#prefix, (change) => this.#take(change));
     this.#end = watched.ok ? watched.value : () => undefined;
   }
@@ -70,7 +70,7 @@ export class HomeLogs {
    * state is unavailable or the watch has not caught up.
    */
   all(): readonly LogFacts[] | undefined {
-    if (!this.#isWhole) return undefined;
+    if (!this.#isCaughtUp) return undefined;
     const found = [...this.#slots].flatMap(([slot, entries]) => factsOf(slot, entries) ?? []);
     const byRun = new Map<RunId, LogFacts>();
     for (const facts of found.toSorted((a, b) => a.number - b.number)) byRun.set(facts.run, facts);
@@ -78,26 +78,26 @@ export class HomeLogs {
   }
 
   /** Settles when the watch has caught up or is closed. */
-  whole(): Promise<void> {
+  caughtUp(): Promise<void> {
     return new Promise((resolve) => {
-      this.#tell = resolve;
-      if (this.#isWhole) resolve();
+      this.#notify = resolve;
+      if (this.#isCaughtUp) resolve();
     });
   }
 
   close(): void {
     this.#end();
-    this.#isWhole = false;
-    this.#tell();
+    this.#isCaughtUp = false;
+    this.#notify();
   }
 
   #take(change: StateChange): void {
     this.changes++;
     if (change.kind === 'begin') this.#slots.clear();
-    if (change.kind === 'lost') this.#isWhole = false;
+    if (change.kind === 'lost') this.#isCaughtUp = false;
     if (change.kind === 'caught-up') {
-      this.#isWhole = true;
-      this.#tell();
+      this.#isCaughtUp = true;
+      this.#notify();
     }
     if (change.kind !== 'entry' && change.kind !== 'deleted') return;
     const [slot = 0, place = 0] = change.key.slice(this.#prefix.length).split('.').map(Number);

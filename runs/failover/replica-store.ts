@@ -18,7 +18,7 @@ import type { Frame } from './run-frames.ts';
  * state is limited to 64 KiB.
  */
 export const PART_LENGTH = 16_000;
-const AGAIN_MS = 500;
+const RETRY_MS = 500;
 
 interface PackagePart {
   readonly text: string;
@@ -80,7 +80,7 @@ export class ReplicaStore {
       // decides.
       this.#revisions.delete(key);
       if (written?.error.code === 'JOURNAL_CONFLICT') continue;
-      await sleep(timers, AGAIN_MS);
+      await sleep(timers, RETRY_MS);
     }
     // The run's owner is unknown, so the caller stays blocked until this node stops.
     return new Promise(() => undefined);
@@ -90,13 +90,13 @@ export class ReplicaStore {
    * Reads a log. Returns undefined if it cannot be read now, or if another log has taken its slot.
    */
   async readFrames(
-    home: NodeId,
+    owner: NodeId,
     { slot, log, length }: LogFacts,
   ): Promise<readonly Frame[] | undefined> {
     const frames: Frame[] = [];
     let text = '';
     for (let at = 0; at < length; at++) {
-      const found = await this.#parts.state.get(`${logPrefix(home)}${slot}.${at}`);
+      const found = await this.#parts.state.get(`${logPrefix(owner)}${slot}.${at}`);
       const entry = found.ok ? (found.value?.value as Entry | null | undefined) : undefined;
       if (entry?.log !== log) return undefined;
       // A writer may have died between the parts of a frame. The next frame then starts again at
@@ -107,7 +107,7 @@ export class ReplicaStore {
     return frames;
   }
 
-  async keepPackage(hash: string): Promise<void> {
+  async replicatePackage(hash: string): Promise<void> {
     if (this.#packages.has(hash)) return;
     const value = await loadValue({ hash, bytes: 0 }, this.#parts.journal);
     if (!value.ok) return;
@@ -146,7 +146,7 @@ export class ReplicaStore {
       const found = await state.get(`package.${hash}.0`);
       if (!found.ok || found.value) continue;
       this.#packages.delete(hash);
-      await this.keepPackage(hash);
+      await this.replicatePackage(hash);
     }
   }
 

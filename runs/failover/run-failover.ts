@@ -20,9 +20,9 @@ import type { ActorSystem } from '../../kernel/index.ts';
 import type { Contents } from '../../store/index.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import type { RunControl } from '../engine/run-control.ts';
-import { SharedRuns, type Unheard } from './run-replication.ts';
+import { type MissedCommand, RunReplicator } from './run-replication.ts';
 
-export interface RunHomesParts {
+export interface RunFailoverParts {
   readonly system: ActorSystem;
   readonly ports: Ports & { readonly endedRunsMax?: number };
   readonly journal: Journal;
@@ -48,20 +48,20 @@ export interface RunHomesParts {
 
 /** The loss of a node is detected within 5.5 s, and its runs resume shortly afterwards. */
 const TERMS = { ttlMs: 5_000, stopMs: 500 };
-const PATIENCE = { patienceMs: 500, handOverAfterMs: 5_000 };
+const TIMEOUTS = { patienceMs: 500, handOverAfterMs: 5_000 };
 /**
  * How often the logs of a node that this one stands in for are rescanned. That node may have still
  * been writing, or may have returned and failed again.
  */
-const LOOK_EVERY_MS = 1_000;
-const AGAIN_MS = 2_000;
+const RESCAN_MS = 1_000;
+const RETRY_MS = 2_000;
 /**
  * How often the free space of the shared state is checked. The last tenth is reserved for runs that
  * have already started.
  */
-const ROOM_EVERY_MS = 5_000;
-const ROOM_MIN = 0.1;
-const TELL_TRIES = 15;
+const SPACE_CHECK_MS = 5_000;
+const FREE_SPACE_MIN = 0.1;
+const REDELIVERY_ATTEMPTS = 15;
 /**
  * How long startup waits for the shared state: normally, and after journal damage, when other nodes
  * may hold the lost runs.
@@ -72,16 +72,16 @@ const RECOVERY_MS = 60_000;
 const SETTLE_MS = 2_000;
 
 /** Takes over the runs of unavailable nodes, and recovers this node's own runs at startup. */
-export class RunHomes {
-  readonly #parts: RunHomesParts;
-  #shared: SharedRuns | undefined;
+export class RunFailover {
+  readonly #parts: RunFailoverParts;
+  #shared: RunReplicator | undefined;
   #ownership: Ownership | undefined;
   #state: SharedState | undefined;
-  #endHomes: () => void = () => undefined;
+  #stopWatching: () => void = () => undefined;
   #hasRoom = true;
   #isClosed = false;
 
-  constructor(parts: RunHomesParts) {
+  constructor(parts: RunFailoverParts) {
     this.#parts = parts;
   }
 
@@ -89,7 +89,7 @@ export class RunHomes {
    * Returns the replicator, or undefined until it is known which of this node's earlier runs others
    * have taken over.
    */
-  readonly shared = (): SharedRuns | undefined => this.#shared;
+  readonly shared = (): RunReplicator | undefined => this.#shared;
 
   /**
    * Resumes the runs that earlier incarnations of this node left, except those that another node
@@ -113,7 +113,7 @@ export class RunHomes {
   /** Releases the leases, so that other nodes can take over at once. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#endHomes();
+    this.#stopWatching();
     const { timers } = this.#parts.ports;
     if (this.#shared) await within(timers, SETTLE_MS, this.#shared.settled());
     await this.#ownership?.close();
@@ -125,13 +125,13 @@ export class RunHomes {
     const { system, ports, journal, contents, members } = this.#parts;
     const { node, log } = system;
     const opened = await this.#parts.openState();
-    if (!opened.ok && !this.#isClosed) ports.timers.after(AGAIN_MS, () => void this.#open(damage));
+    if (!opened.ok && !this.#isClosed) ports.timers.after(RETRY_MS, () => void this.#open(damage));
     if (!opened.ok) return;
     const state = opened.value;
     if (this.#isClosed) return state.close();
     this.#state = state;
     const isNeeded = (): boolean => members().length > 1;
-    const shared = new SharedRuns({
+    const shared = new RunReplicator({
       state,
       node,
       journal,
@@ -141,7 +141,7 @@ export class RunHomes {
       random: ports.random,
       endedRunsMax: ports.endedRunsMax,
     });
-    await this.#recall(shared, damage);
+    await this.#recover(shared, damage);
     if (this.#isClosed) return;
     const ownership = Ownership.open({
       state,
@@ -152,29 +152,29 @@ export class RunHomes {
       hasHomes: true,
       candidates: () => candidatesAmong(members()),
       terms: TERMS,
-      ...PATIENCE,
-      activate: (home) => this.#standFor(home as NodeId, shared),
+      ...TIMEOUTS,
+      activate: (owner) => this.#takeOver(owner as NodeId, shared),
     });
     if (!ownership.ok) return;
     this.#ownership = ownership.value;
-    this.#endHomes = shared.homes((home) => void ownership.value.claim(home));
+    this.#stopWatching = shared.watchOwners((owner) => void ownership.value.claim(owner));
   }
 
-  async #recall(shared: SharedRuns, damage: SkeinError | undefined): Promise<void> {
+  async #recover(shared: RunReplicator, damage: SkeinError | undefined): Promise<void> {
     const { system } = this.#parts;
     const runs = this.#parts.runs();
     const recalled = new Set<RunId>();
-    const hear = (some: readonly RunId[]) => {
+    const collect = (some: readonly RunId[]) => {
       for (const run of some) recalled.add(run);
     };
     const logs = shared.logsOf(system.node);
-    this.#endHomes = () => logs.close();
-    do await logs.whole();
-    while (!this.#isClosed && !(await shared.recall(logs, hear)));
-    const unheard = await shared.unheard(logs);
+    this.#stopWatching = () => logs.close();
+    do await logs.caughtUp();
+    while (!this.#isClosed && !(await shared.recover(logs, collect)));
+    const missed = await shared.missedCommands(logs);
     logs.close();
     if (this.#isClosed) return;
-    for (const run of new Set(unheard.map((word) => word.run)))
+    for (const run of new Set(missed.map((command) => command.run)))
       await runs.note(run, { type: 'run.moved' }, false);
     // The local copies of runs that have moved are stale and must not wake. The runs of other owner
     // nodes come back only if this node stands in for them again.
@@ -187,63 +187,66 @@ export class RunHomes {
     }
     if (damage) await runs.giveUpAll(lost, damage);
     this.#shared = shared;
-    void this.#lookForRoom();
-    void this.#tellAgain(unheard);
+    void this.#checkSpace();
+    void this.#redeliver(missed);
     runs.share();
     await this.#parts.hearApprovals();
     runs.resume(await this.#parts.unfinished());
     await runs.wakeDue();
   }
 
-  async #lookForRoom(): Promise<void> {
+  async #checkSpace(): Promise<void> {
     if (this.#isClosed) return;
     const room = await this.#state?.room();
     // If the check fails, the previous answer stands.
-    if (room?.ok) this.#hasRoom = room.value > ROOM_MIN;
-    this.#parts.ports.timers.after(ROOM_EVERY_MS, () => void this.#lookForRoom());
+    if (room?.ok) this.#hasRoom = room.value > FREE_SPACE_MIN;
+    this.#parts.ports.timers.after(SPACE_CHECK_MS, () => void this.#checkSpace());
   }
 
   /**
    * Delivers missed signals and cancellations, and retries while the other nodes are unreachable.
    */
-  async #tellAgain(unheard: readonly Unheard[], triesLeft = TELL_TRIES): Promise<void> {
+  async #redeliver(
+    missed: readonly MissedCommand[],
+    triesLeft = REDELIVERY_ATTEMPTS,
+  ): Promise<void> {
     const { system, ports, control } = this.#parts;
-    const left: Unheard[] = [];
-    for (const word of unheard) {
-      const { run, signal } = word;
-      const told = signal
+    const left: MissedCommand[] = [];
+    for (const command of missed) {
+      const { run, signal } = command;
+      const result = signal
         ? await control().signal(run, signal.name, signal)
         : await control().cancel(run, 'an earlier request');
-      const isLater = !told.ok && told.error.code !== 'RUN_CONFLICT' && triesLeft > 0;
+      const isLater = !result.ok && result.error.code !== 'RUN_CONFLICT' && triesLeft > 0;
       const said = signal ? `the signal ${signal.name}` : 'the cancellation';
-      if (isLater) left.push(word);
-      else if (told.ok) system.log.warn('signal or cancellation delivered late', { run, said });
+      if (isLater) left.push(command);
+      else if (result.ok) system.log.warn('signal or cancellation delivered late', { run, said });
       else
         system.log.error('signal or cancellation could not be delivered', {
           run,
           said,
-          error: told.error,
+          error: result.error,
         });
     }
     if (left.length === 0 || this.#isClosed) return;
-    ports.timers.after(AGAIN_MS, () => void this.#tellAgain(left, triesLeft - 1));
+    ports.timers.after(RETRY_MS, () => void this.#redeliver(left, triesLeft - 1));
   }
 
   /**
    * Executes the runs of an owner node, which is this node or one that is unavailable. Returns a
    * function that hands them back.
    */
-  async #standFor(home: NodeId, shared: SharedRuns): Promise<() => Promise<void>> {
+  async #takeOver(owner: NodeId, shared: RunReplicator): Promise<() => Promise<void>> {
     const { system, ports, runs, members } = this.#parts;
-    const isOwn = home === system.node;
-    const logs = shared.logsOf(home);
+    const isOwn = owner === system.node;
+    const logs = shared.logsOf(owner);
     let isOver = false;
     // A node that has returned or just joined executes its own runs, and gets its lease back
     // shortly. A draining node does not.
     const isAway = () =>
-      candidatesAmong(members()).every(({ node, weight }) => node !== home || weight === 0);
+      candidatesAmong(members()).every(({ node, weight }) => node !== owner || weight === 0);
     let count = 0;
-    const goOn = (adopted: readonly RunId[]): void => {
+    const resume = (adopted: readonly RunId[]): void => {
       if (isOver) for (const run of adopted) shared.release(run);
       else runs().resume(adopted);
       count += isOver ? 0 : adopted.length;
@@ -252,15 +255,15 @@ export class RunHomes {
     let knowsEnds = false;
     const adopt = async (): Promise<boolean> => {
       const all = logs.all();
-      if (isOwn) return shared.adopt(home, all, goOn);
+      if (isOwn) return shared.adopt(owner, all, resume);
       if (!this.#parts.takesWork() || !isAway()) return false;
       // The node may have restarted and resumed its runs before membership shows it. If it writes
       // after this check, that write fences this node off.
       const isIdle = all?.every((log) => log.isOver);
-      if (!isIdle && (await this.#parts.answers(home))) return false;
-      return shared.adopt(home, all, goOn);
+      if (!isIdle && (await this.#parts.answers(owner))) return false;
+      return shared.adopt(owner, all, resume);
     };
-    const look = async (): Promise<void> => {
+    const scan = async (): Promise<void> => {
       // This node may have lost its lease for a while, and another may have taken over some of its
       // runs.
       if (isOwn) await runs().leave(shared.overtaken(logs));
@@ -268,16 +271,16 @@ export class RunHomes {
       const isWhole = seen === changes || (await adopt());
       if (isWhole) seen = changes;
       if (count > 0 && !isOwn)
-        system.log.info('taking over runs of an unavailable node', { home, runs: count });
+        system.log.info('taking over runs of an unavailable node', { home: owner, runs: count });
       count = 0;
       // Finished runs are copied once, after the unfinished ones.
-      if (!isOwn && isWhole && !knowsEnds) await shared.remember(home, logs.all());
+      if (!isOwn && isWhole && !knowsEnds) await shared.copyFinished(owner, logs.all());
       knowsEnds ||= isWhole;
       if (isOver || this.#isClosed) return;
       if (isOwn && isWhole) logs.close();
-      else ports.timers.after(LOOK_EVERY_MS, look);
+      else ports.timers.after(RESCAN_MS, scan);
     };
-    void logs.whole().then(look);
+    void logs.caughtUp().then(scan);
     return async () => {
       isOver = true;
       logs.close();
@@ -285,7 +288,7 @@ export class RunHomes {
       // If another node has taken over a run, the next write here is rejected. Only a draining node
       // hands its runs over. When a node stops, they resume after its restart or on the node that
       // takes its lease.
-      if (!isOwn || (isAway() && !this.#isClosed)) await runs().leave(shared.runsOf(home));
+      if (!isOwn || (isAway() && !this.#isClosed)) await runs().leave(shared.runsOf(owner));
     };
   }
 }

@@ -12,28 +12,28 @@ export interface Frame {
 }
 
 /** Returns an identity for an event that is the same in every journal. */
-export const wordOf = (event: JournalEvent & { readonly atMs?: number }): string =>
+export const identityOfEvent = (event: JournalEvent & { readonly atMs?: number }): string =>
   `${(Object(event.body) as { readonly atMs?: number }).atMs ?? event.atMs} ${digestWith('', event)}`;
 
 /**
  * Returns the index at which the current event history starts. Earlier events belong to a stale
  * copy.
  */
-export const startIn = (events: readonly JournalEvent[]): number =>
+export const historyStartIn = (events: readonly JournalEvent[]): number =>
   Math.max(
     0,
     events.findLastIndex(({ type }) => type === 'run.started'),
   );
 
 /** Removes the effect log, which can be large and is not needed to resume a run. */
-export const untaped = (body: Json): object => {
+export const withoutEffectLog = (body: Json): object => {
   const { tape: _, ...needed } = Object(body) as { readonly tape?: Json };
   return needed;
 };
 
 /** Extends a digest by one event. The timestamp is excluded, because each node sets its own. */
 export const digestWith = (digest: string, { type, body }: JournalEvent): string => {
-  const event = canonicalJson({ type, ...untaped(body), atMs: 0 });
+  const event = canonicalJson({ type, ...withoutEffectLog(body), atMs: 0 });
   return createHash('sha256').update(digest).update(event).digest('base64url').slice(0, 22);
 };
 
@@ -42,8 +42,8 @@ export const digestWith = (digest: string, { type, body }: JournalEvent): string
  * that.
  */
 export const isOverBy = ({ events }: Pick<Frame, 'events'>): boolean | undefined => {
-  const said = events.findLast(({ type }) =>
+  const last = events.findLast(({ type }) =>
     ['run.completed', 'run.retried', 'run.undoing'].includes(type),
   );
-  return said && said.type === 'run.completed';
+  return last && last.type === 'run.completed';
 };

@@ -34,15 +34,22 @@ import { readRun } from '../history/load-run.ts';
 import { packagesIn } from '../history/run-index-tables.ts';
 import { runStream } from '../history/run-log.ts';
 import { recordOf } from '../history/run-record.ts';
-import { type Entry, HomeLogs, type LogFacts, logPrefix } from './owner-logs.ts';
+import { type Entry, type LogFacts, logPrefix, OwnerLogs } from './owner-logs.ts';
 import { PART_LENGTH, ReplicaStore } from './replica-store.ts';
-import { digestWith, type Frame, isOverBy, startIn, untaped, wordOf } from './run-frames.ts';
+import {
+  digestWith,
+  type Frame,
+  historyStartIn,
+  identityOfEvent,
+  isOverBy,
+  withoutEffectLog,
+} from './run-frames.ts';
 
 /** The position at which a frame starts, in the replicated log and in this node's journal. */
-type Place = Pick<Shared, 'length' | 'digest' | 'sequence'>;
+type Position = Pick<Replica, 'length' | 'digest' | 'sequence'>;
 
 /** The location of a run's replicated log, and how far replication has got. */
-interface Shared {
+interface Replica {
   readonly run: RunId;
   readonly log: string;
   readonly number: number;
@@ -58,13 +65,13 @@ interface Shared {
    * The position and size of each frame that this incarnation has written. That is enough to
    * rebuild the frames from the journal.
    */
-  readonly frames: (Place & Readonly<Record<keyof Frame, number>>)[];
+  readonly frames: (Position & Readonly<Record<keyof Frame, number>>)[];
   state: 'ours' | 'lost';
   /** The push in progress. A caller that arrives meanwhile waits for one more push. */
   pushing: Promise<void> | undefined;
 }
 
-export interface SharedRunsParts {
+export interface RunReplicatorParts {
   readonly state: SharedState;
   readonly node: NodeId;
   readonly journal: Journal;
@@ -90,29 +97,29 @@ const ENTRIES_EACH = 10;
  * writes.
  */
 const WRITTEN_MAX = 10_000;
-const HOMES = 'home.';
+const OWNER_PREFIX = 'home.';
 
 /** Replicates the event histories of runs to the cluster's shared state. */
-export class SharedRuns {
-  readonly #parts: SharedRunsParts;
+export class RunReplicator {
+  readonly #parts: RunReplicatorParts;
   readonly #store: ReplicaStore;
-  readonly #runs = new Map<RunId, Shared>();
+  readonly #runs = new Map<RunId, Replica>();
   /** The number of slots that this node has allocated. */
   #slots = 0;
   /**
    * The slots of finished runs, oldest first, with their entry counts. Until a slot is reused,
    * other nodes can read how its run ended.
    */
-  readonly #over = new Map<number, number>();
+  readonly #finishedSlots = new Map<number, number>();
   /** The log that this incarnation last wrote to each slot of each owner node, finished or not. */
-  readonly #written = new Map<string, Shared>();
+  readonly #written = new Map<string, Replica>();
   /** The sequence number of this node's latest log. */
   #number = 0;
   /** This node's runs that another node has taken over. */
   readonly elsewhere = new Set<RunId>();
   #isClosed = false;
 
-  constructor(parts: SharedRunsParts) {
+  constructor(parts: RunReplicatorParts) {
     const { state, journal, contents, timers } = parts;
     this.#parts = parts;
     this.#store = new ReplicaStore({ state, journal, contents, timers });
@@ -122,14 +129,14 @@ export class SharedRuns {
    * Registers this node as an owner of logs, and reports every node that is one. Returns a function
    * that stops the watch.
    */
-  homes(onHome: (home: NodeId) => void): () => void {
+  watchOwners(onOwner: (owner: NodeId) => void): () => void {
     const { state, node } = this.#parts;
-    void this.#store.write(`${HOMES}${node}`, null);
+    void this.#store.write(`${OWNER_PREFIX}${node}`, null);
     let wasAway = false;
-    const watched = state.watch(HOMES, (change) => {
+    const watched = state.watch(OWNER_PREFIX, (change) => {
       wasAway ||= change.kind === 'lost';
       if (change.kind === 'caught-up' && wasAway) void this.#restore();
-      if (change.kind === 'entry') onHome(change.key.slice(HOMES.length) as NodeId);
+      if (change.kind === 'entry') onOwner(change.key.slice(OWNER_PREFIX.length) as NodeId);
     });
     return watched.ok ? watched.value : () => undefined;
   }
@@ -138,7 +145,7 @@ export class SharedRuns {
    * Settles when all of a run's journaled events are replicated, or with `lost` if another node has
    * taken it over. Waits while the shared state is unavailable.
    */
-  async keep(runId: RunId): Promise<'kept' | 'lost'> {
+  async replicate(runId: RunId): Promise<'kept' | 'lost'> {
     const known = this.#runs.get(runId);
     if (!known && !this.#parts.isNeeded()) return 'kept';
     const shared = known ?? this.#begin(runId);
@@ -167,7 +174,7 @@ export class SharedRuns {
     this.release(runId);
     if (shared?.state !== 'ours' || shared.home !== this.#parts.node) return;
     this.elsewhere.delete(runId);
-    this.#over.set(shared.slot, shared.length);
+    this.#finishedSlots.set(shared.slot, shared.length);
   }
 
   /** Stops replicating a run that another node takes over. */
@@ -178,13 +185,13 @@ export class SharedRuns {
   }
 
   /** Returns the runs that this node currently holds for an owner node. */
-  runsOf(home: NodeId): readonly RunId[] {
-    return [...this.#runs].flatMap(([run, shared]) => (shared.home === home ? run : []));
+  runsOf(owner: NodeId): readonly RunId[] {
+    return [...this.#runs].flatMap(([run, shared]) => (shared.home === owner ? run : []));
   }
 
   /** Starts watching the logs of an owner node. The caller must close the result. */
-  logsOf(home: NodeId): HomeLogs {
-    return new HomeLogs(this.#parts.state, home);
+  logsOf(owner: NodeId): OwnerLogs {
+    return new OwnerLogs(this.#parts.state, owner);
   }
 
   /**
@@ -192,7 +199,7 @@ export class SharedRuns {
    * and notes those that others have taken over. Nothing may be replicated before this, because a
    * new log could overwrite an unread one. Returns false while the logs are unknown.
    */
-  async recall(logs: HomeLogs, onRuns: (runs: readonly RunId[]) => void): Promise<boolean> {
+  async recover(logs: OwnerLogs, onRuns: (runs: readonly RunId[]) => void): Promise<boolean> {
     const { node } = this.#parts;
     const all = logs.all();
     for (const { run, slot, number } of all ?? []) {
@@ -202,7 +209,8 @@ export class SharedRuns {
     }
     // The other slots hold logs that a later log of the same run has superseded.
     const inUse = new Set((all ?? []).map(({ slot }) => slot));
-    for (let slot = 0; slot < this.#slots; slot++) if (!inUse.has(slot)) this.#over.set(slot, 0);
+    for (let slot = 0; slot < this.#slots; slot++)
+      if (!inUse.has(slot)) this.#finishedSlots.set(slot, 0);
     const own = (all ?? []).filter(({ isOver, by }) => !isOver && by === node);
     await this.#takeAll(node, own, onRuns);
     const over = (all ?? []).filter(({ isOver }) => isOver);
@@ -216,24 +224,24 @@ export class SharedRuns {
    * next log entry. Returns false if some could not be read or written.
    */
   async adopt(
-    home: NodeId,
-    all: ReturnType<HomeLogs['all']>,
+    owner: NodeId,
+    all: ReturnType<OwnerLogs['all']>,
     onRuns: (runs: readonly RunId[]) => void,
   ): Promise<boolean> {
-    const isOwn = home === this.#parts.node;
+    const isOwn = owner === this.#parts.node;
     // The owner node must also learn how its runs ended on other nodes.
     const isWanted = ({ isOver, run }: LogFacts) => !isOver || (isOwn && this.elsewhere.has(run));
-    return all !== undefined && this.#takeAll(home, all.filter(isWanted), onRuns);
+    return all !== undefined && this.#takeAll(owner, all.filter(isWanted), onRuns);
   }
 
   /** Copies the recently finished runs of an unavailable node into the local journal. */
-  async remember(home: NodeId, all: ReturnType<HomeLogs['all']>): Promise<void> {
+  async copyFinished(owner: NodeId, all: ReturnType<OwnerLogs['all']>): Promise<void> {
     const ended = (all ?? []).filter(({ isOver }) => isOver);
-    await this.#takeAll(home, ended, () => undefined);
+    await this.#takeAll(owner, ended, () => undefined);
   }
 
   /** Returns this node's runs that another node took over while this one was unreachable. */
-  overtaken(logs: HomeLogs): readonly RunId[] {
+  overtaken(logs: OwnerLogs): readonly RunId[] {
     const { node } = this.#parts;
     return (logs.all() ?? []).flatMap(({ run, log, by, length }) => {
       const known = this.#runs.get(run);
@@ -246,18 +254,22 @@ export class SharedRuns {
    * over. If the cluster was unreachable at the time, they are in no replicated log and only this
    * node knows of them.
    */
-  async unheard(logs: HomeLogs): Promise<readonly Unheard[]> {
+  async missedCommands(logs: OwnerLogs): Promise<readonly MissedCommand[]> {
     const { node, journal } = this.#parts;
-    const found: Unheard[] = [];
+    const found: MissedCommand[] = [];
     for (const facts of (logs.all() ?? []).filter(({ by }) => by !== node)) {
       const { run } = facts;
       const own = await readRun(journal, run);
       const frames = own.ok ? await this.#store.readFrames(node, facts) : undefined;
       if (!own.ok || !frames) continue;
-      const told = new Set(frames.flatMap(({ events }) => events.map((event) => wordOf(event))));
-      const words = own.value.slice(startIn(own.value)).filter((event) => !told.has(wordOf(event)));
-      for (const { type, body } of words) {
-        const { name, by, value, outcome } = Object(body) as Partial<Word>;
+      const replicated = new Set(
+        frames.flatMap(({ events }) => events.map((event) => identityOfEvent(event))),
+      );
+      const unreplicated = own.value
+        .slice(historyStartIn(own.value))
+        .filter((event) => !replicated.has(identityOfEvent(event)));
+      for (const { type, body } of unreplicated) {
+        const { name, by, value, outcome } = Object(body) as Partial<CommandBody>;
         const { error } = Object(outcome) as { readonly error?: SkeinError };
         if (type === 'run.signalled' && name !== undefined && by !== undefined && value) {
           const loaded = await loadValue(value, journal);
@@ -279,9 +291,9 @@ export class SharedRuns {
     this.#store.close();
   }
 
-  #begin(runId: RunId): Shared {
-    const slot = this.#place();
-    const shared: Shared = {
+  #begin(runId: RunId): Replica {
+    const slot = this.#pickSlot();
+    const shared: Replica = {
       log: Buffer.from(this.#parts.random.bytes(9)).toString('base64url'),
       number: ++this.#number,
       home: this.#parts.node,
@@ -302,19 +314,20 @@ export class SharedRuns {
    * Picks a slot for a new log: a new one while few finished logs are kept, otherwise the oldest
    * finished one.
    */
-  #place(): number {
-    const entries = [...this.#over.values()].reduce((sum, length) => sum + length, 0);
-    const [oldest] = this.#over.keys();
+  #pickSlot(): number {
+    const entries = [...this.#finishedSlots.values()].reduce((sum, length) => sum + length, 0);
+    const [oldest] = this.#finishedSlots.keys();
     const { endedRunsMax = ENDED_RUNS_MAX } = this.#parts;
-    const isRoomy = this.#over.size < endedRunsMax && entries < endedRunsMax * ENTRIES_EACH;
-    if (oldest === undefined || isRoomy) return this.#slots++;
-    this.#over.delete(oldest);
+    const hasSpace =
+      this.#finishedSlots.size < endedRunsMax && entries < endedRunsMax * ENTRIES_EACH;
+    if (oldest === undefined || hasSpace) return this.#slots++;
+    this.#finishedSlots.delete(oldest);
     return oldest;
   }
 
-  async #push(shared: Shared): Promise<void> {
+  async #push(shared: Replica): Promise<void> {
     const known = shared.length === 0 ? await readRun(this.#parts.journal, shared.run) : undefined;
-    if (known?.ok) shared.sequence = startIn(known.value);
+    if (known?.ok) shared.sequence = historyStartIn(known.value);
     while (shared.state === 'ours' && !this.#isClosed) {
       const frame = await this.#frameAfter(shared.run, shared.sequence, FRAME_EVENTS);
       const [events, values] = [frame.events.length, frame.values.length];
@@ -334,10 +347,10 @@ export class SharedRuns {
   async #restore(): Promise<void> {
     const { node } = this.#parts;
     this.#store.clearRevisions();
-    await this.#store.write(`${HOMES}${node}`, null);
-    for (const [home, written] of Map.groupBy([...this.#written.values()], (each) => each.home)) {
-      const logs = this.logsOf(home);
-      await logs.whole();
+    await this.#store.write(`${OWNER_PREFIX}${node}`, null);
+    for (const [owner, written] of Map.groupBy([...this.#written.values()], (each) => each.home)) {
+      const logs = this.logsOf(owner);
+      await logs.caughtUp();
       const all = logs.all();
       logs.close();
       // The shared state is unavailable again. This repeats when it returns.
@@ -355,7 +368,7 @@ export class SharedRuns {
    * Rewrites the frames that the shared state lacks. If its digest matches none that this node
    * wrote, all frames are rewritten, because one may now be another node's.
    */
-  async #writeAgain(shared: Shared, found: string | undefined): Promise<void> {
+  async #writeAgain(shared: Replica, found: string | undefined): Promise<void> {
     if (found === shared.digest) return;
     const from = shared.frames.findIndex(({ digest }) => digest === found);
     const lost = shared.frames.slice(Math.max(0, from));
@@ -375,7 +388,7 @@ export class SharedRuns {
     // copied the event.
     const events = (page.ok ? page.value : []).map(({ type, body, atMs }) => ({
       type,
-      body: { atMs, ...untaped(body) },
+      body: { atMs, ...withoutEffectLog(body) },
     }));
     return { events, values: await this.#valuesOf(events) };
   }
@@ -385,7 +398,7 @@ export class SharedRuns {
     const values: Json[] = [];
     for (const { body } of events) {
       const packages = packagesIn(body);
-      for (const hash of packages) await this.#store.keepPackage(hash);
+      for (const hash of packages) await this.#store.replicatePackage(hash);
       for (const hash of hashesIn(body)) {
         if (packages.includes(hash)) continue;
         const value = await loadValue({ hash, bytes: 0 }, this.#parts.journal);
@@ -396,7 +409,7 @@ export class SharedRuns {
   }
 
   /** Writes a frame at a position, and advances the position. */
-  async #append(shared: Shared, place: Place, frame: Frame): Promise<void> {
+  async #append(shared: Replica, place: Position, frame: Frame): Promise<void> {
     const { node: by } = this.#parts;
     const { run, log, number } = shared;
     const digest = frame.events.reduce(digestWith, place.digest);
@@ -418,7 +431,7 @@ export class SharedRuns {
   }
 
   async #takeAll(
-    home: NodeId,
+    owner: NodeId,
     all: readonly LogFacts[],
     onRuns: (runs: readonly RunId[]) => void,
   ): Promise<boolean> {
@@ -426,7 +439,7 @@ export class SharedRuns {
     let isWhole = true;
     for (let at = 0; at < wanted.length && !this.#isClosed; at += READ_AT_ONCE) {
       const some = wanted.slice(at, at + READ_AT_ONCE);
-      const taken = await Promise.all(some.map((facts) => this.#take(home, facts)));
+      const taken = await Promise.all(some.map((facts) => this.#take(owner, facts)));
       isWhole &&= !taken.includes('unknown');
       onRuns(some.flatMap(({ run }, place) => (taken[place] === 'ours' ? run : [])));
     }
@@ -436,18 +449,18 @@ export class SharedRuns {
   /**
    * Copies a log into the local journal. Returns `unknown` if it could not be read or written now.
    */
-  async #take(home: NodeId, facts: LogFacts): Promise<'ours' | 'over' | 'unknown'> {
+  async #take(owner: NodeId, facts: LogFacts): Promise<'ours' | 'over' | 'unknown'> {
     const { run, log, number, slot, length, digest, isOver } = facts;
-    const copied = await this.#copyHere(home, facts);
+    const copied = await this.#copyHere(owner, facts);
     if (copied === undefined) return 'unknown';
     const { sequence, isEnded } = copied;
     this.elsewhere.delete(run);
-    if (isOver && home === this.#parts.node) this.#over.set(slot, length);
+    if (isOver && owner === this.#parts.node) this.#finishedSlots.set(slot, length);
     if (isOver) return 'over';
     this.#runs.set(run, {
       log,
       number,
-      home,
+      home: owner,
       slot,
       length,
       digest,
@@ -460,7 +473,7 @@ export class SharedRuns {
     if (!isEnded) return 'ours';
     // The node died before it replicated the run's end. Without that, other nodes would execute the
     // run again.
-    void this.keep(run).then(() => this.end(run));
+    void this.replicate(run).then(() => this.end(run));
     return 'over';
   }
 
@@ -471,24 +484,24 @@ export class SharedRuns {
    * ended.
    */
   async #copyHere(
-    home: NodeId,
+    owner: NodeId,
     facts: LogFacts,
   ): Promise<{ readonly sequence: number; readonly isEnded: boolean } | undefined> {
     const { journal, contents } = this.#parts;
     const { run } = facts;
     const own = await readRun(journal, run);
     if (!own.ok) return undefined;
-    const from = startIn(own.value);
+    const from = historyStartIn(own.value);
     let digest = '';
     for (const [at, event] of own.value.slice(from).entries()) {
       digest = digestWith(digest, event);
       if (digest !== facts.digest) continue;
       if (own.value.at(-1)?.type === 'run.moved' && !facts.isOver)
-        await this.#comesBack(run, own.value);
+        await this.#reclaim(run, own.value);
       const later = own.value.slice(from + at + 1);
       return { sequence: from + at + 1, isEnded: isOverBy({ events: later }) === true };
     }
-    const frames = await this.#store.readFrames(home, facts);
+    const frames = await this.#store.readFrames(owner, facts);
     if (!frames) return undefined;
     const events = frames.flatMap((frame) => frame.events);
     for (const value of frames.flatMap(({ values }) => values)) await contents.store(value).written;
@@ -504,7 +517,7 @@ export class SharedRuns {
   /**
    * Takes back a run that no node has resumed since it was handed over. A paused run stays paused.
    */
-  async #comesBack(run: RunId, events: readonly RecordedEvent[]): Promise<void> {
+  async #reclaim(run: RunId, events: readonly RecordedEvent[]): Promise<void> {
     const { journal, node } = this.#parts;
     const isPaused = recordOf(events)?.paused !== undefined;
     const body = { node, ...(isPaused ? { isPaused } : {}) };
@@ -513,12 +526,12 @@ export class SharedRuns {
 }
 
 /** A signal that a run has missed, or a missed cancellation if `signal` is absent. */
-export interface Unheard {
+export interface MissedCommand {
   readonly run: RunId;
   readonly signal?: { readonly name: string; readonly by: string; readonly value: Json };
 }
 
-interface Word {
+interface CommandBody {
   readonly name: string;
   readonly by: string;
   readonly value: StoredValue;

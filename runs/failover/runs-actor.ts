@@ -19,9 +19,9 @@ import type { RunController } from '../engine/run-controller.ts';
 import type { RunQuery } from './merge-results.ts';
 
 /** A control operation on one run. Its first argument is the run ID. */
-export type Steering = Exclude<keyof RunControl, 'follow'>;
+export type ControlOperation = Exclude<keyof RunControl, 'follow'>;
 
-export interface Own {
+export interface LocalRuns {
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;
   readonly control: RunController;
   readonly approvals: NodeApprovals;
@@ -33,7 +33,7 @@ export interface Own {
 
 export const RUNS = 'runs';
 /** The longest time for which a poll for events is held open. */
-export const LISTEN_MS = 20_000;
+export const LONG_POLL_MS = 20_000;
 export const APPROVALS_MAX = 100;
 
 const text = Type.String({ maxLength: 1_000 });
@@ -138,18 +138,22 @@ export const isApproval = checker(
 /** Serves other nodes' requests about this node's runs. */
 export const runsActor = defineActor({
   kind: RUNS,
-  initial: (own: Own) => own,
+  initial: (own: LocalRuns) => own,
   receive: {
     query: (own, query: RunQuery, ctx) =>
-      ctx.replyLater(ifSound(checks.query(query), () => own.query(query))),
-    steer: (own, order: { readonly wish: Steering; readonly args: readonly Json[] }, ctx) => {
+      ctx.replyLater(ifValid(checks.query(query), () => own.query(query))),
+    steer: (
+      own,
+      order: { readonly wish: ControlOperation; readonly args: readonly Json[] },
+      ctx,
+    ) => {
       const steer = own.control[order.wish] as (
         ...args: readonly Json[]
       ) => Promise<Result<unknown>>;
       const { askedFrom } = ctx;
-      const isStranger = askedFrom !== undefined && order.wish === 'fork' && !own.isOwn(askedFrom);
-      const follow = () => (isStranger ? refuseFork(own, order.args) : steer(...order.args));
-      return ctx.replyLater(ifSound(checks.steer(order), follow));
+      const isForeign = askedFrom !== undefined && order.wish === 'fork' && !own.isOwn(askedFrom);
+      const follow = () => (isForeign ? refuseFork(own, order.args) : steer(...order.args));
+      return ctx.replyLater(ifValid(checks.steer(order), follow));
     },
     /**
      * Long-polls for the events after the first `told`, and for the outcome once the run has
@@ -157,12 +161,14 @@ export const runsActor = defineActor({
      */
     hear: (own, request: { readonly run: string; readonly told: number }, ctx) =>
       ctx.replyLater(
-        ifSound(checks.hear(request), () => own.control.hear(request.run, request.told, LISTEN_MS)),
+        ifValid(checks.hear(request), () =>
+          own.control.pollEvents(request.run, request.told, LONG_POLL_MS),
+        ),
       ),
     here: (own) => success(own.keepsRuns()),
     approvals: (own, _all: null, ctx) => ctx.replyLater(own.approvals.list(APPROVALS_MAX)),
     vote: (own, vote: Vote, ctx) =>
-      ctx.replyLater(ifSound(checks.vote(vote), () => own.approvals.vote(vote))),
+      ctx.replyLater(ifValid(checks.vote(vote), () => own.approvals.vote(vote))),
   },
 });
 
@@ -170,16 +176,16 @@ export const runsActor = defineActor({
  * Another operator's node may not fork a run here: a fork can use any plan, read files and spend
  * the tenant's budget. Fails with RUN_NOT_FOUND or ARGUMENT_INVALID.
  */
-async function refuseFork({ query }: Own, [id]: readonly Json[]): Promise<Result<unknown>> {
+async function refuseFork({ query }: LocalRuns, [id]: readonly Json[]): Promise<Result<unknown>> {
   const found = await query({ kind: 'run', run: String(id) });
-  const said = {
+  const problem = {
     found: 'a run of another group',
     expected: 'a run of this group; fork it in the group that ran it',
   };
-  return found.ok ? failure('ARGUMENT_INVALID', { argument: 'run to fork', ...said }) : found;
+  return found.ok ? failure('ARGUMENT_INVALID', { argument: 'run to fork', ...problem }) : found;
 }
 
-async function ifSound<T>(
+async function ifValid<T>(
   checked: Checked<unknown>,
   answer: () => Promise<Result<T>>,
 ): Promise<Result<T>> {

@@ -222,7 +222,7 @@ export type RunEvent =
   | { readonly type: 'step.skipped'; readonly step: string; readonly because: string }
   | { readonly type: 'run.completed'; readonly outcome: RecordedOutcome }
   | Passing;
-const PASSING: ReadonlySet<string> = new Set([
+const TRANSIENT: ReadonlySet<string> = new Set([
   'skill.logged',
   'model.streamed',
 ] satisfies Passing['type'][]);
@@ -230,7 +230,7 @@ const PASSING: ReadonlySet<string> = new Set([
  * Returns whether an event is transient: it is not journaled and has no position in the event
  * history.
  */
-export const isPassing = ({ type }: Pick<RunEvent, 'type'>): boolean => PASSING.has(type);
+export const isTransient = ({ type }: Pick<RunEvent, 'type'>): boolean => TRANSIENT.has(type);
 
 /** The failure that ends a run. */
 export interface RunFailure {

@@ -26,7 +26,7 @@ import { skillsOf } from '../engine/tool-calls.ts';
 import { inputFault, mergeInput } from '../plan/plan-file.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
 import type { RunEvent, RunStarted } from './events.ts';
-import type { Recalled, StoredDefinition } from './load-run.ts';
+import type { LoadedRun, StoredDefinition } from './load-run.ts';
 import { CallInputs } from './recording.ts';
 import { runStream } from './run-log.ts';
 
@@ -74,9 +74,9 @@ export interface ForkParts {
  * ARGUMENT_INVALID, INPUT_INVALID or EFFECT_REPEATED.
  */
 export async function forkRun(
-  recalled: Recalled,
+  recalled: LoadedRun,
   { by, from, input: given, mayRepeat = false }: ForkRun,
-  { system, journal, contents, skills: mended, next, wrongSteps }: ForkParts,
+  { system, journal, contents, skills: replacements, next, wrongSteps }: ForkParts,
 ): Promise<Result<Forked>> {
   const { past } = recalled;
   const definition = { ...recalled.definition, ...next };
@@ -120,7 +120,7 @@ export async function forkRun(
   const stored = await loadValue(record.started.definition, journal);
   if (!stored.ok) return stored;
   const old = stored.value as unknown as StoredDefinition;
-  const skills = { ...old.skills, ...record.skills, ...mended };
+  const skills = { ...old.skills, ...record.skills, ...replacements };
   const { terms, folder } = definition;
   const kept = contents.store({ ...old, plan, terms, folder, input, skills } as unknown as Json);
   const written = await kept.written;
@@ -159,12 +159,12 @@ export async function forkRun(
     }
     if (isKept(id)) events.push({ type: 'step.succeeded', step: id, elapsedMs: 0 });
   }
-  const appended = await writeDown(runId, events, { journal, contents });
+  const appended = await appendEvents(runId, events, { journal, contents });
   if (!appended.ok) return appended;
   return success({ runId, kept: ids.filter(isKept), steps: ids.filter((id) => !isKept(id)) });
 }
 
-async function writeDown(
+async function appendEvents(
   runId: RunId,
   events: readonly RunEvent[],
   { journal, contents }: Pick<ForkParts, 'journal' | 'contents'>,
@@ -191,7 +191,7 @@ function stepsFrom({ steps }: Plan, first: readonly string[]): ReadonlySet<strin
   return found;
 }
 
-function whereItFailed({ definition, past }: Recalled): string | undefined {
+function whereItFailed({ definition, past }: LoadedRun): string | undefined {
   const { failed, outcome } = past.record;
   const { step, item } =
     failed ?? (outcome?.ok === false && outcome.error.code === 'ANSWER_REVOKED' ? outcome : {});
@@ -202,7 +202,7 @@ function whereItFailed({ definition, past }: Recalled): string | undefined {
 /** Parses the fork's starting point. Fails with ARGUMENT_INVALID. */
 function placeOf(
   from: string | undefined,
-  { definition: { plan }, past: { record } }: Pick<Recalled, 'definition' | 'past'>,
+  { definition: { plan }, past: { record } }: Pick<LoadedRun, 'definition' | 'past'>,
 ): Result<{ readonly step: string; readonly call: number }> {
   const [, id = '', call] = /^([^/]*)(?:\/(\d{1,6}))?$/.exec(from ?? '') ?? [];
   const step = plan.steps.find((each) => each.id === id);
@@ -224,7 +224,7 @@ const skillsOfStep = (id: string, { plan, skills }: Pick<RunDefinition, 'plan' |
 /** Returns the steps whose recorded side effects the fork would repeat. */
 async function stepsThatRepeat(
   ids: readonly string[],
-  recalled: Recalled,
+  recalled: LoadedRun,
   isDone: (id: string, call: number) => boolean,
 ): Promise<readonly string[]> {
   const inputs = new CallInputs(recalled);

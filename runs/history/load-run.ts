@@ -25,7 +25,7 @@ export interface StoredDefinition
 export type Past = NonNullable<RunArgs['past']>;
 
 /** Everything needed to resume a run. */
-export interface Recalled {
+export interface LoadedRun {
   readonly definition: RunDefinition;
   readonly past: Past;
   readonly context: TraceContext | undefined;
@@ -35,24 +35,24 @@ export interface Recalled {
  * Loads a run. Returns undefined for a finished run unless `isOver` is true. Fails with
  * RUN_HISTORY_INCOMPLETE or an error of the journal.
  */
-export async function recallRun(
+export async function loadRun(
   runId: RunId,
   journal: JournalReader,
   isOver = false,
-): Promise<Result<Recalled | undefined>> {
-  const recalled = await recallForReport(runId, journal, isOver);
-  const imported = recalled.ok ? recalled.value?.past.record.started.imported : undefined;
-  if (!imported) return recalled;
+): Promise<Result<LoadedRun | undefined>> {
+  const loaded = await loadForReport(runId, journal, isOver);
+  const imported = loaded.ok ? loaded.value?.past.record.started.imported : undefined;
+  if (!imported) return loaded;
   const lacks = 'plan, input or step outputs';
   return failure('RUN_HISTORY_INCOMPLETE', { runId, format: imported.format, lacks });
 }
 
 /** Like `loadRun`, but also returns an imported run, whose definition is only an outline. */
-export async function recallForReport(
+export async function loadForReport(
   runId: RunId,
   journal: JournalReader,
   isOver = false,
-): Promise<Result<Recalled | undefined>> {
+): Promise<Result<LoadedRun | undefined>> {
   const events = await readRun(journal, runId);
   if (!events.ok) return events;
   const record = recordOf(events.value);

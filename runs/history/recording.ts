@@ -31,12 +31,12 @@ import {
 } from '../../contracts/schemas.ts';
 import type { TapedEffect } from '../../sandbox/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
-import { isUndo, outputsOf, undoName, undoOf } from '../engine/compensation.ts';
+import { compensationOf, isUndo, outputsOf, undoName } from '../engine/compensation.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from '../engine/step-items.ts';
-import { givenTo } from '../engine/tool-calls.ts';
+import { targetOfCall } from '../engine/tool-calls.ts';
 import type { Scope } from '../plan/references.ts';
 import type { RunEvent } from './events.ts';
-import { outcomeOf, type Recalled, readRun, recallRun } from './load-run.ts';
+import { type LoadedRun, loadRun, outcomeOf, readRun } from './load-run.ts';
 import type { RunIndex } from './run-index.ts';
 
 /** One recorded attempt of a call. */
@@ -134,11 +134,16 @@ export async function readRecording(file: string): Promise<Result<RunRecording>>
   const checked = isRecording(parsed(text));
   if (!checked.ok) return failure('RECORDING_INVALID', { file, ...checked.mismatch });
   const recording = checked.value as unknown as RunRecording;
-  const astray = recording.calls.findIndex(({ skill }) => !recording.skills[skill]);
-  if (astray < 0) return success(recording);
-  const found = `skill ${recording.calls[astray]?.skill}`;
+  const badIndex = recording.calls.findIndex(({ skill }) => !recording.skills[skill]);
+  if (badIndex < 0) return success(recording);
+  const found = `skill ${recording.calls[badIndex]?.skill}`;
   const expected = `an index into \`skills\`, which has ${recording.skills.length} entries`;
-  return failure('RECORDING_INVALID', { file, pointer: `/calls/${astray}/skill`, found, expected });
+  return failure('RECORDING_INVALID', {
+    file,
+    pointer: `/calls/${badIndex}/skill`,
+    found,
+    expected,
+  });
 }
 
 /**
@@ -153,16 +158,16 @@ export async function recordingOf(
   const found = await runs.find(id);
   if (!found.ok) return found;
   const runId = found.value?.runId;
-  const recalled = runId ? await recallRun(runId, journal, true) : success(undefined);
-  if (!recalled.ok) return recalled;
-  if (!runId || !recalled.value) return failure('RUN_NOT_FOUND', { runId: id });
+  const loaded = runId ? await loadRun(runId, journal, true) : success(undefined);
+  if (!loaded.ok) return loaded;
+  if (!runId || !loaded.value) return failure('RUN_NOT_FOUND', { runId: id });
   const events = await readRun(journal, runId);
   if (!events.ok) return events;
   const outcome = await outcomeOf(runId, journal);
   if (!outcome.ok) return outcome;
-  const { definition, past } = recalled.value;
+  const { definition, past } = loaded.value;
   const { correlationId, tenant, plan, input, terms } = definition;
-  const reader = new CallReader(recalled.value, journal);
+  const reader = new CallReader(loaded.value, journal);
   const calls = await reader.read(events.value);
   if (!calls.ok) return calls;
   return success({
@@ -197,9 +202,9 @@ class CallReader {
   /** The index in `skills` for each skill name in the plan. */
   readonly #places = new Map<string, number>();
 
-  constructor(recalled: Recalled, journal: JournalReader) {
+  constructor(loaded: LoadedRun, journal: JournalReader) {
     this.#journal = journal;
-    this.#inputs = new CallInputs(recalled);
+    this.#inputs = new CallInputs(loaded);
   }
 
   async read(events: readonly RecordedEvent[]): Promise<Result<readonly RecordedCall[]>> {
@@ -296,12 +301,12 @@ interface Facts {
 }
 
 /** Returns the compensation steps of a run and their input. */
-function takenBack({ definition, past }: Recalled): {
+function compensationStepsOf({ definition, past }: LoadedRun): {
   readonly steps: readonly Step[];
   readonly input: Json;
 } {
   if (!past.record.undoing) return { steps: [], input: null };
-  const { plan, input } = undoOf(definition, past);
+  const { plan, input } = compensationOf(definition, past);
   return { steps: plan.steps.filter(({ id }) => isUndo(id)), input };
 }
 
@@ -309,16 +314,16 @@ function takenBack({ definition, past }: Recalled): {
 export class CallInputs {
   /** The steps of the plan, followed by their compensation steps. */
   readonly steps: readonly Step[];
-  readonly #recalled: Recalled;
+  readonly #loaded: LoadedRun;
   readonly #scope: Scope;
   readonly #undoScope: Scope;
   readonly #items = new Map<string, Promise<Result<readonly Item[] | undefined>>>();
 
-  constructor(recalled: Recalled) {
-    const { plan, input } = recalled.definition;
-    this.#recalled = recalled;
-    this.#scope = { input, steps: outputsOf(plan, recalled.past) };
-    const undo = takenBack(recalled);
+  constructor(loaded: LoadedRun) {
+    const { plan, input } = loaded.definition;
+    this.#loaded = loaded;
+    this.#scope = { input, steps: outputsOf(plan, loaded.past) };
+    const undo = compensationStepsOf(loaded);
     this.#undoScope = { input: undo.input, steps: {} };
     this.steps = [...plan.steps, ...undo.steps];
   }
@@ -327,7 +332,7 @@ export class CallInputs {
    * Returns the skill of a call, as the plan names it, and its input. Fails with
    * REFERENCE_UNRESOLVED, or with FILE_UNREADABLE for a file chunk.
    */
-  async of(step: Step, index: number): Promise<ReturnType<typeof givenTo>> {
+  async of(step: Step, index: number): Promise<ReturnType<typeof targetOfCall>> {
     const items = await this.#itemsOf(step);
     if (!items.ok) return items;
     const item = items.value?.[index];
@@ -336,11 +341,11 @@ export class CallInputs {
     if (!read.ok) return read;
     const scope = this.#scopeOf(step);
     const own = items.value ? { ...scope, item: read.value, index } : scope;
-    const { definition, past } = this.#recalled;
+    const { definition, past } = this.#loaded;
     const gave: Json[] = [];
     // Only in a step with tools does a call depend on the outputs of the other calls.
     for (const [call, value] of (step.tools && past.values.get(step.id)) ?? []) gave[call] = value;
-    return givenTo(step, index, { scope: own, gave, skills: definition.skills });
+    return targetOfCall(step, index, { scope: own, gave, skills: definition.skills });
   }
 
   #scopeOf({ id }: Step): Scope {

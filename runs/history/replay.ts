@@ -57,7 +57,7 @@ export const isCutOff = (code: string): boolean =>
  * CPU time varies, so a replay gets this multiple of the limit. A call that only just met it must
  * still pass.
  */
-const PATIENCE = 4;
+const CPU_ALLOWANCE_FACTOR = 4;
 
 /** Replays the calls of one recorded run. */
 export class Replay {
@@ -71,12 +71,12 @@ export class Replay {
   }
 
   /** Replays one call. Never rejects. `replacement` is run instead of the recorded skill. */
-  async repeat(made: RecordedCall, mended?: SkillPackage): Promise<Replayed> {
+  async repeat(made: RecordedCall, replacement?: SkillPackage): Promise<Replayed> {
     const { runId, correlationId, tenant, terms, skills } = this.#recording;
-    const skill = mended ?? (skills[made.skill] as SkillPackage);
+    const skill = replacement ?? (skills[made.skill] as SkillPackage);
     const { attempt, startWallMs, input, effects, result } = made;
     const contract = contractOf(skill.manifest, terms);
-    const lacking = whyNot(this.#recording, made);
+    const lacking = whyNotReplayable(this.#recording, made);
     const isCut = !result.ok && CUT_OFF.has(result.error.code);
     if (lacking || !input.ok || !effects || !contract.ok) {
       const isLost = isCut && !effects && skill.manifest.sandbox !== false;
@@ -99,7 +99,7 @@ export class Replay {
       input: input.value,
       policy: grantsPolicy(grants),
       effects: {},
-      resources: { ...resources, cpuMs: resources.cpuMs * PATIENCE },
+      resources: { ...resources, cpuMs: resources.cpuMs * CPU_ALLOWANCE_FACTOR },
       tape: { seed, startWallMs, effects },
     });
     const isSame = textOf(now) === textOf(result);
@@ -123,17 +123,20 @@ export class Replay {
  * Returns the reason why a call cannot be replayed: TAPE_MISSING, or the error that makes its input
  * unknown.
  */
-export function whyNot({ skills }: RunRecording, { effects, input, skill, result }: RecordedCall) {
+export function whyNotReplayable(
+  { skills }: RunRecording,
+  { effects, input, skill, result }: RecordedCall,
+) {
   const { manifest, peer } = skills[skill] as SkillPackage;
-  const said = (reason: string) => failure('TAPE_MISSING', { skill: manifest.name, reason });
+  const missing = (reason: string) => failure('TAPE_MISSING', { skill: manifest.name, reason });
   if (peer !== undefined)
-    return said(`peer cluster ${peer} executed the call and holds its event history`);
+    return missing(`peer cluster ${peer} executed the call and holds its event history`);
   if (manifest.sandbox === false)
-    return said('the skill runs without the sandbox, so it has no effect log');
+    return missing('the skill runs without the sandbox, so it has no effect log');
   if (!effects && !result.ok && CUT_OFF.has(result.error.code))
-    return said('the call was interrupted, and its effect log was lost');
+    return missing('the call was interrupted, and its effect log was lost');
   if (!effects)
-    return said(
+    return missing(
       'the effect log was not stored: it was too long, or it is on the node that executed the call',
     );
   return input.ok ? undefined : input;

@@ -14,7 +14,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { Contents } from '../../store/index.ts';
-import type { Keeping, RunIndex } from './run-index.ts';
+import type { RetentionPeriods, RunIndex } from './run-index.ts';
 import { runStream } from './run-log.ts';
 import type { RunSummary } from './run-summary.ts';
 import { traceStream } from './stored-traces.ts';
@@ -41,7 +41,7 @@ const EVERY_MS = 10_000;
 const AT_ONCE = 25;
 /** The pause between batches of the journal verification. */
 const PAUSE_MS = 20;
-const NOT_AT_ALL: Keeping = { succeededMs: 0, failedMs: 0 };
+const NO_RETENTION: RetentionPeriods = { succeededMs: 0, failedMs: 0 };
 
 export interface RetentionParts {
   readonly journal: Journal;
@@ -69,7 +69,7 @@ export class Retention {
     this.#mover = parts.mover;
     // With a blob store, the first pass starts at once, so that a misconfiguration is reported
     // immediately.
-    this.#timer = parts.timers.after(parts.mover?.hasStore ? 0 : EVERY_MS, () => void this.#look());
+    this.#timer = parts.timers.after(parts.mover?.hasStore ? 0 : EVERY_MS, () => void this.#tick());
   }
 
   /** The blob store's problem, if the last pass found one. */
@@ -82,16 +82,16 @@ export class Retention {
     this.#timer?.cancel();
   }
 
-  async #look(): Promise<void> {
+  async #tick(): Promise<void> {
     try {
       await this.tidy();
-      if (!this.#isChecked && !this.#isClosed) await this.#check();
+      if (!this.#isChecked && !this.#isClosed) await this.#verify();
     } catch (thrown) {
       // The disk that holds the run index may be full.
       if (!this.#isClosed)
         this.#parts.log.warn('journal cleanup failed', { reason: reasonOf(thrown) });
     }
-    if (!this.#isClosed) this.#timer = this.#parts.timers.after(EVERY_MS, () => void this.#look());
+    if (!this.#isClosed) this.#timer = this.#parts.timers.after(EVERY_MS, () => void this.#tick());
   }
 
   /** Offloads the values and deletes the runs that are due. */
@@ -103,11 +103,11 @@ export class Retention {
     let forgotten = 0;
     for (let isTooLarge = false; !this.#isClosed; ) {
       const found = await this.#parts.index.expired(
-        isTooLarge ? NOT_AT_ALL : keeping,
+        isTooLarge ? NO_RETENTION : keeping,
         clock.wallMs(),
         AT_ONCE,
       );
-      const gone = found.ok && (await this.#forget(found.value));
+      const gone = found.ok && (await this.#delete(found.value));
       if (!found.ok || !gone) break;
       forgotten += found.value.length;
       const wasTooLarge = isTooLarge;
@@ -128,7 +128,7 @@ export class Retention {
    * Returns the journal's remaining size and the number of items deleted, or undefined if the
    * journal is not writable.
    */
-  async #forget(
+  async #delete(
     over: readonly Pick<RunSummary, 'runId' | 'correlationId'>[],
   ): Promise<{ readonly bytes: number; readonly count: number } | undefined> {
     const { journal, index, contents } = this.#parts;
@@ -138,14 +138,14 @@ export class Retention {
     // If the node stops before it updates the index, the next incarnation finds these runs again.
     if (!forgotten.ok || this.#isClosed) return undefined;
     index.drop(runs);
-    const values = await contents.forget(index.unspoken(AT_ONCE));
+    const values = await contents.forget(index.unreferenced(AT_ONCE));
     if (!values.ok || (await this.#mover?.forget(values.value))?.ok === false || this.#isClosed)
       return undefined;
     index.dropValues(values.value);
     return { bytes: forgotten.value.bytes, count: runs.length + values.value.length };
   }
 
-  async #check(): Promise<void> {
+  async #verify(): Promise<void> {
     const { journal, timers, log } = this.#parts;
     const verifying = journal.verify(PAUSE_MS);
     while (!this.#isClosed && (await within(timers, EVERY_MS, verifying)) === 'late')

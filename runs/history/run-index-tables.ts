@@ -42,11 +42,11 @@ type Prepare = (sql: string) => StatementSync;
  * Records the values that an event references. A package is stored once for all its runs, so it is
  * never worth offloading.
  */
-function speakOf(prepare: Prepare, run: string, body: Json): void {
-  const speak = prepare('INSERT OR IGNORE INTO spoken VALUES (?, ?, ?)');
-  for (const hash of packagesIn(body)) speak.run(hash, run, 0);
+function indexReferences(prepare: Prepare, run: string, body: Json): void {
+  const insert = prepare('INSERT OR IGNORE INTO spoken VALUES (?, ?, ?)');
+  for (const hash of packagesIn(body)) insert.run(hash, run, 0);
   for (const { hash, bytes } of valuesIn(body))
-    speak.run(hash, run, bytes >= LIMITS.movedValueBytes ? 1 : 0);
+    insert.run(hash, run, bytes >= LIMITS.movedValueBytes ? 1 : 0);
 }
 
 /** Updates the tables for one journal event. */
@@ -56,8 +56,8 @@ export function indexEvent(
 ): void {
   const run = stream.slice('run/'.length);
   // An event with its own `atMs` was replicated from another node, which counts the run's outcome.
-  const { atMs = writtenAtMs, atMs: heardAtMs } = body as { readonly atMs?: number };
-  speakOf(prepare, run, body);
+  const { atMs = writtenAtMs, atMs: replicatedAtMs } = body as { readonly atMs?: number };
+  indexReferences(prepare, run, body);
   const event = { type, ...(body as object) } as RunEvent;
   const change = (sql: string, ...values: (string | number | null)[]) =>
     prepare(`UPDATE runs SET ${sql}, changed = ? WHERE run = ?`).run(...values, atMs, run);
@@ -109,7 +109,7 @@ export function indexEvent(
       const { outcome } = event;
       const code = outcome.ok ? null : outcome.error.code;
       const state = outcome.ok ? 'succeeded' : 'failed';
-      const heard = heardAtMs === undefined ? 0 : 1;
+      const heard = replicatedAtMs === undefined ? 0 : 1;
       const ended = [state, code, outcome.elapsedMs, heard];
       change('state = ?, code = ?, elapsed = ?, heard = ?, wake = NULL', ...ended);
       prepare(UNMOVED).run(run);

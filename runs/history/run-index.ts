@@ -5,16 +5,25 @@
  */
 
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
-import { type JournalPage, type NodeId, type Result, type RunId, reasonOf, success, type TenantId, type Timers } from '../../contracts/index.ts';
+import {
+  type JournalPage,
+  type NodeId,
+  type Result,
+  type RunId,
+  reasonOf,
+  success,
+  type TenantId,
+  type Timers,
+} from '../../contracts/index.ts';
 import { type JournalReader, openView, unavailable } from '../../store/index.ts';
 import { indexEvent, MOVED, VIEW } from './run-index-tables.ts';
 import type { RunFilter, RunState, RunSummary } from './run-summary.ts';
 
 /** Stands in for a deleted run in the references to a value. */
-const NOBODY = '';
+const DELETED_RUN = '';
 
 /** The retention periods for finished runs. */
-export interface Keeping {
+export interface RetentionPeriods {
   readonly succeededMs: number;
   readonly failedMs: number;
 }
@@ -34,7 +43,7 @@ export class RunIndex {
   readonly #statements = new Map<string, StatementSync>();
   #following: Promise<Result<void>> | undefined;
   /** The journal sequence number up to which events are indexed. */
-  #lookedAt: number | undefined;
+  #indexedUpTo: number | undefined;
 
   /** Without `file`, the index is kept in memory. */
   constructor(journal: JournalReader, timers: Pick<Timers, 'immediate'>, file?: string) {
@@ -57,7 +66,7 @@ export class RunIndex {
            AND (?10 IS NULL OR run IN (SELECT value FROM json_each(?10))) AND (?11 IS NULL OR started < ?11) AND (?12 IS NULL OR tenant = ?12) AND (?13 = 0 OR elapsed IS NULL)
            AND (?15 = 0 OR NOT EXISTS (SELECT 1 FROM json_each(labels) WHERE value GLOB 'experiment=*')) AND (?16 IS NULL OR code = ?16)
          ORDER BY started DESC, rowid DESC LIMIT ?9`;
-    return this.#ask(
+    return this.#query(
       () =>
         this.#sql(select).all(
           state,
@@ -86,13 +95,13 @@ export class RunIndex {
       WHERE (run = ?1 OR correlation = ?1) AND state <> '${MOVED}' LIMIT 1`;
     // Users often omit the `run-` prefix.
     const named = /^[0-9a-f]{16}$/.test(id) ? `run-${id}` : id;
-    return this.#ask(() => this.#sql(select).get(named) as unknown as RunSummary | undefined);
+    return this.#query(() => this.#sql(select).get(named) as unknown as RunSummary | undefined);
   }
 
   /** Returns the runs of one trace. There can be several if a peer cluster requested them. */
   async correlated(correlationId: string): Promise<Result<readonly { readonly run: RunId }[]>> {
     const select = `SELECT run FROM runs WHERE correlation = ? AND state <> '${MOVED}' ORDER BY started DESC LIMIT 100`;
-    return this.#ask(() => this.#sql(select).all(correlationId) as unknown as { run: RunId }[]);
+    return this.#query(() => this.#sql(select).all(correlationId) as unknown as { run: RunId }[]);
   }
 
   /** Returns a batch of suspended runs that are due, and the time at which the next one is. */
@@ -101,7 +110,7 @@ export class RunIndex {
   ): Promise<Result<{ readonly runs: readonly RunId[]; readonly nextMs: number | null }>> {
     const select = 'SELECT run FROM runs WHERE wake <= ? ORDER BY wake LIMIT ?';
     const selectNext = 'SELECT min(wake) AS atMs FROM runs WHERE wake > ?';
-    return this.#ask(() => {
+    return this.#query(() => {
       const runs = this.#sql(select).all(nowMs, DUE_MAX);
       const { atMs } = this.#sql(selectNext).get(nowMs) ?? {};
       return { runs: runs.map(({ run }) => run as RunId), nextMs: atMs as number | null };
@@ -113,14 +122,14 @@ export class RunIndex {
     Result<readonly { readonly run: RunId; readonly tenant: TenantId; readonly node: NodeId }[]>
   > {
     const select = `SELECT run, tenant, node FROM runs WHERE state IN ('running', 'waiting', 'paused')`;
-    return this.#ask(() => this.#sql(select).all() as never);
+    return this.#query(() => this.#sql(select).all() as never);
   }
 
   /** Counts the unfinished runs by state. */
   async counts(): Promise<Result<readonly (readonly [RunState, number])[]>> {
     const states = ['running', 'waiting', 'paused'] as const;
     const select = 'SELECT count(*) AS runs FROM runs WHERE state = ?';
-    return this.#ask(() =>
+    return this.#query(() =>
       states.map((state) => [state, Number(this.#sql(select).get(state)?.runs)] as const),
     );
   }
@@ -129,7 +138,7 @@ export class RunIndex {
   async ends(sinceMs: number): Promise<Result<Readonly<Record<string, number>>>> {
     const select = `SELECT coalesce(code, 'OK') AS code, count(*) AS runs FROM runs
       WHERE state IN ('succeeded', 'failed') AND changed >= ? AND heard = 0 GROUP BY 1`;
-    return this.#ask(() => {
+    return this.#query(() => {
       const rows = this.#sql(select).all(sinceMs);
       return Object.fromEntries(rows.map(({ code, runs }) => [code, runs])) as never;
     });
@@ -138,7 +147,7 @@ export class RunIndex {
   /** Returns the unfinished runs that are neither suspended nor paused, oldest first. */
   async unfinished(): Promise<Result<readonly RunId[]>> {
     const select = `SELECT run FROM runs WHERE state = 'running' ORDER BY started`;
-    return this.#ask(() =>
+    return this.#query(() =>
       this.#sql(select)
         .all()
         .map(({ run }) => run as RunId),
@@ -150,36 +159,36 @@ export class RunIndex {
    * that period starts at the migration.
    */
   async expired(
-    { succeededMs, failedMs }: Keeping,
+    { succeededMs, failedMs }: RetentionPeriods,
     nowMs: number,
     limit: number,
   ): Promise<Result<readonly Pick<RunSummary, 'runId' | 'correlationId'>[]>> {
     const select = `SELECT run AS runId, correlation AS correlationId FROM runs WHERE (state IN ('succeeded', '${MOVED}') AND changed < ?1 AND imported < ?1)
       OR (state = 'failed' AND changed < ?2 AND imported < ?2) ORDER BY changed LIMIT ?3`;
-    return this.#ask(
+    return this.#query(
       () => this.#sql(select).all(nowMs - succeededMs, nowMs - failedMs, limit) as never,
     );
   }
 
   /** Removes runs that have been deleted from the journal. */
   drop(runs: readonly RunId[]): void {
-    const spoken = this.#sql('DELETE FROM spoken WHERE run = ? RETURNING hash');
+    const references = this.#sql('DELETE FROM spoken WHERE run = ? RETURNING hash');
     const mark = this.#sql('INSERT OR IGNORE INTO spoken VALUES (?, ?, 0)');
     const remove = this.#sql('DELETE FROM runs WHERE run = ?');
     // A catch-up transaction may be open, so this uses a savepoint.
     this.#database.exec('SAVEPOINT dropping');
     for (const run of runs) {
-      for (const { hash } of spoken.all(run)) mark.run(hash as string, NOBODY);
+      for (const { hash } of references.all(run)) mark.run(hash as string, DELETED_RUN);
       remove.run(run);
     }
     this.#database.exec('RELEASE dropping');
   }
 
   /** Returns the hashes of values that only deleted runs referenced. */
-  unspoken(limit: number): readonly string[] {
+  unreferenced(limit: number): readonly string[] {
     const select = `SELECT hash FROM spoken AS one WHERE run = ?1
       AND NOT EXISTS (SELECT 1 FROM spoken WHERE hash = one.hash AND run <> ?1) LIMIT ?2`;
-    const rows = this.#sql(select).all(NOBODY, limit);
+    const rows = this.#sql(select).all(DELETED_RUN, limit);
     return rows.map(({ hash }) => hash as string);
   }
 
@@ -187,7 +196,7 @@ export class RunIndex {
   dropValues(hashes: readonly string[]): void {
     const remove = this.#sql('DELETE FROM spoken WHERE hash = ? AND run = ?');
     for (const hash of hashes) {
-      remove.run(hash, NOBODY);
+      remove.run(hash, DELETED_RUN);
       this.moved(hash);
     }
   }
@@ -204,7 +213,7 @@ export class RunIndex {
     const select = `SELECT hash FROM unmoved WHERE hash BETWEEN ?3 AND ?4 AND NOT EXISTS (
       SELECT 1 FROM spoken JOIN runs USING (run)
       WHERE spoken.hash = unmoved.hash AND (state NOT IN ('succeeded', 'failed') OR changed > ?1)) LIMIT ?2`;
-    return this.#ask(() =>
+    return this.#query(() =>
       this.#sql(select)
         .all(overSinceMs, limit, hash ?? '', hash ?? 'g')
         .map((row) => row.hash as string),
@@ -215,7 +224,7 @@ export class RunIndex {
   async lastMoved(): Promise<Result<string | undefined>> {
     const select = `SELECT hash FROM spoken JOIN runs USING (run)
       WHERE large AND state IN ('succeeded', 'failed') AND hash NOT IN unmoved ORDER BY changed DESC LIMIT 1`;
-    return this.#ask(() => this.#sql(select).get()?.hash as string | undefined);
+    return this.#query(() => this.#sql(select).get()?.hash as string | undefined);
   }
 
   /** Records that a value is no longer in the journal. */
@@ -243,7 +252,7 @@ export class RunIndex {
    * Runs a query after the index has caught up with the journal, unless it has been closed
    * meanwhile.
    */
-  async #ask<Answer>(query: () => Answer): Promise<Result<Answer>> {
+  async #query<Answer>(query: () => Answer): Promise<Result<Answer>> {
     const followed = await this.#follow();
     if (!followed.ok) return followed;
     return this.#database.isOpen ? success(query()) : unavailable('the run index is closed');
@@ -258,7 +267,7 @@ export class RunIndex {
         this.#database.close();
         this.#database = openView(undefined, VIEW);
         this.#statements.clear();
-        this.#lookedAt = undefined;
+        this.#indexedUpTo = undefined;
         return this.#catchUp();
       })
       .catch((thrown: unknown) => unavailable(reasonOf(thrown)))
@@ -269,25 +278,25 @@ export class RunIndex {
   }
 
   async #catchUp(): Promise<Result<void>> {
-    this.#lookedAt ??= await this.#place();
+    this.#indexedUpTo ??= await this.#checkpoint();
     for (let pages = 0; ; pages++) {
       // Several pages share a transaction, because they tend to update the same rows.
       if (pages % PAGES_TOGETHER === 0) this.#database.exec('BEGIN');
-      const fromSequence = this.#lookedAt;
+      const fromSequence = this.#indexedUpTo;
       const page = await this.#journal.follow('run/', fromSequence, PAGE);
       if (!this.#database.isOpen) return unavailable('the run index is closed');
       const isOver = page.ok
-        ? page.value.sequence === this.#lookedAt
+        ? page.value.sequence === this.#indexedUpTo
         : page.error.code !== 'JOURNAL_CORRUPT';
       if (page.ok && !isOver) this.#take(page.value);
       // A corrupt event is skipped so that it does not hide other runs. Reading its run reports the
       // error.
       else if (!page.ok && !isOver)
-        this.#lookedAt = (page.error.details as { readonly sequence: number }).sequence;
+        this.#indexedUpTo = (page.error.details as { readonly sequence: number }).sequence;
       if (isOver || (pages + 1) % PAGES_TOGETHER === 0) this.#database.exec('COMMIT');
       if (isOver) return page.ok ? success(undefined) : page;
       // A long catch-up must not block the node.
-      if (this.#lookedAt - fromSequence >= PAGE) await this.pause();
+      if (this.#indexedUpTo - fromSequence >= PAGE) await this.pause();
       if (!this.#database.isOpen) return unavailable('the run index is closed');
     }
   }
@@ -296,7 +305,7 @@ export class RunIndex {
    * Returns the sequence number indexed so far. Resets the index and returns 0 if it belongs to
    * another journal.
    */
-  async #place(): Promise<number> {
+  async #checkpoint(): Promise<number> {
     const { sequence = 0, hash } = this.#sql('SELECT sequence, hash FROM place').get() ?? {};
     const at = Number(sequence);
     const there = await this.#journal.follow('run/', at, 0);
@@ -311,6 +320,6 @@ export class RunIndex {
     for (const event of events) indexEvent((sql) => this.#sql(sql), event);
     const place = this.#sql('INSERT OR REPLACE INTO place VALUES (1, ?, ?)');
     place.run(sequence, hash);
-    this.#lookedAt = sequence;
+    this.#indexedUpTo = sequence;
   }
 }

@@ -36,8 +36,8 @@ export interface RunLogParts {
  * How long to wait for a full disk to get free space. Giving up would lose the record of side
  * effects that have already happened.
  */
-const PATIENCE_MS = 60_000;
-const AGAIN_MS = 1_000;
+const WRITE_TIMEOUT_MS = 60_000;
+const RETRY_MS = 1_000;
 
 /**
  * Appends in order, each time with the expected sequence number. After one append is rejected, no
@@ -47,7 +47,7 @@ const AGAIN_MS = 1_000;
 export class RunLog {
   readonly #parts: RunLogParts;
   #length: number;
-  #lost: SkeinError | undefined;
+  #writeError: SkeinError | undefined;
   #isBegun: boolean;
   #last: Promise<SkeinError | undefined> = Promise.resolve(undefined);
   #contents: Promise<unknown>[] = [];
@@ -74,8 +74,8 @@ export class RunLog {
       : contents.store(value);
     const again = async () => (await contents.store(value).written) ?? success(null);
     const keep = async (result: Result<unknown>) => {
-      const kept = result.ok ? result : await this.#patiently(again, result);
-      if (!kept.ok) this.#lost ??= kept.error;
+      const kept = result.ok ? result : await this.#retryWrite(again, result);
+      if (!kept.ok) this.#writeError ??= kept.error;
     };
     if (written) this.#contents.push(written.then(keep));
     return stored;
@@ -85,13 +85,13 @@ export class RunLog {
    * Retries a write while the journal is temporarily not writable. A run that has not started yet
    * is rejected instead.
    */
-  async #patiently<T>(write: () => Promise<Result<T>>, refused: Result<T>): Promise<Result<T>> {
+  async #retryWrite<T>(write: () => Promise<Result<T>>, refused: Result<T>): Promise<Result<T>> {
     let written = refused;
     // The preceding append may have been delayed.
     if (!written.ok && written.error.code === 'JOURNAL_CONFLICT') written = await write();
-    for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += AGAIN_MS) {
+    for (let waitedMs = 0; waitedMs < WRITE_TIMEOUT_MS; waitedMs += RETRY_MS) {
       if (written.ok || written.error.code !== 'JOURNAL_UNAVAILABLE' || !this.#isBegun) break;
-      await sleep(this.#parts.timers, AGAIN_MS);
+      await sleep(this.#parts.timers, RETRY_MS);
       written = await write();
     }
     return written;
@@ -107,7 +107,7 @@ export class RunLog {
    * nothing may act on them.
    */
   append(events: readonly RunEvent[]): Promise<SkeinError | undefined> {
-    if (this.#lost) return Promise.resolve(this.#lost);
+    if (this.#writeError) return Promise.resolve(this.#writeError);
     const { journal, runId, onEvent } = this.#parts;
     const contents = this.#contents;
     this.#contents = [];
@@ -116,17 +116,19 @@ export class RunLog {
     this.#length += events.length;
     const append = () => journal.append(runStream(runId), recorded, { expectedStreamSequence });
     const written = (result: Result<unknown>): SkeinError | undefined => {
-      if (!result.ok) this.#lost ??= result.error;
+      if (!result.ok) this.#writeError ??= result.error;
       else {
         this.#isBegun = true;
-        void this.shared();
+        void this.replicated();
       }
-      if (!this.#lost)
+      if (!this.#writeError)
         for (const [at, event] of events.entries()) onEvent(event, expectedStreamSequence + at + 1);
-      return this.#lost;
+      return this.#writeError;
     };
     this.#last = Promise.all([append(), this.#last, ...contents]).then(([result]) =>
-      result.ok || this.#lost ? written(result) : this.#patiently(append, result).then(written),
+      result.ok || this.#writeError
+        ? written(result)
+        : this.#retryWrite(append, result).then(written),
     );
     return this.#last;
   }
@@ -135,11 +137,11 @@ export class RunLog {
    * Settles when all events are replicated. Returns an error if another node has taken over the
    * run.
    */
-  async shared(): Promise<SkeinError | undefined> {
+  async replicated(): Promise<SkeinError | undefined> {
     const { share, runId } = this.#parts;
-    if ((await share?.()) !== 'lost') return this.#lost;
+    if ((await share?.()) !== 'lost') return this.#writeError;
     const reason = 'another node has taken over the run';
-    this.#lost ??= skeinError('RUN_INTERRUPTED', { runId, reason });
-    return this.#lost;
+    this.#writeError ??= skeinError('RUN_INTERRUPTED', { runId, reason });
+    return this.#writeError;
   }
 }

@@ -16,7 +16,7 @@ import { type JournalReader, loadValue, type StoredValue } from '../../store/ind
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { Wait } from '../engine/waits.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
-import { type Recalled, recallForReport } from './load-run.ts';
+import { type LoadedRun, loadForReport } from './load-run.ts';
 import { CallInputs } from './recording.ts';
 import type { RunIndex } from './run-index.ts';
 import { type RunRecord, waitsIn } from './run-record.ts';
@@ -132,7 +132,7 @@ async function reportOf(
   const key = `${run.runId} ${run.changedAtMs}`;
   const before = known.get(key);
   if (before) return success(before);
-  const recalled = await recallForReport(run.runId, journal, true);
+  const recalled = await loadForReport(run.runId, journal, true);
   if (!recalled.ok) return recalled;
   if (!recalled.value) return failure('RUN_NOT_FOUND', { runId: run.runId });
   const { definition, past } = recalled.value;
@@ -229,7 +229,7 @@ function reportStep(
 }
 
 async function failedIn(
-  { definition, past }: Recalled,
+  { definition, past }: LoadedRun,
   inputs: CallInputs,
 ): Promise<RunReport['failed']> {
   const { outcome } = past.record;

@@ -16,7 +16,7 @@ import {
 } from '../../contracts/index.ts';
 import { realPorts, realStreams } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { addedCounts } from '../../runs/index.ts';
+import { sumCounts } from '../../runs/index.ts';
 import type { BlobStore } from '../../store/index.ts';
 import { blobStoreObjects, type Objects, openJetStreamObjects } from '../../store/index.ts';
 import {
@@ -265,7 +265,7 @@ export async function statusOf(
       ...reports.flatMap(([thread, { peers }]) => links(thread, peers)),
     ],
     mismatches: { ...joined?.mismatches(), ...gossip?.mismatches },
-    refused: addedCounts([
+    refused: sumCounts([
       refused(),
       joined?.refused() ?? {},
       gossip?.refused ?? {},

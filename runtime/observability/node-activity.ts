@@ -1,7 +1,7 @@
 /** What a node does now, down to single calls and actors: for people who look while something is slow. */
 import {
   BUSY_ACTORS_MAX,
-  type ProfileWish,
+  type ProfileRequest,
   type skillPoolActor,
   type ThreadActivity,
 } from '../../actors/index.ts';
@@ -94,7 +94,7 @@ export async function profileThread(
     readonly group: ThreadGroup;
   },
   thread: string,
-  wish: ProfileWish,
+  wish: ProfileRequest,
 ): Promise<Result<null>> {
   const threads: readonly string[] = [...new Set([system.thread, ...group.names])];
   if (!threads.includes(thread))

@@ -14,7 +14,7 @@ export type PersonRequest = Omit<PolicyRequest, 'principal'> & {
   readonly tenant: string;
 };
 
-/** `toldOf`: what it is done to; then it is on the audit log, permitted or not. Failure: POLICY_DENIED. */
+/** `failureReportOf`: what it is done to; then it is on the audit log, permitted or not. Failure: POLICY_DENIED. */
 export async function judgePerson(
   system: ActorSystem,
   refs: PolicyRefs,

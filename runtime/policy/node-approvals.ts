@@ -3,7 +3,13 @@
 import type { Journal } from '../../contracts/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
-import { type NodeApprovals, readRun, recordOf, runOf, tellApprovals } from '../../runs/index.ts';
+import {
+  type NodeApprovals,
+  readRun,
+  recordOf,
+  restoreApprovals,
+  runOf,
+} from '../../runs/index.ts';
 import type { approvalActor } from '../../sandbox/index.ts';
 
 const ASK_MS = 10_000;
@@ -49,6 +55,6 @@ export async function hearApprovals({
     const run = await index.find(runOf(facts));
     const events = run.ok && run.value ? await readRun(journal, run.value.runId) : undefined;
     const record = events?.ok ? recordOf(events.value) : undefined;
-    if (record) await tellApprovals(record.approvals, { approvals, journal, system });
+    if (record) await restoreApprovals(record.approvals, { approvals, journal, system });
   }
 }

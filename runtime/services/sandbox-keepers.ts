@@ -1,7 +1,7 @@
 /** The keepers of sandbox hosts, one a thread: how they are started and asked. */
 
 import {
-  type ProfileWish,
+  type ProfileRequest,
   SANDBOX_KEEPER,
   type SandboxKeeperArgs,
   type SandboxStatus,
@@ -59,7 +59,7 @@ export async function keeperActivity(
 export async function keeperProfile(
   system: ActorSystem,
   keepers: ActorRef,
-  { thread, wish }: { readonly thread: string; readonly wish: ProfileWish },
+  { thread, wish }: { readonly thread: string; readonly wish: ProfileRequest },
 ): Promise<string | null> {
   const ref = keeperRef(system, keepers, thread);
   if (!ref.ok) return ref.error.message;

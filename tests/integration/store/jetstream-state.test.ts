@@ -11,7 +11,7 @@ import { Kvm } from '@nats-io/kv';
 import { afterEach, expect, it } from 'vitest';
 import type { NodeId, RunId, SharedState, StateChange } from '../../../contracts/index.ts';
 import { findProgram, realPorts, realProcesses, realTimers } from '../../../host/index.ts';
-import { SharedRuns } from '../../../runs/failover/run-replication.ts';
+import { RunReplicator } from '../../../runs/failover/run-replication.ts';
 import { Contents, memoryJournal, openJetStreamState } from '../../../store/index.ts';
 import { type Nats, type NatsServer, startNatsServer } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
@@ -145,12 +145,12 @@ withNats.describe('shared state when nats-server is killed and restarts', () => 
     const contents = new Contents(journal, realPorts.clock);
     const [node, run] = ['n-a' as NodeId, 'run-0000000000000001' as RunId];
     const parts = { ...realPorts, state, node, journal, contents, isNeeded: () => true };
-    const shared = new SharedRuns(parts);
+    const shared = new RunReplicator(parts);
     const logs = shared.logsOf(node);
     open.push(async () => shared.close());
-    await new Promise((heard) => shared.homes(heard));
+    await new Promise((heard) => shared.watchOwners(heard));
     const write = (type: string) =>
-      journal.append(`run/${run}`, [{ type, body: {} }]).then(() => shared.keep(run));
+      journal.append(`run/${run}`, [{ type, body: {} }]).then(() => shared.replicate(run));
     await write('run.started');
     await first.close();
     await cp(dataDir, copy, { recursive: true });

@@ -1,7 +1,7 @@
 /** Which node does what is wished of a run, and for whom. */
 import { expect, it } from 'vitest';
 import { failure, type RunId, success, valueIn } from '../../../contracts/index.ts';
-import { RunsOfAll, type RunsOfAllParts } from '../../../runs/failover/cluster-runs.ts';
+import { ClusterRuns, type ClusterRunsParts } from '../../../runs/failover/cluster-runs.ts';
 import { settled, testCluster } from '../../../testing.ts';
 
 const runId = 'run-0123456789abcdef' as RunId;
@@ -34,10 +34,10 @@ it('a run is tried again by the node that has the newest record of it', async ()
             : success(undefined);
         },
       },
-    } as unknown as RunsOfAllParts;
-    return new RunsOfAll(parts);
+    } as unknown as ClusterRunsParts;
+    return new ClusterRuns(parts);
   });
-  const retried = await settled(cluster, (asked as RunsOfAll).retry(runId, { by: 'ada' }));
+  const retried = await settled(cluster, (asked as ClusterRuns).retry(runId, { by: 'ada' }));
   expect([retried.ok, tried]).toEqual([true, ['n-1', 'n-2']]);
 });
 
@@ -47,16 +47,16 @@ it('a run is forked for nodes of its own operator alone', async () => {
   const missing = async () => failure('RUN_NOT_FOUND', { runId });
   const [own, , stranger] = names.map((name) => {
     const answer = name === 'n-2' ? async () => success({ runId }) : missing;
-    return new RunsOfAll({
+    return new ClusterRuns({
       system: cluster.node(name).system,
       members: () => names.map((node) => ({ node, status: 'alive' })),
       query: answer,
       control: { fork: answer },
       isOwn: (node: string) => node === 'n-1',
-    } as unknown as RunsOfAllParts);
+    } as unknown as ClusterRunsParts);
   });
-  const forkBy = (asker?: RunsOfAll) =>
-    settled(cluster, (asker as RunsOfAll).fork(runId, { by: 'ada' }));
+  const forkBy = (asker?: ClusterRuns) =>
+    settled(cluster, (asker as ClusterRuns).fork(runId, { by: 'ada' }));
   expect(await forkBy(own)).toMatchObject({ ok: true });
   expect(await forkBy(stranger)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
 });
@@ -87,12 +87,12 @@ it('a tenant sees its own approvals alone, on whichever node they wait', async (
             },
           })),
       );
-    return new RunsOfAll({
+    return new ClusterRuns({
       system: cluster.node(name).system,
       approvals: { list },
       members: () => names.map((node) => ({ node, status: 'alive' })),
-    } as unknown as RunsOfAllParts);
+    } as unknown as ClusterRunsParts);
   });
-  const found = valueIn(await settled(cluster, (asked as RunsOfAll).approvals.list(9, 'eve')));
+  const found = valueIn(await settled(cluster, (asked as ClusterRuns).approvals.list(9, 'eve')));
   expect(found.map(({ approval }) => approval).sort()).toEqual(['eve on n-1', 'eve on n-2']);
 });

@@ -133,7 +133,7 @@ it.each(['run/', 'content/'])(
     });
     await nextKeeper.tidy();
     expect(valueIn(await next.search({ limit: 9 }))).toEqual([]);
-    expect(next.unspoken(9)).toEqual([]);
+    expect(next.unreferenced(9)).toEqual([]);
     expect(await isKept(hash)).toBe(false);
     nextKeeper.close();
     next.close();

@@ -16,7 +16,11 @@ import {
   FailureRulesSchema,
   ruleFor,
 } from '../../../runs/engine/failure-rules.ts';
-import { ofBudget, retryDelayMs, unknownIfOnce } from '../../../runs/engine/retry-policy.ts';
+import {
+  attributeToBudget,
+  retryDelayMs,
+  unknownIfOnce,
+} from '../../../runs/engine/retry-policy.ts';
 import { CALL_DEADLINE_PASSED } from '../../../sandbox/index.ts';
 import { root } from '../../support/skein-command.ts';
 
@@ -67,9 +71,9 @@ it('what the kill switch has ended after it had reached outside is not to be don
 it('a call for which nobody waits any longer failed of the budget, when the time of its run is over', () => {
   const over = skeinError('BUDGET_EXCEEDED', { budget: 'of elapsed time', limit: 1, unit: 'ms' });
   const budget = (callLeftMs: number) => ({ callLeftMs, outOfTime: () => over });
-  expect(ofBudget(CALL_DEADLINE_PASSED, {}, budget(1))).toBe(over);
-  expect(ofBudget(CALL_DEADLINE_PASSED, {}, budget(500))).toBe(CALL_DEADLINE_PASSED);
-  expect(ofBudget(over, {}, budget(1))).toBe(over);
+  expect(attributeToBudget(CALL_DEADLINE_PASSED, {}, budget(1))).toBe(over);
+  expect(attributeToBudget(CALL_DEADLINE_PASSED, {}, budget(500))).toBe(CALL_DEADLINE_PASSED);
+  expect(attributeToBudget(over, {}, budget(1))).toBe(over);
 });
 
 it('a rule of the operator fits by code, status and skill, and the first decides', () => {

@@ -6,7 +6,11 @@ import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { JournalEvent } from '../../../contracts/index.ts';
-import { addedCounts, asTheyAre, newestRuns } from '../../../runs/failover/merge-results.ts';
+import {
+  newestRuns,
+  sumCounts,
+  withoutStaleMatches,
+} from '../../../runs/failover/merge-results.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import type { RunFilter } from '../../../runs/history/run-summary.ts';
 import { memoryJournal } from '../../../store/index.ts';
@@ -67,7 +71,7 @@ it('counts how a run ended once in a cluster, and finds it as the last who had i
   const heard = events.map(({ type, body }) => ({ type, body: { atMs: 1, ...body } }));
   valueIn(await home.journal.append('run/one', heard));
   const ends = async () =>
-    addedCounts(await Promise.all(nodes.map(async ({ index }) => valueIn(await index.ends(0)))));
+    sumCounts(await Promise.all(nodes.map(async ({ index }) => valueIn(await index.ends(0)))));
   expect(await ends()).toEqual({ EFFECT_UNKNOWN: 1 });
 
   await time.advance(10);
@@ -83,7 +87,7 @@ it('counts how a run ended once in a cluster, and finds it as the last who had i
       ),
     );
   const found = async (filter: Pick<RunFilter, 'state' | 'code'>) =>
-    (await asTheyAre(await ask(filter), filter, ask)).map(({ runId }) => runId);
+    (await withoutStaleMatches(await ask(filter), filter, ask)).map(({ runId }) => runId);
   expect(await found({ state: 'failed' })).toEqual([]);
   expect(await found({ code: 'EFFECT_UNKNOWN' })).toEqual([]);
   expect(await found({ state: 'succeeded' })).toEqual(['one']);

@@ -16,8 +16,8 @@ import {
   type SharedState,
   success,
 } from '../../../contracts/index.ts';
-import { RunHomes, type RunHomesParts } from '../../../runs/failover/run-failover.ts';
-import { SharedRuns } from '../../../runs/failover/run-replication.ts';
+import { RunFailover, type RunFailoverParts } from '../../../runs/failover/run-failover.ts';
+import { RunReplicator } from '../../../runs/failover/run-replication.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import { recordOf } from '../../../runs/history/run-record.ts';
 import { Contents, memoryJournal, memoryState } from '../../../store/index.ts';
@@ -37,9 +37,9 @@ function world() {
     const random = seededRandom(node);
     const contents = new Contents(journal, time.clock);
     const parts = { state: through, node, journal, contents, timers: time.timers, random };
-    const shared = new SharedRuns({ ...parts, isNeeded: () => true });
+    const shared = new RunReplicator({ ...parts, isNeeded: () => true });
     const write = (type: string, body: Json = {}) =>
-      journal.append(`run/${RUN}`, [{ type, body }]).then(() => shared.keep(RUN));
+      journal.append(`run/${RUN}`, [{ type, body }]).then(() => shared.replicate(RUN));
     const events = async () => {
       const read = await journal.read(`run/${RUN}`);
       return read.ok ? read.value.map(({ type }) => type) : [];
@@ -47,7 +47,7 @@ function world() {
     const adopt = async (home: NodeId) => {
       const found: RunId[] = [];
       const logs = shared.logsOf(home);
-      await logs.whole();
+      await logs.caughtUp();
       await shared.adopt(home, logs.all(), (runs) => found.push(...runs));
       logs.close();
       return found;
@@ -57,9 +57,9 @@ function world() {
       for (let at = 0; at < 99; at++) {
         const run = `run-1${String(at).padStart(15, '0')}` as RunId;
         await journal.append(`run/${run}`, [{ type: 'run.started', body: {} }]);
-        await shared.keep(run);
+        await shared.replicate(run);
         await journal.append(`run/${run}`, [{ type: 'run.completed', body: {} }]);
-        await shared.keep(run);
+        await shared.replicate(run);
         shared.end(run);
       }
     };
@@ -107,9 +107,9 @@ it('what people said while the cluster was away is known to the node that heard 
   await b.adopt(A);
   await b.write('run.resumed');
   const logs = a.shared.logsOf(A);
-  await logs.whole();
+  await logs.caughtUp();
   const pay = { name: 'pay', by: 'ada', value: 2 };
-  expect(await a.shared.unheard(logs)).toEqual([{ run: RUN, signal: pay }, { run: RUN }]);
+  expect(await a.shared.missedCommands(logs)).toEqual([{ run: RUN, signal: pay }, { run: RUN }]);
   logs.close();
 });
 
@@ -151,7 +151,7 @@ it('what the state has lost of earlier runs does not cost a node its next one', 
   valueIn(await state.delete(entry));
   const next = 'run-0000000000000002' as RunId;
   await a.journal.append(`run/${next}`, [{ type: 'run.started', body: {} }]);
-  expect(await a.shared.keep(next)).toBe('kept');
+  expect(await a.shared.replicate(next)).toBe('kept');
   expect(valueIn(await state.keys('log.')).toSorted()).toEqual(before.toSorted());
 });
 
@@ -166,7 +166,7 @@ describe('what a server lost with its power', () => {
       await time.advance(10_000);
       return work;
     };
-    await done(Promise.resolve(a.shared.homes(() => undefined)));
+    await done(Promise.resolve(a.shared.watchOwners(() => undefined)));
     for (const type of ['run.started', 'attempt.reached', last]) await done(a.write(type));
     if (last === 'run.completed') a.shared.end(RUN);
     server.faults.flushMs = 120_000;
@@ -212,8 +212,8 @@ it('how the last runs of a node ended is known to whoever stands in for it', asy
   a.shared.end(RUN);
   expect(await b.adopt(A)).toEqual([]);
   const logs = b.shared.logsOf(A);
-  await logs.whole();
-  await b.shared.remember(A, logs.all());
+  await logs.caughtUp();
+  await b.shared.copyFinished(A, logs.all());
   expect(await b.events()).toEqual(['run.started', 'run.completed']);
   const { hash } = value as { hash: string };
   expect(await b.journal.read(`content/${hash}`)).toMatchObject({ ok: true });
@@ -221,9 +221,9 @@ it('how the last runs of a node ended is known to whoever stands in for it', asy
 });
 
 describe('a node that starts again', () => {
-  const logsOf = async (shared: SharedRuns, home: NodeId) => {
+  const logsOf = async (shared: RunReplicator, home: NodeId) => {
     const logs = shared.logsOf(home);
-    await logs.whole();
+    await logs.caughtUp();
     return logs;
   };
 
@@ -233,12 +233,12 @@ describe('a node that starts again', () => {
     const other = 'run-0000000000000002' as RunId;
     await a.write('run.started');
     await a.journal.append(`run/${other}`, [{ type: 'run.started', body: {} }]);
-    await a.shared.keep(other);
+    await a.shared.replicate(other);
     await b.adopt(A);
     await b.write('run.resumed');
     const next = member(A);
     const found: RunId[] = [];
-    await next.shared.recall(await logsOf(next.shared, A), (runs) => found.push(...runs));
+    await next.shared.recover(await logsOf(next.shared, A), (runs) => found.push(...runs));
     expect(found).toEqual([other]);
     expect([...next.shared.elsewhere]).toEqual([RUN]);
   });
@@ -254,11 +254,11 @@ describe('a node that starts again', () => {
     const get: SharedState['get'] = async (key) =>
       isBlind ? failure('STATE_UNAVAILABLE', NOT_NOW) : state.get(key);
     const next = member(A, { ...state, get });
-    await next.shared.recall(await logsOf(next.shared, A), () => undefined);
+    await next.shared.recover(await logsOf(next.shared, A), () => undefined);
     const later = 'run-0000000000000002' as RunId;
     await next.journal.append(`run/${later}`, [{ type: 'run.started', body: {} }]);
     isBlind = false;
-    expect(await next.shared.keep(later)).toBe('kept');
+    expect(await next.shared.replicate(later)).toBe('kept');
     expect(await b.write('attempt.started')).toBe('kept');
     expect(valueIn(await state.keys('log.n-a.0.'))).toHaveLength(3);
   });
@@ -275,7 +275,7 @@ describe('a node that starts again', () => {
     const next = 'run-0000000000000002' as RunId;
     for (const type of ['run.started', 'step.started', 'attempt.started']) {
       await a.journal.append(`run/${next}`, [{ type, body: {} }]);
-      expect(await a.shared.keep(next)).toBe('kept');
+      expect(await a.shared.replicate(next)).toBe('kept');
     }
     expect(await b.write('run.resumed')).toBe('lost');
   });
@@ -306,7 +306,7 @@ describe('the home of a node', () => {
     const time = simulatedTime();
     const { state, member } = world();
     const home = member(B);
-    home.shared.homes(() => undefined);
+    home.shared.watchOwners(() => undefined);
     const known = new Set([A]);
     const members = () =>
       [...known].map((node) => ({ node, status: 'alive', facts: { labels: {}, load: 0 } }));
@@ -319,7 +319,7 @@ describe('the home of a node', () => {
     };
     const now = { answers: false, takesWork: true, room: 1 };
     const ports = portsOf(new SimulatedLife(), time, seededRandom('homes'));
-    const homes = new RunHomes({
+    const homes = new RunFailover({
       hearApprovals: async () => undefined,
       system: { node: A, log: recordingLog().log },
       ports,
@@ -331,7 +331,7 @@ describe('the home of a node', () => {
       openState: async () => success({ ...state, room: async () => success(now.room) }),
       answers: async () => now.answers,
       takesWork: () => now.takesWork,
-    } as unknown as RunHomesParts);
+    } as unknown as RunFailoverParts);
     await homes.open();
     await time.advance(7_000);
     return { time, home, known, homes, resumed, now };
@@ -423,7 +423,7 @@ it('a run that nobody else has heard of is not taken for lost when its node ends
   const time = simulatedTime();
   const journal = memoryJournal(time);
   const away = async () => failure('STATE_UNAVAILABLE', NOT_NOW);
-  const shared = new SharedRuns({
+  const shared = new RunReplicator({
     state: { ...memoryState(), get: away, create: away, update: away },
     node: A,
     journal,
@@ -434,7 +434,7 @@ it('a run that nobody else has heard of is not taken for lost when its node ends
   });
   await journal.append(`run/${RUN}`, [{ type: 'run.started', body: {} }]);
   let kept: string | undefined;
-  void shared.keep(RUN).then((how) => {
+  void shared.replicate(RUN).then((how) => {
     kept = how;
   });
   await time.advance(10_000);
