@@ -48,6 +48,7 @@ export { readKeyValueFile, type StoredKeyValue } from './kv/key-value-file.ts';
 export { memoryKeyValue } from './kv/memory-key-value.ts';
 export { SharedKeyValue } from './kv/shared-key-value.ts';
 export { openSqliteKeyValue, type SqliteKeyValue } from './kv/sqlite-key-value.ts';
+export { merkleNode, sha256 } from './merkle.ts';
 export { openJetStreamObjects } from './objects/jetstream-objects.ts';
 export { blobStoreObjects, memoryObjects, type Objects } from './objects/objects.ts';
 export { copyDatabase } from './sqlite/copy-database.ts';

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import { join } from 'node:path';
-import { ROOMS } from '../../tests/support/sources.ts';
+import { LAYERS } from '../../tests/support/sources.ts';
 import { GOALS, verdictsOn } from '../goals.ts';
 import type { Recorded } from './record.ts';
 import { barPicture, linePicture } from './svg.ts';
@@ -39,7 +39,7 @@ const SUITES: Readonly<Record<string, string>> = {
 export function commitOf(root: string): string {
   const git = (...args: string[]): string =>
     execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
-  const changed = git('status', '--porcelain', '--', ...ROOMS, 'bench', ':!bench/recorded.json');
+  const changed = git('status', '--porcelain', '--', ...LAYERS, 'bench', ':!bench/recorded.json');
   return `${git('rev-parse', '--short', 'HEAD')}${changed === '' ? '' : '-dirty'}`;
 }
 

@@ -14,7 +14,7 @@ import {
   timeSpan,
 } from '../../contracts/index.ts';
 import { PEER_NAME } from '../../contracts/schemas.ts';
-import { configIn, fileStamp, readConfigSync } from '../../host/index.ts';
+import { ConfigReloader, configIn, readConfigSync } from '../../host/index.ts';
 import { groupDirOf, inspectNodeKey } from '../../runtime/index.ts';
 import { type PeerKey, parseKeyText, peerKeyOf } from '../../transport/index.ts';
 
@@ -125,15 +125,11 @@ export function watchFederation(
 ): FederationNow {
   if (dataDir === 'memory') return () => success(undefined);
   const folder = groupDirOf(dataDir) ?? dataDir;
-  let known: { readonly stamp: string; readonly read: ReturnType<FederationNow> } | undefined;
-  return () => {
-    const peers = fileStamp(join(folder, PEERS_FILE));
-    const stamp = peers === undefined ? '' : `${peers} ${fileStamp(join(folder, PEER_KEY_FILE))}`;
-    if (known?.stamp === stamp) return known.read;
-    const read = readFederation(folder);
-    if (!read.ok) onBroken(read.error);
-    const wasSound = known?.read.ok === true && known.read.value !== undefined;
-    known = { stamp, read: !read.ok && known && wasSound ? known.read : read };
-    return known.read;
-  };
+  const reloader = new ConfigReloader({
+    files: [join(folder, PEERS_FILE), join(folder, PEER_KEY_FILE)],
+    read: () => readFederation(folder),
+    keepsLastValid: true,
+    onError: onBroken,
+  });
+  return () => reloader.current();
 }

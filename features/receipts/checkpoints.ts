@@ -1,12 +1,5 @@
 /** Signed states of transparency logs (https://c2sp.org/tlog-checkpoint), and whether one has grown out of another. */
-import { createHash } from 'node:crypto';
-
-export const sha256 = (...parts: readonly (Uint8Array | string)[]): Buffer => {
-  const hash = createHash('sha256');
-  for (const part of parts) hash.update(part);
-  return hash.digest();
-};
-export const nodeOf = (left: Uint8Array, right: Uint8Array): Buffer => sha256('\x01', left, right);
+import { merkleNode, sha256 } from '../../store/index.ts';
 
 /** A key that signs for a name. */
 export interface NoteKey {
@@ -81,9 +74,9 @@ export function hasGrownFrom(
   for (const hash of path) {
     if (last === 0) return false;
     if (at % 2 === 1 || at === last) {
-      [older, newer] = [nodeOf(hash, older), nodeOf(hash, newer)];
+      [older, newer] = [merkleNode(hash, older), merkleNode(hash, newer)];
       while (at % 2 === 0 && at > 0) up();
-    } else newer = nodeOf(newer, hash);
+    } else newer = merkleNode(newer, hash);
     up();
   }
   return last === 0 && older.equals(before.root) && newer.equals(now.root);

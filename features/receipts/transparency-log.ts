@@ -2,12 +2,13 @@
  * A transparency log of what a node has signed: a Merkle tree (RFC 6962) in files that any web server can hold (https://c2sp.org/tlog-tiles). Who has
  * seen one state of it can tell whether a later one has taken something back.
  */
+
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { makeFolder } from '../../host/index.ts';
-import { writeFileDurably } from '../../store/index.ts';
-import { type NoteKey, nodeOf, sha256, signCheckpoint } from './checkpoints.ts';
+import { merkleNode, sha256, writeFileDurably } from '../../store/index.ts';
+import { type NoteKey, signCheckpoint } from './checkpoints.ts';
 
 export interface TransparencyLogOptions {
   readonly folder: string;
@@ -192,7 +193,7 @@ export class TransparencyLog {
     const count = end - start;
     const split = splitOf(count);
     if (count !== 1 && split * 2 !== count)
-      return nodeOf(this.#range(start, start + split), this.#range(start + split, end));
+      return merkleNode(this.#range(start, start + split), this.#range(start + split, end));
     const level = Math.floor(Math.log2(count) / 8);
     const first = start / WIDTH ** level;
     const place = first % WIDTH;
@@ -220,5 +221,5 @@ function rootOf(hashes: readonly Buffer[]): Buffer {
   const [first, second] = hashes;
   if (!first || !second) return first ?? sha256();
   const half = hashes.length / 2;
-  return nodeOf(rootOf(hashes.slice(0, half)), rootOf(hashes.slice(half)));
+  return merkleNode(rootOf(hashes.slice(0, half)), rootOf(hashes.slice(half)));
 }

@@ -12,7 +12,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { CeilingSchema } from '../../contracts/schemas.ts';
-import { fileStamp, readConfigSync } from '../../host/index.ts';
+import { ConfigReloader, fileStamp, readConfigSync } from '../../host/index.ts';
 
 /** In the data directory. */
 export const TENANTS_FILE = 'tenants.yaml';
@@ -55,30 +55,29 @@ const OTHERS = '*';
 
 /** What tenants may have, as the file says it now. */
 export class TenantTerms {
-  readonly #dataDir: string | undefined;
-  readonly #onBroken: (error: SkeinError) => void;
-  #toldOf: string | undefined;
-  #read: { readonly stamp: string; readonly tenants: Readonly<Record<string, Tenant>> } | undefined;
+  readonly #file: ConfigReloader<Readonly<Record<string, Tenant>>> | undefined;
 
-  /** `dataDir`: undefined where nothing is kept; `onBroken`: the file cannot be read, and what was sound holds. */
-  constructor(dataDir: string | undefined, onBroken: (error: SkeinError) => void) {
-    this.#dataDir = dataDir;
-    this.#onBroken = onBroken;
+  /** `dataDir` is undefined for a node without one. `onError` reports an invalid file. */
+  constructor(dataDir: string | undefined, onError: (error: SkeinError) => void) {
+    if (dataDir === undefined) return;
+    const file = join(dataDir, TENANTS_FILE);
+    this.#file = new ConfigReloader({
+      files: [file],
+      read: (previous = {}) => {
+        const isDeleted = fileStamp(file) === undefined && Object.keys(previous).length > 0;
+        return isDeleted ? gone(dataDir) : readTenants(dataDir);
+      },
+      keepsLastValid: true,
+      onError,
+    });
   }
 
-  /** While the file is broken the last that was sound holds; without one nobody may have anything. Failures: those of `readTenants`. */
+  /** Fails like `readTenants` if the file has never been valid. The tenant may then run nothing. */
   of(tenant: string): Result<Tenant> {
-    if (this.#dataDir === undefined) return success({});
-    const stamp = fileStamp(join(this.#dataDir, TENANTS_FILE)) ?? 'none';
-    if (this.#read?.stamp !== stamp) {
-      const isGone = stamp === 'none' && Object.keys(this.#read?.tenants ?? {}).length > 0;
-      const read = isGone ? gone(this.#dataDir) : readTenants(this.#dataDir);
-      if (!read.ok && this.#toldOf !== stamp) this.#onBroken(read.error);
-      this.#toldOf = stamp;
-      if (!read.ok && !this.#read) return read;
-      this.#read = { stamp, tenants: read.ok ? read.value : (this.#read?.tenants ?? {}) };
-    }
-    const { tenants } = this.#read;
+    if (!this.#file) return success({});
+    const read = this.#file.current();
+    if (!read.ok) return read;
+    const tenants = read.value;
     return success(
       Object.hasOwn(tenants, tenant) ? (tenants[tenant] ?? {}) : (tenants[OTHERS] ?? {}),
     );

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import type { Meter } from '@opentelemetry/api';
 import type { SkillPoolArgs } from '../../actors/index.ts';
 import type { Journal, Json, Result, SkeinError, TimerHandle } from '../../contracts/index.ts';
-import { fileStamp } from '../../host/index.ts';
+import { FileChanges, fileStamp } from '../../host/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { Forward, NodeApprovals } from '../../runs/index.ts';
 import {
@@ -90,9 +90,7 @@ export class NodePolicy {
   readonly #audit: RefOf<typeof auditActor>;
   #loaded: PolicyKind = { kind: 'denied', reason: 'the policy has not been read yet' };
   #generation = 1;
-  #stamp: string | undefined;
-  /** At the last look: what is still being written is not read. */
-  #seen: string | undefined;
+  readonly #changes: FileChanges | undefined;
   #problem: string | undefined;
   #denials = 0;
   #isAuditing = true;
@@ -104,6 +102,7 @@ export class NodePolicy {
     this.#system = system;
     this.#options = options;
     this.#file = fileOf(options);
+    this.#changes = this.#file === undefined ? undefined : new FileChanges(this.#file);
     const tree = treeOf(system);
     this.#policy = tree.start('services', 'policy', policyActor, () => this.#current());
     const onDenied = (count: number, code: string): void => {
@@ -131,9 +130,10 @@ export class NodePolicy {
   /** Reads the file. Never fails: with one that cannot be read everything is denied. */
   async begin(): Promise<void> {
     const file = this.#file;
-    this.#stamp = file === undefined ? undefined : fileStamp(file);
-    this.#seen = this.#stamp;
-    const isWanted = this.#stamp !== undefined || this.#options.file !== undefined;
+    // Later polls compare the file with its state now.
+    this.#changes?.hasChanged();
+    const exists = file !== undefined && fileStamp(file) !== undefined;
+    const isWanted = exists || this.#options.file !== undefined;
     if (file === undefined || !isWanted) await this.#install({ kind: 'grants' });
     else await this.#read(file);
     this.#lookLater();
@@ -203,13 +203,7 @@ export class NodePolicy {
   /** Looks at the file. What is the same as at the look before is read, and in force when this settles. */
   async look(): Promise<void> {
     const file = this.#file;
-    if (file === undefined) return;
-    const stamp = fileStamp(file);
-    const isSettled = stamp === this.#seen;
-    this.#seen = stamp;
-    if (stamp === this.#stamp || !isSettled) return;
-    this.#stamp = stamp;
-    await this.#read(file);
+    if (file !== undefined && this.#changes?.hasChangedAndSettled()) await this.#read(file);
   }
 
   async #read(file: string): Promise<void> {
@@ -251,7 +245,7 @@ export class NodePolicy {
 
   #lookLater(): void {
     if (this.#file === undefined || this.#isClosed) return;
-    const delayMs = this.#seen === this.#stamp ? LOOK_EVERY_MS : SETTLE_MS;
+    const delayMs = this.#changes?.isSettling ? SETTLE_MS : LOOK_EVERY_MS;
     this.#timer = this.#system.timers.after(delayMs, () => {
       void this.look().finally(() => this.#lookLater());
     });

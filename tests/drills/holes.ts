@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../scripts/run.ts';
-import { DOORS, ROOMS } from '../support/sources.ts';
+import { ENTRY_POINTS, LAYERS } from '../support/sources.ts';
 import { HOLES, type Hole } from './holes/list.ts';
 
 const { values } = parseArgs({
@@ -25,8 +25,8 @@ const { values } = parseArgs({
 });
 const LIMIT_MS = 10 * 60_000;
 const PARTS = [
-  ...ROOMS,
-  ...DOORS,
+  ...LAYERS,
+  ...ENTRY_POINTS,
   'bin',
   'tests',
   'scripts',

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { describeEvent, type Shrunk, type SweepReport } from '../../chaos/index.ts';
 import { root } from '../../scripts/run.ts';
-import { DOORS, ROOMS } from '../support/sources.ts';
+import { ENTRY_POINTS, LAYERS } from '../support/sources.ts';
 import { MUTANTS } from './mutants/list.ts';
 import type { Mutant } from './mutants/mutant.ts';
 
@@ -63,7 +63,7 @@ function failsUnplanted(seed: number, how: readonly string[]): boolean {
 function hunt({ name, file, from, to, early, profile }: Mutant): Found {
   const scratch = mkdtempSync(join(tmpdir(), 'skein-mutant-'));
   try {
-    for (const part of [...ROOMS, ...DOORS, 'bin', 'profiles', 'package.json']) {
+    for (const part of [...LAYERS, ...ENTRY_POINTS, 'bin', 'profiles', 'package.json']) {
       cpSync(join(root, part), join(scratch, part), { recursive: true });
     }
     symlinkSync(join(root, 'node_modules'), join(scratch, 'node_modules'));

@@ -33,6 +33,7 @@ import type {
   Terms,
 } from '../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
+import { delegationGuard } from '../../features/accounts/delegation-guard.ts';
 import { Jobs } from '../../features/accounts/jobs.ts';
 import { Ledger } from '../../features/accounts/ledger/ledger.ts';
 import type { Dispute } from '../../features/accounts/ledger/tables.ts';
@@ -151,11 +152,13 @@ export async function delegationHarness(
       onDispute: async (dispute) => void disputes.push(dispute),
     });
     const audits = new Audits(jobs, pool, seen);
+    const guard = delegationGuard(audits);
+    const guards = { active: () => guard, load: () => guard };
     const delegate = system.spawn(
       delegateActor,
       {
         pool,
-        audits,
+        guards,
         skills: held,
         ...more,
         policy: undefined,
@@ -164,7 +167,15 @@ export async function delegationHarness(
       },
       { name: 'delegate' },
     );
-    const args = { pool, kv, members: seen, capacity: 2, audits };
+    const args = {
+      pool,
+      kv,
+      members: seen,
+      capacity: 2,
+      guards,
+      key: jobs.parts.key,
+      operatorOf: jobs.parts.operatorOf,
+    };
     const delegator = system.spawn(delegatorActor, args, { name: 'delegator' });
     const id = name as NodeId;
     members.set(name, {

@@ -1,11 +1,11 @@
-/** The sources as the tests of the house read them, without the probes that one of these tests lays among them for a moment. */
+/** Lists the source files and their imports, for the tests of the repository's structure. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { posix as path } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const ROOT = fileURLToPath(new URL('../../', import.meta.url));
-/** Each room imports only those before it. */
-export const ROOMS = [
+/** A layer imports only the layers before it. */
+export const LAYERS = [
   'contracts',
   'host',
   'transport',
@@ -25,33 +25,56 @@ export const ROOMS = [
   'features',
   'cli',
 ] as const;
-/** What the package is entered by. */
-export const DOORS = ['index.ts', 'plan.ts', 'skill.ts', 'testing.ts'] as const;
-/** Where probes are laid. */
+/** The source files at the top level. */
+export const ENTRY_POINTS = [
+  'index.ts',
+  'start.ts',
+  'features.ts',
+  'plan.ts',
+  'skill.ts',
+  'testing.ts',
+] as const;
+/** One test briefly writes files with this name among the sources, to check that the linter rejects them. */
 export const PROBES = 'lint-probe';
 
-/** What the package is made of, as paths from the root of the repository. */
+/** Returns the package's source files, as paths from the root of the repository. */
 export const sourceFiles = (): readonly string[] => [
-  ...DOORS,
-  ...ROOMS.flatMap((room) =>
-    readdirSync(`${ROOT}${room}`, { recursive: true, encoding: 'utf8' })
+  ...ENTRY_POINTS,
+  ...LAYERS.flatMap((layer) =>
+    readdirSync(`${ROOT}${layer}`, { recursive: true, encoding: 'utf8' })
       .filter((file) => file.endsWith('.ts') && !file.includes(PROBES))
-      .map((file) => `${room}/${file}`),
+      .map((file) => `${layer}/${file}`),
   ),
 ];
 
-/** Files that are loaded when `entries` are: imports and re-exports that are not of types alone, and not made later. */
+export interface Import {
+  readonly file: string;
+  readonly target: string;
+  readonly kind: 'value' | 'type' | 'dynamic';
+}
+
+/** Returns the relative imports and re-exports of a file. */
+export function importsOf(file: string): readonly Import[] {
+  const text = readFileSync(path.join(ROOT, file), 'utf8');
+  const resolve = (specifier = '') => path.join(path.dirname(file), specifier);
+  const declared = text.matchAll(/^(?:import|export)\s+(type\b)?(?:[^;]*?from )?'(\.[^']+)';/gm);
+  const dynamic = text.matchAll(/\bimport\(\s*'(\.[^']+)'/g);
+  return [
+    ...Array.from(
+      declared,
+      ([, type, from]): Import => ({ file, target: resolve(from), kind: type ? 'type' : 'value' }),
+    ),
+    ...Array.from(
+      dynamic,
+      ([, from]): Import => ({ file, target: resolve(from), kind: 'dynamic' }),
+    ),
+  ];
+}
+
+/** Returns every file that loading `entries` loads too. */
 export function loadedBy(...entries: readonly string[]): ReadonlySet<string> {
-  const seen = new Set<string>();
-  const visit = (file: string): void => {
-    if (seen.has(file)) return;
-    seen.add(file);
-    const text = readFileSync(path.join(ROOT, file), 'utf8');
-    for (const [, specifier = ''] of text.matchAll(
-      /^(?:import|export)\s+(?!type\b)[^;]*?from '(\.[^']+)';/gm,
-    ))
-      visit(path.join(path.dirname(file), specifier));
-  };
-  entries.forEach(visit);
-  return seen;
+  const loaded = new Set(entries);
+  for (const file of loaded)
+    for (const { target, kind } of importsOf(file)) if (kind === 'value') loaded.add(target);
+  return loaded;
 }

@@ -4,6 +4,7 @@
  */
 import Type, { type Static } from 'typebox';
 import { canonicalJson, checker } from '../../../contracts/index.ts';
+import { merkleNode, sha256 } from '../../../store/index.ts';
 import {
   isSignedBy,
   keyText,
@@ -11,7 +12,6 @@ import {
   nodeIdOf,
   parseKeyText,
 } from '../../../transport/index.ts';
-import { nodeOf, sha256 } from '../../receipts/checkpoints.ts';
 import { KeySchema, NameSchema } from './claims.ts';
 import { Books, type Entry } from './postings.ts';
 import { Tables } from './tables.ts';
@@ -59,7 +59,7 @@ export function settlementOf({ keeper, head, tables }: Books): Settlement {
     levels.push(level);
     level = level.flatMap((left, at, all) => {
       const right = all[at + 1];
-      return at % 2 === 1 ? [] : [right ? nodeOf(left, right) : left];
+      return at % 2 === 1 ? [] : [right ? merkleNode(left, right) : left];
     });
   }
   const proofOf = (leaf: number) =>

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { posix as path } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loadedBy, ROOMS, ROOT, sourceFiles } from '../../support/sources.ts';
+import { LAYERS, loadedBy, ROOT, sourceFiles } from '../../support/sources.ts';
 
 /** The sandbox's host process loads these bodies alone: the whole room would bring the thread pool into it. */
 const SIDE_DOORS = new Set([
@@ -25,7 +25,7 @@ const floorRoom = (file: string): string => file.split('/')[0] ?? '';
 /** Files of no room: what authors write against, types alone, and what outsiders check receipts and releases with, which imports nothing of ours. */
 const OF_NO_ROOM = new Set(['skill.ts', 'bin/verify-receipt.mjs', 'bin/install.mjs']);
 
-const floorOf = (file: string): number => ROOMS.findIndex((room) => file.startsWith(`${room}/`));
+const floorOf = (file: string): number => LAYERS.findIndex((room) => file.startsWith(`${room}/`));
 
 interface Arrow {
   readonly file: string;
@@ -46,7 +46,7 @@ describe('floors', () => {
   it('finds the arrows that there are', () => {
     expect(arrows.length).toBeGreaterThan(500);
     expect(new Set(arrows.map(({ file }) => file.split('/')[0]))).toEqual(
-      new Set(ROOMS.filter((room) => room !== 'contracts')),
+      new Set(LAYERS.filter((room) => room !== 'contracts')),
     );
   });
 
@@ -97,7 +97,7 @@ it.each([
 });
 
 it('every name that a room exports has a sentence that says what it is for', () => {
-  const mute = ROOMS.filter((room) => room !== 'cli').flatMap((room) => {
+  const mute = LAYERS.filter((room) => room !== 'cli').flatMap((room) => {
     const index = readFileSync(path.join(ROOT, room, 'index.ts'), 'utf8');
     return [...index.matchAll(/export (?:type )?\{([^}]*)\} from '(\.[^']+)'/g)].flatMap(
       ([, names = '', specifier = '']) => {
