@@ -1,3 +1,7 @@
+/**
+ * Manages the cluster membership of one data directory: its member list files, list exchange with
+ * other groups, and invitations.
+ */
 import fs from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -50,35 +54,40 @@ import {
 import type { Applicant, ReadJoinGuard } from './join-guard.ts';
 import { Door, takeInvitation } from './join-handshake.ts';
 
+/**
+ * The header of the generated `members` file. `skein nuke` recognises existing files by it, so it
+ * must not change.
+ */
 export const ALL_HEAD =
   '# Everybody who is let into the cluster. Skein writes this; what you want to change is in member-keys.';
 const LOOK_MS = 500;
 const RETRY_MS = 1_000;
-/** A start waits no longer for the lists of others. */
+/** The longest that startup waits for other groups' lists. */
 const FIRST_READ_MS = 10_000;
 
 export interface ClusterMembersOptions {
   readonly dataDir: string;
   readonly cluster: string;
-  /** The secret of the key of the group, or of the node that is by itself. */
+  /** The secret key seed of the group, or of a standalone node. */
   readonly keySeed: Uint8Array;
-  /** Servers that keep a copy of what is shared. */
+  /** The number of JetStream replicas of the shared state. */
   readonly replicas?: number;
   readonly readGuard: ReadJoinGuard;
   readonly ports: Ports;
   readonly log: Log;
 }
 
+/** Keeps a data directory's member lists up to date, and issues and redeems invitations. */
 export class ClusterMembers {
   readonly #options: ClusterMembersOptions;
   readonly #refused: RefusedPackets;
-  /** The group's own list. */
+  /** The local group's list. */
   #own: readonly MemberLine[] = [];
-  /** What the file of it was like when it was read. */
+  /** The inode, size and modification time of the local list when it was last read. */
   #seen = '';
-  /** Members and guests, by all lists. */
+  /** The members and invitations from all trusted lists. */
   #all: readonly MemberLine[] = [];
-  /** As it was last written. */
+  /** The contents of the `members` file as last written. */
   #kept = '';
   readonly #door: Door;
   #lists: MemberLists | undefined;
@@ -89,10 +98,13 @@ export class ClusterMembers {
   #onChange: (allowed: readonly MemberLine[]) => void = () => undefined;
   #toldAllowed = '';
   #toldSeats = 0;
-  /** Refusals that were counted: a guest asks several times. */
+  /** The refusals already recorded, since a joining node repeats its request. */
   readonly #toldOf = new Set<string>();
 
-  /** `nodes`: those of the group, which are on its list. Failures: FILE_UNREADABLE, FILE_UNWRITABLE, CONFIG_INVALID. */
+  /**
+   * Loads the local list and adds the group's `nodes` to it. Fails with FILE_UNREADABLE,
+   * FILE_UNWRITABLE or CONFIG_INVALID.
+   */
   static open(
     options: ClusterMembersOptions,
     nodes: readonly Pick<MemberLine, 'key' | 'name'>[],
@@ -113,10 +125,12 @@ export class ClusterMembers {
   private constructor(options: ClusterMembersOptions) {
     this.#options = options;
     const { ports, log } = options;
-    const what = 'lists of members that nobody may have written';
+    const what = 'unauthenticated member lists';
     this.#refused = new RefusedPackets({ timers: ports.timers, log, what });
     this.#door = new Door({
-      ...options,
+      cluster: options.cluster,
+      keySeed: options.keySeed,
+      ports,
       own: () => this.#own,
       secret: () => {
         const place = readPlace(options.dataDir);
@@ -126,12 +140,15 @@ export class ClusterMembers {
     });
   }
 
-  /** For those who have to know who is a member. */
+  /** The path of the generated file that lists all members. */
   get file(): string {
     return join(this.#options.dataDir, ALL_MEMBERS);
   }
 
-  /** Who may speak to NATS: the group itself, all members, and whoever has an invitation. Nobody twice. */
+  /**
+   * Returns the keys that may connect to NATS, without duplicates: the group itself, all members
+   * and unexpired invitations.
+   */
   allowed(): readonly MemberLine[] {
     const { keySeed, cluster, ports } = this.#options;
     const self = keyText(nodeKeyOf(keySeed).publicKey);
@@ -149,12 +166,12 @@ export class ClusterMembers {
     return [...byKey.values()];
   }
 
-  /** Is told whenever `allowed` has changed, at most twice a second. */
+  /** Sets the listener for changes of `allowed`. It is called at most twice a second. */
   onChange(tell: (allowed: readonly MemberLine[]) => void): void {
     this.#onChange = tell;
   }
 
-  /** Puts nodes of the group on its list. Failure: FILE_UNWRITABLE. */
+  /** Adds nodes to the local list. Fails with FILE_UNWRITABLE. */
   enlist(nodes: readonly Pick<MemberLine, 'key' | 'name'>[]): Result<void> {
     const known = new Set(this.#own.map(({ key }) => key));
     const lacking = nodes.filter(({ key }) => !known.has(key));
@@ -162,9 +179,9 @@ export class ClusterMembers {
   }
 
   /**
-   * Exchanges lists with the other groups of the cluster from now on. Settles once those that were there are read, or after 10 s. `isPatient`:
-   * waits for the server for ever.
-   * Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE.
+   * Starts exchanging lists with the cluster's other groups. Resolves once the existing lists are
+   * read, or after 10 s. With `isPatient` it waits indefinitely for NATS. Fails with NATS_FAILED or
+   * NATS_CREDENTIALS_UNUSABLE.
    */
   async follow(access: NatsAccess, isPatient: boolean): Promise<Result<void>> {
     const { keySeed, ports, log } = this.#options;
@@ -181,28 +198,28 @@ export class ClusterMembers {
     return success(undefined);
   }
 
-  /** `isPatient`: says why there is no way yet, and tries again. */
+  /** Connects to NATS. With `isPatient` it retries, and logs each new reason for waiting once. */
   async #dial(options: NatsOptions, isPatient: boolean, told = ''): Promise<Result<Nats>> {
     const { ports, log } = this.#options;
     const nats = await dialNats(options);
     if (nats.ok || !isPatient) return nats;
     const why = isStranger(nats.error)
-      ? 'NATS does not let this node in: it is no member of its cluster, or none any more. It waits until it is; or start it with a new invitation: --join'
-      : 'waits for the NATS of its cluster';
+      ? 'NATS rejected this node because it is not a cluster member; waiting to be admitted (or restart it with a new invitation: --join)'
+      : "waiting for the cluster's NATS server";
     if (why !== told) log.warn(why, { nats: withoutPassword(options.url) });
     await sleep(ports.timers, RETRY_MS);
     return this.#dial(options, isPatient, why);
   }
 
-  /** Tries until it works: a server whose disk is full takes no list now, and one later. */
+  /** Retries until it succeeds, because a server with a full disk may accept the list later. */
   async #exchange(nats: Nats, attempt = 1): Promise<void> {
     const { cluster, keySeed, ports, log } = this.#options;
     const state = await this.#openState(nats);
     if (this.#isClosed) return;
     if (!state.ok) {
-      // While a server takes in its new users it has no JetStream for a moment.
+      // JetStream is briefly unavailable while the server reloads its users.
       const tell = attempt === 1 ? log.debug : log.warn;
-      tell('the lists of members cannot be exchanged yet; trying again', { error: state.error });
+      tell('member lists cannot be exchanged yet; retrying', { error: state.error });
       await sleep(ports.timers, RETRY_MS);
       return this.#exchange(nats, attempt + 1);
     }
@@ -211,7 +228,8 @@ export class ClusterMembers {
       cluster,
       state: state.value,
       log,
-      ...ports,
+      clock: ports.clock,
+      timers: ports.timers,
       key: nodeKeyOf(keySeed),
       own: () => [...this.#own, ...this.#door.used()],
       onMembers: (members) => {
@@ -226,21 +244,27 @@ export class ClusterMembers {
     await lists.value.firstRead();
   }
 
-  /** Text for whoever is to join with a group or a node of his own. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE. */
+  /**
+   * Creates an invitation for another group or node. Fails with ARGUMENT_INVALID or
+   * FILE_UNWRITABLE.
+   */
   invite(name: string, nats: string): Result<string> {
     const { dataDir, cluster, keySeed, ports, readGuard } = this.#options;
     const by = keyText(nodeKeyOf(keySeed).publicKey);
     return invite({ dataDir, cluster, by, nats, name, ports, readGuard });
   }
 
-  /** Uses an invitation. @returns the secret of the cluster. Failures: INVITATION_REFUSED, NATS_FAILED, FILE_UNWRITABLE. */
+  /**
+   * Redeems an invitation and returns the cluster secret. Fails with INVITATION_REFUSED,
+   * NATS_FAILED or FILE_UNWRITABLE.
+   */
   async join(
     { by, from, seed, name, cluster, asks }: Invitation,
     access: NatsAccess,
     { nodes, sharesDevice }: { readonly nodes: number; readonly sharesDevice: boolean },
   ): Promise<Result<string>> {
     if (asks === 'device' && !sharesDevice) {
-      const reason = `cluster ${cluster} limits nodes by machine and network, and wants salted hashes of both; nothing was sent, and --share-device agrees`;
+      const reason = `cluster ${cluster} limits nodes per machine and network, and requires salted hashes of both; nothing was sent (pass --share-device to agree)`;
       return failure('INVITATION_REFUSED', { reason });
     }
     const place = asks === 'device' ? fingerprintOf(`${cluster} ${by}`) : undefined;
@@ -270,54 +294,67 @@ export class ClusterMembers {
     return join(this.#options.dataDir, OWN_LIST);
   }
 
-  /** NATS says no more to a node that is one too many than that it is not let in. */
+  /**
+   * Logs an error if the group has more nodes than seats, because NATS gives the extra nodes no
+   * reason for rejecting them.
+   */
   #sayIfShortOfSeats(): void {
     const { keySeed, log } = this.#options;
     const self = keyText(nodeKeyOf(keySeed).publicKey);
     const nodes = this.#own.filter(({ kind }) => kind === 'node').length;
     const { seats = nodes } = this.#all.find(({ key }) => key === self) ?? {};
     if (seats < nodes && seats !== this.#toldSeats)
-      log.error('this group has more nodes than seats in its cluster: the last are not let in', {
-        seats,
-        nodes,
-      });
+      log.error(
+        'group has more nodes than seats in its cluster; the extra nodes are not admitted',
+        {
+          seats,
+          nodes,
+        },
+      );
     this.#toldSeats = seats;
   }
 
-  /** Undefined: there is room, or there are no cohorts. The invitation of who is refused stays as it is. */
+  /**
+   * Returns why the join guard refuses an applicant, or undefined if it accepts or there is no
+   * guard. A refusal does not consume the invitation.
+   */
   #refusalOf(invitation: MemberLine, applicant: Applicant): string | undefined {
     const { dataDir, log, readGuard } = this.#options;
     const guard = readGuard(dataDir);
-    if (!guard.ok) log.error('nobody is let in', { reason: guard.error.message });
+    if (!guard.ok)
+      log.error('admission rules cannot be read; refusing all joins', {
+        reason: guard.error.message,
+      });
     if (!guard.ok) return TO_MEND;
     if (!guard.value) return undefined;
-    // Who was let in a moment ago counts.
+    // Reread the list, so that a group admitted a moment ago is counted.
     const members = { own: memberListsOf(dataDir).own, all: this.#all };
     const refusal = guard.value.judge(applicant, members);
     const told = `${invitation.key} ${refusal?.rule}`;
     if (refusal && this.#toldOf.has(told)) return refusal.reason;
-    if (refusal) log.warn('a guest is refused', { name: invitation.name, ...refusal });
+    if (refusal) log.warn('join request refused', { name: invitation.name, ...refusal });
     if (this.#toldOf.size > MEMBERS_MAX) this.#toldOf.clear();
     this.#toldOf.add(told);
     const kept = guard.value.record(applicant, refusal, members);
     return refusal?.reason ?? (kept.ok ? undefined : TO_MEND);
   }
 
-  /** The invitation is used up: its line is now that of the guest. */
+  /** Consumes the invitation by replacing its line with that of the joining group. */
   #letIn(invitation: MemberLine, applicant: Applicant): boolean | string {
     const { log } = this.#options;
     const [{ name }, { key, seats }] = [invitation, applicant];
     if (seats !== undefined && this.#own.some((line) => line.key === key))
-      return 'this directory is on the list already; its line there says how many nodes it may have';
+      return 'this data directory is already on the member list; its entry there sets its number of nodes';
     const refusal = this.#refusalOf(invitation, applicant);
     if (refusal !== undefined) return refusal;
     const guest = writeMemberLine({ kind: 'group', key, name, seats });
     const changed = changeList(this.#ownFile, (lines) =>
       lines.map((line) => (line.includes(invitation.key) ? guest : line)),
     );
-    if (!changed.ok) log.error('a guest cannot be put on the list', { error: changed.error });
-    else log.info('an invitation was used: a group is let into the cluster', { name, key });
-    // Once it is known that the invitation was used.
+    if (!changed.ok)
+      log.error('joining group could not be added to the member list', { error: changed.error });
+    else log.info('invitation redeemed; group admitted to the cluster', { name, key });
+    // Reload only after the caller has recorded the invitation as used.
     this.#options.ports.timers.immediate(() => this.#readOwn());
     return changed.ok;
   }
@@ -329,11 +366,15 @@ export class ClusterMembers {
     return added;
   }
 
-  /** What an operator changes counts within half a second, and whoever sends many changes costs no more than one. */
+  /**
+   * Polls the lists, so that an operator's edit applies within half a second and a burst of changes
+   * is handled once.
+   */
   #look(): void {
     this.#readOwn();
     const kept = this.#keepAll();
-    if (!kept.ok) this.#options.log.error('the members cannot be kept', { error: kept.error });
+    if (!kept.ok)
+      this.#options.log.error('members file could not be written', { error: kept.error });
     const allowed = this.allowed();
     const text = allowed.map(writeMemberLine).join('\n');
     if (text !== this.#toldAllowed) this.#onChange(allowed);
@@ -345,7 +386,7 @@ export class ClusterMembers {
     const { log } = this.#options;
     try {
       if (this.#seen !== '' && !fs.existsSync(this.#ownFile)) {
-        log.warn('the list of members is gone, and is written again', { file: this.#ownFile });
+        log.warn('member list file is missing; recreating it', { file: this.#ownFile });
         writeFileDurably(this.#ownFile, listText([OWN_HEAD, ...this.#own.map(writeMemberLine)]));
       }
       const { ino, size, mtimeMs } = fs.statSync(this.#ownFile);
@@ -354,24 +395,25 @@ export class ClusterMembers {
       this.#seen = seen;
       const { lines, wrong } = parseMemberList(readMemberFile(this.#ownFile));
       for (const { at, text } of wrong)
-        log.error('a line of the list of members is none and lets nobody in', { at, text });
+        log.error('ignoring an invalid line in the member list', { at, text });
       this.#own = lines;
     } catch (thrown) {
-      // As long as it cannot be read it stays as it was: a slip of an editor puts out nobody.
+      // Keep the previous list while the file is unreadable, so that an editing mistake evicts no
+      // member.
       if (this.#seen !== UNREADABLE)
-        log.error('the list of members cannot be read', { reason: reasonOf(thrown) });
+        log.error('member list could not be read', { reason: reasonOf(thrown) });
       this.#seen = UNREADABLE;
       return;
     }
     this.#lists?.changed();
   }
 
-  /** Writes who is a member, unless it is there. Failure: FILE_UNWRITABLE. */
+  /** Writes the `members` file if it has changed or is missing. Fails with FILE_UNWRITABLE. */
   #keepAll(): Result<void> {
     const numbers = this.#lists?.numbers() ?? this.#numbers;
     const text = listText([
       ALL_HEAD,
-      // Those of the own list first.
+      // Entries from the local list come first, so they survive the limit.
       ...writeMemberLines(this.#all.filter(isMember).slice(0, MEMBERS_MAX)),
       ...Array.from(numbers, ([key, number]) => `# list ${key} ${number}`),
     ]);
@@ -399,11 +441,11 @@ export class ClusterMembers {
   }
 }
 
-const TO_MEND = 'the operator of the cluster has something to mend';
+const TO_MEND = 'the cluster cannot admit nodes until its operator fixes a problem';
 const UNREADABLE = 'unreadable';
 const listText = (lines: readonly string[]): string => `${lines.join('\n')}\n`;
 
-/** Which list of each group was the last. */
+/** Reads the last seen list version of each group from the `members` file. */
 function numbersIn(file: string): ReadonlyMap<string, number> {
   const text = fs.existsSync(file) ? readMemberFile(file) : '';
   const found = text.matchAll(/^# list (\S+) (\d+)$/gm);
@@ -415,6 +457,6 @@ const isStranger = ({ details }: SkeinError): boolean =>
 const notTaken = ({ url, credsFile }: NatsAccess): Result<never> =>
   failure('INVITATION_REFUSED', {
     reason: credsFile
-      ? `NATS at ${withoutPassword(url)} does not take the credentials of ${credsFile}`
-      : `NATS at ${withoutPassword(url)} knows nothing of it: it was used or has ended, or that NATS wants --nats-creds`,
+      ? `NATS at ${withoutPassword(url)} rejected the credentials in ${credsFile}`
+      : `NATS at ${withoutPassword(url)} does not recognise the invitation: it has been used or has expired, or the server requires --nats-creds`,
   });

@@ -1,6 +1,7 @@
 /**
- * The cluster that a data directory belongs to, `cluster.json`; and what its members share through JetStream: buckets whose values they
- * alone read and write, with a secret that guests are told.
+ * The `cluster.json` file, which records a data directory's cluster, and the JetStream buckets that
+ * the members share. Values are encrypted with the cluster secret, which a node receives when it
+ * joins.
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
@@ -36,25 +37,31 @@ const OWNER_ONLY = 0o600;
 const PlaceSchema = Type.Object(
   {
     cluster: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$' }),
-    /** Undefined: a server that is run from this directory. */
+    /** Unset if the NATS server is run from this directory. */
     nats: Type.Optional(Type.String({ minLength: 1, maxLength: 2_000 })),
     natsCreds: Type.Optional(Type.String({ minLength: 1, maxLength: 4_096 })),
     natsCa: Type.Optional(Type.String({ minLength: 1, maxLength: 4_096 })),
-    /** With which members read and write what they share: 32 bytes. */
+    /** The 32-byte cluster secret that encrypts the shared state. */
     secret: Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' }),
-    /** The key of the invitation that was used last: who starts with it again needs it no more. */
+    /**
+     * The key of the last redeemed invitation, so that restarting with the same one does not redeem
+     * it again.
+     */
     invitation: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' })),
   },
   { additionalProperties: false },
 );
-/** Which cluster a data directory belongs to, and the way there. */
+/** The contents of `cluster.json`: a data directory's cluster and how to reach it. */
 export type ClusterPlace = Static<typeof PlaceSchema>;
 const check = checker(PlaceSchema);
 
-/** Whether the node of a data directory belongs to a cluster. */
+/** Returns whether a data directory belongs to a cluster. */
 export const isInCluster = (dataDir: string): boolean => fs.existsSync(join(dataDir, PLACE_FILE));
 
-/** Undefined: it was never in one. Failure: FILE_UNREADABLE. */
+/**
+ * Reads `cluster.json`. Returns undefined if the directory has never joined a cluster. Fails with
+ * FILE_UNREADABLE.
+ */
 export function readPlace(dataDir: string): Result<ClusterPlace | undefined> {
   const file = join(dataDir, PLACE_FILE);
   if (!fs.existsSync(file)) return success(undefined);
@@ -63,18 +70,21 @@ export function readPlace(dataDir: string): Result<ClusterPlace | undefined> {
     if (checked.ok) return success(checked.value);
     return failure('FILE_UNREADABLE', {
       file,
-      reason: 'it is damaged; a copy of it has the secret of the cluster',
+      reason: 'the file is damaged; restore it from a copy, because it holds the cluster secret',
     });
   } catch (thrown) {
     return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
   }
 }
 
-/** What runs tells its NATS without user and password; the data directory has them. */
+/**
+ * Restores the credentials of a NATS URL from `cluster.json`, since a running node reports its URL
+ * without them.
+ */
 export const urlToDial = (shown: string, place: ClusterPlace | undefined): string =>
   place?.nats !== undefined && withoutPassword(place.nats) === shown ? place.nats : shown;
 
-/** Failure: FILE_UNWRITABLE. */
+/** Writes `cluster.json`. Fails with FILE_UNWRITABLE. */
 export function keepPlace(dataDir: string, place: ClusterPlace): Result<void> {
   const file = join(dataDir, PLACE_FILE);
   try {
@@ -85,7 +95,10 @@ export function keepPlace(dataDir: string, place: ClusterPlace): Result<void> {
   }
 }
 
-/** Made where there is none; of several that make one at a time the first counts. Failures: FILE_UNREADABLE, FILE_UNWRITABLE. */
+/**
+ * Reads `cluster.json`, creating it if it is missing. The first of concurrent creators wins. Fails
+ * with FILE_UNREADABLE or FILE_UNWRITABLE.
+ */
 export function placeOf(dataDir: string, cluster: string, random: Random): Result<ClusterPlace> {
   const known = readPlace(dataDir);
   if (!known.ok) return known;
@@ -107,7 +120,7 @@ export function placeOf(dataDir: string, cluster: string, random: Random): Resul
 
 export type SharedBucket = 'actors' | 'halts' | 'memories' | 'runs' | 'skills' | 'values';
 
-/** Its end is the end of its connection too. */
+/** A shared bucket with its own NATS connection, which closes with it. */
 export interface ClusterState extends SharedState {
   readonly nats: Nats;
 }
@@ -115,14 +128,17 @@ export interface ClusterState extends SharedState {
 export interface ClusterStateOptions {
   readonly cluster: ClusterOptions;
   readonly secret: Uint8Array;
-  /** Servers that keep a copy. */
+  /** The number of JetStream replicas. */
   readonly replicas: number | undefined;
   readonly ports: Ports;
-  /** Counts what others than members have written. */
+  /** Counts values that were not written by a member. */
   readonly refused: RefusedPackets;
 }
 
-/** Over a connection of its own. Halt orders are signed each, and readable. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE. */
+/**
+ * Opens a bucket on its own connection. Values are encrypted, except halt orders, which are signed
+ * individually. Fails with NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
+ */
 export async function openClusterState(
   { cluster, secret, replicas, ports, refused }: ClusterStateOptions,
   bucket: SharedBucket,

@@ -1,4 +1,7 @@
-/** A nats-server of one's own: for a node, or a group of nodes, that is given none. It ends with the process that started it. */
+/**
+ * The managed nats-server of a node or group that has no NATS URL configured. It exits with the
+ * process that started it.
+ */
 import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { BUCKETS, type Log, PACKAGES_BUCKET, type Result, success } from '../../contracts/index.ts';
@@ -16,8 +19,8 @@ const KEEP_MS = 10_000;
 const ROOM_BYTES = 1024 * 1024;
 
 /**
- * For the members of `access` alone, with all that they share made: they could make nothing themselves. Failures: PROGRAM_MISSING, NATS_FAILED,
- * FILE_UNWRITABLE.
+ * Starts a server that admits only the members in `access`, and creates the shared buckets, which
+ * members cannot create themselves. Fails with PROGRAM_MISSING, NATS_FAILED or FILE_UNWRITABLE.
  */
 export async function ownServer(
   dataDir: string,
@@ -26,33 +29,40 @@ export async function ownServer(
 ): Promise<Result<NatsServer>> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) return found;
-  const place = { program: found.value, dataDir: resolve(dataDir, 'nats'), access };
   const isAlive = async (host: string, port: number): Promise<boolean> => {
     const greeting = await readGreeting({ host, port });
     return greeting.ok && greeting.value.line !== undefined;
   };
+  const { clock, timers, random } = realPorts;
   const server = await startNatsServer({
-    ...realPorts,
+    clock,
+    timers,
+    random,
     processes: realProcesses,
-    ...place,
+    program: found.value,
+    dataDir: resolve(dataDir, 'nats'),
+    access,
     log,
     isAlive,
   });
   if (!server.ok) return server;
-  const { timers } = realPorts;
   let isClosed = false;
   let hasKept = false;
   let failures = 0;
-  /** Again and again: a disk that is full now has room later, and a member that has turned may have found a way to delete. */
+  /**
+   * Runs periodically, because a full disk may have space later, and a compromised member may find
+   * a way to delete a bucket.
+   */
   const keep = async (): Promise<void> => {
     const made = await makeBuckets(server.value.url, access, log);
     hasKept ||= made.ok;
     failures = made.ok ? 0 : failures + 1;
     if (!made.ok && failures === 1 && !isClosed)
-      log.warn('what members share cannot be made yet', { error: made.error });
-    // Once its disk was full it keeps nothing more, whatever room there is later.
+      log.warn('shared buckets could not be created; will retry', { error: made.error });
+    // Once its disk has been full, the server rejects writes until it restarts, even if space is
+    // freed.
     if (failures >= 2 && hasKept && !isClosed && (await hasRoom(dataDir))) {
-      log.error('nats-server keeps nothing though there is room, and is started again');
+      log.error('nats-server rejects writes despite free disk space; restarting it');
       hasKept = false;
       server.value.restart();
     }

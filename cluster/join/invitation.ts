@@ -1,6 +1,7 @@
 /**
- * An invitation to a cluster, as text that is passed on like a password: where it is, whose it is, and a key that stands on the list of
- * whoever gave it until the first to come has taken its place.
+ * An invitation is a single-use token that must be kept as secret as a password. It holds the
+ * cluster's address, the inviter's key and a one-time key. That key stays on the inviter's member
+ * list until the first group to redeem it takes its place.
  */
 import { hash } from 'node:crypto';
 import fs from 'node:fs';
@@ -37,24 +38,28 @@ const key = Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' });
 const InvitationSchema = Type.Object(
   {
     cluster: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$' }),
-    /** Without a password: who needs one is told it another way. */
+    /** The NATS URL without credentials, which must be passed on separately. */
     nats: Type.String({ maxLength: 2_000 }),
-    /** Whose list will have the guest. */
+    /** The public key of the inviting group. */
     by: key,
-    /** What they are called there: the name of their machine. */
+    /** The inviter's name in the joining group's list: its host name. */
     from: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
     seed: key,
-    /** What the guest is called there. */
+    /** The joining group's name in the inviter's list. */
     name: Type.String({ minLength: 1, maxLength: 64 }),
-    /** Where the cluster has cohorts: what the guest has to tell, its number of nodes or its device as well. */
+    /**
+     * If the cluster has cohorts, what the joining group must disclose: its number of nodes, or its
+     * device as well.
+     */
     asks: Type.Optional(Type.Enum(['nodes', 'device'])),
   },
   { additionalProperties: false },
 );
+/** The decoded contents of an invitation. */
 export type Invitation = Static<typeof InvitationSchema>;
 const check = checker(InvitationSchema);
 
-/** By which an invitation is known where it counts. */
+/** Returns the invitation's public key, which identifies it in the member list. */
 export const ticketOf = ({ seed }: Invitation): string | undefined => {
   const secret = parseKeyText(seed);
   return secret && keyText(nodeKeyOf(secret).publicKey);
@@ -63,15 +68,15 @@ export const ticketOf = ({ seed }: Invitation): string | undefined => {
 const writeInvitation = (invitation: Invitation): string =>
   withSum(`${PREFIX}${Buffer.from(JSON.stringify(invitation)).toString('base64url')}`);
 
-/** One wrong character would make another key of it. */
+/** Appends a checksum, because one mistyped character would otherwise yield a different key. */
 const withSum = (text: string): string => `${text}.${hash('sha256', text).slice(0, 8)}`;
 
-/** Failure: INVITATION_REFUSED, which does not quote it. */
+/** Parses an invitation. Fails with INVITATION_REFUSED, which never quotes it. */
 export function readInvitation(given: string): Result<Invitation> {
   const said = given.trim();
   const damaged = () =>
     failure('INVITATION_REFUSED', {
-      reason: `what was given is none, or only a part of one: it begins with "${PREFIX}" and has no spaces`,
+      reason: `the text is not a complete invitation; an invitation starts with "${PREFIX}" and contains no spaces`,
     });
   const text = said.slice(0, said.lastIndexOf('.'));
   if (!said.startsWith(PREFIX) || withSum(text) !== said) return damaged();
@@ -84,15 +89,23 @@ export function readInvitation(given: string): Result<Invitation> {
   }
 }
 
+/** The name of the generated file that lists all members. */
 export const ALL_MEMBERS = 'members';
+/** The name of the group's own member list, which operators may edit. */
 export const OWN_LIST = 'member-keys';
+/**
+ * The header of `member-keys`. `skein nuke` recognises existing files by it, so it must not change.
+ */
 export const OWN_HEAD = `# Whom this group lets into its cluster; docs/operating.md has more. A line counts as soon as it is here.
 #   node KEY NAME     one node
 #   group KEY NAME    a group of nodes: those on its own list come with it
 # \`skein invite NAME\` writes such a line for whoever uses the invitation.`;
 const INVITED_MS = 24 * 60 * 60 * 1_000;
 
-/** The list of a data directory, and who that adds up to, as the files say it now; what cannot be read is empty. */
+/**
+ * Reads a data directory's own list and the resulting list of all members. An unreadable file gives
+ * an empty list.
+ */
 export function memberListsOf(dataDir: string): Record<'own' | 'all', readonly MemberLine[]> {
   const linesOf = (name: string): readonly MemberLine[] => {
     try {
@@ -107,20 +120,23 @@ export function memberListsOf(dataDir: string): Record<'own' | 'all', readonly M
 export interface InviteOptions {
   readonly dataDir: string;
   readonly cluster: string;
-  /** The key of the group that invites. */
+  /** The public key of the inviting group. */
   readonly by: string;
-  /** Where the guest finds the cluster. */
+  /** The NATS URL that the joining group will use. */
   readonly nats: string;
   readonly name: string;
   readonly ports: Ports;
   readonly readGuard: ReadJoinGuard;
 }
 
-/** Writes the line of an invitation into the list of a group. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE, INVITATION_REFUSED, and those of `readGuard`. */
+/**
+ * Creates an invitation and adds it to the group's list. Fails with ARGUMENT_INVALID,
+ * FILE_UNWRITABLE, INVITATION_REFUSED or an error from `readGuard`.
+ */
 export function invite(options: InviteOptions): Result<string> {
   const { dataDir, cluster, by, nats, name, ports, readGuard } = options;
   if (!isSafeName(name)) {
-    const expected = 'a name for who comes: up to 64 letters, digits and "._-"';
+    const expected = 'a name for the joining node or group: up to 64 letters, digits and "._-"';
     return failure('ARGUMENT_INVALID', { argument: 'name', found: name.slice(0, 100), expected });
   }
   const seed = newSeed(ports.random);
@@ -133,10 +149,12 @@ export function invite(options: InviteOptions): Result<string> {
   const asks = guard.value?.asks;
   const { own, all } = memberListsOf(dataDir);
   if (all.some((each) => each.key === by && each.seats !== undefined))
-    return failure('INVITATION_REFUSED', { reason: 'a guest that has seats lets nobody in' });
+    return failure('INVITATION_REFUSED', {
+      reason: 'a group with a seat limit cannot invite others',
+    });
   const standing = own.filter((each) => (each.untilMs ?? nowMs) >= nowMs);
   if (!isPublishable([...standing, ...parseMemberList(line).lines])) {
-    const reason = `${OWN_LIST} has no room for one more: let those be used that are out, or take lines away`;
+    const reason = `${OWN_LIST} is full; wait for open invitations to be used, or remove lines from it`;
     return failure('INVITATION_REFUSED', { reason });
   }
   const added = changeList(join(dataDir, OWN_LIST), (lines) => [
@@ -152,7 +170,7 @@ export function invite(options: InviteOptions): Result<string> {
   return success(writeInvitation({ cluster, nats, by, from, seed: keyText(seed), name, asks }));
 }
 
-/** Failure: FILE_UNWRITABLE. */
+/** Rewrites a member list file durably, creating it if necessary. Fails with FILE_UNWRITABLE. */
 export function changeList(
   file: string,
   change: (lines: readonly string[]) => readonly string[],

@@ -1,6 +1,7 @@
 /**
- * How an invitation is used. The guest says on a subject of NATS who comes, signed with the key of the invitation; whoever gave it binds it to the
- * first who says so, puts him on the list, and tells him alone the secret of the cluster.
+ * The handshake that redeems an invitation. The joining group publishes its identity on a NATS
+ * subject, signed with the invitation's key. The inviter binds the invitation to the first group
+ * that does so, adds it to the member list, and sends it the encrypted cluster secret.
  */
 import { hkdfSync } from 'node:crypto';
 import {
@@ -34,32 +35,40 @@ import type { Applicant } from './join-guard.ts';
 
 const JOIN_MS = 20_000;
 const ASK_MS = 250;
-/** For so long whoever used an invitation may ask again for an answer that he did not hear. */
+/**
+ * How long the group that redeemed an invitation may repeat its request, in case the reply was
+ * lost.
+ */
 const USED_MS = 60_000;
 const USED = 'used';
-/** Before the reason. */
+/** The prefix of a refusal. The reason follows it. */
 const REFUSED = 'refused ';
-/** Whatever an invitation is used for: nothing longer is read. */
+/** Longer join requests are dropped unread. */
 const CLAIM_BYTES_MAX = 2_048;
-/** Guests ask four times a second; what comes faster in all is not read. */
+/**
+ * A joining group retries four times a second. Requests above this total rate are dropped unread.
+ */
 const CLAIMS = { perSecond: 100, burst: 100 };
 
 export interface Invited {
   readonly cluster: string;
-  /** The secret of the invitation's key. */
+  /** The secret seed of the invitation's key. */
   readonly invitation: Uint8Array;
-  /** The key of whoever gave it. */
+  /** The inviter's public key. */
   readonly by: string;
-  /** Of the guest's own key. */
+  /** The secret seed of the joining group's own key. */
   readonly keySeed: Uint8Array;
   readonly name: string;
-  /** What a cluster with cohorts asks for. */
+  /** The details that a cluster with cohorts requires. */
   readonly told?: Omit<Applicant, 'key'> | undefined;
   readonly nats: Nats;
   readonly ports: Ports;
 }
 
-/** Settles with the secret of the cluster, when the guest is on the list of whoever invited him. Failure: INVITATION_REFUSED. */
+/**
+ * Resolves to the cluster secret once the inviter has added this group to its list. Fails with
+ * INVITATION_REFUSED.
+ */
 export async function takeInvitation(invited: Invited): Promise<Result<string>> {
   const { cluster, invitation, by, keySeed, name, nats, ports } = invited;
   const key = nodeKeyOf(invitation);
@@ -78,7 +87,7 @@ export async function takeInvitation(invited: Invited): Promise<Result<string>> 
   const heard = nats.connection.subscribe(welcomeSubject(cluster, ticket), {
     callback: (_error, { data }) => {
       const said = readSigned(cluster, by, placeOf(ticket), jsonIn(data));
-      if (said?.text === USED) return refuse('somebody else has used it');
+      if (said?.text === USED) return refuse('the invitation has already been used');
       if (said?.text.startsWith(REFUSED)) return refuse(said.text.slice(REFUSED.length));
       const secret = said && readWelcome(said.text, exchange, ports.random);
       if (secret !== undefined) answer.resolve(success(secret));
@@ -86,7 +95,7 @@ export async function takeInvitation(invited: Invited): Promise<Result<string>> 
   });
   const late = ports.timers.after(JOIN_MS, () =>
     refuse(
-      `whoever gave it has not let this node in within ${JOIN_MS / 1_000} s: it has ended, or they do not run. If they only stood still they may yet keep a seat for it: try again on the same data directory`,
+      `the inviter did not admit this node within ${JOIN_MS / 1_000} s: the invitation has expired or the inviter is not running. If the inviter was only paused, it may still reserve a seat, so retry with the same data directory`,
     ),
   );
   let asking = ports.timers.after(0, function ask() {
@@ -104,17 +113,20 @@ export interface DoorOptions {
   readonly cluster: string;
   readonly keySeed: Uint8Array;
   readonly ports: Ports;
-  /** The list of the group, with its invitations. */
+  /** Returns the local group's list, including its invitations. */
   readonly own: () => readonly MemberLine[];
   readonly secret: () => string | undefined;
-  /** Puts the guest on the list in the place of the invitation. @returns whether he is there, or why he will not be */
+  /**
+   * Replaces the invitation with the joining group. Returns true on success, false if the write
+   * failed, or the reason for a refusal.
+   */
   readonly letIn: (invitation: MemberLine, guest: Applicant) => boolean | string;
 }
 
-/** Where guests of a group say that they come. */
+/** Answers the join requests for one group's invitations. */
 export class Door {
   readonly #options: DoorOptions;
-  /** Who has used which invitation. */
+  /** The group that redeemed each invitation. */
   readonly #used = new Map<string, { readonly guest: string; readonly line: MemberLine }>();
   readonly #claims: TokenBucket;
 
@@ -123,7 +135,10 @@ export class Door {
     this.#claims = new TokenBucket(CLAIMS, options.ports.clock.monotonicMs());
   }
 
-  /** On a connection of its own: whoever shouts at the door keeps nobody else from hearing. */
+  /**
+   * Starts listening. Use a dedicated connection, so that a flood of requests cannot delay other
+   * traffic.
+   */
   open({ connection }: Nats): void {
     const { cluster, keySeed, ports } = this.#options;
     const subject = invitedSubject(cluster, nodeKeyOf(keySeed).id, '*');
@@ -138,7 +153,7 @@ export class Door {
     });
   }
 
-  /** Invitations whose guests may still ask. */
+  /** Returns the redeemed invitations whose requests may still be repeated. */
   used(): readonly MemberLine[] {
     const nowMs = this.#options.ports.clock.wallMs();
     for (const [key, { line }] of this.#used)
@@ -166,7 +181,7 @@ export class Door {
     const told = secret();
     const welcome = told === undefined ? undefined : writeWelcome(told, exchange, half, random);
     if (welcome === undefined) return undefined;
-    // Bound to him before he is told anything.
+    // Bind the invitation to this group before revealing the secret.
     if (!before) {
       const place = device === undefined ? undefined : { device, network };
       const isIn = letIn(line, { key: guest.key, seats: guest.seats, place });
@@ -178,7 +193,10 @@ export class Door {
   }
 }
 
-/** The line of the guest; its device and network, if it tells them; its half of the exchange. */
+/**
+ * A join request: the group's member line, optional device and network hashes, and its X25519
+ * public key.
+ */
 const CLAIM = /^(group \S+ \S+(?: \d+)?)(?: ([\w-]{43}) ([\w-]{43}))? (\S+)$/;
 
 const placeOf = (ticket: string): string => `invitation ${ticket}`;
@@ -191,7 +209,10 @@ function jsonIn(data: Uint8Array): Json {
   }
 }
 
-/** The same at each try, and nobody else's: what is said in answer to an invitation is of no use to whoever finds the invitation later. */
+/**
+ * Derives the exchange key from the group's own secret. It is the same on every retry, and someone
+ * who later finds the invitation cannot decrypt the reply.
+ */
 const exchangeFor = (keySeed: Uint8Array, invitation: string): ExchangeKey =>
   exchangeKeyOf(
     new Uint8Array(hkdfSync('sha256', keySeed, invitation, 'skein invitation 1', SEED_BYTES)),
@@ -201,7 +222,10 @@ const WELCOME = 'welcome';
 const welcomeValues = (secret: Uint8Array, random: Random): SealedValues =>
   new SealedValues({ secret, random, onForeign: () => undefined });
 
-/** @returns undefined when the guest's half is none */
+/**
+ * Encrypts the cluster secret for the joining group. Returns undefined if its public key is
+ * invalid.
+ */
 function writeWelcome(
   secret: string,
   exchange: ExchangeKey,

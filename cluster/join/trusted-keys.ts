@@ -28,7 +28,10 @@ const NAME_PREFIX = 'trusted-';
 const refused = (found: string, expected: string) =>
   failure('ARGUMENT_INVALID', { argument: 'trustedKeys', found, expected });
 
-/** Makes the trusted nodes the only others on the directory's list. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE. */
+/**
+ * Makes the trusted nodes the only other members on the directory's list. Fails with
+ * ARGUMENT_INVALID or FILE_UNWRITABLE.
+ */
 export function listTrustedKeys(options: TrustedKeysOptions): Result<void> {
   const { dataDir, keySeed, trustedKeys } = options;
   const wrong = trustedKeys.find((text) => typeof text !== 'string' || !parseKeyText(text));
@@ -42,19 +45,19 @@ export function listTrustedKeys(options: TrustedKeysOptions): Result<void> {
   const others = memberListsOf(dataDir).own.filter(
     ({ key, name }) => key !== self && !name.startsWith(NAME_PREFIX),
   );
-  // An operator's own line is never removed, and it would let in a node that is not trusted.
+  // An operator's own line is never removed, and it would admit a node that is not trusted.
   const untrusted = others.find(
     ({ kind, key }) => kind !== 'invited' && !trustedKeys.includes(key),
   );
   if (untrusted)
     return refused(
-      `a list without ${untrusted.name}, which ${file} lets in`,
-      `the key ${untrusted.key} too; or remove that line`,
+      `a list without ${untrusted.name}, which ${file} admits`,
+      `a list that includes the key ${untrusted.key} (or remove that line)`,
     );
   const listed = new Set([self, ...others.map(({ key }) => key)]);
   const lines = [...new Set(trustedKeys)]
     .filter((key) => !listed.has(key))
-    // One seat admits that node alone, and none of those that it lets in itself.
+    // One seat admits only that node, and none that it admits in turn.
     .map((key) => writeMemberLine({ kind: 'group', key, name: nameOf(key), seats: 1 }));
   return changeList(file, (before) => [
     ...before.filter((line) => !readMemberLine(line)?.name.startsWith(NAME_PREFIX)),

@@ -1,4 +1,7 @@
-/** Actors of packages on real nodes around a real nats-server: asked from a node without the package, going on when their node is gone. */
+/**
+ * Packaged actors on real nodes with a real nats-server: calls from a node without the package, and
+ * failover.
+ */
 import { afterAll, expect } from 'vitest';
 import type { Json } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
@@ -24,7 +27,7 @@ async function begin(first?: SkeinNode): Promise<SkeinNode> {
 }
 
 withNats.it(
-  'lives on a node that holds the package, and on another with the same state when that one is gone',
+  'activates on a node that has the package, and fails over with its state when that node stops',
   async () => {
     const sender = await begin();
     const first = await begin(sender);

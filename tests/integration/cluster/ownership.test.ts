@@ -1,4 +1,4 @@
-/** Ownership on a real nats-server: a key moves when its owner is gone, and when its owner gives it back. */
+/** Ownership on a real nats-server: a key moves when its owner fails or releases it. */
 import { afterEach, expect } from 'vitest';
 import { type FencingToken, Ownership } from '../../../cluster/index.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -21,7 +21,7 @@ interface Activated {
 }
 
 withNats.it(
-  'moves a singleton to another node when its owner is cut off or leaves, with a higher token',
+  'moves a singleton to another node with a higher token when its owner disconnects or leaves',
   async () => {
     const server = await startTestNats();
     open.push(server.close);

@@ -1,4 +1,7 @@
-/** Virtual actors on real nodes around a real nats-server: asked from anywhere, handed over when their node ends. */
+/**
+ * Virtual actors on real nodes with a real nats-server: calls from any node, and handover when a
+ * node stops.
+ */
 
 import { afterEach, expect, it } from 'vitest';
 import { place } from '../../../cluster/index.ts';
@@ -18,7 +21,7 @@ afterEach(async () => {
 
 const TERMS = { ttlMs: 2_000, stopMs: 200, isStateForgetful: false };
 
-/** Six that belong to each: the IDs of nodes are drawn anew in every run. */
+/** Picks six keys placed on each node, since node IDs are random in every test run. */
 function keysOf(...among: SkeinNode[]): readonly string[] {
   const candidates = among.map(({ id }) => ({ node: id, labels: {}, weight: 1 }));
   const all = Array.from({ length: 200 }, (_, at) => `key/${at}`);
@@ -40,7 +43,7 @@ const isAnswered = <T>(result: AskResult<T>): result is AskResult<T> & { kind: '
   result.kind === 'answered';
 
 withNats.it(
-  'spreads keys over the nodes, answers from each, and hands them over when a node ends',
+  'spreads keys across nodes, answers through any node, and hands keys over when a node drains',
   FULL,
   async () => {
     const alpha = await begin();
@@ -54,7 +57,7 @@ withNats.it(
     const members = async (node: SkeinNode) => (await node.status()).cluster?.members.length;
     await until('both are members', async () => (await members(alpha)) === 2);
     await until('both are members', async () => (await members(beta)) === 2);
-    await until('each key lives where it belongs', async () => {
+    await until('each key is active on its preferred node', async () => {
       const counted = await Promise.all(keys.map((key) => asked(alpha, key)));
       return counted.every(({ node }, at) => node === (at < 6 ? beta : alpha).id);
     });
@@ -81,7 +84,7 @@ withNats.it(
   },
 );
 
-it('lives on a node without a cluster, in memory', async () => {
+it('runs in memory on a node without a cluster', async () => {
   const node = valueIn(await startNode({ dataDir: 'memory', threads: 1, warmHosts: 0 }));
   nodes.push(node);
   const counter = counterOf(node.id);

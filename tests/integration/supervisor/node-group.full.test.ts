@@ -20,7 +20,7 @@ afterAll(async () => {
 });
 
 withNats.it(
-  'starts node processes that meet, tells of one that is killed, starts it again, and ends all',
+  'starts node processes that form a cluster, reports and restarts a killed one, and stops them all',
   async () => {
     const seen: string[] = [];
     const started = await startNodeGroup({
@@ -39,8 +39,8 @@ withNats.it(
     expect(supervisor.nodes().map(({ facts }) => facts?.members.length)).toEqual([3, 3, 3]);
     seen.length = 0;
     process.kill(second?.pid as number, 'SIGKILL');
-    await until('the group is told', () => seen.includes('n2 waiting'));
-    await until('it is back', () => seen.includes('n2 ready'));
+    await until('the exit is reported', () => seen.includes('n2 waiting'));
+    await until('the node is ready again', () => seen.includes('n2 ready'));
     expect(supervisor.nodes()[1]).toMatchObject({ node: second?.node, restarts: 1 });
     expect(supervisor.nodes()[0]?.pid).toBe(first?.pid);
     await started.value.stop();
@@ -48,11 +48,11 @@ withNats.it(
   },
 );
 
-withNats.it('leaves no process behind when its own process is killed', async () => {
+withNats.it('leaves no orphan processes when the supervisor is killed', async () => {
   const folder = join(dataDir, 'orphans');
-  const runtime = new URL('../../../runtime/index.ts', import.meta.url).href;
+  const entryPoint = new URL('../../../index.ts', import.meta.url).href;
   const program = `
-    const { equalNodes, startNodeGroup } = await import(${JSON.stringify(runtime)});
+    const { equalNodes, startNodeGroup } = await import(${JSON.stringify(entryPoint)});
     const group = await startNodeGroup({ dataDir: ${JSON.stringify(folder)}, settings: { cluster: 'orphans', threads: 1, unsupervised: 0 }, nodes: equalNodes(1) });
     await group.value.supervisor.ready();
     console.log('ready');`;
@@ -66,10 +66,10 @@ withNats.it('leaves no process behind when its own process is killed', async () 
   // The node and its nats-server.
   expect(others()).toHaveLength(2);
   parent.kill('SIGKILL');
-  await until('all are gone', () => others().length === 0);
+  await until('all processes have exited', () => others().length === 0);
 });
 
-it('says at once that nobody listens where NATS should be, and starts no node for it', async () => {
+it('fails immediately and starts no node when NATS refuses the connection', async () => {
   const events: unknown[] = [];
   const started = await startNodeGroup({
     dataDir: join(dataDir, 'nowhere'),

@@ -35,7 +35,7 @@ async function spawnEcho(thread = 't1'): Promise<RefOf<typeof echo>> {
 }
 
 describe('an actor on another thread', () => {
-  it('answers, runs on its own thread, and takes refs as values', async () => {
+  it('replies from its own thread and accepts refs as payloads', async () => {
     world = await startThreadHarness(['t1', 't2']);
     const { system } = world;
     const ref = await spawnEcho('t2');
@@ -46,7 +46,7 @@ describe('an actor on another thread', () => {
     if (back.kind === 'answered') expect(back.value.address).toBe(ref.address);
   });
 
-  it('refuses a message that is no value, and says why', async () => {
+  it('rejects a message that cannot be serialised with MESSAGE_INVALID', async () => {
     world = await startThreadHarness(['t1']);
     const ref = await spawnEcho();
     for (const value of [() => 1, Symbol('s'), Promise.resolve(1)]) {
@@ -81,10 +81,10 @@ describe('an actor on another thread', () => {
 });
 
 it.each([
-  ['is not there', { url: 'file:///no/such/module.ts' }],
-  ['exports no such actor', { url: FIXTURE_ACTORS, exportName: 'nobody' }],
+  ['does not exist', { url: 'file:///no/such/module.ts' }],
+  ['lacks the export', { url: FIXTURE_ACTORS, exportName: 'nobody' }],
 ])(
-  'an actor whose module %s is tried again, and harms no other on its thread',
+  'an actor whose module %s is restarted without affecting other actors on its thread',
   async (_how, module) => {
     world = await startThreadHarness(['t1']);
     const ref = await spawnEcho();
@@ -96,7 +96,7 @@ it.each([
     };
     const children = [{ name: 'bad', actor: { module, thread: 't1' as ThreadName } }];
     const watched = world.system.spawn(supervisor, { strategy: patient, children });
-    await until('it was started again and again', async () => {
+    await until('the actor has been restarted several times', async () => {
       const report = await world.system.ask(watched, 'report', undefined);
       return report.kind === 'answered' && report.value.totalRestarts > 2;
     });
@@ -107,19 +107,19 @@ it.each([
 describe('a lost thread', FULL, () => {
   const losses = [
     ['exits', 'exit', 'exited with code 7'],
-    ['throws where nobody catches', 'throwLater', 'RangeError: nobody catches this'],
+    ['throws an uncaught error', 'throwLater', 'RangeError: nobody catches this'],
     ['runs out of heap', 'fillHeap', 'ran out of heap'],
   ] as const;
 
   it.each(losses)(
-    'that %s is a typed reason, its asks end unknown, and its actors come back',
+    'that %s has a typed exit reason, ends pending asks as unknown, and has its actors restarted',
     async (_how, message, reason) => {
       world = await startThreadHarness(['t1'], { heapMiB: 64 });
       const { system } = world;
       const ref = await spawnEcho();
       expect(await system.ask(ref, 'count', undefined)).toMatchObject({ value: 1 });
       const waiting = system.ask(ref, 'wait', undefined, { timeoutMs: 60_000 });
-      // The waiting turn holds the first actor, so a second one brings the thread down.
+      // The first actor is blocked in its turn, so a second one crashes the thread.
       const [killer] = await spawnAll([onThread('killer', 'echo', 't1')]);
       system.tell(killer as RefOf<typeof echo>, message);
       expect(await waiting).toMatchObject({ kind: 'unknown', error: { code: 'THREAD_LOST' } });
@@ -134,7 +134,7 @@ describe('a lost thread', FULL, () => {
     },
   );
 
-  it('that hangs is found by its silent heart', async () => {
+  it('that hangs is detected by its missing heartbeats', async () => {
     world = await startThreadHarness(['t1'], { hangMs: 1_000 });
     const { system } = world;
     const ref = await spawnEcho();
@@ -147,7 +147,7 @@ describe('a lost thread', FULL, () => {
     expect(failure.reason).toContain('hung for');
   });
 
-  it('is told to those who watch an actor on it', async () => {
+  it('is reported to the watchers of its actors', async () => {
     world = await startThreadHarness(['t1', 't2']);
     const { system } = world;
     const [target, watcher] = await spawnAll([
@@ -157,14 +157,14 @@ describe('a lost thread', FULL, () => {
     const mourn = watcher as RefOf<typeof mourner>;
     await system.ask(mourn, 'watch', target as ActorRef);
     system.tell(target as RefOf<typeof echo>, 'exit');
-    const ends = await until('the watcher is told', async () => {
+    const ends = await until('the watcher is notified', async () => {
       const result = await system.ask(mourn, 'ends', undefined);
       return result.kind === 'answered' && result.value.length > 0 && result.value;
     });
     expect(ends).toEqual([{ address: (target as ActorRef).address, reason: 'thread' }]);
   });
 
-  it('that keeps failing exhausts the restart intensity and ends the node with a report', async () => {
+  it('that keeps failing exceeds the restart intensity and stops the node with a report', async () => {
     world = await startThreadHarness(['t1'], {
       strategy: { scope: 'one-for-one', intensity: { maxRestarts: 2, windowMs: 60_000 } },
     });
@@ -172,7 +172,7 @@ describe('a lost thread', FULL, () => {
     for (let life = 1; life <= 3; life++) {
       const exit = { kind: 'threw', message: `loss ${life}` } as const;
       await until(
-        'the thread lives',
+        'the thread is running',
         () => group.epochOf('t1' as ThreadName) === life && system.remote.threads.length === 1,
       );
       group.terminate('t1' as ThreadName, exit);
@@ -190,7 +190,7 @@ describe('a lost thread', FULL, () => {
   });
 });
 
-it('whoever got a ref from its parent finds the actor, though its thread had no time to start it yet', async () => {
+it('a ref returned by the parent reaches the actor even if its thread has not started it yet', async () => {
   world = await startThreadHarness(['t1', 't2']);
   const { system } = world;
   const [spinner, watcher] = await spawnAll([
@@ -209,7 +209,7 @@ it('whoever got a ref from its parent finds the actor, though its thread had no 
 });
 
 describe('death watch', () => {
-  it('tells of a normal end across threads, and of an actor that never was', async () => {
+  it('reports a normal exit across threads, and an actor that never existed', async () => {
     world = await startThreadHarness(['t1', 't2']);
     const { system } = world;
     const [watcher] = await spawnAll([onThread('watcher', 'mourner', 't2')]);
@@ -223,7 +223,7 @@ describe('death watch', () => {
     const nobody = system.refAt('skein://n-threads/t1/root/nobody');
     if (!nobody.ok) throw new Error('address');
     await system.ask(mourn, 'watch', nobody.value);
-    const ends = await until('both ends are told', async () => {
+    const ends = await until('both exits are reported', async () => {
       const result = await system.ask(mourn, 'ends', undefined);
       return result.kind === 'answered' && result.value.length === 2 && result.value;
     });

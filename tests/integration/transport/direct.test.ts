@@ -31,7 +31,7 @@ afterAll(async () => {
 });
 
 withNats.describe('streams', () => {
-  it.each(['unix', 'tls'] as const)('carry bytes both ways by %s', async (kind) => {
+  it.each(['unix', 'tls'] as const)('carry bytes in both directions over %s', async (kind) => {
     const folder = await realStreams.socketFolder();
     open.push(folder.close);
     const wanted: StreamAddress =
@@ -51,7 +51,7 @@ withNats.describe('streams', () => {
     dialled.value.close();
   });
 
-  it('by TLS are refused to another key and to another name', async () => {
+  it('reject a TLS client with a wrong key or an unknown name', async () => {
     let welcomed = 0;
     const listener = await realStreams.listen(
       { kind: 'tls', host: '127.0.0.1', port: 0 },
@@ -73,7 +73,7 @@ withNats.describe('streams', () => {
     expect(welcomed).toBe(0);
   });
 
-  it('say where they cannot listen', async () => {
+  it('fail with PORT_UNAVAILABLE when they cannot listen', async () => {
     const address = { kind: 'unix', path: '/nowhere/at/all/link' } as const;
     const failed = await realStreams.listen(
       address,
@@ -103,7 +103,7 @@ const counter = defineActor({
   },
 });
 
-/** A node whose streams can be cut, on a machine of its own as far as others can tell. */
+/** Starts a node whose streams can be cut, and that appears to other nodes to run on `machine`. */
 async function node(name: string, machine: string) {
   const { log } = recordingLog();
   const keySeed = createHash('sha256').update(name).digest();
@@ -143,32 +143,35 @@ withNats.describe('direct links', () => {
   it.each([
     ['unix', 'one', 'one'],
     ['tls', 'one', 'another'],
-  ] as const)('by %s are cut and made again without a message lost', async (path, here, there) => {
-    const [alpha, beta] = [
-      await node(`n-alpha-${path}`, here),
-      await node(`n-beta-${path}`, there),
-    ];
-    const target = beta.system.spawn(counter, undefined, { name: 'counter' });
-    const found = alpha.system.refAt(target.address);
-    if (!found.ok) throw new Error(found.error.message);
-    let sent = 0;
-    const send = (): void => {
-      for (let each = 0; each < 500; each++) alpha.system.tell(found.value, 'item', sent++);
-    };
-    send();
-    for (let round = 0; round < 5; round++) {
-      await until(`the link is by ${path}`, () => alpha.peers()[0]?.path === path);
+  ] as const)(
+    'over %s reconnect after being cut without losing a message',
+    async (path, here, there) => {
+      const [alpha, beta] = [
+        await node(`n-alpha-${path}`, here),
+        await node(`n-beta-${path}`, there),
+      ];
+      const target = beta.system.spawn(counter, undefined, { name: 'counter' });
+      const found = alpha.system.refAt(target.address);
+      if (!found.ok) throw new Error(found.error.message);
+      let sent = 0;
+      const send = (): void => {
+        for (let each = 0; each < 500; each++) alpha.system.tell(found.value, 'item', sent++);
+      };
       send();
-      // Two, while both ends have dialled at once.
-      expect(alpha.cut() + beta.cut()).toBeGreaterThanOrEqual(1);
-      send();
-      await until('the cut is seen', () => alpha.peers()[0]?.path === 'nats');
-    }
-    const report = await alpha.system.ask(found.value, 'report', undefined);
-    expect(report).toEqual({ kind: 'answered', value: { next: sent, misplaced: 0 } });
-  });
+      for (let round = 0; round < 5; round++) {
+        await until(`the link uses ${path}`, () => alpha.peers()[0]?.path === path);
+        send();
+        // There are two streams while both sides have dialled simultaneously.
+        expect(alpha.cut() + beta.cut()).toBeGreaterThanOrEqual(1);
+        send();
+        await until('the cut is seen', () => alpha.peers()[0]?.path === 'nats');
+      }
+      const report = await alpha.system.ask(found.value, 'report', undefined);
+      expect(report).toEqual({ kind: 'answered', value: { next: sent, misplaced: 0 } });
+    },
+  );
 
-  it('leave nothing behind', async () => {
+  it('remove their socket folder on close', async () => {
     const alpha = await node('n-tidy', 'one');
     expect(alpha.folders.map((folder) => existsSync(folder))).toEqual([true]);
     await alpha.end();

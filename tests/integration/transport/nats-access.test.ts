@@ -69,8 +69,8 @@ const accessOf = ({ url }: NatsServer, name = 'mine'): NatsAccess => ({
 });
 const closed = { ok: false, error: { code: 'NATS_FAILED', details: { layer: 'credentials' } } };
 
-withNats.describe('a nats-server of our own', () => {
-  it('lets in the members of its cluster by their keys, and nobody else', async () => {
+withNats.describe('a managed nats-server', () => {
+  it('admits only cluster members, identified by their keys', async () => {
     const { server } = await start(await folder());
     expect(await dial({ url: server.url })).toMatchObject(closed);
     expect(await dial(accessOf(server, 'yours'))).toMatchObject(closed);
@@ -78,14 +78,14 @@ withNats.describe('a nats-server of our own', () => {
     valueIn(await server.admit([lineOf('mine'), lineOf('yours')]));
     const yours = valueIn(await dial(accessOf(server, 'yours')));
     valueIn(await server.admit([lineOf('mine')]));
-    await until('who is off the list is put out', () => !yours.isConnected());
+    await until('the removed member is disconnected', () => !yours.isConnected());
     expect(mine.isConnected()).toBe(true);
     valueIn(await server.admit([lineOf('mine'), lineOf('yours')]));
-    await until('who is on it again is back', () => yours.isConnected());
+    await until('the re-added member has reconnected', () => yours.isConnected());
     await Promise.all([mine.close(), yours.close()]);
   });
 
-  it('lets a member say and hear what is for it, and change no stream', async () => {
+  it('restricts a member to its own subjects and denies changes to streams', async () => {
     const { server } = await start(await folder());
     const nats = valueIn(await dial(accessOf(server)));
     open.push(nats.close);
@@ -117,7 +117,7 @@ withNats.describe('a nats-server of our own', () => {
     expect(valueIn(await state.get('key'))).toMatchObject({ value: 1 });
   });
 
-  it('does nothing for a member by the subject on which it answers him', async () => {
+  it('does not let a member reach the JetStream API through a reply subject', async () => {
     const { server } = await start(await folder());
     const nats = valueIn(await dial(accessOf(server)));
     open.push(nats.close);
@@ -139,7 +139,7 @@ withNats.describe('a nats-server of our own', () => {
     expect(valueIn(await state.get('order'))).toMatchObject({ value: 1, revision: 1 });
   });
 
-  it('lets no member have a stream sent anywhere, nor say in its name what was written', async () => {
+  it('does not let a member create consumers or publish change notifications', async () => {
     const { server } = await start(await folder());
     const nats = valueIn(await dial(accessOf(server)));
     open.push(nats.close);
@@ -161,7 +161,7 @@ withNats.describe('a nats-server of our own', () => {
     await until('all are refused', () => refused.length >= subjects.length);
   });
 
-  it('lets whoever has an invitation use it, and no more', async () => {
+  it('allows an invitation key only the join subjects', async () => {
     const { server } = await start(await folder(), [lineOf('guest', 'invited')]);
     const nats = valueIn(await dial(accessOf(server, 'guest')));
     open.push(nats.close);
@@ -176,7 +176,8 @@ withNats.describe('a nats-server of our own', () => {
     nats.connection.publish(claim, 'x');
     const other = lineOf('mine').key;
     const foreign = [invitedSubject('own', 'n-host', other), 'skein.own.gossip.all', '$KV.x.y'];
-    // A server answers with its own rights, wherever it is asked to: who has no part in JetStream asks it nothing.
+    // The server replies to any subject with its own permissions, so an invitation must have no
+    // JetStream access at all.
     const asked = ['$JS.API.INFO', `$JS.API.STREAM.INFO.KV_SKEIN_own_${BUCKETS.members}`];
     for (const subject of [...foreign, ...asked]) nats.connection.publish(subject, 'x');
     for (const subject of [welcomeSubject('own', other), 'skein.own.>', '_INBOX.>'])
@@ -186,15 +187,18 @@ withNats.describe('a nats-server of our own', () => {
     expect(refused).toHaveLength(8);
   });
 
-  it('keeps its port and its members when it is killed', async () => {
+  it('keeps its port and members after being killed', async () => {
     const { server } = await start(await folder());
     const before = server.pid() ?? 0;
     process.kill(before, 'SIGKILL');
-    await until('it is back', () => server.pid() !== undefined && server.pid() !== before);
+    await until(
+      'the server has restarted',
+      () => server.pid() !== undefined && server.pid() !== before,
+    );
     await valueIn(await dial(accessOf(server))).close();
   });
 
-  it('runs with a configuration that the operator keeps, unchanged', async () => {
+  it('uses an operator-maintained configuration unchanged', async () => {
     const data = await folder();
     const { server: first } = await start(data);
     await first.close();
@@ -207,10 +211,10 @@ withNats.describe('a nats-server of our own', () => {
     expect(nats.connection.info?.max_payload).toBe(2 * 1024 * 1024);
     await nats.close();
     expect(await readFile(file, 'utf8')).toBe(kept);
-    expect(lines.map(({ message }) => message).join()).toContain('the operator keeps');
+    expect(lines.map(({ message }) => message).join()).toContain('operator-maintained');
   });
 
-  it('counts the consumers that it cuts off, and says so once a second at most', async () => {
+  it('counts disconnected slow consumers and logs at most once a second', async () => {
     const data = await folder();
     const { server: first } = await start(data);
     await first.close();
@@ -222,7 +226,7 @@ withNats.describe('a nats-server of our own', () => {
     open.push(nats.close);
     const slow = await startSlowReader(accessOf(server), 'skein.own.gossip.all');
     const packet = new Uint8Array(512 * 1024);
-    await until('it is cut off', () => {
+    await until('the slow consumer is disconnected', () => {
       for (let each = 0; each < 8; each++) nats.connection.publish('skein.own.gossip.all', packet);
       return server.slowConsumers().count > 0;
     });
@@ -234,7 +238,7 @@ withNats.describe('a nats-server of our own', () => {
 });
 
 describe('credentials', () => {
-  it('are refused by name when the file holds none, and never shown', async () => {
+  it('fail with NATS_CREDENTIALS_UNUSABLE for an invalid file, without revealing its contents', async () => {
     const data = await folder();
     const file = join(data, 'wrong');
     for (const text of ['', 'secret', 'SUSECRET', '-----BEGIN NATS USER JWT-----\nsecret']) {
@@ -252,7 +256,7 @@ describe('credentials', () => {
 });
 
 withNats.describe('user and password', () => {
-  it('in the URL are shown to the server, a user alone as a token', async () => {
+  it('in the URL are sent to the server, and a user alone is sent as a token', async () => {
     const named = await startExternalNats(() => [
       'authorization { users: [{ user: "a b", password: "c@d" }] }',
     ]);
@@ -269,7 +273,7 @@ withNats.describe('user and password', () => {
 });
 
 withNats.describe('TLS', () => {
-  it('is taken with an authority that is known, and refused without', async () => {
+  it('connects with a trusted certificate authority and fails without one', async () => {
     const server = await startExternalNats(() => [TLS]);
     open.push(server.close);
     const url = server.url.replace('127.0.0.1', 'localhost');
@@ -280,7 +284,7 @@ withNats.describe('TLS', () => {
     expect(unknown).toMatchObject({ error: { code: 'NATS_FAILED', details: { layer: 'tls' } } });
   });
 
-  it('that is wanted is not given up for a server without it', async () => {
+  it('does not fall back to plaintext when it is required', async () => {
     const { server } = await start(await folder());
     const { url } = server;
     const wanted = url.replace('nats:', 'tls:');
@@ -289,8 +293,8 @@ withNats.describe('TLS', () => {
   });
 });
 
-withNats.describe('while the server is away', () => {
-  it('nothing that is published is kept for later', async () => {
+withNats.describe('while the server is down', () => {
+  it('published packets are dropped, not buffered', async () => {
     const { server } = await start(await folder());
     const { log } = recordingLog();
     const [sender, receiver] = await Promise.all(
@@ -306,11 +310,11 @@ withNats.describe('while the server is away', () => {
     );
     const before = server.pid() ?? 0;
     process.kill(before, 'SIGKILL');
-    await until('it is away', () => !sender.isConnected());
+    await until('the sender is disconnected', () => !sender.isConnected());
     for (let each = 0; each < 1_000; each++)
       sender.publish('skein.own.gossip.all', Buffer.from('late'));
-    await until('both are back', () => sender.isConnected() && receiver.isConnected());
-    await until('the way is open', () => {
+    await until('both have reconnected', () => sender.isConnected() && receiver.isConnected());
+    await until('packets are delivered again', () => {
       sender.publish('skein.own.gossip.all', Buffer.from('new'));
       return heard.length > 0;
     });

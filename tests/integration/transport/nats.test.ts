@@ -62,8 +62,8 @@ const collector = defineActor({
   },
 });
 
-withNats.describe('a nats-server of our own', () => {
-  it('listens on a free loopback port, with JetStream, as its configuration says', async () => {
+withNats.describe('a managed nats-server', () => {
+  it('listens on the configured loopback port with JetStream enabled', async () => {
     const config = await readFile(join(nats.dataDir, 'nats-server.conf'), 'utf8');
     expect(config).toContain(`port: ${nats.port}`);
     expect(config).toContain('host: "127.0.0.1"');
@@ -73,7 +73,7 @@ withNats.describe('a nats-server of our own', () => {
     await connection.close();
   });
 
-  it('that cannot start says why', async () => {
+  it('reports why it cannot start', async () => {
     const taken = createServer();
     await new Promise<void>((listening) => taken.listen(0, '127.0.0.1', listening));
     const { port } = taken.address() as { readonly port: number };
@@ -98,7 +98,7 @@ withNats.describe('a nats-server of our own', () => {
     await new Promise((closed) => taken.close(closed));
   });
 
-  it('that nobody runs is named without its password', async () => {
+  it('is named without its password when it is unreachable', async () => {
     const host = await refusingHost();
     const url = `nats://me:secret@${host}`;
     const failed = await connectNats({ url, name: 'test', log: recordingLog().log });
@@ -108,8 +108,8 @@ withNats.describe('a nats-server of our own', () => {
   });
 });
 
-withNats.describe('nodes that meet through NATS', () => {
-  it('tell and ask each other', async () => {
+withNats.describe('nodes connected through NATS', () => {
+  it('exchange tells and asks', async () => {
     const [alpha, beta] = [await node('n-alpha'), await node('n-beta')];
     beta.system.spawn(collector, undefined, { name: 'collector' });
     const target = alpha.system.refAt('skein://n-beta/main/root/collector');
@@ -122,7 +122,7 @@ withNats.describe('nodes that meet through NATS', () => {
     ]);
   });
 
-  it('lose, repeat and reorder nothing when nats-server is killed and comes back', async () => {
+  it('do not lose, duplicate or reorder messages when nats-server is killed and restarted', async () => {
     const [alpha, beta] = [await node('n-gamma'), await node('n-delta')];
     beta.system.spawn(collector, undefined, { name: 'collector' });
     const target = alpha.system.refAt('skein://n-delta/main/root/collector');
@@ -146,6 +146,6 @@ withNats.describe('nodes that meet through NATS', () => {
     }
     const report = await alpha.system.ask(target.value, 'report', undefined, { timeoutMs: 20_000 });
     expect(report).toEqual({ kind: 'answered', value: { next: sent, misplaced: 0 } });
-    expect(alpha.lines.filter(({ message }) => message.startsWith('a link'))).toEqual([]);
+    expect(alpha.lines.filter(({ message }) => message.includes('link'))).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-/** What `npm run drill -- activation` would say of owners that do wrong. */
+/** Tests that the checkers of `npm run drill -- activation` detect misbehaving owners. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -23,32 +23,32 @@ function turns(...lines: readonly string[]): readonly string[] {
   return [file, join(folder, 'of-a-node-that-never-ran')];
 }
 
-describe('the checker of the store', () => {
-  it('is content with owners that come one after another, and counts them', () => {
+describe('the store checker', () => {
+  it('accepts successive owners and counts the failovers', () => {
     const checker = heard(['a', 5, 0], ['a', 5, 1], ['a', 5, 3], ['b', 9, 3], ['b', 9, 4]);
     expect(checker).toMatchObject({ violations: [], writes: 5, failOvers: 1, missed: 1 });
   });
 
-  it('finds two writers in one epoch, a token that goes back and a version that is lost', () => {
+  it('detects two writers with one token, a decreasing token and a lost version', () => {
     expect(heard(['a', 5, 0], ['b', 5, 1]).violations).toHaveLength(1);
     expect(heard(['a', 5, 0], ['b', 9, 0], ['a', 5, 1]).violations).toHaveLength(1);
     expect(heard(['a', 5, 4], ['b', 9, 3]).violations).toHaveLength(1);
   });
 });
 
-describe('the checker of turns', () => {
-  it('is content with reigns that follow each other, and leaves out a torn line', () => {
+describe('the turn checker', () => {
+  it('accepts consecutive activations and skips a torn line', () => {
     const files = turns('k 5 a 100', 'k 5 a 200', 'k 9 b 201', 'j 7 c 150', 'k 9 b');
     expect(overlaps(files)).toEqual({ turns: 4, activations: 3, violations: [] });
   });
 
-  it('finds two that act at once', () => {
+  it('detects overlapping activations', () => {
     expect(overlaps(turns('k 5 a 100', 'k 9 b 150', 'k 5 a 200')).violations).toHaveLength(1);
   });
 });
 
-describe('the log of acknowledgements', () => {
-  it('counts what is lost, and finds counts that were given twice or that nobody asked for', () => {
+describe('the acknowledgement log', () => {
+  it('counts lost writes, and detects duplicate and unrequested counts', () => {
     const log = new AckLog();
     for (const count of [1, 2, 4]) log.answered('k', count);
     log.mayHaveCounted('k');

@@ -4,7 +4,7 @@ import { Discovery } from '../../../cluster/membership/discovery.ts';
 
 const greeting = () => new Discovery(seededRandom('greeting'), { pauseMs: 10_000, nowMs: 0 });
 
-/** Pauses between hellos, the first ones included. */
+/** Returns the intervals between the first twelve hellos. */
 function pauses(
   members: number,
   options: { joined?: boolean; isSeeking?: boolean } = {},
@@ -20,20 +20,20 @@ function pauses(
   });
 }
 
-describe('greeting', () => {
-  it('says the first hello at once and the second soon, then rarely', () => {
+describe('discovery', () => {
+  it('sends the first hello immediately, the second soon, and later ones rarely', () => {
     expect(greeting().nextMs).toBe(0);
     const [second = 0, ...rest] = pauses(5, { joined: true });
     expect(second).toBeLessThanOrEqual(1_500);
     for (const pauseMs of rest) expect(pauseMs).toBeGreaterThanOrEqual(5_000);
   });
 
-  it('says more hellos soon while nobody has answered, but not for ever', () => {
+  it('sends a limited number of early hellos while there is no reply', () => {
     const all = pauses(5);
     expect(all.filter((ms) => ms <= 1_500)).toHaveLength(4);
   });
 
-  it('lets nobody hear more than two hellos a second, however many there are', () => {
+  it('keeps the cluster-wide rate near two hellos a second at any size', () => {
     for (const members of [5, 50, 1_000]) {
       const usual = pauses(members, { joined: true }).slice(1);
       const mean = usual.reduce((sum, ms) => sum + ms, 0) / usual.length;
@@ -41,7 +41,7 @@ describe('greeting', () => {
     }
   });
 
-  it('looks for the dead more often, and no more than five times a second for all', () => {
+  it('sends hellos more often while a member is dead, up to about five a second cluster-wide', () => {
     for (const members of [5, 50, 1_000]) {
       const seeking = pauses(members, { joined: true, isSeeking: true }).slice(1);
       const mean = seeking.reduce((sum, ms) => sum + ms, 0) / seeking.length;
@@ -50,7 +50,7 @@ describe('greeting', () => {
     }
   });
 
-  it('says hello soon after the bus is back, spread over a time that grows with the members', () => {
+  it('sends a hello soon after a reconnect, spread over a period that grows with the cluster', () => {
     for (const [members, withinMs] of [
       [3, 200],
       [1_000, 10_000],
@@ -63,7 +63,7 @@ describe('greeting', () => {
     }
   });
 
-  it('takes up the calls of strangers, all in a small cluster and few of a large one', () => {
+  it('responds to every unknown node in a small cluster and to few in a large one', () => {
     const taken = (members: number): number => {
       const each = greeting();
       return Array.from({ length: 2_000 }, () => each.shouldRespond(0, members)).filter(Boolean)
@@ -74,7 +74,7 @@ describe('greeting', () => {
     expect(taken(1_000)).toBeLessThan(40);
   });
 
-  it('takes up ten strangers at once and five a second, however few it knows', () => {
+  it('limits handshakes with unknown nodes to a burst of ten and five a second', () => {
     const each = greeting();
     const greeted = (nowMs: number): number =>
       Array.from({ length: 100 }, () => each.admitHandshake(nowMs)).filter(Boolean).length;

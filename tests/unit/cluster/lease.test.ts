@@ -1,4 +1,6 @@
-/** Leases on virtual time: taken, renewed, run out, given back; what their terms and fences refuse. */
+/**
+ * Leases on virtual time: acquisition, renewal, expiry and release, plus lease terms and fencing.
+ */
 
 import { describe, expect, it } from 'vitest';
 import {
@@ -43,7 +45,7 @@ const lostOf = (lease: Lease): string[] => {
 };
 
 describe('a lease', () => {
-  it('is held for as long as it is renewed, and refused to others', async () => {
+  it('is held while it is renewed and cannot be acquired by others', async () => {
     const { time, one, two } = world();
     const lease = valueIn(await one.take());
     expect(codeIn(await two.take())).toBe('LEASE_HELD');
@@ -52,7 +54,7 @@ describe('a lease', () => {
     expect(codeIn(await two.take(lease.token.revision))).toBe('LEASE_HELD');
   });
 
-  it('tells its owner to stop a second before it ends when the state is away', async () => {
+  it('tells its owner to stop a second before expiry when the store is unreachable', async () => {
     const { time, state, one } = world();
     const lease = valueIn(await one.take());
     const lost = lostOf(lease);
@@ -60,14 +62,14 @@ describe('a lease', () => {
     await time.advance(7_900);
     expect(lost).toEqual([]);
     await time.advance(100);
-    expect(lost).toEqual(['it was not renewed in time']);
+    expect(lost).toEqual(['the lease was not renewed in time']);
     expect(lease.isHeld()).toBe(true);
     await time.advance(1_000);
     expect(lease.isHeld()).toBe(false);
     expect(codeIn(lease.check())).toBe('LEASE_LOST');
   });
 
-  it('that has run out is given back only when the key is still its own, whatever revisions say', async () => {
+  it("does not release another holder's key after expiry, even if the revision matches", async () => {
     const { time, state, one, two } = world();
     const lease = valueIn(await one.take());
     const heal = state.cut('one');
@@ -82,7 +84,7 @@ describe('a lease', () => {
     expect(found?.value).toMatchObject({ holder: 'two' });
   });
 
-  it('that ran out in a pause is not renewed after it, whatever revisions say', async () => {
+  it('is not renewed after expiring during a pause, even if the revision matches', async () => {
     const { time, state, one, two } = world();
     const lease = valueIn(await one.take());
     const lost = lostOf(lease);
@@ -93,12 +95,12 @@ describe('a lease', () => {
     expect(valueIn(await two.take()).token.revision).toBe(lease.token.revision);
     one.life.wake();
     await time.advance(100);
-    expect(lost).toEqual(['it ran out']);
+    expect(lost).toEqual(['the lease expired']);
     const found = valueIn(await runOn(time, two.joined.get('own.k')));
     expect(found?.value).toMatchObject({ holder: 'two' });
   });
 
-  it('is not held after a pause, before any timer has fired', async () => {
+  it('is not held after a long pause, even before any timer has fired', async () => {
     const { time, one } = world();
     const lease = valueIn(await one.take());
     one.life.hang();
@@ -109,7 +111,7 @@ describe('a lease', () => {
     expect(lostOf(lease)).toHaveLength(1);
   });
 
-  it('stays lost when the answer to a renewal comes after a pause, before any timer', async () => {
+  it('stays lost when a renewal is acknowledged after it has expired', async () => {
     const { time, one } = world();
     const answer = Promise.withResolvers<void>();
     const slow: SharedState = {
@@ -128,10 +130,10 @@ describe('a lease', () => {
     expect(lease.isHeld()).toBe(false);
     answer.resolve();
     await time.advance(10);
-    expect([lease.isHeld(), lost]).toEqual([false, ['it ran out']]);
+    expect([lease.isHeld(), lost]).toEqual([false, ['the lease expired']]);
   });
 
-  it('is free at once when it is given back, with a higher token for the next', async () => {
+  it('is free immediately after release, and the next holder gets a higher token', async () => {
     const { time, one, two } = world();
     const first = valueIn(await one.take());
     await time.advance(5_000);
@@ -141,7 +143,7 @@ describe('a lease', () => {
     expect(second.token.revision).toBeGreaterThan(first.token.revision);
   });
 
-  it('is had when only the answer was lost, and counts from before the question', async () => {
+  it('is acquired when only the reply was lost, and counts from before the request', async () => {
     const { time, state, one } = world();
     state.faults.answerLoss = 1;
     const taking = one.take();
@@ -154,7 +156,7 @@ describe('a lease', () => {
     expect(lease.remainingMs()).toBeGreaterThan(6_900);
   });
 
-  it('is not had when the question was lost', async () => {
+  it('is not acquired when the request was lost', async () => {
     const { state, one, two } = world();
     state.faults.requestLoss = 1;
     expect(codeIn(await one.take())).toBe('STATE_UNAVAILABLE');
@@ -162,7 +164,7 @@ describe('a lease', () => {
     expect((await two.take()).ok).toBe(true);
   });
 
-  it('is lost at once when the state has it no more', async () => {
+  it('is lost immediately when its entry is overwritten', async () => {
     const { time, one, two } = world();
     const lease = valueIn(await one.take());
     const lost = lostOf(lease);
@@ -174,7 +176,7 @@ describe('a lease', () => {
   });
 });
 
-describe('a watch of leases', () => {
+describe('a lease watch', () => {
   const watching = (isStateForgetful: boolean) => {
     const { time, one, two } = world();
     const { joined: state, ports } = two;
@@ -184,7 +186,7 @@ describe('a watch of leases', () => {
     return { time, one, watch };
   };
 
-  it('lets a key be taken over only when it stood still for ttl and margin', async () => {
+  it('allows a takeover only after the entry is unchanged for the TTL plus the drift margin', async () => {
     const { time, one, watch } = watching(false);
     expect(watch.standing('own.k')).toEqual({ kind: 'unknown' });
     await time.advance(100);
@@ -201,7 +203,7 @@ describe('a watch of leases', () => {
     expect(lease.isHeld()).toBe(false);
   });
 
-  it('calls no key free before a lost lease would have run out, when the state may forget', async () => {
+  it('waits a full TTL before treating an unseen key as free when the store can lose writes', async () => {
     const { time, one, watch } = watching(true);
     await time.advance(100);
     const unknown = watch.standing('own.other');
@@ -215,7 +217,7 @@ describe('a watch of leases', () => {
 });
 
 describe('a fence', () => {
-  it('refuses tokens lower than the highest, and another with the same revision', () => {
+  it('rejects lower tokens, and a different token with the same revision', () => {
     const fence = new Fence('account');
     const token = (revision: number, nonce = 'a') => ({ revision, nonce });
     expect([4, 4, 7].map((revision) => codeIn(fence.admit(token(revision))))).toEqual(
@@ -228,7 +230,7 @@ describe('a fence', () => {
   });
 });
 
-describe('terms of leases', () => {
+describe('lease terms', () => {
   it.each([
     { ttlMs: 0 },
     { ttlMs: Number.NaN },
@@ -236,7 +238,7 @@ describe('terms of leases', () => {
     { driftRatio: 1 },
     { driftRatio: -0.1 },
     { stopMs: 9_000 },
-  ])('refuse %j', (given) => {
+  ])('reject %j', (given) => {
     expect(codeIn(acceptTerms(given))).toBe('ARGUMENT_INVALID');
   });
 

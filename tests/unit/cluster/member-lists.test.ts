@@ -1,4 +1,4 @@
-/** Who belongs to a cluster: lists that groups sign and exchange, invitations, and what strangers write beside them. */
+/** Cluster membership: signed lists exchanged between groups, invitations, and forged entries. */
 
 import { describe, expect, it } from 'vitest';
 import {
@@ -37,7 +37,7 @@ function world() {
   const state = simulatedState(time, seededRandom('lists'));
   const joined = (name: string) => state.join(name, new SimulatedLife());
   const groups: MemberLists[] = [];
-  /** A group whose operator edits `own`. */
+  /** Starts a group whose list the test edits through `own`. */
   const group = (name: string, ...given: readonly (MemberLine | ReadonlyMap<string, number>)[]) => {
     const seen = given.find((each) => each instanceof Map);
     const first = given.filter((each): each is MemberLine => 'kind' in each);
@@ -74,7 +74,7 @@ function world() {
 }
 
 describe('members', () => {
-  it('are those on the own list, and on the lists of groups on it, however far', () => {
+  it('include the local list and, transitively, the lists of listed groups', () => {
     const lists: Record<string, readonly MemberLine[]> = {
       [textOf('b')]: [line('node', 'b1'), line('group', 'c'), line('group', 'a')],
       [textOf('c')]: [line('node', 'c1'), line('group', 'b'), line('invited', 'guest', 1e12)],
@@ -82,11 +82,11 @@ describe('members', () => {
     };
     const members = membersBy([line('node', 'a1'), line('group', 'b')], (key) => lists[key]);
     expect(members.map(({ name }) => name)).toEqual(['a1', 'b', 'b1', 'c', 'a', 'c1', 'guest']);
-    // Whomever a guest lets in, it makes no second operator.
+    // Everything that a group admits has that group as its operator.
     expect(members.map(({ through }) => through)).toEqual([undefined, ...Array(6).fill('b')]);
   });
 
-  it('are of a guest with seats so many nodes, and nobody whom it lets in', () => {
+  it('include only as many nodes of a group as it has seats, and none of the groups that it admits', () => {
     const guest = { ...line('group', 'g'), seats: 2 };
     const nodes = ['g1', 'g2', 'g3'].map((name) => line('node', name));
     const lists: Record<string, readonly MemberLine[]> = {
@@ -101,7 +101,7 @@ describe('members', () => {
     expect(namesBy(line('group', 'host'))).toEqual(['host', 'g', 'friend', 'g1', 'g2']);
   });
 
-  it('are made his own by no guest who lists them', () => {
+  it('cannot be taken over by another group that lists them', () => {
     const lists: Record<string, readonly MemberLine[]> = {
       [textOf('m')]: [line('group', 'b'), line('node', 'b2'), line('node', 'a1')],
       [textOf('b')]: [line('node', 'b1'), line('node', 'b2')],
@@ -114,7 +114,7 @@ describe('members', () => {
     expect(whose).toEqual({ a1: undefined, m: 'm', b: 'b', b1: 'b', b2: 'several/groups' });
   });
 
-  it('are made less by nobody: a group that somebody calls a node stays one', () => {
+  it('cannot be demoted: a group that another list calls a node remains a group', () => {
     const lists: Record<string, readonly MemberLine[]> = {
       [textOf('m')]: [line('node', 'b'), line('node', 'ticket')],
       [textOf('b')]: [line('node', 'b1')],
@@ -126,7 +126,7 @@ describe('members', () => {
 });
 
 describe('groups of one cluster', () => {
-  it('let in what is on the lists of each other, and put out all that came by a line that goes', async () => {
+  it("admit each other's members, and evict everything that a removed line admitted", async () => {
     const { group, settle } = world();
     const a = group('a', line('node', 'a1'), line('group', 'b'));
     const b = group('b', line('node', 'b1'), line('group', 'a'), line('group', 'c'));
@@ -140,7 +140,7 @@ describe('groups of one cluster', () => {
     expect(a.members).toEqual(['a', 'a1', 'b', 'b1']);
   });
 
-  it('are put out by all, also when the answer to the list before never came', async () => {
+  it('are evicted everywhere even if the previous list write was never acknowledged', async () => {
     const { group, settle, state, time } = world();
     const a = group('a', line('node', 'a1'));
     const b = group('b', line('group', 'a'));
@@ -156,7 +156,7 @@ describe('groups of one cluster', () => {
     expect(b.members).toEqual(['a', 'a1']);
   });
 
-  it('keep their places when a group of another brings thousands', () => {
+  it('are not crowded out when another group lists thousands of nodes', () => {
     const lists: Record<string, readonly MemberLine[]> = {
       [textOf('m')]: Array.from({ length: 3_000 }, (_, at) => line('node', `x${at}`)),
       [textOf('b')]: [line('node', 'b1')],
@@ -166,7 +166,7 @@ describe('groups of one cluster', () => {
     expect(members.map(({ name }) => name)).toContain('b1');
   });
 
-  it('take no older list for a group that was there before, also after a restart', async () => {
+  it('reject an older list version, even after a restart', async () => {
     const { group, settle, joined, time } = world();
     const a = group('a', line('group', 'b'));
     const b = group('b', line('group', 'c'));
@@ -190,7 +190,7 @@ describe('groups of one cluster', () => {
     expect(later.members).toEqual(['b', 'c']);
   });
 
-  it('believe no list that its group did not sign for this cluster, and none that is older', async () => {
+  it('reject forged, malformed and replayed lists', async () => {
     const { group, settle, joined, time } = world();
     const a = group('a', line('node', 'a1'), line('group', 'b'));
     const b = group('b', line('node', 'b1'), line('node', 'b2'));
@@ -203,7 +203,8 @@ describe('groups of one cluster', () => {
     await settle();
     const now = ['a1', 'b', 'b1'];
     expect(a.members).toEqual(now);
-    // An old list again, one with more on it, one of another key, none at all, and none that could be one.
+    // A replayed list, an extended one, one with a changed version, and malformed values, each also
+    // under another key.
     const more = `${old.text}\nnode ${textOf('friend')} friend`;
     for (const value of [old, { ...old, text: more }, { ...old, number: 1e15 }, null, 'x', [1]]) {
       valueIn(await runOn(time, stranger.put(keyOf('b'), value)));

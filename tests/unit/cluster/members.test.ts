@@ -1,4 +1,4 @@
-/** What a node believes of its cluster when the thread that gossips has been lost. */
+/** A node's membership view after its gossip thread restarts. */
 import { expect, it } from 'vitest';
 import { Members, type MembersOptions } from '../../../cluster/membership/members.ts';
 import type { ThreadExit } from '../../../contracts/index.ts';
@@ -6,7 +6,7 @@ import { postControl } from '../../../supervisor/index.ts';
 import { testSystem } from '../../../testing.ts';
 import { memoryPorts } from '../../support/memory-port.ts';
 
-it('who went while the thread was away is dead, and who is heard of again is not', async () => {
+it('marks a member dead unless the restarted gossip thread rediscovers it', async () => {
   const { system, time } = testSystem({ seed: 1 });
   const facts = { labels: {}, load: 0, state: 'ready' };
   const known = [['n-b', 'n-c'], ['n-b']];

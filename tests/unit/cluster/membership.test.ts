@@ -47,8 +47,8 @@ const report = (status: MemberStatus, incarnation: number) => ({ status, incarna
 const statuses = fc.constantFrom<MemberStatus>('alive', 'suspect', 'dead', 'left');
 const reports = fc.record({ status: statuses, incarnation: fc.nat(5) });
 
-describe('which of two reports counts', () => {
-  it('does not depend on the order in which they come', () => {
+describe('report precedence', () => {
+  it('does not depend on arrival order', () => {
     fc.assert(
       fc.property(fc.array(reports, { minLength: 1, maxLength: 8 }), fc.nat(), (list, seed) => {
         const last = (order: typeof list) =>
@@ -61,7 +61,7 @@ describe('which of two reports counts', () => {
     );
   });
 
-  it('is the later incarnation, and of the same the worse news', () => {
+  it('prefers the higher incarnation, and then the more severe status', () => {
     expect(overrides(report('alive', 2), report('dead', 1))).toBe(true);
     expect(overrides(report('alive', 1), report('suspect', 1))).toBe(false);
     expect(overrides(report('suspect', 1), report('alive', 1))).toBe(true);
@@ -72,7 +72,7 @@ describe('which of two reports counts', () => {
 describe('a suspicion', () => {
   const limits = { minMs: 1_000, maxMs: 6_000, confirmations: 3 };
 
-  it('is the shorter the more confirm it, and never shorter than its least', () => {
+  it('times out sooner with more confirmations, but never before its minimum', () => {
     const times = [0, 1, 2, 3, 9].map((heard) => suspicionMs(limits, heard));
     expect(times[0]).toBe(6_000);
     expect(times[3]).toBe(1_000);
@@ -80,7 +80,7 @@ describe('a suspicion', () => {
     expect(times).toEqual(times.toSorted((a, b) => b - a));
   });
 
-  it('counts each voice once, and not that of the first again', () => {
+  it('counts each confirming member once, excluding the first accuser', () => {
     const suspicion = new Suspicion(id('a'), 0, limits);
     expect([id('a'), id('b'), id('b'), id('c')].map((by) => suspicion.confirm(by))).toEqual([
       false,
@@ -91,8 +91,8 @@ describe('a suspicion', () => {
   });
 });
 
-describe('rumours', () => {
-  it('are told so many times each, the least told first', () => {
+describe('queued updates', () => {
+  it('are each transmitted up to the retransmit limit', () => {
     const rumours = new BroadcastQueue();
     for (const name of ['a', 'b', 'c']) rumours.add(id(name), [says(name, 'alive', 1)]);
     const told = new Map<string, number>();
@@ -102,13 +102,13 @@ describe('rumours', () => {
     expect([...told.values()]).toEqual(Array(3).fill(retransmitLimit(10)));
   });
 
-  it('go first to whom they are about', () => {
+  it('about the recipient are sent first', () => {
     const rumours = new BroadcastQueue();
     for (const name of ['a', 'b', 'c']) rumours.add(id(name), [claims('d', name, 'suspect', 1)]);
     expect(rumours.take(1, 10, id('c'))[0]?.node).toBe('n-c');
   });
 
-  it('about a member replace what was told of it before', () => {
+  it('replace earlier updates about the same member', () => {
     const rumours = new BroadcastQueue();
     rumours.add(id('a'), [claims('d', 'a', 'suspect', 1)]);
     rumours.add(id('a'), [says('a', 'alive', 2)]);
@@ -116,8 +116,8 @@ describe('rumours', () => {
   });
 });
 
-describe('doubt in oneself', () => {
-  it('makes a node wait longer, within bounds, and goes again', () => {
+describe('local health', () => {
+  it('scales timeouts within bounds and recovers', () => {
     const health = new LocalHealth();
     expect(health.scale(100)).toBe(100);
     health.worse(100);
@@ -139,7 +139,7 @@ describe('a member', () => {
       nowMs: 0,
     });
   const hello = (...said: readonly Statement[]) => ({ kind: 'hello', digest: null, said }) as const;
-  /** One that knows b, c and d. */
+  /** Creates a member that knows b, c and d. */
   const acquainted = () => {
     const self = member();
     const all = ['b', 'c', 'd'].map((name) => says(name, 'alive', 1));
@@ -150,7 +150,7 @@ describe('a member', () => {
   const forgedBy = (outputs: readonly { readonly kind: string }[]) =>
     outputs.filter(({ kind }) => kind === 'forged');
 
-  it('refutes what is claimed of it with a higher incarnation', () => {
+  it('refutes a claim about itself with a higher incarnation', () => {
     const self = acquainted();
     self.receive(id('b'), hello(claims('c', 'a', 'suspect', 1)), 1);
     expect(self.statusOf(id('a'))).toMatchObject({ status: 'alive', incarnation: 2 });
@@ -158,13 +158,13 @@ describe('a member', () => {
     expect(self.statusOf(id('a'))).toMatchObject({ status: 'alive', incarnation: 3 });
   });
 
-  it('says that it is alive when it is told what it said in an earlier life', () => {
+  it('overrides its own statement from an earlier incarnation', () => {
     const self = acquainted();
     self.receive(id('b'), hello(says('a', 'left', 7)), 1);
     expect(self.statusOf(id('a'))).toMatchObject({ status: 'alive', incarnation: 8 });
   });
 
-  it('is not led to an incarnation that it never told', () => {
+  it('ignores claims about an incarnation that was never announced', () => {
     const self = acquainted();
     const far = Number.MAX_SAFE_INTEGER - 1;
     self.receive(id('b'), hello(claims('c', 'a', 'dead', far), claims('c', 'b', 'dead', far)), 1);
@@ -172,14 +172,14 @@ describe('a member', () => {
     expect(self.statusOf(id('b'))).toMatchObject({ status: 'alive', incarnation: 1 });
   });
 
-  it('does nothing more once it has left', () => {
+  it('sends nothing after it has left', () => {
     const self = member();
     expect(self.leave()).toMatchObject([{ to: 'all', message: { kind: 'hello' } }]);
     expect(self.advance(10_000)).toEqual([]);
     expect(self.receive(id('b'), { kind: 'ping', seq: 1, digest, said: [] }, 10_000)).toEqual([]);
   });
 
-  it('gives others the time that it has itself stood still', () => {
+  it('extends suspicion timeouts by the length of its own pause', () => {
     const self = acquainted();
     self.receive(id('b'), hello(claims('c', 'b', 'suspect', 1)), 2);
     self.advance(10);
@@ -189,7 +189,7 @@ describe('a member', () => {
     expect(self.statusOf(id('b'))?.status).toBe('dead');
   });
 
-  it('believes nobody who speaks in the name of another', () => {
+  it('rejects statements that their claimed author did not sign', () => {
     const signedBy = (name: string, said: object, cluster = 'test'): Statement => {
       const body = encodeForeign(said);
       const domain = Buffer.from(`skein member 1\0${cluster}\0`);
@@ -224,7 +224,7 @@ describe('a member', () => {
     }
   });
 
-  it('takes a claim of death for one voice, and none of one that is no member', () => {
+  it('treats one claim of death as a suspicion, and ignores claims from non-members', () => {
     const self = acquainted();
     self.receive(id('b'), hello(claims('x', 'c', 'suspect', 1), claims('c', 'c', 'dead', 1)), 2);
     expect(self.statusOf(id('c'))?.status).toBe('alive');
@@ -234,7 +234,7 @@ describe('a member', () => {
     expect(self.statusOf(id('c'))).toMatchObject({ status: 'alive', incarnation: 2 });
   });
 
-  it('takes an answer of nobody but whom it asked, or had asked for it', () => {
+  it('accepts an ack only from the probe target or an indirect prober', () => {
     const self = acquainted();
     let seq = 0;
     let asked: string | undefined;
@@ -253,7 +253,7 @@ describe('a member', () => {
   });
 });
 
-describe('gossip on the wire', () => {
+describe('a gossip message', () => {
   const said = [says('b', 'alive', 2), claims('c', 'b', 'suspect', 2)];
   const message = { kind: 'ping', seq: 3, digest, said } as const;
   const soundOf = <T>(result: { ok: true; value: T } | { ok: false }): T => {
@@ -261,7 +261,7 @@ describe('gossip on the wire', () => {
     return result.value;
   };
 
-  it('is read as it was written', () => {
+  it('round-trips through the codec', () => {
     const read = soundOf(decodeGossip(encodeGossip(message)));
     const plain = (statements: readonly Statement[]) =>
       statements.map(({ bytes, ...rest }) => ({
@@ -271,7 +271,7 @@ describe('gossip on the wire', () => {
     expect({ ...read, said: plain(read.said) }).toEqual({ ...message, said: plain(said) });
   });
 
-  it('is refused with a sentence when anything of it is changed into what it cannot be', () => {
+  it('is rejected with FRAME_INVALID when any field is invalid', () => {
     const [self, claim] = said as [SelfStatement, Claim];
     const bytesOf = (value: unknown) => ({
       bytes: Buffer.concat([encodeForeign(value), Buffer.alloc(64)]),
@@ -320,7 +320,7 @@ describe('gossip on the wire', () => {
     expect(decodeGossip(encodeGossip({ ...base, said: [bytesOf(own)] } as never)).ok).toBe(true);
   });
 
-  it('never throws, whatever bytes come', () => {
+  it('never makes the decoder throw, whatever its bytes', () => {
     const sound = encodeGossip({ kind: 'sync', said, known: null, isReply: true });
     fc.assert(
       fc.property(
@@ -338,7 +338,7 @@ describe('gossip on the wire', () => {
     );
   });
 
-  it('comes in pieces that fit into a packet, a claim behind whom it is about', () => {
+  it('is split into chunks that fit a packet, keeping claims with their member', () => {
     const large = { ...says('b', 'alive', 1), bytes: new Uint8Array(5_000) };
     const pieces = syncChunks(
       Array.from({ length: 300 }, () => [large, claims('c', 'b', 'dead', 1)]),

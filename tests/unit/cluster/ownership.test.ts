@@ -1,4 +1,4 @@
-/** One activation a key: who takes it, who hands it over, what keeps it from starting. */
+/** One activation per key: acquisition, handover, and what prevents activation. */
 
 import { describe, expect, it } from 'vitest';
 import {
@@ -72,7 +72,7 @@ describe('ownership', () => {
     expect(light.ownership.ownerOf('a')).toMatchObject({ holder: 'heavy' });
   });
 
-  it('is taken by the next when the preferred does not, and handed over when it comes', async () => {
+  it('goes to the next candidate if the preferred one does not claim it, and is handed over when it does', async () => {
     const { time, weights, node } = world();
     weights.set('heavy', 1e9);
     const light = node('light', 1);
@@ -88,7 +88,7 @@ describe('ownership', () => {
     expect(light.activated[0]?.isStopped).toBe(true);
   });
 
-  it('comes back from a candidate that does not take it, and is offered less and less often', async () => {
+  it('returns from a candidate that does not take it, with growing delays between handovers', async () => {
     const { time, weights, node } = world();
     weights.set('ghost', 1e9);
     const light = node('light', 1);
@@ -98,7 +98,7 @@ describe('ownership', () => {
     expect(light.activated.length).toBeLessThan(7);
   });
 
-  it('goes to another when it cannot be activated', async () => {
+  it('moves to another node when activation fails', async () => {
     const { time, node } = world();
     const broken = node('heavy', 1e9, { activate: () => Promise.reject(new Error('no disk')) });
     const light = node('light', 1);
@@ -108,7 +108,7 @@ describe('ownership', () => {
     expect(broken.lines.some(({ level }) => level === 'warn')).toBe(true);
   });
 
-  it('stays at its home however full that is, and falls to others when it drains or is gone', async () => {
+  it('keeps a pinned key on its node at any load, and moves it when that node drains or leaves', async () => {
     const { time, weights, node } = world();
     const home = node('home', 1, { hasHomes: true });
     const other = node('other', 1, { hasHomes: true });
@@ -130,7 +130,7 @@ describe('ownership', () => {
     expect(await change(undefined)).toEqual([[], ['home']]);
   });
 
-  it('moves on when its node dies, after ttl and margin', async () => {
+  it('fails over after the TTL plus the drift margin when the owner dies', async () => {
     const { time, node } = world();
     const heavy = node('heavy', 1e9);
     const light = node('light', 1);
@@ -143,7 +143,7 @@ describe('ownership', () => {
     expect(light.live()).toEqual(['a']);
   });
 
-  it('ends with the claim, and begins with the next', async () => {
+  it('ends when the claim is withdrawn and resumes with a new claim', async () => {
     const { time, node } = world();
     const one = node('one', 1);
     const two = node('two', 1e-9);
@@ -161,7 +161,7 @@ describe('ownership', () => {
     expect(one.live()).toEqual(['a b/ü']);
   });
 
-  it('gives back a key that it was just taking when its claim ends', async () => {
+  it('releases a key that it was acquiring when the claim ends', async () => {
     const { time, state, node } = world();
     const terms = { isStateForgetful: true, ttlMs: 3_000 };
     const first = node('n-1', 1, { terms });
@@ -179,7 +179,7 @@ describe('ownership', () => {
     expect(first.activated).toEqual([]);
   });
 
-  it('starts no copy here before the last has ended, though its lease ran out long ago', async () => {
+  it('does not reactivate a key until the previous activation has stopped, even long after its lease expired', async () => {
     const { time, state, node } = world();
     const stopped = Promise.withResolvers<void>();
     let starts = 0;
@@ -201,7 +201,7 @@ describe('ownership', () => {
     expect(starts).toBe(2);
   });
 
-  it('owns no more keys than it may, and leaves the rest to others', async () => {
+  it('respects ownedMax and leaves the remaining keys to other nodes', async () => {
     const { time, node } = world();
     const full = node('full', 1e9, { ownedMax: 2 });
     const other = node('other', 1);
@@ -213,7 +213,7 @@ describe('ownership', () => {
     expect([...full.live(), ...other.live()].sort()).toEqual(keys);
   });
 
-  it('refuses claims beyond its number, and keys and kinds that the state cannot hold', () => {
+  it('rejects claims above claimedMax, and invalid keys and kinds', () => {
     const { node } = world();
     const { ownership } = node('one', 1, { claimedMax: 1 });
     expect(codeIn(ownership.claim(''))).toBe('ARGUMENT_INVALID');

@@ -5,7 +5,10 @@ import type { NodeId } from '../../../contracts/index.ts';
 
 const NODE = 'n-peer' as NodeId;
 
-/** Asks every second; `answersAfterMs` of each question, undefined for none. */
+/**
+ * Probes once a second. Each item is that probe's round-trip time, or undefined if it is not
+ * acknowledged.
+ */
 function lived(answersAfterMs: readonly (number | undefined)[]) {
   const health = new PeerHealth();
   let nowMs = 0;
@@ -19,7 +22,7 @@ function lived(answersAfterMs: readonly (number | undefined)[]) {
   return health.report(nowMs + 1_000)[0];
 }
 
-it('is 1 for a member that always answers, with its round trip and when it was heard', () => {
+it('scores 1 for a member that always acks, and reports its round-trip time and last contact', () => {
   expect(lived(Array(20).fill(40))).toEqual({
     node: NODE,
     score: 1,
@@ -28,7 +31,7 @@ it('is 1 for a member that always answers, with its round trip and when it was h
   });
 });
 
-it('falls with each question in vain, and rises again', () => {
+it('lowers the score with each missed probe and recovers', () => {
   const silent = lived([...Array(5).fill(10), ...Array(8).fill(undefined)]);
   expect(silent?.score).toBeLessThan(0.5);
   expect(silent?.heardMsAgo).toBeGreaterThan(8_000);
@@ -36,7 +39,7 @@ it('falls with each question in vain, and rises again', () => {
   expect(back?.score).toBeGreaterThan(0.95);
 });
 
-it('stays between 0 and 1, and counts no answer to another question', () => {
+it('keeps the score between 0 and 1, and ignores an ack for another probe', () => {
   fc.assert(
     fc.property(fc.array(fc.option(fc.nat(900), { nil: undefined })), (answers) => {
       const score = lived(answers)?.score ?? 1;

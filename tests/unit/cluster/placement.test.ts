@@ -27,7 +27,7 @@ const candidates = names.chain((all) =>
 );
 
 describe('placement', () => {
-  it('gives the same order whatever order the candidates come in', () => {
+  it('does not depend on the order of the candidates', () => {
     fc.assert(
       fc.property(fc.string(), candidates, (key, all) => {
         expect(place(key, all.toReversed())).toEqual(place(key, all));
@@ -35,7 +35,7 @@ describe('placement', () => {
     );
   });
 
-  it('moves keys only to the node that joins, and only those of a node that leaves', () => {
+  it('keeps the order of the other nodes when a node joins or leaves', () => {
     fc.assert(
       fc.property(candidates, (all) => {
         const newcomer = node('the newcomer', 1);
@@ -56,7 +56,7 @@ describe('placement', () => {
     expect(new Set(moved.map((key) => ownerOf(key, grown)))).toEqual(new Set(['a']));
   });
 
-  it('balances: each node gets its share by weight, within a tenth', () => {
+  it('gives each node a share within 10% of its weight', () => {
     const all = [node('a', 1), node('b', 2), node('c', 3), node('d', 4)];
     const counts = new Map<string, number>();
     const total = 20_000;
@@ -81,7 +81,7 @@ describe('placement', () => {
     }
   });
 
-  it('takes only nodes with all required labels and some weight', () => {
+  it('uses only nodes with all required labels and a positive weight', () => {
     const all = [
       node('a', 1, { zone: 'x', disk: 'fast' }),
       node('b', 1, { zone: 'x' }),

@@ -33,11 +33,11 @@ function knowing(...members: readonly ReturnType<typeof known>[]) {
   return { roster, reconciliation: new Reconciliation(roster) };
 }
 
-describe('the digest of what a member knows', () => {
+describe('a membership digest', () => {
   const digestOf = (...members: readonly ReturnType<typeof known>[]) =>
     knowing(...members).reconciliation.digest(own);
 
-  it('is the same in whatever order it was heard, and counts the member itself', () => {
+  it('does not depend on order and includes the local node', () => {
     const [b, c, d] = ['b', 'c', 'd'].map((name) => known(name)) as [
       ReturnType<typeof known>,
       ReturnType<typeof known>,
@@ -48,7 +48,7 @@ describe('the digest of what a member knows', () => {
     expect(digestOf()).toEqual({ count: 1, hash: memberHash(id('a'), 1) });
   });
 
-  it('is another for another member, incarnation or death, and not for a suspicion', () => {
+  it('changes with a member, an incarnation or a death, but not with a suspicion', () => {
     const base = digestOf(known('b'), known('c'));
     expect(digestOf(known('b'), known('d')).hash).not.toBe(base.hash);
     expect(digestOf(known('b'), known('c', 2)).hash).not.toBe(base.hash);
@@ -59,7 +59,7 @@ describe('the digest of what a member knows', () => {
     expect(digestOf(known('b'), suspect)).toEqual(base);
   });
 
-  it('keeps step when members change, go and are forgotten', () => {
+  it('stays correct as members are updated, die and are removed', () => {
     const { roster, reconciliation } = knowing(known('b'), known('c'));
     roster.set(known('b', 2));
     roster.set(dead('c'));
@@ -70,17 +70,17 @@ describe('the digest of what a member knows', () => {
     expect(reconciliation.digest(own)).toEqual(digestOf(known('b', 2)));
   });
 
-  it('is written four bytes a member', () => {
+  it('encodes four bytes per member hash', () => {
     const hashes = [0, 1, 0xffff_ffff, memberHash(id('b'), 3)];
     expect(writeHashes(hashes).byteLength).toBe(16);
     expect(readHashes(writeHashes(hashes))).toEqual(new Set(hashes));
   });
 });
 
-describe('members that know different things', () => {
+describe('members with different views', () => {
   const mine = { count: 10, hash: 1 };
 
-  it('ask at once who knows of more, and no second one while an answer may come', () => {
+  it('request a sync at once from a member with a higher count, one request at a time', () => {
     const { reconciliation } = knowing();
     const more = { count: 110, hash: 2 };
     expect(reconciliation.compare(id('b'), mine, more, 0)).toBe('ask');
@@ -89,7 +89,7 @@ describe('members that know different things', () => {
     expect(reconciliation.compare(id('c'), mine, more, 600)).toBe('ask');
   });
 
-  it('ask who knows as many when that has lasted for three digests', () => {
+  it('request a sync at equal counts after three consecutive mismatches', () => {
     const { reconciliation } = knowing();
     const other = { count: 10, hash: 2 };
     const verdicts = [0, 1, 2].map((at) => reconciliation.compare(id('b'), mine, other, at));
@@ -101,7 +101,7 @@ describe('members that know different things', () => {
     expect(between).toEqual(['wait', 'wait', 'same', 'wait', 'wait']);
   });
 
-  it('are kept waiting for nobody by one that says it knows of a thousand million', () => {
+  it('cap the wait when a digest claims a billion members', () => {
     const { reconciliation } = knowing();
     const boast = { count: 1e9, hash: 2 };
     expect(reconciliation.compare(id('b'), mine, boast, 0)).toBe('ask');
@@ -109,7 +109,7 @@ describe('members that know different things', () => {
     expect(reconciliation.compare(id('c'), mine, { count: 11, hash: 3 }, 4_000)).toBe('ask');
   });
 
-  it('say what the other lacks and who of it is gone, and nothing else', () => {
+  it('send only the missing statements and departures', () => {
     const { reconciliation } = knowing(known('b'), known('c', 2), dead('d'), dead('e'));
     const theirs = knowing(known('b'), known('c'), known('d')).reconciliation.known(says('x'));
     const lacking = reconciliation.lacking(theirs, own, 0) ?? [];
@@ -120,7 +120,7 @@ describe('members that know different things', () => {
     ]);
   });
 
-  it('tell much to nobody else right after they did', () => {
+  it('rate limit large sync replies', () => {
     const many = Array.from({ length: 100 }, (_, at) => known(`m${at}`));
     const { reconciliation } = knowing(...many);
     const nothing = new Uint8Array(0);
@@ -130,7 +130,7 @@ describe('members that know different things', () => {
   });
 });
 
-describe('a member that is told what is out of date', () => {
+describe('a member that receives a stale statement', () => {
   const digest = { count: 1, hash: 1 };
   const ping = (...said: GossipMessage['said']): GossipMessage => ({
     kind: 'ping',
@@ -157,17 +157,17 @@ describe('a member that is told what is out of date', () => {
     return ack.message.said.map(({ node, status, incarnation }) => [node, status, incarnation]);
   };
 
-  it('answers an old suspicion of itself with what it said since', () => {
+  it('answers an old suspicion of itself with its current statement', () => {
     const claim = voice('c').claim({ node: id('a'), status: 'suspect', incarnation: 4 });
     expect(answer(acquainted(), ping(claim))).toContainEqual(['n-a', 'alive', 5]);
   });
 
-  it('answers a suspicion of itself with its refutation', () => {
+  it('answers a current suspicion of itself with a refutation', () => {
     const claim = voice('c').claim({ node: id('a'), status: 'suspect', incarnation: 5 });
     expect(answer(acquainted(), ping(claim))[0]).toEqual(['n-a', 'alive', 6]);
   });
 
-  it('answers what is old of another with what it knows', () => {
+  it('answers a stale statement about another member with the current one', () => {
     const self = acquainted();
     for (let round = 0; round < 20; round++) answer(self, ping());
     expect(answer(self, ping())).toEqual([]);
@@ -177,10 +177,10 @@ describe('a member that is told what is out of date', () => {
   });
 });
 
-describe('whom a member asks', () => {
+describe('the probe order', () => {
   const all = ['a', 'b', 'c', 'd'].map(id);
 
-  it('is everybody once before anybody twice, when nothing comes from them', () => {
+  it('probes every silent member once before any twice', () => {
     const order = new ProbeOrder(seededRandom(1));
     for (let round = 0; round < 5; round++) {
       const asked = all.map((_, at) => order.take(all, () => 'alive', 4 * round + at));
@@ -188,7 +188,7 @@ describe('whom a member asks', () => {
     }
   });
 
-  it('is who has been silent for the longest time, and nobody that is suspected already', () => {
+  it('picks the member silent the longest, and skips suspects unless they are queued', () => {
     const order = new ProbeOrder(seededRandom(1));
     for (const [at, node] of all.entries()) order.heard(node, at);
     order.heard(id('a'), 9);

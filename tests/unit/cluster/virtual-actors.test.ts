@@ -1,4 +1,4 @@
-/** Virtual actors of one node, and what their states, reminders and addresses are held to. */
+/** Virtual actors on simulated nodes: state, handover, reminders and addresses. */
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -107,7 +107,7 @@ async function world(opened: (state: SharedState) => Result<SharedState> = succe
     for (let waited = 0; !isSettled && waited < 60_000; waited += 20) await time.advance(20);
     return settled;
   };
-  /** What everybody knows of everybody; to be changed. */
+  /** The candidate list that all nodes share. Tests modify it. */
   const only: Candidate[] = [{ node: 'n-1', labels: {}, weight: 1 }];
   const { actors, life, lines } = await node('n-1', () => only);
   await run(actors.register(account));
@@ -127,7 +127,7 @@ const recordOf = (server: SimulatedState, life = new SimulatedLife()) =>
   server.join('reader', life).get('act.account.k');
 
 describe('a virtual actor', () => {
-  it('lives when it is asked, and keeps its state over its passivation', async () => {
+  it('is activated on demand and keeps its state across passivation', async () => {
     const { actors, ask, time } = await world();
     const handle = actors.get(account, 'k');
     expect(answer(await ask(handle.ask('deposit', 5)))).toBe(5);
@@ -137,7 +137,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('deposit', 2)))).toBe(7);
   });
 
-  it('has a higher token with each activation, and writes it with its state', async () => {
+  it('gets a higher token with each activation and stores it with its state', async () => {
     const { actors, ask, time, server, run } = await world();
     const handle = actors.get(account, 'k');
     const first = answer(await ask(handle.ask('token')));
@@ -149,7 +149,7 @@ describe('a virtual actor', () => {
     expect(record?.value).toMatchObject({ holder: 'n-1', token: { revision: second } });
   });
 
-  it('is what it was before a turn that threw', async () => {
+  it('rolls back its state when a handler throws', async () => {
     const { actors, ask } = await world();
     const handle = actors.get(account, 'k');
     answer(await ask(handle.ask('deposit', 5)));
@@ -157,7 +157,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('read')))).toEqual({ balance: 5, log: [] });
   });
 
-  it('refuses a state that is too large or no JSON, and goes on with the one before', async () => {
+  it('rejects a state that is too large or not JSON, and keeps the previous one', async () => {
     const { actors, ask } = await world();
     const handle = actors.get(account, 'k');
     expect(errorOf(await ask(handle.ask('keep', 'x'.repeat(70_000))))).toBe(
@@ -167,7 +167,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('read')))).toEqual({ balance: 0, log: [] });
   });
 
-  it('is not acknowledged while the state is away, answers from memory until its lease is over, and is back after', async () => {
+  it('fails writes during a store outage, serves reads until its lease expires, and recovers', async () => {
     const { actors, ask, server, time } = await world();
     const handle = actors.get(account, 'k');
     answer(await ask(handle.ask('deposit', 5)));
@@ -181,7 +181,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('read'))).balance).toBe(5);
   });
 
-  it('does not go on after a write of which nobody knows whether it was done', async () => {
+  it('is reactivated after a write with an unknown outcome', async () => {
     const { actors, ask, server, time } = await world();
     const handle = actors.get(account, 'k');
     const token = answer(await ask(handle.ask('token')));
@@ -195,7 +195,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('token')))).toBeGreaterThan(token);
   });
 
-  it('ends when another has written its record', async () => {
+  it('is deactivated when another writer has changed its record', async () => {
     const { actors, ask, server, run, time } = await world();
     const handle = actors.get(account, 'k');
     answer(await ask(handle.ask('deposit', 5)));
@@ -207,7 +207,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('deposit', 1)))).toBe(6);
   });
 
-  it('refuses to live on a record with a higher token, and never writes over one that it cannot read', async () => {
+  it('does not activate on a record with a higher token, and never overwrites an unreadable one', async () => {
     const { actors, ask, server, run } = await world();
     const state = server.join('other', new SimulatedLife());
     const record = { holder: 'x', version: 1, reminders: [], token: { revision: 1e9, nonce: 'x' } };
@@ -221,7 +221,7 @@ describe('a virtual actor', () => {
     expect(valueIn(await run(state.get('act.account.odd')))?.value).toEqual({ some: 'thing' });
   });
 
-  it('is as new after it was erased, with nothing left in the state', async () => {
+  it('returns to its initial state after erase and leaves nothing stored', async () => {
     const { actors, ask, server, run, time } = await world();
     const handle = actors.get(account, 'k');
     answer(await ask(handle.ask('deposit', 5)));
@@ -234,7 +234,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('read')))).toEqual({ balance: 0, log: [] });
   });
 
-  it('cannot be registered while the state cannot be opened, and can be when it is there', async () => {
+  it('cannot be registered until the store can be opened', async () => {
     let isThere = false;
     const { actors, ask, run } = await world((state) =>
       isThere ? success(state) : failure('NATS_FAILED', { reason: 'JetStream is off' }),
@@ -246,7 +246,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(actors.get(account, 'k').ask('deposit', 1)))).toBe(1);
   });
 
-  it('says again that it hosts a kind when the state has lost it, and forgets hosts of long ago', async () => {
+  it('re-announces its host when the entry is lost, and deletes expired host entries', async () => {
     const { server, run, time } = await world();
     const reader = server.join('reader', new SimulatedLife());
     valueIn(await run(reader.delete('dir.account.host.n-1')));
@@ -255,7 +255,7 @@ describe('a virtual actor', () => {
     expect(valueIn(await run(reader.keys('dir.')))).toEqual(['dir.account.host.n-1']);
   });
 
-  it('loses its key when a turn takes too long', async () => {
+  it('is deactivated when a turn times out', async () => {
     const { actors, ask, time } = await world();
     const handle = actors.get(account, 'k');
     const waiting = handle.ask('wait', undefined, { timeoutMs: 60_000 });
@@ -264,7 +264,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('deposit', 1)))).toBe(1);
   });
 
-  it('refuses messages that are no JSON, and types that nobody handles', async () => {
+  it('rejects non-JSON payloads, and unhandled and reserved message types', async () => {
     const { actors, ask } = await world();
     const handle = actors.get(account, 'k');
     const loose = valueIn(actors.at('skein://account/k'));
@@ -273,7 +273,7 @@ describe('a virtual actor', () => {
     expect(errorOf(await ask(loose.ask('$due', 1)))).toBe('not-delivered MESSAGE_INVALID');
   });
 
-  it('is handed over in order: what waits is worked off, and the lease is free', async () => {
+  it('drains its mailbox and releases its lease on handover', async () => {
     const { actors, ask, node, run, time } = await world();
     const handle = actors.get(account, 'k');
     answer(await ask(handle.ask('deposit', 1)));
@@ -288,7 +288,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(other.actors.get(account, 'k').ask('deposit', 0)))).toBe(7);
   });
 
-  it('moves to a node that has become the better one, after what waits for it is worked off', async () => {
+  it('moves to a newly preferred node after draining its mailbox', async () => {
     const { actors, ask, node, run, time, only } = await world();
     const other = await node('n-2', () => only);
     valueIn(await run(other.actors.register(account)));
@@ -307,12 +307,12 @@ describe('a virtual actor', () => {
     expect(other.actors.live().get('account')).toEqual(['k']);
   });
 
-  it('is back when the lease of its lost node has run out, however short the patience of who asks', async () => {
+  it("fails over once the dead node's lease expires, even if callers use short timeouts", async () => {
     const { actors, life, ask, node, run, time, server } = await world();
     const other = await node('n-2', () => [{ node: 'n-2', labels: {}, weight: 1 }], true);
     valueIn(await run(other.actors.register(account)));
     await time.advance(6_000);
-    // Taking a lease takes longer than one ask waits.
+    // Acquiring a lease takes longer than one ask's timeout.
     server.faults.delayMs = 150;
     answer(await ask(actors.get(account, 'k').ask('deposit', 1)));
     life.die();
@@ -325,7 +325,7 @@ describe('a virtual actor', () => {
     expect(time.clock.monotonicMs() - startMs).toBeLessThan(8_000);
   });
 
-  it('moves to another state with its reminders, unless it is known there', async () => {
+  it('migrates to another store with its reminders, unless it already exists there', async () => {
     const [own, cluster] = [memoryState(), memoryState()];
     const token = { revision: 70, nonce: 'n' };
     const record = { holder: 'n-1', token, version: 1, reminders: [], state: { balance: 5 } };
@@ -341,7 +341,7 @@ describe('a virtual actor', () => {
       'act.account.known',
       'dir.account.due.k',
     ]);
-    // Whoever owns it there shows a token of that state.
+    // The token is reset, because the next owner's token comes from the new store.
     const moved = valueIn(await cluster.get('act.account.k'))?.value;
     expect(moved).toEqual({ ...record, token: { revision: 0, nonce: 'moved' } });
     expect(valueIn(await cluster.get('act.account.known'))?.value).toMatchObject({
@@ -349,7 +349,7 @@ describe('a virtual actor', () => {
     });
   });
 
-  it('is not waited for when no node hosts its kind', async () => {
+  it('fails fast when no node hosts its type', async () => {
     const { actors, ask, run, time } = await world();
     const nobodys = { ...account, kind: 'nobodys' };
     valueIn(await run(actors.register(nobodys, { host: false })));
@@ -360,7 +360,7 @@ describe('a virtual actor', () => {
     expect(time.clock.monotonicMs() - startMs).toBeLessThan(3_000);
   });
 
-  it('lives only where the labels are that its kind requires', async () => {
+  it('is activated only on nodes with the required labels', async () => {
     const { actors, ask, run, only } = await world();
     const placed = { ...account, kind: 'placed', requiredLabels: { zone: 'a' } };
     valueIn(await run(actors.register(placed)));
@@ -370,7 +370,7 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('read'))).balance).toBe(0);
   });
 
-  it('is refused a kind that is taken, badly named or unknown, and a key that does not fit', async () => {
+  it('rejects a duplicate, invalid or unknown type, and an oversized key', async () => {
     const { actors, run } = await world();
     expect(codeIn(await run(actors.register(account)))).toBe('NAME_TAKEN');
     const named = (kind: string) => ({ ...account, kind });
@@ -384,7 +384,7 @@ describe('a virtual actor', () => {
 });
 
 describe('a reminder', () => {
-  it('fires once, or every so often with its number, until it is cancelled', async () => {
+  it('fires once, or periodically with a sequence number until it is cancelled', async () => {
     const { actors, ask, time } = await world();
     const handle = actors.get(account, 'k');
     answer(await ask(handle.ask('remind', { name: 'once', afterMs: 300 })));
@@ -397,7 +397,7 @@ describe('a reminder', () => {
     expect(answer(await ask(handle.ask('read'))).log).toHaveLength(4);
   });
 
-  it('wakes an actor that is passivated, on another node when its own is lost', async () => {
+  it('reactivates a passivated actor, on another node if its own has died', async () => {
     const { actors, ask, time, life, node, run, server } = await world();
     answer(await ask(actors.get(account, 'k').ask('remind', { name: 'once', afterMs: 30_000 })));
     await time.advance(15_000);
@@ -412,18 +412,18 @@ describe('a reminder', () => {
     expect(left).toEqual([]);
   });
 
-  it('that fails comes again later with the same number, and keeps nothing of its failed turn', async () => {
+  it('is retried with backoff after a failure, and its state changes are rolled back', async () => {
     const { actors, ask, time, lines } = await world();
     const handle = actors.get(account, 'k');
     answer(await ask(handle.ask('remind', { name: 'fails', afterMs: 10 })));
     answer(await ask(handle.ask('remind', { name: 'once', afterMs: 20 })));
     await time.advance(8_000);
     expect(answer(await ask(handle.ask('read'))).log).toEqual(['{"for":"once"}']);
-    const retries = lines.filter(({ message }) => message.startsWith('a reminder failed'));
+    const retries = lines.filter(({ message }) => message.startsWith('reminder failed'));
     expect(retries.map(({ fields }) => fields.delayMs)).toEqual([1_000, 2_000, 4_000, 8_000]);
   });
 
-  it('is refused with a bad name or time, and beyond the limit', async () => {
+  it('is rejected for an invalid name or time, or above the limit', async () => {
     const { actors, ask } = await world();
     const handle = actors.get(account, 'k');
     const set = (name: string, afterMs: number) => ask(handle.ask('remind', { name, afterMs }));
@@ -435,7 +435,7 @@ describe('a reminder', () => {
 });
 
 describe('the address of a virtual actor', () => {
-  it('gives back kind and key, whatever is in the key', () => {
+  it('round-trips the kind and any key', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme', minLength: 1, maxLength: 12 }), (key) => {
         const address = formatVirtualAddress({ kind: 'k', key });

@@ -24,7 +24,7 @@ const event = fc.oneof(
 
 const WITHOUT_PROCESS = ['waiting', 'stopped', 'failed'];
 
-it('whatever happens, a node has one process or a reason to have none, and all that were not given up end ready', async () => {
+it('after any events, each node has one process or a state without one, and ends ready unless it failed permanently', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(event, { maxLength: 20 }), async (events) => {
       const world = simulatedGroup(NAMES, { startMs: 3_000 });
@@ -62,7 +62,7 @@ const message: fc.Arbitrary<ToNode> = fc.oneof(
   fc.record({ kind: fc.constant('drain' as const), timeoutMs: fc.nat() }),
 );
 
-it('lines are the same messages however their bytes are cut', () => {
+it('protocol messages are parsed identically however the stream is chunked', () => {
   fc.assert(
     fc.property(fc.array(message), fc.array(fc.integer({ min: 1, max: 40 })), (messages, cuts) => {
       const bytes = Buffer.concat(messages.map(lineOf));

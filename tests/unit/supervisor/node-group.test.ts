@@ -12,7 +12,7 @@ async function readyGroup(...args: Parameters<typeof simulatedGroup>) {
 }
 
 describe('a group of nodes', () => {
-  it('is ready when every node is and knows every other', async () => {
+  it('is ready when every node is ready and sees all the others', async () => {
     const world = simulatedGroup(NAMES);
     expect(world.states()).toEqual({ n1: 'starting', n2: 'starting', n3: 'starting' });
     await world.settled(world.group.ready());
@@ -34,7 +34,7 @@ describe('a group of nodes', () => {
     ]);
   });
 
-  it('starts no more processes at once than it may', async () => {
+  it('limits concurrent starts to startsAtOnce', async () => {
     const names = Array.from({ length: 10 }, (_, at) => `n${at}`);
     const world = simulatedGroup(names, { startsAtOnce: 3 });
     expect(world.started).toHaveLength(3);
@@ -42,14 +42,14 @@ describe('a group of nodes', () => {
     expect(world.started).toHaveLength(10);
   });
 
-  it('does not call ready a node that does not see the others', async () => {
+  it('does not mark a node ready until it sees the others', async () => {
     const world = simulatedGroup(NAMES, { manners: { n3: { isAlone: true } }, startMs: 5_000 });
     const ready = await world.settled(world.group.ready(4_000));
     expect(ready).toMatchObject({ error: { code: 'NODE_START_FAILED', details: { node: 'n3' } } });
     expect(world.states()).toEqual({ n1: 'ready', n2: 'ready', n3: 'joining' });
   });
 
-  it('starts again a node that was killed, under its name and on its data', async () => {
+  it('restarts a killed node with the same ID and data directory', async () => {
     const world = await readyGroup(NAMES);
     const before = world.group.nodes()[1];
     world.kill('n2');
@@ -58,7 +58,7 @@ describe('a group of nodes', () => {
     expect(world.events.at(-1)).toMatchObject({
       name: 'n2',
       state: 'waiting',
-      detail: expect.stringMatching(/^SIGKILL; starts again in \d+ ms$/),
+      detail: expect.stringMatching(/^SIGKILL; restarting in \d+ ms$/),
     });
     expect(await world.settled(world.group.ready())).toMatchObject({ ok: true });
     const after = world.group.nodes()[1];
@@ -66,7 +66,7 @@ describe('a group of nodes', () => {
     expect(after?.pid).not.toBe(before?.pid);
   });
 
-  it('waits longer before each start, and a minute when a node ends too often; the others go on', async () => {
+  it('backs off between restarts and pauses a crash-looping node for a minute, without affecting the others', async () => {
     const world = await readyGroup(NAMES);
     world.manners.n2 = { exitCode: 1 };
     world.kill('n2');
@@ -87,7 +87,7 @@ describe('a group of nodes', () => {
     expect(world.states()).toEqual(ALL_READY);
   });
 
-  it('keeps a node down while a fault holds it, renewed or let go, and does not count its end against it', async () => {
+  it('keeps a node down during a hold, which can be renewed or lifted, and does not count the exit', async () => {
     const world = await readyGroup(NAMES);
     for (let end = 0; end < 7; end++) {
       expect(world.group.hold('n2', 5_000)).toMatchObject({ ok: true });
@@ -107,7 +107,7 @@ describe('a group of nodes', () => {
     expect(world.group.hold('n9', 1)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
   });
 
-  it('has the first that is ready tell people who is down, until that runs again', async () => {
+  it('reports down nodes to the first ready node until they recover', async () => {
     const { group, time, manners, kill } = await readyGroup(NAMES);
     Object.assign(manners.n2 as object, { exitCode: 2 });
     kill('n2');
@@ -126,7 +126,7 @@ describe('a group of nodes', () => {
     expect(manners.n1?.down).toEqual([]);
   });
 
-  it('does not try again what is wrong with the settings', async () => {
+  it('does not restart a node with invalid settings', async () => {
     const world = simulatedGroup(NAMES, { manners: { n2: { exitCode: 2 } } });
     const ready = await world.settled(world.group.ready());
     expect(ready).toMatchObject({
@@ -138,14 +138,14 @@ describe('a group of nodes', () => {
     expect(world.started.filter((name) => name === 'n2')).toHaveLength(1);
   });
 
-  it('shows the error that a node gave for itself', async () => {
+  it("reports a node's own startup error", async () => {
     const error = skeinError('NODE_KEY_UNUSABLE', { file: 'node.key', reason: 'it is damaged' });
     const world = simulatedGroup(NAMES, { manners: { n2: { exitCode: 2, error } } });
     expect(await world.settled(world.group.ready())).toEqual({ ok: false, error });
     expect(world.states().n2).toBe('failed');
   });
 
-  it('tries again while an earlier life has the data', async () => {
+  it('retries while an earlier process still holds the data directory', async () => {
     const error = skeinError('NODE_RUNNING', { dataDir: '/data/n2', pid: 1 });
     const world = simulatedGroup(NAMES, { manners: { n2: { exitCode: 2, error } } });
     await world.time.advance(1_000);
@@ -156,8 +156,8 @@ describe('a group of nodes', () => {
 
   it.each([
     ['is not ready in time', { isMute: true }, 5_500],
-    ['speaks another language', { noise: 'hello\n' }, 1_000],
-    ['never ends its line', { noise: 'x'.repeat(2 * 1024 * 1024) }, 1_000],
+    ['violates the protocol', { noise: 'hello\n' }, 1_000],
+    ['sends an oversized line', { noise: 'x'.repeat(2 * 1024 * 1024) }, 1_000],
   ])('kills a process that %s', async (_what, manner, afterMs) => {
     const world = await readyGroup(NAMES, { startMs: 5_000 });
     world.manners.n1 = manner;
@@ -168,7 +168,7 @@ describe('a group of nodes', () => {
     expect(await world.settled(world.group.ready(20_000))).toMatchObject({ ok: true });
   });
 
-  it('says of a node that is silent that it does not answer, and that it works again when it speaks', async () => {
+  it('marks a silent node unresponsive, and ready again when it reports', async () => {
     const world = await readyGroup(NAMES);
     world.hang('n2', true);
     await world.time.advance(2_900);
@@ -183,28 +183,28 @@ describe('a group of nodes', () => {
     expect(world.group.nodes()[1]?.restarts).toBe(0);
   });
 
-  it('kills a node that does not answer for half a minute, says why, and starts it again', async () => {
+  it('kills and restarts a node that is unresponsive for 30 s, and gives the reason', async () => {
     const world = await readyGroup(NAMES);
     world.hang('n2', true);
     await world.time.advance(30_500);
     const waiting = world.events.findLast((event) => 'state' in event && event.state === 'waiting');
     expect(waiting).toMatchObject({
       name: 'n2',
-      detail: expect.stringMatching(/^it did not answer for 30000 ms; starts again in/),
+      detail: expect.stringMatching(/^the node was unresponsive for 30000 ms; restarting in/),
     });
     world.hang('n2', false);
     expect(await world.settled(world.group.ready())).toMatchObject({ ok: true });
     expect(world.group.nodes()[1]?.restarts).toBe(1);
   });
 
-  it('gives a start all the time that it needs while it makes steps', async () => {
+  it('does not time out a slow start that keeps making progress', async () => {
     const manners = { n2: { stepsMs: [4_000, 4_000, 4_000] } };
     const world = simulatedGroup(NAMES, { manners, startMs: 5_000 });
     expect(await world.settled(world.group.ready(60_000))).toMatchObject({ ok: true });
     expect(world.group.nodes()[1]?.restarts).toBe(0);
   });
 
-  it('stops all in order, and kills who takes no order', async () => {
+  it('stops all nodes gracefully and kills one that ignores the request', async () => {
     const world = await readyGroup(NAMES, { manners: { n3: { isDeaf: true } }, stopMs: 3_000 });
     await world.settled(world.group.stop());
     expect(world.states()).toEqual({ n1: 'stopped', n2: 'stopped', n3: 'stopped' });
@@ -213,7 +213,7 @@ describe('a group of nodes', () => {
     expect(world.started).toHaveLength(3);
   });
 
-  it('stopped while it starts, starts nothing more', async () => {
+  it('starts no further nodes when it is stopped during startup', async () => {
     const world = simulatedGroup(NAMES, { startsAtOnce: 1 });
     const ready = world.group.ready();
     await world.settled(world.group.stop());
@@ -221,7 +221,7 @@ describe('a group of nodes', () => {
     expect(world.started).toEqual(['n1']);
   });
 
-  it('drains a node by its name or ID, and lets it work again', async () => {
+  it('drains a node by name or ID, and resumes it', async () => {
     const world = await readyGroup(NAMES);
     const drained = await world.settled(world.group.drain('n-n2', 1_000));
     expect(drained).toEqual({ ok: true, value: { elapsedMs: 20, finishedRuns: 1 } });
@@ -234,7 +234,7 @@ describe('a group of nodes', () => {
     expect(unknown).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
   });
 
-  it('says which runs are in the way of a drain, and that a node ended in it', async () => {
+  it('reports the runs that block a drain, and a node that exits during one', async () => {
     const world = await readyGroup(NAMES, { manners: { n1: { stuckRuns: 2 } } });
     expect(await world.settled(world.group.drain('n1', 1_000))).toMatchObject({
       error: { code: 'DRAIN_TIMEOUT', details: { activeRuns: 2 } },

@@ -60,7 +60,7 @@ it('the registered address reaches the actor that replaces a stopped one, and it
   expect(() => system.spawn(counter, undefined, { name: 'kv' })).toThrow(/exists already/);
 });
 
-it('one failure more than the limit ends the system with the supervisor and the last reason', async () => {
+it('exceeding the restart limit stops the system, naming the supervisor and the last failure', async () => {
   const { kit, system, tree } = setUp();
   const ref = tree.start('services', 'kv', counter, undefined);
   for (let at = 0; at < RESTART_LIMIT.maxRestarts; at++) system.tell(ref, 'crash');
@@ -73,7 +73,7 @@ it('one failure more than the limit ends the system with the supervisor and the 
   expect(tree.report().failure).toMatch(/services gave up: more than 20 restarts.*a defect/);
 });
 
-it('no number of failures of an actor that other nodes send to ends the system', async () => {
+it('failures of an actor that other nodes can reach never stop the system', async () => {
   const { kit, system, tree } = setUp();
   const ref = tree.start('peers', 'spans', counter, undefined);
   for (let at = 0; at < 200; at++) system.tell(ref, 'crash');
@@ -126,7 +126,7 @@ it('other nodes reach the registered peer actors and the gates, and nothing else
   expect(reachable.map(String)).toEqual(open.map(String));
 });
 
-it('a thread keeper that fails by itself adopts its thread instead of starting another', async () => {
+it('a thread monitor that fails by itself adopts its thread instead of starting another', async () => {
   const { kit, tree } = setUp();
   let starts = 0;
   let beats = 0;

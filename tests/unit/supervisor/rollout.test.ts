@@ -38,7 +38,7 @@ async function rollout(
 }
 
 describe('a rollout', () => {
-  it('replaces one node after the other, with the others ready all the while', async () => {
+  it('replaces one node at a time while the others stay ready', async () => {
     const { result, acts, fewestReady, group, before, states } = await rollout();
     expect(result).toMatchObject({ ok: true, value: { replaced: NAMES } });
     const one = ['drain', 'drained', 'stop', 'start', 'ready'];
@@ -52,7 +52,7 @@ describe('a rollout', () => {
     }
   });
 
-  it('starts a replaced node again when it is killed later', async () => {
+  it('restarts a replaced node that is killed later', async () => {
     const { group, kill, settled, time } = await rollout();
     kill('n1');
     await time.advance(10);
@@ -60,7 +60,7 @@ describe('a rollout', () => {
     expect(group.nodes()[0]?.restarts).toBe(1);
   });
 
-  it('whose node cannot be drained lets it work on and stops there', async () => {
+  it('stops at a node that cannot be drained, and resumes that node', async () => {
     const world = simulatedGroup(NAMES, { manners: { n2: { stuckRuns: 1 } } });
     await world.settled(world.group.ready());
     const pids = () => world.group.nodes().map(({ pid }) => pid);
@@ -76,7 +76,7 @@ describe('a rollout', () => {
     expect(pids().slice(1)).toEqual(before.slice(1));
   });
 
-  it('gives a new life that does not start its previous settings back, and leaves the others alone', async () => {
+  it('rolls back a node that fails with its new settings, and leaves the remaining nodes unchanged', async () => {
     const wanted = NAMES.map((name) => ({
       ...settingsOf(name),
       settings: { labels: { zone: 'b' } },
@@ -92,7 +92,7 @@ describe('a rollout', () => {
     expect(group.nodes()[2]?.pid).toBe(before[2]?.pid);
   });
 
-  it('stops at a node that runs and does no work, and says why', async () => {
+  it('stops at a node that is running but unhealthy, and gives the reason', async () => {
     const denied = 'everything is denied: the policy cannot be read';
     const { result, acts, states } = await rollout({ n1: { troubles: [denied] } });
     expect(result).toMatchObject({
@@ -102,7 +102,7 @@ describe('a rollout', () => {
     expect(states()).toEqual(ALL_READY);
   });
 
-  it('gives previous settings all the time they need to start', async () => {
+  it('gives a rollback the full startup time', async () => {
     const wanted = NAMES.map((name) => ({
       ...settingsOf(name),
       settings: { labels: { zone: 'b' } },
@@ -113,7 +113,7 @@ describe('a rollout', () => {
     expect(states()).toEqual(ALL_READY);
   });
 
-  it('gives a new life that ends by chance another try', async () => {
+  it('retries a replacement that exits once', async () => {
     const world = simulatedGroup(NAMES);
     await world.settled(world.group.ready());
     world.manners.n1 = { exitCode: 1 };
@@ -127,7 +127,7 @@ describe('a rollout', () => {
     expect(world.group.nodes().map(({ restarts }) => restarts)).toEqual([1, 0, 0]);
   });
 
-  it('says that a node is down that comes back with no settings at all', async () => {
+  it('reports a node as down when it starts with neither the new nor the previous settings', async () => {
     const { result, states } = await rollout({ n1: { exitCode: 1 } });
     expect(result).toMatchObject({
       error: { code: 'REDEPLOY_FAILED', details: { node: 'n1', isBack: false } },
@@ -136,7 +136,7 @@ describe('a rollout', () => {
     expect(states().n1).not.toBe('ready');
   });
 
-  it('does not begin with a node while another is not ready', async () => {
+  it('does not replace a node while another is not ready', async () => {
     const { result, acts } = await rollout({ n3: { isMute: true } }, undefined, 'n3');
     expect(result).toMatchObject({
       error: { code: 'REDEPLOY_FAILED', details: { node: 'n1', isBack: true } },
@@ -144,7 +144,7 @@ describe('a rollout', () => {
     expect(acts).toEqual(['n1 failed']);
   });
 
-  it('in the middle of which the group is stopped starts nothing more', async () => {
+  it('starts nothing more when the group is stopped midway', async () => {
     const world = simulatedGroup(NAMES);
     await world.settled(world.group.ready());
     const { clock } = world.time;
@@ -163,7 +163,7 @@ describe('a rollout', () => {
     expect(world.processes.alive()).toEqual([]);
   });
 
-  it('replaces a node that was given up', async () => {
+  it('replaces a node that has failed permanently', async () => {
     const world = simulatedGroup(['n1'], { manners: { n1: { exitCode: 2 } } });
     expect(await world.settled(world.group.ready())).toMatchObject({ ok: false });
     world.manners.n1 = {};

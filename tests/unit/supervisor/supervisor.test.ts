@@ -79,7 +79,7 @@ describe('restart scope', () => {
   });
 });
 
-describe('children that fail at the same moment', () => {
+describe('children that fail simultaneously', () => {
   it.each([
     ['one-for-one', ['b', 'c']],
     ['rest-for-one', ['b', 'c']],
@@ -94,7 +94,8 @@ describe('children that fail at the same moment', () => {
     await time.settle();
     expect(starts).toEqual(expected);
     expect((await report()).totalRestarts).toBe(expected.length);
-    // What was not judged does not count: one more failure is within the intensity, or just beyond it.
+    // A failure covered by a sibling's restart is not counted, so only one-for-one exceeds the
+    // intensity with one more.
     system.tell(child('a'), 'fail');
     await time.settle();
     const isOver = system.actorCount === 0;
@@ -103,7 +104,7 @@ describe('children that fail at the same moment', () => {
 });
 
 describe('directives', () => {
-  it('resume keeps the state, restart makes it anew, both keep the mailbox', async () => {
+  it('resume keeps the state, restart resets it, and both keep the mailbox', async () => {
     for (const [directive, after] of [
       ['resume', 2],
       ['restart', 1],
@@ -121,7 +122,7 @@ describe('directives', () => {
     }
   });
 
-  it('stop ends the child and forgets it', async () => {
+  it('stop terminates the child and removes it', async () => {
     const { system, time, child, report } = grow({
       scope: 'one-for-one',
       intensity: often,
@@ -132,7 +133,7 @@ describe('directives', () => {
     expect((await report()).children.map(({ name }) => name)).toEqual(['b', 'c']);
   });
 
-  it('escalate ends the node with the reason', async () => {
+  it('escalate stops the node with the failure reason', async () => {
     const { system, time, child } = grow({
       scope: 'one-for-one',
       intensity: often,
@@ -147,8 +148,8 @@ describe('directives', () => {
   });
 });
 
-describe('a supervisor that waits for its own verdict', () => {
-  /** A root that lets the test say when, over a supervisor that passes everything up. */
+describe("a supervisor that has escalated and awaits its parent's decision", () => {
+  /** Builds an escalating supervisor under a root whose decision the test triggers. */
   function tower(verdict: 'resume' | 'restart') {
     const world = testSystem();
     const starts: string[] = [];
@@ -187,7 +188,7 @@ describe('a supervisor that waits for its own verdict', () => {
     return { ...world, starts, root, child, fail };
   }
 
-  it('restarts nobody, and judges the failures of meanwhile when it is resumed', async () => {
+  it('restarts no child meanwhile, and handles the queued failures when it is resumed', async () => {
     const { system, time, starts, root, child, fail } = tower('resume');
     await fail('a');
     await fail('a');
@@ -203,7 +204,7 @@ describe('a supervisor that waits for its own verdict', () => {
     expect(await count).toMatchObject({ kind: 'answered' });
   });
 
-  it('forgets them when it is restarted: its children are new', async () => {
+  it('discards the queued failures when it is restarted, because its children are new', async () => {
     const { system, time, starts, root, fail } = tower('restart');
     await fail('a');
     await fail('a');
@@ -230,7 +231,7 @@ describe('restart intensity', () => {
     });
   });
 
-  it('goes on when failures are far enough apart', async () => {
+  it('keeps restarting when failures are far enough apart', async () => {
     const { system, time, child, report } = grow({
       scope: 'one-for-one',
       intensity: { maxRestarts: 2, windowMs: 1_000 },
@@ -242,7 +243,7 @@ describe('restart intensity', () => {
     expect((await report()).totalRestarts).toBe(10);
   });
 
-  it('stops the child and goes on without it, when the strategy says so', async () => {
+  it('stops the child and continues without it when whenExhausted is stop', async () => {
     const intensity = { maxRestarts: 1, windowMs: 1_000 };
     const { system, time, child, report } = grow({
       scope: 'one-for-one',
@@ -256,13 +257,13 @@ describe('restart intensity', () => {
     expect((await report()).children.map(({ name }) => name)).toEqual(['b', 'c']);
   });
 
-  it('judges by a window that a restart of exactly its length ago has left', () => {
+  it('does not count a restart exactly one window ago', () => {
     const limit = { maxRestarts: 1, windowMs: 1_000 };
     expect(judgeRestart([0], 999, limit).kind).toBe('exhausted');
     expect(judgeRestart([0], 1_000, limit)).toEqual({ kind: 'restart', recent: [1_000] });
   });
 
-  it('never lets more restarts than allowed fall into one window', () => {
+  it('never allows more than maxRestarts in any window', () => {
     fc.assert(
       fc.property(
         fc.array(fc.nat(500), { maxLength: 60 }),
@@ -297,7 +298,7 @@ describe('restart type', () => {
     ['transient', 1],
     ['temporary', 1],
   ] as const)(
-    'a %s child that leaves normally has been started %i times',
+    'a %s child that exits normally is started %i times in total',
     async (type, expected) => {
       const { system, time, starts, child } = grow(
         { scope: 'one-for-one', intensity: often },
@@ -309,7 +310,7 @@ describe('restart type', () => {
     },
   );
 
-  it('a temporary child that fails is not started again', async () => {
+  it('a temporary child that fails is not restarted', async () => {
     const { system, time, starts, child } = grow(
       { scope: 'one-for-one', intensity: often },
       'temporary',
@@ -321,7 +322,7 @@ describe('restart type', () => {
 });
 
 describe('backoff', () => {
-  it('waits longer before each restart of a window', async () => {
+  it('doubles the delay with each restart in a window, up to the maximum', async () => {
     const backoff = { minMs: 100, maxMs: 1_000, jitterRatio: 0 };
     const { system, time, starts, child } = grow({
       scope: 'one-for-one',
@@ -341,7 +342,7 @@ describe('backoff', () => {
   });
 });
 
-it('affectedBy keeps the order of the start', () => {
+it('affectedBy preserves start order', () => {
   expect(affectedBy('rest-for-one', ['a', 'b', 'c'], 'a')).toEqual(['a', 'b', 'c']);
   expect(affectedBy('rest-for-one', ['a', 'b', 'c'], 'c')).toEqual(['c']);
 });

@@ -7,7 +7,7 @@ import { threadMonitor } from '../../../supervisor/thread-monitor.ts';
 import { memoryPorts } from '../../support/memory-port.ts';
 import { NODE, recordingLog, testSystem } from '../../support/systems.ts';
 
-it('a thread that is still on its way into the cluster answers what it is asked', async () => {
+it('a thread answers control requests while it is still joining the cluster', async () => {
   const { clock, timers, advance } = simulatedTime();
   const [control, node] = memoryPorts();
   const heard: FromThread[] = [];
@@ -27,7 +27,7 @@ it('a thread that is still on its way into the cluster answers what it is asked'
   await life;
 });
 
-it('a thread is hung when its heart is silent, not when the whole process was held', async () => {
+it('a thread counts as hung when its heartbeats stop, but not when the whole process was paused', async () => {
   const time = simulatedTime();
   let heldMs = 0;
   const clock = { ...time.clock, monotonicMs: () => time.clock.monotonicMs() + heldMs };
@@ -44,7 +44,7 @@ it('a thread is hung when its heart is silent, not when the whole process was he
   const args = { group, thread: 't1' as ThreadName, hangMs: 10_000, drainMs: 0 };
   system.spawn(threadMonitor, args as never);
   await time.advance(5_000);
-  // As after SIGSTOP and SIGCONT, or a machine that slept.
+  // Simulate SIGSTOP and SIGCONT, or a machine that was suspended.
   heldMs = 60_000;
   await time.advance(2_000);
   expect(ends).toEqual([]);

@@ -19,7 +19,7 @@ interface Pair {
   readonly frames: number[];
 }
 
-/** An encoder whose frames a decoder reads at once, as one link does. */
+/** Connects an encoder directly to a decoder, as a link does. */
 function pair(): Pair {
   const got: UserMessage[] = [];
   const answers: [number, Answer][] = [];
@@ -58,7 +58,7 @@ function roundTrip(payload: unknown): unknown {
 }
 
 describe('the codec between threads', () => {
-  it('gives back every JSON value', () => {
+  it('round-trips every JSON value', () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = JSON.stringify(value);
@@ -68,7 +68,7 @@ describe('the codec between threads', () => {
     );
   });
 
-  it('keeps dates, maps, sets, typed arrays, big integers and refs as what they are', () => {
+  it('preserves dates, maps, sets, typed arrays, bigints and refs', () => {
     const ref = new ActorRef('n-x' as NodeId, 't1' as ThreadName, 'root/a', 7);
     const value = {
       d: new Date(5),
@@ -85,7 +85,7 @@ describe('the codec between threads', () => {
     expect(back.ref.incarnation).toBe(7);
   });
 
-  it('refuses what is no value, and the next message is whole', () => {
+  it('rejects unserialisable values without corrupting the next message', () => {
     const cycle: Record<string, unknown> = {};
     cycle.self = cycle;
     for (const value of [
@@ -101,7 +101,7 @@ describe('the codec between threads', () => {
     }
   });
 
-  it('keeps every field of the head, whatever is there and what is not', () => {
+  it('preserves every header field, present or absent', () => {
     const { encoder, got } = pair();
     const sender = new ActorRef('n-x' as NodeId, 'main' as ThreadName, 'root/b', 3);
     const trace = fc.record({
@@ -133,7 +133,7 @@ describe('the codec between threads', () => {
     );
   });
 
-  it('keeps order and values over many frames, shapes, names and sizes, and through a refusal', () => {
+  it('preserves order and values across many frames, shapes, names, sizes and rejected messages', () => {
     const { encoder, got, frames } = pair();
     const sent: unknown[] = [];
     const targets = Array.from(
@@ -160,14 +160,14 @@ describe('the codec between threads', () => {
     expect(frames.length).toBeGreaterThan(500);
   });
 
-  it('gives the same object for the same target, so that it is looked up once', () => {
+  it('decodes a repeated target to the same object, so that it is resolved once', () => {
     const { encoder, got } = pair();
     for (let i = 0; i < 3; i++) encoder.user(message(i));
     encoder.flush();
     expect(new Set(got.map((each) => each.target)).size).toBe(1);
   });
 
-  it('carries answers of all three kinds', () => {
+  it('carries all three kinds of reply', () => {
     const { encoder, answers } = pair();
     const error = skeinError('OVERLOADED', { reason: 'x' });
     const all: Answer[] = [
@@ -180,7 +180,7 @@ describe('the codec between threads', () => {
     expect(answers).toEqual(all.map((answer, id) => [id + 1, answer]));
   });
 
-  it('refuses a frame that was cut or is of another kind', () => {
+  it('rejects a truncated frame and an unknown message kind', () => {
     const decoder = new LinkDecoder({
       onUser: () => undefined,
       onAnswer: () => undefined,
@@ -198,7 +198,7 @@ describe('the codec between threads', () => {
   });
 });
 
-it('backoff doubles up to its cap and adds no more than its jitter', () => {
+it('backoff doubles up to its cap and adds at most its jitter', () => {
   const random = seededRandom(1);
   fc.assert(
     fc.property(

@@ -62,8 +62,8 @@ function world() {
   return { time, outside, calls, start, forged };
 }
 
-describe('a hello to all', () => {
-  it('is not checked, and meets nobody, where it is of no use', async () => {
+describe('a broadcast hello', () => {
+  it('is neither verified nor answered when it is unwanted', async () => {
     const { time, outside, calls, start, forged } = world();
     const [a, b] = [start('a'), start('b')];
     a.answers.use = 'none';
@@ -80,7 +80,7 @@ describe('a hello to all', () => {
     expect(a.refused.totals()).toEqual({});
   });
 
-  it('takes nothing of the signatures that can be checked, however often it is of no use', async () => {
+  it('does not consume the signature check budget when it is unwanted', async () => {
     const { time, calls, outside, start, forged } = world();
     const [a, b] = [start('a'), start('b')];
     a.answers.use = 'none';
@@ -94,7 +94,7 @@ describe('a hello to all', () => {
     expect(a.seen.met).toEqual(['n-b']);
   });
 
-  it('counts for a stranger only when it is signed by it', async () => {
+  it('is considered for a handshake only if its signature is valid', async () => {
     const { time, outside, calls, start, forged } = world();
     const [a, b] = [start('a'), start('b')];
     a.answers.use = 'none';
@@ -110,7 +110,7 @@ describe('a hello to all', () => {
     expect([a.seen.welcomed, a.seen.met]).toEqual([1, []]);
   });
 
-  it('that was recorded and is said again makes nobody of an earlier life be there', async () => {
+  it('does not confirm a stopped node when it is replayed', async () => {
     const { time, outside, calls, start } = world();
     const [a, b] = [start('a'), start('b')];
     b.datagrams.broadcast('met');
@@ -125,7 +125,7 @@ describe('a hello to all', () => {
     expect([a.seen.met, a.seen.heard]).toEqual([['n-b'], []]);
   });
 
-  it('of a later life is met anew, and what was agreed with the earlier one can be forgotten', async () => {
+  it('from a later incarnation leads to a new handshake once the old keys are discarded', async () => {
     const { time, start } = world();
     const [a, b] = [start('a'), start('b')];
     b.datagrams.broadcast('first');

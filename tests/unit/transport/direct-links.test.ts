@@ -61,7 +61,7 @@ async function world(seed: string, faults: BusFaults = NO_FAULTS, delayMsMax = 0
   return { time, bus, streams, begin };
 }
 
-/** The two no longer hear each other, and are not told. */
+/** Drops all stream traffic between the two nodes without closing the streams. */
 const deafen = ({ cut }: SimulatedStreams): void => {
   cut(ALPHA.node, BETA.node);
   cut(BETA.node, ALPHA.node);
@@ -74,7 +74,7 @@ const frame = (id: number): Uint8Array => {
 const upTo = (n: number): number[] => Array.from({ length: n }, (_, id) => id);
 
 describe('direct links', () => {
-  it('take over from the bus on one machine, and carry everything then', async () => {
+  it('replace the bus for all traffic between nodes on one machine', async () => {
     const { time, bus, begin } = await world('one');
     const [alpha, beta] = [await begin(ALPHA), await begin(BETA)];
     const there = alpha.dial(BETA);
@@ -89,7 +89,7 @@ describe('direct links', () => {
     expect(bus.seen).toEqual([]);
   });
 
-  it('dial by TLS between machines', async () => {
+  it('use TLS between machines', async () => {
     const { time, begin } = await world('two');
     const [alpha, beta] = [await begin(ALPHA, 'here'), await begin(BETA, 'there')];
     alpha.dial(BETA).post(frame(0));
@@ -100,7 +100,7 @@ describe('direct links', () => {
     ]);
   });
 
-  it('lose, repeat and reorder nothing however often streams come and break', async () => {
+  it('do not lose, duplicate or reorder frames however often streams break and reconnect', async () => {
     const faults = fc.record({
       loss: fc.constantFrom(0, 0.1),
       repeat: fc.constantFrom(0, 0.1),
@@ -134,7 +134,7 @@ describe('direct links', () => {
     );
   });
 
-  it('go back to the bus when a stream carries nothing any more, and come back later', async () => {
+  it('fall back to the bus when a stream goes silent, and reconnect later', async () => {
     const { time, streams, begin } = await world('deaf');
     const [alpha, beta] = [await begin(ALPHA), await begin(BETA)];
     const there = alpha.dial(BETA);
@@ -151,7 +151,7 @@ describe('direct links', () => {
     expect(streams.opened()).toBe(2);
   });
 
-  it('are refused to whoever does not hold the key', async () => {
+  it('reject a client without the session key', async () => {
     const { time, streams, begin } = await world('key');
     const [alpha] = [await begin(ALPHA), await begin(BETA)];
     alpha.dial(BETA).post(frame(0));
@@ -181,7 +181,7 @@ describe('direct links', () => {
   });
 });
 
-describe('the keys of a session', () => {
+describe('session keys', () => {
   const end = (seed: string, id: number) => {
     const exchange = newExchangeKey(seededRandom(seed));
     const publicKey = Buffer.alloc(32, id);
@@ -194,7 +194,7 @@ describe('the keys of a session', () => {
     return [direct, whole(send), whole(receive)];
   };
 
-  it('are the same at both ends, others for every session, and one for each direction', () => {
+  it('match on both sides, and differ by session and by direction', () => {
     const [mine, yours] = [end('a', 1), end('b', 2)];
     const [direct, send, receive] = secrets(mine, yours);
     expect(secrets(yours, mine)).toEqual([direct, receive, send]);

@@ -4,14 +4,14 @@ import { FairShare } from '../../../transport/links/fair-share.ts';
 
 const BOUND = LIMITS.linkBacklogBytes;
 
-describe('a link that fills up', () => {
-  it('refuses nobody up to a quarter, and everybody beyond its bound', () => {
+describe('a link with a backlog', () => {
+  it('admits every sender up to a quarter of the limit, and none above the limit', () => {
     const share = new FairShare();
     for (let each = 0; each < 1_000; each++) expect(share.admits('flood', BOUND / 4)).toBe(true);
     expect(share.admits('other', BOUND + 1)).toBe(false);
   });
 
-  it('keeps room for others when one floods it', () => {
+  it('keeps capacity for other senders when one floods it', () => {
     const share = new FairShare();
     for (let each = 0; each < 1_000; each++) share.admits('flood', BOUND / 3);
     for (const other of ['a', 'b', 'c']) expect(share.admits(other, BOUND / 3)).toBe(true);
@@ -21,12 +21,12 @@ describe('a link that fills up', () => {
     }
   });
 
-  it('leaves all of it to one that is alone', () => {
+  it('gives the whole capacity to a sole sender', () => {
     const share = new FairShare();
     for (let each = 0; each < 1_000; each++) expect(share.admits('one', BOUND * 0.9)).toBe(true);
   });
 
-  it('forgets who flooded once there is room again', () => {
+  it('resets its counts once the backlog has cleared', () => {
     const share = new FairShare();
     for (let each = 0; each < 1_000; each++) share.admits('flood', BOUND / 3);
     share.admits('other', BOUND / 3);

@@ -23,7 +23,7 @@ const { value: anyValue } = fc.letrec<{ value: unknown }>((tie) => ({
     { maxDepth: 6, withCrossShrink: true },
     fc.constant(null),
     fc.boolean(),
-    // As in JSON, minus zero arrives as zero.
+    // As in JSON, negative zero arrives as zero.
     fc.double({ noNaN: true, noDefaultInfinity: true }).map((number) => number + 0),
     fc.maxSafeInteger(),
     fc.string({ unit: 'binary', maxLength: 100 }).filter((text) => text.isWellFormed()),
@@ -37,22 +37,22 @@ const hex = (text: string): Uint8Array => Buffer.from(text.replaceAll(' ', ''), 
 const repeated = (unit: string, count: number): string => unit.repeat(count);
 
 const REFUSED: readonly (readonly [string, string, string])[] = [
-  ['nothing', '', 'cut'],
-  ['a code that is never used', 'c1', 'never used'],
-  ['an extension of a fixed size', 'd40000', 'an extension'],
+  ['nothing', '', 'truncated'],
+  ['a reserved type code', 'c1', 'reserved type code'],
+  ['a fixed-size extension', 'd40000', 'an extension'],
   ['an extension', 'c7 01 41 00', 'an extension'],
-  ['a time stamp', 'd6ff00000000', 'an extension'],
-  ['a cut text', 'a5 6865', 'cut'],
-  ['a text of 2 GiB', 'db 7fffffff 61', 'cut'],
-  ['a list that says it holds 4 billion items', 'dd ffffffff', 'items'],
+  ['a timestamp', 'd6ff00000000', 'an extension'],
+  ['a truncated string', 'a5 6865', 'truncated'],
+  ['a string of 2 GiB', 'db 7fffffff 61', 'truncated'],
+  ['a list that declares 4 billion items', 'dd ffffffff', 'items'],
   ['a map of 4 billion keys', 'df ffffffff', 'keys'],
-  ['a list longer than its bytes', 'dc 00ff c0', 'cut'],
-  ['bytes longer than the frame', 'c6 00100000 00', 'cut'],
-  ['a second value', 'c0 c0', 'bytes too many'],
-  ['a number as a key', '81 01 02', 'no text'],
-  ['a map as a key', '81 80 01', 'no text'],
-  ['nil as a key', '81 c0 01', 'no text'],
-  ['bytes as a key', '81 c4 01 61 01', 'no text'],
+  ['a list longer than its bytes', 'dc 00ff c0', 'truncated'],
+  ['bytes longer than the frame', 'c6 00100000 00', 'truncated'],
+  ['a second value', 'c0 c0', 'trailing bytes'],
+  ['a number as a key', '81 01 02', 'not a string'],
+  ['a map as a key', '81 80 01', 'not a string'],
+  ['nil as a key', '81 c0 01', 'not a string'],
+  ['bytes as a key', '81 c4 01 61 01', 'not a string'],
   ['__proto__ as a key', '81 a9 5f5f70726f746f5f5f 80', '__proto__'],
   ['__proto__ as a long key', '81 d9 09 5f5f70726f746f5f5f 80', '__proto__'],
   ['a NUL in a key', '81 a2 6100 01', 'NUL'],
@@ -71,7 +71,7 @@ const REFUSED: readonly (readonly [string, string, string])[] = [
   ['a thousand levels of maps', repeated('81a161', 1000), 'levels'],
 ];
 
-/** One reader gives a Buffer where the other gives a Uint8Array. */
+/** Normalises bytes, because one decoder returns a Buffer and the other a Uint8Array. */
 function bytesAsLists(value: unknown): unknown {
   if (value instanceof Uint8Array) return { bytes: [...value] };
   if (Array.isArray(value)) return value.map(bytesAsLists);
@@ -80,7 +80,7 @@ function bytesAsLists(value: unknown): unknown {
 }
 
 describe('values for other nodes', () => {
-  it('come back as they were', () => {
+  it('round-trip', () => {
     fc.assert(
       fc.property(anyValue, (value) => {
         const { value: portable, hasRefs } = toPortable(value, refs);
@@ -92,24 +92,24 @@ describe('values for other nodes', () => {
     );
   });
 
-  it.each(REFUSED)('refuse %s', (_what, bytes, reason) => {
+  it.each(REFUSED)('reject %s', (_what, bytes, reason) => {
     expect(() => decodeForeign(hex(bytes))).toThrow(reason);
   });
 
-  it('are read when they lie where a shorter one was read before', () => {
+  it('are decoded from a buffer of which a shorter view was read before', () => {
     const bytes = encodeForeign(['one', 'two', { three: 3 }]);
     expect(() => decodeForeign(bytes.subarray(0, 5))).toThrow();
     expect(decodeForeign(bytes)).toEqual(['one', 'two', { three: 3 }]);
   });
 
-  it('refuse more items and keys than are allowed, though they are all there', () => {
+  it('reject too many items or keys even when all are present', () => {
     const list = Buffer.concat([hex('dd 000f4240'), Buffer.alloc(1_000_000, 0xc0)]);
     expect(() => decodeForeign(list)).toThrow('a list of 1000000 items');
     const entries = Array.from({ length: LIMITS.foreignKeys + 1 }, (_, id) => [`k${id}`, id]);
     expect(() => decodeForeign(encodeForeign(Object.fromEntries(entries)))).toThrow('keys');
   });
 
-  it('are read as another reader reads them, or refused: never misread', () => {
+  it('are either rejected or decoded as another msgpack decoder decodes them', () => {
     const other = new Unpackr({ useRecords: false, mapsAsObjects: true, int64AsType: 'number' });
     const random = fc.tuple(
       anyValue,

@@ -14,7 +14,7 @@ import { until } from '../../support/until.ts';
 
 const SAID = 'Listening for client connections on 127.0.0.1:4222\nServer is ready\n';
 
-it('a nats-server that gives no sign of life for half a minute is killed and started again, and each change is said once', async () => {
+it('a nats-server that is unresponsive for 30 s is killed and restarted, and each change is logged once', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-hung-'));
   const time = simulatedTime();
   const random = seededRandom('nats');
@@ -39,7 +39,7 @@ it('a nats-server that gives no sign of life for half a minute is killed and sta
   }).then((started) => {
     server = started.ok ? started.value : undefined;
   });
-  // Its configuration is written to a real disk, which virtual time does not move.
+  // The configuration is written to a real disk, so advancing virtual time is not enough.
   await until('it has started', async () => {
     await time.advance(1);
     return server;
@@ -54,9 +54,9 @@ it('a nats-server that gives no sign of life for half a minute is killed and sta
   expect(server?.pid()).not.toBe(first);
   expect(server?.isAnswering()).toBe(true);
   expect(lines.map(({ message }) => message)).toEqual([
-    'nats-server does not answer',
-    'nats-server hangs and is killed',
-    'nats-server ended and is started again',
+    'nats-server is not responding',
+    'nats-server is hung; killing it',
+    'nats-server exited; restarting',
   ]);
   rmSync(dataDir, { recursive: true });
 });

@@ -20,7 +20,7 @@ const [mine = '', yours = '', guest = ''] = ['mine', 'yours', 'guest'].map((name
   keyText(nodeKeyOf(newSeed(seededRandom(name))).publicKey),
 );
 
-it('holds whoever a line of the file names now, and nobody who is only invited', () => {
+it('reflects the current file and excludes invitations', () => {
   const file = join(folder, 'list');
   const members = new MemberKeys(file);
   expect(members.has(mine)).toBe(false);
@@ -31,14 +31,14 @@ it('holds whoever a line of the file names now, and nobody who is only invited',
   expect(has()).toEqual([true, true, false]);
   writeFileSync(file, `node ${yours} n2\n`);
   expect(has()).toEqual([false, true, false]);
-  // As long as it cannot be read nobody is put out.
+  // An unreadable file evicts no member.
   truncateSync(file, 5_000_000);
   expect(has()).toEqual([false, true, false]);
   rmSync(file);
   expect(has()).toEqual([false, false, false]);
 });
 
-it('reads the lines that it writes, and nothing else', () => {
+it('round-trips valid lines and rejects invalid ones', () => {
   const lines = [
     { kind: 'node', key: mine, name: 'n1' },
     { kind: 'group', key: yours, name: 'machine-2' },
@@ -50,7 +50,7 @@ it('reads the lines that it writes, and nothing else', () => {
   for (const text of [...wrong, ...late]) expect(readMemberLine(text)).toBeUndefined();
 });
 
-it('is told wrong by its line, and never taken for empty', () => {
+it('reports an invalid line by number, and never treats an unreadable file as empty', () => {
   const file = join(folder, 'wrong');
   expect(openMemberList(file)).toMatchObject({ error: { code: 'FILE_UNREADABLE' } });
   expect(openMemberList(folder)).toMatchObject({ error: { code: 'FILE_UNREADABLE' } });

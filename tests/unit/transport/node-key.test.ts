@@ -13,8 +13,8 @@ import {
 
 const keyNamed = (name: string) => nodeKeyOf(newSeed(seededRandom(name)));
 
-describe('the key of a node', () => {
-  it('is that of RFC 8032 for its seed', () => {
+describe('a node key', () => {
+  it('matches the RFC 8032 test vector', () => {
     const seed = '9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60';
     const { publicKey, sign } = nodeKeyOf(Buffer.from(seed, 'hex'));
     expect(Buffer.from(publicKey).toString('hex')).toBe(
@@ -23,14 +23,14 @@ describe('the key of a node', () => {
     expect(Buffer.from(sign(Buffer.alloc(0))).toString('hex')).toMatch(/^e5564300c360ac729086e2cc/);
   });
 
-  it('gives the node its ID, the same whenever it is asked', () => {
+  it('determines a stable node ID', () => {
     const { id, publicKey } = keyNamed('a');
     expect(id).toMatch(/^n-[a-z2-7]{16}$/);
     expect(nodeIdOf(publicKey)).toBe(id);
     expect(nodeIdOf(keyNamed('b').publicKey)).not.toBe(id);
   });
 
-  it('signs what nobody else can sign', () => {
+  it('makes signatures that verify only with its public key and the original bytes', () => {
     const [mine, yours] = [keyNamed('a'), keyNamed('b')];
     const bytes = Buffer.from('hello');
     const signature = mine.sign(bytes);
@@ -41,7 +41,7 @@ describe('the key of a node', () => {
     expect(isSignedBy(Buffer.alloc(3), bytes, signature)).toBe(false);
   });
 
-  it('is written as 43 characters and read back, and nothing else is', () => {
+  it('round-trips as 43 characters, and other strings are rejected', () => {
     const { publicKey } = keyNamed('a');
     const text = keyText(publicKey);
     expect(text).toHaveLength(43);
@@ -53,7 +53,7 @@ describe('the key of a node', () => {
 });
 
 describe('known keys', () => {
-  it('take a key for the ID that follows from it, and for no other', () => {
+  it('accept a key only for the ID derived from it', () => {
     const [mine, yours] = [keyNamed('a'), keyNamed('b')];
     const known = new KnownKeys({ has: () => true });
     expect(known.accepts(mine.id, mine.publicKey)).toBe(true);
@@ -61,7 +61,7 @@ describe('known keys', () => {
     expect(known.accepts('n-alpha' as NodeId, mine.publicKey)).toBe(false);
   });
 
-  it('take none that is not on the list, where there is one', () => {
+  it('reject a key that is not on the member list', () => {
     const [mine, yours] = [keyNamed('a'), keyNamed('b')];
     const known = new KnownKeys(new Set([keyText(mine.publicKey)]));
     expect(known.accepts(mine.id, mine.publicKey)).toBe(true);

@@ -1,4 +1,7 @@
-/** The keys of sessions beside an implementation of Noise that is not ours: noise-c, compiled to WebAssembly. */
+/**
+ * Checks the session keys against an independent Noise implementation: noise-c, compiled to
+ * WebAssembly.
+ */
 
 import { createCipheriv } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -31,7 +34,7 @@ interface HandshakeState {
   readonly Initialize: (prologue: Uint8Array) => void;
   readonly WriteMessage: () => Uint8Array;
   readonly ReadMessage: (message: Uint8Array) => void;
-  /** What this side sends with, and what it receives with. */
+  /** Returns this side's sending and receiving cipher states. */
   readonly Split: () => readonly [CipherState, CipherState];
 }
 interface Noise {
@@ -58,7 +61,10 @@ const endOf = (id: number, half: Uint8Array): SessionEnd => ({
 });
 const HALF_BYTES = 32;
 
-/** The empty payload of the second message, which shows that both have made the same keys. */
+/**
+ * Returns the tag of the second message's empty payload, which proves that both sides derived the
+ * same keys.
+ */
 function tagOf({ key, hash }: ReturnType<typeof noiseKeys>): Buffer {
   const cipher = createCipheriv('aes-256-gcm', key, Buffer.alloc(12), { authTagLength: 16 });
   cipher.setAAD(hash);
@@ -66,43 +72,46 @@ function tagOf({ key, hash }: ReturnType<typeof noiseKeys>): Buffer {
   return cipher.getAuthTag();
 }
 
-it.each(['INITIATOR', 'RESPONDER'])('are those of the pattern NN, with noise-c as %s', (role) => {
-  const isInitiator = role === 'INITIATOR';
-  const own = newExchangeKey(seededRandom(role));
-  const theirs = new noise.HandshakeState(NAME, roleOf(role));
-  const nobody = new Uint8Array(HALF_BYTES);
-  const [one, two] = [endOf(1, nobody), endOf(2, nobody)];
-  theirs.Initialize(prologueOf(4, one, two));
-  let half: Uint8Array;
-  if (isInitiator) half = theirs.WriteMessage().slice(0, HALF_BYTES);
-  else {
-    theirs.ReadMessage(own.public);
-    half = theirs.WriteMessage().slice(0, HALF_BYTES);
-  }
-  const shared = sharedSecret(own, half);
-  if (isInitiator) {
-    const made = noiseKeys(prologueOf(4, one, two), half, own.public, shared);
-    theirs.ReadMessage(Buffer.concat([own.public, tagOf(made)]));
-  }
-  const [first, second] = isInitiator
-    ? [endOf(1, half), endOf(2, own.public)]
-    : [endOf(1, own.public), endOf(2, half)];
-  const [self, other] = isInitiator ? [second, first] : [first, second];
-  const keys = keysFrom(shared, self, other);
-  const [send, receive] = theirs.Split();
+it.each(['INITIATOR', 'RESPONDER'])(
+  'session keys match the Noise NN pattern with noise-c as %s',
+  (role) => {
+    const isInitiator = role === 'INITIATOR';
+    const own = newExchangeKey(seededRandom(role));
+    const theirs = new noise.HandshakeState(NAME, roleOf(role));
+    const nobody = new Uint8Array(HALF_BYTES);
+    const [one, two] = [endOf(1, nobody), endOf(2, nobody)];
+    theirs.Initialize(prologueOf(4, one, two));
+    let half: Uint8Array;
+    if (isInitiator) half = theirs.WriteMessage().slice(0, HALF_BYTES);
+    else {
+      theirs.ReadMessage(own.public);
+      half = theirs.WriteMessage().slice(0, HALF_BYTES);
+    }
+    const shared = sharedSecret(own, half);
+    if (isInitiator) {
+      const made = noiseKeys(prologueOf(4, one, two), half, own.public, shared);
+      theirs.ReadMessage(Buffer.concat([own.public, tagOf(made)]));
+    }
+    const [first, second] = isInitiator
+      ? [endOf(1, half), endOf(2, own.public)]
+      : [endOf(1, own.public), endOf(2, half)];
+    const [self, other] = isInitiator ? [second, first] : [first, second];
+    const keys = keysFrom(shared, self, other);
+    const [send, receive] = theirs.Split();
 
-  const packet = newPacket(shortHead(PACKET.data, { from: 1, to: 2 }), 5);
-  packet.set(Buffer.from('frame'), PACKET_HEAD_BYTES);
-  const [head, body] = [packet.slice(0, PACKET_HEAD_BYTES), packet.slice(PACKET_HEAD_BYTES)];
-  const ad = Buffer.concat([keys.send.hash, head]);
-  const number = 7;
-  const sealed = seal(packet, keys.send, number);
-  receive.SetNonce(number);
-  const ours = Buffer.concat([sealed.slice(PACKET_HEAD_BYTES, -24), sealed.slice(-16)]);
-  expect(Buffer.from(receive.DecryptWithAd(ad, ours)).toString()).toBe('frame');
-  send.SetNonce(number);
-  const sent = send.EncryptWithAd(ad, body);
-  const numbered = sealed.slice(-24, -16);
-  const whole = Buffer.concat([head, sent.slice(0, -16), numbered, sent.slice(-16)]);
-  expect(unseal(whole, keys.receive)).toEqual({ packet: Buffer.from(packet), number });
-});
+    const packet = newPacket(shortHead(PACKET.data, { from: 1, to: 2 }), 5);
+    packet.set(Buffer.from('frame'), PACKET_HEAD_BYTES);
+    const [head, body] = [packet.slice(0, PACKET_HEAD_BYTES), packet.slice(PACKET_HEAD_BYTES)];
+    const ad = Buffer.concat([keys.send.hash, head]);
+    const number = 7;
+    const sealed = seal(packet, keys.send, number);
+    receive.SetNonce(number);
+    const ours = Buffer.concat([sealed.slice(PACKET_HEAD_BYTES, -24), sealed.slice(-16)]);
+    expect(Buffer.from(receive.DecryptWithAd(ad, ours)).toString()).toBe('frame');
+    send.SetNonce(number);
+    const sent = send.EncryptWithAd(ad, body);
+    const numbered = sealed.slice(-24, -16);
+    const whole = Buffer.concat([head, sent.slice(0, -16), numbered, sent.slice(-16)]);
+    expect(unseal(whole, keys.receive)).toEqual({ packet: Buffer.from(packet), number });
+  },
+);

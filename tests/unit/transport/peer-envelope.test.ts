@@ -1,4 +1,7 @@
-/** The keys of a question between two clusters: both make the same, and nobody else does. */
+/**
+ * The keys of a request between two clusters: both sides derive the same secret, and no third party
+ * can.
+ */
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { keyText, newEnvelope, openEnvelope, peerKeyOf } from '../../../transport/index.ts';
@@ -7,7 +10,7 @@ const random = seededRandom('envelopes');
 const newKey = () => peerKeyOf(random.bytes(32));
 const at = { random, atMs: 1_800_000_000_000 };
 
-it('opens for whom it is, with any two keys, and for nobody else', () => {
+it('an envelope opens only for its recipient', () => {
   for (let round = 0; round < 50; round++) {
     const [from, to] = [newKey(), newKey()];
     const made = newEnvelope(from, to.text, at);
@@ -18,7 +21,7 @@ it('opens for whom it is, with any two keys, and for nobody else', () => {
   }
 });
 
-it('opens with no character of its head changed', () => {
+it('an envelope does not open if any character of its header is changed', () => {
   const to = newKey();
   const { head = '' } = newEnvelope(newKey(), to.text, at) ?? {};
   const changed = [...head].map(
@@ -28,7 +31,7 @@ it('opens with no character of its head changed', () => {
   expect(changed.filter((each) => openEnvelope(to, each))).toEqual([]);
 });
 
-it('is made for no key with which anybody knows the secret', () => {
+it('no envelope is created for an invalid or small-order public key', () => {
   const one = Uint8Array.from({ length: 32 }, (_, place) => (place === 0 ? 1 : 0));
   for (const weak of [keyText(new Uint8Array(32)), keyText(one), 'none'])
     expect(newEnvelope(newKey(), weak, at)).toBeUndefined();

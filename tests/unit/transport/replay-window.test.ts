@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ReplayWindow } from '../../../transport/sessions/replay-window.ts';
 
-it('takes each number once, in any order, and none that is far behind', () => {
+it('accepts each number once, in any order, and rejects numbers behind the window', () => {
   const words = 3;
   const size = (words - 1) * 32;
   const numbers = fc.array(

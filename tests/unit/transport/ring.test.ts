@@ -3,7 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { RingReader, RingWriter, ringMemory } from '../../../host/index.ts';
 
 const CAPACITY = 4_096;
-/** The counters wrap at 2^32 and change their sign at 2^31: start just before either. */
+/**
+ * The counters wrap at 2^32 and change sign at 2^31, so the tests start at and just before both.
+ */
 const STARTS = [0, 2 ** 31 - 40, -40, -(2 ** 31)];
 
 const pair = (start: number, capacity = CAPACITY) => {
@@ -25,9 +27,9 @@ const operation = fc.oneof(
   { weight: 5, arbitrary: fc.record({ do: fc.constant('read' as const), count: fc.nat(4) }) },
 );
 
-describe('a ring', () => {
+describe('a ring buffer', () => {
   it.each(STARTS)(
-    'gives every frame that it took, whole and in order, counters from %i',
+    'returns every accepted frame intact and in order, with counters starting at %i',
     (start) => {
       fc.assert(
         fc.property(fc.array(operation, { maxLength: 300 }), (operations) => {
@@ -63,7 +65,7 @@ describe('a ring', () => {
     },
   );
 
-  it('never holds more than its capacity, and takes again what is read', () => {
+  it('never exceeds its capacity, and reuses space after a read', () => {
     const { writer, reader } = pair(0);
     let held = 0;
     while (writer.write(frameOf(held, 100))) held++;
@@ -73,16 +75,16 @@ describe('a ring', () => {
     expect(writer.write(frameOf(1, 100))).toBe(true);
   });
 
-  it('shows nothing of a frame whose writer ended before it was counted', () => {
+  it('does not expose a frame whose writer died before committing it', () => {
     const { writer, reader, memory } = pair(0);
     writer.write(frameOf(1, 10));
-    // What a writer that dies in the middle leaves: bytes past the tail.
+    // A writer that dies mid-write leaves bytes past the tail.
     new Uint8Array(memory).fill(0xee, 512 + 24);
     expect(reader.read()).toEqual(Buffer.from(frameOf(1, 10)));
     expect(reader.read()).toBeUndefined();
   });
 
-  it('goes on for a writer or a reader that takes over from an earlier one', () => {
+  it('continues with a replacement writer or reader', () => {
     const { writer, reader, memory } = pair(-1);
     writer.write(frameOf(1, 10));
     new RingWriter(memory).write(frameOf(2, 10));
@@ -90,7 +92,7 @@ describe('a ring', () => {
     expect(new RingReader(memory).read()).toEqual(Buffer.from(frameOf(2, 10)));
   });
 
-  it('rings the bell once for a sleep, and never sleeps over a frame', () => {
+  it('wakes a sleeping reader once, and does not let it sleep while a frame is pending', () => {
     const { writer, reader } = pair(0);
     expect(writer.takeSleep()).toBe(false);
     expect(reader.sleep()).toBe(true);
@@ -100,7 +102,7 @@ describe('a ring', () => {
     expect(writer.takeSleep()).toBe(false);
   });
 
-  it('tells a writer that waits of room, once', () => {
+  it('notifies a waiting writer of free space once', () => {
     const { writer, reader } = pair(0);
     expect(reader.takeWait()).toBe(false);
     writer.wait();

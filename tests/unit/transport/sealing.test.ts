@@ -26,11 +26,11 @@ function packetOf(body: Uint8Array): Uint8Array {
   return packet;
 }
 
-describe('a sealed packet', () => {
+describe('an encrypted packet', () => {
   const body = fc.uint8Array({ maxLength: 2_000 });
   const number = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 
-  it('opens to what it was, with its number, and is longer by the seal', () => {
+  it('decrypts to the original packet and counter, and adds a fixed overhead', () => {
     fc.assert(
       fc.property(body, number, (bytes, count) => {
         const packet = packetOf(bytes);
@@ -43,12 +43,12 @@ describe('a sealed packet', () => {
     );
   });
 
-  it('does not open with another key, cut, or with any bit changed', () => {
+  it('does not decrypt with another key, when truncated, or with any bit flipped', () => {
     fc.assert(
       fc.property(body, fc.nat(), fc.nat(7), (bytes, at, bit) => {
         const sealed = seal(packetOf(bytes), KEY, 1);
         expect(unseal(sealed, OTHER)).toBeUndefined();
-        // Who holds the key and means another session.
+        // The right key with another session's handshake hash.
         expect(unseal(sealed, MISTAKEN)).toBeUndefined();
         expect(unseal(sealed.subarray(0, at % sealed.byteLength), KEY)).toBeUndefined();
         const changed = Buffer.from(sealed);
@@ -60,7 +60,7 @@ describe('a sealed packet', () => {
   });
 });
 
-it('shows the bus the head of a packet and nothing of what is in it', () => {
+it('exposes only the packet header to the bus', () => {
   const body = Buffer.from('a message that is nobody else’s affair, whoever runs the server');
   const packet = packetOf(body);
   const sealed = seal(packet, KEY, 1);

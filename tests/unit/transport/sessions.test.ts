@@ -71,7 +71,7 @@ function dial(end: End, to: Peer): FramePort {
 const upTo = (n: number): number[] => Array.from({ length: n }, (_, id) => id);
 
 describe('sessions between nodes', () => {
-  it('are one when both ends begin at the same time, whatever happens to their hellos', async () => {
+  it('converge on one session in a simultaneous open, despite lost, duplicated and delayed hellos', async () => {
     for (let seed = 0; seed < 200; seed++) {
       const faults = { ...NO_FAULTS, loss: 0.3, repeat: 0.2, delayMsMax: 60 };
       const { time, begin, bus } = world(`glare ${seed}`, faults);
@@ -95,7 +95,7 @@ describe('sessions between nodes', () => {
     }
   });
 
-  it('carry frames both ways, whole, once and in order, over a bus that loses, repeats and reorders', async () => {
+  it('deliver frames in both directions intact, once and in order over a bus that loses, duplicates and reorders', async () => {
     const faults = fc.record({
       loss: fc.double({ min: 0, max: 0.3, noNaN: true }),
       repeat: fc.double({ min: 0, max: 0.3, noNaN: true }),
@@ -110,7 +110,7 @@ describe('sessions between nodes', () => {
           const { time, bus, begin } = world(seed);
           const [alpha, beta] = [begin(ALPHA), begin(BETA)];
           const there = dial(alpha, BETA);
-          // A handshake may fail when packets are lost; a session, once open, may not.
+          // Packet loss may fail a handshake, but must not end an open session.
           await time.advance(10);
           bus.faults = how;
           for (const id of upTo(n)) {
@@ -130,7 +130,7 @@ describe('sessions between nodes', () => {
     );
   });
 
-  it('open once when both ends call at the same time', async () => {
+  it('open once when both sides dial at the same time', async () => {
     const { time, begin } = world('both', { ...NO_FAULTS, delayMsMax: 5 });
     const [alpha, beta] = [begin(ALPHA), begin(BETA)];
     dial(alpha, BETA).post(frame(0));
@@ -141,7 +141,7 @@ describe('sessions between nodes', () => {
     expect(alpha.sessions.status()).toEqual([{ ...BETA, path: 'nats', backlogBytes: 0 }]);
   });
 
-  it('send again what an outage took, when the bus is back', async () => {
+  it('retransmit after a bus outage', async () => {
     const { time, begin } = world();
     const [alpha, beta] = [begin(ALPHA), begin(BETA)];
     const there = dial(alpha, BETA);
@@ -156,7 +156,7 @@ describe('sessions between nodes', () => {
     expect(beta.received).toEqual([0, 1, 2, 3]);
   });
 
-  it('fill a hole of a thousand packets with few more than that, not with its square', async () => {
+  it('fill a gap of 1,000 packets with a linear number of retransmissions', async () => {
     const { time, bus, begin } = world('hole');
     const [alpha, beta] = [begin(ALPHA), begin(BETA)];
     const there = dial(alpha, BETA);
@@ -168,7 +168,7 @@ describe('sessions between nodes', () => {
     }
     bus.faults = NO_FAULTS;
     const before = bus.seen.length;
-    // The receiver is told of the hole by what comes next, as after an outage from which its end came back later.
+    // Later packets reveal the gap to the receiver, as when its side recovers last from an outage.
     for (const id of upTo(40)) {
       there.post(frame(1_000 + id));
       await time.advance(10);
@@ -178,7 +178,7 @@ describe('sessions between nodes', () => {
     expect(bus.seen.length - before).toBeLessThan(5_000);
   });
 
-  it('tell how long a frame has waited at both ends: a deadline in it is that much nearer', async () => {
+  it('report how long a frame was queued, so that its deadlines can be adjusted', async () => {
     const { time, begin } = world();
     const [alpha, beta] = [begin(ALPHA), begin(BETA)];
     const there = dial(alpha, BETA);
@@ -196,7 +196,7 @@ describe('sessions between nodes', () => {
     expect(ages).toEqual([0, 1_000]);
   });
 
-  it('hold back what the window does not allow, and no more than that is on its way', async () => {
+  it('keep the bytes in flight within the window and queue the rest', async () => {
     const { time, begin, bus } = world();
     const [alpha, beta] = [begin(ALPHA), begin(BETA)];
     const there = dial(alpha, BETA);
@@ -215,7 +215,7 @@ describe('sessions between nodes', () => {
     expect(there.backlogBytes()).toBe(0);
   });
 
-  it('end on the old side when a peer began anew, and a new one serves it', async () => {
+  it('are replaced when a restarted peer opens a new one', async () => {
     const { time, begin } = world();
     const [alpha, first] = [begin(ALPHA), begin(BETA)];
     dial(alpha, BETA).post(frame(0));
@@ -224,14 +224,14 @@ describe('sessions between nodes', () => {
     const second = begin(BETA, 2);
     dial(second, ALPHA).post(frame(7));
     await time.advance(1_000);
-    expect(alpha.closed).toEqual(['n-beta/main began anew']);
+    expect(alpha.closed).toEqual(['n-beta/main restarted']);
     expect(alpha.received).toEqual([7]);
     alpha.ports[1]?.post(frame(8));
     await time.advance(100);
     expect([first.received, second.received]).toEqual([[0], [8]]);
   });
 
-  it('end when the peer began anew and says nothing by itself', async () => {
+  it('end when the peer has restarted and does not dial', async () => {
     const { time, begin } = world();
     const [alpha, first] = [begin(ALPHA), begin(BETA)];
     const there = dial(alpha, BETA);
@@ -241,29 +241,29 @@ describe('sessions between nodes', () => {
     const second = begin(BETA, 2);
     there.post(frame(1));
     await time.advance(1_000);
-    expect(alpha.closed).toEqual(['the other end has ended it']);
+    expect(alpha.closed).toEqual(['the remote side closed the session']);
     expect(second.received).toEqual([]);
     dial(alpha, BETA).post(frame(2));
     await time.advance(100);
     expect(second.received).toEqual([2]);
   });
 
-  it('end when nobody answers, and when a peer falls silent', async () => {
+  it('end when the handshake times out, and when a peer falls silent', async () => {
     const { time, begin } = world();
     const alpha = begin(ALPHA);
     dial(alpha, BETA).post(frame(0));
     await time.advance(LIMITS.peerConnectMs + 2_000);
-    expect(alpha.closed[0]).toMatch(/^n-beta\/main did not answer in \d+ ms$/);
+    expect(alpha.closed[0]).toMatch(/^n-beta\/main did not respond within \d+ ms$/);
     const beta = begin(BETA);
     dial(alpha, BETA).post(frame(1));
     await time.advance(100);
     expect(beta.received).toEqual([1]);
     beta.bus.cut();
     await time.advance(LIMITS.peerSilentMs + 6_000);
-    expect(alpha.closed[1]).toMatch(/^nothing was heard for \d+ ms$/);
+    expect(alpha.closed[1]).toMatch(/^no packet was received for \d+ ms$/);
   });
 
-  it('live on without traffic', async () => {
+  it('stay open without traffic', async () => {
     const { time, begin } = world();
     const [alpha, beta] = [begin(ALPHA), begin(BETA)];
     const there = dial(alpha, BETA);
@@ -275,18 +275,18 @@ describe('sessions between nodes', () => {
     expect([alpha.closed, beta.closed]).toEqual([[], []]);
   });
 
-  it('tell the other end when one closes', async () => {
+  it('notify the remote side on close', async () => {
     const { time, begin } = world();
     const [alpha, beta] = [begin(ALPHA), begin(BETA)];
     dial(alpha, BETA).post(frame(0));
     await time.advance(100);
     await alpha.sessions.close();
     await time.advance(100);
-    expect(beta.closed).toEqual(['the other end has ended it']);
+    expect(beta.closed).toEqual(['the remote side closed the session']);
     expect(beta.sessions.status()).toEqual([]);
   });
 
-  it('neither open nor end by packets of an earlier life', async () => {
+  it('are neither opened nor closed by packets from an earlier incarnation', async () => {
     const { time, begin, bus } = world();
     const [alpha, first] = [begin(ALPHA), begin(BETA)];
     dial(first, ALPHA).post(frame(0));
@@ -305,7 +305,7 @@ describe('sessions between nodes', () => {
     expect(second.closed).toEqual([]);
   });
 
-  it('refuse what is no packet, and go on', async () => {
+  it('reject malformed packets and keep running', async () => {
     const { time, begin, bus } = world();
     const [alpha, beta] = [begin(ALPHA), begin(BETA)];
     const subject = subjectOf('test', BETA);

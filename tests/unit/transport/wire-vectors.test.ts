@@ -30,7 +30,10 @@ import {
   type SessionEnd,
 } from '../../../transport/sessions/session-keys.ts';
 
-/** Other languages are held to this file: what is in it does not change within a wire version. UPDATE_VECTORS=1 writes it anew. */
+/**
+ * Implementations in other languages are tested against this file, so it must not change within a
+ * wire version. UPDATE_VECTORS=1 regenerates it.
+ */
 const FILE = new URL('../../fixtures/wire-vectors.json', import.meta.url);
 
 class Ref {
@@ -163,7 +166,7 @@ const endsUpTo = (version: number): readonly [SessionEnd, SessionEnd] => {
   return [one as SessionEnd, other as SessionEnd];
 };
 
-/** `version`: the highest that both speak. */
+/** `version` is the highest that both sides support. */
 function sealedVector(version: number) {
   const [sender, receiver] = endsUpTo(version);
   const head = { ...shortHead(PACKET.data, { from: sender.id, to: receiver.id }), seq: 1 };
@@ -189,7 +192,7 @@ function sealedVector(version: number) {
   };
 }
 
-/** Of a member of the cluster `shop`: what it says of itself, and what it claims of another. */
+/** Builds a self statement and a claim from a member of the cluster `shop`. */
 function statementVectors() {
   const [{ key }] = ENDS;
   const voice = statementSignerOf(
@@ -284,7 +287,7 @@ const made = () => ({
   ],
 });
 
-it('has the wire between nodes as the vectors hold it, and reads them back', () => {
+it('encodes and decodes the wire format exactly as in the test vectors', () => {
   if (process.env.UPDATE_VECTORS) writeFileSync(FILE, `${JSON.stringify(made(), null, 1)}\n`);
   const vectors = JSON.parse(readFileSync(FILE, 'utf8')) as ReturnType<typeof made>;
   expect(vectors).toEqual(JSON.parse(JSON.stringify(made())));

@@ -70,7 +70,7 @@ const RANGES: readonly (readonly [WireRange, WireRange, number | undefined])[] =
   [[2, 2], [3, 3], undefined],
 ];
 
-describe('the version of the wire between two nodes', () => {
+describe('the negotiated wire version', () => {
   it.each(RANGES)('of %j and %j is %j', (ours, theirs, expected) => {
     for (const [one, other] of [
       [ours, theirs],
@@ -82,7 +82,7 @@ describe('the version of the wire between two nodes', () => {
     }
   });
 
-  it('is part of the keys, with all that both told of it', () => {
+  it('is bound into the session keys, together with both announced ranges', () => {
     const end = (id: number, wire: WireRange) => {
       const exchange = newExchangeKey(seededRandom(`end ${id}`));
       const publicKey = Buffer.alloc(32, id);
@@ -100,7 +100,7 @@ describe('the version of the wire between two nodes', () => {
     expect(key([3, 4], [3, 4])).not.toBe(key([4, 4], [3, 4]));
   });
 
-  it('is a range of two numbers and nothing else', () => {
+  it('is announced as a valid range of two integers', () => {
     expect(
       [
         [2, 3],
@@ -133,7 +133,7 @@ describe('nodes of adjacent versions', () => {
       [3, 4],
       [3, 3],
     ],
-  ] as const)('%j and %j send each other messages and gossip', async (ours, theirs) => {
+  ] as const)('%j and %j exchange messages and gossip', async (ours, theirs) => {
     const { time, node, member } = world();
     const [alpha, beta] = [node('n-a', ours), node('n-b', theirs)];
     alpha.dial(beta.self).post(Buffer.from([1]));
@@ -150,11 +150,11 @@ describe('nodes of adjacent versions', () => {
 
 describe('nodes without a common version', () => {
   const REASONS = [
-    'n-b/main speaks version 5-6 of the wire, this node 3-4: none in common',
-    'n-a/main speaks version 3-4 of the wire, this node 5-6: none in common',
+    'no common wire protocol version: n-b/main supports 5-6, and this node supports 3-4',
+    'no common wire protocol version: n-a/main supports 3-4, and this node supports 5-6',
   ];
 
-  it('open no session, and each says once why', async () => {
+  it('open no session, and each logs the reason once', async () => {
     const { time, node } = world();
     const [alpha, beta] = [node('n-a', [3, 4]), node('n-b', [5, 6])];
     for (let each = 0; each < 5; each++) {
@@ -176,7 +176,7 @@ describe('nodes without a common version', () => {
     }
   });
 
-  it('take no gossip of each other, and each says once why', async () => {
+  it('accept no gossip from each other, and each logs the reason once', async () => {
     const { time, member } = world();
     const [alpha, beta] = [member('n-a', [3, 4]), member('n-b', [5, 6])];
     for (let each = 0; each < 5; each++) {
