@@ -1,4 +1,7 @@
-/** `skein/client`: runs skills and plans on a node by HTTP, from any program that has `fetch`. See docs/http.md. */
+/**
+ * `skein/client`: a typed client for the HTTP API. It needs only `fetch`, so it runs in Node.js,
+ * browsers and edge runtimes. See docs/http.md.
+ */
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import type { AlertView, NodeView } from './api/http/cluster.ts';
@@ -36,15 +39,20 @@ export type {
   TraceView,
 };
 
-/** Where a node is served, and by which key. */
+/** The options of {@link SkeinClient}. */
 export interface ClientOptions {
+  /** The base URL of the HTTP API, as printed by `skein serve`. */
   readonly url: string;
+  /** An API key from `skein keys create`. It determines the tenant and the role. */
   readonly key: string;
-  /** Default: that of the program. */
+  /** Defaults to the global `fetch`. */
   readonly fetch?: typeof globalThis.fetch;
 }
 
-/** What happened in a run; `number` is null for a log line, which is told once. */
+/**
+ * An event of a run. `number` is its position in the stream. It is null for a transient event, such
+ * as a log line, which is delivered at most once and never replayed.
+ */
 export interface RunEventView {
   readonly number: number | null;
   readonly type: string;
@@ -52,12 +60,12 @@ export interface RunEventView {
   readonly [name: string]: unknown;
 }
 
-/** What a node said instead of an answer. */
+/** An error response from the HTTP API, or the error of a failed run. */
 export class SkeinHttpError extends Error {
-  /** Of docs/errors.md. */
+  /** A stable error code; see docs/errors.md. */
   readonly code: string;
   readonly status: number;
-  /** Whether to ask again can help. */
+  /** Whether a retry can succeed. */
   readonly retryable: boolean;
 
   constructor(problem: { code: string; status: number; detail: string; retryable: boolean }) {
@@ -69,29 +77,29 @@ export class SkeinHttpError extends Error {
   }
 }
 
-/** A skill that runs can name. */
+/** A registered skill. */
 export interface SkillView {
   readonly name: string;
   readonly version: string;
   readonly description: string;
-  /** Whom the operator trusts; null: it is not signed, or comes with Skein. */
+  /** The trusted signer, or null for an unsigned or built-in skill. */
   readonly signer: string | null;
-  /** What it asks for. */
+  /** The names of the capabilities that the skill requests. */
   readonly capabilities: readonly string[];
-  /** The same with its terms, as `grants` of a plan say them. */
+  /** The requested capabilities with their terms, in the format of a plan's `grants`. */
   readonly asks: Readonly<Record<string, unknown>>;
-  /** That its actors take; empty: it has none. */
+  /** The messages that its actors accept. Empty if the skill has no actors. */
   readonly messages: readonly {
     readonly type: string;
     readonly description: string;
     readonly input: unknown;
   }[];
-  /** JSON Schemas. */
+  /** The JSON Schema of the input. `output` is the schema of the output. */
   readonly input: unknown;
   readonly output: unknown;
 }
 
-/** An order by which something stands still. */
+/** An active halt order. */
 export interface HaltView {
   readonly id: string;
   readonly scope: string;
@@ -100,39 +108,45 @@ export interface HaltView {
   readonly at: string;
 }
 
-/** Something that can be done to the nodes on purpose. */
+/** A fault plan, or a single fault, that can run on live nodes. */
 export interface FaultPlanView {
   readonly name: string;
   readonly title: string;
-  /** A fault by itself. */
+  /** True for a single fault. */
   readonly isSingle: boolean;
 }
 
-/** What somebody wants to break; what is left out is decided by chance. */
+/** A request for a chaos experiment. The seed and the targets are random unless they are given. */
 export interface ExperimentWish {
   readonly plan: string;
   readonly seed?: number;
   readonly forMs?: number;
-  /** Of a single fault: `n2`. */
+  /** The target of a single fault, such as `n2`. */
   readonly target?: string;
-  /** Of a single fault: `{ status: 429 }`. */
+  /** The parameters of a single fault, such as `{ status: 429 }`. */
   readonly figures?: Readonly<Record<string, number>>;
 }
 
-/** What somebody says to an action that waits for people. */
+/** An approver's decision on an approval request. */
 export interface Verdict {
   readonly verdict: 'approve' | 'deny';
-  /** A name of approvers.yaml. */
+  /** The approver's name in approvers.yaml. */
   readonly by: string;
   readonly reason?: string;
-  /** The text of their key file, as `skein skills keygen` writes it. It is not sent. */
+  /**
+   * The contents of the approver's key file, from `skein skills keygen`. The key signs locally and
+   * is never sent.
+   */
   readonly key: string;
 }
 
 const AGAIN_MS = 1_000;
 const OVER: ReadonlySet<string> = new Set(['succeeded', 'failed']);
 
-/** The node refuses unknown fields in what it is sent. These options never reach it, so the client refuses them in the same way. */
+/**
+ * The server rejects unknown fields in a request. These options never reach it, so the client
+ * rejects them in the same way.
+ */
 function refuseUnknown(of: string, options: object, known: readonly string[]): void {
   const given = Object.entries(options).filter(([, value]) => value !== undefined);
   const [name] = given.find(([each]) => !known.includes(each)) ?? [];
@@ -143,7 +157,17 @@ function refuseUnknown(of: string, options: object, known: readonly string[]): v
   throw new SkeinHttpError({ code: 'ARGUMENT_INVALID', status: 400, detail, retryable: false });
 }
 
-/** The runs of one tenant. Every method rejects with a SkeinHttpError when the node refuses. */
+/**
+ * A client for the HTTP API, acting as the tenant of its API key.
+ *
+ * Methods reject with a {@link SkeinHttpError} if the server returns an error, and with the error
+ * from `fetch` if it is unreachable. Only `events` retries by itself.
+ *
+ * @example
+ * const skein = new SkeinClient({ url: 'http://127.0.0.1:7070', key });
+ * const run = await skein.run({ skill: 'hello', input: { name: 'Ada' } });
+ * console.log(await skein.output(run.id));
+ */
 export class SkeinClient {
   readonly #options: ClientOptions;
 
@@ -152,7 +176,21 @@ export class SkeinClient {
     this.#options = options;
   }
 
-  /** Begins one. `waitMs`: for its end; `idempotencyKey`: however often it is asked for by that key, it is begun once. */
+  /**
+   * Starts a run of a plan or a single skill. The run continues if the client disconnects.
+   *
+   * Resolves once the run has started, or with `waitMs` once it has finished or that time has
+   * passed. A run that fails does not reject: check `state` and `error`. Requests with the same
+   * `idempotencyKey` start only one run; reusing a key for a different request rejects with
+   * IDEMPOTENCY_KEY_REUSED.
+   *
+   * @example
+   * const run = await skein.run(
+   *   { skill: 'hello', input: { name: 'Ada' } },
+   *   { waitMs: 10_000, idempotencyKey: 'order-17' },
+   * );
+   * if (run.state === 'succeeded') console.log(run.output);
+   */
   async run(
     wish: RunWish,
     options: { readonly waitMs?: number; readonly idempotencyKey?: string } = {},
@@ -164,22 +202,35 @@ export class SkeinClient {
     return this.#ask(`/v1/runs?waitMs=${waitMs}`, wish, headers);
   }
 
+  /**
+   * Returns a run by its ID or correlation ID. Rejects with RUN_NOT_FOUND, also for a run of
+   * another tenant.
+   */
   get(id: string): Promise<RunView> {
     return this.#ask(`/v1/runs/${encodeURIComponent(id)}`);
   }
 
-  /** What a plan would do, by the text of its file; nothing of it is done. */
+  /**
+   * Forecasts the steps, duration, cost and policy decisions of a plan without running it. `text`
+   * is the plan in YAML or JSON.
+   */
   forecast(text: string, input?: unknown): Promise<ForecastView> {
     return this.#ask('/v1/plans/forecast', input === undefined ? { text } : { text, input });
   }
 
-  /** Page by page, the newest first. `next` is the cursor of the page after. */
+  /**
+   * Lists runs, newest first. Pass `next` as `cursor` to get the next page; it is null on the last
+   * page.
+   *
+   * @example
+   * const { runs, next } = await skein.list({ state: 'failed', limit: 50 });
+   */
   list(
     filter: Readonly<
       Partial<Record<'state' | 'plan' | 'skill' | 'code' | 'label' | 'cursor', string>>
     > & {
       readonly limit?: number;
-      /** Without those that experiments with faults begin. */
+      /** Excludes runs started by chaos experiments. */
       readonly withoutExperiments?: true;
     } = {},
   ): Promise<{ readonly runs: readonly RunSummaryView[]; readonly next: string | null }> {
@@ -189,37 +240,60 @@ export class SkeinClient {
     return this.#ask(`/v1/runs?${query}`);
   }
 
+  /** Cancels a run and its running steps. The run fails with RUN_CANCELLED. */
   cancel(id: string): Promise<RunView> {
     return this.#steer(id, 'cancel');
   }
+  /** Pauses a run: no further steps start until `resume` is called. */
   pause(id: string): Promise<RunView> {
     return this.#steer(id, 'pause');
   }
+  /** Resumes a paused run. */
   resume(id: string): Promise<RunView> {
     return this.#steer(id, 'resume');
   }
+  /** Retries a failed run from the point of failure, keeping the results of its finished steps. */
   retry(id: string): Promise<RunView> {
     return this.#steer(id, 'retry');
   }
-  /** Begins a new run that takes over what one that is over did before a step. */
+  /**
+   * Starts a new run that reuses the results of a finished run up to the step `from`, by default
+   * the one that failed. Fields of `input` override the original input. Rejects with
+   * EFFECT_REPEATED if the fork could repeat an external side effect, unless `mayRepeat` is set.
+   *
+   * @example
+   * const fork = await skein.fork(run.id, { from: 'charge', input: { amount: 20 } });
+   */
   fork(
     id: string,
     how: {
       readonly from?: string;
       readonly input?: unknown;
       readonly mayRepeat?: boolean;
-      /** With its skills as they are now. */
+      /** Uses the current versions of the skills instead of the original ones. */
       readonly skills?: boolean;
     } = {},
   ): Promise<RunView> {
     return this.#steer(id, 'fork', how);
   }
-  /** Sends a run what one of its steps waits for. */
+  /**
+   * Sends a signal to a run. The step that waits for `name` receives `value`.
+   *
+   * @example
+   * await skein.signal(run.id, 'payment', { amount: 20 });
+   */
   signal(id: string, name: string, value: unknown = null): Promise<RunView> {
     return this.#steer(id, 'signal', { name, value });
   }
 
-  /** Tells all that has happened in a run, and what comes, to its end, or until `signal`; a line that is cut is taken up again. */
+  /**
+   * Yields a run's past and future events, starting after event number `after`, until the run
+   * finishes or `signal` aborts. After a lost connection it reconnects, without skipping or
+   * repeating a numbered event.
+   *
+   * @example
+   * for await (const event of skein.events(run.id)) console.log(event.type, event.step);
+   */
   async *events(
     id: string,
     after = 0,
@@ -240,12 +314,18 @@ export class SkeinClient {
         yield event;
         hasMore = true;
       }
-      // biome-ignore lint/style/noRestrictedGlobals: it runs in programs that have no ports.
+      // biome-ignore lint/style/noRestrictedGlobals: the client runs in programs that have no injected timers.
       if (!hasMore) await new Promise((again) => setTimeout(again, AGAIN_MS));
     }
   }
 
-  /** What it gave, as soon as it is over. Rejects with what it failed of. */
+  /**
+   * Waits for a run to finish and returns its output. If the run fails, rejects with a {@link
+   * SkeinHttpError} that has the run's error code.
+   *
+   * @example
+   * const output = await skein.output(run.id);
+   */
   async output(id: string): Promise<unknown> {
     let run = await this.get(id);
     while (!OVER.has(run.state)) {
@@ -256,121 +336,156 @@ export class SkeinClient {
     return run.output;
   }
 
-  /** What was done in a run, where, and what its end depended on. */
+  /** Returns the spans and the critical path of a run. */
   trace(id: string): Promise<TraceView> {
     return this.#ask(`/v1/runs/${encodeURIComponent(id)}/trace`);
   }
 
-  /** What the calls of a step were given and gave, and what they did outside. */
+  /** Returns the calls of a step with their inputs, outputs and effects. */
   async calls(id: string, step: string): Promise<readonly CallView[]> {
     const path = `/v1/runs/${encodeURIComponent(id)}/calls?step=${encodeURIComponent(step)}`;
     return (await this.#ask<{ calls: readonly CallView[] }>(path)).calls;
   }
 
-  /** What its skills have logged, oldest first. */
+  /** Returns the last 500 log lines of a run's skills, oldest first. */
   async logs(id: string): Promise<readonly LogLineView[]> {
     const path = `/v1/runs/${encodeURIComponent(id)}/logs`;
     return (await this.#ask<{ lines: readonly LogLineView[] }>(path)).lines;
   }
 
-  /** The plan that it follows. */
+  /** Returns the plan of a run, in a form that `run` accepts. */
   async plan(id: string): Promise<unknown> {
     const path = `/v1/runs/${encodeURIComponent(id)}/plan`;
     return (await this.#ask<{ plan: unknown }>(path)).plan;
   }
 
-  /** Those that runs can name. */
+  /** Lists the skills that the tenant can run. */
   async skills(): Promise<readonly SkillView[]> {
     return (await this.#ask<{ skills: readonly SkillView[] }>('/v1/skills')).skills;
   }
 
-  /** How each node is. For operators, as all below it. */
+  /** Lists the nodes with their activity and readiness. Requires the operator role. */
   async nodes(): Promise<readonly NodeView[]> {
     return (await this.#ask<{ nodes: readonly NodeView[] }>('/v1/nodes')).nodes;
   }
-  /** One from within: threads, calls, mailboxes, links, and messages that nobody received. */
+  /**
+   * Returns the internal state of a node: threads, calls, mailboxes, links and dead letters.
+   * Requires the operator role.
+   */
   node(name: string): Promise<NodeDetailView> {
     return this.#ask(`/v1/nodes/${encodeURIComponent(name)}`);
   }
-  /** Sends a message that nobody received again. */
+  /**
+   * Redelivers a dead letter. `sent` is false if it is no longer stored. Requires the operator
+   * role.
+   */
   resend(node: string, letter: number): Promise<{ readonly sent: boolean }> {
     return this.#ask(`/v1/nodes/${encodeURIComponent(node)}/resend`, { letter });
   }
-  /** Lets a node begin nothing more, or work again. */
+  /** Drains a node, or lets a drained node accept work again. Requires the operator role. */
   steerNode(name: string, wish: 'drain' | 'resume'): Promise<unknown> {
     return this.#ask(`/v1/nodes/${encodeURIComponent(name)}/${wish}`, {});
   }
-  /** What is wrong now. */
+  /** Lists the active alerts. Requires the operator role. */
   async alerts(): Promise<readonly AlertView[]> {
     return (await this.#ask<{ alerts: readonly AlertView[] }>('/v1/alerts')).alerts;
   }
-  /** Orders by which something stands still, and nodes that do not answer: what they alone know is missing in all lists. */
+  /**
+   * Lists the active halt orders. `away` names the nodes that are not responding; data that only
+   * they hold is missing from all lists.
+   */
   halts(): Promise<{ readonly halts: readonly HaltView[]; readonly away: readonly string[] }> {
     return this.#ask('/v1/halts');
   }
-  /** Stops everything on all nodes, until it is released. */
+  /**
+   * Halts all work on all nodes until the order is released, and returns which nodes acknowledged
+   * it. Requires the operator role.
+   */
   haltAll(
     reason: string,
   ): Promise<{ readonly confirmed: readonly string[]; readonly failed: readonly string[] }> {
     return this.#ask('/v1/halts', { scope: 'all', reason });
   }
-  /** Takes an order back. */
+  /** Releases a halt order by its ID, or `all`. Requires the operator role. */
   release(id: string, reason: string): Promise<unknown> {
     return this.#ask(`/v1/halts/${encodeURIComponent(id)}/release`, { reason });
   }
 
-  /** What can be done to the nodes on purpose. */
+  /**
+   * Lists the fault plans and single faults that can run on live nodes. Requires the operator role.
+   */
   async faultPlans(): Promise<readonly FaultPlanView[]> {
     return (await this.#ask<{ plans: readonly FaultPlanView[] }>('/v1/fault-plans')).plans;
   }
-  /** What a plan would do to whom; nothing is done. */
+  /**
+   * Previews the faults and targets of an experiment without injecting anything. Requires the
+   * operator role.
+   */
   checkExperiment(wish: ExperimentWish): Promise<ExperimentCheckView> {
     return this.#ask('/v1/experiments/check', wish);
   }
-  /** Breaks the nodes as a plan says, while a skill runs again and again, and undoes it. */
+  /**
+   * Starts a chaos experiment: injects the plan's faults while `skill` runs as load, then reverts
+   * them. Only one experiment runs at a time. Requires the operator role.
+   */
   beginExperiment(
     wish: ExperimentWish & {
       readonly skill?: string;
       readonly input?: unknown;
       readonly expected?: unknown;
-      /** Runs begun each second. */
+      /** Runs started per second. */
       readonly rate?: number;
     },
   ): Promise<{ readonly id: string }> {
     return this.#ask('/v1/experiments', wish);
   }
-  /** The newest first. */
+  /** Lists experiments, newest first. Requires the operator role. */
   experiments(): Promise<{
     readonly experiments: readonly ExperimentSummaryView[];
-    /** The nodes take no faults now. */
+    /** Fault injection is disabled on the nodes. */
     readonly isBarred: boolean;
   }> {
     return this.#ask('/v1/experiments');
   }
+  /**
+   * Returns the report of an experiment, which may still be running. Requires the operator role.
+   */
   experiment(id: string): Promise<ExperimentView> {
     return this.#ask(`/v1/experiments/${encodeURIComponent(id)}`);
   }
-  /** Undoes what it has done, and lets it report. */
+  /**
+   * Ends an experiment early: reverts its faults and writes its report. Requires the operator role.
+   */
   endExperiment(id: string): Promise<unknown> {
     return this.#ask(`/v1/experiments/${encodeURIComponent(id)}/end`, {});
   }
-  /** Ends all faults on all nodes, whoever injects them, and bars new ones; `allow` lets them in again. */
+  /**
+   * `stop` ends all faults on all nodes and disables fault injection; `allow` enables it again.
+   * `silent` has an entry for each node that did not confirm. Requires the operator role.
+   */
   switchFaults(wish: 'stop' | 'allow'): Promise<{ readonly silent: readonly string[] }> {
     return this.#ask(`/v1/faults/${wish}`, {});
   }
 
-  /** Whose key it is, and what it may. */
+  /** Returns the name, tenant and role of the API key. */
   caller(): Promise<{ readonly name: string; readonly tenant: string; readonly role: string }> {
     return this.#ask('/v1/caller');
   }
 
-  /** What skills have asked people for, the newest first. */
+  /** Lists the tenant's approval requests, newest first. */
   async approvals(): Promise<readonly ApprovalOfCaller[]> {
     const { approvals } = await this.#ask<{ approvals: ApprovalOfCaller[] }>('/v1/approvals');
     return approvals;
   }
 
-  /** Says it to exactly the action that was shown. */
+  /**
+   * Approves or denies a request from `approvals`. The signature covers exactly the action in
+   * `shown`, so it is invalid for any other.
+   *
+   * @example
+   * const [request] = await skein.approvals();
+   * if (request) await skein.vote(request, { verdict: 'approve', by: 'ada', key: keyFile });
+   */
   async vote(shown: ApprovalOfCaller, given: Verdict): Promise<ApprovalOfCaller> {
     refuseUnknown('vote', given, ['verdict', 'by', 'reason', 'key']);
     const { key, by, verdict, reason } = given;
@@ -389,13 +504,19 @@ export class SkeinClient {
     return this.#ask(`/v1/approvals/${encodeURIComponent(approval)}/vote`, body);
   }
 
-  /** The actors of skills that are awake. */
+  /** Lists the tenant's active skill actors. */
   async actors(): Promise<readonly { readonly skill: string; readonly key: string }[]> {
     return (await this.#ask<{ actors: readonly { skill: string; key: string }[] }>('/v1/actors'))
       .actors;
   }
 
-  /** Sends a message to an actor of a skill, wherever it lives, and gives its reply. */
+  /**
+   * Sends a message to the skill's actor with this `key`, on whichever node it runs, and returns
+   * its reply.
+   *
+   * @example
+   * const reply = await skein.ask('cart', 'ada', 'add', { item: 'tea' });
+   */
   async ask(skill: string, key: string, type: string, payload: unknown = null): Promise<unknown> {
     const path = `/v1/actors/${encodeURIComponent(skill)}`;
     return (await this.#ask<{ reply: unknown }>(path, { key, type, payload })).reply;
@@ -432,12 +553,13 @@ export class SkeinClient {
   }
 }
 
-/** What stands before the 32 bytes of an Ed25519 key in PKCS #8. */
+/** The PKCS #8 prefix of a 32-byte Ed25519 private key. */
 const PKCS8 = '302e020100300506032b657004220420';
 
 async function signed(bytes: Uint8Array<ArrayBuffer>, keyFile: string): Promise<string> {
   const [, seed] = /^skein-signer-key 1 ([0-9a-f]{64}) /.exec(keyFile) ?? [];
-  if (seed === undefined) throw new SyntaxError('key: expected what `skein skills keygen` writes');
+  if (seed === undefined)
+    throw new SyntaxError('key: expected the contents of a key file from `skein skills keygen`');
   const der = Uint8Array.from(`${PKCS8}${seed}`.match(/../g) ?? [], (hex) =>
     Number.parseInt(hex, 16),
   );
@@ -446,7 +568,7 @@ async function signed(bytes: Uint8Array<ArrayBuffer>, keyFile: string): Promise<
   return btoa(String.fromCharCode(...new Uint8Array(signature)));
 }
 
-/** Of a stream that may be cut anywhere. */
+/** Parses the events of a response, which may be cut off at any byte. */
 async function* eventsIn(response: Response | undefined): AsyncGenerator<RunEventView> {
   const parsed: EventSourceMessage[] = [];
   const parser = createParser({ onEvent: (event) => parsed.push(event) });
@@ -458,7 +580,7 @@ async function* eventsIn(response: Response | undefined): AsyncGenerator<RunEven
         yield { ...JSON.parse(data), number: id === undefined ? null : Number(id) };
     }
   } catch (thrown) {
-    // Whoever reads takes it up again; what they throw is theirs.
+    // A lost or aborted connection just ends the stream, and the caller reconnects.
     const { name } = thrown as { readonly name?: string };
     if (!(thrown instanceof TypeError) && name !== 'AbortError') throw thrown;
   }

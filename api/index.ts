@@ -1,4 +1,7 @@
-/** The control endpoint of a node, both sides. */
+/**
+ * The client and server of the control socket, and the graph layout that the CLI shares with the
+ * console.
+ */
 export { layOutGraph } from './console/graph-layout.ts';
 export { ControlClient, type ControlRun, type RunAnswer } from './control/client.ts';
 export type { NodeLook } from './control/group-queries.ts';

@@ -1,4 +1,7 @@
-/** The files of the console. A package has them ready; in a checkout they are made when somebody first looks. */
+/**
+ * The console's static files. The package ships them prebuilt; a checkout builds them on the first
+ * request.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 const BUILT = join(HERE, 'console.js');
 
-/** Made of everything that its first file imports. */
+/** Bundles the console's script for the browser. */
 export async function buildConsole(): Promise<string> {
   const { build } = await import('esbuild');
   const { outputFiles } = await build({
@@ -24,14 +27,14 @@ export async function buildConsole(): Promise<string> {
   return outputFiles[0]?.text ?? '';
 }
 
-/** A file of the page. */
+/** One static file of the console. */
 export interface ConsoleFile {
   readonly type: string;
   readonly text: string;
 }
 
 let packed: { readonly text: string; readonly bytes: Buffer } | undefined;
-/** A third of its size, as browsers take it. The script is made once; the others are small. */
+/** Compresses a file with gzip. Only the script is large enough to be worth caching. */
 export function packedFile({ type, text }: ConsoleFile): Buffer {
   if (type !== 'text/javascript') return gzipSync(text);
   if (packed?.text !== text) packed = { text, bytes: gzipSync(text) };
@@ -51,13 +54,13 @@ export async function consoleFile(path: (typeof CONSOLE_PATHS)[number]): Promise
   try {
     return { type: 'text/javascript', text: await script };
   } catch (thrown) {
-    // Whoever looks next has it made anew.
+    // The next request retries the build.
     script = undefined;
     throw thrown;
   }
 }
 
-/** Nothing is loaded from elsewhere, nothing runs that is not the page's own, and no other page shows it. */
+/** The page loads nothing from other origins, runs only its own script, and cannot be framed. */
 export const CONSOLE_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",

@@ -1,4 +1,4 @@
-/** The other side of the control endpoint: what a command asks of a running node. */
+/** The client of the control socket, through which commands talk to a running node or group. */
 
 import { existsSync, readdirSync } from 'node:fs';
 import { request } from 'node:http';
@@ -30,37 +30,52 @@ import {
   WORKING_DIR_HEADER,
 } from './protocol.ts';
 
-/** How a run ended. */
+/** The outcome of a run. */
 export interface RunAnswer {
   readonly outcome: StructuredOutcome;
 }
 
-/** Text is read by whoever asks: a node takes plans as data. */
+/**
+ * A run request. The caller parses plan text itself, because the control socket accepts plans only
+ * as data.
+ */
 export type ControlRun = Omit<ExecuteRequest, 'target'> & {
   readonly target: Exclude<ExecuteRequest['target'], { readonly kind: 'plan-text' }>;
 };
 
-/** Who is asked for a sign of life gives it within this, or counts as hung: no request is left with somebody who never reads it. */
+/**
+ * A process that misses this liveness timeout counts as hung. The probe keeps requests from being
+ * queued on a process that will never read them.
+ */
 const ALIVE_MS = 3_000;
-/** For a node to see that its supervisor is gone. */
+/** How long a node may take to notice that its supervisor has exited. */
 const LEFT_MS = 5_000;
 const AGAIN_MS = 50;
-/** Whoever gave one so recently is not asked again. */
+/** How long a successful liveness probe stays valid. */
 const ALIVE_FOR_MS = 1_000;
-/** Each time that a supervisor is asked that hangs costs ALIVE_MS. */
+/**
+ * How long a stand-in node is used before the supervisor is probed again. Each probe of a hung
+ * supervisor costs PROBE_TIMEOUT_MS.
+ */
 const STANDS_IN_FOR_MS = 10_000;
 
-/** Whoever is told that no node was reached sends again, and an actor would take this twice. */
+/**
+ * Must not fail with NODE_UNREACHABLE once sent: the caller would retry, and the actor would get
+ * the message twice.
+ */
 const ACTOR_MESSAGE = 'POST /v1/actors';
 
-/** Without a name Node looks for one, with an expression that takes longer than the answer. */
+/**
+ * Without a server name, Node derives one with a regular expression that takes longer than the
+ * request.
+ */
 const TLS = { servername: '' };
 
 interface SendOptions {
-  /** The node may have the request. */
+  /** Called once the node may have received the request. */
   readonly onSent?: () => void;
-  /** Whoever asks waits no longer. */
-  readonly left?: AbortSignal | undefined;
+  /** Aborts the request. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const STATES: ReadonlyMap<string, SupervisorState> = new Map([
@@ -68,30 +83,33 @@ const STATES: ReadonlyMap<string, SupervisorState> = new Map([
   ['NODE_UNRESPONSIVE', 'hung'],
 ]);
 
-/** Why a node answers for its group. */
+/** The reason why a node answers in place of its group's supervisor. */
 export type SupervisorState = 'gone' | 'hung';
 
-/** Supervisors, by their data directory. */
+/** Supervisors that recently failed a probe, by data directory. */
 const hung = new Map<string, { readonly answer: Result<void>; readonly untilMs: number }>();
 
-/** Asks a running node or group over its control socket. */
+/** Sends requests to a running node or group over its control socket. */
 export class ControlClient {
   readonly #dataDir: string;
   readonly #onStandIn: ((node: string, supervisor: SupervisorState) => void) | undefined;
-  /** Of who answered last. */
+  /** The socket of the process that answered last. */
   #socket: ControlSocket;
   #aliveMs = Number.NEGATIVE_INFINITY;
-  /** The node that answers for its group. */
+  /** The node that answers in place of the supervisor. */
   #standIn: string | undefined;
 
-  /** `onStandIn`: while nobody answers for a group, one of its nodes may, whose name it is told. */
+  /**
+   * Passing `onStandIn` allows a node to answer while its group's supervisor is unavailable. The
+   * callback receives that node's name.
+   */
   constructor(dataDir: string, onStandIn?: (node: string, supervisor: SupervisorState) => void) {
     this.#socket = controlSocket(dataDir);
     this.#dataDir = dataDir;
     this.#onStandIn = onStandIn;
   }
 
-  /** Whether anybody answers there at all. `isNew`: whoever did so a moment ago is asked all the same. */
+  /** Returns whether a process answers on the socket. `isFresh` bypasses the cached probe. */
   async isAnswering(isNew = false): Promise<boolean> {
     if (isNew) this.#aliveMs = Number.NEGATIVE_INFINITY;
     return (await this.#alive()).ok;
@@ -124,35 +142,41 @@ export class ControlClient {
     const sent = await this.#send(method, path, body, onText, { onSent });
     if (sent.ok) return parsed<T>(text);
     if (!isSent || `${method} ${path}` !== ACTOR_MESSAGE) return sent;
-    const reason = 'it closed the connection before it answered';
+    const reason = 'the node closed the connection before responding';
     return failure('PEER_LOST', { peer: `the node on ${this.#dataDir}`, reason });
   }
 
   /**
-   * Runs on the node; `onEvent` sees each event as it happens. Failures of its own: NODE_UNREACHABLE before the run has begun, so
-   * that it may be asked for elsewhere, RUN_INTERRUPTED after it has: then it goes on when its node does, and also when whoever listens has `left`.
+   * Executes a run on the node and passes each event to `onEvent`.
+   *
+   * Fails with NODE_UNREACHABLE if the run has not started, so it is safe to submit it elsewhere.
+   * Fails with RUN_INTERRUPTED if the connection ends or `signal` aborts after the start; the run
+   * then continues, or resumes when its node restarts.
    */
   run(
     run: ControlRun,
     onEvent: (event: RunEvent) => void,
-    left?: AbortSignal,
+    signal?: AbortSignal,
   ): Promise<Result<RunAnswer>> {
-    return this.#runLines('/v1/runs', run, onEvent, { wanted: run.runId, left });
+    return this.#runLines('/v1/runs', run, onEvent, { wanted: run.runId, signal });
   }
 
-  /** Tells all that happened in a run, and what comes, to its end. Failures: RUN_NOT_FOUND, and those of `run`. */
+  /**
+   * Streams a run's past and future events until it finishes. Fails with RUN_NOT_FOUND, or as `run`
+   * does.
+   */
   async follow(
     runId: string,
     onEvent: (event: RunEvent) => void,
-    left?: AbortSignal,
+    signal?: AbortSignal,
   ): Promise<Result<RunAnswer>> {
     const path = `/v1/runs/${encodeURIComponent(runId)}/follow`;
-    let followed = await this.#runLines(path, {}, onEvent, { left });
-    // Its stand-in may know its own runs alone.
+    let followed = await this.#runLines(path, {}, onEvent, { signal });
+    // A stand-in node may know only its own runs.
     for (const name of this.#standIn === undefined ? [] : this.#nodes()) {
       if (followed.ok || followed.error.code !== 'RUN_NOT_FOUND') break;
       const node = new ControlClient(join(this.#dataDir, 'nodes', name));
-      followed = await node.follow(runId, onEvent, left);
+      followed = await node.follow(runId, onEvent, signal);
     }
     return followed;
   }
@@ -168,8 +192,8 @@ export class ControlClient {
     onEvent: (event: RunEvent) => void,
     {
       wanted,
-      left,
-    }: { readonly wanted?: RunId | undefined; readonly left?: AbortSignal | undefined },
+      signal,
+    }: { readonly wanted?: RunId | undefined; readonly signal?: AbortSignal | undefined },
   ): Promise<Result<RunAnswer>> {
     let answer: RunAnswer | undefined;
     let runId: RunId | undefined;
@@ -181,8 +205,8 @@ export class ControlClient {
       }
     };
     const sent = await this.#lines<RunLine>(path, body, take, {
-      left,
-      // A node that ends now may have begun the run, though nobody has heard of it.
+      signal,
+      // If the node dies now, it may have started the run without reporting it.
       onSent: () => {
         runId = wanted;
       },
@@ -191,15 +215,20 @@ export class ControlClient {
     if (!sent.ok && sent.error.code !== 'NODE_UNREACHABLE') return sent;
     const reason = `the node on ${this.#dataDir} closed the connection`;
     if (runId !== undefined) return failure('RUN_INTERRUPTED', { runId, reason });
-    return sent.ok ? this.#unreachable('it closed the connection before the run began') : sent;
+    return sent.ok
+      ? this.#unreachable('the node closed the connection before the run started')
+      : sent;
   }
 
-  /** The process of a node that works on since its supervisor is gone, for the next one. Undefined: there is none. */
+  /**
+   * Attaches a new supervisor to a node that outlived its previous one. Returns undefined if there
+   * is no such node.
+   */
   async takeOver(): Promise<ProcessHandle | undefined> {
     const status = await this.get<{ readonly pid: number }>('/v1/status');
     if (!status.ok) return undefined;
     const { clock, timers } = realPorts;
-    // A busy node learns a little later that its supervisor is gone.
+    // A busy node may not have noticed yet that its supervisor has exited.
     for (const untilMs = clock.monotonicMs() + LEFT_MS; clock.monotonicMs() < untilMs; ) {
       const pipe = await this.#upgrade(SUPERVISE_PATH);
       if (pipe) return processOver(pipe, status.value.pid);
@@ -208,7 +237,7 @@ export class ControlClient {
     return undefined;
   }
 
-  /** Undefined: it is refused. */
+  /** Returns undefined if the upgrade is rejected. */
   #upgrade(path: string): Promise<Duplex | undefined> {
     const { promise, resolve } = Promise.withResolvers<Duplex | undefined>();
     const headers = { connection: 'Upgrade', upgrade: 'skein' };
@@ -222,7 +251,10 @@ export class ControlClient {
     return promise;
   }
 
-  /** Replaces the nodes of a group; `onStep` sees each step as it happens. It goes on when nobody listens any more. */
+  /**
+   * Replaces a group's nodes and passes each step to `onStep`. The rollout continues if the client
+   * disconnects.
+   */
   async redeploy(
     request: RedeployRequest,
     onStep: (step: RolloutStep) => void,
@@ -233,10 +265,12 @@ export class ControlClient {
       else report = line.done;
     });
     if (!sent.ok) return sent;
-    return report ? success(report) : this.#unreachable('it closed the connection before the end');
+    return report
+      ? success(report)
+      : this.#unreachable('the supervisor closed the connection before the rollout finished');
   }
 
-  /** For an answer of one JSON document a line. A line with an error ends it. */
+  /** Reads a newline-delimited JSON response. A line with an error makes the call fail. */
   async #lines<T extends object>(
     path: string,
     body: object,
@@ -300,7 +334,7 @@ export class ControlClient {
       return away === 'hung'
         ? own
         : this.#unreachable(
-            'the supervisor of this group is gone, and this takes one: skein up starts one that takes its nodes over',
+            "this request needs the group's supervisor, which is not running; run `skein up` to start one that adopts the nodes",
           );
     this.#standIn = name;
     this.#socket = controlSocket(join(this.#dataDir, 'nodes', name));
@@ -308,7 +342,9 @@ export class ControlClient {
     return success(undefined);
   }
 
-  /** For a while one that hangs is not asked again: a command asks several things. */
+  /**
+   * Caches a hung result, because one command sends several requests and each probe would time out.
+   */
   async #isSupervisorAlive(): Promise<Result<void>> {
     const nowMs = realPorts.clock.monotonicMs();
     const found = hung.get(this.#dataDir);
@@ -330,7 +366,7 @@ export class ControlClient {
     });
   }
 
-  /** `waitMs`: for the answer to begin. */
+  /** `waitMs` limits the wait for the response headers. */
   #request(
     method: string,
     path: string,
@@ -339,13 +375,13 @@ export class ControlClient {
     {
       waitMs,
       onSent = () => undefined,
-      left,
+      signal,
       socket = this.#socket,
     }: SendOptions & { readonly waitMs?: number; readonly socket?: ControlSocket },
   ): Promise<Result<void>> {
     return new Promise((resolve) => {
       const headers = { [WORKING_DIR_HEADER]: Buffer.from(currentWorkingDir()).toString('base64') };
-      const options = { socketPath: socket.path, method, path, headers, signal: left, ...TLS };
+      const options = { socketPath: socket.path, method, path, headers, signal, ...TLS };
       const sent = request(options, (response) => {
         patience?.cancel();
         response.setEncoding('utf8');
@@ -365,13 +401,13 @@ export class ControlClient {
         resolve(
           this.#unreachable(
             error.code === 'ENOENT' || error.code === 'ECONNREFUSED'
-              ? `none runs on ${this.#dataDir}`
+              ? `no node is running on ${this.#dataDir}`
               : reasonOf(error),
           ),
         );
       });
       sent.once('socket', (socket) => {
-        // One that served an earlier request is connected already.
+        // A reused socket is already connected.
         if (socket.connecting) socket.once('connect', onSent);
         else onSent();
       });

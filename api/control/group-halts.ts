@@ -1,4 +1,7 @@
-/** The kill switch of a group: an order goes by one of its nodes to the whole cluster; what is for each node alone goes to each. */
+/**
+ * The kill switch of a group. A cluster-wide halt order goes through one node; a local order goes
+ * to every node.
+ */
 import {
   failure,
   type NodeId,
@@ -23,15 +26,15 @@ import { RELEASE_GRACE_MS } from './protocol.ts';
 
 type Node = ReturnType<GroupOperator['nodes']>[number];
 
-/** A node that has not answered by then is not waited for: the next one is given the same order, of the same ID. */
+/** After this delay the same order, with the same ID, is also sent to the next node. */
 const STAGGER_MS = 300;
-/** On top of the time that receipts have. */
+/** Added to the timeout for halt acknowledgements. */
 const GRACE_MS = 500;
 
 const running = ({ operator }: Group): readonly Node[] =>
   operator.nodes().filter(({ pid }) => pid !== null);
 
-/** What each node says of its orders; null of one that does not answer. */
+/** Returns each node's halt status, or null for a node that does not respond. */
 export async function groupHalts(group: Group): Promise<Result<unknown>> {
   const ask = async ({ name, dataDir }: Node) => {
     const asked = new ControlClient(dataDir).get<HaltStatus>('/v1/halts');
@@ -81,7 +84,7 @@ export async function releaseGroup(
   return releasedBy(await Promise.all(running(group).map(release)));
 }
 
-/** Orders name nodes by their ID; in a group they have names too. */
+/** Translates a node's name in the group to its ID, which halt orders use. */
 function scopeIn<S extends { readonly kind: string; readonly name?: string }>(
   group: GroupOperator,
   scope: S,
@@ -93,7 +96,7 @@ function scopeIn<S extends { readonly kind: string; readonly name?: string }>(
   return NODE_ID.test(scope.name ?? '') ? scope : undefined;
 }
 
-/** Of a node that has not run since its group began. */
+/** Reads the ID from the key file, for a node that has not run since the group started. */
 function keptId(dataDir: string): NodeId | undefined {
   const key = inspectNodeKey(dataDir);
   return key.ok && key.value ? nodeKeyOf(key.value.seed).id : undefined;
@@ -105,26 +108,31 @@ const unknownNode = (
 ) =>
   failure('ARGUMENT_INVALID', {
     argument: '--node',
-    found: `${scope.name}, which no node is called: nothing is halted`,
+    found: `the unknown node ${scope.name} (nothing was halted)`,
     expected: `${group
       .nodes()
       .map(({ name }) => name)
-      .join(', ')}, or the ID of another member`,
+      .join(', ')}, or the ID of another cluster member`,
   });
 
-/** Whoever gathered the receipts may not know of all nodes of this group: one that hangs since before it began, for example. */
+/**
+ * Adds the group's nodes that did not acknowledge. The node that collected the acknowledgements may
+ * not know them all, such as one that has hung since before it started.
+ */
 export function withSilent(answer: HaltAnswer, nodes: readonly Node[]): HaltAnswer {
   const heard = new Set<string>(answer.confirmations.map(({ node }) => node));
   const missing = nodes.filter(({ node, state }) => !BEGINS.has(state) && !heard.has(node ?? ''));
-  const why = (node: Node) => silent(node, `it is ${node.state} and has not confirmed`);
+  const why = (node: Node) => silent(node, `the node is ${node.state} and has not acknowledged`);
   return { ...answer, confirmations: [...answer.confirmations, ...missing.map(why)] };
 }
 
-/** It reads the orders of its cluster before it takes work. */
+/** A node in these states reads the cluster's halt orders before it accepts work. */
 const BEGINS: ReadonlySet<Node['state']> = new Set(['starting', 'joining']);
 const NODE_ID = /^n-[a-z2-7]{16}$/;
 
-/** The first good answer; nodes that are ready are asked first, each a little after the one before. */
+/**
+ * Returns the first successful response. Requests are staggered, and ready nodes are tried first.
+ */
 async function first(
   nodes: readonly Node[],
   timers: Ports['timers'],
@@ -148,7 +156,7 @@ async function first(
   return promise;
 }
 
-/** All that was released by whichever node knew it; the first failure when none did. */
+/** Merges the orders that the nodes released. Returns the first failure if no node succeeded. */
 function releasedBy(answers: readonly Result<HaltReleased>[]): Result<HaltReleased> {
   const good = answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
   if (good.length === 0) return answers[0] ?? nobody();
@@ -156,7 +164,7 @@ function releasedBy(answers: readonly Result<HaltReleased>[]): Result<HaltReleas
   for (const answer of good.flatMap(({ released }) => released)) {
     const { id, order } = answer.record;
     const before = byId.get(id);
-    // An order of one node alone was given to each under one ID, and is confirmed by each.
+    // A local order has the same ID on every node, and each node acknowledges it separately.
     const isLocal = order?.reach === 'local';
     if (!before || !isLocal) byId.set(id, before ?? answer);
     else
@@ -176,7 +184,7 @@ const silent = ({ name, node }: Node, reason: string): Confirmation => ({
   reason,
 });
 
-const nobody = () => failure('NODE_AWAY', { reason: 'no node of the group runs' });
+const nobody = () => failure('NODE_AWAY', { reason: 'no node in the group is running' });
 
 async function answerWithin<T>(
   timers: Ports['timers'],
@@ -185,5 +193,8 @@ async function answerWithin<T>(
 ): Promise<Result<T>> {
   const answer = await within(timers, timeoutMs, asked);
   if (answer !== 'late') return answer;
-  return failure('NODE_UNRESPONSIVE', { endpoint: 'its control socket', waitedMs: timeoutMs });
+  return failure('NODE_UNRESPONSIVE', {
+    endpoint: "the node's control socket",
+    waitedMs: timeoutMs,
+  });
 }

@@ -1,4 +1,7 @@
-/** How a group answers what its nodes know: from any, from all, or from the one that has it. */
+/**
+ * How a group answers a request from its nodes: from any node, from all of them, or from the owner
+ * of the resource.
+ */
 
 import {
   assertNever,
@@ -38,14 +41,14 @@ import { type LogLine, runIn, type SpanRecord, withGaps } from '../../telemetry/
 import { ControlClient } from './client.ts';
 import type { GroupRuns } from './group-runs.ts';
 
-/** One node, as somebody sees it who looks at all. */
+/** One node's state and current activity. */
 export interface NodeLook {
   readonly name: string;
   readonly state: string;
   readonly activity: NodeActivity | null;
 }
 
-/** What most answers need to know: it can be told without a supervisor, too. */
+/** The part of a group that most handlers need. It is also available without a supervisor. */
 export interface NodesOfGroup {
   readonly operator: {
     readonly nodes: () => readonly Pick<GroupNode, 'name' | 'state' | 'dataDir' | 'node' | 'pid'>[];
@@ -59,17 +62,17 @@ export interface Group extends NodesOfGroup {
   readonly timers: Ports['timers'];
 }
 
-/** A request that was checked. */
+/** A validated control request. */
 export interface Call<Body = unknown> {
-  /** As it came, to be sent on. */
+  /** The original path, for forwarding. */
   readonly path: string;
-  /** What stands in the path for its first part with a colon. */
+  /** The value of the route's first path parameter. */
   readonly name: string;
   readonly body: Body;
-  /** Sends one line of an answer that has many. */
+  /** Sends one line of a streaming response. */
   readonly write: (line: object) => void;
-  /** Whoever asked is gone. */
-  readonly left: AbortSignal;
+  /** Aborts when the client disconnects. */
+  readonly signal: AbortSignal;
 }
 
 type Ask = (client: ControlClient) => Promise<Result<unknown>>;
@@ -88,9 +91,9 @@ const clientsOf = ({ operator }: NodesOfGroup): readonly ControlClient[] =>
     .filter(isReading)
     .map(({ dataDir }) => new ControlClient(dataDir));
 
-const noNode = () => failure('NODE_AWAY', { reason: 'no node of the group is ready' });
+const noNode = () => failure('NODE_AWAY', { reason: 'no node in the group is ready' });
 
-/** The answer of the first node that gives one; the last failure when none does. */
+/** Returns the first successful response, or the last failure. */
 export async function anyNode(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
   let last: Result<unknown> = noNode();
   for (const client of clientsOf(group)) {
@@ -100,13 +103,16 @@ export async function anyNode(group: NodesOfGroup, call: Call): Promise<Result<u
   return last;
 }
 
-/** Of one node alone: a message may have been run although its answer was lost, so no other is asked after it. */
+/**
+ * Tries one node and never another: a message may have been processed even though its response was
+ * lost.
+ */
 export async function oneNode(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
   const [client] = clientsOf(group);
   return client ? sentOn(call)(client) : noNode();
 }
 
-/** Of the one that the group calls so. */
+/** Forwards the request to the node named in the path. */
 export async function nodeNamed(
   { operator }: NodesOfGroup,
   { path, name, body }: Call,
@@ -121,7 +127,7 @@ export async function nodeNamed(
   return new ControlClient(found.dataDir).post(own, body as object);
 }
 
-/** Nodes that run copy their own databases. */
+/** Backs up a group. Running nodes copy their own databases. */
 export function backUpGroup(
   { operator }: NodesOfGroup,
   { body }: Call<{ readonly folder: string }>,
@@ -136,17 +142,17 @@ export function backUpGroup(
   return backUp(operator.status().dataDir, body.folder, nodes);
 }
 
-/** What every node has to do. Of several failures the first counts. */
+/** Forwards the request to every node. Returns the first failure, if there is one. */
 export async function everyNode(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
   const answers = await Promise.all(clientsOf(group).map(sentOn(call)));
   const failures = answers.filter((answer) => !answer.ok);
-  // What one has removed another may not find any more.
+  // A skill that one node has removed may already be missing on the next.
   const failed = failures.find(({ error }) => error.code !== 'SKILL_NOT_FOUND') ?? failures[0];
   const isDone = failures.length < answers.length && failed?.error.code === 'SKILL_NOT_FOUND';
   return (isDone ? undefined : failed) ?? answers.find(({ ok }) => ok) ?? noNode();
 }
 
-/** Of the one that has what is meant. */
+/** Forwards the request to the node that owns the resource. */
 export const whoeverHas = async (group: NodesOfGroup, call: Call): Promise<Result<unknown>> =>
   unlessAway(
     group.operator.nodes().filter((node) => !isReading(node)),
@@ -157,8 +163,8 @@ export const approvalsOfGroup = (group: NodesOfGroup, { path }: Call): Promise<R
   approvalsOfAll(clientsOf(group), path);
 
 /**
- * Any node gathers the spans of all that run; its own threads are named by it, as those of the others are. What nodes have that do not run stands
- * in their journals.
+ * Collects a trace. Any running node gathers the spans of all running nodes; the spans of stopped
+ * nodes are read from their journals. Thread names are prefixed with their node.
  */
 export async function traceOfGroup(
   { operator }: NodesOfGroup,
@@ -176,7 +182,7 @@ export async function traceOfGroup(
     const spans = await new ControlClient(dataDir).get<readonly SpanRecord[]>(path);
     if (spans.ok) left.push(...namedBy(node, spans.value));
     last = spans;
-    // One node has asked the others, unless there is no way to them.
+    // This node has queried the others, unless it cannot reach them.
     if (spans.ok && runIn(spans.value)) break;
   }
   return left.length > 0 ? success(withGaps(onceEach(left))) : last;
@@ -190,13 +196,13 @@ const namedBy = (node: string | null, spans: readonly SpanRecord[]): readonly Sp
   );
 
 const SOON_MS = 3_000;
-/** Undefined: it stands still, perhaps since it was asked. */
+/** Returns undefined on a timeout. The node may have frozen after it received the request. */
 async function inTime<T>(asked: Promise<Result<T>>): Promise<Result<T> | undefined> {
   const answer = await within(realPorts.timers, SOON_MS, asked);
   return answer === 'late' ? undefined : answer;
 }
 
-/** Lists of all nodes as one. */
+/** Concatenates the lists of all nodes. */
 const listOfAll =
   <T>() =>
   async (group: NodesOfGroup, { path }: Call): Promise<Result<readonly T[]>> => {
@@ -207,7 +213,7 @@ const listOfAll =
   };
 export const actorsOfGroup = listOfAll<ActiveActor>();
 
-/** A node that does not answer is there without what it does. */
+/** A node that does not respond is listed with a null activity. */
 export async function activityOfGroup({ operator }: NodesOfGroup, { path }: Call) {
   const asked = operator.nodes().map(async (node): Promise<NodeLook> => {
     const client = new ControlClient(node.dataDir);
@@ -220,7 +226,9 @@ export async function activityOfGroup({ operator }: NodesOfGroup, { path }: Call
 
 export const alertsOfGroup = listOfAll<StandingAlert>();
 
-/** A question to the journals is put to every one that can be read: that of a node without a process lies open. */
+/**
+ * Sends a journal query to every readable journal. The journal of a stopped node is read from disk.
+ */
 export async function queryGroup(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
   const query = Object(call.body) as { readonly kind?: unknown; readonly decision?: unknown };
   if (query.decision !== undefined || query.kind === 'receipt') return whoeverHas(group, call);
@@ -229,31 +237,31 @@ export async function queryGroup(group: NodesOfGroup, call: Call): Promise<Resul
     if (node.pid === null) return [stoppedNode(node.dataDir)];
     return isReading(node) ? [new ControlClient(node.dataDir)] : [];
   });
-  // Its supervisor has something to say, too.
+  // The supervisor has logs of its own.
   if (query.kind === 'logs') journals.push(stoppedNode(group.operator.status().dataDir));
   const wanted = { ...(query as JournalQuery), isHere: true } as JournalQuery;
   if (journals.length === 0) return noNode();
-  // What stands in the journal of a node without a process was read.
+  // Stopped nodes are not unavailable, because their journals are read directly.
   const away = group.operator.nodes().filter((node) => node.pid !== null && !isReading(node));
   if (isWhole(wanted) && away.length > 0)
     return unlessAway(away, failure('RUN_NOT_FOUND', { runId: '' }));
   return unlessAway(away, await askAll(journals, wanted));
 }
 
-/** What no node has that answers one may have that does not, for now. */
+/** Turns "not found" into NODE_AWAY while an unavailable node might hold the resource. */
 function unlessAway(
   away: readonly Pick<GroupNode, 'name' | 'state'>[],
   found: Result<unknown>,
 ): Result<unknown> {
   if (found.ok || away.length === 0 || !NOT_HERE.has(found.error.code)) return found;
   const names = away.map(({ name, state }) => `${name} (${state})`).join(', ');
-  return failure('NODE_AWAY', { reason: `${names} may have it, and does not answer` });
+  return failure('NODE_AWAY', { reason: `it may be on ${names}, which is not responding` });
 }
 
-/** Who answers a question: a running node, or the journal of one that is stopped. */
+/** A source of query results: a running node, or the journal of a stopped one. */
 export type Asked = Pick<ControlClient, 'post'>;
 
-/** Answers from the disk of a node that does not run. */
+/** Answers queries from the data directory of a stopped node. */
 export const stoppedNode = (dataDir: string): Asked => ({
   post: <T>(_path: string, query: object) =>
     askStoppedNode(dataDir, query as JournalQuery, realPorts.timers, NODE_FEATURES) as Promise<
@@ -274,7 +282,7 @@ const JOURNAL_QUERIES: ReadonlySet<unknown> = new Set<JournalQuery['kind']>([
   'audit-summary',
 ]);
 
-/** Why a node is missing in an answer that the others give. */
+/** Errors that leave one node out of a merged result without failing the query. */
 const MISSING: ReadonlySet<string> = new Set([
   'JOURNAL_CORRUPT',
   'JOURNAL_UNAVAILABLE',
@@ -282,13 +290,19 @@ const MISSING: ReadonlySet<string> = new Set([
   'NODE_UNRESPONSIVE',
 ]);
 
-/** An audit with a hole proves nothing, so it fails where a list of runs would go without. */
+/**
+ * An audit log with gaps proves nothing, so these queries fail instead of returning partial
+ * results.
+ */
 const WHOLE: ReadonlySet<JournalQuery['kind']> = new Set(['audit', 'audit-summary'] as const);
 
 const isWhole = (query: JournalQuery): boolean =>
   WHOLE.has(query.kind) || (query.kind === 'runs' && query.isWhole === true);
 
-/** A question to a journal, put to all. Those that cannot be read hide the others from nobody: whoever asks says that they are missing. */
+/**
+ * Sends a journal query to all sources and merges the results. An unreadable journal is reported to
+ * `onMissing` and does not hide the others.
+ */
 export async function askAll(
   asked: readonly Asked[],
   query: JournalQuery,
@@ -296,13 +310,13 @@ export async function askAll(
 ): Promise<Result<unknown>> {
   const answers = await Promise.all(asked.map((each) => each.post<never>('/v1/queries', query)));
   const good = answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
-  // Of a run its own node alone knows.
+  // Only a run's owner node knows the run, so failures of the other nodes do not matter.
   const isOfOne = ['budget', 'run', 'recording'].includes(query.kind) && good.length > 0;
   const failures = answers.flatMap((answer) => (answer.ok ? [] : [answer.error]));
   const mayMiss = good.length > 0 && !isWhole(query);
   const missing = failures.filter(({ code }) => mayMiss && MISSING.has(code));
   for (const error of missing) onMissing(error);
-  // Whoever has a run and cannot read it knows more than those that have not.
+  // An error from the node that has the run is more informative than RUN_NOT_FOUND from the rest.
   const left = failures.filter((each) => !isOfOne && !missing.includes(each));
   const error = left.find(({ code }) => code !== 'RUN_NOT_FOUND') ?? left[0];
   if (error) return { ok: false, error };
@@ -340,18 +354,21 @@ function asOne(query: JournalQuery, answers: readonly unknown[]): unknown {
     case 'last-outcome':
       return answers.find((answer) => answer !== null) ?? null;
     default:
-      return assertNever(query, 'question to a group');
+      return assertNever(query, 'group query');
   }
 }
 
-/** Of a run that has moved each node knows the calls that it made itself; it ended where most were told of. */
+/**
+ * After a failover each node has only the calls that it made. The run ended on the node that
+ * recorded the most.
+ */
 const fullest = (all: readonly RunRecording[]): RunRecording | undefined =>
   all.toSorted((one, other) => knownOf(other) - knownOf(one))[0];
 
 const knownOf = ({ calls, outcome }: RunRecording): number =>
   calls.filter(({ effects }) => effects).length + (outcome ? 0.5 : 0);
 
-/** Newest first. */
+/** Merges the approvals of all nodes, newest first. */
 export async function approvalsOfAll(
   clients: readonly ControlClient[],
   path = '/v1/approvals',
@@ -360,20 +377,20 @@ export async function approvalsOfAll(
     clients.map((client) => inTime(client.get<readonly ApprovalView[]>(path))),
   );
   const told = answers.flatMap((answer) => (answer?.ok ? [answer.value] : []));
-  // Those of a node that stands still are missing; whoever asks is told which node that is.
+  // The approvals of a frozen node are left out. The caller learns separately which node that is.
   const failed = answers.find((answer) => answer?.ok === false);
   if (told.length === 0 && clients.length > 0) return (failed ?? noNode()) as Result<never>;
   return success(newestApprovals(told.flat()));
 }
 
-/** Of the node that has what is meant. */
+/** Tries each node in turn until one has the resource. */
 export async function ofWhoeverHas(
   clients: readonly ControlClient[],
   ask: Ask,
 ): Promise<Result<unknown>> {
   let last: Result<unknown> = failure('NODE_UNREACHABLE', {
     endpoint: 'the group',
-    reason: 'none of its nodes answers',
+    reason: 'none of its nodes responds',
   });
   for (const client of clients) {
     last = await ask(client);

@@ -1,7 +1,8 @@
 /**
- * Runs that come to a group: each goes to the ready node with the fewest of them. One that was not accepted (the node drains, is full,
- * or closed the connection before the run began) goes to the next; while no node is ready it waits. One whose node ends goes on with the next
- * life of that node, and whoever waits for it hears all of it.
+ * Balances runs over a group's nodes. A run goes to the ready node with the fewest runs in flight.
+ * If that node does not accept it (it is draining, full, or closed the connection before the
+ * start), the next node is tried; while none is ready the run waits. If a node dies, the run
+ * resumes in its next incarnation and the client still receives every event.
  */
 
 import {
@@ -20,13 +21,16 @@ import { isOwnOrder } from '../../sandbox/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
 import { ControlClient, type ControlRun, type RunAnswer } from './client.ts';
 
-/** How long a run waits for a node that is ready: longer than a node takes to be replaced. */
+/** How long a run waits for a ready node. This is longer than a node takes to be replaced. */
 const PATIENCE_MS = 30_000;
-/** How long whoever follows a run waits for its node: one that ended too often is tried again a minute later. */
+/**
+ * How long a client waits for a run's node to return. A crash-looping node is restarted after a
+ * minute.
+ */
 const BACK_MS = 90_000;
-/** Of IDs that were chosen by who asked; the journals know of the older ones. */
+/** How many caller-chosen run IDs are remembered. The journals catch duplicates of older ones. */
 const CHOSEN_MAX = 10_000;
-/** Who was passed over may take the run a little later. */
+/** A node that rejected a run may accept it after this delay. */
 const AGAIN_MS = 100;
 
 type Attempt =
@@ -38,9 +42,12 @@ export class GroupRuns {
   readonly #ports: Pick<Ports, 'clock' | 'timers' | 'random'>;
   readonly #clientOf: (dataDir: string) => Pick<ControlClient, 'run' | 'follow'>;
   readonly #inFlight = new Map<string, number>();
-  /** When each node was last given a run, as a number that grows. */
+  /** A sequence number for each node's latest assignment. */
   readonly #given = new Map<string, number>();
-  /** IDs that whoever asked has chosen: two who ask at once with the same one might be sent to two nodes. */
+  /**
+   * Caller-chosen run IDs. Without this set, concurrent requests with the same ID could go to two
+   * nodes.
+   */
   readonly #chosen = new Set<RunId>();
   #runsGiven = 0;
   #waiting = 0;
@@ -56,19 +63,22 @@ export class GroupRuns {
     this.#clientOf = clientOf;
   }
 
-  /** Runs that wait for a node. */
+  /** The number of runs that are waiting for a node. */
   get waiting(): number {
     return this.#waiting;
   }
 
-  /** Failures of its own: OVERLOADED when no node took the run in time, RUN_INTERRUPTED when its node ended and does not come back, RUN_CONFLICT. */
+  /**
+   * Fails with OVERLOADED if no node accepts the run in time, RUN_INTERRUPTED if its node dies and
+   * does not return, or RUN_CONFLICT.
+   */
   async run(
     given: ControlRun,
     onEvent: (event: RunEvent) => void,
-    left?: AbortSignal,
+    signal?: AbortSignal,
   ): Promise<Result<RunAnswer>> {
     const { runId } = given;
-    if (runId === undefined) return this.#give(given, onEvent, left);
+    if (runId === undefined) return this.#give(given, onEvent, signal);
     if (this.#chosen.has(runId))
       return failure('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
     this.#chosen.add(runId);
@@ -77,7 +87,7 @@ export class GroupRuns {
       hasBegun = true;
       onEvent(event);
     };
-    const answer = await this.#give(given, hear, left);
+    const answer = await this.#give(given, hear, signal);
     const [oldest = runId] = this.#chosen;
     if (!hasBegun) this.#chosen.delete(runId);
     else if (this.#chosen.size > CHOSEN_MAX) this.#chosen.delete(oldest);
@@ -87,7 +97,7 @@ export class GroupRuns {
   async #give(
     given: ControlRun,
     onEvent: (event: RunEvent) => void,
-    left?: AbortSignal,
+    signal?: AbortSignal,
   ): Promise<Result<RunAnswer>> {
     const request = { runId: newRunId(this.#ports.random), ...given };
     const untilMs = this.#ports.clock.monotonicMs() + PATIENCE_MS;
@@ -96,16 +106,16 @@ export class GroupRuns {
       for (const passedOver = new Set<string>(); ; ) {
         const node = this.#next(passedOver);
         if (!node) break;
-        const attempt = await this.#attempt(node, request, onEvent, left);
+        const attempt = await this.#attempt(node, request, onEvent, signal);
         if (attempt.kind === 'over') return attempt.answer;
         passedOver.add(node.name);
         why = attempt.why;
       }
-      // Room on a disk does not come by waiting.
+      // Waiting does not free disk space.
       if (why?.code === 'JOURNAL_UNAVAILABLE') return { ok: false, error: why };
       if (this.#ports.clock.monotonicMs() >= untilMs || this.#waiting >= LIMITS.groupWaitingRuns) {
         if (why?.code === 'OVERLOADED') return { ok: false, error: why };
-        const reason = why?.message ?? 'no node of the group is ready';
+        const reason = why?.message ?? 'no node in the group is ready';
         return failure('OVERLOADED', { reason });
       }
       await this.#change();
@@ -114,9 +124,10 @@ export class GroupRuns {
 
   #next(passedOver: ReadonlySet<string>) {
     const inFlight = ({ name }: { readonly name: string }) => this.#inFlight.get(name) ?? 0;
-    // Of short runs there is mostly none under way: else the first would have them all.
+    // Short runs leave most nodes with none in flight. Without round robin the first node would get
+    // them all.
     const given = (name: string): number => this.#given.get(name) ?? 0;
-    // Who is in trouble may still say better than nobody why nothing runs.
+    // An unhealthy node goes last but is still tried, because its error explains why nothing runs.
     const troubles = ({ facts }: GroupNode) => Math.min(1, facts?.troubles.length ?? 0);
     const [best] = this.#group
       .nodes()
@@ -133,7 +144,7 @@ export class GroupRuns {
     { name, dataDir }: { readonly name: string; readonly dataDir: string },
     request: ControlRun,
     onEvent: (event: RunEvent) => void,
-    left: AbortSignal | undefined,
+    signal: AbortSignal | undefined,
   ): Promise<Attempt> {
     let told = 0;
     let runId: string | undefined;
@@ -146,14 +157,14 @@ export class GroupRuns {
     const client = this.#clientOf(dataDir);
     const answer = await this.#unlessSilent(
       { name, mayLeave: () => runId !== undefined },
-      (tell) => client.run(request, tell, left),
+      (tell) => client.run(request, tell, signal),
       hear,
     );
     this.#count(name, -1);
-    if (left?.aborted) return { kind: 'over', answer };
+    if (signal?.aborted) return { kind: 'over', answer };
     const cut = interruption(answer) ?? (answer.ok ? undefined : runId);
     if (cut !== undefined) {
-      const rejoined = await this.#rejoin(cut, told || undefined, onEvent, left);
+      const rejoined = await this.#rejoin(cut, told || undefined, onEvent, signal);
       const isUnbegun = !rejoined.ok && rejoined.error.code === 'RUN_NOT_FOUND';
       return isUnbegun
         ? { kind: 'not accepted', why: rejoined.error }
@@ -165,18 +176,21 @@ export class GroupRuns {
     return isOver ? { kind: 'over', answer } : { kind: 'not accepted', why };
   }
 
-  /** A run that was begun, on whatever node has it. Failures: RUN_NOT_FOUND, RUN_INTERRUPTED. */
+  /**
+   * Follows a started run on whichever node has it. Fails with RUN_NOT_FOUND or RUN_INTERRUPTED.
+   */
   async follow(
     runId: string,
     onEvent: (event: RunEvent) => void,
-    left?: AbortSignal,
+    signal?: AbortSignal,
   ): Promise<Result<RunAnswer>> {
-    return this.#rejoin(runId, undefined, onEvent, left);
+    return this.#rejoin(runId, undefined, onEvent, signal);
   }
 
   /**
-   * A node that stands still may hold the connection for ever: whoever listens leaves it then, but not before the run has begun, which it might
-   * do yet. Failure of its own: NODE_UNRESPONSIVE.
+   * Abandons a request to a frozen node, which could hold the connection forever. A run that has
+   * not started is never abandoned, because the node might still start it. Fails with
+   * NODE_UNRESPONSIVE.
    */
   async #unlessSilent(
     { name, mayLeave }: { readonly name: string; readonly mayLeave: () => boolean },
@@ -199,12 +213,15 @@ export class GroupRuns {
     return answer;
   }
 
-  /** Hears a run to its end, whichever node goes on with it. `told`: events that are known already; undefined: perhaps there is no such run. */
+  /**
+   * Follows a run to its end, on whichever node resumes it. `delivered` counts the events that the
+   * client already has; undefined means that the run may not exist.
+   */
   async #rejoin(
     runId: string,
     told: number | undefined,
     onEvent: (event: RunEvent) => void,
-    left: AbortSignal | undefined,
+    signal: AbortSignal | undefined,
   ): Promise<Result<RunAnswer>> {
     const { clock } = this.#ports;
     let known = told ?? 0;
@@ -221,19 +238,20 @@ export class GroupRuns {
         };
         const client = this.#clientOf(dataDir);
         const sinceMs = clock.monotonicMs();
-        const follow = (tell: typeof hear) => client.follow(runId, tell, left);
+        const follow = (tell: typeof hear) => client.follow(runId, tell, signal);
         const answer = READING.has(state)
           ? await this.#unlessSilent({ name, mayLeave: () => true }, follow, hear)
           : undefined;
         const isHere = answer && (answer.ok || answer.error.code !== 'RUN_NOT_FOUND');
-        // Whoever carries it out may have had nothing to say for an hour.
+        // A long-lived connection proves that the node was up, even if the run emitted no event for
+        // an hour.
         if (clock.monotonicMs() - sinceMs > AGAIN_MS) untilMs = clock.monotonicMs() + BACK_MS;
         if (isHere && !interruption(answer) && !isUnheard(answer)) return answer;
         isAway ||= !answer || Boolean(isHere);
       }
       if (!isAway && told === undefined) return failure('RUN_NOT_FOUND', { runId });
-      const reason = 'its node ended and has not come back';
-      if (left?.aborted || clock.monotonicMs() >= untilMs)
+      const reason = 'its node stopped and has not come back';
+      if (signal?.aborted || clock.monotonicMs() >= untilMs)
         return failure('RUN_INTERRUPTED', { runId, reason });
       await this.#change();
     }
@@ -243,7 +261,7 @@ export class GroupRuns {
     this.#inFlight.set(name, (this.#inFlight.get(name) ?? 0) + by);
   }
 
-  /** Settles when a node changes, at the latest after AGAIN_MS. */
+  /** Resolves when a node changes state, or after RETRY_MS. */
   async #change(): Promise<void> {
     this.#waiting++;
     await new Promise<void>((resolve) => {
@@ -259,30 +277,30 @@ export class GroupRuns {
   }
 }
 
-/** Why a node did not begin the run, if it did not. */
+/** Returns the reason why a node did not start the run, or undefined if it did. */
 function refusal(outcome: StructuredOutcome): SkeinError | undefined {
   if (outcome.ok || outcome.attempts > 0) return undefined;
   const { code } = outcome.error;
   return REFUSALS.has(code) || isOfOneNode(outcome.error) ? outcome.error : undefined;
 }
 
-/** Of a node that began nothing. */
+/** Errors with which a node rejects a run before starting it. */
 const REFUSALS: ReadonlySet<string> = new Set([
   'NODE_DRAINING',
   'OVERLOADED',
   'JOURNAL_UNAVAILABLE',
 ]);
-/** The run never came to the node. */
+/** Errors that mean the request never reached the node. */
 const NOT_ASKED: ReadonlySet<string> = new Set(['NODE_UNREACHABLE', 'NODE_UNRESPONSIVE']);
 
-/** Halted alone: the others may take it. */
+/** A halt that affects only this node leaves the others free to take the run. */
 function isOfOneNode({ code, details }: SkeinError): boolean {
   if (code !== 'HALTED') return false;
   const { scope, order } = details as { readonly scope?: unknown; readonly order?: unknown };
   return String(scope).startsWith('node ') || isOwnOrder(String(order));
 }
 
-/** The ID of a run that is not over, though its node says no more of it. */
+/** Returns the run's ID if the node stopped reporting on a run that has not finished. */
 function interruption(answer: Result<RunAnswer>): string | undefined {
   const error = answer.ok
     ? answer.value.outcome.ok
@@ -294,7 +312,7 @@ function interruption(answer: Result<RunAnswer>): string | undefined {
     : undefined;
 }
 
-/** It says nothing of the run: its node may be starting or ending. */
+/** The error says nothing about the run: its node may be starting or stopping. */
 const isUnheard = (answer: Result<RunAnswer>): boolean =>
   !answer.ok &&
   answer.error.code !== 'STORE_UNAVAILABLE' &&

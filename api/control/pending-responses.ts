@@ -1,11 +1,14 @@
-/** Answers that are not out yet: a run is over before its outcome is written, and a node that is drained may be stopped. */
+/**
+ * Tracks unsent responses. A run finishes before its outcome is written to the client, so a drain
+ * must wait for them before the node may stop.
+ */
 import type { ServerResponse } from 'node:http';
 
 export class AnswersOut {
   readonly #waiting = new Set<ServerResponse>();
   #onNone: (() => void)[] = [];
 
-  /** Until all of it is handed to the operating system, or nobody listens any more. */
+  /** Tracks a response until it is handed to the operating system or its connection closes. */
   add(response: ServerResponse): void {
     this.#waiting.add(response);
     const isOut = (): void => {
@@ -16,7 +19,7 @@ export class AnswersOut {
     response.once('close', isOut);
   }
 
-  /** Settles when every answer is out. */
+  /** Resolves when no response is pending. */
   async allOut(): Promise<void> {
     if (this.#waiting.size > 0) await new Promise<void>((none) => this.#onNone.push(none));
   }

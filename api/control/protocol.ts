@@ -1,4 +1,7 @@
-/** Where a node's control endpoint is, and what goes over it: HTTP on a Unix socket that its owner alone can open. */
+/**
+ * The location and protocol of the control socket: HTTP over a Unix socket that only its owner can
+ * open.
+ */
 import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
@@ -7,37 +10,47 @@ import { type Failure, failure, type StructuredOutcome } from '../../contracts/i
 import type { RunEvent } from '../../runs/index.ts';
 import type { RolloutReport, RolloutStep } from '../../supervisor/index.ts';
 
-/** Answered at once by whatever listens. */
+/** The liveness probe, which any listening process answers immediately. */
 export const ALIVE_PATH = '/v1/alive';
 
-/** By an `Upgrade` a node's next supervisor gets a stream to it there, as the first had a pipe. */
+/**
+ * A new supervisor upgrades a request to this path into a stream, which replaces the first
+ * supervisor's pipe.
+ */
 export const SUPERVISE_PATH = '/v1/supervisor';
 
 /** The working directory of the command, as base64 of UTF-8. It is a header because older nodes refuse unknown body fields. */
 export const WORKING_DIR_HEADER = 'skein-working-dir';
 
-/** On top of the time that receipts of a release have: sandbox hosts begin anew, and a node may be long busy with them. */
+/**
+ * Added to the acknowledgement timeout of a release. Releasing restarts the sandbox hosts, which
+ * can keep a node busy for long.
+ */
 export const RELEASE_GRACE_MS = 8_000;
 
-/** One line each of the answer to POST /v1/runs, and to whoever follows a run. */
+/** One line of the response to starting or following a run. */
 export type RunLine = { readonly event: RunEvent } | { readonly outcome: StructuredOutcome };
 
-/** One line each of the answer to POST /v1/redeploy. */
+/** One line of the response to `POST /v1/redeploy`. */
 export type RedeployLine = { readonly step: RolloutStep } | { readonly done: RolloutReport };
 
-/** Of a path: `sun_path` has 108. https://man7.org/linux/man-pages/man7/unix.7.html */
+/** `sun_path` holds 108 bytes: https://man7.org/linux/man-pages/man7/unix.7.html */
 const PATH_BYTES_MAX = 100;
 
 export interface ControlSocket {
   readonly folder: string;
   readonly path: string;
-  /** Whoever can write to the data directory is the node already. Anywhere else the folder has to be looked at. */
+  /**
+   * Anyone who can write to the data directory already controls the node. Any other folder needs a
+   * permission check.
+   */
   readonly isInDataDir: boolean;
 }
 
 /**
- * In the data directory, where nobody else can make one. Below a longer path it has to be in the folder for temporary files, with a hash
- * for its name: there another user may be first, and then no node starts.
+ * Returns the location of the control socket. It is normally in the data directory, where no other
+ * user can create one. If that path is too long, it is in the temporary folder under a hashed name;
+ * another user could claim that folder first, and the node then refuses to start.
  */
 export function controlSocket(dataDir: string): ControlSocket {
   const own = resolve(dataDir);
@@ -49,8 +62,8 @@ export function controlSocket(dataDir: string): ControlSocket {
 }
 
 /**
- * Why the folder of a socket is not to be used: others can reach what is in it, and could answer in the node's name. Undefined: it is
- * right, or not there. Failure: CONFIG_INVALID.
+ * Fails with CONFIG_INVALID if other users can access the socket's folder, because they could
+ * impersonate the node. Returns undefined if the folder is safe or does not exist.
  */
 export async function folderProblem({
   folder,
@@ -64,7 +77,7 @@ export async function folderProblem({
   if (isOwn) return undefined;
   return failure('CONFIG_INVALID', {
     file: folder,
-    found: 'a folder that others can open, or have made',
-    expected: 'one of yours with mode 700, or a shorter path for the data directory',
+    found: 'a folder that another user owns or can open',
+    expected: 'a folder that you own with mode 700, or a shorter data directory path',
   });
 }

@@ -1,6 +1,9 @@
 /**
- * Every request of the control socket: what it must hold, who answers it on a node, and how a group answers it. A group asks its nodes
- * for all but what it alone knows.
+ * The route table of the control socket: each route's body schema, its handler on a node, and its
+ * handler on a group. A group forwards to its nodes unless only the supervisor knows the answer.
+ *
+ * The table is matched here and not by Hono. Every node opens this socket at startup and would pay
+ * for the import, and commands also call the table in process.
  */
 
 import Type, { type Static, type TSchema } from 'typebox';
@@ -50,10 +53,13 @@ type Answer = Result<unknown> | Promise<Result<unknown>>;
 
 export interface Route {
   readonly method: string;
-  /** A part that begins with a colon takes anything; the first of them is `call.name`. */
+  /** A segment that starts with a colon is a parameter. The first parameter becomes `call.name`. */
   readonly path: string;
   check(body: unknown): Checked<unknown>;
-  /** The answer is JSON lines: what `call.write` is given, and last what the route returns. */
+  /**
+   * The response is newline-delimited JSON: the lines passed to `call.write`, then the handler's
+   * result.
+   */
   readonly isLines: boolean;
   node?(node: SkeinNode, call: Call): Answer;
   group(group: Group, call: Call): Answer;
@@ -61,7 +67,7 @@ export interface Route {
 
 interface Answers<Body> {
   readonly isLines?: boolean;
-  /** Without one only a group answers. */
+  /** Omitted for a route that only a group serves. */
   readonly node?: (node: SkeinNode, call: Call<Body>) => Answer;
   readonly group: (group: Group, call: Call<Body>) => Answer;
 }
@@ -89,7 +95,7 @@ const text = (maxLength?: number) =>
 const DAY_MS = 86_400_000;
 
 const Target = Type.Union([
-  // Whoever asks reads the text: YAML may cost more than a node has to spare.
+  // The caller parses plan text, because YAML can cost more CPU than a node can spare.
   closed({
     kind: Type.Literal('plan'),
     plan: Type.Unknown(),
@@ -140,7 +146,7 @@ const Drain = closed({ timeoutMs: Type.Integer({ minimum: 0, maximum: DAY_MS }) 
 const Profile = closed({
   thread: text(64),
   kind: Type.Union([Type.Literal('cpu'), Type.Literal('heap')]),
-  /** On the machine of the node; a new one. */
+  /** A new file on the node's machine. */
   file: text(4_096),
   forMs: Type.Integer({ minimum: 1, maximum: 600_000 }),
 });
@@ -165,12 +171,12 @@ const Reach = closed({
   timeoutMs: Type.Integer({ minimum: 1, maximum: 60_000 }),
 });
 const Package = closed({
-  /** The text of the package file. */
+  /** The contents of the package file. */
   package: Type.String({ maxLength: LIMITS.packageBytes }),
   allowOlder: Type.Optional(Type.Boolean()),
 });
 const Version = { name: text(64), version: text(200) };
-/** A reason of null puts the version back. */
+/** A null reason restores the version. */
 const Yank = closed({ ...Version, reason: Type.Union([text(200), Type.Null()]) });
 const Vote = closed({
   approval: text(64),
@@ -185,15 +191,15 @@ const said = {
   timeoutMs: Type.Integer({ minimum: 1, maximum: 600_000 }),
 };
 const Halt = closed({
-  /** Whoever asks chooses it, so that asking again is no second order. */
+  /** The caller chooses the ID, which makes the order idempotent. */
   id: Type.String({ pattern: HALT_ID.source }),
-  /** Of a node of a group the scope may hold its name in the group. */
+  /** In a group, a node scope may use the node's name instead of its ID. */
   scope: HaltScopeSchema,
   reach: Type.Union([Type.Literal('cluster'), Type.Literal('local')]),
   ...said,
 });
 
-/** Of what each node of a group has for itself. */
+/** Defines a route that addresses one named node. */
 const ofNode = <S extends TSchema>(
   what: string,
   schema: S,
@@ -205,7 +211,7 @@ const ofNode = <S extends TSchema>(
   });
 const Id = closed({ id: text(300) });
 const after = Type.Integer({ minimum: 0 });
-/** The books look at the rest. */
+/** The ledger validates the other fields. */
 const OperatorOrder = Type.Unsafe<Parameters<SkeinNode['accounts']['order']>[0]>(
   Type.Object({ kind: Type.Enum(['transfer', 'dismiss']) }),
 );
@@ -218,21 +224,21 @@ export const ROUTES: readonly Route[] = [
 
   post('/v1/runs', Run, {
     isLines: true,
-    node: async (node, { body, write, left }) => {
+    node: async (node, { body, write, signal }) => {
       const tell = (event: RunEvent): void => write({ event });
-      return success({ outcome: await node.execute(body as ExecuteRequest, tell, left) });
+      return success({ outcome: await node.execute(body as ExecuteRequest, tell, signal) });
     },
-    group: ({ runs }, { body, write, left }) =>
-      runs.run(body as ControlRun, (event) => write({ event }), left),
+    group: ({ runs }, { body, write, signal }) =>
+      runs.run(body as ControlRun, (event) => write({ event }), signal),
   }),
   post('/v1/runs/:id/follow', closed({}), {
     isLines: true,
-    node: async ({ runs }, { name, write, left }) => {
-      const outcome = await runs.follow(name, (event) => write({ event }), left);
+    node: async ({ runs }, { name, write, signal }) => {
+      const outcome = await runs.follow(name, (event) => write({ event }), signal);
       return outcome.ok ? success({ outcome: outcome.value }) : outcome;
     },
-    group: ({ runs }, { name, write, left }) =>
-      runs.follow(name, (event) => write({ event }), left),
+    group: ({ runs }, { name, write, signal }) =>
+      runs.follow(name, (event) => write({ event }), signal),
   }),
   post('/v1/runs/:id/cancel', By, {
     node: ({ runs }, { name, body }) => runs.cancel(name, body.by),
@@ -343,7 +349,6 @@ export const ROUTES: readonly Route[] = [
   }),
 
   get('/v1/approvals', { node: ({ approvals }) => approvals.list(), group: approvalsOfGroup }),
-  /** Those of one tenant. */
   get('/v1/tenants/:name/approvals', {
     node: ({ approvals }, { name }) => approvals.list(undefined, name),
     group: approvalsOfGroup,
@@ -369,7 +374,7 @@ export const ROUTES: readonly Route[] = [
       halts.order(wish as HaltRequest, timeoutMs),
     group: haltGroup,
   }),
-  /** Of one order, or of `all`. */
+  /** `:id` is the ID of a halt order, or `all`. */
   post('/v1/halts/:id/release', closed(said), {
     node: ({ halts }, { name, body: { timeoutMs, ...words } }) =>
       halts.release(name, words, timeoutMs),
@@ -387,7 +392,7 @@ export const ROUTES: readonly Route[] = [
   ofNode('profile', Profile, (node, { thread, ...wish }) =>
     node.profile(thread, wish as ProfileRequest),
   ),
-  /** A dead letter, once more. */
+  /** Redelivers a dead letter. */
   ofNode('resend', closed({ letter: Type.Integer({ minimum: 1 }) }), (node, { letter }) =>
     success({ sent: node.resend(letter) }),
   ),
@@ -426,28 +431,28 @@ export const ROUTES: readonly Route[] = [
   }),
 ];
 
-/** What the control socket of a node would answer, of a node in this process. */
+/** Calls a control route on a node in this process, without the socket. */
 export async function askHere<T>(node: SkeinNode, path: string, body?: object): Promise<Result<T>> {
   const route = routeOf(body ? 'POST' : 'GET', path);
-  invariant(route?.node, 'commands ask for what a node answers');
-  // As it would arrive.
+  invariant(route?.node, 'commands call only routes that a node serves');
+  // The JSON round trip gives the handler the same body as the socket would.
   const sent: unknown = body && JSON.parse(JSON.stringify(body));
   const checked = body && route.check(sent);
   if (checked?.ok === false)
     return failure('ARGUMENT_INVALID', { argument: 'request', ...checked.mismatch });
-  const left = new AbortController().signal;
-  const call = { ...calledOn(route, path), body: sent, write: () => undefined, left };
+  const signal = new AbortController().signal;
+  const call = { ...calledOn(route, path), body: sent, write: () => undefined, signal };
   return route.node(node, call) as Promise<Result<T>>;
 }
 
-/** A failure unless a node is meant by its ID, or as `self`. */
+/** Returns a failure unless `name` is the node's ID or `self`. */
 function ownName({ id }: SkeinNode, name: string): Result<never> | undefined {
   if (name === 'self' || name === id) return undefined;
-  const expected = `${id}, the one node of this data directory`;
+  const expected = `${id}, the only node in this data directory`;
   return failure('ARGUMENT_INVALID', { argument: 'node', found: name.slice(0, 100), expected });
 }
 
-/** Undefined: nobody answers that. */
+/** Returns the matching route, or undefined. */
 export function routeOf(
   method: string | undefined,
   asked: string,
@@ -464,13 +469,16 @@ export function routeOf(
   return ROUTES.find((route) => route.method === method && fits(route.path) && isServed(route));
 }
 
-/** What a path says beside its route. */
+/** Extracts the path parameter of a request. */
 export function calledOn(route: Route, path: string): Pick<Call, 'path' | 'name'> {
   const at = route.path.split('/').findIndex((part) => part.startsWith(':'));
   return { path, name: decodeURIComponent(path.split('/')[at] ?? '') };
 }
 
-/** Whether its answer is put together from those of the nodes, which takes no supervisor. */
+/**
+ * Returns whether a route's group handler only combines the nodes' responses, and so works without
+ * a supervisor.
+ */
 export const isOfNodes = ({ group }: Route): boolean => OF_NODES.has(group);
 const OF_NODES: ReadonlySet<unknown> = new Set([
   activityOfGroup,

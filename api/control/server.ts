@@ -1,4 +1,6 @@
-/** The control endpoint of a node, and of a group: the table of routes, for the commands of the same user on the same machine. */
+/**
+ * Serves the control routes of a node or a group to commands of the same user on the same machine.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { failure, type Ports, type Result } from '../../contracts/index.ts';
 import { withWorkingDir } from '../../host/index.ts';
@@ -18,7 +20,7 @@ import {
   startLines,
 } from './socket.ts';
 
-/** Failures: NODE_RUNNING, CONFIG_INVALID. */
+/** Opens a node's control socket. Fails with NODE_RUNNING or CONFIG_INVALID. */
 export const startControlServer = (
   node: SkeinNode,
   dataDir: string,
@@ -28,14 +30,15 @@ export const startControlServer = (
   node.onDrain(() => answers.allOut());
   const answer = (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const route = routeOf(request.method, pathOf(request), ({ node }) => node !== undefined);
-    // Whoever follows a run may hear the rest of it from another node.
+    // A drain does not wait for followers, because they can get the remaining events from another
+    // node.
     if (route?.isLines && !route.path.endsWith('/follow')) answers.add(response);
     return serve(request, response, route, (call) => route?.node?.(node, call));
   };
   return listenForControl(dataDir, answer, nextSupervisor);
 };
 
-/** Failures: NODE_RUNNING, CONFIG_INVALID. */
+/** Opens the control socket of a group's supervisor. Fails with NODE_RUNNING or CONFIG_INVALID. */
 export function startGroupServer(
   operator: GroupOperator,
   dataDir: string,
@@ -48,8 +51,8 @@ export function startGroupServer(
   });
 }
 
-/** Made once: by itself each would make an error with its stack. */
-const GONE = new Error('whoever asked is gone');
+/** Shared, because `abort()` without a reason captures a stack trace each time. */
+const GONE = new Error('the client disconnected');
 
 const pathOf = ({ url }: IncomingMessage): string => new URL(url ?? '/', 'http://skein').pathname;
 
@@ -67,7 +70,7 @@ async function serve(
   const path = pathOf(request);
   if (!route) {
     const found = `${request.method} ${path.slice(0, 100)}`;
-    const expected = 'a request that is served here';
+    const expected = 'a route of the control socket';
     return sendResult(response, failure('ARGUMENT_INVALID', { argument: 'path', found, expected }));
   }
   const body = await readChecked(request, route);
@@ -75,7 +78,7 @@ async function serve(
   const write = route.isLines ? startLines(response) : () => undefined;
   const left = new AbortController();
   response.once('close', () => left.abort(GONE));
-  const call = { ...calledOn(route, path), body: body.value, write, left: left.signal };
+  const call = { ...calledOn(route, path), body: body.value, write, signal: left.signal };
   const result = await withWorkingDir(workingDirOf(request), () => answer(call));
   if (!result) return;
   if (!route.isLines) return sendResult(response, result);

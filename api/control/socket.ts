@@ -1,4 +1,6 @@
-/** HTTP on the Unix socket of a data directory: who may listen there, what a request holds, how it is answered. */
+/**
+ * HTTP on a data directory's Unix socket: listening, reading request bodies and writing responses.
+ */
 
 import { isUtf8 } from 'node:buffer';
 import { chmod, unlink } from 'node:fs/promises';
@@ -27,12 +29,15 @@ export interface ControlServer {
   readonly close: () => Promise<void>;
 }
 
-/** What takes the stream to a node's next supervisor; undefined while the node has one. */
+/**
+ * Returns the receiver of a new supervisor's stream, or undefined while the node still has a
+ * supervisor.
+ */
 export type NextSupervisor = () => ((stream: ByteStream) => void) | undefined;
 
 /**
- * Refuses with NODE_RUNNING when somebody living answers there; what a dead one left behind is removed. Also: CONFIG_INVALID. Default: nobody
- * may supervise.
+ * Listens on the control socket, replacing a stale socket file. Fails with NODE_RUNNING if a live
+ * process answers there, or with CONFIG_INVALID. By default no supervisor may attach.
  */
 export async function listenForControl(
   dataDir: string,
@@ -77,7 +82,7 @@ const answers = (path: string): Promise<boolean> =>
     socket.once('error', () => resolve(false));
   });
 
-/** `upgraded`: connections that are none of the server's any more, and that it would wait for. */
+/** Also closes the upgraded connections, which the server no longer manages but would wait for. */
 const closeServer = (server: Server, upgraded: readonly ByteStream[]): Promise<void> =>
   new Promise((resolve) => {
     server.close(() => resolve());
@@ -99,10 +104,10 @@ export async function readChecked(
   return failure('ARGUMENT_INVALID', { argument, ...mismatch });
 }
 
-/** How much of a body may come, and who counts it. */
+/** The size limit and the accounting for one request body. */
 export interface BodyBound {
   readonly mostBytes: number;
-  /** Told of each piece that has come; whoever is told no waits for no more. */
+  /** Called for each chunk. Returning a failure stops the read. */
   readonly take: (bytes: number) => Failure | undefined;
 }
 const BOUND: BodyBound = { mostBytes: LIMITS.httpBodyBytes, take: () => undefined };
@@ -111,7 +116,7 @@ const tooLarge = (mostBytes: number): Failure =>
   failure('ARGUMENT_INVALID', {
     argument: 'body',
     found: `more than ${mostBytes} bytes in one request`,
-    expected: 'less; long files are read in pieces by `forEach` with `chunkBytes`',
+    expected: 'a smaller body; read large files in chunks with `forEach` and `chunkBytes`',
   });
 
 async function readBody(
@@ -119,7 +124,8 @@ async function readBody(
   { mostBytes, take }: BodyBound,
 ): Promise<Result<unknown>> {
   const chunks: Buffer[] = [];
-  // One that says how long it is is not heard to its end first; what it says takes no room yet.
+  // A declared length over the limit is rejected at once. Only bytes that have arrived are counted
+  // by `take`.
   if (Number(request.headers['content-length'] ?? 0) > mostBytes) return tooLarge(mostBytes);
   let heardBytes = 0;
   for await (const chunk of request) {
@@ -131,22 +137,25 @@ async function readBody(
   }
   try {
     const text = Buffer.concat(chunks);
-    if (!isUtf8(text)) throw new TypeError('it is not UTF-8');
-    // Who says nothing more than the path says no less than `{}`.
+    if (!isUtf8(text)) throw new TypeError('the body is not valid UTF-8');
+    // An empty body is treated as `{}`.
     return success(text.length === 0 ? {} : JSON.parse(text.toString('utf8')));
   } catch (thrown) {
     return failure('ARGUMENT_INVALID', {
       argument: 'body',
-      found: `no JSON: ${reasonOf(thrown)}`,
+      found: `invalid JSON: ${reasonOf(thrown)}`,
       expected: 'one JSON document',
     });
   }
 }
 
-/** Answers are `{ value }` or `{ error }`, so that a value with a field `error` is still a value. */
+/**
+ * Responses are `{ value }` or `{ error }`, so a value with an `error` field is not mistaken for a
+ * failure.
+ */
 function send(response: ServerResponse, status: number, body: unknown): void {
   const text = JSON.stringify(body);
-  // Without its length it would go out in pieces.
+  // Without a length the response would be chunked.
   const length = { 'content-length': Buffer.byteLength(text) };
   response.writeHead(status, { 'content-type': 'application/json', ...length });
   response.end(text);
@@ -164,8 +173,8 @@ function sendError(response: ServerResponse, error: SkeinError): void {
 }
 
 /**
- * Begins an answer of JSON lines; its headers go at once: a client that waits for the first line knows that it was heard. Whoever asked
- * may be gone by the next line, and a node that ends closes the connections of the others.
+ * Starts a newline-delimited JSON response. The headers are flushed at once, so the client knows
+ * that the request arrived. Later writes are dropped if the connection has closed.
  */
 export function startLines(response: ServerResponse): (line: object) => void {
   response.writeHead(200, { 'content-type': 'application/x-ndjson' });

@@ -1,4 +1,7 @@
-/** A group whose supervisor is gone: whoever asks puts together what its nodes answer, as the supervisor did. */
+/**
+ * Answers requests for a group whose supervisor is unavailable. The client combines the nodes'
+ * responses as the supervisor would.
+ */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Result, success } from '../../contracts/index.ts';
@@ -10,7 +13,7 @@ import { ControlClient } from './client.ts';
 import type { NodesOfGroup } from './group-queries.ts';
 import { calledOn, isOfNodes, routeOf } from './routes.ts';
 
-/** Undefined: it takes the supervisor, or a node of its own. */
+/** Returns undefined if the request needs the supervisor, or is meant for a single node. */
 export async function answerTogether(
   dataDir: string,
   method: string,
@@ -26,12 +29,12 @@ export async function answerTogether(
   const group: NodesOfGroup = {
     operator: { nodes: () => nodes, status: () => ({ dataDir }) },
   };
-  const left = new AbortController().signal;
+  const signal = new AbortController().signal;
   return route?.group(group as never, {
     ...calledOn(route, path),
     body,
     write: () => undefined,
-    left,
+    signal,
   });
 }
 
@@ -40,7 +43,7 @@ async function nodesIn(dataDir: string) {
   return Promise.all(names.map((name) => nodeIn(name, join(dataDir, 'nodes', name))));
 }
 
-/** As the supervisor would describe it. */
+/** Describes a node as the supervisor would. */
 async function nodeIn(name: string, dataDir: string) {
   const status = await new ControlClient(dataDir).get<NodeStatus>('/v1/status');
   const isThere = status.ok || status.error.code !== 'NODE_UNREACHABLE';
@@ -82,7 +85,7 @@ async function nodeIn(name: string, dataDir: string) {
   };
 }
 
-/** Of a supervisor that is gone the process ID is 0. */
+/** A missing supervisor is reported with process ID 0. */
 function statusOf(dataDir: string, found: Awaited<ReturnType<typeof nodesIn>>): GroupStatus {
   const cluster = found.find(({ status }) => status?.cluster)?.status?.cluster;
   const nodes = found.map(({ status: _, ...node }) => node);

@@ -1,4 +1,4 @@
-/** Experiments with faults on nodes that run, for commands and for the front door. */
+/** Chaos experiments on running nodes, shared by the CLI and the HTTP API. */
 
 export {
   faultProfiles,

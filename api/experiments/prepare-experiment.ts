@@ -1,4 +1,7 @@
-/** Which experiments there are, and whom one would meet: nothing is done here. */
+/**
+ * Lists fault profiles and checks an experiment against the running nodes. Nothing here injects a
+ * fault.
+ */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -26,15 +29,15 @@ import { ControlClient } from '../control/client.ts';
 const SEED_MAX = 1_000_000;
 const LOOK_MS = 500;
 
-/** One that comes with Skein. */
+/** A built-in fault profile. */
 export interface FaultProfile {
   readonly name: string;
   readonly title: string;
-  /** False: it has faults that only a simulated machine can have. */
+  /** False if the profile has faults that only the simulator supports. */
   readonly isLive: boolean;
 }
 
-/** The plans that come with Skein. */
+/** Lists the built-in fault profiles. */
 export function faultProfiles(): Promise<readonly FaultProfile[]> {
   const names = readdirSync(packageFile('profiles')).map((name) => name.replace(/\.yaml$/, ''));
   return Promise.all(
@@ -46,33 +49,34 @@ export function faultProfiles(): Promise<readonly FaultProfile[]> {
   );
 }
 
-// --- whom it would meet ---------------------------------------------------------------------------------------------
-
-/** What somebody wants to break. */
+/** A request for an experiment. */
 export interface ExperimentWanted {
-  /** A file, the name of a plan that comes with Skein, or that of a fault. */
+  /** A file, the name of a built-in profile, or the name of a single fault. */
   readonly profile: string;
   readonly seed?: number | undefined;
-  /** Milliseconds with faults. */
+  /** How long faults are injected. */
   readonly forMs: number;
-  /** Of a plan that is a single fault, as the cluster names its nodes: `n2`, `n2/t1`, `n1>n2`. */
+  /** The target of a single fault, by the group's node names: `n2`, `n2/t1`, `n1>n2`. */
   readonly target?: string | undefined;
-  /** Its figures: `status=429`. */
+  /** The parameters of a single fault, such as `status=429`. */
   readonly figures?: readonly string[] | undefined;
 }
 
-/** A plan that fits these nodes, with its seed. */
+/** A fault plan that has been checked against the running nodes, with its seed. */
 export interface ReadyExperiment {
   readonly plan: FaultPlan;
   readonly seed: number;
   readonly forMs: number;
   readonly nodes: readonly LiveNode[];
   readonly natsPid: () => number | undefined;
-  /** They take no faults until somebody lifts that. */
+  /** Fault injection is disabled on these nodes until an operator enables it again. */
   readonly isBarred: boolean;
 }
 
-/** Nothing is done yet. `left`: whoever wanted it is gone. Failures: FAULT_PLAN_INVALID, ARGUMENT_INVALID, NODE_UNREACHABLE, NODE_AWAY. */
+/**
+ * Loads and checks an experiment without starting it. `signal` stops the polling of process IDs.
+ * Fails with FAULT_PLAN_INVALID, ARGUMENT_INVALID, NODE_UNREACHABLE or NODE_AWAY.
+ */
 export async function readyExperiment(
   dataDir: string,
   {
@@ -81,11 +85,11 @@ export async function readyExperiment(
     seed = Math.floor(realPorts.random.next() * SEED_MAX),
     ...of
   }: ExperimentWanted,
-  left?: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<Result<ReadyExperiment>> {
   const loaded = await loadProfile(profile, forMs);
   if (!loaded.ok) return loaded;
-  const found = await liveNodes(dataDir, left);
+  const found = await liveNodes(dataDir, signal);
   if (!found.ok) return found;
   const { nodes, isGroup } = found.value;
   const plan = aimed(loaded.value, nodes, of);
@@ -95,25 +99,29 @@ export async function readyExperiment(
   const natsPid = () => natsPidOf(dataDir);
   const impossible = whyImpossible(plan.value, { isGroup, hasNats: natsPid() !== undefined });
   if (impossible !== undefined)
-    return wrong('/faults', impossible, 'faults that these nodes can have; `skein sim` has all');
+    return wrong(
+      '/faults',
+      impossible,
+      'faults that these nodes support (`skein sim` supports all faults)',
+    );
   const schedule = liveSchedule({ plan: plan.value, seed, forMs }, nodes);
   const missed = schedule.find(({ target }) => !isThere(target, nodes))?.target;
   if (missed !== undefined) {
     const known = nodes.map(({ name }, at) => `${plannedId(at)} (${name})`).join(', ');
-    return wrong('/faults', `the target ${missed}`, `nodes and threads that run: ${known}`);
+    return wrong('/faults', `the target ${missed}`, `a running node or thread: ${known}`);
   }
   if (schedule.length === 0) {
     const none = `no fault in ${forMs / 1_000} s on ${nodes.length} nodes`;
-    return wrong('/faults', none, 'one at least: another time, plan or group');
+    return wrong('/faults', none, 'at least one fault; change the duration, the plan or the group');
   }
   return success({ plan: plan.value, seed, forMs, nodes, natsPid, isBarred: isBarred(dataDir) });
 }
 
-/** Whether somebody has barred all faults on these nodes. */
+/** Returns whether fault injection is disabled on any of these nodes. */
 export const isBarred = (dataDir: string): boolean =>
   nodeDirsIn(dataDir).some((folder) => existsSync(join(folder, FAULTS_BARRED_FILE)));
 
-/** With the target and the figures that were typed. */
+/** Applies the requested target and parameters to a single-fault plan. */
 function aimed(
   plan: FaultPlan,
   nodes: readonly LiveNode[],
@@ -123,7 +131,7 @@ function aimed(
   const [fault, ...more] = plan.faults ?? [];
   if (!fault || more.length > 0 || plan.draw) {
     const argument = target === undefined ? 'with' : 'target';
-    const expected = 'the name of a single fault, as disk-full; a plan says it in its file';
+    const expected = 'the name of a single fault, such as disk-full; a plan sets this in its file';
     return failure('ARGUMENT_INVALID', { argument, found: plan.title, expected });
   }
   const [node = ''] = target?.split(/[/>]/, 1) ?? [];
@@ -139,12 +147,12 @@ function aimed(
   if (target !== undefined && !shape?.test(target)) {
     const [one = 'n1', two = 'n2'] = names;
     const like = {
-      cluster: 'none: it meets all',
+      cluster: 'no target, because this fault affects the whole cluster',
       node: one,
       thread: `${one}/t1`,
       link: `${one}>${two}`,
     };
-    const expected = kind === 'cluster' ? like.cluster : `a ${kind}, as ${like[kind]}`;
+    const expected = kind === 'cluster' ? like.cluster : `a ${kind}, such as ${like[kind]}`;
     return failure('ARGUMENT_INVALID', { argument: 'target', found: target, expected });
   }
   const planned = target?.replace(/[^/>]+/g, (name) => {
@@ -154,7 +162,7 @@ function aimed(
   const typed = figures?.map((each) => each.split('=', 2) as [string, string?]);
   const odd = typed?.find(([, value]) => !value || Number.isNaN(Number(value)));
   if (odd) {
-    const expected = 'a figure and its number, as status=429';
+    const expected = 'a parameter with a numeric value, such as status=429';
     return failure('ARGUMENT_INVALID', { argument: 'with', found: odd.join('='), expected });
   }
   const own = {
@@ -167,7 +175,7 @@ function aimed(
   return readFaultPlan(JSON.stringify({ ...plan, faults: [own] }), 'the command line');
 }
 
-/** Whether there are such nodes, and threads of them. */
+/** Returns whether the target's nodes and thread exist. */
 function isThere(target: string, nodes: readonly LiveNode[]): boolean {
   const [node = '', thread] = target.split('/');
   const ids = node.split('>').map((id) => nodes[Number(id.slice(2)) - 1]);
@@ -180,30 +188,36 @@ function whyImpossible(
   { isGroup, hasNats }: { readonly isGroup: boolean; readonly hasNats: boolean },
 ): string | undefined {
   const [simulated] = simulatedOnly(plan);
-  if (simulated !== undefined) return `${simulated}, which only a simulated machine can have`;
+  if (simulated !== undefined) return `${simulated}, which only the simulator supports`;
   const names = [...(plan.faults ?? []).map(({ fault }) => fault), ...(plan.draw?.faults ?? [])];
   const deadly = names.find((name) => name === 'crash-node' || name === 'stop-node');
   if (deadly !== undefined && !isGroup)
-    return `${deadly}, and a node by itself that nobody would start again (\`skein up --nodes 3\`)`;
+    return `${deadly} on a standalone node, which nothing would restart (use \`skein up --nodes 3\`)`;
   if (names.includes('server-down') && !hasNats)
-    return 'server-down, and a nats-server that these nodes do not run themselves';
+    return 'server-down with a nats-server that these nodes do not manage';
   return undefined;
 }
 
-/** Of the server that these nodes run themselves. */
+/** Returns the process ID of the nats-server that these nodes manage. */
 export const natsPidOf = (dataDir: string): number | undefined =>
   pidIn(join(dataDir, 'nats', 'nats-server.pid'));
 
-/** Those of a data directory, for whoever wants to break them, with their processes as they are until they have `left`. Failures: NODE_UNREACHABLE, NODE_AWAY. */
+/**
+ * Returns a data directory's nodes as fault targets. Their process IDs are refreshed until `signal`
+ * aborts. Fails with NODE_UNREACHABLE or NODE_AWAY.
+ */
 export async function liveNodes(
   dataDir: string,
-  left?: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<Result<{ readonly nodes: readonly LiveNode[]; readonly isGroup: boolean }>> {
   const client = new ControlClient(dataDir, () => undefined);
   const statusNow = () => client.get<GroupStatus | NodeStatus>('/v1/status');
   const status = await statusNow();
   if (!status.ok)
-    return failure('NODE_UNREACHABLE', { endpoint: dataDir, reason: 'faults need nodes that run' });
+    return failure('NODE_UNREACHABLE', {
+      endpoint: dataDir,
+      reason: 'fault injection needs running nodes',
+    });
   const { value } = status;
   const all = 'nodes' in value ? value.nodes : [{ name: value.node, dataDir }];
   const pids = new Map<string, number | null>();
@@ -213,7 +227,7 @@ export async function liveNodes(
     if (running && 'nodes' in running)
       for (const { name, pid } of running.nodes) pids.set(name, pid);
     else if (running) pids.set(running.node, running.pid);
-    if (!left?.aborted) realPorts.timers.after(LOOK_MS, () => void look());
+    if (!signal?.aborted) realPorts.timers.after(LOOK_MS, () => void look());
   };
   await look();
   const nodes: LiveNode[] = [];
@@ -221,7 +235,7 @@ export async function liveNodes(
     const node = new ControlClient(own);
     const seen = await node.get<NodeStatus>('/v1/status');
     if (!seen.ok)
-      return failure('NODE_AWAY', { reason: `${name} does not answer: ${seen.error.message}` });
+      return failure('NODE_AWAY', { reason: `${name} is not responding: ${seen.error.message}` });
     const { node: id, threads } = seen.value;
     nodes.push({
       name,

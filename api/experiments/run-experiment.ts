@@ -1,4 +1,6 @@
-/** An experiment on nodes that run: what runs meanwhile, and what it leaves beside the data. */
+/**
+ * Runs a chaos experiment on live nodes under load, and stores its report in the data directory.
+ */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
@@ -31,39 +33,42 @@ import type { ExperimentWanted, ReadyExperiment } from './prepare-experiment.ts'
 
 const FIND_MS = 20_000;
 
-/** What runs again and again while faults are at work. */
+/** The load that runs while faults are injected. */
 export interface ExperimentLoad {
   readonly run: ControlRun;
-  /** Begun each second. */
+  /** Runs started per second. */
   readonly rate: number;
-  /** Any other value of a run is a failure. */
+  /** If set, a run with any other output counts as failed. */
   readonly expected?: Json | undefined;
 }
 
-/** One that is about to begin, and whoever watches it. */
+/** The inputs of `runExperiment`. */
 export interface ExperimentBegun {
-  /** Of what it leaves beside the data, from its beginning on. */
+  /** The name of the report folder. */
   readonly name: string;
   readonly dataDir: string;
   readonly wanted: ExperimentWanted;
   readonly ready: ReadyExperiment;
   readonly load: ExperimentLoad;
-  /** Flags of its load, for the commands that repeat it. */
+  /** The load's command-line flags, for the commands that reproduce the experiment. */
   readonly typed?: string;
   readonly by: string;
-  /** Its reason says who. */
+  /** Stops the experiment. The abort reason names who stopped it. */
   readonly stop: AbortSignal;
   readonly tell: (what: string) => void;
 }
 
 const KEEP_MS = 1_000;
-/** Of the time that writing takes it rests so many times as much. */
+/** The pause between report writes is at least this multiple of the time that a write took. */
 const REST = 20;
 
-/** Breaks the nodes, undoes it, and keeps a report while it is under way: whoever looks sees it, and whoever carries it out may be killed. */
+/**
+ * Injects the faults and reverts them. The report is saved periodically, so it shows progress and
+ * survives if this process is killed.
+ */
 export async function carryOut(begun: ExperimentBegun): Promise<{
   readonly report: ExperimentReport;
-  /** Where that is kept. */
+  /** The report folder. */
   readonly folder: Result<string>;
 }> {
   const { name, dataDir, wanted, ready, typed, load, by, stop, tell } = begun;
@@ -86,7 +91,7 @@ export async function carryOut(begun: ExperimentBegun): Promise<{
   const again = commandsAgain(wanted, ready, typed);
   const keep = (report: ExperimentReport) =>
     keepReport(dataDir, { name, report, plan: ready.plan }, again);
-  // One that is damaged holds up nothing.
+  // A corrupt older report must not block the experiment.
   await forgetUnstarted(dataDir).catch(() => undefined);
   const ended = experiment.run();
   let isOver = false;
@@ -106,7 +111,9 @@ export async function carryOut(begun: ExperimentBegun): Promise<{
   return { report, folder: await keep(report) };
 }
 
-/** `expected`: what is no right answer counts as none, however well it looks. */
+/**
+ * Classifies an outcome. A successful run whose output differs from `expected` counts as failed.
+ */
 function endOf(outcome: StructuredOutcome, expected?: Json): RunEnd {
   if (!outcome.ok) {
     const { code, message } = outcome.error;
@@ -115,7 +122,7 @@ function endOf(outcome: StructuredOutcome, expected?: Json): RunEnd {
   const isRight =
     expected === undefined || canonicalJson(outcome.value) === canonicalJson(expected);
   if (isRight) return { answer: 'answered' };
-  const why = `it gave ${JSON.stringify(outcome.value).slice(0, 200)}`;
+  const why = `the run returned ${JSON.stringify(outcome.value).slice(0, 200)}`;
   return { answer: 'failed', code: 'another value', why };
 }
 
@@ -124,7 +131,7 @@ async function runOnce(dataDir: string, run: ControlRun, expected?: Json): Promi
   const ended = await client.run(run, () => undefined);
   if (ended.ok) return endOf(ended.value.outcome, expected);
   const { code, message: why } = ended.error;
-  // Who hears no more of a run knows nothing of its end; what never began has failed.
+  // An interrupted run has an unknown outcome. A run that never started has failed.
   return code === 'RUN_INTERRUPTED'
     ? { answer: 'unknown', code, why }
     : { answer: 'failed', code, why, isRefused: true };
@@ -138,7 +145,7 @@ async function alertsOn(dataDir: string, nodes: readonly LiveNode[]): Promise<re
   return found.ok ? found.value.map(({ summary }) => named(summary)) : [];
 }
 
-/** Its end, also where another node went on with it. */
+/** Returns a run's outcome, even if it failed over to another node. */
 async function findRun(dataDir: string, runId: RunId, expected?: Json): Promise<RunEnd> {
   const client = new ControlClient(dataDir, () => undefined);
   const found = await within(
@@ -155,21 +162,21 @@ async function findRun(dataDir: string, runId: RunId, expected?: Json): Promise<
 const FOLDER = 'chaos';
 const REPORTS_MAX = 20;
 
-/** The name of what an experiment leaves. */
+/** Returns the name of an experiment's report folder. */
 export function reportName(profile: string, startedAtMs: number): string {
   const time = new Date(startedAtMs).toISOString().slice(0, 19).replaceAll(':', '-');
   const name = (profile.split('/').at(-1) ?? '').replace(/\.ya?ml$/, '');
   return `${time}-${name}`;
 }
 
-/** What is kept of an experiment. */
+/** What is stored for an experiment. */
 export interface KeptExperiment {
   readonly name: string;
   readonly report: ExperimentReport;
   readonly plan: FaultPlan;
 }
 
-/** The commands that repeat it. `typed`: the flags of its load. */
+/** Builds the commands that reproduce an experiment. `typed` holds the load's flags. */
 const commandsAgain =
   (
     { profile, target, figures }: ExperimentWanted,
@@ -185,7 +192,9 @@ const commandsAgain =
     ];
   };
 
-/** Beside the data, the newest 20. @returns its folder */
+/**
+ * Saves a report in the data directory and returns its folder. Only the newest 20 reports are kept.
+ */
 export async function keepReport(
   dataDir: string,
   { name, report, plan }: KeptExperiment,
@@ -199,7 +208,7 @@ export async function keepReport(
     const planFile = join(folder, 'plan.yaml');
     await writeFile(planFile, stringify(plan));
     await writeFile(join(folder, 'report.md'), markdownOf(report, again(planFile)));
-    // Whole or not at all: a disk may be full just now.
+    // The report is replaced atomically, because the disk may be full right now.
     await writeFile(join(folder, 'report.new'), `${JSON.stringify(report)}\n`);
     await rename(join(folder, 'report.new'), join(folder, 'report.json'));
     for (const old of reportsIn(dataDir).slice(REPORTS_MAX))
@@ -210,29 +219,29 @@ export async function keepReport(
   }
 }
 
-/** What never began makes room for what does. */
+/** Deletes the reports of experiments that never started. */
 async function forgetUnstarted(dataDir: string): Promise<void> {
   for (const name of reportsIn(dataDir))
     if (readReport(dataDir, name).verdict === 'not started')
       await rm(join(dataDir, FOLDER, name), { recursive: true, force: true });
 }
 
-/** Names of those that are kept, the newest first. */
+/** Lists the names of the stored reports, newest first. */
 export const reportsIn = (dataDir: string): readonly string[] => {
   const folder = join(dataDir, FOLDER);
   const names = existsSync(folder) ? readdirSync(folder).sort().reverse() : [];
   return names.filter((name) => existsSync(join(folder, name, 'report.json')));
 };
 
-/** Longer than whoever carries it out needs to write the next. */
+/** A running experiment saves its report more often than this. */
 const SILENT_MS = 10_000;
 
-/** One of them, as far as it has come. */
+/** Reads a report, which may be incomplete. An abandoned experiment is returned as stopped. */
 export function readReport(dataDir: string, name: string): ExperimentReport {
   const file = join(dataDir, FOLDER, name, 'report.json');
   const report = JSON.parse(readFileSync(file, 'utf8')) as ExperimentReport;
   const isAlone = realPorts.clock.wallMs() - statSync(file).mtimeMs > SILENT_MS;
   if (report.verdict !== 'under way' || !isAlone) return report;
-  const reason = 'whoever carried it out has ended; its faults ended by themselves within 5 s';
+  const reason = 'the process that ran the experiment has exited; its faults expired within 5 s';
   return { ...report, verdict: 'stopped', reasons: [reason] };
 }

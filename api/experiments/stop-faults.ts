@@ -1,4 +1,4 @@
-/** The switch that ends all faults, whoever injects them. */
+/** The emergency stop for all injected faults, regardless of who injected them. */
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,38 +12,41 @@ import { natsPidOf } from './prepare-experiment.ts';
 
 const ANSWER_MS = 5_000;
 
-/** A node, and what became of its faults. */
+/** The result of stopping faults on one node. */
 export interface FaultsEnded {
   readonly folder: string;
   readonly state: string;
-  /** It did not say so. */
+  /** The node did not confirm. */
   readonly isSilent: boolean;
 }
 
-/** Ends all faults on these nodes and bars new ones, without NATS and without the supervisor; `isLifted`: lets them take faults again. */
+/**
+ * Stops all faults on these nodes and disables fault injection. It needs neither NATS nor the
+ * supervisor. With `isLifted`, it enables fault injection again.
+ */
 export async function stopFaults(
   dataDir: string,
   { by, isLifted = false }: { readonly by: string; readonly isLifted?: boolean },
 ): Promise<readonly FaultsEnded[]> {
   const [own = dataDir, ...nodes] = nodeDirsIn(dataDir);
   const folders = nodes.length > 0 ? nodes : [own];
-  // One that stands still could not hear it.
+  // A frozen process could not receive the request.
   if (!isLifted) await letAllGoOn(dataDir);
   return Promise.all(
     folders.map(async (folder) => {
       const file = join(folder, FAULTS_BARRED_FILE);
       if (isLifted) {
         await rm(file, { force: true });
-        return { folder, state: 'takes faults again', isSilent: false };
+        return { folder, state: 'accepts faults again', isSilent: false };
       }
       const barred = await writeFile(file, by, { mode: 0o600 }).catch(reasonOf);
       const state = await endThere(folder, by);
-      // An empty file bars them as well.
+      // An empty file also disables fault injection.
       const isSure = barred === undefined || existsSync(file);
       return {
         folder,
         isSilent: state === SILENT,
-        state: isSure ? state : `${state}, and may take new ones: ${barred}`,
+        state: isSure ? state : `${state}, but may accept new faults: ${barred}`,
       };
     }),
   );
@@ -57,7 +60,7 @@ async function letAllGoOn(dataDir: string): Promise<void> {
   for (const pid of pids) if (pid) signalProcess(pid, 'SIGCONT');
 }
 
-const SILENT = 'does not answer; its faults end by themselves within 5 s';
+const SILENT = 'is not responding; its faults expire within 5 s';
 
 async function endThere(folder: string, by: string): Promise<string> {
   const client = new ControlClient(folder);
@@ -68,6 +71,6 @@ async function endThere(folder: string, by: string): Promise<string> {
     client.post('/v1/nodes/self/faults', wish),
   );
   if (answer === 'late') return SILENT;
-  if (!answer.ok && answer.error.code === 'NODE_UNREACHABLE') return 'does not run';
-  return !answer.ok && answer.error.code === 'FAULTS_BARRED' ? 'has no faults now' : SILENT;
+  if (!answer.ok && answer.error.code === 'NODE_UNREACHABLE') return 'is not running';
+  return !answer.ok && answer.error.code === 'FAULTS_BARRED' ? 'has no active faults' : SILENT;
 }

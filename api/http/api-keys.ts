@@ -1,4 +1,4 @@
-/** Keys of programs that come in by HTTP. One is shown when it is made; the data directory keeps no more than its hash. */
+/** The API key file. A key is shown once, when it is created; the file stores only its hash. */
 
 import { hash, timingSafeEqual } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -21,21 +21,24 @@ import { writeFileDurably } from '../../store/index.ts';
 export const API_KEYS_FILE = 'api-keys.json';
 const KEYS_MAX = 10_000;
 const SECRET_BYTES = 32;
-/** Whoever has a key asks many times: the file is not looked at for each. */
+/** The file is checked for changes at most this often, not on every request. */
 const LOOK_AGAIN_MS = 50;
 
-/** What a key may do, each what those before it may: look, begin and steer runs, steer nodes. */
+/**
+ * The roles of API keys. Each includes those before it: a reader reads, a runner starts and
+ * controls runs, an operator controls nodes.
+ */
 export const ROLES = ['reader', 'runner', 'operator'] as const;
 export type Role = (typeof ROLES)[number];
 
 const KeySchema = Type.Object(
   {
     id: Type.String({ pattern: '^[0-9a-f]{8}$' }),
-    /** For people. */
+    /** A display name. */
     name: Type.String({ minLength: 1, maxLength: 64 }),
     tenant: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
     role: Type.Unsafe<Role>({ type: 'string', enum: ROLES }),
-    /** SHA-256 of the whole key, hex: it is too random to be guessed from that. */
+    /** The SHA-256 of the whole key, in hex. Keys are random enough to need no slow hash. */
     hash: Type.String({ pattern: '^[0-9a-f]{64}$' }),
     createdAtMs: Type.Number(),
     expiresAtMs: Type.Union([Type.Number(), Type.Null()]),
@@ -44,13 +47,14 @@ const KeySchema = Type.Object(
 );
 const check = checker(Type.Object({ keys: Type.Array(KeySchema, { maxItems: KEYS_MAX }) }, closed));
 
-/** A key as it is on record. */
+/** A stored API key. */
 export type ApiKey = Static<typeof KeySchema>;
-/** Whoever came in with one. */
+/** The identity behind an authenticated request. */
 export interface Caller extends Pick<ApiKey, 'id' | 'name' | 'role'> {
   readonly tenant: TenantId;
 }
 
+/** Creates, revokes and verifies the API keys of a data directory. */
 export class ApiKeys {
   readonly #file: string;
   readonly #ports: Pick<Ports, 'clock' | 'random'>;
@@ -59,7 +63,7 @@ export class ApiKeys {
   readonly #onBroken: (error: SkeinError) => void;
   #toldOf = '';
 
-  /** `onBroken`: the file cannot be read, and the keys from before open what they did. */
+  /** `onBroken` is called when the file becomes unreadable. The last valid keys stay in effect. */
   constructor(
     dataDir: string,
     ports: Pick<Ports, 'clock' | 'random'>,
@@ -70,7 +74,7 @@ export class ApiKeys {
     this.#ports = ports;
   }
 
-  /** As the file has them, or had them LOOK_AGAIN_MS ago. Failure: CONFIG_INVALID. */
+  /** Returns the keys, at most RECHECK_MS out of date. Fails with CONFIG_INVALID. */
   list(): Result<readonly ApiKey[]> {
     const file = this.#file;
     const nowMs = this.#ports.clock.monotonicMs();
@@ -90,7 +94,10 @@ export class ApiKeys {
     }
   }
 
-  /** @returns the key itself, which nobody can read again. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE, and those of `list`. */
+  /**
+   * Returns the new key, which cannot be retrieved later. Fails with ARGUMENT_INVALID,
+   * FILE_UNWRITABLE, or as `list` does.
+   */
   create(wish: Pick<ApiKey, 'name' | 'tenant' | 'role' | 'expiresAtMs'>): Result<string> {
     const before = this.#listNow();
     if (!before.ok) return before;
@@ -109,22 +116,22 @@ export class ApiKeys {
     return written.ok ? success(key) : written;
   }
 
-  /** It opens nothing from now on. Failures: ARGUMENT_INVALID, and those of `list`. */
+  /** Revokes a key by ID or name. Fails with ARGUMENT_INVALID, or as `list` does. */
   revoke(wanted: string): Result<ApiKey> {
     const before = this.#listNow();
     if (!before.ok) return before;
     const revoked = before.value.filter(({ id, name }) => id === wanted || name === wanted);
     const [one, other] = revoked;
     if (!one || other) {
-      const found = one ? `${wanted}, which ${revoked.length} keys are called` : wanted;
-      const expected = 'the ID of one: `skein keys` lists them';
+      const found = one ? `${wanted}, which is the name of ${revoked.length} keys` : wanted;
+      const expected = 'the ID of a key (`skein keys` lists them)';
       return failure('ARGUMENT_INVALID', { argument: 'key', found, expected });
     }
     const written = this.#write(before.value.filter((key) => key !== one));
     return written.ok ? success(one) : written;
   }
 
-  /** Who comes with a key; undefined: it opens nothing. */
+  /** Returns the caller that a key identifies, or undefined if the key is unknown or expired. */
   callerOf(key: string): Caller | undefined {
     const [, id] = /^skein_([0-9a-f]{8})_[0-9a-f]{64}$/.exec(key) ?? [];
     const keys = id === undefined ? success([]) : this.list();
@@ -139,7 +146,7 @@ export class ApiKeys {
     return { id: found.id, name: found.name, role: found.role, tenant: found.tenant as TenantId };
   }
 
-  /** Somebody else may have changed them in this moment. */
+  /** Bypasses the cache, because another process may have just changed the file. */
   #listNow(): Result<readonly ApiKey[]> {
     this.#lookedMs = Number.NEGATIVE_INFINITY;
     return this.list();

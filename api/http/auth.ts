@@ -1,4 +1,7 @@
-/** Who comes in by HTTP: by which name, with which key, and how many at once with how much. */
+/**
+ * Authentication and authorisation for the HTTP API: host and origin checks, API keys, and the
+ * policy check.
+ */
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
@@ -6,7 +9,7 @@ import { failure, type Result, type SkeinError, success } from '../../contracts/
 import type { ControlClient } from '../control/client.ts';
 import type { ApiKeys, Caller } from './api-keys.ts';
 
-/** What the entrance has to know of the server. */
+/** The server settings that authentication depends on. */
 export interface Entrance {
   readonly keys: Pick<ApiKeys, 'callerOf'>;
   readonly host: string;
@@ -16,7 +19,7 @@ export interface Entrance {
 
 export const LOOPBACK: ReadonlySet<string> = new Set(['127.0.0.1', 'localhost', '::1']);
 
-/** Pages of others may not ask in the name of whoever looks at them, nor by a name of theirs that leads here. */
+/** Rejects an unknown `Host` or `Origin`, which prevents DNS rebinding and cross-site requests. */
 export function strangerIn(
   { host = '', origin }: IncomingMessage['headers'],
   { host: own, names = [], tls }: Entrance,
@@ -32,14 +35,14 @@ export function strangerIn(
   return undefined;
 }
 
-/** Whoever asks by a name of the certificate has found whom they meant. */
+/** The names in the server's certificate are accepted too. */
 function isCertified(tls: Entrance['tls'], name: string): boolean {
   if (!tls) return false;
   const certificate = new X509Certificate(tls.cert);
   return (isIP(name) ? certificate.checkIP(name) : certificate.checkHost(name)) !== undefined;
 }
 
-/** Failure: API_KEY_REFUSED. */
+/** Authenticates a request by its bearer token. Fails with API_KEY_REFUSED. */
 export function callerIn(
   { authorization = '' }: IncomingMessage['headers'],
   { keys }: Entrance,
@@ -47,11 +50,17 @@ export function callerIn(
   const [, key] = /^Bearer +(\S+)$/i.exec(authorization) ?? [];
   const caller = key === undefined ? undefined : keys.callerOf(key);
   if (caller) return success(caller);
-  const reason = key === undefined ? 'there is none' : 'it opens nothing here, or not any more';
+  const reason =
+    key === undefined
+      ? 'the Authorization header has no bearer token'
+      : 'the key is unknown, expired or revoked';
   return failure('API_KEY_REFUSED', { reason });
 }
 
-/** Whoever changes something is judged by the policy of the node, and on its audit log. Failure: POLICY_DENIED. */
+/**
+ * Checks a change against the node's policy and records it in the audit log. Fails with
+ * POLICY_DENIED.
+ */
 export const permit = (
   {
     node,

@@ -1,4 +1,4 @@
-/** What whoever runs the nodes asks by HTTP, and orders: how each is, what it does, and that it stops. It takes a key that is an operator. */
+/** Cluster operations of the HTTP API: node status, draining, alerts and the kill switch. */
 
 import Type, { type Static } from 'typebox';
 import { closed, failure, type Result, success } from '../../contracts/index.ts';
@@ -29,22 +29,23 @@ const NodeSchema = Type.Object(
     node: textOrNull,
     state: text,
     isReady: Type.Boolean(),
-    why: Type.Array(text, { description: 'Why it is not ready, or what is wrong with it.' }),
+    why: Type.Array(text, { description: 'Why the node is not ready, or what is wrong with it.' }),
     activeRuns: Type.Union([count, Type.Null()]),
     waitingCalls: Type.Union([count, Type.Null()], {
-      description: 'Calls of skills for which there is no slot yet.',
+      description: 'Skill calls that are waiting for a free slot.',
     }),
     memoryMiB: Type.Union([count, Type.Null()]),
-    restarts: Type.Integer({ description: 'That nobody asked for.' }),
-    faults: Type.Array(text, { description: 'That somebody injects on purpose.' }),
+    restarts: Type.Integer({ description: 'The number of unplanned restarts.' }),
+    faults: Type.Array(text, { description: 'Faults that are being injected.' }),
   },
   closed,
 );
-/** One node, for people. */
+/** The status of one node. */
 export type NodeView = Static<typeof NodeSchema>;
 
 async function nodesOf({ node }: Pick<Asked, 'node'>): Promise<Result<NodeView[]>> {
-  // A node that stands still is waited for: by then its group knows more.
+  // Activity is fetched first: it waits for a frozen node, and by then the group's status is more
+  // accurate.
   const looks = await node.get<readonly NodeLook[]>('/v1/activity');
   const status = await node.get<GroupStatus | NodeStatus>('/v1/status');
   if (!status.ok) return status;
@@ -67,7 +68,11 @@ async function nodesOf({ node }: Pick<Asked, 'node'>): Promise<Result<NodeView[]
   return success(
     told.nodes.map(({ name, node: id, state, error, restarts, facts }) => {
       const isSilent = state === 'ready' && looks.ok && !activityOf(name);
-      const troubles = isSilent ? ['it does not answer'] : state === 'ready' ? facts?.troubles : [];
+      const troubles = isSilent
+        ? ['the node is not responding']
+        : state === 'ready'
+          ? facts?.troubles
+          : [];
       return viewOf(name, {
         node: id,
         state,
@@ -97,7 +102,7 @@ const steered = (wish: 'drain' | 'resume', summary: string): Operation =>
   });
 
 const AlertSchema = Type.Object({ summary: text, since: time, advice: text }, closed);
-/** Something that is wrong now. */
+/** An active alert. */
 export type AlertView = Static<typeof AlertSchema>;
 
 const HaltSchema = Type.Object({ id: text, scope: text, reason: text, by: text, at: time }, closed);
@@ -108,8 +113,8 @@ const SCOPE = Type.Unsafe<'all' | 'skill' | 'tenant'>({
 const OrderedSchema = Type.Object(
   {
     id: text,
-    confirmed: Type.Array(text, { description: 'Nodes that have stopped what was meant.' }),
-    failed: Type.Array(text, { description: 'Nodes that have not said so.' }),
+    confirmed: Type.Array(text, { description: 'Nodes that acknowledged the order.' }),
+    failed: Type.Array(text, { description: 'Nodes that did not acknowledge the order.' }),
   },
   closed,
 );
@@ -121,38 +126,43 @@ const orderedOf = ({ record, confirmations }: HaltAnswer): Static<typeof Ordered
 
 const ANSWERING: ReadonlySet<string> = new Set(['ready', 'draining', 'drained']);
 
-/** What a group says of the orders of its nodes; null: one does not answer. */
+/** The halt status of each node in a group. It is null for a node that does not respond. */
 interface GroupHalts {
   readonly nodes: readonly { readonly halts: HaltStatus | null }[];
 }
 
-/** For operators, but for what stands still: that concerns everybody. */
+/**
+ * These operations need the operator role, except `listHalts`, because halts affect every caller.
+ */
 export const CLUSTER: readonly Operation[] = [
   operation('listNodes', {
     method: 'GET',
     path: '/v1/nodes',
     role: 'operator',
     status: 200,
-    summary: 'Lists the nodes, what each does, and why one is not ready.',
+    summary: 'Lists the nodes with their activity and readiness.',
     answer: Type.Object({ nodes: Type.Array(NodeSchema) }, closed),
     does: async (asked) => {
       const nodes = await nodesOf(asked);
       return nodes.ok ? success({ nodes: nodes.value }) : nodes;
     },
   }),
-  steered('drain', 'Lets a node begin nothing more, and answers when what it did is over.'),
-  steered('resume', 'Lets a drained node work again.'),
+  steered(
+    'drain',
+    'Drains a node: it accepts no new work. Responds when its current work has finished.',
+  ),
+  steered('resume', 'Lets a drained node accept work again.'),
   operation('listAlerts', {
     method: 'GET',
     path: '/v1/alerts',
     role: 'operator',
     status: 200,
-    summary: 'Lists what is wrong now, and what to do first.',
+    summary: 'Lists the active alerts, each with a suggested first step.',
     answer: Type.Object({ alerts: Type.Array(AlertSchema) }, closed),
     does: async ({ node }) => {
       const found = await node.get<readonly StandingAlert[]>('/v1/alerts');
       if (!found.ok) return found;
-      // Several nodes may say the same of one, each since it has seen it.
+      // Several nodes may raise the same alert. The earliest one is kept.
       const first = new Map<string, StandingAlert>();
       for (const alert of found.value.toSorted((a, b) => b.sinceMs - a.sinceMs))
         first.set(alert.summary, alert);
@@ -169,12 +179,13 @@ export const CLUSTER: readonly Operation[] = [
     path: '/v1/halts',
     role: 'reader',
     status: 200,
-    summary: 'Lists the orders by which everything, a skill or the own tenant stands still.',
+    summary: 'Lists the active halt orders that apply to the caller.',
     answer: Type.Object(
       {
         halts: Type.Array(HaltSchema),
         away: Type.Array(text, {
-          description: 'Nodes that do not answer: what they alone know is missing in all lists.',
+          description:
+            'Nodes that are not responding. Data that only they hold is missing from all lists.',
         }),
       },
       closed,
@@ -186,7 +197,7 @@ export const CLUSTER: readonly Operation[] = [
         'nodes' in found.value ? found.value.nodes.map(({ halts }) => halts) : [found.value];
       const standing = of
         .flatMap((status) => status?.standing ?? [])
-        // Those of other tenants are the operator's matter.
+        // Only operators see the halts of other tenants.
         .filter(
           ({ scope }) =>
             caller.role === 'operator' || scope.kind !== 'tenant' || scope.name === caller.tenant,
@@ -209,13 +220,13 @@ export const CLUSTER: readonly Operation[] = [
     path: '/v1/halts',
     role: 'operator',
     status: 200,
-    summary: 'Stops everything, a skill or a tenant on all nodes, until it is released.',
+    summary: 'Halts everything, one skill or one tenant on all nodes until the order is released.',
     body: Type.Object({ scope: SCOPE, name: Type.Optional(text), reason }, closed),
     answer: OrderedSchema,
     does: async ({ node, caller, permit, body: { scope: kind, name, reason: why } }) => {
       if ((kind === 'all') !== (name === undefined)) {
         const found = name === undefined ? 'no name' : 'a name';
-        const expected = 'a name for a skill or a tenant, and none for all';
+        const expected = 'a name for scope skill or tenant, and no name for scope all';
         return failure('ARGUMENT_INVALID', { argument: 'name', found, expected });
       }
       const permitted = await permit(kind);
@@ -236,7 +247,7 @@ export const CLUSTER: readonly Operation[] = [
     path: '/v1/halts/{id}/release',
     role: 'operator',
     status: 200,
-    summary: 'Takes an order back, or `all`: what stood still goes on.',
+    summary: 'Releases one halt order, or `all`. Halted work resumes.',
     body: Type.Object({ reason }, closed),
     answer: Type.Object({ released: Type.Array(OrderedSchema) }, closed),
     does: async ({ node, caller, name, permit, body: { reason: why } }) => {

@@ -1,4 +1,7 @@
-/** What happens in runs as server-sent events. Each has its number, so that whoever was cut off goes on after the last that came. */
+/**
+ * Streams run events as server-sent events. Events are numbered, so a client can resume with
+ * `Last-Event-ID`.
+ */
 import type { ServerResponse } from 'node:http';
 import type { Timers } from '../../contracts/index.ts';
 import { isTransient, type RunEvent } from '../../runs/index.ts';
@@ -7,14 +10,19 @@ import { eventOf } from './run-views.ts';
 
 const HEARTBEAT_MS = 15_000;
 
-/** A run that somebody listens to: the node is asked once, however many do, and each reads at their own pace. */
+/**
+ * A run with subscribers. They share one connection to the node, and each reads at its own pace.
+ */
 interface Followed {
-  /** From the first on, as they are sent. */
+  /** All durable events so far, already serialised. */
   readonly events: string[];
-  /** Told that there is more, or of a log line, which is on no record. */
+  /** Called when there are new events, or with a transient event, which is not stored. */
   readonly readers: Set<(line?: string) => void>;
-  readonly left: AbortController;
-  /** Undefined while more may come; false: the node is away. */
+  readonly connection: AbortController;
+  /**
+   * Undefined while more events may come, true at the end, and false if the node became
+   * unavailable.
+   */
   isOver?: boolean;
 }
 
@@ -28,7 +36,11 @@ export class EventStreams {
     this.#timers = timers;
   }
 
-  /** `version`: of a run that is over, by which those who listen to the same share its events; `told`: the last number that came; `isWelcome`: asked now and then. Settles when nobody listens any more, or nothing comes. */
+  /**
+   * Streams a run's events after `lastEventId`, until they end or the client disconnects. `version`
+   * identifies the state of a finished run, so that its subscribers can share events.
+   * `isAuthorized` is checked at each heartbeat.
+   */
   async send(
     response: ServerResponse,
     run: string,
@@ -73,7 +85,7 @@ export class EventStreams {
     });
     const heartbeat = (): void => {
       if (!isAuthorized()) return leave();
-      // Who has read nothing since the last one is not waited for.
+      // A client that has read nothing since the last heartbeat is disconnected.
       if (response.writableNeedDrain && hasStuck) return void response.destroy();
       hasStuck = response.writableNeedDrain;
       if (!hasStuck) write(': still here\n\n');
@@ -94,14 +106,18 @@ export class EventStreams {
     beat.cancel();
     followed.readers.delete(hear);
     if (followed.readers.size === 0) this.#leave(name, followed);
-    // Nothing comes any more: whoever asks again would ask for ever.
+    // Status 204 tells an EventSource to stop reconnecting.
     if (!response.headersSent) response.writeHead(followed.isOver === false ? 503 : 204);
     response.end();
   }
 
   #follow(run: string, name: string): Followed {
-    const followed: Followed = { events: [], readers: new Set(), left: new AbortController() };
-    const { events, readers, left } = followed;
+    const followed: Followed = {
+      events: [],
+      readers: new Set(),
+      connection: new AbortController(),
+    };
+    const { events, readers, connection } = followed;
     const hear = (event: RunEvent): void => {
       const seen = eventOf(event);
       if (!seen) return;
@@ -111,9 +127,10 @@ export class EventStreams {
       for (const tell of readers) tell(isKept ? undefined : text);
     };
     this.#followed.set(name, followed);
-    void this.#node.follow(run, hear, left.signal).then(({ ok }) => {
+    void this.#node.follow(run, hear, connection.signal).then(({ ok }) => {
       followed.isOver = ok;
-      // It may be retried: whoever asks for one that was open asks again.
+      // The run may be retried, so later subscribers must not reuse the events of a run that was
+      // open.
       if (name === run || !ok) this.#leave(name, followed);
       for (const tell of readers) tell();
     });
@@ -121,7 +138,7 @@ export class EventStreams {
   }
 
   #leave(name: string, followed: Followed): void {
-    followed.left.abort();
+    followed.connection.abort();
     if (this.#followed.get(name) === followed) this.#followed.delete(name);
   }
 }

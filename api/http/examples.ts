@@ -1,4 +1,6 @@
-/** An example of whatever a schema allows: of its own `examples`, or made from names that mean the same everywhere. */
+/**
+ * Generates an example for a schema, from its own `examples` or from a table of common field names.
+ */
 
 interface Schema {
   readonly type?: string;
@@ -23,7 +25,7 @@ const SAID: Readonly<Record<string, unknown>> = {
   state: 'succeeded',
   name: 'go',
   kind: 'signal',
-  detail: 'what was wrong, and where',
+  detail: 'what went wrong, and where',
   code: 'PLAN_INVALID',
   correlationId: ID.repeat(2),
   parentId: ID,
@@ -49,21 +51,21 @@ const SAID: Readonly<Record<string, unknown>> = {
   embedding: 0.25,
   id: ID,
   signature: 'mN3…',
-  needed: 'it passes',
+  needed: 'the policy allows it',
   dimensions: 384,
   index: 0,
   approversNeeded: 1,
-  reasons: 'prices permits it',
+  reasons: 'permitted by prices',
   permits: 'prices',
   forbids: 'freeze',
   verdict: 'approve',
   reason: 'not on a Friday',
 };
 
-/** Of what went well. */
+/** Nullable fields that are null in a successful response. */
 const NOTHING: ReadonlySet<string> = new Set(['code', 'error', 'deniedBy', 'reason', 'next']);
 
-/** `name`: of the field that it is for. */
+/** `name` is the name of the field that the schema describes. */
 export function exampleOf(schema: unknown, name = ''): unknown {
   const { type, anyOf, properties, required = [], items, minimum = 0, ...rest } = schema as Schema;
   if (rest.examples) return rest.examples[0];

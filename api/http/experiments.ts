@@ -1,4 +1,7 @@
-/** Faults on purpose by HTTP: what they would do to whom, one experiment at a time, what it has shown, and the switch that ends them all. For operators. */
+/**
+ * Chaos operations of the HTTP API: preview, run and inspect experiments, one at a time, and stop
+ * all faults.
+ */
 
 import Type, { type Static } from 'typebox';
 import type { ExperimentReport } from '../../chaos/index.ts';
@@ -19,7 +22,7 @@ const LOOK_AGAIN_MS = 20;
 const BEGIN_MS = 5_000;
 const DONE = Type.Object({ done: Type.Boolean() }, closed);
 
-/** The engine of faults is large, and most doors never break anything. */
+/** The chaos engine is large, and most servers never use it. */
 const load = async () => ({
   ...(await import('../experiments/index.ts')),
   ...(await import('../../chaos/index.ts')),
@@ -32,14 +35,21 @@ const Wanted = Type.Object(
       maxLength: 100,
       pattern: '^[a-z][a-z0-9-]*$',
       examples: ['paused-nodes'],
-      description: 'One of those that are listed, or the name of a single fault.',
+      description: 'The name of a listed fault plan, or of a single fault.',
     }),
     seed: Type.Optional(Type.Integer({ minimum: 0, maximum: 2 ** 32 })),
     forMs: Type.Optional(
-      Type.Integer({ minimum: 1_000, maximum: 3_600_000, description: 'Default: half a minute.' }),
+      Type.Integer({
+        minimum: 1_000,
+        maximum: 3_600_000,
+        description: 'How long faults are injected. Defaults to 30 seconds.',
+      }),
     ),
     target: Type.Optional(
-      Type.String({ maxLength: 200, description: 'Of a single fault: `n2`, `n2/t1`, `n1>n2`.' }),
+      Type.String({
+        maxLength: 200,
+        description: 'The target of a single fault: `n2`, `n2/t1`, `n1>n2`.',
+      }),
     ),
     figures: Type.Optional(
       Type.Unsafe<Readonly<Record<string, number>>>({
@@ -47,7 +57,7 @@ const Wanted = Type.Object(
         additionalProperties: { type: 'number' },
         maxProperties: 20,
         examples: [{ status: 429 }],
-        description: 'Of a single fault; see docs/faults.md.',
+        description: 'The parameters of a single fault; see docs/faults.md.',
       }),
     ),
   },
@@ -56,11 +66,17 @@ const Wanted = Type.Object(
 const Begin = Type.Object(
   {
     ...Wanted.properties,
-    skill: Type.Optional(Type.String({ maxLength: 200, description: 'Runs meanwhile.' })),
-    input: Type.Optional(Type.Unknown({ description: 'Of the skill; any JSON.' })),
-    expected: Type.Optional(Type.Unknown({ description: 'Any other value is a failure.' })),
+    skill: Type.Optional(
+      Type.String({ maxLength: 200, description: 'The skill that runs as load.' }),
+    ),
+    input: Type.Optional(Type.Unknown({ description: 'The input of that skill. Any JSON.' })),
+    expected: Type.Optional(
+      Type.Unknown({
+        description: 'The expected output. A run with any other output counts as failed.',
+      }),
+    ),
     rate: Type.Optional(
-      Type.Integer({ minimum: 0, maximum: 1_000, description: 'Runs begun each second.' }),
+      Type.Integer({ minimum: 0, maximum: 1_000, description: 'Runs started per second.' }),
     ),
   },
   closed,
@@ -71,7 +87,7 @@ const FaultSchema = Type.Object(
     fault: text,
     target: text,
     with: text,
-    atMs: Type.Number({ description: 'After the first fault.' }),
+    atMs: Type.Number({ description: 'The time since the first fault.' }),
     forMs: ms,
   },
   closed,
@@ -83,11 +99,11 @@ const CheckSchema = Type.Object(
     forMs: ms,
     nodes: Type.Array(text),
     faults: Type.Array(FaultSchema),
-    isBarred: Type.Boolean({ description: 'The nodes take no faults until that is lifted.' }),
+    isBarred: Type.Boolean({ description: 'Fault injection is disabled on the nodes.' }),
   },
   closed,
 );
-/** What a plan would do to whom. */
+/** A preview of the faults that an experiment would inject, and their targets. */
 export type ExperimentCheckView = Static<typeof CheckSchema>;
 
 const summary = {
@@ -97,25 +113,27 @@ const summary = {
   startedAt: Type.String({ format: 'date-time' }),
   forMs: ms,
   by: text,
-  about: Type.Array(text, { description: 'Whom faults were done to.' }),
+  about: Type.Array(text, { description: 'The targets of the faults.' }),
   verdict: Type.String({
     description: '`under way`, `passed`, `failed`, `stopped`, `no effect` or `not started`.',
   }),
 };
 const SummarySchema = Type.Object(summary, closed);
-/** One line of a list. */
+/** An experiment as it appears in a list. */
 export type ExperimentSummaryView = Static<typeof SummarySchema>;
 
 const ExperimentSchema = Type.Object(
   {
     ...summary,
-    isOwn: Type.Boolean({ description: 'It can be ended by its ID.' }),
-    reasons: Type.Array(text, { description: 'Why it has not passed.' }),
+    isOwn: Type.Boolean({
+      description: 'This server runs the experiment, so it can be ended by its ID.',
+    }),
+    reasons: Type.Array(text, { description: 'Why the experiment did not pass.' }),
     faults: Type.Array(FaultSchema),
     figures: Type.Array(
       Type.Object(
         {
-          what: Type.String({ description: '`runs`, or `questions` between nodes.' }),
+          what: Type.String({ description: '`runs`, or `questions` for requests between nodes.' }),
           when: Type.String({ description: '`before`, `during` or `after` the faults.' }),
           count,
           answered: count,
@@ -128,32 +146,34 @@ const ExperimentSchema = Type.Object(
       ),
     ),
     hits: Type.Array(Type.Object({ node: text, what: text, count }, closed), {
-      description: 'What the faults have done.',
+      description: 'How often each fault took effect.',
     }),
-    undoneBy: Type.Array(text, { description: 'Nodes that say that nothing is wrong any more.' }),
+    undoneBy: Type.Array(text, {
+      description: 'Nodes that confirmed that their faults were reverted.',
+    }),
     recoveredAfterMs: Type.Union([ms, Type.Null()], {
-      description: 'From the last fault until everything worked again.',
+      description: 'The time from the last fault until everything worked again.',
     }),
-    alerts: Type.Array(text, { description: 'What people were told meanwhile.' }),
+    alerts: Type.Array(text, { description: 'Alerts raised during the experiment.' }),
     worst: Type.Array(
       Type.Object(
         { id: text, answer: text, elapsedMs: ms, code: Type.Union([text, Type.Null()]) },
         closed,
       ),
-      { description: 'The runs that went worst.' },
+      { description: 'The runs with the worst outcomes.' },
     ),
-    said: Type.Array(text, { description: 'What has happened, while it is under way.' }),
-    picture: Type.String({ description: 'SVG: how long answers took, and the faults.' }),
+    said: Type.Array(text, { description: 'The progress log of a running experiment.' }),
+    picture: Type.String({ description: 'An SVG chart of latencies and faults.' }),
   },
   closed,
 );
-/** One experiment, also while it is under way. */
+/** The report of an experiment, which may still be running. */
 export type ExperimentView = Static<typeof ExperimentSchema>;
 
-/** By data directory: what this process carries out. */
+/** The experiment that this process is running, by data directory. */
 const underWay = new Map<string, { readonly id: string; readonly stop: AbortController }>();
 
-/** What is over does not change, and is long to read. */
+/** Caches the summaries of finished experiments, whose reports are large and never change. */
 let kept: ReadonlyMap<string, ExperimentSummaryView> = new Map();
 
 const rounded = (value: number | null): number | null =>
@@ -230,13 +250,16 @@ async function checked(asked: Pick<Asked<unknown, Wish>, 'dataDir' | 'body'>) {
   return readyExperiment(asked.dataDir, wantedOf(asked.body), AbortSignal.abort());
 }
 
-/** Settles when it is begun. Failures: those of `readyExperiment`, FAULTS_UNDER_WAY, POLICY_DENIED. */
+/**
+ * Resolves once the experiment has started. Fails with FAULTS_UNDER_WAY, POLICY_DENIED, or as
+ * `prepareExperiment` does.
+ */
 async function begin(
   asked: Asked<unknown, Static<typeof Begin>>,
 ): Promise<Result<{ readonly id: string }>> {
   const { dataDir, caller, body, permit } = asked;
   const { readyExperiment, carryOut, reportName, reportsIn, isBarred } = await load();
-  const busy = () => failure('FAULTS_UNDER_WAY', { by: 'an experiment that was begun here' });
+  const busy = () => failure('FAULTS_UNDER_WAY', { by: 'started through this server' });
   if (underWay.has(dataDir)) return busy();
   const { skill = GREETING.skill, input = body.skill ? undefined : GREETING.input } = body;
   const skills = await skillsOf(asked);
@@ -244,7 +267,7 @@ async function begin(
   const name = skill.replace(/@.*/, '');
   if (!skills.value.some((each) => each.name === name))
     return failure('SKILL_NOT_FOUND', { skill });
-  if (isBarred(dataDir)) return failure('FAULTS_BARRED', { by: 'somebody' });
+  if (isBarred(dataDir)) return failure('FAULTS_BARRED', { by: 'an operator' });
   const stop = new AbortController();
   const ended = new AbortController();
   const ready = await readyExperiment(dataDir, wantedOf(body), ended.signal);
@@ -278,7 +301,7 @@ async function begin(
   };
   done.then(end, end);
   const { clock, timers } = realPorts;
-  // Whoever asks for it next finds it.
+  // Waits for the first report, so that the client's next request finds the experiment.
   for (const sinceMs = clock.monotonicMs(); !reportsIn(dataDir).includes(id); ) {
     if (clock.monotonicMs() - sinceMs > BEGIN_MS) break;
     await sleep(timers, LOOK_AGAIN_MS);
@@ -297,7 +320,7 @@ const switched = (id: 'stopFaults' | 'allowFaults', summary: string): Operation 
     does: async ({ dataDir, caller, permit }) => {
       const isLifted = id === 'allowFaults';
       const permitted = await permit();
-      // Nodes that cannot say so are no reason to leave them broken.
+      // Faults are stopped even if the nodes are too broken to evaluate the policy.
       if (!permitted.ok && (isLifted || permitted.error.code === 'POLICY_DENIED')) return permitted;
       underWay.get(dataDir)?.stop.abort(caller.name);
       const { stopFaults } = await load();
@@ -306,13 +329,13 @@ const switched = (id: 'stopFaults' | 'allowFaults', summary: string): Operation 
     },
   });
 
-/** For operators alone. */
+/** All of these need the operator role. */
 export const EXPERIMENTS: readonly Operation[] = [
   operation('listFaultPlans', {
     method: 'GET',
     path: '/v1/fault-plans',
     ...operator,
-    summary: 'Lists what can be done to the nodes on purpose: plans of faults, and single ones.',
+    summary: 'Lists the fault plans and single faults that can run on live nodes.',
     answer: Type.Object(
       {
         plans: Type.Array(
@@ -325,7 +348,7 @@ export const EXPERIMENTS: readonly Operation[] = [
       const { faultProfiles, FAULTS } = await load();
       const plans = (await faultProfiles()).filter(({ isLive }) => isLive);
       const faults = Object.values(FAULTS).filter(
-        // A plan of the same name goes before it.
+        // A plan takes precedence over a fault of the same name.
         ({ isSimulatedOnly, name }) =>
           !isSimulatedOnly && !plans.some((plan) => plan.name === name),
       );
@@ -342,7 +365,7 @@ export const EXPERIMENTS: readonly Operation[] = [
     path: '/v1/experiments/check',
     ...operator,
     body: Wanted,
-    summary: 'Says what a plan would do to whom; nothing is done.',
+    summary: 'Previews the faults and targets of an experiment without injecting anything.',
     answer: CheckSchema,
     isQuestion: true,
     does: async (asked) => {
@@ -373,7 +396,7 @@ export const EXPERIMENTS: readonly Operation[] = [
     role: 'operator',
     status: 201,
     body: Begin,
-    summary: 'Breaks the nodes as a plan says, under a load, and undoes it.',
+    summary: "Starts an experiment: injects a plan's faults under load, then reverts them.",
     answer: Type.Object({ id: text }, closed),
     does: begin,
   }),
@@ -381,11 +404,11 @@ export const EXPERIMENTS: readonly Operation[] = [
     method: 'GET',
     path: '/v1/experiments',
     ...operator,
-    summary: 'Lists the experiments, the newest first.',
+    summary: 'Lists experiments, newest first.',
     answer: Type.Object(
       {
         experiments: Type.Array(SummarySchema),
-        isBarred: Type.Boolean({ description: 'The nodes take no faults now.' }),
+        isBarred: Type.Boolean({ description: 'Fault injection is disabled on the nodes.' }),
       },
       closed,
     ),
@@ -405,7 +428,7 @@ export const EXPERIMENTS: readonly Operation[] = [
     method: 'GET',
     path: '/v1/experiments/{id}',
     ...operator,
-    summary: 'Shows what an experiment has done and found.',
+    summary: 'Returns the report of an experiment.',
     answer: ExperimentSchema,
     does: async ({ dataDir, name }) => {
       const { reportsIn, readReport } = await load();
@@ -413,7 +436,10 @@ export const EXPERIMENTS: readonly Operation[] = [
       const isOwn = underWay.get(dataDir)?.id === name;
       if (known.includes(name))
         return success(await viewOf(name, readReport(dataDir, name), isOwn));
-      const expected = known.length === 0 ? 'one that was begun' : 'one of those that are listed';
+      const expected =
+        known.length === 0
+          ? 'the ID of an experiment (none has run yet)'
+          : 'the ID of a listed experiment';
       return failure('ARGUMENT_INVALID', { argument: 'id', found: name.slice(0, 100), expected });
     },
   }),
@@ -421,7 +447,7 @@ export const EXPERIMENTS: readonly Operation[] = [
     method: 'POST',
     path: '/v1/experiments/{id}/end',
     ...operator,
-    summary: 'Undoes what an experiment has done, and lets it report.',
+    summary: 'Ends an experiment early: reverts its faults and writes its report.',
     body: Type.Object({}, closed),
     answer: DONE,
     does: async ({ dataDir, name, permit, caller }) => {
@@ -432,6 +458,6 @@ export const EXPERIMENTS: readonly Operation[] = [
       return success({ done: current?.id === name });
     },
   }),
-  switched('stopFaults', 'Ends all faults on all nodes at once, and bars new ones.'),
-  switched('allowFaults', 'Lets the nodes take faults again.'),
+  switched('stopFaults', 'Stops all faults on all nodes immediately and disables fault injection.'),
+  switched('allowFaults', 'Enables fault injection again.'),
 ];

@@ -1,4 +1,4 @@
-/** What a plan would come to, as programs and people are told it before anything is done. */
+/** The forecast of a plan, as the HTTP API presents it. */
 import Type, { type Static } from 'typebox';
 import { closed, type Plan } from '../../contracts/index.ts';
 import type { Forecast } from '../../runtime/index.ts';
@@ -9,7 +9,7 @@ const span = Type.Array(Type.Number(), {
   minItems: 2,
   maxItems: 2,
   examples: [[120, 340]],
-  description: 'The least and the most.',
+  description: 'The minimum and the maximum.',
 });
 const spanOrNull = Type.Union([span, Type.Null()]);
 
@@ -18,7 +18,7 @@ export const PlanTextSchema = Type.Object(
     text: Type.String({
       minLength: 1,
       maxLength: 1_000_000,
-      description: 'Of a plan file: YAML or JSON.',
+      description: 'The contents of a plan file, in YAML or JSON.',
       examples: ['plan: greet\nsteps:\n  - { id: a, skill: hello, input: { name: Ada } }\n'],
     }),
     input: Type.Optional(Type.Unknown({ description: 'Any JSON.' })),
@@ -28,7 +28,7 @@ export const PlanTextSchema = Type.Object(
 
 export const ForecastSchema = Type.Object(
   {
-    plan: Type.Unknown({ description: 'As it was read; it can be run so.' }),
+    plan: Type.Unknown({ description: 'The parsed plan, which can be submitted as a run.' }),
     steps: Type.Array(
       Type.Object(
         {
@@ -42,7 +42,7 @@ export const ForecastSchema = Type.Object(
               {
                 call: text,
                 verdict: Type.String({
-                  description: 'allowed, asks (people), depends or denied',
+                  description: '`allowed`, `asks` (needs approval), `depends` or `denied`.',
                   examples: ['allowed'],
                 }),
                 why: texts,
@@ -55,16 +55,19 @@ export const ForecastSchema = Type.Object(
       ),
     ),
     runs: Type.Integer({
-      description: 'Earlier runs that the figures go by; 0: limits of skills.',
+      description:
+        'The number of earlier runs behind the estimates. If 0, they come from the limits of the skills.',
     }),
     elapsedMs: spanOrNull,
     tokens: spanOrNull,
     cost: spanOrNull,
-    problems: Type.Array(text, { description: 'What is too small, or may be missing.' }),
+    problems: Type.Array(text, {
+      description: 'Budgets that are too small, and values that may be missing.',
+    }),
   },
   closed,
 );
-/** What a plan would come to. */
+/** The estimated duration, cost and permissions of a plan. */
 export type ForecastView = Static<typeof ForecastSchema>;
 
 const pair = (given: readonly [number, number] | null | undefined) =>
@@ -85,10 +88,10 @@ export const forecastOf = (plan: Plan, told: Forecast): ForecastView => ({
   tokens: pair(told.expected.tokens),
   cost: pair(told.expected.cost),
   problems: [
-    ...told.risks.map(({ step, reference }) => `${step} reads ${reference}, which may be left out`),
+    ...told.risks.map(({ step, reference }) => `${step} reads ${reference}, which may be missing`),
     ...told.short.map(
       ({ figure, most, isCertain }) =>
-        `its budget of ${most} ${figure} ${isCertain ? 'is' : 'may be'} too small`,
+        `the budget of ${most} ${figure} ${isCertain ? 'is' : 'may be'} too small`,
     ),
   ],
 });

@@ -1,4 +1,4 @@
-/** What people decide and look up about skills by HTTP: approvals, the policy, the audit log; and the actors of skills. */
+/** Operations of the HTTP API for approvals, the policy, the audit log and skill actors. */
 
 import Type, { type Static } from 'typebox';
 import { closed, failure, type Json, type Result, success } from '../../contracts/index.ts';
@@ -22,7 +22,7 @@ const ApprovalSchema = Type.Object(
     arguments: Type.Array(Type.Unknown()),
     risk: text,
     state: Type.String({
-      description: 'waiting, approved, denied, used or expired',
+      description: '`waiting`, `approved`, `denied`, `used` or `expired`.',
       examples: ['waiting'],
     }),
     correlationId: text,
@@ -33,15 +33,17 @@ const ApprovalSchema = Type.Object(
     deniedBy: textOrNull,
     reason: textOrNull,
     tenant: text,
-    contentHash: Type.String({ description: 'Of the skill.' }),
-    actionHash: Type.String({ description: 'What people sign, beside their verdict.' }),
+    contentHash: Type.String({ description: 'The content hash of the skill.' }),
+    actionHash: Type.String({
+      description: 'The hash that approvers sign together with their verdict.',
+    }),
     withoutPeople: Type.String({
-      description: 'What lets such actions pass from now on, for whoever keeps policy.cedar.',
+      description: 'A rule for policy.cedar that would allow such actions without approval.',
     }),
   },
   closed,
 );
-/** An action of a skill that waits for people, or waited. */
+/** A skill's request for approval of an action, pending or decided. */
 export type ApprovalOfCaller = Static<typeof ApprovalSchema>;
 
 const approvalOf = (view: ApprovalView): ApprovalOfCaller => ({
@@ -64,7 +66,7 @@ const approvalOf = (view: ApprovalView): ApprovalOfCaller => ({
   expiresAt: new Date(view.expiresAtMs).toISOString(),
 });
 
-/** Failure: APPROVAL_NOT_FOUND, also for those of other tenants. */
+/** Fails with APPROVAL_NOT_FOUND, also if the approval belongs to another tenant. */
 async function ownApproval({ node, caller, name }: Asked): Promise<Result<ApprovalView>> {
   const found = await node.get<ApprovalView>(`/v1/approvals/${encodeURIComponent(name)}`);
   const isOwn = !found.ok || found.value.request.principal.tenant === caller.tenant;
@@ -74,22 +76,31 @@ async function ownApproval({ node, caller, name }: Asked): Promise<Result<Approv
 const VoteSchema = Type.Object(
   {
     verdict: Type.Unsafe<Vote['verdict']>({ type: 'string', enum: ['approve', 'deny'] }),
-    by: Type.String({ minLength: 1, maxLength: 64, description: 'A name of approvers.yaml.' }),
+    by: Type.String({
+      minLength: 1,
+      maxLength: 64,
+      description: "An approver's name from approvers.yaml.",
+    }),
     reason: Type.Optional(Type.String({ minLength: 1, maxLength: 500 })),
-    signature: Type.String({ maxLength: 100, description: 'Ed25519, base64; see docs/http.md.' }),
+    signature: Type.String({
+      maxLength: 100,
+      description: 'An Ed25519 signature in base64; see docs/http.md.',
+    }),
   },
   closed,
 );
 
 const ExplanationSchema = Type.Object(
   {
-    decision: Type.String({ description: 'Its ID: equal questions under one policy have one.' }),
+    decision: Type.String({
+      description: 'The decision ID. Identical requests under the same policy share it.',
+    }),
     allowed: Type.Boolean(),
     risk: text,
     reasons: texts,
-    permits: Type.Array(text, { description: 'Policies that permit it.' }),
-    forbids: Type.Array(text, { description: 'Policies that forbid it.' }),
-    needed: Type.Array(text, { description: 'What stands in its way; empty: it passes.' }),
+    permits: Type.Array(text, { description: 'The policies that permit the call.' }),
+    forbids: Type.Array(text, { description: 'The policies that forbid the call.' }),
+    needed: Type.Array(text, { description: 'What the call still needs. Empty if it is allowed.' }),
   },
   closed,
 );
@@ -108,20 +119,22 @@ const AuditSchema = Type.Object(
   {
     at: time,
     type: text,
-    by: Type.String({ description: 'A skill, or the name of a key.' }),
+    by: Type.String({ description: 'A skill, or the name of an API key.' }),
     action: text,
     on: text,
     decision: textOrNull,
     risk: textOrNull,
     code: textOrNull,
-    count: Type.Integer({ description: 'Within a second; equal ones are one record.' }),
+    count: Type.Integer({
+      description: 'Identical events within one second are counted in one record.',
+    }),
     correlationId: textOrNull,
   },
   closed,
 );
 function auditOf(entry: AuditEntry): Static<typeof AuditSchema> {
   const record = decisionIn(entry);
-  // Whatever else concerns a tenant says who and what in the same words.
+  // Other audit entries of a tenant use the same fields for the principal and the action.
   const facts = Object(entry.body) as Readonly<Record<string, Json | undefined>>;
   const { principal, action = facts.call, resource } = record?.request ?? Object(facts);
   const textOf = (value: unknown): string | null => (value ? String(value) : null);
@@ -144,7 +157,7 @@ const Audit = Type.Object(
     since: Type.Optional(time),
     until: Type.Optional(time),
     skill: Type.Optional(skillName),
-    denied: Type.Optional(Type.Literal('true', { description: 'Denials alone.' })),
+    denied: Type.Optional(Type.Literal('true', { description: 'Returns only denials.' })),
     limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000, description: 'Default 100.' })),
   },
   closed,
@@ -152,12 +165,16 @@ const Audit = Type.Object(
 
 const Message = Type.Object(
   {
-    key: Type.String({ minLength: 1, maxLength: 512, description: 'Which of its actors.' }),
+    key: Type.String({
+      minLength: 1,
+      maxLength: 512,
+      description: 'The key that identifies the actor.',
+    }),
     type: Type.String({
       minLength: 1,
       maxLength: 64,
       examples: ['list'],
-      description: 'One that the skill names.',
+      description: 'A message type that the skill declares.',
     }),
     payload: Type.Optional(Type.Unknown({ description: 'Any JSON.' })),
     timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: 600_000 })),
@@ -165,14 +182,13 @@ const Message = Type.Object(
   closed,
 );
 
-/** Of approvals, policy, audit log and actors. */
 export const GOVERNANCE: readonly Operation[] = [
   operation('listApprovals', {
     method: 'GET',
     path: '/v1/approvals',
     role: 'reader',
     status: 200,
-    summary: 'Lists what skills have asked people for, the newest first.',
+    summary: 'Lists approval requests, newest first.',
     answer: Type.Object({ approvals: Type.Array(ApprovalSchema) }, closed),
     does: async ({ node, caller: { tenant } }) => {
       const path = `/v1/tenants/${encodeURIComponent(tenant)}/approvals`;
@@ -185,7 +201,7 @@ export const GOVERNANCE: readonly Operation[] = [
     path: '/v1/approvals/{id}',
     role: 'reader',
     status: 200,
-    summary: 'Shows one of them.',
+    summary: 'Returns one approval request.',
     answer: ApprovalSchema,
     does: async (asked) => {
       const found = await ownApproval(asked);
@@ -197,7 +213,7 @@ export const GOVERNANCE: readonly Operation[] = [
     path: '/v1/approvals/{id}/vote',
     role: 'reader',
     status: 200,
-    summary: 'Approves or denies exactly this action, in the name of whoever has signed it.',
+    summary: "Approves or denies exactly this action, with an approver's signature.",
     body: VoteSchema,
     answer: ApprovalSchema,
     does: async (asked) => {
@@ -215,7 +231,7 @@ export const GOVERNANCE: readonly Operation[] = [
     path: '/v1/policy/evaluate',
     role: 'reader',
     status: 200,
-    summary: 'Says whether a skill might make a call, and what it would take; nobody makes it.',
+    summary: "Evaluates whether the policy would allow a skill's call, without making the call.",
     body: Type.Object(
       {
         skill: skillName,
@@ -240,7 +256,7 @@ export const GOVERNANCE: readonly Operation[] = [
     path: '/v1/policy/decisions/{id}',
     role: 'reader',
     status: 200,
-    summary: 'Explains a decision of the policy, by its ID from an error or the audit log.',
+    summary: 'Explains a policy decision. Its ID comes from an error or the audit log.',
     answer: ExplanationSchema,
     isCostly: true,
     does: async ({ node, caller, name: decision }) => {
@@ -257,7 +273,8 @@ export const GOVERNANCE: readonly Operation[] = [
     role: 'reader',
     status: 200,
     query: Audit,
-    summary: 'Lists what skills were denied, what they changed, and what was done by HTTP.',
+    summary:
+      'Lists audit log records: denials, changes made by skills, and changes made through this API.',
     isCostly: true,
     answer: Type.Object({ records: Type.Array(AuditSchema) }, closed),
     does: async ({ node, caller: { tenant }, query: { since, until, denied, ...filter } }) => {
@@ -279,7 +296,7 @@ export const GOVERNANCE: readonly Operation[] = [
     path: '/v1/actors',
     role: 'reader',
     status: 200,
-    summary: 'Lists the actors of skills that are awake.',
+    summary: 'Lists the active skill actors.',
     answer: Type.Object(
       { actors: Type.Array(Type.Object({ skill: text, key: text }, closed)) },
       closed,
@@ -298,7 +315,7 @@ export const GOVERNANCE: readonly Operation[] = [
     role: 'runner',
     status: 200,
     body: Message,
-    summary: 'Sends a message to an actor of a skill, wherever it lives, and gives its reply.',
+    summary: 'Sends a message to a skill actor on any node and returns its reply.',
     answer: Type.Object({ reply: Type.Unknown() }, closed),
     does: async ({ node, caller: { tenant }, quotas, name: skill, body, permit }) => {
       const busy = quotas.pace(tenant);

@@ -1,4 +1,4 @@
-/** The answer to `GET /v1/health`. */
+/** The response to `GET /v1/health`. */
 import { within } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
@@ -11,7 +11,10 @@ interface Health {
   readonly reason?: string;
 }
 
-/** Anybody may ask, so the status is fetched at most once a second and is not waited for any longer. */
+/**
+ * The route needs no key, so the status is fetched at most once a second and awaited for at most a
+ * second.
+ */
 const STATUS_MS = 1_000;
 const latest = new WeakMap<ControlClient, Promise<Health>>();
 

@@ -4,22 +4,26 @@ import { type Failure, failure } from '../../contracts/index.ts';
 import type { BodyBound } from '../control/socket.ts';
 import type { Caller } from './api-keys.ts';
 
-/** Of one tenant, those that listen or wait among them. */
+/** Open requests per tenant, including event streams and long polls. */
 const REQUESTS_MAX = 1_000;
-/** Of all requests that are not answered yet. */
+/** The total size of the bodies of all open requests. */
 const BODIES_BYTES = 128 * 1024 * 1024;
 
-/** Keeps one tenant from taking all the room, and all of them from taking all the memory. */
+/** Stops one tenant from taking all capacity, and all tenants together from taking all memory. */
 export class Crowd {
   readonly #open = new Map<string, number>();
-  /** Of bodies, by tenant. */
+  /** Body bytes of open requests, by tenant. */
   readonly #bytes = new Map<string, number>();
 
-  /** Counts a request until it is answered. Failure: QUOTA_EXCEEDED. */
+  /** Counts a request until its response closes. Fails with QUOTA_EXCEEDED. */
   enter({ tenant }: Pick<Caller, 'tenant'>, response: ServerResponse): Failure | undefined {
     const open = this.#open.get(tenant) ?? 0;
     if (open >= REQUESTS_MAX)
-      return failure('QUOTA_EXCEEDED', { tenant, quota: 'requests at once', limit: REQUESTS_MAX });
+      return failure('QUOTA_EXCEEDED', {
+        tenant,
+        quota: 'concurrent requests',
+        limit: REQUESTS_MAX,
+      });
     this.#open.set(tenant, open + 1);
     response.once('close', () => {
       const left = (this.#open.get(tenant) ?? 1) - 1;
@@ -29,7 +33,10 @@ export class Crowd {
     return undefined;
   }
 
-  /** How much of a body may come. Failure: OVERLOADED, when all together, or those of this tenant, are too large. */
+  /**
+   * Returns the limit for one body. It fails with OVERLOADED when all open bodies, or this
+   * tenant's, are too large together.
+   */
   bound(
     { tenant }: Pick<Caller, 'tenant'>,
     response: ServerResponse,
@@ -48,27 +55,30 @@ export class Crowd {
       const all = [...this.#bytes.values()].reduce((sum, each) => sum + each, 0);
       const own = this.#bytes.get(tenant) ?? 0;
       if (all <= BODIES_BYTES && own <= BODIES_BYTES / 2) return undefined;
-      return failure('OVERLOADED', { reason: 'requests that are open are too large together' });
+      return failure('OVERLOADED', {
+        reason: 'the bodies of the open requests are too large in total',
+      });
     };
     return { mostBytes, take };
   }
 }
 
-/** Values in one request: more hold up whoever looks at them. */
+/** Values in one body. More would block the event loop during validation. */
 const VALUES_MAX = 200_000;
-/** Lists in lists: whoever looks at them calls himself for each. */
+/** Nesting depth of one body. Validation recurses once for each level. */
 const DEPTH_MAX = 200;
 
-/** Failure: ARGUMENT_INVALID. */
+/** Fails with ARGUMENT_INVALID if a body has too many values or is nested too deeply. */
 export function refuseMany(body: unknown): Failure | undefined {
   const refused = (found: string, expected: string) =>
     failure('ARGUMENT_INVALID', { argument: 'body', found, expected });
-  // Level by level.
+  // The walk is breadth-first, so it does not recurse itself.
   for (let level = [body], seen = 0, depth = 0; level.length > 0; depth++) {
     seen += level.length;
     if (seen > VALUES_MAX)
-      return refused(`more than ${VALUES_MAX} values`, 'fewer: much data goes as text');
-    if (depth > DEPTH_MAX) return refused(`more than ${DEPTH_MAX} levels`, 'fewer');
+      return refused(`more than ${VALUES_MAX} values`, 'fewer values; send bulk data as a string');
+    if (depth > DEPTH_MAX)
+      return refused(`more than ${DEPTH_MAX} levels of nesting`, 'fewer levels');
     level = level.flatMap((each) => (typeof each === 'object' && each ? Object.values(each) : []));
   }
   return undefined;

@@ -1,4 +1,6 @@
-/** One node from within, for whoever runs it: its threads with what they do, why some began again, whom it talks to, and messages that nobody received. */
+/**
+ * Operations of the HTTP API that inspect one node: its threads, restarts, links and dead letters.
+ */
 
 import Type, { type Static } from 'typebox';
 import { closed, failure, MAIN_THREAD, type Result, success } from '../../contracts/index.ts';
@@ -20,15 +22,17 @@ const object = <P extends Type.TProperties>(properties: P) => Type.Object(proper
 const ThreadSchema = object({
   name: text,
   restarts: count,
-  cpuMs: Type.Number({ description: 'Since it began, with its skills.' }),
-  sandbox: Type.String({ description: 'What the processes of its skills are kept in.' }),
-  missing: Type.Array(text, { description: 'Layers of the wall that this machine lacks.' }),
+  cpuMs: Type.Number({ description: 'CPU time since the thread started, including its skills.' }),
+  sandbox: Type.String({ description: 'The isolation level of its sandbox hosts.' }),
+  missing: Type.Array(text, { description: 'Sandbox layers that this machine lacks.' }),
   calls: Type.Array(
     object({
       skill: text,
       run: text,
       forMs: ms,
-      waitsFor: Type.Union([text, Type.Null()], { description: 'Null: it computes.' }),
+      waitsFor: Type.Union([text, Type.Null()], {
+        description: 'What the call is waiting for, or null while it computes.',
+      }),
     }),
   ),
   actors: Type.Array(
@@ -36,11 +40,13 @@ const ThreadSchema = object({
       address: text,
       kind: text,
       waiting: Type.Integer({ description: 'Messages in its mailbox.' }),
-      doing: Type.Union([text, Type.Null()], { description: 'The message that it is at.' }),
+      doing: Type.Union([text, Type.Null()], {
+        description: 'The type of the message that it is processing.',
+      }),
       forMs: Type.Union([ms, Type.Null()]),
       asked: Type.Array(text),
     }),
-    { description: 'Those with the longest mailboxes first.' },
+    { description: 'Sorted by mailbox length, longest first.' },
   ),
 });
 const NodeDetailSchema = object({
@@ -56,9 +62,9 @@ const NodeDetailSchema = object({
   waitingCalls: count,
   threads: Type.Array(ThreadSchema),
   failures: Type.Array(object({ at: time, what: text, why: text, action: text }), {
-    description: 'Why threads began again, the newest first.',
+    description: 'The causes of thread restarts, newest first.',
   }),
-  quarantined: Type.Array(text, { description: 'Skills whose processes died repeatedly.' }),
+  quarantined: Type.Array(text, { description: 'Skills whose sandbox hosts crashed repeatedly.' }),
   links: Type.Array(
     object({
       to: text,
@@ -73,9 +79,11 @@ const NodeDetailSchema = object({
   given: object({
     done: count,
     lost: count,
-    taken: Type.Integer({ description: 'That others gave to this node.' }),
+    taken: Type.Integer({ description: 'Calls that other nodes delegated to this node.' }),
   }),
-  refused: Type.Array(object({ what: text, count }), { description: 'Packets, and why.' }),
+  refused: Type.Array(object({ what: text, count }), {
+    description: 'Rejected packets, by reason.',
+  }),
   deadLetters: Type.Array(
     object({
       id: count,
@@ -86,15 +94,15 @@ const NodeDetailSchema = object({
       why: text,
       correlationId: textOrNull,
     }),
-    { description: 'Messages that nobody received, the newest first.' },
+    { description: 'Undeliverable messages, newest first.' },
   ),
 });
-/** One node from within. */
+/** The internal state of one node. */
 export type NodeDetailView = Static<typeof NodeDetailSchema>;
 
 const LETTERS_MAX = 100;
 
-/** By its name in the group, or its ID. Failure: ARGUMENT_INVALID. */
+/** Finds a node by its name in the group or by its ID. Fails with ARGUMENT_INVALID. */
 async function clientOf({ node, name, dataDir }: Asked): Promise<Result<ControlClient>> {
   const status = await node.get<GroupStatus | NodeStatus>('/v1/status');
   if (!status.ok) return status;
@@ -168,7 +176,7 @@ const letterOf = (letter: DeadLetter): NodeDetailView['deadLetters'][number] => 
   at: new Date(letter.atMs).toISOString(),
 });
 
-/** Nodes from within, for operators alone. */
+/** All of these need the operator role. */
 export const NODES: readonly Operation[] = [
   operation('getNode', {
     method: 'GET',
@@ -176,7 +184,7 @@ export const NODES: readonly Operation[] = [
     role: 'operator',
     status: 200,
     summary:
-      'Shows a node from within: threads, calls, mailboxes, links, and messages that nobody received.',
+      'Returns the internal state of a node: threads, calls, mailboxes, links and dead letters.',
     answer: NodeDetailSchema,
     does: async (asked) => {
       const found = await clientOf(asked);
@@ -234,9 +242,13 @@ export const NODES: readonly Operation[] = [
     path: '/v1/nodes/{id}/resend',
     role: 'operator',
     status: 200,
-    summary: 'Sends a message that nobody received again, to whoever lives at its address now.',
-    body: object({ letter: Type.Integer({ minimum: 1, description: 'Its ID.' }) }),
-    answer: object({ sent: Type.Boolean({ description: 'False: it is no longer there.' }) }),
+    summary: 'Redelivers a dead letter to the actor that is now at its address.',
+    body: object({
+      letter: Type.Integer({ minimum: 1, description: 'The ID of the dead letter.' }),
+    }),
+    answer: object({
+      sent: Type.Boolean({ description: 'False if the dead letter is no longer stored.' }),
+    }),
     does: async ({ node, name, permit, body }) => {
       const permitted = await permit(name);
       if (!permitted.ok) return permitted;

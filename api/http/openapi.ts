@@ -1,4 +1,4 @@
-/** The OpenAPI 3.1 document of the front door, made from its table of operations. */
+/** Generates the OpenAPI 3.1 document from the table of operations. */
 import Type from 'typebox';
 import { exampleOf } from './examples.ts';
 import type { Operation } from './operation.ts';
@@ -7,18 +7,21 @@ const PROBLEM = Type.Object({
   type: Type.String({ format: 'uri' }),
   title: Type.String(),
   status: Type.Integer(),
-  code: Type.String({ description: 'Of docs/errors.md.' }),
+  code: Type.String({ description: 'An error code from docs/errors.md.' }),
   detail: Type.String(),
-  retryable: Type.Boolean({ description: 'Whether to try again can help.' }),
+  retryable: Type.Boolean({ description: 'Whether a retry can succeed.' }),
 });
 
 const HEALTH = {
   operationId: 'getHealth',
-  summary: 'Says whether a node answers; it takes no key.',
+  summary: 'Reports whether the node is ready. Needs no API key.',
   security: [],
   responses: {
-    200: { description: 'It does; with `degraded: true` while a node works without its store.' },
-    503: { description: 'It does not, or its system actors are down, which `reason` says.' },
+    200: { description: 'The node is ready. `degraded` is true while it works without its store.' },
+    503: {
+      description:
+        'The node is not responding, or its system actors are down, as `reason` explains.',
+    },
   },
 };
 const EVENTS = { 'text/event-stream': { schema: { type: 'string' } } };
@@ -27,7 +30,6 @@ const json = (schema: unknown) => ({
   'application/json': { schema, example: exampleOf(schema) },
 });
 
-/** The document for one release. */
 export function openApi(version: string, all: readonly Operation[]): object {
   const byPath = Map.groupBy(all, ({ path }) => path);
   const paths = [...byPath].map(([path, operations]) => [
@@ -83,17 +85,17 @@ function describe({
   return {
     operationId: id,
     summary,
-    description: `For keys that are at least \`${role}\`.`,
+    description: `Requires the \`${role}\` role or higher.`,
     ...(parameters.length > 0 ? { parameters } : {}),
     ...(body ? { requestBody: { required: true, content: json(body) } } : {}),
     responses: {
       [status]: {
-        description: 'Done.',
+        description: 'Success.',
         content: { ...(answer ? json(answer) : EVENTS), ...(mayStream ? EVENTS : {}) },
       },
-      ...(answer ? {} : { 204: { description: 'All was told before.' } }),
+      ...(answer ? {} : { 204: { description: 'There are no more events.' } }),
       default: {
-        description: 'What went wrong, as in RFC 9457.',
+        description: 'A problem document (RFC 9457).',
         content: { 'application/problem+json': { schema: problem } },
       },
     },

@@ -15,7 +15,7 @@ export interface Session {
   readonly quotas: Quotas;
   readonly dataDir: string;
   /** Aborts when the client disconnects. */
-  readonly left: AbortSignal;
+  readonly signal: AbortSignal;
 }
 
 /** A validated request. */

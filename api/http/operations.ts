@@ -1,4 +1,7 @@
-/** Everything that can be asked by HTTP: one table, from which come the checks, the answers and the OpenAPI document. */
+/**
+ * The table of HTTP API operations, from which routing, validation and the OpenAPI document are
+ * derived.
+ */
 
 import Type, { type Static, type TSchema } from 'typebox';
 import {
@@ -34,7 +37,7 @@ const given = Type.Unknown({ description: 'Any JSON.' });
 const CreateRun = Type.Object(
   {
     plan: Type.Optional(
-      Type.Unsafe<Plan>({ description: 'A plan, as in a plan file. Either this or `skill`.' }),
+      Type.Unsafe<Plan>({ description: 'A plan, as in a plan file. Give either this or `skill`.' }),
     ),
     skill: Type.Optional(
       Type.String({
@@ -45,7 +48,7 @@ const CreateRun = Type.Object(
       }),
     ),
     input: Type.Optional(Type.Unknown({ description: 'Any JSON.', examples: [{ name: 'Ada' }] })),
-    // The door has labels of its own.
+    // The limit leaves room for the labels that the server adds.
     labels: Type.Optional(
       Type.Unsafe<Readonly<Record<string, string>>>({
         ...PlanSchema.properties.labels,
@@ -61,15 +64,19 @@ const Fork = Type.Object(
       Type.String({
         maxLength: 200,
         description:
-          'A step, or `STEP/CALL` within one that has tools; default: the one that failed.',
+          'A step, or `STEP/CALL` within a step that has tools. Defaults to the step that failed.',
       }),
     ),
-    input: Type.Optional(Type.Unknown({ description: 'Laid over that of the run.' })),
+    input: Type.Optional(
+      Type.Unknown({ description: 'Fields that override the input of the original run.' }),
+    ),
     skills: Type.Optional(
-      Type.Boolean({ description: 'With its skills as they are now; default: as they were.' }),
+      Type.Boolean({
+        description: 'Uses the current versions of the skills instead of the original ones.',
+      }),
     ),
     mayRepeat: Type.Optional(
-      Type.Boolean({ description: 'Also what may change something outside a second time.' }),
+      Type.Boolean({ description: 'Allows external side effects to be repeated.' }),
     ),
   },
   closed,
@@ -77,7 +84,11 @@ const Fork = Type.Object(
 const Wait = Type.Object(
   {
     waitMs: Type.Optional(
-      Type.Integer({ minimum: 0, maximum: 600_000, description: 'For its end; default 0.' }),
+      Type.Integer({
+        minimum: 0,
+        maximum: 600_000,
+        description: 'How long to wait for the run to finish. Defaults to 0.',
+      }),
     ),
   },
   closed,
@@ -86,21 +97,23 @@ const Search = Type.Object(
   {
     state: Type.Optional(RunSummarySchema.properties.state),
     plan: Type.Optional(
-      Type.String({ maxLength: 200, description: 'Its name, or `*part*` of it.' }),
+      Type.String({ maxLength: 200, description: 'A plan name, or `*part*` to match part of it.' }),
     ),
     skill: Type.Optional(Type.String({ maxLength: 200 })),
-    code: Type.Optional(Type.String({ maxLength: 64, description: 'Of what it failed.' })),
+    code: Type.Optional(
+      Type.String({ maxLength: 64, description: 'The error code with which the run failed.' }),
+    ),
     label: Type.Optional(
       Type.String({ pattern: '^[^=]+=.*$', maxLength: 200, examples: ['team=a'] }),
     ),
     withoutExperiments: Type.Optional(
-      Type.Literal('true', { description: 'Without the runs that experiments with faults begin.' }),
+      Type.Literal('true', { description: 'Excludes runs started by chaos experiments.' }),
     ),
     limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 200, description: 'Default 20.' })),
     cursor: Type.Optional(
       Type.String({
         pattern: '^\\d{1,16}(\\.\\d{1,9})?-\\d{1,4}$',
-        description: '`next` of the page before.',
+        description: 'The `next` value of the previous page.',
       }),
     ),
   },
@@ -112,15 +125,22 @@ const SkillSchema = Type.Object(
     name: Type.String(),
     version: Type.String(),
     description: Type.String(),
-    signer: Type.Union([Type.String(), Type.Null()], { description: 'Whom the operator trusts.' }),
-    capabilities: Type.Array(Type.String(), { description: 'What it asks for.' }),
-    asks: Type.Unknown({ description: 'The same with its terms, as `grants` of a plan say them.' }),
+    signer: Type.Union([Type.String(), Type.Null()], {
+      description: 'The trusted signer of the skill, if any.',
+    }),
+    capabilities: Type.Array(Type.String(), {
+      description: 'The capabilities that the skill requests.',
+    }),
+    asks: Type.Unknown({
+      description:
+        "The requested capabilities with their terms, in the format of a plan's `grants`.",
+    }),
     messages: Type.Array(
       Type.Object(
         { type: Type.String(), description: Type.String(), input: Type.Unknown() },
         closed,
       ),
-      { description: 'That its actors take; empty: it has none.' },
+      { description: 'The messages that its actors accept. Empty if the skill has no actors.' },
     ),
     input: Type.Unknown({ description: 'A JSON Schema.' }),
     output: Type.Unknown({ description: 'A JSON Schema.' }),
@@ -136,7 +156,7 @@ const seen = async (
   return found.ok ? success(viewOf(found.value)) : found;
 };
 
-/** Failure: CAPABILITY_DENIED. */
+/** Fails with CAPABILITY_DENIED if the run uses a skill that its tenant may no longer call. */
 function refuseSkills(
   { steps, run }: RunReport,
   allowed: readonly string[] | undefined,
@@ -144,18 +164,18 @@ function refuseSkills(
   const names = steps.map(({ skill }) => skill.replace(/^.*:|@.*/g, ''));
   const refused = allowed && names.find((name) => !allowed.includes(name));
   if (refused === undefined) return undefined;
-  const reason = `tenant ${run.tenant} does not list it`;
+  const reason = `the skill is not in the list for tenant ${run.tenant}`;
   return failure('CAPABILITY_DENIED', { capability: `skill ${refused}`, reason });
 }
 
-/** How a run stands until an order has reached it. */
+/** The states that a run is in until an action takes effect. */
 const BEFORE: Readonly<Record<string, readonly string[]>> = {
   resume: ['paused'],
   retry: ['failed'],
   pause: ['running', 'waiting'],
 };
 
-/** As it stands once it has heard of an order, or soon. */
+/** Returns the run once an action has taken effect, or after a short timeout. */
 async function settled(asked: Asked, run: string, wish: string): Promise<Result<RunView>> {
   for (let looks = 0; ; looks++) {
     const now = await seen(asked, run);
@@ -165,7 +185,7 @@ async function settled(asked: Asked, run: string, wish: string): Promise<Result<
   }
 }
 
-/** What people do with a run that was begun; answered with how it stands then. */
+/** Defines an action on an existing run. The response is the run's state afterwards. */
 const steering = <B extends TSchema>(
   wish: string,
   summary: string,
@@ -190,7 +210,7 @@ const steering = <B extends TSchema>(
       if (!permitted.ok) return permitted;
       const order = wish === 'resume' ? {} : { by: nameOf(caller), ...orderOf(asked.body) };
       const post = () => node.post<unknown>(`/v1/runs/${runId}/${wish}`, order);
-      // It works again, under what its tenant may have now.
+      // A retry starts work again, so the tenant's current quotas apply.
       const done = await (wish === 'retry'
         ? asked.quotas.admit(
             { tenant: caller.tenant, node },
@@ -209,7 +229,7 @@ const OPERATIONS: readonly Operation[] = [
     path: '/v1/runs',
     role: 'runner',
     status: 201,
-    summary: 'Begins a run of a plan or of one skill.',
+    summary: 'Starts a run of a plan or a single skill.',
     query: Wait,
     body: CreateRun,
     answer: RunSchema,
@@ -226,7 +246,7 @@ const OPERATIONS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     summary:
-      'Says what a plan would do, take and cost, who would say no, and nothing of it is done.',
+      'Forecasts the steps, duration, cost and policy decisions of a plan without running it.',
     body: PlanTextSchema,
     answer: ForecastSchema,
     mostBytes: SIGNAL_BYTES,
@@ -250,12 +270,12 @@ const OPERATIONS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     query: Search,
-    summary: 'Lists runs, the newest first.',
+    summary: 'Lists runs, newest first.',
     answer: Type.Object(
       {
         runs: Type.Array(RunSummarySchema),
         next: Type.Union([Type.String(), Type.Null()], {
-          description: 'The cursor of the next page; null: this is the last.',
+          description: 'The cursor of the next page, or null on the last page.',
         }),
       },
       closed,
@@ -265,7 +285,8 @@ const OPERATIONS: readonly Operation[] = [
       node,
       query: { cursor, limit = 20, withoutExperiments, ...filter },
     }) => {
-      // Runs that began in the same moment may stand on both sides of the end of a page.
+      // Runs with the same start time may straddle a page boundary, so the cursor also counts those
+      // already returned.
       const [atMs = 0, sameMoment = 0] = cursor?.split('-').map(Number) ?? [];
       const justAfterMs = atMs * (1 + Number.EPSILON);
       const until = cursor === undefined ? {} : { untilMs: justAfterMs };
@@ -294,8 +315,7 @@ const OPERATIONS: readonly Operation[] = [
     status: 200,
     answer: RunSchema,
     query: Wait,
-    summary:
-      'Shows one run, by its ID or its correlation ID; its output, too, once it has succeeded.',
+    summary: 'Returns a run by its ID or correlation ID, with its output if it has succeeded.',
     does: async (asked) => {
       const found = await ownRun(asked, asked.name);
       if (!found.ok || !asked.query.waitMs || found.value.run.elapsedMs !== null)
@@ -310,7 +330,7 @@ const OPERATIONS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     answer: null,
-    summary: 'Streams what has happened in a run, and what comes, until it is over.',
+    summary: "Streams a run's past and future events until it finishes.",
     does: async (asked) => {
       const found = await ownRun(asked, asked.name);
       if (!found.ok) return found;
@@ -323,7 +343,7 @@ const OPERATIONS: readonly Operation[] = [
     path: '/v1/runs/{id}/fork',
     role: 'runner',
     status: 201,
-    summary: 'Begins a new run that takes over what one that is over did before a step.',
+    summary: 'Starts a new run that reuses the results of a finished run up to a step.',
     body: Fork,
     answer: RunSchema,
     mostBytes: INPUT_BYTES,
@@ -341,13 +361,13 @@ const OPERATIONS: readonly Operation[] = [
       return forked.ok ? seen(asked, forked.value.runId) : forked;
     },
   }),
-  steering('cancel', 'Ends a run, and what its steps are doing.', nothing),
-  steering('pause', 'Begins nothing more of a run until it is resumed.', nothing),
-  steering('resume', 'Lets a paused run go on.', nothing),
-  steering('retry', 'Goes on with a run that failed, from where it failed.', nothing),
+  steering('cancel', 'Cancels a run and its running steps.', nothing),
+  steering('pause', 'Pauses a run: no further steps start until it is resumed.', nothing),
+  steering('resume', 'Resumes a paused run.', nothing),
+  steering('retry', 'Retries a failed run from the point of failure.', nothing),
   steering(
     'signal',
-    'Sends a run what one of its steps waits for.',
+    'Sends a signal that a step of the run waits for.',
     Type.Object({ name: Type.String({ maxLength: 64 }), value: Type.Optional(given) }, closed),
     (signal) => signal,
   ),
@@ -361,7 +381,7 @@ const OPERATIONS: readonly Operation[] = [
     path: '/v1/caller',
     role: 'reader',
     status: 200,
-    summary: 'Says whose key it is that asks, and what it may.',
+    summary: "Returns the name, tenant and role of the caller's API key.",
     answer: Type.Object({ name: text, tenant: text, role: text }, closed),
     does: async ({ caller: { name, tenant, role } }) => success({ name, tenant, role }),
   }),
@@ -370,7 +390,7 @@ const OPERATIONS: readonly Operation[] = [
     path: '/v1/skills',
     role: 'reader',
     status: 200,
-    summary: 'Lists the skills that runs can name.',
+    summary: 'Lists the skills that the caller can run.',
     answer: Type.Object({ skills: Type.Array(SkillSchema) }, closed),
     does: async (asked) => {
       const found = await skillsOf(asked);

@@ -1,4 +1,7 @@
-/** Quotas of tenants: how many runs each may have and begin, and what these may do. `tenants.yaml` is read anew whenever it changes. */
+/**
+ * Enforces tenant quotas: concurrent runs, start rate and resource limits. `tenants.yaml` is
+ * reloaded when it changes.
+ */
 import {
   type Ceiling,
   type Failure,
@@ -13,16 +16,16 @@ import type { RunSummary } from '../../runs/index.ts';
 import { type Tenant, TenantTerms } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
 
-/** Lets runs of tenants begin, or says that they have enough. */
+/** Admission control for the runs of tenants. */
 export class Quotas {
   readonly #terms: TenantTerms;
   readonly #ports: Pick<Ports, 'clock'>;
-  /** By tenant: when its last runs began. */
+  /** The recent start times, by tenant. */
   readonly #begunMs = new Map<string, readonly number[]>();
-  /** Runs of one tenant begin one after the other, where they are counted. */
+  /** Serialises the starts of a tenant with a concurrency quota, so that the count stays exact. */
   readonly #turns = new KeyedMutex();
 
-  /** `onBroken`: the file cannot be read, and what was sound holds. */
+  /** `onBroken` is called when the file becomes invalid. The last valid version stays in effect. */
   constructor(
     dataDir: string,
     ports: Pick<Ports, 'clock'>,
@@ -32,19 +35,23 @@ export class Quotas {
     this.#ports = ports;
   }
 
-  /** Failures: those of `readTenants`. */
+  /** Fails as `readTenants` does. */
   termsOf(tenant: string): Result<Tenant> {
     return this.#terms.of(tenant);
   }
 
-  /** `begin` gives what the run may have, under that of the node. Failures of its own: QUOTA_EXCEEDED, and those of `termsOf`. */
+  /**
+   * Calls `start` with the tenant's resource limits if its quotas allow another run. Fails with
+   * QUOTA_EXCEEDED, or with NODE_AWAY if there is no valid `tenants.yaml`.
+   */
   async admit<T>(
     { tenant, node }: { readonly tenant: TenantId; readonly node: ControlClient },
     begin: (profile: Ceiling) => Promise<Result<T>>,
   ): Promise<Result<T>> {
     const terms = this.termsOf(tenant);
-    // What is wrong is the operator's matter, and they were told.
-    if (!terms.ok) return failure('NODE_AWAY', { reason: 'its operator has something to mend' });
+    // The details go to the operator through `onBroken`, not to the tenant.
+    if (!terms.ok)
+      return failure('NODE_AWAY', { reason: "the operator must fix the server's configuration" });
     const { runsAtOnce } = terms.value;
     const profile = this.#terms.ceilingOf(tenant);
     const busy = this.pace(tenant);
@@ -55,21 +62,21 @@ export class Quotas {
       const open = await node.post<readonly RunSummary[]>('/v1/queries', query);
       if (!open.ok) return open;
       if (open.value.length >= runsAtOnce)
-        return failure('QUOTA_EXCEEDED', { tenant, quota: 'runs at once', limit: runsAtOnce });
+        return failure('QUOTA_EXCEEDED', { tenant, quota: 'concurrent runs', limit: runsAtOnce });
       return begin(profile);
     });
   }
 
-  /** Counts something that begins now. Failure: QUOTA_EXCEEDED. */
+  /** Counts one start against the rate limit. Fails with QUOTA_EXCEEDED. */
   pace(tenant: TenantId): Failure | undefined {
     const terms = this.termsOf(tenant);
     const limit = terms.ok ? terms.value.runsPerSecond : undefined;
     return limit === undefined || this.#hasRoom(tenant, limit)
       ? undefined
-      : failure('QUOTA_EXCEEDED', { tenant, quota: 'runs begun a second', limit });
+      : failure('QUOTA_EXCEEDED', { tenant, quota: 'runs started per second', limit });
   }
 
-  /** So many in any span as come to that a second: exactly, however they come. */
+  /** A sliding window, which enforces the rate exactly, even for bursts. */
   #hasRoom(tenant: string, perSecond: number): boolean {
     const nowMs = this.#ports.clock.monotonicMs();
     const most = Math.max(1, Math.floor(perSecond));

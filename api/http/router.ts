@@ -168,8 +168,8 @@ export function createRouter(options: RouterOptions): RequestListener {
   app.use(async (c, next) => {
     const caller = callerIn(c.env.incoming.headers, auth);
     if (!caller.ok) return reject(c.env.outgoing, caller.error);
-    const left = disconnectSignal(c.env.outgoing);
-    c.set('session', { caller: caller.value, node, quotas, dataDir, left });
+    const signal = disconnectSignal(c.env.outgoing);
+    c.set('session', { caller: caller.value, node, quotas, dataDir, signal });
     c.set('allowed', []);
     return next();
   });

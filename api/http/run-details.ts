@@ -1,4 +1,6 @@
-/** What people look up about one run: where its time went, what its skills said, and the plan that it follows. */
+/**
+ * Operations of the HTTP API that inspect one run: its trace, calls, logs, run receipt and plan.
+ */
 
 import Type, { type Static } from 'typebox';
 import { closed, success } from '../../contracts/index.ts';
@@ -22,24 +24,26 @@ const LineSchema = Type.Object(
       type: 'string',
       enum: ['debug', 'info', 'warn', 'error'],
     }),
-    fields: Type.Unknown({ description: 'What was said with it; null: nothing.' }),
+    fields: Type.Unknown({ description: 'The structured fields of the log line, or null.' }),
   },
   closed,
 );
-/** A line that a skill has logged. */
+/** A log line written by a skill. */
 export type LogLineView = Static<typeof LineSchema>;
 
 const ReceiptSchema = Type.Object(
   {
     payloadType: text,
-    payload: Type.String({ description: 'An in-toto statement, base64.' }),
+    payload: Type.String({ description: 'An in-toto statement in base64.' }),
     signatures: Type.Array(Type.Object({ keyid: text, sig: text }, closed)),
-    proof: Type.Optional(Type.String({ description: 'That it is in the log of its node.' })),
+    proof: Type.Optional(
+      Type.String({ description: "A proof of inclusion in the node's transparency log." }),
+    ),
   },
-  { ...closed, description: 'An envelope of DSSE, and beside it a proof.' },
+  { ...closed, description: 'A DSSE envelope with an inclusion proof.' },
 );
 
-/** Of a run of the caller. */
+/** Each of these sees only the runs of the caller's tenant. */
 export const RUN_DETAILS: readonly Operation[] = [
   TRACE,
   operation('listCalls', {
@@ -48,7 +52,7 @@ export const RUN_DETAILS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     isCostly: true,
-    summary: 'Shows what the calls of a run were given and gave, and what they did outside.',
+    summary: 'Lists the calls of a run with their inputs, outputs and effects.',
     query: Type.Object({ step: Type.Optional(Type.String({ maxLength: 200 })) }, closed),
     answer: Type.Object({ calls: Type.Array(CallSchema) }, closed),
     does: async (asked) => {
@@ -72,7 +76,7 @@ export const RUN_DETAILS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     isCostly: true,
-    summary: 'Lists what the skills of a run have logged, the newest 500 lines, oldest first.',
+    summary: "Lists the last 500 log lines of a run's skills, oldest first.",
     answer: Type.Object({ lines: Type.Array(LineSchema) }, closed),
     does: async (asked) => {
       const found = await ownRun(asked, asked.name);
@@ -86,7 +90,7 @@ export const RUN_DETAILS: readonly Operation[] = [
       });
       if (!lines.ok) return lines;
       return success({
-        // What nodes say among themselves is the operator's.
+        // The nodes' own log lines are only for operators.
         lines: lines.value.flatMap(({ skill, message, level, time, ...more }) => {
           const { fields = null, tenant: own, task } = more as Readonly<Record<string, unknown>>;
           const step = String(task ?? '').split('/')[1] ?? null;
@@ -101,8 +105,7 @@ export const RUN_DETAILS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     isCostly: true,
-    summary:
-      'Gives what a run did, once it is over, in hashes, signed by its node: `skein verify` checks it.',
+    summary: 'Returns the signed run receipt of a finished run. `skein verify` checks it.',
     query: Type.Object({ step: Type.Optional(Type.String({ maxLength: 200 })) }, closed),
     answer: ReceiptSchema,
     does: async (asked) => {
@@ -118,7 +121,7 @@ export const RUN_DETAILS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     isCostly: true,
-    summary: 'Shows the plan that a run follows; it can be run so.',
+    summary: 'Returns the plan of a run, in a form that can be submitted again.',
     answer: Type.Object({ plan: Type.Unknown() }, closed),
     does: async (asked) => {
       const found = await ownRun(asked, asked.name);

@@ -1,4 +1,7 @@
-/** Runs as programs of others see them: what stands here is said for good, whatever runs look like inside. */
+/**
+ * The public representation of runs. These shapes are a stable contract, independent of the
+ * internal types.
+ */
 import Type, { type Static, type TProperties } from 'typebox';
 import {
   ERROR_TABLE,
@@ -19,26 +22,25 @@ const time = Type.String({ format: 'date-time', examples: ['2027-01-31T12:00:00.
 const text = Type.String();
 const count = Type.Integer({ minimum: 0 });
 
-/** How a run stands. */
 const RunStateSchema = Type.Unsafe<RunState>({
   type: 'string',
   enum: ['running', 'interrupted', 'waiting', 'paused', 'succeeded', 'failed'],
-  description: '`interrupted`: its node is away, and it goes on when that is back.',
+  description:
+    "`interrupted` means that the run's node is unavailable. The run resumes when the node returns.",
 });
 
 const summary = {
   id: Type.String({ pattern: '^run-[0-9a-f]{16}$', examples: ['run-0123456789abcdef'] }),
   plan: text,
   state: RunStateSchema,
-  /** Of an error; null: there is none. */
-  code: orNull(Type.String({ description: 'Why it failed: a code of docs/errors.md.' })),
-  correlationId: Type.String({ description: 'Of its trace and its log lines.' }),
+  code: orNull(Type.String({ description: 'The error code of a failed run; see docs/errors.md.' })),
+  correlationId: Type.String({ description: "Identifies the run's trace and log lines." }),
   startedAt: time,
   changedAt: time,
   elapsedMs: orNull(
     Type.Number({
       description:
-        'Time in which somebody worked on it, without what it has waited for. Null until it is over.',
+        'Active execution time, excluding time spent suspended. Null until the run finishes.',
     }),
   ),
 };
@@ -50,7 +52,9 @@ const UsageSchema = object({
   egressBytes: count,
   tokens: count,
   attempts: count,
-  cost: Type.Number({ description: 'Of language models, in the currency of their prices.' }),
+  cost: Type.Number({
+    description: 'The cost of language model calls, in the currency of their prices.',
+  }),
 });
 
 export const RunSchema = object({
@@ -64,41 +68,43 @@ export const RunSchema = object({
       calls: count,
       done: count,
       attempts: count,
-      needs: Type.Array(text, { description: 'Steps that it waits for.' }),
+      needs: Type.Array(text, { description: 'The steps that this step depends on.' }),
       elapsedMs: orNull(Type.Number()),
     }),
   ),
   waitsFor: Type.Array(
     object({
-      kind: Type.String({ description: 'approval, time, signal, peer or nats' }),
+      kind: Type.String({ description: '`approval`, `time`, `signal`, `peer` or `nats`.' }),
       name: orNull(
-        Type.String({ description: 'Of the signal or the peer, or the ID of the approval.' }),
+        Type.String({
+          description: 'The name of the signal or peer cluster, or the ID of the approval.',
+        }),
       ),
       question: Type.Optional(
-        Type.String({ description: 'What whoever sends the signal is asked.' }),
+        Type.String({ description: 'The question for the sender of the signal.' }),
       ),
       until: orNull(time),
     }),
   ),
   used: UsageSchema,
   error: orNull(
-    object({ code: text, detail: text }, 'Of a run that failed, or that spent its budget.'),
+    object({ code: text, detail: text }, 'Set if the run failed or exhausted its budget.'),
   ),
   forkOf: orNull(
-    object({ run: text, from: text }, 'The run that it does once more, and from which step.'),
+    object({ run: text, from: text }, 'The run and the step that this run was forked from.'),
   ),
-  input: Type.Unknown({ description: 'What the whole run was given.' }),
-  output: Type.Optional(Type.Unknown({ description: 'Of a run that succeeded.' })),
+  input: Type.Unknown({ description: 'The input of the run.' }),
+  output: Type.Optional(Type.Unknown({ description: 'Present if the run succeeded.' })),
 });
-/** One run with all that is asked of it. */
+/** A run with its steps, resource usage, input and output. */
 export type RunView = Static<typeof RunSchema>;
 
-/** One line of a list. */
+/** A run as it appears in a list. */
 export type RunSummaryView = Static<typeof RunSummarySchema>;
 
 const at = (ms: number): string => new Date(ms).toISOString();
 const rounded = (ms: number): number => Math.round(ms * 10) / 10;
-/** Those of the door itself are for the operator. */
+/** Hides the server's own `skein/` labels, which are for operators. */
 const ownLabels = (labels: Iterable<readonly [string, string]>) =>
   Object.fromEntries([...labels].filter(([name]) => !name.startsWith('skein/')));
 
@@ -113,19 +119,19 @@ export const summaryOf = (run: RunSummary): RunSummaryView => ({
   changedAt: at(run.changedAtMs),
 });
 
-/** What one call of a step was given and gave, and what it asked of the world. */
+/** The input, output and effects of one call of a step. */
 export const CallSchema = object({
   step: text,
   call: count,
   attempt: count,
   startedAt: time,
-  skill: Type.Optional(Type.String({ description: 'Left out where nobody was called.' })),
-  input: Type.Unknown({ description: 'Null where the record has it no more.' }),
+  skill: Type.Optional(Type.String({ description: 'Omitted if the step called no skill.' })),
+  input: Type.Unknown({ description: 'Null if the event history no longer has the input.' }),
   output: Type.Optional(Type.Unknown()),
   error: orNull(object({ code: text, detail: text })),
   did: Type.Array(object({ call: text, arguments: Type.Array(Type.Unknown()) })),
 });
-/** One call, as it was made. */
+/** One attempt at a call of a step. */
 export type CallView = Static<typeof CallSchema>;
 
 export const callOf = (
@@ -143,16 +149,19 @@ export const callOf = (
   did: (effects ?? []).map(({ name, args }) => ({ call: name, arguments: [...args] })),
 });
 
-/** What is told of an error: whatever is about what was asked for, or what a skill did; of what is wrong inside, what to do. */
+/**
+ * Returns the text of an error that a client may see: the message if it concerns the request or a
+ * skill, and only the advice if the error is internal.
+ */
 export function detailOf({ code, message }: Pick<SkeinError, 'code' | 'message'>): string {
   const { httpStatus, category, advice } = ERROR_TABLE[code];
   const isOfCaller = httpStatus < 500 || category === 'capability' || category === 'sandbox';
   return isOfCaller ? message : advice;
 }
 
-/** By it a request is known that comes again. */
+/** Holds the hash of the request body, to recognise a repeated idempotent request. */
 export const REQUEST_LABEL = 'skein/request';
-/** Who has begun it: the ID of a key. */
+/** Holds the ID of the API key that started the run. */
 export const KEY_LABEL = 'skein/key';
 
 function nameIn(wait: RunReport['waits'][number]): string | null {
@@ -167,6 +176,7 @@ const waitOf = (wait: RunReport['waits'][number]) => ({
   until: wait.untilMs === null ? null : at(wait.untilMs),
 });
 
+/** Converts a run report to its public form. */
 export function viewOf(report: RunReport): RunView {
   const { run, used, attempts, error, output } = report;
   const labels = report.labels.map((each) => each.split(/=(.*)/s, 2) as [string, string]);
@@ -199,7 +209,7 @@ export function viewOf(report: RunReport): RunView {
   };
 }
 
-/** What each event says to others; what has no line here is a matter of nodes among themselves. */
+/** The public fields of each event type. Types that are not listed are internal. */
 const TOLD = {
   'run.started': ['plan', 'steps', 'correlationId'],
   'run.resumed': [],
@@ -226,7 +236,7 @@ const TOLD = {
   'model.streamed': ['step', 'call', 'text', 'at'],
 } as const;
 
-/** Undefined: it is nobody else's matter. */
+/** Returns the public form of an event, or undefined for an internal event. */
 export function eventOf(event: RunEvent): object | undefined {
   const names = (TOLD as Readonly<Record<string, readonly string[]>>)[event.type];
   if (!names) return undefined;

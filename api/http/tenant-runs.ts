@@ -1,4 +1,7 @@
-/** The runs of whoever comes in: those of other tenants are not there, and what is asked for twice is begun once. */
+/**
+ * Starts and reads runs for a tenant. The runs of other tenants are invisible, and an idempotency
+ * key starts a run only once.
+ */
 
 import { hash } from 'node:crypto';
 import {
@@ -29,7 +32,7 @@ interface Door {
   readonly node: ControlClient;
 }
 
-/** Failures: RUN_NOT_FOUND, and those of journals. */
+/** Reads a run of the caller's tenant. Fails with RUN_NOT_FOUND or a journal error. */
 export const ownRun = (
   { node, caller: { tenant } }: Door,
   run: string,
@@ -38,7 +41,7 @@ export const ownRun = (
     node.post<RunReport>('/v1/queries', { kind: 'run', run, withOutput: true, tenant }),
   );
 
-/** Many people look at one run. */
+/** Coalesces concurrent reads, because many clients may watch the same run. */
 const looks = new WeakMap<ControlClient, RequestCoalescer>();
 function looksAt(node: ControlClient): RequestCoalescer {
   const known = looks.get(node) ?? new RequestCoalescer(realPorts.timers);
@@ -46,10 +49,10 @@ function looksAt(node: ControlClient): RequestCoalescer {
   return known;
 }
 
-/** As records have whoever did something. */
+/** Names a caller for event histories and the audit log. */
 export const nameOf = ({ name, id }: Caller): string => `${name} (key ${id})`;
 
-/** What a program asks to have run. */
+/** A request to run either a plan or a single skill. */
 export interface RunWish {
   readonly plan?: Plan;
   readonly skill?: string;
@@ -62,22 +65,25 @@ interface Begin extends Door {
   readonly body: RunWish;
   readonly query: { readonly waitMs?: number };
   readonly idempotencyKey: string | undefined;
-  /** Instead of what `body` names: the door itself vouches for it. */
+  /** A target built by the server. It replaces the one in `body` and is not checked. */
   readonly target?: ControlRun['target'];
   readonly origin?: ControlRun['origin'];
-  readonly left: AbortSignal;
-  /** Hears all that happens in it, for as long as somebody waits. */
+  readonly signal: AbortSignal;
+  /** Receives the run's events until the client disconnects. */
   readonly onEvent?: (event: RunEvent) => void;
 }
 
-/** Whoever asks for the same run comes after who asked first. */
+/** Serialises requests with the same idempotency key. */
 const turns = new KeyedMutex();
-/** Somebody else has begun it meanwhile, by another door. */
+/** Errors that mean another server started the same run first. */
 const BEGUN: ReadonlySet<string> = new Set(['RUN_CONFLICT', 'JOURNAL_CONFLICT']);
 const LOOKS_MAX = 100;
 const LOOK_AGAIN_MS = 50;
 
-/** @returns its ID, when it has begun and is over, or `waitMs` have passed. Failures: those of a run that does not begin. */
+/**
+ * Starts a run and returns its ID once it has finished or `waitMs` has passed. Fails only if the
+ * run does not start.
+ */
 export async function beginRun(asked: Begin): Promise<Result<RunId>> {
   const target = asked.target ? success(asked.target) : targetFor(asked);
   if (!target.ok) return target;
@@ -88,20 +94,23 @@ export async function beginRun(asked: Begin): Promise<Result<RunId>> {
   return begun;
 }
 
-/** Settles when a run is over, or nobody waits for it any more. */
+/** Resolves when the run finishes, `waitMs` passes, or the client disconnects. */
 export async function overIn(
-  { node, left }: Pick<Begin, 'node' | 'left'>,
+  { node, signal }: Pick<Begin, 'node' | 'signal'>,
   run: string,
   waitMs = 0,
 ): Promise<void> {
   if (waitMs === 0) return;
   const enough = new AbortController();
-  const over = node.follow(run, () => undefined, AbortSignal.any([left, enough.signal]));
+  const over = node.follow(run, () => undefined, AbortSignal.any([signal, enough.signal]));
   await within(realPorts.timers, waitMs, over);
   enough.abort();
 }
 
-/** The run is the same for the same key of the same tenant, whichever node carries it out. Failure of its own: IDEMPOTENCY_KEY_REUSED. */
+/**
+ * The run ID derives from the tenant and the key, so it is the same on every node. Fails with
+ * IDEMPOTENCY_KEY_REUSED if the body differs.
+ */
 async function beginOnce(
   asked: Begin,
   key: string,
@@ -116,8 +125,8 @@ async function beginOnce(
     if (found) return found;
     const begun = await begin(asked, { target, runId, labels: { [REQUEST_LABEL]: request } });
     if (begun.ok || !BEGUN.has(begun.error.code)) return begun;
-    // Another door was first: its run is seen as soon as its record is written.
-    for (let looks = 0; looks < LOOKS_MAX && !asked.left.aborted; looks++) {
+    // Another server won the race. Its run becomes visible as soon as its first event is written.
+    for (let looks = 0; looks < LOOKS_MAX && !asked.signal.aborted; looks++) {
       const other = await sameRun(asked, runId, request);
       if (other) return other;
       await sleep(realPorts.timers, LOOK_AGAIN_MS);
@@ -126,7 +135,10 @@ async function beginOnce(
   });
 }
 
-/** Undefined: nobody has begun it. Failures: IDEMPOTENCY_KEY_REUSED, and those of journals. */
+/**
+ * Returns undefined if the run does not exist. Fails with IDEMPOTENCY_KEY_REUSED or a journal
+ * error.
+ */
 async function sameRun(
   asked: Begin,
   runId: RunId,
@@ -138,15 +150,15 @@ async function sameRun(
   return failure('IDEMPOTENCY_KEY_REUSED', { key: asked.idempotencyKey?.slice(0, 100) ?? '' });
 }
 
-/** Of the run that is begun by an idempotency key. */
+/** Derives a run ID from the tenant and an idempotency key. */
 export const runIdFor = ({ tenant }: Caller, key: string): RunId =>
   `run-${digest(`${tenant}\n${key}`)}` as RunId;
 
 const digest = (text: string): string => hash('sha256', text).slice(0, 16);
 
-/** Settles as soon as the run has begun: it goes on by itself. */
+/** Resolves as soon as the run has started. The run continues without the client. */
 const begin = (
-  { caller, node, body, quotas, left, onEvent, origin }: Begin,
+  { caller, node, body, quotas, signal, onEvent, origin }: Begin,
   { labels, ...wish }: Pick<ControlRun, 'target'> & Pick<RunWish, 'labels'> & { runId?: RunId },
 ): Promise<Result<RunId>> =>
   quotas.admit({ tenant: caller.tenant, node }, async (profile) => {
@@ -164,7 +176,7 @@ const begin = (
       if (event.type === 'run.started') begun.resolve(event.runId);
       onEvent?.(event);
     };
-    const until = onEvent ? left : enough.signal;
+    const until = onEvent ? signal : enough.signal;
     const first = await Promise.race([begun.promise, node.run(run, hear, until)]);
     enough.abort();
     if (typeof first === 'string') return success(first);
@@ -173,7 +185,7 @@ const begin = (
     return outcome.ok ? success(outcome.runId) : { ok: false, error: outcome.error };
   });
 
-/** Those that the tenant may call. Failures: those of `tenants.yaml`. */
+/** Lists the skills that the tenant may call. Fails if `tenants.yaml` is invalid. */
 export async function skillsOf({
   node,
   caller,
@@ -187,18 +199,21 @@ export async function skillsOf({
   return success(found.value.filter(({ name }) => skills?.includes(name) ?? true));
 }
 
-/** Of a run that somebody waits for: when they leave it is cancelled. Failures: those of a run that does not begin. */
+/**
+ * Starts a run and waits for it. The run is cancelled if the client disconnects. Fails only if the
+ * run does not start.
+ */
 export async function runToEnd(
   asked: Omit<Begin, 'query' | 'idempotencyKey'> & { readonly waitMs: number },
 ): Promise<Result<RunReport>> {
-  const { caller, node, left, waitMs } = asked;
+  const { caller, node, signal, waitMs } = asked;
   const begun = await beginRun({ ...asked, query: { waitMs }, idempotencyKey: undefined });
   if (!begun.ok) return begun;
-  if (left.aborted) await node.post(`/v1/runs/${begun.value}/cancel`, { by: nameOf(caller) });
+  if (signal.aborted) await node.post(`/v1/runs/${begun.value}/cancel`, { by: nameOf(caller) });
   return ownRun(asked, begun.value);
 }
 
-/** What is told of nodes, with the names that their group has for them. */
+/** Replaces the node IDs in a value with the nodes' names in the group. */
 export async function withNodeNames<T>(node: ControlClient, told: T): Promise<T> {
   const status = await node.get<Partial<GroupStatus>>('/v1/status');
   const nodes = (status.ok && status.value.nodes) || [];
@@ -210,17 +225,23 @@ export async function withNodeNames<T>(node: ControlClient, told: T): Promise<T>
 }
 
 const FILES = /^\.|\/|\.(ya?ml|json|[cm]?[jt]s)$/;
-/** What a caller's plan may give to its skills; all else the operator gives, by policy. */
+/**
+ * The capabilities that a submitted plan may grant. Only the operator's policy can grant the
+ * others.
+ */
 const MAY_GRANT: ReadonlySet<string> = new Set(['http', 'fs', 'kv', 'random', 'clock', 'log']);
 
 const wrong = (pointer: string, found: string, expected: string): Failure =>
   failure('PLAN_INVALID', { pointer, found: found.slice(0, 100), expected });
 
-/** Whoever comes in by HTTP has nothing read that is not registered. Failure: PLAN_INVALID. */
+/**
+ * Fails with PLAN_INVALID if a skill name is a path, because HTTP clients may use only registered
+ * skills.
+ */
 export const refuseFile = (skill: string, pointer = '/skill'): Failure | undefined =>
-  FILES.test(skill) ? wrong(pointer, skill, 'the name of a skill that the node holds') : undefined;
+  FILES.test(skill) ? wrong(pointer, skill, 'the name of a registered skill') : undefined;
 
-/** What somebody wishes to have run, where a plan or skill of theirs may be. Failures: those of `targetOf`. */
+/** Checks a run request under the terms of the caller's tenant. Fails as `targetOf` does. */
 export function targetFor({
   body,
   quotas,
@@ -231,20 +252,32 @@ export function targetFor({
   return targetOf(body, http?.privateAddresses === true);
 }
 
-/** A plan from outside reads no file of the node, and gives nothing that is the operator's. Failures: ARGUMENT_INVALID, PLAN_INVALID. */
+/**
+ * A submitted plan may neither read the node's files nor grant what is reserved for the operator.
+ * Fails with ARGUMENT_INVALID or PLAN_INVALID.
+ */
 function targetOf({ plan, skill }: RunWish, mayGoInside: boolean): Result<ControlRun['target']> {
   if ((plan === undefined) === (skill === undefined)) {
     const found = plan === undefined ? 'neither plan nor skill' : 'both plan and skill';
-    return failure('ARGUMENT_INVALID', { argument: 'body', found, expected: 'one of them' });
+    return failure('ARGUMENT_INVALID', {
+      argument: 'body',
+      found,
+      expected: 'exactly one of them',
+    });
   }
   if (skill !== undefined) return refuseFile(skill) ?? success({ kind: 'skill', skill });
   const { grants, steps } = Object(plan) as Partial<Plan>;
   const { http, ...others } = Object(grants) as NonNullable<Plan['grants']>;
   const notTheirs = Object.keys(others).find((name) => !MAY_GRANT.has(name));
   if (notTheirs)
-    return wrong(`/grants/${notTheirs}`, 'a grant', 'the policy of the operator to give it');
+    return wrong(
+      `/grants/${notTheirs}`,
+      'a grant that a submitted plan may not make',
+      'the operator to grant it by policy',
+    );
   if (Object(http).privateAddresses && !mayGoInside) {
-    const expected = 'the operator to give them: `grants` of the tenant in tenants.yaml';
+    const expected =
+      "the operator to allow private addresses in the tenant's `grants` in tenants.yaml";
     return wrong('/grants/http/privateAddresses', 'true', expected);
   }
   for (const [at, step] of (Array.isArray(steps) ? steps : []).entries()) {
@@ -265,7 +298,7 @@ function targetOf({ plan, skill }: RunWish, mayGoInside: boolean): Result<Contro
       return wrong(
         `/steps/${at}/forEach/${ofFiles}`,
         'files',
-        'values: those of the node are not for others',
+        "values, because a submitted plan may not read the node's files",
       );
   }
   return success({ kind: 'plan', plan });

@@ -1,4 +1,4 @@
-/** Where the time of a run went, for people who look and programs that draw it. */
+/** The trace of a run, as the HTTP API presents it. */
 
 import Type, { type Static } from 'typebox';
 import { closed, type ErrorCode, type Result, success } from '../../contracts/index.ts';
@@ -16,7 +16,7 @@ import { ownRun, withNodeNames } from './tenant-runs.ts';
 const text = Type.String();
 const textOrNull = Type.Union([text, Type.Null()]);
 const ms = Type.Number({ minimum: 0 });
-const atMs = Type.Number({ description: 'After the run began.' });
+const atMs = Type.Number({ description: 'The time since the run started.' });
 
 const SpanSchema = Type.Object(
   {
@@ -24,17 +24,17 @@ const SpanSchema = Type.Object(
     parentId: textOrNull,
     name: text,
     label: Type.Union([text, Type.Null()], {
-      description: 'What people call it; null: a part of the machinery.',
+      description: 'A display name, or null for an internal span.',
     }),
-    place: Type.String({ description: 'The thread, and its node.', examples: ['n2/t1'] }),
+    place: Type.String({ description: 'The node and thread.', examples: ['n2/t1'] }),
     startedAt: Type.String({ format: 'date-time' }),
     atMs,
     elapsedMs: ms,
-    isOpen: Type.Boolean({ description: 'It is not over yet.' }),
+    isOpen: Type.Boolean({ description: 'The span has not ended.' }),
     failed: Type.Boolean(),
-    why: Type.Union([text, Type.Null()], { description: 'Why it failed.' }),
+    why: Type.Union([text, Type.Null()], { description: 'The reason for the failure.' }),
     faults: Type.Union([text, Type.Null()], {
-      description: 'That somebody injected on purpose, and that it met.',
+      description: 'Injected faults that affected the span.',
     }),
   },
   closed,
@@ -56,23 +56,24 @@ const TraceSchema = Type.Object(
   {
     spans: Type.Array(SpanSchema),
     path: Type.Array(StretchSchema, {
-      description: 'What the end of the run depended on at each moment: it adds up to the whole.',
+      description:
+        'The critical path: what the run depended on at each moment. The segments add up to its whole duration.',
     }),
   },
   closed,
 );
-/** What was done in a run, where, and what its end depended on. */
+/** The spans and the critical path of a run. */
 export type TraceView = Static<typeof TraceSchema>;
-/** One thing that was done, or waited for. */
+/** One span of a trace. */
 export type SpanView = Static<typeof SpanSchema>;
-/** A while in which a run stood still for one thing, or was busy with it. */
+/** One segment of a critical path. */
 export type StretchView = Static<typeof StretchSchema>;
 
 const rounded = (value: number): number => Math.round(value * 100) / 100;
 
 const spanOf = (span: SpanRecord, beganMs: number): SpanView => {
   const { 'skein.error': code, 'skein.faults': faults, 'skein.open': isOpen } = span.attributes;
-  // Only what has a code is known to be about what was asked for.
+  // An error without a code may be internal, so its message is not shown.
   const why =
     code && span.error ? detailOf({ code: code as ErrorCode, message: span.error }) : null;
   return {
@@ -91,13 +92,13 @@ const spanOf = (span: SpanRecord, beganMs: number): SpanView => {
   };
 };
 
-/** Of a run of the caller. */
+/** Sees only the runs of the caller's tenant. */
 export const TRACE = operation('traceRun', {
   method: 'GET',
   path: '/v1/runs/{id}/trace',
   role: 'reader',
   status: 200,
-  summary: 'Shows where the time of a run went, on whichever node: spans that lie in each other.',
+  summary: 'Returns the trace of a run across all nodes: its spans and its critical path.',
   answer: TraceSchema,
   isCostly: true,
   does: async (asked): Promise<Result<TraceView>> => {

@@ -1,10 +1,16 @@
-/** What waits for people: the exact action, who asks, and until when. Whoever decides signs with their own key, which stays in the page. */
+/**
+ * The approvals page. An approver signs each decision with their own key, which never leaves the
+ * browser.
+ */
 import { useEffect, useState } from 'preact/hooks';
 import type { ApprovalOfCaller, SkeinClient } from 'skein/client';
 import { Age, Problem } from './components.tsx';
 import { ago, useSeen, useWork } from './session.ts';
 
-/** So long a button has to stand there before it can be pressed. */
+/**
+ * The buttons are disabled for this long after the list moves, to prevent a click on the wrong
+ * request.
+ */
 const STILL_MS = 500;
 
 interface Signer {
@@ -21,7 +27,7 @@ function Approval({
   client: SkeinClient;
   shown: ApprovalOfCaller;
   signer: Signer | undefined;
-  /** The list has not just moved under the pointer. */
+  /** The list has not moved recently. */
   isStill: boolean;
 }) {
   const { isBusy, problem, work } = useWork();
@@ -32,7 +38,7 @@ function Approval({
       const why = reason === '' ? {} : { reason };
       if (signer) await client.vote(shown, { ...signer, verdict, ...why });
     });
-  // What would go on with it: nobody decides for a run that is over.
+  // A request cannot be decided once its run has finished.
   const run = useSeen(() => client.get(shown.correlationId), 10_000, []).value;
   const isOver = run !== undefined && run.elapsedMs !== null;
   const isOpen = shown.state === 'waiting' && !isOver;
@@ -41,19 +47,21 @@ function Approval({
       <div class="row">
         <strong>{shown.call}</strong>
         <span class="dim">
-          by {shown.skill}, {shown.risk} risk, asked {ago(shown.requestedAt)}
+          by {shown.skill}, {shown.risk} risk, requested {ago(shown.requestedAt)}
         </span>
       </div>
       <p>
-        for <a href={`#/runs/${shown.correlationId}`}>{run ? run.plan : 'its run'}</a>
-        {run && `, begun ${ago(run.startedAt)}`}
-        {isOver && ', which is over'}
+        for <a href={`#/runs/${shown.correlationId}`}>{run ? run.plan : 'this run'}</a>
+        {run && `, started ${ago(run.startedAt)}`}
+        {isOver && ', which has finished'}
       </p>
       <pre>{shown.arguments.map((each) => JSON.stringify(each, null, 2)).join('\n')}</pre>
       <p class="dim">
-        {shown.approvedBy.length} of {shown.approversNeeded} have approved
+        {shown.approvedBy.length} of {shown.approversNeeded} approvals
         {shown.approvedBy.length > 0 && `: ${shown.approvedBy.join(', ')}`}
-        {isOpen ? `; until ${new Date(shown.expiresAt).toLocaleTimeString()}` : `; ${shown.state}`}
+        {isOpen
+          ? `; expires at ${new Date(shown.expiresAt).toLocaleTimeString()}`
+          : `; ${shown.state}`}
         {shown.deniedBy && ` by ${shown.deniedBy}${shown.reason ? `: ${shown.reason}` : ''}`}
       </p>
       {isOpen && (
@@ -64,7 +72,7 @@ function Approval({
             disabled={isBusy || !signer || !isStill}
             onClick={vote('approve')}
           >
-            approve this once
+            Approve once
           </button>
           <button
             type="button"
@@ -72,10 +80,10 @@ function Approval({
             disabled={isBusy || !signer || !isStill}
             onClick={vote('deny')}
           >
-            deny
+            Deny
           </button>
           <button type="button" aria-expanded={isForGood} onClick={() => beForGood(!isForGood)}>
-            from now on …
+            Always allow …
           </button>
           <input
             aria-label="reason"
@@ -88,13 +96,16 @@ function Approval({
       {isForGood && (
         <>
           <p>
-            What passes without people is said in policy.cedar, which no key of this page may
-            change. With this {shown.skill} may do it from now on, whatever it then says:
+            Only policy.cedar can allow an action without approval, and the console cannot change
+            that file. The following rule lets {shown.skill} make this call from now on, with any
+            arguments:
           </p>
           <pre>{shown.withoutPeople}</pre>
         </>
       )}
-      {isOpen && !signer && <p class="dim">choose your name and key above to decide</p>}
+      {isOpen && !signer && (
+        <p class="dim">Enter your name and choose your key file above to decide.</p>
+      )}
       <Problem text={problem} />
     </li>
   );
@@ -109,7 +120,7 @@ export function WaitingPage({ client }: { client: SkeinClient }) {
     take(file ? await file.text() : '');
   };
   const signer = by && key ? { by, key } : undefined;
-  // Whoever came first stays where they are: nobody presses what has just taken their place.
+  // The oldest request comes first, so a new one never moves a button under the pointer.
   const waiting = seen.value?.filter(({ state }) => state === 'waiting').reverse() ?? [];
   const first = waiting[0]?.id;
   const [still, stand] = useState<string | undefined>();
@@ -130,25 +141,25 @@ export function WaitingPage({ client }: { client: SkeinClient }) {
   return (
     <>
       <section class="card">
-        <h2>Who decides</h2>
+        <h2>Approver</h2>
         <div class="row">
           <input
-            aria-label="your name in approvers.yaml"
+            aria-label="Your name in approvers.yaml"
             size={28}
-            placeholder="your name in approvers.yaml"
+            placeholder="Your name in approvers.yaml"
             value={by}
             onInput={(event) => name(event.currentTarget.value.trim())}
           />
-          <input type="file" aria-label="your key file" onChange={read} />
-          <span class="dim">the key signs here, and is sent to nobody</span>
+          <input type="file" aria-label="Your key file" onChange={read} />
+          <span class="dim">The key signs in this browser and is never sent.</span>
         </div>
       </section>
       <Age seen={seen} />
-      {seen.value && waiting.length === 0 && <p class="card">nothing waits for you</p>}
+      {seen.value && waiting.length === 0 && <p class="card">No approvals are pending.</p>}
       <ul class="plain">{waiting.map(show)}</ul>
       {decided.length > 0 && (
         <details>
-          <summary>{decided.length} that were decided, or expired</summary>
+          <summary>{decided.length} decided or expired</summary>
           <ul class="plain">{decided.map(show)}</ul>
         </details>
       )}

@@ -1,4 +1,6 @@
-/** For operators: break the nodes on purpose, see what that does to runs, and end it. */
+/**
+ * The chaos pages, where operators start experiments, watch their effect on runs, and stop them.
+ */
 import { useState } from 'preact/hooks';
 import type { ExperimentView, ExperimentWish, SkeinClient } from 'skein/client';
 import { Age, Problem } from './components.tsx';
@@ -8,7 +10,7 @@ const NOW = 'under way';
 const stateOf = (verdict: string): string =>
   ({ passed: 'succeeded', failed: 'failed', [NOW]: 'running' })[verdict] ?? 'waiting';
 
-/** On every page while something is wrong on purpose. */
+/** A banner that every page shows while faults are being injected. */
 export function Faults({ client }: { client: SkeinClient }) {
   const seen = useSeen(
     async () => {
@@ -29,17 +31,17 @@ export function Faults({ client }: { client: SkeinClient }) {
   return (
     <div class="card note">
       <div class="row">
-        <strong>{faults.length > 0 ? 'broken on purpose' : 'faults have ended'}</strong>
+        <strong>{faults.length > 0 ? 'Faults are being injected' : 'Faults have stopped'}</strong>
         {experiment ? (
           <span>
             <a href={`#/chaos/${experiment.id}`}>{experiment.title}</a> by {experiment.by}:{' '}
-            {experiment.about.join(', ') || 'about to begin'}
+            {experiment.about.join(', ') || 'starting'}
           </span>
         ) : (
           <span class="dim">{faults.join('; ')}</span>
         )}
         <button type="button" class="end danger" disabled={isBusy} onClick={stop}>
-          stop all faults
+          Stop all faults
         </button>
       </div>
       <Problem text={problem ?? (silent.join('; ') || undefined)} />
@@ -47,7 +49,7 @@ export function Faults({ client }: { client: SkeinClient }) {
   );
 }
 
-/** What a plan would do to whom, as it changes. */
+/** Previews the faults and their targets as the form changes. */
 function Check({ client, wish }: { client: SkeinClient; wish: ExperimentWish }) {
   const seen = useSeen(() => client.checkExperiment(wish), 0, [JSON.stringify(wish)]);
   if (!seen.value || seen.problem) return <Problem text={seen.problem} />;
@@ -59,7 +61,7 @@ function Check({ client, wish }: { client: SkeinClient; wish: ExperimentWish }) 
         {faults.slice(0, 12).map((each) => (
           <li key={`${each.atMs} ${each.fault} ${each.target}`}>
             <span class="right dim">
-              {each.atMs === 0 ? 'at once' : `after ${span(each.atMs)}`}
+              {each.atMs === 0 ? 'immediately' : `after ${span(each.atMs)}`}
             </span>
             <strong>{each.fault}</strong>
             <span>
@@ -75,7 +77,7 @@ function Check({ client, wish }: { client: SkeinClient; wish: ExperimentWish }) 
   );
 }
 
-/** What was chosen last, for who comes back to it. */
+/** The form's last values, restored when the user returns to the page. */
 let kept = {
   plan: 'paused-nodes',
   seconds: '30',
@@ -114,7 +116,7 @@ function Begin({ client, isFree }: { client: SkeinClient; isFree: boolean }) {
   const write =
     (name: keyof typeof kept) =>
     (event: { readonly currentTarget: { readonly value: string } }): void => {
-      // What one fault takes says nothing to another.
+      // The target and parameters of one fault do not apply to another.
       const own = name === 'plan' ? { target: '', figures: '' } : {};
       kept = { ...chosen, ...own, [name]: event.currentTarget.value };
       choose(kept);
@@ -126,8 +128,8 @@ function Begin({ client, isFree }: { client: SkeinClient; isFree: boolean }) {
     </div>
   );
   const begin = async (): Promise<void> => {
-    const right = jsonOf('its right value', expected);
-    const load = { skill, input: jsonOf('its input', input), rate: Number(rate) };
+    const right = jsonOf('The expected output', expected);
+    const load = { skill, input: jsonOf('The input', input), rate: Number(rate) };
     const { id } = await client.beginExperiment({
       ...wish,
       ...load,
@@ -145,37 +147,37 @@ function Begin({ client, isFree }: { client: SkeinClient; isFree: boolean }) {
       ));
   return (
     <form class="card" onSubmit={submit(begin)}>
-      <h1>Break it on purpose</h1>
+      <h1>Start a chaos experiment</h1>
       <Age seen={plans} />
-      <label for="plan">what is to go wrong</label>
+      <label for="plan">Fault plan</label>
       <select id="plan" class="wide" value={plan} onChange={write('plan')}>
         <optgroup label="plans">{choices(false)}</optgroup>
         <optgroup label="single faults">{choices(true)}</optgroup>
       </select>
       <div class="fields">
-        {field('seconds', 'for so many seconds', 'decimal')}
-        {isSingle && field('target', 'on, as n2 or n2/t1; empty: by chance')}
-        {isSingle && field('figures', 'with, as status=429; empty: by chance')}
+        {field('seconds', 'Duration in seconds', 'decimal')}
+        {isSingle && field('target', 'Target, such as n2 or n2/t1 (random if empty)')}
+        {isSingle && field('figures', 'Parameters, such as status=429 (random if empty)')}
       </div>
       <div class="fields">
-        {field('skill', 'skill that runs meanwhile')}
-        {field('input', 'its input, JSON')}
-        {field('expected', 'its right value, JSON; empty: any')}
-        {field('rate', 'runs a second; 0: none of its own', 'decimal')}
+        {field('skill', 'Skill to run as load')}
+        {field('input', 'Skill input (JSON)')}
+        {field('expected', 'Expected output (JSON, optional)')}
+        {field('rate', 'Runs per second (0 for no load)', 'decimal')}
       </div>
       <Check client={client} wish={wish} />
       <Problem text={problem} />
       <div class="row">
         <button type="submit" class="main" disabled={isBusy || !isFree}>
-          {isBusy ? 'beginning …' : 'break them'}
+          {isBusy ? 'Starting …' : 'Start experiment'}
         </button>
         <button type="button" onClick={() => draw(seedNow())}>
-          draw other targets
+          Pick other targets
         </button>
         <span class="dim">
           {isFree
-            ? 'it looks first whether all is well, and undoes everything by itself'
-            : 'not now: an experiment is under way, or the nodes take no faults'}
+            ? "The experiment checks the cluster's health first, and reverts its faults automatically."
+            : 'Unavailable: an experiment is running, or fault injection is disabled.'}
         </span>
       </div>
     </form>
@@ -192,9 +194,9 @@ export function ChaosPage({ client }: { client: SkeinClient }) {
       <Age seen={seen} />
       {isBarred && (
         <div class="card note row">
-          <span>somebody has stopped all faults: the nodes take no new ones</span>
+          <span>An operator stopped all faults. Fault injection is disabled.</span>
           <button type="button" class="end" disabled={isBusy} onClick={allow}>
-            allow them again
+            Enable fault injection
           </button>
           <Problem text={problem} />
         </div>
@@ -214,9 +216,7 @@ export function ChaosPage({ client }: { client: SkeinClient }) {
             </li>
           ))}
         </ul>
-        {seen.value && experiments.length === 0 && (
-          <p class="none">nothing was broken on purpose yet</p>
-        )}
+        {seen.value && experiments.length === 0 && <p class="none">No experiments have run yet.</p>}
       </section>
     </>
   );
@@ -227,12 +227,12 @@ const share = (part: number, of: number): string =>
 
 function Figures({ figures }: Pick<ExperimentView, 'figures'>) {
   return (
-    <section class="card scrolls" aria-label="figures">
+    <section class="card scrolls" aria-label="statistics">
       <table>
         <thead>
           <tr>
-            {['', 'count', 'answered', 'failed', 'unknown', 'p50', 'p99'].map((title) => (
-              <th key={title}>{title || <span class="sr">what, and when</span>}</th>
+            {['', 'Count', 'Succeeded', 'Failed', 'Unknown', 'p50', 'p99'].map((title) => (
+              <th key={title}>{title || <span class="sr">Operation and phase</span>}</th>
             ))}
           </tr>
         </thead>
@@ -242,7 +242,7 @@ function Figures({ figures }: Pick<ExperimentView, 'figures'>) {
             .map(({ what, when, count, answered, failed, unknown, p50Ms, p99Ms }) => (
               <tr key={`${what} ${when}`}>
                 <td>
-                  {what} {when}
+                  {what === 'questions' ? 'node-to-node requests' : what} {when}
                 </td>
                 <td>{count}</td>
                 <td>{share(answered, count)}</td>
@@ -286,7 +286,7 @@ export function ExperimentPage({ client, id }: { client: SkeinClient; id: string
           </span>
           {verdict === NOW && found.isOwn && (
             <button type="button" class="danger end" disabled={isBusy} onClick={stop}>
-              end it now
+              End now
             </button>
           )}
         </div>
@@ -298,19 +298,19 @@ export function ExperimentPage({ client, id }: { client: SkeinClient; id: string
         ))}
         {recoveredAfterMs !== null && (
           <p>
-            All worked again {recoveredAfterMs < 50 ? 'at once' : span(recoveredAfterMs)} after the
-            last fault.{' '}
-            {undoneBy.length > 0 && `Undone, as they say themselves, on ${undoneBy.join(', ')}.`}
+            The cluster recovered {recoveredAfterMs < 50 ? 'immediately' : span(recoveredAfterMs)}{' '}
+            after the last fault.{' '}
+            {undoneBy.length > 0 && `Faults are confirmed reverted on ${undoneBy.join(', ')}.`}
           </p>
         )}
         {alerts.map((alert) => (
           <p key={alert} class="waits">
-            it raised the alert: {alert}
+            Alert raised: {alert}
           </p>
         ))}
         <div class="scrolls">
           <img
-            alt="how long answers took, with the faults as bands"
+            alt="Latency over time, with faults shown as bands"
             src={`data:image/svg+xml,${encodeURIComponent(found.picture)}`}
           />
         </div>
@@ -318,7 +318,7 @@ export function ExperimentPage({ client, id }: { client: SkeinClient; id: string
       <Figures figures={found.figures} />
       {hits.length > 0 && (
         <section class="card">
-          <h2>What the faults did</h2>
+          <h2>Effects of the faults</h2>
           <dl class="facts">
             {hits.flatMap(({ node, what, count }) => [
               <dt key={`${node} ${what}`}>{node}</dt>,
@@ -331,7 +331,7 @@ export function ExperimentPage({ client, id }: { client: SkeinClient; id: string
       )}
       {worst.length > 0 && (
         <section class="card">
-          <h2>The runs that went worst</h2>
+          <h2>Worst runs</h2>
           <ul class="plain">
             {worst.map((run) => (
               <li key={run.id}>
@@ -346,7 +346,7 @@ export function ExperimentPage({ client, id }: { client: SkeinClient; id: string
       )}
       {said.length > 0 && (
         <section class="card">
-          <h2>What has happened</h2>
+          <h2>Progress</h2>
           <pre>{said.join('\n')}</pre>
         </section>
       )}

@@ -1,9 +1,9 @@
-/** What all pages say in the same way: how old something is, and why something was not done. */
+/** Components that all pages share. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { focused, type Seen } from './session.ts';
 
-/** How old what stands there is, when it is old. */
+/** Shows why a query failed, and the time of the data that is still displayed. */
 export function Age({ seen }: { seen: Seen<unknown> }) {
   if (seen.problem === undefined) return null;
   const since = seen.atMs === 0 ? '' : ` (as of ${new Date(seen.atMs).toLocaleTimeString()})`;
@@ -15,7 +15,7 @@ export function Age({ seen }: { seen: Seen<unknown> }) {
   );
 }
 
-/** Why it was not done. */
+/** Shows the error of a failed action. */
 export function Problem({ text }: { text: string | undefined }) {
   return text === undefined ? null : (
     <p class="error" role="alert">
@@ -24,7 +24,10 @@ export function Problem({ text }: { text: string | undefined }) {
   );
 }
 
-/** What cannot be taken back is pressed twice, and says first what it does. */
+/**
+ * A button for an irreversible action. It needs a second click on a button that states the
+ * consequence.
+ */
 export function Sure({
   what,
   sure,
@@ -58,13 +61,13 @@ export function Sure({
         {sure}
       </button>
       <button type="button" onClick={() => open(false)}>
-        not now
+        Back
       </button>
     </span>
   );
 }
 
-/** Made, and asked for, when somebody opens it. */
+/** A collapsible section that renders its content, and so fetches its data, only when opened. */
 export function Opened({ title, children }: { title: string; children: () => ComponentChildren }) {
   const [isOpen, open] = useState(false);
   return (

@@ -13,7 +13,7 @@ const NAME_MAX = 18;
 const short = (text: string): string =>
   text.length > NAME_MAX ? `${text.slice(0, NAME_MAX - 1)}…` : text;
 
-/** `show`: leads to a step that somebody presses. */
+/** `show` is called when the user clicks a step. */
 export function Graph({ steps, show }: { steps: readonly Step[]; show?: (step: string) => void }) {
   if (steps.length < 2) return null;
   const layout = layOutGraph(
@@ -37,7 +37,7 @@ export function Graph({ steps, show }: { steps: readonly Step[]; show?: (step: s
         {steps.map(({ step, skill, state }) => {
           const { x, y } = layout.positionOf(step);
           return (
-            // Who uses no mouse has the same steps as buttons in the list below.
+            // Keyboard users have the same steps as buttons in the list below.
             // biome-ignore lint/a11y/noStaticElementInteractions: see above
             <g
               key={step}

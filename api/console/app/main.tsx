@@ -1,4 +1,4 @@
-/** The console: one page on the HTTP API, for whoever has a key. */
+/** The entry point of the web console, a single-page client of the HTTP API. */
 import { render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type SkeinClient, SkeinHttpError } from 'skein/client';
@@ -22,10 +22,10 @@ function ComeIn({ why }: { why?: string | undefined }) {
   };
   return (
     <main>
-      <form class="card door" onSubmit={enter}>
+      <form class="card login" onSubmit={enter}>
         <h1>Skein</h1>
         <label for="key">
-          Your key. <code>skein keys create NAME</code> makes one.
+          API key. Create one with <code>skein keys create NAME</code> in a terminal.
         </label>
         <div class="row">
           <input
@@ -37,7 +37,7 @@ function ComeIn({ why }: { why?: string | undefined }) {
             onInput={(event) => write(event.currentTarget.value)}
           />
           <button type="submit" class="main">
-            come in
+            Log in
           </button>
         </div>
         <Problem text={why} />
@@ -48,7 +48,7 @@ function ComeIn({ why }: { why?: string | undefined }) {
 
 const PAGES = [
   ['runs', 'Runs'],
-  ['waiting', 'Waiting for you'],
+  ['waiting', 'Approvals'],
   ['plans', 'Plans'],
   ['skills', 'Skills'],
   ['nodes', 'Nodes'],
@@ -67,7 +67,9 @@ function Page({
 }) {
   const mayAct = role !== 'reader';
   if (FOR_OPERATORS.has(page) && role !== 'operator')
-    return role && <p class="card">this page is for operators, and your key is that of a {role}</p>;
+    return (
+      role && <p class="card">This page requires the operator role. Your key has the role {role}</p>
+    );
   switch (page) {
     case '':
     case 'runs':
@@ -97,13 +99,13 @@ function Page({
     default:
       return (
         <p class="card">
-          there is no such page; <a href="#/runs">the runs</a> are here
+          Page not found. Go to <a href="#/runs">the list of runs</a> instead.
         </p>
       );
   }
 }
 
-/** How many actions wait for people, wherever one looks. */
+/** The number of pending approvals, shown in the navigation. */
 function Waiting({ client }: { client: SkeinClient }) {
   const seen = useSeen(() => client.approvals(), 10_000, []);
   const count = seen.value?.filter(({ state }) => state === 'waiting').length ?? 0;
@@ -121,7 +123,7 @@ function Console({ client }: { client: SkeinClient }) {
     5_000,
     [],
   );
-  if (caller.value === null) return <ComeIn why="this key opens nothing here, or not any more" />;
+  if (caller.value === null) return <ComeIn why="This API key is unknown, expired or revoked." />;
   const role = caller.value?.role;
   const isOperator = role === 'operator';
   const [page = 'runs', id] = route;
@@ -130,7 +132,7 @@ function Console({ client }: { client: SkeinClient }) {
   const isFirst = useRef(true);
   useEffect(() => {
     document.title = `${id ? `${id}, ` : ''}${title} · Skein`;
-    // Who reads by ear, or uses no mouse, goes on where the new page begins.
+    // Moves the focus to the new page, for screen reader and keyboard users.
     if (!isFirst.current) main.current?.focus({ preventScroll: true });
     document.querySelector('nav [aria-current]')?.scrollIntoView({ block: 'nearest' });
     isFirst.current = false;
@@ -138,7 +140,7 @@ function Console({ client }: { client: SkeinClient }) {
   return (
     <>
       <button type="button" class="skip" onClick={() => main.current?.focus()}>
-        skip to the page
+        Skip to content
       </button>
       <header class="top">
         <strong>Skein</strong>
@@ -162,7 +164,7 @@ function Console({ client }: { client: SkeinClient }) {
             </span>
           )}
           <button type="button" onClick={() => useKey(null)}>
-            log out
+            Log out
           </button>
         </span>
       </header>

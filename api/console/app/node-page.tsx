@@ -1,4 +1,4 @@
-/** One node from within: its threads and why some began again, what they are at, whom it talks to, and messages that nobody received. */
+/** The page of one node: its threads, restarts, current calls, links and dead letters. */
 import { useRef } from 'preact/hooks';
 import type { NodeDetailView, SkeinClient } from 'skein/client';
 import { Age, Problem } from './components.tsx';
@@ -8,23 +8,24 @@ import { ago, span, useSeen, useWork } from './session.ts';
 type Thread = NodeDetailView['threads'][number];
 const shortOf = (address: string): string => address.replace(/^skein:\/\/[^/]*\//, '');
 
-/** `share`: of a processor; undefined until there is a look before this one. */
+/** `share` is the fraction of one CPU core. It is undefined until there are two samples. */
 function ThreadOf({ thread, share }: { thread: Thread; share: number | undefined }) {
   const { name, restarts, sandbox, missing, calls, actors } = thread;
   return (
     <li>
       <div class="row">
         <strong>{name}</strong>
-        {share !== undefined && <span>{Math.round(100 * share)} % of a processor</span>}
+        {share !== undefined && <span>{Math.round(100 * share)} % CPU</span>}
         {sandbox !== 'none' && <span class="dim">sandbox: {sandbox}</span>}
         {restarts > 0 && (
-          <span class="error">began again {restarts === 1 ? 'once' : `${restarts} times`}</span>
+          <span class="error">restarted {restarts === 1 ? 'once' : `${restarts} times`}</span>
         )}
       </div>
-      {missing.length > 0 && <p class="waits">its wall lacks {missing.join(', ')}</p>}
+      {missing.length > 0 && <p class="waits">Missing sandbox layers: {missing.join(', ')}</p>}
       {calls.map((call) => (
         <p key={`${call.run} ${call.skill} ${call.forMs}`}>
-          {call.skill} {call.waitsFor ? `waits for ${call.waitsFor}` : 'computes'} since{' '}
+          {call.skill}{' '}
+          {call.waitsFor ? `has been waiting for ${call.waitsFor}` : 'has been computing'} for{' '}
           {span(call.forMs)}{' '}
           {call.run.startsWith('run-') && (
             <a class="id" href={`#/runs/${call.run}`}>
@@ -37,9 +38,9 @@ function ThreadOf({ thread, share }: { thread: Thread; share: number | undefined
         <table>
           <thead>
             <tr>
-              <th>actor</th>
-              <th>messages waiting</th>
-              <th>is at</th>
+              <th>Actor</th>
+              <th>Queued messages</th>
+              <th>Processing</th>
             </tr>
           </thead>
           <tbody>
@@ -49,7 +50,7 @@ function ThreadOf({ thread, share }: { thread: Thread; share: number | undefined
                 <td>{waiting}</td>
                 <td>
                   {doing && `${doing}, for ${span(forMs)}`}
-                  {asked.length > 0 && `; asks ${asked.map(shortOf).join(', ')}`}
+                  {asked.length > 0 && `; waiting for ${asked.map(shortOf).join(', ')}`}
                 </td>
               </tr>
             ))}
@@ -65,8 +66,8 @@ function Letters({ client, node }: { client: SkeinClient; node: NodeDetailView }
   const send = (letter: number) => () => work(() => client.resend(node.name, letter));
   return (
     <section class="card">
-      <h2>Messages that nobody received</h2>
-      {node.deadLetters.length === 0 && <p class="dim">none since it began</p>}
+      <h2>Dead letters</h2>
+      {node.deadLetters.length === 0 && <p class="dim">None since the node started.</p>}
       <Problem text={problem} />
       <ul class="plain lines">
         {node.deadLetters.map(({ id, at, to, type, why, correlationId }) => (
@@ -75,9 +76,9 @@ function Letters({ client, node }: { client: SkeinClient; node: NodeDetailView }
               <strong>{type}</strong> to {shortOf(to)}: {why}
             </span>
             <span class="dim">{ago(at)}</span>
-            {correlationId && <a href={`#/runs/${correlationId}`}>its run</a>}
+            {correlationId && <a href={`#/runs/${correlationId}`}>View run</a>}
             <button type="button" class="end" disabled={isBusy} onClick={send(id)}>
-              send again
+              Resend
             </button>
           </li>
         ))}
@@ -126,20 +127,20 @@ export function NodePage({ client, name }: { client: SkeinClient; name: string }
       {card}
       <section class="card">
         <div class="row">
-          <h1>Within {node.name}</h1>
+          <h1>Node {node.name}</h1>
           <span class="dim">
             {node.version}, up {span(node.upMs)}
           </span>
           <a class="end" href="#/nodes">
-            all nodes
+            All nodes
           </a>
         </div>
         <p>
-          {node.runs} runs, {node.callsNow} calls of skills under way, {node.waitingCalls} waiting
-          for a free slot, {node.actors} actors, {node.skills} skills
+          {node.runs} runs, {node.callsNow} skill calls in progress, {node.waitingCalls} waiting for
+          a free slot, {node.actors} actors, {node.skills} skills
         </p>
         {node.quarantined.length > 0 && (
-          <p class="error">do not run for a while: {node.quarantined.join(', ')}</p>
+          <p class="error">Quarantined skills: {node.quarantined.join(', ')}</p>
         )}
         <ul class="plain lines">
           {node.threads.map((thread) => (
@@ -149,7 +150,7 @@ export function NodePage({ client, name }: { client: SkeinClient; name: string }
       </section>
       {node.failures.length > 0 && (
         <section class="card">
-          <h2>Why threads began again</h2>
+          <h2>Thread restarts</h2>
           <ul class="plain lines">
             {node.failures.map(({ at, what, why, action }) => (
               <li key={`${at} ${what}`}>
@@ -161,13 +162,15 @@ export function NodePage({ client, name }: { client: SkeinClient; name: string }
       )}
       {node.links.length > 0 && (
         <section class="card scrolls">
-          <h2>The others, as it sees them</h2>
+          <h2>Links to other nodes</h2>
           <table>
             <thead>
               <tr>
-                {['node', 'state', 'by', 'answers', 'round trip', 'waiting'].map((title) => (
-                  <th key={title}>{title}</th>
-                ))}
+                {['Node', 'State', 'Transport', 'Response rate', 'Round trip', 'Backlog'].map(
+                  (title) => (
+                    <th key={title}>{title}</th>
+                  ),
+                )}
               </tr>
             </thead>
             <tbody>
@@ -184,12 +187,12 @@ export function NodePage({ client, name }: { client: SkeinClient; name: string }
             </tbody>
           </table>
           <p class="dim">
-            calls of skills: gave {node.given.done} to others, of which {node.given.lost} were lost,
-            and took {node.given.taken} from them
+            Skill calls: {node.given.done} delegated to other nodes, {node.given.lost} lost, and{' '}
+            {node.given.taken} accepted from other nodes
           </p>
           {node.refused.length > 0 && (
             <p class="dim">
-              refused packets:{' '}
+              Rejected packets:{' '}
               {node.refused.map(({ what, count }) => `${count} ${what}`).join(', ')}
             </p>
           )}

@@ -1,10 +1,10 @@
-/** For operators: how each node is, and what stands still on purpose. */
+/** The nodes page, and the halt and alert banners. */
 import { useEffect, useState } from 'preact/hooks';
 import type { HaltView, NodeView, SkeinClient } from 'skein/client';
 import { Age, Problem, Sure } from './components.tsx';
 import { ago, focused, useSeen, useWork } from './session.ts';
 
-/** Stops all that runs, from any page. */
+/** The kill switch, which is available on every page. */
 export function HaltAll({ client }: { client: SkeinClient }) {
   const [isOpen, open] = useState(false);
   const [reason, write] = useState('');
@@ -13,12 +13,12 @@ export function HaltAll({ client }: { client: SkeinClient }) {
   if (!isOpen)
     return (
       <button type="button" class="danger" onClick={() => open(true)}>
-        halt …
+        Halt …
       </button>
     );
   const halt = async (): Promise<void> => {
     const { failed } = await client.haltAll(reason);
-    tell(failed.length > 0 ? `${failed.join(', ')} did not say that all stands still` : undefined);
+    tell(failed.length > 0 ? `${failed.join(', ')} did not acknowledge the halt` : undefined);
     open(failed.length > 0);
   };
   return (
@@ -26,27 +26,26 @@ export function HaltAll({ client }: { client: SkeinClient }) {
       <input
         ref={focused}
         required
-        aria-label="why everything is to stop"
+        aria-label="Reason for the halt"
         size={26}
-        placeholder="why everything is to stop"
+        placeholder="Reason for the halt"
         value={reason}
         onInput={(event) => write(event.currentTarget.value)}
       />
       <button type="submit" class="danger" disabled={isBusy}>
-        stop everything on all nodes
+        Halt all nodes
       </button>
       <button type="button" onClick={() => open(false)}>
-        not now
+        Back
       </button>
       <Problem text={problem ?? missing} />
     </form>
   );
 }
 
-/** Where the word of the group says little. */
+/** Display names for the node states whose own names are unclear. */
 const STATES: Readonly<Record<string, string>> = {
-  waiting: 'begins again soon',
-  unresponsive: 'does not answer',
+  waiting: 'restarting',
 };
 const STEERED: Readonly<Record<string, 'drain' | 'resume'>> = {
   ready: 'drain',
@@ -54,10 +53,10 @@ const STEERED: Readonly<Record<string, 'drain' | 'resume'>> = {
   drained: 'resume',
 };
 
-/** How a node stands, and what can be done with it. */
+/** A node's status, with its drain or resume button. */
 export function Node({ client, node }: { client: SkeinClient; node: NodeView }) {
   const { isBusy, problem, work } = useWork();
-  /** What was wanted, until the node says that it is so. */
+  /** The state in which an action was requested. The action is pending until the state changes. */
   const [from, leave] = useState<string | undefined>();
   const isUnderWay = isBusy || from === node.state;
   useEffect(() => leave(undefined), [node.state]);
@@ -71,8 +70,8 @@ export function Node({ client, node }: { client: SkeinClient; node: NodeView }) 
       });
     });
   const isOdd = !node.isReady;
-  const isHalted = node.why.some((why) => why.startsWith('it is halted'));
-  const stands = isHalted ? 'halted' : node.state === 'ready' && isOdd ? 'in trouble' : undefined;
+  const isHalted = node.why.some((why) => why.includes('halted by order'));
+  const stands = isHalted ? 'halted' : node.state === 'ready' && isOdd ? 'unhealthy' : undefined;
   return (
     <li class={`card ${isOdd ? 'note' : ''}`}>
       <div class="row">
@@ -84,15 +83,15 @@ export function Node({ client, node }: { client: SkeinClient; node: NodeView }) 
         </span>
         {wish === 'drain' && (
           <Sure
-            what="drain"
-            sure={`let ${node.name} begin nothing more`}
+            what="Drain"
+            sure={`Stop ${node.name} from accepting work`}
             isBusy={isUnderWay}
             act={steer}
           />
         )}
         {wish === 'resume' && (
           <button type="button" class="end" disabled={isUnderWay} onClick={steer}>
-            {isUnderWay ? 'resume …' : 'resume'}
+            {isUnderWay ? 'Resuming …' : 'Resume'}
             <span class="sr"> {node.name}</span>
           </button>
         )}
@@ -103,13 +102,13 @@ export function Node({ client, node }: { client: SkeinClient; node: NodeView }) 
         </p>
       ))}
       <dl class="facts">
-        <dt>runs under way</dt>
+        <dt>Active runs</dt>
         <dd>{node.activeRuns ?? 'unknown'}</dd>
-        <dt>calls that wait for a slot</dt>
+        <dt>Queued calls</dt>
         <dd>{node.waitingCalls ?? 'unknown'}</dd>
-        <dt>memory</dt>
+        <dt>Memory</dt>
         <dd>{node.memoryMiB === null ? 'unknown' : `${node.memoryMiB} MiB`}</dd>
-        <dt>restarts</dt>
+        <dt>Restarts</dt>
         <dd>{node.restarts}</dd>
       </dl>
       <Problem text={problem} />
@@ -123,15 +122,13 @@ function Halt({ client, halt, mayAct }: { client: SkeinClient; halt: HaltView; m
   return (
     <li class="card problem">
       <div class="row">
-        <strong>
-          {halt.scope === 'all' ? 'everything stands still' : `${halt.scope} stands still`}
-        </strong>
+        <strong>{halt.scope === 'all' ? 'All work is halted' : `${halt.scope} is halted`}</strong>
         <span class="dim">
           by {halt.by}, {ago(halt.at)}: {halt.reason}
         </span>
         {mayAct && (
           <button type="button" class="end" disabled={isBusy} onClick={release}>
-            release
+            Release
           </button>
         )}
       </div>
@@ -140,7 +137,7 @@ function Halt({ client, halt, mayAct }: { client: SkeinClient; halt: HaltView; m
   );
 }
 
-/** On every page: who does not know that everything stands still looks for a fault that is none. */
+/** A banner on every page, so that nobody mistakes a halt for an outage. */
 export function Halts({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
   const { halts = [], away = [] } = useSeen(() => client.halts(), 5_000, []).value ?? {};
   if (halts.length === 0 && away.length === 0) return null;
@@ -148,8 +145,8 @@ export function Halts({ client, mayAct }: { client: SkeinClient; mayAct: boolean
     <>
       {away.length > 0 && (
         <p class="card note" role="status">
-          {away.join(', ')} {away.length === 1 ? 'does' : 'do'} not answer: what only{' '}
-          {away.length === 1 ? 'it knows' : 'they know'} is missing here
+          {away.join(', ')} {away.length === 1 ? 'does' : 'do'} not respond. Data that only{' '}
+          {away.length === 1 ? 'this node holds' : 'these nodes hold'} is missing here.
         </p>
       )}
       <ul class="plain">
@@ -161,19 +158,19 @@ export function Halts({ client, mayAct }: { client: SkeinClient; mayAct: boolean
   );
 }
 
-/** Where an operator looks first: what people are woken for. */
+/** The active alerts, shown where an operator looks first. */
 export function Alerts({ client }: { client: SkeinClient }) {
   const seen = useSeen(() => client.alerts(), 10_000, []);
-  // That nodes are halted stands above, with who has ordered it.
+  // Halts have their own banner, which also names who ordered them.
   const alerts = seen.value?.filter(({ summary }) => !summary.includes('halted by order')) ?? [];
   if (alerts.length === 0) return null;
   return (
     <section class="card problem" aria-label="alerts">
-      <h2>What is wrong now</h2>
+      <h2>Active alerts</h2>
       <ul class="plain lines">
         {alerts.map(({ summary, since, advice }) => (
           <li key={summary}>
-            {summary} <span class="dim">begun {ago(since)}</span>
+            {summary} <span class="dim">started {ago(since)}</span>
             <div class="dim">{advice}</div>
           </li>
         ))}

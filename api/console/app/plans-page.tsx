@@ -1,11 +1,11 @@
-/** A plan while somebody writes it: its graph, what it would ask for, take and cost, before anything is done. */
+/** The plan editor, which shows a plan's graph, permissions, duration and cost before it runs. */
 import { useEffect, useState } from 'preact/hooks';
 import { type ForecastView, type SkeinClient, SkeinHttpError } from 'skein/client';
 import { Problem } from './components.tsx';
 import { Graph } from './graph.tsx';
 import { jsonOf, many, span, useWork, wordsOf } from './session.ts';
 
-/** Where a plan is kept while somebody writes it. */
+/** The session storage keys of the draft. */
 export const KEPT = 'skein-plan';
 export const KEPT_INPUT = 'skein-plan-input';
 const PAUSE_MS = 400;
@@ -17,7 +17,7 @@ steps:
     input: { text: "\${steps.greet.greeting} It was good to see you." }
 `;
 
-/** What a plan reads, to be filled in. */
+/** Builds a placeholder input from the fields that the plan reads. */
 const inputFor = (text: string): string => {
   const names = [...text.matchAll(/\$\{\s*input\.([A-Za-z_]\w*)/g)].map(([, name]) => name);
   return JSON.stringify(Object.fromEntries(names.map((name) => [name, 'Ada'])));
@@ -25,22 +25,22 @@ const inputFor = (text: string): string => {
 
 const between = (given: readonly number[] | null): string => {
   const [least = 0, most = 0] = given ?? [];
-  if (!given) return 'unknown: it has not run yet';
+  if (!given) return 'unknown until the plan has run';
   return least === most ? span(most) : `${span(least)} to ${span(most)}`;
 };
 
 function Asks({ steps }: { steps: ForecastView['steps'] }) {
-  // That a skill may run at all is no news.
+  // Permission to run a skill is shown only when it is not simply allowed.
   const asked = steps
     .flatMap(({ step, asks }) => asks.map((ask) => ({ step, ...ask })))
     .filter(({ call, verdict }) => call !== 'run' || verdict !== 'allowed');
-  if (asked.length === 0) return <p class="dim">its skills only compute</p>;
+  if (asked.length === 0) return <p class="dim">Its skills need no capabilities.</p>;
   return (
     <ul class="plain">
       {asked.map(({ step, call, verdict, why }) => (
         <li key={`${step} ${call}`}>
           <span class={verdict === 'denied' ? 'error' : verdict === 'allowed' ? '' : 'waits'}>
-            {verdict === 'asks' ? 'people decide' : verdict}
+            {verdict === 'asks' ? 'needs approval' : verdict}
           </span>{' '}
           {step}: <code>{call}</code>
           {verdict !== 'allowed' && why.length > 0 && <div class="dim">{why.join('; ')}</div>}
@@ -56,7 +56,7 @@ function Told({ told }: { told: ForecastView }) {
     <>
       <Graph steps={steps} />
       <section class="card" aria-label="forecast">
-        <h2>What it asks for</h2>
+        <h2>Permissions</h2>
         <Asks steps={told.steps} />
         {told.problems.map((problem) => (
           <p key={problem} class="waits">
@@ -64,13 +64,13 @@ function Told({ told }: { told: ForecastView }) {
           </p>
         ))}
         <dl class="facts">
-          <dt>takes</dt>
+          <dt>Duration</dt>
           <dd>{between(told.elapsedMs)}</dd>
-          <dt>costs</dt>
-          <dd>{told.cost ? `${told.cost[0]} to ${told.cost[1]}` : 'nothing that is counted'}</dd>
+          <dt>Cost</dt>
+          <dd>{told.cost ? `${told.cost[0]} to ${told.cost[1]}` : 'no metered cost'}</dd>
           {told.runs > 0 && (
             <>
-              <dt>by</dt>
+              <dt>Based on</dt>
               <dd>{many(told.runs, 'earlier run')}</dd>
             </>
           )}
@@ -95,10 +95,11 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
       thrown instanceof SkeinHttpError && thrown.code === 'INPUT_INVALID';
     try {
       const found = await client
-        .forecast(text, jsonOf('the input', given))
+        .forecast(text, jsonOf('The input', given))
         .catch(async (thrown: unknown) => {
           if (!isOfInput(thrown)) throw thrown;
-          // What is wrong with the plan itself comes first, and its graph is there all the same.
+          // A placeholder input reveals errors in the plan itself, which come first, and still
+          // yields the graph.
           tell(await client.forecast(text, JSON.parse(inputFor(text))));
           throw thrown;
         });
@@ -116,7 +117,7 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
     return () => clearTimeout(soon);
   }, [text, given]);
   const run = async (): Promise<void> => {
-    const input = jsonOf('the input', given);
+    const input = jsonOf('The input', given);
     const { id } = await client.run({
       plan: told?.plan as never,
       ...(input === undefined ? {} : { input }),
@@ -126,7 +127,7 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
   return (
     <>
       <section class="card">
-        <label for="plan">The plan, as in a plan file</label>
+        <label for="plan">Plan (YAML or JSON)</label>
         <textarea
           id="plan"
           rows={12}
@@ -134,12 +135,12 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
           value={text}
           onInput={(event) => {
             const other = inputFor(event.currentTarget.value);
-            // An input that nobody has written follows the plan.
+            // The placeholder input follows the plan until the user edits it.
             if (given === inputFor(text)) give(other);
             write(event.currentTarget.value);
           }}
         />
-        <label for="given">Its input, JSON</label>
+        <label for="given">Input (JSON)</label>
         <input
           id="given"
           class="wide"
@@ -150,7 +151,7 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
         {mayAct && (
           <p>
             <button type="button" class="main" disabled={!told || isBusy} onClick={() => work(run)}>
-              run it
+              Run
             </button>
           </p>
         )}

@@ -1,4 +1,4 @@
-/** Again from a step: a new run that takes over what this one did before a step, with another input where one is wanted. */
+/** The form that forks a run from a step, optionally with a different input. */
 import { useState } from 'preact/hooks';
 import { type RunView, type SkeinClient, SkeinHttpError } from 'skein/client';
 import { Problem } from './components.tsx';
@@ -12,16 +12,16 @@ export function Again({ client, run }: { client: SkeinClient; run: RunView }) {
   const [input, write] = useState(before);
   const { isBusy, problem, submit } = useWork();
   const [isNew, renew] = useState(false);
-  /** What would be done once more, and may have changed something outside. */
+  /** The server has warned that the fork would repeat an external side effect. */
   const [repeats, warn] = useState(false);
   if (!isOpen)
     return (
       <button type="button" onClick={() => open(true)}>
-        again from a step …
+        Rerun from a step …
       </button>
     );
   const begin = async (): Promise<void> => {
-    const given = input === before ? undefined : jsonOf('the input', input);
+    const given = input === before ? undefined : jsonOf('The input', input);
     const wanted = given === undefined ? {} : { input: given };
     const made = await client
       .fork(run.id, { from, ...wanted, mayRepeat: repeats, skills: isNew })
@@ -33,7 +33,7 @@ export function Again({ client, run }: { client: SkeinClient; run: RunView }) {
   };
   return (
     <form class="wide" onSubmit={submit(begin)}>
-      <label for="from">from</label>
+      <label for="from">From step</label>
       <select
         ref={focused}
         id="from"
@@ -44,7 +44,7 @@ export function Again({ client, run }: { client: SkeinClient; run: RunView }) {
           <option key={step}>{step}</option>
         ))}
       </select>
-      <label for="input">input, JSON; fields that are not named stay as they were</label>
+      <label for="input">Input (JSON). Omitted fields keep their original values.</label>
       <textarea id="input" value={input} onInput={(event) => write(event.currentTarget.value)} />
       <label class="check">
         <input
@@ -52,15 +52,15 @@ export function Again({ client, run }: { client: SkeinClient; run: RunView }) {
           checked={isNew}
           onChange={(event) => renew(event.currentTarget.checked)}
         />{' '}
-        with its skills as they are now, not as they were
+        Use the current versions of the skills
       </label>
       <Problem text={problem} />
       <div class="row">
         <button type="submit" class="main" disabled={isBusy}>
-          {repeats ? 'do it once more all the same' : 'begin'}
+          {repeats ? 'Rerun and repeat side effects' : 'Rerun'}
         </button>
         <button type="button" onClick={() => open(false)}>
-          not now
+          Back
         </button>
       </div>
     </form>

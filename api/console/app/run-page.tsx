@@ -1,4 +1,4 @@
-/** One run: where it failed and what went in, its steps as a graph and over time, and what can be done with it. */
+/** The page of one run: its error, input, step graph, timeline and actions. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { RunView, SkeinClient, SpanView, TraceView } from 'skein/client';
 import { Age, Problem, Sure } from './components.tsx';
@@ -11,10 +11,10 @@ import { Detail } from './step-detail.tsx';
 import { axisOf, isWork, Key, kindOf, Lane } from './time.tsx';
 import { Causes } from './trace-page.tsx';
 
-/** After these somebody looks at once. */
+/** These events trigger an immediate refresh. */
 const ENDS: ReadonlySet<string> = new Set(['run.completed', 'run.parked', 'run.paused']);
 
-/** Each event is a reason to look again, soon; `changed`: what has happened. */
+/** Calls `changed` with the type of each new event of the run. */
 function useEvents(client: SkeinClient, id: string, changed: (type: string) => void): void {
   useEffect(() => {
     let left = new AbortController();
@@ -27,7 +27,7 @@ function useEvents(client: SkeinClient, id: string, changed: (type: string) => v
         changed(event.type);
       }
     };
-    // A browser has few connections for all its windows: who does not look needs none.
+    // A browser's tabs share a few connections, so a hidden tab gives up its stream.
     const look = (): void => {
       left.abort();
       left = new AbortController();
@@ -42,7 +42,7 @@ function useEvents(client: SkeinClient, id: string, changed: (type: string) => v
   }, [id]);
 }
 
-/** By the step that they are of. */
+/** Groups spans by their step. */
 function partsOfSteps(spans: readonly SpanView[]): ReadonlyMap<string, readonly SpanView[]> {
   const known = new Map(spans.map((span) => [span.id, span]));
   const steps = new Map<string, string | undefined>();
@@ -117,7 +117,7 @@ function Steps({
   );
 }
 
-/** A step that waits for a signal goes on with what is sent with it. */
+/** The form that sends a signal to a waiting step. */
 function Send({ name, send }: { name: string; send: (value: unknown) => Promise<unknown> }) {
   const [isOpen, open] = useState(false);
   const [text, write] = useState('');
@@ -125,12 +125,12 @@ function Send({ name, send }: { name: string; send: (value: unknown) => Promise<
   if (!isOpen)
     return (
       <button type="button" class="main" onClick={() => open(true)}>
-        send {name} …
+        Send {name} …
       </button>
     );
   return (
-    <form class="wide" onSubmit={submit(async () => send(jsonOf('the value', text) ?? null))}>
-      <label for="value">what {name} says, JSON; empty: nothing but that it came</label>
+    <form class="wide" onSubmit={submit(async () => send(jsonOf('The value', text) ?? null))}>
+      <label for="value">Value of {name} (JSON, optional)</label>
       <textarea
         ref={focused}
         id="value"
@@ -140,22 +140,22 @@ function Send({ name, send }: { name: string; send: (value: unknown) => Promise<
       <Problem text={problem} />
       <div class="row">
         <button type="submit" class="main" disabled={isBusy}>
-          send {name}
+          Send {name}
         </button>
         <button type="button" onClick={() => open(false)}>
-          not now
+          Back
         </button>
       </div>
     </form>
   );
 }
 
-/** What may be done with it as it stands. */
+/** The actions that the run's current state allows. */
 function Actions({ client, run }: { client: SkeinClient; run: RunView }) {
   const { isBusy, problem, work } = useWork();
   const act = (wish: 'cancel' | 'pause' | 'resume' | 'retry') => () =>
     work(() => client[wish](run.id));
-  /** Where it can be changed and run anew. */
+  /** Opens the run's plan and input in the plan editor. */
   const edit = async (): Promise<void> => {
     sessionStorage.setItem(KEPT, json(await client.plan(run.id)));
     sessionStorage.setItem(KEPT_INPUT, JSON.stringify(run.input));
@@ -172,25 +172,30 @@ function Actions({ client, run }: { client: SkeinClient; run: RunView }) {
       ))}
       {run.state === 'paused' && (
         <button type="button" disabled={isBusy} onClick={act('resume')}>
-          resume
+          Resume
         </button>
       )}
       {run.state === 'failed' && (
         <button type="button" disabled={isBusy} onClick={act('retry')}>
-          retry
+          Retry
         </button>
       )}
       {['running', 'waiting'].includes(run.state) && (
         <button type="button" disabled={isBusy} onClick={act('pause')}>
-          pause
+          Pause
         </button>
       )}
       {!OVER.has(run.state) && (
-        <Sure what="cancel" sure="end it, and what it does" isBusy={isBusy} act={act('cancel')} />
+        <Sure
+          what="Cancel"
+          sure="Cancel the run and its steps"
+          isBusy={isBusy}
+          act={act('cancel')}
+        />
       )}
       {OVER.has(run.state) && <Again client={client} run={run} />}
       <button type="button" disabled={isBusy} onClick={() => work(edit)}>
-        change its plan
+        Edit plan
       </button>
       <Problem text={problem} />
     </div>
@@ -234,7 +239,7 @@ export function RunPage({
         </div>
         {run.forkOf && (
           <p>
-            does <a href={`#/runs/${run.forkOf.run}`}>another run</a> once more, from{' '}
+            Forked from <a href={`#/runs/${run.forkOf.run}`}>another run</a> at step{' '}
             {run.forkOf.from}
           </p>
         )}
@@ -243,19 +248,19 @@ export function RunPage({
             <strong>{run.error.code}</strong> {run.error.detail}{' '}
             {failed && run.steps.length > 10 && (
               <button type="button" onClick={() => show(failed)}>
-                show {failed}
+                Show {failed}
               </button>
             )}
           </p>
         )}
         {run.waitsFor.map(({ kind, name, until }) => (
           <p class="waits">
-            waits for {kind === 'time' ? 'its time' : `${kind} ${name ?? ''}`}
+            Waiting for {kind === 'time' ? 'a timer' : `${kind} ${name ?? ''}`}
             {until && `, until ${new Date(until).toLocaleString()}`}
             {kind === 'approval' && (
               <>
                 {' '}
-                <a href="#/waiting">decide</a>
+                <a href="#/waiting">Review</a>
               </>
             )}
           </p>
@@ -283,25 +288,25 @@ export function RunPage({
       {trace && trace.path.length > 0 && (
         <section class="card">
           <div class="row">
-            <h2>Where the time went</h2>
+            <h2>Time breakdown</h2>
             <a class="end" href={`#/runs/${run.id}/trace`}>
-              every span
+              View trace
             </a>
           </div>
           <Causes trace={trace} />
         </section>
       )}
       <section class="card">
-        <h2>About this run</h2>
+        <h2>Details</h2>
         <dl class="facts">
-          <dt>correlation ID</dt>
+          <dt>Correlation ID</dt>
           <dd class="id">{run.correlationId}</dd>
-          <dt>began</dt>
+          <dt>Started</dt>
           <dd>{new Date(run.startedAt).toLocaleString()}</dd>
-          <dt>used</dt>
+          <dt>Usage</dt>
           <dd>
-            {span(run.elapsedMs) && `${span(run.elapsedMs)} of work, `}
-            {span(run.used.cpuMs)} of processor time, {many(run.used.attempts, 'attempt')},{' '}
+            {span(run.elapsedMs) && `${span(run.elapsedMs)} active,`}
+            {span(run.used.cpuMs)} of CPU time, {many(run.used.attempts, 'attempt')},{' '}
             {many(run.used.tokens, 'token')}
           </dd>
         </dl>

@@ -1,4 +1,4 @@
-/** What runs, newest first, with what failed in reach of one press. */
+/** The list of runs, newest first, with filters. */
 import { useState } from 'preact/hooks';
 import type { RunSummaryView, SkeinClient } from 'skein/client';
 import { Age } from './components.tsx';
@@ -8,13 +8,13 @@ const EVERY_MS = 2_000;
 const PAGE = 50;
 const STATES = ['', 'failed', 'running', 'waiting', 'paused', 'succeeded'] as const;
 
-/** From its first moment to its last, with all that it waited for. */
+/** Returns a finished run's total duration, including the time that it was suspended. */
 export const tookOf = ({ elapsedMs, startedAt, changedAt }: RunSummaryView): string =>
   elapsedMs === null ? '' : span(Date.parse(changedAt) - Date.parse(startedAt));
 
 const isCancelled = ({ code }: Pick<RunSummaryView, 'code'>): boolean => code === 'RUN_CANCELLED';
 
-/** What somebody ended is no failure to look into. */
+/** A cancelled run is not shown as a failure. */
 export const State = ({ run }: { run: RunSummaryView }) =>
   isCancelled(run) ? (
     <span class="state dim">cancelled</span>
@@ -38,18 +38,18 @@ function Line({ run }: { run: RunSummaryView }) {
   );
 }
 
-/** What somebody looked for; it stays with this place in the history, for when they come back. */
+/** The filter. It is stored in the browser history, so that the back button restores it. */
 interface Wanted {
   readonly state: (typeof STATES)[number];
   readonly plan: string;
   readonly pages: number;
-  /** Also those that experiments with faults have begun. */
+  /** Includes runs started by chaos experiments. */
   readonly withExperiments: boolean;
 }
 const FIRST: Wanted = { state: '', plan: '', pages: 1, withExperiments: false };
-/** Of what a run failed. */
+/** Matches an error code. */
 const CODE = /^[A-Z][A-Z_]{3,}$/;
-/** Of a run, as it stands in logs and answers. */
+/** Matches a run ID or a correlation ID. */
 const ID = /^(run-)?[0-9a-f]{16}$|^[0-9a-f]{32}$/;
 
 export function RunsPage({ client }: { client: SkeinClient }) {
@@ -61,7 +61,7 @@ export function RunsPage({ client }: { client: SkeinClient }) {
   };
   const seen = useSeen(
     async () => {
-      // What somebody has out of a log names one run.
+      // An ID identifies exactly one run.
       if (ID.test(plan)) return { runs: [await client.get(plan)], next: null };
       return client.list({
         limit: Math.min(200, PAGE * pages),
@@ -83,8 +83,8 @@ export function RunsPage({ client }: { client: SkeinClient }) {
       <form class="row" onSubmit={find} style={{ marginBottom: '14px' }}>
         <input
           type="search"
-          placeholder="plan, ID or error code"
-          aria-label="plan, ID or error code"
+          placeholder="Plan, ID or error code"
+          aria-label="Plan, ID or error code"
           value={plan}
           onInput={(event) => change({ plan: event.currentTarget.value.trim() })}
         />
@@ -103,7 +103,7 @@ export function RunsPage({ client }: { client: SkeinClient }) {
             checked={withExperiments}
             onChange={(event) => change({ withExperiments: event.currentTarget.checked })}
           />{' '}
-          with those of experiments
+          Include experiment runs
         </label>
       </form>
       <Age seen={seen} />
@@ -116,10 +116,10 @@ export function RunsPage({ client }: { client: SkeinClient }) {
         {seen.value && runs.length === 0 && (
           <p class="none">
             {state || plan ? (
-              'no run is like that'
+              'No runs match.'
             ) : (
               <>
-                nothing has run yet: <a href="#/skills">try a skill</a>
+                No runs yet: <a href="#/skills">try a skill</a>
               </>
             )}
           </p>
@@ -127,7 +127,7 @@ export function RunsPage({ client }: { client: SkeinClient }) {
       </section>
       {next !== null && pages < 4 && (
         <button type="button" onClick={() => change({ pages: pages + 1 })}>
-          more
+          Load more
         </button>
       )}
     </>

@@ -1,10 +1,13 @@
-/** Who looks, and what they see: everything is asked for now, by the same HTTP API as programs use. */
+/** The login session, and the hooks with which pages query the HTTP API. */
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import { SkeinClient, SkeinHttpError } from 'skein/client';
 
 const KEY = 'skein-key';
 
-/** From the address, which `npm start` prints: there it is not sent to anybody, and does not stay. */
+/**
+ * Takes the key from the link that `npm start` prints. A URL fragment is never sent to a server,
+ * and it is removed from the history here.
+ */
 function keyIn(hash: string): string | undefined {
   const [, key] = /^#key=(skein_\w+)$/.exec(hash) ?? [];
   if (key !== undefined) {
@@ -24,13 +27,13 @@ otherTabs.onmessage = ({ data }: MessageEvent<'who' | 'out' | { readonly key: st
   else if (key !== null) otherTabs.postMessage({ key });
 };
 
-/** Nothing stays for whoever comes next. */
+/** Clears the session, so that nothing remains for the next user. */
 function leave(): void {
   sessionStorage.clear();
   location.reload();
 }
 
-/** A new tab has the key that another one has: it is kept nowhere else. */
+/** Asks the other tabs for the key, because it is never written to persistent storage. */
 const keyOfOthers = (): Promise<string | undefined> =>
   new Promise((resolve) => {
     hear = resolve;
@@ -38,7 +41,7 @@ const keyOfOthers = (): Promise<string | undefined> =>
     setTimeout(resolve, ANSWER_MS);
   });
 
-/** The client of whoever has come in; undefined: nobody has. */
+/** Returns a client for the logged-in user, or undefined if there is none. */
 export async function clientOf(): Promise<SkeinClient | undefined> {
   const key = keyIn(location.hash) ?? (await keyOfOthers());
   if (key === undefined) return undefined;
@@ -46,7 +49,7 @@ export async function clientOf(): Promise<SkeinClient | undefined> {
   return new SkeinClient({ url: location.origin, key });
 }
 
-/** Lets somebody in, or out in all tabs. */
+/** Logs in with a key, or with null logs out in all tabs. */
 export function useKey(key: string | null): void {
   if (key === null) {
     otherTabs.postMessage('out');
@@ -57,39 +60,39 @@ export function useKey(key: string | null): void {
   }
 }
 
-/** An answer, and how old it is. */
+/** The latest result of a query, and when it arrived. */
 export interface Seen<T> {
   readonly value: T | undefined;
-  /** Why there is none, or no newer one. */
+  /** The error of the latest attempt, if it failed. */
   readonly problem: string | undefined;
   readonly atMs: number;
-  /** Asks at once; `isSoon`: when that costs the node little. */
+  /** Refreshes immediately, or with `isSoon` after the backoff. */
   readonly again: (isSoon?: boolean) => void;
 }
 
-const OLD = 'the node cannot be reached: what stands here may be old';
+const OLD = 'The node is unreachable. This data may be out of date.';
 
 export const wordsOf = (thrown: unknown, away = OLD): string =>
   thrown instanceof SkeinHttpError || thrown instanceof SyntaxError ? thrown.message : away;
 
-/** What somebody wrote as JSON; undefined: nothing. */
+/** Parses JSON that the user typed. Returns undefined for empty text. */
 export function jsonOf(name: string, text: string): unknown {
   if (text.trim() === '') return undefined;
   try {
     return JSON.parse(text);
   } catch (thrown) {
-    throw new SyntaxError(`${name} is no JSON: ${(thrown as Error).message}`);
+    throw new SyntaxError(`${name} is not valid JSON: ${(thrown as Error).message}`);
   }
 }
 
 const ACTED = 'skein-acted';
 
-/** What somebody wants done: one thing at a time, however often they press, and why it was not done. */
+/** Runs one user action at a time, ignoring repeated clicks, and keeps its error. */
 export function useWork(): {
   readonly isBusy: boolean;
   readonly problem: string | undefined;
   readonly work: (doing: () => Promise<unknown>) => Promise<void>;
-  /** The same for a form. */
+  /** Wraps an action as a form's submit handler. */
   readonly submit: (doing: () => Promise<unknown>) => (event: Event) => void;
 } {
   const [{ isBusy, problem }, tell] = useState<{ isBusy: boolean; problem?: string }>({
@@ -104,11 +107,11 @@ export function useWork(): {
       await doing();
       tell({ isBusy: false });
     } catch (thrown) {
-      const away = 'the node did not answer: look whether this is done';
+      const away = 'The node did not respond. Check whether the action took effect.';
       tell({ isBusy: false, problem: wordsOf(thrown, away) });
     }
     busy.current = false;
-    // Whatever else is shown may be another now.
+    // The action may have changed other data on the page.
     dispatchEvent(new Event(ACTED));
   };
   const submit = (doing: () => Promise<unknown>) => (event: Event) => {
@@ -118,13 +121,19 @@ export function useWork(): {
   return { isBusy, problem, work, submit };
 }
 
-/** `ref` of a field that somebody is to write in at once. */
+/** A `ref` callback that focuses an element. */
 export const focused = (field: HTMLElement | null): void => field?.focus();
 
-/** Of the time of a node, whoever looks takes no more than such a part. */
+/**
+ * After each query the page backs off for this multiple of its latency, which bounds the load on
+ * the node.
+ */
 const SHARE = 10;
 
-/** Asks again and again while somebody looks; what came before stays while nothing new does. `everyMs`: 0 for once. */
+/**
+ * Polls while the tab is visible, and keeps the last value when a poll fails. An `everyMs` of 0
+ * queries once.
+ */
 export function useSeen<T>(
   ask: () => Promise<T>,
   everyMs: number,
@@ -141,7 +150,7 @@ export function useSeen<T>(
   useEffect(() => {
     let isOver = false;
     let isAsking = false;
-    /** When it is to ask next, as soon as the answer is there. */
+    /** A refresh that was requested, to start after the current query. */
     let next: 'now' | 'soon' | undefined;
     let restUntilMs = 0;
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -187,7 +196,7 @@ export function useSeen<T>(
   return { ...seen, again: useCallback((isSoon) => again.current(isSoon), []) };
 }
 
-/** Where one is, as the address says it after its #. */
+/** Returns the path segments in the URL fragment. */
 export function useRoute(): readonly string[] {
   const partsOf = (): readonly string[] =>
     location.hash.replace(/^#\//, '').split('/').map(decodeURIComponent);
@@ -207,17 +216,17 @@ const units = [
   [1_000, 's'],
 ] as const;
 
-/** As people read it. */
+/** Formats a value as indented JSON. */
 export const json = (value: unknown): string => JSON.stringify(value, null, 2) ?? 'nothing';
 
-/** States in which nothing more happens in a run. */
+/** The states of a finished run. */
 export const OVER: ReadonlySet<string> = new Set(['succeeded', 'failed']);
 
-/** 1 attempt, 2 attempts. */
+/** Formats a count: "1 attempt", "2 attempts". */
 export const many = (count: number, what: string): string =>
   `${count} ${what}${count === 1 ? '' : 's'}`;
 
-/** 1.5 s, 12 ms, 3 min. */
+/** Formats a duration: "1.5 s", "12 ms", "3 min". */
 export function span(ms: number | null): string {
   if (ms === null) return '';
   const [size, unit] = units.find(([least]) => ms >= least) ?? [1, 'ms'];

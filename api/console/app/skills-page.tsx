@@ -1,4 +1,4 @@
-/** The skills that runs can name, and a form to try one: made from its schema. */
+/** The list of skills, each with a form that is generated from its input schema. */
 import { useState } from 'preact/hooks';
 import type { RunWish, SkeinClient, SkillView } from 'skein/client';
 import { Age, Opened, Problem } from './components.tsx';
@@ -39,7 +39,7 @@ function Entry({
     <>
       <label for={id}>
         {name}
-        {isNeeded ? '' : ' (may be left out)'}
+        {isNeeded ? '' : ' (optional)'}
         {field.description && `: ${field.description}`}
       </label>
       {choices ? (
@@ -67,12 +67,18 @@ function Entry({
   );
 }
 
-/** The rest is the operator's to give, by policy. */
+/**
+ * The capabilities that a submitted plan may grant. Only the operator's policy can grant the
+ * others.
+ */
 const GRANTABLE: ReadonlySet<string> = new Set(['http', 'fs', 'kv', 'random', 'clock', 'log']);
-/** As `grants` of a plan; empty: there is nothing that a plan could give. */
+/**
+ * Returns the skill's requests as a plan's `grants`, or an empty string if a plan can grant none of
+ * them.
+ */
 function grantsFor({ asks }: SkillView): string {
   const own = Object.entries(asks).filter(([name]) => GRANTABLE.has(name));
-  // A grant names its hosts one by one.
+  // A grant must name each host, so the wildcard is replaced with a placeholder.
   return own.length === 0
     ? ''
     : JSON.stringify(Object.fromEntries(own)).replace('"*"', '"example.com"');
@@ -102,10 +108,10 @@ function Try({ client, skill }: { client: SkeinClient; skill: SkillView }) {
     });
     const input = Object.fromEntries(given.filter(([, value]) => value !== undefined));
     const id = `${skill.name}@${skill.version}`;
-    const grants = jsonOf('what it may have', may);
+    const grants = jsonOf('The grants field', may);
     const plan = { plan: skill.name, steps: [{ id: 'call', skill: id, input }], grants };
     const wish = grants === undefined ? { skill: id, input } : { plan };
-    // What somebody typed is checked by the node.
+    // The node validates the user's input.
     const run = await client.run(wish as RunWish);
     location.hash = `#/runs/${run.id}`;
   };
@@ -123,16 +129,14 @@ function Try({ client, skill }: { client: SkeinClient; skill: SkillView }) {
       ))}
       {grantsFor(skill) !== '' && (
         <>
-          <label for="grants">
-            what it may have, as `grants` of a plan; empty: what the policy gives
-          </label>
+          <label for="grants">Grants, as in a plan (if empty, only the policy applies)</label>
           <textarea id="grants" value={may} onInput={(event) => give(event.currentTarget.value)} />
         </>
       )}
       <Problem text={problem} />
       <p>
         <button type="submit" class="main" disabled={isBusy}>
-          run it
+          Run
         </button>
       </p>
     </form>
@@ -141,7 +145,7 @@ function Try({ client, skill }: { client: SkeinClient; skill: SkillView }) {
 
 const LOOKED_AT = 100;
 
-/** How the last runs with it went; asked for when somebody opens it. */
+/** Statistics of the skill's recent runs. */
 function Fared({ client, skill }: { client: SkeinClient; skill: SkillView }) {
   const seen = useSeen(() => client.list({ skill: skill.name, limit: LOOKED_AT }), 0, []);
   const over = seen.value?.runs.filter(({ elapsedMs }) => elapsedMs !== null) ?? [];
@@ -150,10 +154,10 @@ function Fared({ client, skill }: { client: SkeinClient; skill: SkillView }) {
   const codes = new Map<string, number>();
   for (const { code } of failed) codes.set(code ?? '', (codes.get(code ?? '') ?? 0) + 1);
   if (!seen.value) return <Problem text={seen.problem} />;
-  if (over.length === 0) return <p class="dim">no run with it is over yet</p>;
+  if (over.length === 0) return <p class="dim">No run with this skill has finished yet.</p>;
   return (
     <p>
-      {many(over.length, 'run')} with it, half of them within{' '}
+      {many(over.length, 'run')} with a median duration of{' '}
       {span(times[Math.floor(times.length / 2)] ?? null)};{' '}
       <span class={failed.length > 0 ? 'error' : ''}>{failed.length} failed</span>
       {[...codes].map(([code, count]) => ` ${code} ${count}`).join(',')}
@@ -161,7 +165,7 @@ function Fared({ client, skill }: { client: SkeinClient; skill: SkillView }) {
   );
 }
 
-/** What an actor of a skill keeps is told by itself, when it is asked. */
+/** The form that sends a message to one of the skill's actors. */
 function AskActor({ client, skill }: { client: SkeinClient; skill: SkillView }) {
   const awake = useSeen(() => client.actors(), 5_000, []).value ?? [];
   const keys = awake.filter((actor) => actor.skill === skill.name).map(({ key }) => key);
@@ -172,13 +176,13 @@ function AskActor({ client, skill }: { client: SkeinClient; skill: SkillView }) 
   const { isBusy, problem, submit } = useWork();
   const ask = async (): Promise<void> => {
     tell(undefined);
-    tell(json(await client.ask(skill.name, key, type, jsonOf('the payload', payload) ?? null)));
+    tell(json(await client.ask(skill.name, key, type, jsonOf('The payload', payload) ?? null)));
   };
   const chosen = skill.messages.find((message) => message.type === type);
   return (
     <form onSubmit={submit(ask)}>
       <label for="key">
-        key of the actor{keys.length > 0 && `; awake are ${keys.slice(0, 10).join(', ')}`}
+        Actor key{keys.length > 0 && ` (active: ${keys.slice(0, 10).join(', ')})`}
       </label>
       <input
         id="key"
@@ -186,13 +190,13 @@ function AskActor({ client, skill }: { client: SkeinClient; skill: SkillView }) 
         value={key}
         onInput={(event) => name(event.currentTarget.value.trim())}
       />
-      <label for="type">message{chosen?.description && `: ${chosen.description}`}</label>
+      <label for="type">Message{chosen?.description && `: ${chosen.description}`}</label>
       <select id="type" value={type} onChange={(event) => choose(event.currentTarget.value)}>
         {skill.messages.map((message) => (
           <option key={message.type}>{message.type}</option>
         ))}
       </select>
-      <label for="payload">payload, JSON, as {JSON.stringify(chosen?.input)}</label>
+      <label for="payload">Payload (JSON) with the schema {JSON.stringify(chosen?.input)}</label>
       <input
         id="payload"
         class="wide"
@@ -202,7 +206,7 @@ function AskActor({ client, skill }: { client: SkeinClient; skill: SkillView }) 
       <Problem text={problem} />
       <p>
         <button type="submit" class="main" disabled={isBusy}>
-          ask it
+          Send
         </button>
       </p>
       {reply !== undefined && (
@@ -231,8 +235,8 @@ export function SkillsPage({ client, mayAct }: { client: SkeinClient; mayAct: bo
                 <h2>{id}</h2>
                 <span class="dim">
                   {skill.capabilities.length > 0
-                    ? `asks for ${skill.capabilities.join(', ')}`
-                    : 'asks for nothing'}
+                    ? `requests ${skill.capabilities.join(', ')}`
+                    : 'requests no capabilities'}
                   {skill.signer && `, signed by ${skill.signer}`}
                 </span>
                 {canRun && (
@@ -242,20 +246,18 @@ export function SkillsPage({ client, mayAct }: { client: SkeinClient; mayAct: bo
                     aria-expanded={open === id}
                     onClick={() => toggle(open === id ? undefined : id)}
                   >
-                    try it<span class="sr"> {id}</span>
+                    Try<span class="sr"> {id}</span>
                   </button>
                 )}
               </div>
               <div>{skill.description}</div>
-              <Opened title="what it takes and gives">
+              <Opened title="Input and output schemas">
                 {() => <pre>{json({ input: skill.input, output: skill.output })}</pre>}
               </Opened>
-              <Opened title="how it has fared">
-                {() => <Fared client={client} skill={skill} />}
-              </Opened>
+              <Opened title="Recent runs">{() => <Fared client={client} skill={skill} />}</Opened>
               {open === id && canRun && <Try client={client} skill={skill} />}
               {canAsk && (
-                <Opened title="ask one of its actors">
+                <Opened title="Message an actor">
                   {() => <AskActor client={client} skill={skill} />}
                 </Opened>
               )}

@@ -1,4 +1,4 @@
-/** What the calls of a step were given, gave and said. */
+/** The inputs, outputs, effects and logs of a step's calls. */
 import { useEffect, useState } from 'preact/hooks';
 import type { CallView, LogLineView, RunView, SkeinClient } from 'skein/client';
 import { Age } from './components.tsx';
@@ -19,17 +19,17 @@ function Call({ call, isOnly }: { call: CallView; isOnly: boolean }) {
           {error && `: ${error.code}`}
         </summary>
         {error && <p class="error">{error.detail}</p>}
-        <div class="dim">was given</div>
+        <div class="dim">Input</div>
         <pre>{json(call.input)}</pre>
         {error === null && (
           <>
-            <div class="dim">gave</div>
+            <div class="dim">Output</div>
             <pre>{json(call.output)}</pre>
           </>
         )}
         {call.did.length > 0 && (
           <>
-            <div class="dim">asked the node to do</div>
+            <div class="dim">Effects</div>
             <pre>
               {call.did.map((each) => `${each.call} ${JSON.stringify(each.arguments)}`).join('\n')}
             </pre>
@@ -43,7 +43,7 @@ function Call({ call, isOnly }: { call: CallView; isOnly: boolean }) {
 const lineOf = ({ at, level, message, fields }: LogLineView): string =>
   `${at.slice(11, 23)} ${level} ${message}${fields === null ? '' : ` ${JSON.stringify(fields)}`}`;
 
-/** Asked for when somebody opens it. */
+/** Fetches its data when the user expands the step. */
 export function Detail({
   client,
   run,
@@ -62,7 +62,7 @@ export function Detail({
   }, [run.changedAt, run.state]);
   const [most, show] = useState(CALLS_MAX);
   const calls = seen.value ?? [];
-  // Of many those that failed are worth a look first.
+  // Failed calls are listed first.
   const shown = calls
     .toSorted((a, b) => Number(a.error === null) - Number(b.error === null))
     .slice(0, most);
@@ -73,8 +73,8 @@ export function Detail({
       {seen.value?.length === 0 && (
         <p class="dim">
           {step.state === 'failed'
-            ? 'it was never called: what it was to be given could not be made'
-            : 'no call of it is over yet'}
+            ? 'The skill was never called, because its input could not be built.'
+            : 'No call has finished yet.'}
         </p>
       )}
       <ul class="plain">
@@ -89,7 +89,7 @@ export function Detail({
       )}
       {lines.length > 0 && (
         <>
-          <div class="dim">said</div>
+          <div class="dim">Logs</div>
           <pre>{lines.map(lineOf).join('\n')}</pre>
         </>
       )}

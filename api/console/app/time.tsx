@@ -1,31 +1,33 @@
-/** Time as a picture: what waited, computed or called somebody, and when. */
+/** Timelines that show when a run was waiting, computing or calling out. */
 import type { SpanView, TraceView } from 'skein/client';
 
-/** In the order in which they are drawn: what computes while others wait is seen. */
+/** In drawing order, so that computing stays visible on top of concurrent waits. */
 const KINDS = ['waiting', 'overhead', 'computing', 'calling'] as const;
 export type Kind = (typeof KINDS)[number];
-/** What somebody has broken on purpose is drawn beside it. */
+/** Injected faults are drawn in a lane of their own. */
 type Drawn = Kind | 'fault';
 const DRAWN: readonly Drawn[] = [...KINDS, 'fault'];
 const WORDS = {
   waiting: 'waiting',
-  overhead: 'on its way',
+  overhead: 'in transit',
   computing: 'computing',
-  calling: 'calling others',
+  calling: 'external calls',
 } satisfies Record<Kind, string>;
 
-/** Of a step or an attempt that is waiting which nothing else in it is. */
+/** Classifies a span. A step or attempt counts as waiting wherever no child span covers it. */
 export function kindOf({ name }: Pick<SpanView, 'name'>): Kind {
   if (/^(wait|mailbox wait|step|attempt)/.test(name)) return 'waiting';
   if (name.startsWith('host call ')) return 'calling';
   return /^(sandbox|plain) call /.test(name) ? 'computing' : 'overhead';
 }
 
-/** Whoever asks or is told something is told of by what comes of it. */
+/**
+ * Selects the spans that do work. Ask and tell spans are represented by the work that they cause.
+ */
 export const isWork = ({ name }: Pick<SpanView, 'name'>): boolean =>
   /^(thread hop|node hop|sandbox call|plain call|host call)/.test(name);
 
-/** What the colours say. */
+/** The colour legend. */
 export const Key = () => (
   <span class="end dim key">
     {KINDS.map((kind) => (
@@ -37,23 +39,23 @@ export const Key = () => (
   </span>
 );
 
-/** A while of a run, from its beginning. */
+/** A time interval, relative to the start of the run. */
 export interface While {
   readonly atMs: number;
   readonly elapsedMs: number;
 }
 
-/** Where moments stand in a picture, from 0 to 1. */
+/** Maps times to horizontal positions from 0 to 1. */
 export interface Axis {
   readonly at: (ms: number) => number;
-  /** Waits that take less room than time. */
+  /** Long waits that are drawn shortened. */
   readonly cut: readonly While[];
 }
 
-/** A wait that is so much longer than all else takes as much room as that. */
+/** A wait longer than this multiple of the busy time is shortened to the width of the busy time. */
 const CUT = 10;
 
-/** `within`: a part of it; default: all. */
+/** `within` zooms to an interval. The default is the whole run. */
 export function axisOf({ path }: Pick<TraceView, 'path'>, within?: While): Axis {
   const whole = path.reduce((sum, { elapsedMs }) => sum + elapsedMs, 0);
   const { atMs: fromMs, elapsedMs } = within ?? { atMs: path[0]?.atMs ?? 0, elapsedMs: whole };
@@ -64,7 +66,7 @@ export function axisOf({ path }: Pick<TraceView, 'path'>, within?: While): Axis 
   const cut = within
     ? []
     : path.filter((each) => each.kind === 'waiting' && each.elapsedMs > CUT * busyMs);
-  /** Room up to a moment, in milliseconds of what is not cut. */
+  /** Returns the position of a time, in milliseconds after shortening. */
   const room = (ms: number): number =>
     cut.reduce((sum, each) => {
       const passed = Math.min(1, Math.max(0, (ms - each.atMs) / each.elapsedMs));
@@ -77,7 +79,7 @@ export function axisOf({ path }: Pick<TraceView, 'path'>, within?: While): Axis 
 const LEAST = 1.5;
 const WIDTH = 1_000;
 
-/** Whatever was done in one place, or for one step. */
+/** One row of a timeline, for a thread or a step. */
 export function Lane({ axis, parts }: { axis: Axis; parts: readonly (While & { kind: Drawn })[] }) {
   const draw = (kind: Drawn): string =>
     parts

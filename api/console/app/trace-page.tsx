@@ -1,4 +1,4 @@
-/** Where the time of a run went: what its end depended on, on which thread things were done, and everything in it. */
+/** The trace of a run: its critical path, the activity of each thread, and every span. */
 import { useMemo, useState } from 'preact/hooks';
 import type { SkeinClient, SpanView, TraceView } from 'skein/client';
 import { Age } from './components.tsx';
@@ -8,7 +8,7 @@ import { type Axis, axisOf, isWork, Key, kindOf, Lane, type While } from './time
 const CAUSES = 6;
 const EVERY_MS = 5_000;
 
-/** The time of the whole run, by what it stood still for or was busy with. */
+/** Sums the critical path by cause, largest first. */
 function causesOf({ path }: TraceView) {
   const causes = new Map<
     string,
@@ -23,7 +23,7 @@ function causesOf({ path }: TraceView) {
 }
 
 type Cause = ReturnType<typeof causesOf>[number];
-/** So that it adds up. */
+/** Merges the remaining causes into one row, so that the rows add up. */
 const restOf = (causes: readonly Cause[]) =>
   causes.length === 0
     ? []
@@ -36,7 +36,7 @@ const restOf = (causes: readonly Cause[]) =>
 
 const percentOf = (share: number): string => (share < 0.005 ? '' : `${Math.round(100 * share)} %`);
 
-/** `choose`: leads to the longest stretch of what somebody presses. */
+/** `choose` receives the longest segment of the cause that the user clicks. */
 export function Causes({
   trace,
   choose,
@@ -86,17 +86,15 @@ export function Causes({
   );
 }
 
-// --- everything in it -------------------------------------------------------------------------------------------------
-
 interface Row {
   readonly span: SpanView;
   readonly depth: number;
-  /** Itself, and what was done in it. */
+  /** The span and its descendants that do work. */
   readonly parts: SpanView[];
   readonly under: Row | undefined;
 }
 
-/** In the order of the tree; `isAll`: also the machinery. */
+/** Flattens the span tree in order. `isAll` includes internal spans. */
 function rowsOf(spans: readonly SpanView[], isAll: boolean): readonly Row[] {
   const known = new Set(spans.map(({ id }) => id));
   const children = new Map<string | null, SpanView[]>();
@@ -107,7 +105,7 @@ function rowsOf(spans: readonly SpanView[], isAll: boolean): readonly Row[] {
     else children.set(parent, [span]);
   }
   const rows: Row[] = [];
-  // A chain of messages may be thousands long.
+  // The walk uses a stack, because a chain of messages can be thousands of spans deep.
   const open: { span: SpanView; under: Row | undefined }[] = [];
   const add = (parent: string | null, under: Row | undefined): void => {
     for (const span of (children.get(parent) ?? []).toReversed()) open.push({ span, under });
@@ -128,7 +126,7 @@ const ROW = 26;
 const DEPTH_MAX = 12;
 const SEEN_MAX = 20;
 
-/** Only what is in sight is there at all. */
+/** A virtual list that renders only the visible rows. */
 function Rows({
   rows,
   axis,
@@ -143,7 +141,7 @@ function Rows({
   const [top, scroll] = useState(0);
   const first = Math.max(0, Math.floor(top / ROW) - 5);
   const height = ROW * Math.min(rows.length, SEEN_MAX);
-  // What was chosen elsewhere comes into sight.
+  // Scrolls a span that was selected elsewhere into view.
   const lead = (list: HTMLElement | null): void => {
     const at = rows.findIndex(({ span }) => span.id === chosen);
     if (!list || at < 0 || list.dataset.chosen === chosen) return;
@@ -182,7 +180,7 @@ function Rows({
   );
 }
 
-/** What there is so much of that single ones say little. */
+/** Aggregates spans by type, for traces that are too large to read span by span. */
 function Kinds({ spans }: { spans: readonly SpanView[] }) {
   const kinds = new Map<string, SpanView[]>();
   for (const span of spans) {
@@ -197,13 +195,13 @@ function Kinds({ spans }: { spans: readonly SpanView[] }) {
     return { kind, count: of.length, sum, p99, failed: of.filter(({ failed }) => failed).length };
   });
   return (
-    <section class="card scrolls" aria-label="by kind">
-      <h2>By kind</h2>
+    <section class="card scrolls" aria-label="Spans by type">
+      <h2>Spans by type</h2>
       <table>
         <thead>
           <tr>
-            {['', 'times', 'in all', 'p99', 'failed'].map((title) => (
-              <th key={title}>{title || <span class="sr">kind</span>}</th>
+            {['', 'Count', 'Total', 'p99', 'Failed'].map((title) => (
+              <th key={title}>{title || <span class="sr">Type</span>}</th>
             ))}
           </tr>
         </thead>
@@ -226,7 +224,7 @@ function Kinds({ spans }: { spans: readonly SpanView[] }) {
   );
 }
 
-/** What a node or thread did, one line each: a request on its way through the cluster. */
+/** One lane for each node and thread, which shows a request's path through the cluster. */
 function Places({ spans, axis }: { spans: readonly SpanView[]; axis: Axis }) {
   const places = Map.groupBy(
     spans.filter((span) => isWork(span) || span.name.startsWith('turn ')),
@@ -237,7 +235,7 @@ function Places({ spans, axis }: { spans: readonly SpanView[]; axis: Axis }) {
     <ul class="plain places">
       {broken.length > 0 && (
         <li>
-          <span class="error">met faults</span>
+          <span class="error">faults</span>
           <Lane axis={axis} parts={broken.map((span) => ({ ...span, kind: 'fault' as const }))} />
         </li>
       )}
@@ -277,7 +275,7 @@ export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
   );
   if (!seen.value) return <Age seen={seen} />;
   const faults = [...new Set(spans.flatMap((span) => span.faults ?? []))];
-  // The innermost: what is around it failed of it.
+  // The innermost span that failed first is the cause. The spans around it failed as a result.
   const failure = spans
     .filter(({ failed, label }) => failed && label !== null)
     .sort((a, b) => a.atMs + a.elapsedMs - b.atMs - b.elapsedMs || a.elapsedMs - b.elapsedMs)[0];
@@ -292,26 +290,26 @@ export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
       <Age seen={seen} />
       <section class="card">
         <div class="row">
-          <h1>Where its time went</h1>
-          <a href={`#/runs/${id}`}>back to the run</a>
+          <h1>Trace</h1>
+          <a href={`#/runs/${id}`}>Back to the run</a>
           <Key />
         </div>
         <Causes trace={seen.value} choose={lead} />
         {faults.length > 0 && (
-          <p class="waits">Meanwhile faults were injected on purpose: {faults.join('; ')}</p>
+          <p class="waits">Faults injected during this run: {faults.join('; ')}</p>
         )}
       </section>
       <section class="card" aria-label="spans">
         <div class="row">
-          <h2>{isAll ? `${spans.length} spans` : 'What was done'}</h2>
+          <h2>{isAll ? `${spans.length} spans` : 'Activity'}</h2>
           {failure && (
             <button type="button" onClick={() => lead({ ...failure, spanId: failure.id })}>
-              show what failed first
+              Show first failure
             </button>
           )}
           {within && (
             <button type="button" onClick={() => zoom(undefined)}>
-              show the whole time
+              Reset zoom
             </button>
           )}
           <label class="end">
@@ -320,7 +318,7 @@ export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
               checked={isAll}
               onChange={(event) => showAll(event.currentTarget.checked)}
             />{' '}
-            with the messages between actors
+            Include actor messages
           </label>
         </div>
         {places}
@@ -329,12 +327,12 @@ export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
           <dl class="facts">
             <dt>{chosen.name}</dt>
             <dd>
-              {chosen.label} on {chosen.place}, {lasting(chosen.elapsedMs)}, from{' '}
-              {lasting(chosen.atMs)} after the start
+              {chosen.label} on {chosen.place}, {lasting(chosen.elapsedMs)}, starting{' '}
+              {lasting(chosen.atMs)} into the run
             </dd>
-            {chosen.why && <dt class="error">failed</dt>}
+            {chosen.why && <dt class="error">Error</dt>}
             {chosen.why && <dd>{chosen.why}</dd>}
-            {chosen.faults && <dt class="waits">met the faults</dt>}
+            {chosen.faults && <dt class="waits">Faults</dt>}
             {chosen.faults && <dd>{chosen.faults}</dd>}
           </dl>
         )}

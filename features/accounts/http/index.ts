@@ -1,4 +1,7 @@
-/** What a tenant has left to pay other nodes with. No request names an account, so none can guess at another's. */
+/**
+ * The HTTP route of the accounts feature. A request names no account, so a tenant cannot probe the
+ * balances of others.
+ */
 
 import Type from 'typebox';
 import { type HttpExtension, type Operation, operation } from '../../../api/http/index.ts';
@@ -6,7 +9,7 @@ import { closed, success } from '../../../contracts/index.ts';
 import type { GroupStatus } from '../../../ops/index.ts';
 import type { AccountStatement } from '../ledger/ledger.ts';
 
-const units = Type.String({ description: 'Whole units, in digits.', examples: ['1000'] });
+const units = Type.String({ description: 'Whole units, as a decimal string.', examples: ['1000'] });
 
 const ACCOUNT: Operation = operation('getAccount', {
   method: 'GET',
@@ -14,7 +17,7 @@ const ACCOUNT: Operation = operation('getAccount', {
   role: 'reader',
   status: 200,
   isCostly: true,
-  summary: 'Shows what your tenant has left to pay for calls that other nodes do.',
+  summary: "Returns the balance with which the caller's tenant pays for delegated calls.",
   answer: Type.Object({ balance: units }, closed),
   does: async ({ node, caller: { tenant } }) => {
     const status = await node.get<Partial<GroupStatus>>('/v1/status');

@@ -1,6 +1,7 @@
 /**
- * Skills as tools of agents that are already there: the Model Context Protocol at `/mcp` (https://modelcontextprotocol.io). A tool call is a run like any other,
- * behind the same wall, quotas and policy.
+ * Exposes skills as tools over the Model Context Protocol at `/mcp`
+ * (https://modelcontextprotocol.io). A tool call is an ordinary run, under the same sandbox, quotas
+ * and policy.
  */
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -9,10 +10,10 @@ import type { RawExchange, Session } from '../../../api/http/index.ts';
 import { detailOf, permit, runToEnd, skillsOf, viewOf } from '../../../api/http/index.ts';
 import type { Json, SkillManifest } from '../../../contracts/index.ts';
 
-/** An agent that waits longer has given up itself. */
+/** MCP clients time out before this. */
 const WAIT_MS = 600_000;
 
-/** Answers one message of an agent. */
+/** Handles one MCP message. */
 export async function answerAgent(
   { request, response, session, body }: RawExchange,
   version: string,
@@ -38,7 +39,7 @@ export async function answerAgent(
   const asked = new Request(`http://skein${request.url}`, {
     method: request.method ?? 'POST',
     headers,
-    signal: session.left,
+    signal: session.signal,
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
   const answer = await handler.fetch(asked, { parsedBody: body });
@@ -47,7 +48,10 @@ export async function answerAgent(
   else response.end();
 }
 
-/** Skills with a function, of each the newest; those that only wait are steps of plans. */
+/**
+ * Returns the newest version of each callable skill. Skills that only wait make sense only as plan
+ * steps.
+ */
 async function toolsOf(session: Session): Promise<readonly SkillManifest[]> {
   const found = await skillsOf(session);
   const newest = new Map<string, SkillManifest>();
@@ -79,7 +83,7 @@ async function call(session: Session, skill: string, input: Json): Promise<CallT
   const { state, error, output } = viewOf(found.value);
   if (error) return failed(`${error.code}: ${error.detail}`);
   if (state !== 'succeeded')
-    return failed(`the run ${found.value.run.runId} is ${state}, and goes on`);
+    return failed(`run ${found.value.run.runId} has not finished; its state is ${state}`);
   const text = typeof output === 'string' ? output : JSON.stringify(output);
   const isObject = typeof output === 'object' && output !== null && !Array.isArray(output);
   const own = isObject ? partsOf(output as Record<string, unknown>) : undefined;
@@ -89,7 +93,10 @@ async function call(session: Session, skill: string, input: Json): Promise<CallT
   };
 }
 
-/** Of a tool of another server, which gave pictures or sounds: they go on as they came. */
+/**
+ * Passes through the content parts, such as images or audio, that a skill got from another MCP
+ * server.
+ */
 function partsOf({ content }: Record<string, unknown>): CallToolResult['content'] | undefined {
   const isPart = (part: unknown): boolean => PARTS.has(Object(part).type);
   const isWhole = Array.isArray(content) && content.length > 0 && content.every(isPart);

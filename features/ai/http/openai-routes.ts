@@ -1,6 +1,7 @@
 /**
- * Language models as OpenAI's API has them, so that programs which speak to it speak to these: those that the operator has set up. A completion is a run of the
- * skill `ask_model`: in the record, under budgets, quotas and policy.
+ * An OpenAI-compatible API for the models that the operator has configured. A completion is a run
+ * of the `ask_model` skill, so it has an event history and is subject to budgets, quotas and
+ * policy.
  */
 import Type, { type Static } from 'typebox';
 import type { Asked } from '../../../api/http/index.ts';
@@ -22,7 +23,7 @@ const WAIT_MS = 300_000;
 const Text = Type.Object({ type: Type.Literal('text'), text: Type.String() });
 const only = <T extends string | number | boolean>(value: T) =>
   Type.Optional(Type.Union([Type.Literal(value), Type.Null()]));
-/** Programs send these though they mean nothing by it. */
+/** Unsupported options that clients send by habit. Only their default values are accepted. */
 const ITS_DEFAULTS = {
   top_p: only(1),
   frequency_penalty: only(0),
@@ -54,7 +55,7 @@ const MessageSchema = Type.Union([
     content: Type.Union([Type.String(), Type.Array(Text)]),
   }),
 ]);
-/** One of them, whichever it is. */
+/** The fields of all message variants. */
 interface Message {
   readonly role: string;
   readonly content?: string | readonly Static<typeof Text>[] | null;
@@ -70,7 +71,7 @@ const ToolSchema = Type.Object({
     strict: Type.Optional(Type.Union([Type.Boolean(), Type.Null()])),
   }),
 });
-/** What is taken; anything else is refused rather than left out. */
+/** A chat completion request. Unknown fields are rejected instead of ignored. */
 export const ChatSchema = Type.Object(
   {
     model: Type.String({ minLength: 1, maxLength: 64 }),
@@ -93,7 +94,7 @@ const UsageSchema = Type.Object({
   completion_tokens: Type.Integer(),
   total_tokens: Type.Integer(),
 });
-/** What one has without `stream`. */
+/** The response when `stream` is not set. */
 export const CompletionSchema = Type.Object({
   id: Type.String(),
   object: Type.Literal('chat.completion'),
@@ -132,18 +133,19 @@ export const VectorsSchema = Type.Object({
       object: Type.Literal('embedding'),
       index: Type.Integer(),
       embedding: Type.Union([Type.Array(Type.Number()), Type.String()], {
-        description: 'Numbers; with `base64` four bytes each, the lowest first.',
+        description:
+          'An array of numbers, or with `base64` a string of little-endian 32-bit floats.',
       }),
     }),
   ),
   usage: Type.Object({ prompt_tokens: Type.Integer(), total_tokens: Type.Integer() }),
 });
-/** Prices are for a million tokens. */
+/** Prices are per million tokens. */
 export const ModelSchema = Type.Object({
   id: Type.String({ examples: ['small'] }),
   object: Type.Literal('model'),
   created: Type.Integer(),
-  capabilities: Type.Array(Type.String({ description: 'chat or embeddings' })),
+  capabilities: Type.Array(Type.String({ description: '`chat` or `embeddings`.' })),
   owned_by: Type.String(),
   max_tokens: Type.Union([Type.Integer(), Type.Null()]),
   price: Type.Union([Type.Object({ input: Type.Number(), output: Type.Number() }), Type.Null()]),
@@ -159,7 +161,7 @@ interface Completion {
   readonly usage: { readonly inputTokens: number; readonly outputTokens: number };
 }
 
-/** Failures: those of a run that does not begin, and what it failed of. */
+/** Fails if the run does not start, or with the run's error. */
 export async function completeChat(asked: ChatAsked): Promise<Result<object>> {
   const chat = asked.body;
   if (!chat.stream) {
@@ -170,7 +172,7 @@ export async function completeChat(asked: ChatAsked): Promise<Result<object>> {
   const over = complete(asked, (event) => heard.take(event));
   void over.then(() => heard.wake());
   await heard.more(0);
-  // What fails before its first word is told as any other failure.
+  // A failure before the first token is returned as an ordinary error response.
   const ended = heard.text === '' ? await over : undefined;
   return ended?.ok === false ? ended : success(new EventData(pieces(chat, heard, over)));
 }
@@ -186,7 +188,7 @@ const complete = (asked: ChatAsked, onEvent?: (event: RunEvent) => void): Promis
     input: inputOf(asked.body),
   });
 
-/** Vectors of texts. Failures: as of `completeChat`. */
+/** Creates embeddings. Fails as `completeChat` does. */
 export async function embedTexts(
   asked: Omit<Asked<object, Static<typeof EmbedSchema>>, 'name' | 'query'>,
 ): Promise<Result<Static<typeof VectorsSchema>>> {
@@ -238,7 +240,7 @@ async function askModel<Answer = Completion>(
   const code = run.code as ErrorCode | null;
   if (code !== null && error !== null) {
     const { retryable } = ERROR_TABLE[code];
-    // The quotas that a run itself can meet are those of a day.
+    // Only daily quotas can fail a run that has started, so a retry can succeed after midnight UTC.
     const day = 86_400_000;
     const untilMs = Math.ceil(realPorts.clock.wallMs() / day) * day;
     const details = code === 'QUOTA_EXCEEDED' ? { untilMs } : {};
@@ -247,14 +249,14 @@ async function askModel<Answer = Completion>(
   return failure('ASK_TIMEOUT', { actor: `model ${model}`, timeoutMs: WAIT_MS });
 }
 
-/** The text of an answer as it comes. */
+/** Accumulates the text of a streaming response. */
 class Heard {
   runId = '';
   text = '';
   #isOver = false;
   #tell = (): void => undefined;
 
-  /** A piece that is missing comes with the whole. */
+  /** After a gap, further chunks are ignored. The rest arrives with the final output. */
   take(event: RunEvent): void {
     if (event.type === 'run.started') this.runId = event.runId;
     if (event.type !== 'model.streamed' || event.at !== this.text.length) return;
@@ -267,7 +269,7 @@ class Heard {
     this.#tell();
   }
 
-  /** Settles when there is more than so many characters, or all. */
+  /** Resolves to true when the text is longer than `sent` characters, and to false at the end. */
   async more(told: number): Promise<boolean> {
     while (!this.#isOver && this.text.length <= told)
       await new Promise<void>((more) => {
@@ -298,7 +300,8 @@ async function* pieces(
   if (!made.ok) return yield problemIn(made.error);
   const { text, finishReason, usage } = made.value.answer;
   if (!text.startsWith(told)) {
-    const reason = 'it was asked again, and says something else';
+    const reason =
+      'the request was retried, and the new response differs from the text already streamed';
     return yield problemIn(
       failure('SERVICE_FAILED', { service: `model ${chat.model}`, reason }).error,
     );
@@ -384,7 +387,10 @@ function inputOf({ messages, tools, model, temperature, ...chat }: Chat) {
   };
 }
 
-/** Its own words, which it gives back: what it could not say before is nothing now. */
+/**
+ * Converts a tool call from the model's own history. Arguments that are not valid JSON become an
+ * empty object.
+ */
 function callIn({ id, function: { name: tool, arguments: text } }: Static<typeof ToolCallSchema>) {
   try {
     return { id, tool, input: JSON.parse(text) as Json };
@@ -393,7 +399,9 @@ function callIn({ id, function: { name: tool, arguments: text } }: Static<typeof
   }
 }
 
-/** Those of the file that the node was last started with, as far as the tenant may ask them. */
+/**
+ * Lists the models that the tenant may use, from the effects file with which the node last started.
+ */
 export async function listModels({
   dataDir,
   quotas,
@@ -422,7 +430,7 @@ export async function listModels({
   return success({ object: 'list', data });
 }
 
-/** As clients of OpenAI read an error. */
+/** Formats an error as OpenAI clients expect it. */
 export const openAiError = ({ code, detail, status }: Problem) => ({
   error: {
     message: detail,

@@ -1,6 +1,7 @@
 /**
- * What a language model answers piece by piece, as server-sent events. Whoever listens hears whole words, so that no secret comes through in halves. A provider
- * may send anything in any pieces: each is looked at once.
+ * Parses a language model's streaming response. Listeners receive only whole words, so that a
+ * secret split across chunks is still redacted. The work is linear in the input, however the
+ * provider splits it.
  */
 import { createParser } from 'eventsource-parser';
 import { redactor } from '../../../sandbox/index.ts';
@@ -8,16 +9,16 @@ import type { AnswerPiece, CallPiece, Wire } from './providers.ts';
 
 interface Options {
   readonly pieceOf?: Wire['piece'];
-  /** Of its text and its calls together. */
+  /** The limit on the text and the tool call arguments together. */
   readonly maxCharacters?: number;
-  /** It is longer than that: whatever comes is no longer taken. */
+  /** Called once when the limit is exceeded. Further input is ignored. */
   readonly onTooLong?: () => void;
 }
 
-/** Most secrets are of letters, digits and signs: what is none of them ends a word. */
+/** Most secrets are printable ASCII without spaces, so any other character ends a word. */
 const endsWord = (code: number): boolean => code < 0x21 || code > 0x7e;
 
-/** After the last character of a text that ends a word; 0: there is none. */
+/** Returns the index after the last character that ends a word, or 0 if there is none. */
 function endOfWords(text: string): number {
   let at = text.length;
   while (at > 0 && !endsWord(text.charCodeAt(at - 1))) at--;
@@ -32,13 +33,13 @@ export class AnswerStream {
   readonly #options: Required<Options>;
   readonly #parser = createParser({ onEvent: ({ data }) => this.#read(data) });
   readonly #text: string[] = [];
-  /** Whole words that were not told, and the beginning of one. */
+  /** Whole words that have not been emitted, and the incomplete word after them. */
   #words: string[] = [];
   #word: string[] = [];
   #characters = 0;
-  /** That were told. */
+  /** The number of characters emitted. */
   #at = 0;
-  /** That the model wants, by their place. */
+  /** The model's tool calls, by index. */
   readonly #calls = new Map<number, { id: string; name: string; arguments: string[] }>();
   #model: string | undefined;
   readonly #usage: Record<string, unknown> = {};
@@ -56,7 +57,7 @@ export class AnswerStream {
       onTooLong = () => undefined,
     }: Options = {},
   ) {
-    // One of several words could come through word by word: then all comes at the end.
+    // A secret of several words could leak word by word, so in that case nothing is emitted.
     this.#isSilent = secrets.some((value) => [...value].some((one) => endsWord(one.charCodeAt(0))));
     this.#redact = redactor(secrets);
     this.#onText = onText;
@@ -70,7 +71,7 @@ export class AnswerStream {
     this.#tell(false);
   }
 
-  /** As an answer in one piece has it; undefined: it broke off. */
+  /** Returns the response in its non-streaming form, or undefined if the stream was incomplete. */
   end(): string | undefined {
     // The last event counts even if the server did not terminate it.
     this.#parser.feed('\n\n');

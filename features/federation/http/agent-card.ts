@@ -1,18 +1,24 @@
-/** What a cluster offers, signed with its key: an agent card of A2A 1.0 (https://a2a-protocol.org), whose one interface is that of Skein's peers. */
+/**
+ * The signed list of skills that a cluster offers, as an A2A 1.0 agent card
+ * (https://a2a-protocol.org). Its only interface is Skein's peer protocol.
+ */
 import { canonicalJson, type SkillManifest } from '../../../contracts/index.ts';
 import type { Federation } from '../peers-file.ts';
 
-/** Where whoever knows A2A looks for it. */
+/** The well-known path of an A2A agent card. */
 export const CARD_PATH = '/.well-known/agent-card.json';
 
 interface Offer {
   readonly url: string;
-  /** Of Skein. */
+  /** The Skein version. */
   readonly version: string;
   readonly skills: readonly Pick<SkillManifest, 'name' | 'version' | 'description'>[];
 }
 
-/** It has nothing that is empty, which readers would take out before they check the signature: a JWS (RFC 7515) over its canonical JSON. */
+/**
+ * Builds the card and signs its canonical JSON as a JWS (RFC 7515). It has no empty fields, because
+ * readers remove those before they verify the signature.
+ */
 export function cardOf({ name, key }: Federation, { url, version, skills }: Offer) {
   const offered = [...Map.groupBy(skills, (skill) => skill.name)].map(([id, all]) => ({
     id,
@@ -23,7 +29,7 @@ export function cardOf({ name, key }: Federation, { url, version, skills }: Offe
   const card = {
     name,
     version,
-    description: 'A cluster of Skein. It runs these skills for its peers.',
+    description: 'A Skein cluster that runs these skills for its peer clusters.',
     supportedInterfaces: [
       { url, protocolBinding: 'https://skein.dev/peer/v1', protocolVersion: '1.0' },
     ],

@@ -24,7 +24,7 @@ export const http: HttpExtension = {
       // A sealed message travels as a JSON string, whose quotes take two bytes.
       const body = await readBody(admitted.value.caller, PEER_BODY_BYTES + 2);
       if (!body.ok) return body;
-      const reply = { left: signal, bytesMax: PEER_BODY_BYTES - 2 };
+      const reply = { signal, bytesMax: PEER_BODY_BYTES - 2 };
       return success(await gateway.answer(admitted.value, body.value, reply));
     }
 

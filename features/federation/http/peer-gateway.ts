@@ -1,4 +1,7 @@
-/** Where peers come in: by the door itself, or through a NATS that both reach. Each question is sealed, so the way there decides nothing. */
+/**
+ * Receives requests from peer clusters, over HTTP or through a shared NATS server. Each request is
+ * sealed, so the transport need not be trusted.
+ */
 
 import type { HttpContext } from '../../../api/http/index.ts';
 import { refuseMany, skillsOf } from '../../../api/http/index.ts';
@@ -29,18 +32,18 @@ import { type FederationNow, tenantOf, watchFederation } from '../peers-file.ts'
 import { cardOf } from './agent-card.ts';
 import { cancelRun, forwardRun, toldOf, type Visit } from './peer-runs.ts';
 
-/** A peer whose question has not been read yet. */
-export type Knock = Omit<Visit, 'left'> & { readonly envelope: Envelope };
+/** An authenticated request whose body has not been read yet. */
+export type Knock = Omit<Visit, 'signal'> & { readonly envelope: Envelope };
 
-/** A question that is older, or newer, is not followed. */
+/** A request whose timestamp is further than this from the local clock is rejected. */
 const SKEW_MS = 300_000;
 const SEEN_MAX = 100_000;
 const LOOK_AGAIN_MS = 1_000;
-/** Of one peer, and of all, that wait for their answer at a gateway. */
+/** Limits on one peer cluster's open requests over NATS. */
 const OPEN_MAX = 1_000;
 const OPEN_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Answers the peers of a data directory. */
+/** Serves the peer clusters of a data directory. */
 export class PeerDoor {
   readonly #parts: HttpContext;
   readonly #federation: FederationNow;
@@ -48,7 +51,7 @@ export class PeerDoor {
   #gateway: { readonly place: string; readonly nats: Nats } | undefined;
   #looker: TimerHandle | undefined;
   #toldOf = '';
-  /** Heads, with their times. */
+  /** The envelope headers seen recently, with their timestamps. */
   readonly #seen = new Map<string, number>();
   readonly #open = new Map<string, { count: number; bytes: number }>();
 
@@ -57,16 +60,22 @@ export class PeerDoor {
     this.#federation = watchFederation(parts.dataDir, parts.onTrouble);
   }
 
-  /** From now on peers are heard at the gateway too. */
+  /** Starts to accept requests over NATS as well. */
   open(): void {
     void this.#keepGateway();
   }
 
-  /** What anybody may know. Failures: PATH_UNKNOWN without peers, and those of the node. */
+  /**
+   * Returns the public agent card. Fails with PATH_UNKNOWN if federation is not configured, or with
+   * the node's error.
+   */
   async card(url: string): Promise<Result<unknown>> {
     const read = this.#federation();
     if (!read.ok || !read.value)
-      return failure('PATH_UNKNOWN', { found: 'a cluster without peers', expected: 'peers.yaml' });
+      return failure('PATH_UNKNOWN', {
+        found: 'for an agent card without federation',
+        expected: 'peers.yaml',
+      });
     const { value: federation } = read;
     const held = await this.#parts.node.get<readonly SkillManifest[]>('/v1/skills');
     if (!held.ok) return held;
@@ -74,15 +83,17 @@ export class PeerDoor {
     return success(cardOf(federation, { url, version: this.#parts.version, skills }));
   }
 
-  /** Who has made that head. Failures: PEER_KEY_REFUSED, NODE_AWAY. */
+  /** Authenticates an envelope header. Fails with PEER_KEY_REFUSED or NODE_AWAY. */
   admit(head: string): Result<Knock> {
     const read = this.#federation();
-    if (!read.ok) return failure('NODE_AWAY', { reason: 'its operator has something to mend' });
+    if (!read.ok)
+      return failure('NODE_AWAY', { reason: "the operator must fix the server's configuration" });
     const [federation, from] = [read.value, senderOf(head)];
     const peer = federation?.peers.find(({ key }) => key === from);
     const envelope = federation && peer && openEnvelope(federation.key, head);
     if (!federation || !peer || !envelope) {
-      const reason = 'who is asked has another key than who asks thinks, or does not know theirs';
+      const reason =
+        "the sender has the wrong key for this cluster, or this cluster does not know the sender's key";
       return failure('PEER_KEY_REFUSED', { reason });
     }
     const stale = this.#refuseStale(envelope);
@@ -93,19 +104,22 @@ export class PeerDoor {
     return success({ node, quotas, federation, peer, envelope, caller });
   }
 
-  /** The sealed answer to a sealed question. `bytesMax`: what the way back takes. Never rejects. */
+  /**
+   * Returns the sealed response to a sealed request. `bytesMax` is the transport's size limit.
+   * Never rejects.
+   */
   async answer(
     knock: Knock,
     body: unknown,
-    { left, bytesMax }: { readonly left: AbortSignal; readonly bytesMax: number },
+    { signal, bytesMax }: { readonly signal: AbortSignal; readonly bytesMax: number },
   ): Promise<string> {
     const bodies = bodiesOf(knock.envelope, realPorts.random);
-    const done = await this.#follow({ ...knock, left }, bodies.open('question', body)).catch(
+    const done = await this.#follow({ ...knock, signal }, bodies.open('question', body)).catch(
       (thrown): Result<never> => ({ ok: false, error: errorOf(thrown) }),
     );
     const sealed = bodies.seal('answer', done.ok ? done : refusalOf(done.error));
     if (sealed.length <= bytesMax) return sealed;
-    const reason = `it has done the work, and its answer has more than the ${Math.floor((bytesMax * 3) / 4)} bytes that this way takes`;
+    const reason = `the work was done, but the response exceeds the transport's limit of ${Math.floor((bytesMax * 3) / 4)} bytes`;
     return bodies.seal('answer', refusalOf(skeinError('FORWARD_UNKNOWN', { peer: '', reason })));
   }
 
@@ -115,14 +129,15 @@ export class PeerDoor {
     await this.#gateway?.nats.close();
   }
 
-  /** Whoever has seen a head can send it again: each counts once, and for a while. */
+  /** Prevents replays: each header is accepted once, and only within SKEW_MS of its timestamp. */
   #refuseStale({ head, atMs }: Envelope): Failure | undefined {
     const nowMs = realPorts.clock.wallMs();
     if (Math.abs(nowMs - atMs) > SKEW_MS) {
-      const reason = `the clocks of the two differ by ${Math.round(Math.abs(nowMs - atMs) / 1_000)} s`;
+      const reason = `the clocks of the two clusters differ by ${Math.round(Math.abs(nowMs - atMs) / 1_000)} s`;
       return failure('PEER_KEY_REFUSED', { reason });
     }
-    if (this.#seen.has(head)) return failure('NODE_AWAY', { reason: 'the question came twice' });
+    if (this.#seen.has(head))
+      return failure('NODE_AWAY', { reason: 'the request was received twice' });
     for (const [oldest, sinceMs] of this.#seen) {
       if (this.#seen.size < SEEN_MAX && nowMs - sinceMs <= SKEW_MS) break;
       this.#seen.delete(oldest);
@@ -132,8 +147,8 @@ export class PeerDoor {
   }
 
   async #follow(visit: Visit & Knock, said: unknown): Promise<Result<unknown>> {
-    // Whoever has seen the head may have put anything behind it.
-    if (said === null) return failure('NODE_AWAY', { reason: 'the question came damaged' });
+    // An eavesdropper could attach any body to a captured header.
+    if (said === null) return failure('NODE_AWAY', { reason: 'the request body is corrupt' });
     const sound = refuseMany(said) ?? checkedCanonicalJson(said, 'question');
     if (!sound.ok) return sound;
     const question = checkQuestion(said);
@@ -149,7 +164,7 @@ export class PeerDoor {
     return success(cardOf(federation, { url: 'skein:peer', version: this.#parts.version, skills }));
   }
 
-  /** Listens where `gateway` says, as long as it says so. */
+  /** Keeps the NATS subscription in line with the configured `gateway`. */
   async #keepGateway(): Promise<void> {
     const read = this.#federation();
     const { gateway: url, key } = (read.ok && read.value) || {};
@@ -172,7 +187,7 @@ export class PeerDoor {
   #listen(nats: Nats, key: string): Nats {
     const { connection } = nats;
     connection.subscribe(peerSubject(key), {
-      // Of several doors one answers.
+      // The queue group makes exactly one server respond.
       queue: 'doors',
       callback: (error, message) => {
         if (error) return;
@@ -185,7 +200,7 @@ export class PeerDoor {
     return nats;
   }
 
-  /** A status as of HTTP, and a body. */
+  /** Returns an HTTP status code and a body, separated by a space. */
   async #answerMessage(message: string, bytesMax: number): Promise<string> {
     const [head = '', body] = message.split(' ', 2);
     const knock = this.admit(head);
@@ -197,19 +212,22 @@ export class PeerDoor {
     this.#open.set(name, open);
     open.count++;
     open.bytes += message.length;
-    const answer = await this.answer(knock.value, body, { left: this.#closed.signal, bytesMax });
+    const answer = await this.answer(knock.value, body, { signal: this.#closed.signal, bytesMax });
     open.count--;
     open.bytes -= message.length;
     return `200 ${answer}`;
   }
 }
 
-/** They pass by themselves: a node that is replaced, a run that another door has begun or let go on in this moment. */
+/**
+ * Transient errors, such as a node being replaced, or a run that another server has just started or
+ * resumed.
+ */
 const PASSING = /^(NODE_|RUN_INTERRUPTED|JOURNAL_)/;
 
 function refusalOf(error: SkeinError): PeerAnswer {
   const { code, details } = error;
-  // Who asks has a name of its own for this cluster.
+  // Only the reason is sent, because the sender has its own name for this cluster.
   const { reason = '' } = details as { readonly reason?: string };
   const isOwn = code.startsWith('FORWARD_') || code === 'NODE_AWAY';
   const message = isOwn ? reason.slice(0, 4_000) : toldOf(error);

@@ -1,4 +1,7 @@
-/** The runs that a cluster does for a peer. It is a tenant like any who comes in by the door, with no more skills than are offered. */
+/**
+ * Executes runs for a peer cluster. The peer is an ordinary tenant that can use only the offered
+ * skills.
+ */
 
 import { hashOf } from '../../../actors/index.ts';
 import type { Asked } from '../../../api/http/index.ts';
@@ -36,24 +39,33 @@ import {
 import { claimOf, EVENTS_MAX, HOPS_MAX, type PeerNews, type PeerQuestion } from '../messages.ts';
 import type { Federation, Peer } from '../peers-file.ts';
 
-/** A peer that has shown its key. */
-export interface Visit extends Pick<Asked, 'caller' | 'node' | 'quotas' | 'left'> {
+/** A request from an authenticated peer cluster. */
+export interface Visit extends Pick<Asked, 'caller' | 'node' | 'quotas' | 'signal'> {
   readonly federation: Federation;
   readonly peer: Peer;
 }
 type Forward = Extract<PeerQuestion, { wish: 'forward' }>;
 
-/** What it was begun with, in hashes: the answer is signed for these, whatever a later question says. */
+/**
+ * Labels with the hashes of the original plan and input. The result is signed for these, whatever a
+ * later request claims.
+ */
 const [PLAN_LABEL, INPUT_LABEL] = ['skein/plan', 'skein/input'];
-/** Events come in bursts, and a short run is told in one answer. */
+/** Events come in bursts. Waiting this long lets a short run fit in one response. */
 const GATHER_MS = 50;
-/** For the record of a run to be read. */
+/** The timeout for reading a run's event history. */
 const READ_MS = 5_000;
 
-/** The key counts, not the name: a peer that is given the name of another finds none of its runs. */
+/**
+ * Uses the peer's key and not its name, so a peer that inherits a name cannot see the earlier
+ * peer's runs.
+ */
 const keyOf = ({ peer }: Visit, task: string): string => `${peer.key} ${task}`;
 
-/** Begins the run unless it is there, and tells what has happened in it since. Failures: those of a run that does not begin, RUN_NOT_FOUND. */
+/**
+ * Starts the run unless it exists, and returns its new events. Fails if the run does not start, or
+ * with RUN_NOT_FOUND.
+ */
 export async function forwardRun(visit: Visit, question: Forward): Promise<Result<PeerNews>> {
   const { task, work, again, after } = question;
   const { whenSpent: _, ...budget } = question.budget;
@@ -61,13 +73,14 @@ export async function forwardRun(visit: Visit, question: Forward): Promise<Resul
   let found = await ownRun(visit, runId);
   if (!found.ok && found.error.code === 'RUN_NOT_FOUND' && work) {
     const begun = await begin(visit, task, { ...work, budget });
-    // Its question may have come twice at once, with another budget.
+    // The same request may have arrived twice at once, with different budgets.
     const isThere = begun.ok || begun.error.code === 'IDEMPOTENCY_KEY_REUSED';
     found = isThere ? await ownRun(visit, runId) : begun;
   }
   if (!found.ok) return found;
   let heard = await hear(visit, found.value, question);
-  // Only who has heard this failure says so: a question that is repeated later finds more events than it knows of.
+  // A retry counts only if the peer has seen every event so far. A delayed duplicate finds more
+  // events and is ignored.
   if (again && heard.ok && heard.value.outcome?.ok === false && heard.value.count === after) {
     const retried = await retry(visit, runId, budget);
     if (!retried.ok) return retried;
@@ -78,7 +91,10 @@ export async function forwardRun(visit: Visit, question: Forward): Promise<Resul
   return success(news);
 }
 
-/** To say it twice changes nothing. Failure: RUN_NOT_FOUND, also while the question that begins it is on its way. */
+/**
+ * Cancels a run, idempotently. Fails with RUN_NOT_FOUND, also if the request that starts the run is
+ * still in transit.
+ */
 export async function cancelRun(visit: Visit, task: string): Promise<Result<unknown>> {
   const found = await ownRun(visit, runIdFor(visit.caller, keyOf(visit, task)));
   if (!found.ok || found.value.run.elapsedMs !== null) return found.ok ? success(null) : found;
@@ -88,12 +104,12 @@ export async function cancelRun(visit: Visit, task: string): Promise<Result<unkn
   return permitted.ok ? visit.node.post(`/v1/runs/${runId}/cancel`, order) : permitted;
 }
 
-/** Under what is offered and allowed by now. */
+/** Retries a run under the current offers, policy and quotas. */
 async function retry(visit: Visit, run: RunId, budget: Budget): Promise<Result<unknown>> {
   const { caller, node, quotas } = visit;
   const recorded = await node.post<RunRecording>('/v1/queries', { kind: 'recording', run });
   if (!recorded.ok) return recorded;
-  // Rules may have sent some of it on.
+  // Routing rules may have forwarded part of the plan to another cluster.
   const { plan } = recorded.value;
   const skills = skillsIn((plan.steps[0]?.place?.plan as Plan | undefined) ?? plan).map((skill) =>
     skill.replace(/^.*:/, ''),
@@ -102,7 +118,7 @@ async function retry(visit: Visit, run: RunId, budget: Budget): Promise<Result<u
   const post = () => node.post(`/v1/runs/${run}/retry`, { by: nameOf(caller), budget });
   const done = permitted.ok ? await quotas.admit({ tenant: caller.tenant, node }, post) : permitted;
   const isTakenBack = !done.ok && Object(done.error.details).state === 'taken back';
-  const reason = 'it has taken back what it did; `skein fork ID` begins it anew';
+  const reason = 'the run has been compensated; use `skein fork ID` to start it again';
   return isTakenBack ? refusal(visit, reason) : done;
 }
 
@@ -112,29 +128,36 @@ const refusal = ({ peer }: Visit, reason: string) =>
 function refuseSkills(visit: Visit, skills: readonly string[]) {
   const { offers = [] } = visit.federation;
   const other = skills.map(nameIn).find((name) => !offers.includes(name));
-  return other === undefined ? undefined : refusal(visit, `it does not offer ${other}`);
+  return other === undefined ? undefined : refusal(visit, `the cluster does not offer ${other}`);
 }
 
 async function begin(visit: Visit, task: string, work: Forward['work'] & { budget: Budget }) {
   const { federation, peer, node, caller } = visit;
   const via = [...work.via, peer.key];
   if (via.includes(federation.key.text))
-    return refusal(visit, 'the work has been there before: rules send it round in a circle');
-  if (via.length > HOPS_MAX) return refusal(visit, `it has passed more than ${HOPS_MAX} clusters`);
+    return refusal(
+      visit,
+      'the work has already passed through this cluster, so the routing rules form a cycle',
+    );
+  if (via.length > HOPS_MAX)
+    return refusal(visit, `the work has passed through more than ${HOPS_MAX} clusters`);
   const { plan: title, input, steps, output } = work.plan as Plan;
   const { budget } = work;
-  // Nothing is granted by a peer: what skills may have here the policy says.
+  // The peer's grants are dropped. Only the local policy grants capabilities.
   const read = checkPlan(JSON.parse(JSON.stringify({ plan: title, input, steps, output, budget })));
   if (!read.ok) return read;
   if (read.value.steps.some(({ place }) => place?.peer ?? place?.plan))
-    return refusal(visit, 'where its work goes its own rules say');
+    return refusal(
+      visit,
+      "the plan places steps on peer clusters, which only the receiving cluster's routing rules may do",
+    );
   const permitted =
     refuseSkills(visit, skillsIn(read.value)) ?? (await permit(visit, 'createRun', ''));
   if (!permitted.ok) return permitted;
   const { correlationId, spanId } = work;
   const same = await node.post<RunReport>('/v1/queries', { kind: 'run', run: correlationId });
   if (!same.ok && same.error.code !== 'RUN_NOT_FOUND') return same;
-  // Nobody gets into the trace of another by naming its ID.
+  // A peer must not join another tenant's trace by naming its correlation ID.
   const isTaken = same.ok && same.value.run.tenant !== caller.tenant;
   const labels = { [PLAN_LABEL]: hashOf(work.plan), [INPUT_LABEL]: hashOf(work.input) };
   return beginRun({
@@ -146,7 +169,7 @@ async function begin(visit: Visit, task: string, work: Forward['work'] & { budge
   });
 }
 
-/** The events after those that were heard, as soon as there are some. `count`: all that there are. */
+/** Long-polls for the events after `after`. `count` is the total number of events. */
 async function hear(visit: Visit, report: RunReport, { task, after, holdMs }: Forward) {
   const { timers, clock } = realPorts;
   const { runId: run } = report.run;
@@ -159,7 +182,7 @@ async function hear(visit: Visit, report: RunReport, { task, after, holdMs }: Fo
     if (count === 1) timers.after(GATHER_MS, () => begun.resolve(true));
     if (count === after + 1) timers.after(GATHER_MS, () => more.resolve(true));
   };
-  const followed = visit.node.follow(run, take, AbortSignal.any([visit.left, enough.signal]));
+  const followed = visit.node.follow(run, take, AbortSignal.any([visit.signal, enough.signal]));
   await within(timers, READ_MS, Promise.race([followed, begun.promise]));
   await within(timers, holdMs, Promise.race([followed, more.promise]));
   const isEnding = all.at(-1)?.type === 'run.completed';
@@ -170,7 +193,7 @@ async function hear(visit: Visit, report: RunReport, { task, after, holdMs }: Fo
   const events = told.slice(after, after + EVENTS_MAX).map(briefly);
   const last = all.at(-1);
   if (!over && events.length === 0 && (typeof ended === 'object' || !last))
-    return failure('NODE_AWAY', { reason: 'the node that has the run does not answer' });
+    return failure('NODE_AWAY', { reason: "the run's owner node is not responding" });
   const isAll = after + events.length >= told.length;
   const wakeAtMs = last?.type === 'run.parked' ? last.wakeAtMs : null;
   const rests = isAll && (last?.type === 'run.parked' || last?.type === 'run.paused');
@@ -183,7 +206,7 @@ async function hear(visit: Visit, report: RunReport, { task, after, holdMs }: Fo
   });
 }
 
-/** Who did something to it here, and what a skill said, is not the peer's to know. */
+/** Strips an event of local user names and skill output, which the peer must not see. */
 function briefly(event: RunEvent): PeerNews['events'][number] {
   const { type, step, call, attempt, error } = eventOf(event) as PeerNews['events'][number] & {
     readonly error?: SkeinError;
@@ -199,7 +222,7 @@ function outcomeOf(
     !ended.ok &&
     ended.error.code === 'RUN_CANCELLED' &&
     ended.error.message.includes(nameOf(visit.caller));
-  // What it had used when it failed before was counted then.
+  // Usage up to an earlier failure was already reported with that failure.
   const ends = all.slice(0, -1).filter((event) => event.type === 'run.completed');
   const before = ends.findLast((event) => !isWithdrawn(event.outcome));
   const used = (name: keyof Usage): number =>
@@ -225,6 +248,11 @@ function outcomeOf(
   return { ok: true, usage, value, node, signature: Buffer.from(signed).toString('base64url') };
 }
 
-/** As anybody outside is told of an error, but for advice that is for the operator here. */
+/**
+ * Returns the error text for a peer cluster. Internal errors are hidden, and so is their advice,
+ * which is for the local operator.
+ */
 export const toldOf = (error: SkeinError): string =>
-  detailOf(error) === error.message ? error.message.slice(0, 4_000) : 'its operator sees why';
+  detailOf(error) === error.message
+    ? error.message.slice(0, 4_000)
+    : 'an internal error occurred; ask the operator of that cluster';
