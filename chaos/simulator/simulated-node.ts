@@ -1,4 +1,7 @@
-/** One node of a simulated cluster: the node that users start, on a machine of virtual time whose threads, disk and network can fail. */
+/**
+ * One incarnation of a simulated node: the real node, on a virtual machine whose threads, disk and
+ * network can fail.
+ */
 
 import {
   httpClientOf,
@@ -70,43 +73,43 @@ export interface NodeWorld {
   readonly time: SimulatedTime;
   readonly random: Random;
   readonly bus: SimulatedBus;
-  /** For direct links; undefined: there are none. */
+  /** The streams for direct links, or undefined if the nodes have none. */
   readonly streams: SimulatedStreams | undefined;
   readonly threads: number;
-  /** Of its machine, as the disk: both outlive the process. */
+  /** The clock and the disk belong to the machine and outlive the process. */
   readonly clock: DriftingClock;
   readonly disk: SimulatedDisk;
   readonly brokenServices: ReadonlySet<ServiceFault>;
-  /** Whether somebody asks it for runs. */
+  /** Whether the run workload is enabled. */
   readonly hasRuns: boolean;
-  /** Runs may sleep: by a wall clock that jumps that may take an hour. */
-  readonly mayNap: boolean;
-  /** Whether somebody owns keys, asks for virtual actors and has steps done elsewhere. */
+  /** Whether runs may sleep. With a wall clock that jumps, a sleep could last an hour. */
+  readonly maySleep: boolean;
+  /** Whether the key ownership, virtual actor and delegation workloads are enabled. */
   readonly hasCluster: boolean;
   readonly cluster: ClusterContext;
   readonly hear: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
-  /** Nothing more is begun. */
+  /** Once this returns true, the cluster workloads start no new work. */
   readonly isEnding: () => boolean;
   readonly log: (place: string) => Log;
   readonly onReady: (node: SimulatedNode, system: ActorSystem) => void;
-  /** It could not start, or gave itself up: its process is gone. */
+  /** Called when the process exits because the node failed to start or escalated a failure. */
   readonly onEnd: (node: SimulatedNode, reason: string) => void;
 }
 
 const CLUSTER = 'sim';
 const HOP_MS_MAX = 0.1;
-/** Of a node that is starved: it runs for a part of each. */
+/** The period of CPU starvation. A starved node runs for a fraction of each. */
 const PERIOD_MS = 100;
 const SLOTS_PER_THREAD = 3;
-/** Beside one for each slot: one that waits, and some that are on their way out. */
+/** Sandbox hosts allowed beyond one per slot: a warm one and some that are exiting. */
 const HOSTS_SPARE = 4;
 const ASKS_MAX = 10_000;
-/** Few, so that rooms are full now and then, and one that is never given free shows. */
+/** A low limit on delegated tasks, so that it is reached and a leaked slot is noticed. */
 const TASKS_MAX = 6;
-/** So few that logs are written over by later ones. */
+/** A low limit, so that later runs overwrite the logs of earlier ones. */
 const ENDED_RUNS_MAX = 2;
-/** Faults kill threads far more often than a real node would bear. */
+/** Faults kill threads far more often than a real node's restart intensity allows. */
 export const STRATEGY = {
   scope: 'one-for-one',
   intensity: { maxRestarts: 1_000, windowMs: 60_000 },
@@ -115,10 +118,10 @@ export const STRATEGY = {
 provideModule(SKILL_ACTOR.url, { default: skillActor });
 provideModule(SANDBOX_KEEPER.url, { default: sandboxKeeper });
 provideModule(VERIFIER_WORKER.url, { default: verifierWorker });
-/** As `runs/failover/run-failover.ts` says it. */
+/** Must match the log message in `runs/failover/run-failover.ts`. */
 const ADOPTED = 'goes on with runs of a node that is gone';
 
-/** Of each node of the cluster. */
+/** Returns the labels of a node. */
 const labelsOf = (node: NodeId): Readonly<Record<string, string>> => ({
   node,
   zone: Number(node.slice(2)) % 2 === 0 ? 'even' : 'odd',
@@ -126,7 +129,7 @@ const labelsOf = (node: NodeId): Readonly<Record<string, string>> => ({
 
 export class SimulatedNode {
   readonly id: NodeId;
-  /** `n-1#2`: the second life of `n-1`. */
+  /** The incarnation's name: `n-1#2` is the second of `n-1`. */
   readonly name: string;
   readonly life = new SimulatedLife();
   readonly bornMs: number;
@@ -147,7 +150,7 @@ export class SimulatedNode {
   #journal: Journal | undefined;
   #listeners = 0;
 
-  /** `lifeNumber` counts the lives of the node's name, from 1. */
+  /** `incarnation` starts at 1. */
   constructor(id: NodeId, lifeNumber: number, world: NodeWorld) {
     const { time, clock, hear } = world;
     this.id = id;
@@ -169,24 +172,24 @@ export class SimulatedNode {
     return this.life.isAlive;
   }
 
-  /** Undefined until it is ready. */
+  /** The main actor system, or undefined until the node is ready. */
   get system(): ActorSystem | undefined {
     return this.#node?.system;
   }
 
-  /** Whom the main thread knows, and how the thread of gossip sees them. */
+  /** Returns the members that the main thread knows, each with its status on the gossip thread. */
   view(): string {
     return this.members()
       .map((member) => `${member} ${this.#seenAs.get(member)}`)
       .join(', ');
   }
 
-  /** In the order of their names. */
+  /** Returns the known members, sorted by name. */
   members(): readonly NodeId[] {
     return (this.#node?.facts().members ?? []).toSorted() as NodeId[];
   }
 
-  /** All threads, the main one too. */
+  /** Returns all threads, including the main thread. */
   places(): readonly ThreadName[] {
     return [MAIN_THREAD, ...this.threadNames];
   }
@@ -195,12 +198,12 @@ export class SimulatedNode {
     return thread === MAIN_THREAD ? this.life : this.#threads.life(thread);
   }
 
-  /** The process is gone in the middle of whatever it did. */
+  /** Kills the process immediately. */
   crash(): void {
     this.life.die();
   }
 
-  /** All of its threads stand still. @returns what lets them go on */
+  /** Pauses all threads. Returns a function that resumes them. */
   pause(): () => void {
     const gossip = this.#gossip.life('gossip');
     const own = this.places().flatMap((thread) => this.lifeOf(thread) ?? []);
@@ -211,7 +214,9 @@ export class SimulatedNode {
     };
   }
 
-  /** As on a processor that others keep busy. */
+  /**
+   * Lets the node run for only a fraction of each period. Returns a function that lifts the limit.
+   */
   starve(share: number): () => void {
     const { timers } = this.#world.time;
     let isOver = false;
@@ -232,7 +237,7 @@ export class SimulatedNode {
     };
   }
 
-  /** A simulated node has all the memory that there is. */
+  /** Does nothing, because a simulated node has unlimited memory. */
   fill(): () => void {
     return () => undefined;
   }
@@ -254,7 +259,7 @@ export class SimulatedNode {
     return this.#hosts.get(thread)?.alive() ?? [];
   }
 
-  /** What is over its bound now, in sentences. */
+  /** Describes each resource bound that is currently exceeded. */
   exceeded(): readonly string[] {
     const { system, id } = this;
     if (!system) return [];
@@ -265,11 +270,11 @@ export class SimulatedNode {
     );
     const counts = [
       [`dead letters kept by ${id}`, system.deadLetters.list().length, LIMITS.deadLetters],
-      [`open asks of ${id}`, system.pendingAsks, ASKS_MAX],
+      [`pending asks on ${id}`, system.pendingAsks, ASKS_MAX],
       ...found,
     ] as const;
     return counts.flatMap(([what, count, max]) =>
-      count > max ? [`${count} ${what}, ${max} at most`] : [],
+      count > max ? [`${count} ${what}, expected at most ${max}`] : [],
     );
   }
 
@@ -291,12 +296,12 @@ export class SimulatedNode {
       );
   }
 
-  /** Tells what its journal holds. */
+  /** Emits the contents of the journal as facts. */
   async readBack(): Promise<void> {
     if (this.#journal) await readBack(this.name, this.#journal, this.#world.hear);
   }
 
-  /** Settles when everything of the node has ended in order. */
+  /** Stops the workloads and shuts the node down gracefully. */
   async stop(): Promise<void> {
     await this.delegation?.close();
     this.virtual?.close();
@@ -337,7 +342,7 @@ export class SimulatedNode {
     const { id, name, life } = this;
     const {
       hasRuns,
-      mayNap,
+      maySleep,
       hasCluster,
       cluster: terms,
       hear,
@@ -354,7 +359,7 @@ export class SimulatedNode {
         journal,
         ports: portsFor('runs'),
         isQuiet,
-        mayNap,
+        maySleep,
       });
     if (!hasCluster) return;
     const { isTroubled } = terms;
@@ -382,7 +387,7 @@ export class SimulatedNode {
     });
   }
 
-  /** What the node takes for its machine. */
+  /** Returns the simulated implementations of the node's ports. */
   #machine(): NodePorts {
     const { id, life } = this;
     const { key } = simulatedIdentity(id);
@@ -454,7 +459,7 @@ export class SimulatedNode {
       book: simulatedIdentity(id).book,
 
       operatorOf: () => OWN_OPERATOR,
-      // As a connection that nobody takes.
+      // Behaves like a refused connection.
       join: async (system) =>
         this.#world.bus.isDown()
           ? failure('NATS_FAILED', { reason: 'the server of the bus is away' })
@@ -511,11 +516,11 @@ export class SimulatedNode {
     const { hear, time } = this.#world;
     this.#seenAs.set(node, status);
     hear({ kind: 'member seen', by: this.name, node, status, incarnation });
-    // Once the main thread knows it too.
+    // The delay lets the main thread learn of the change first.
     time.timers.after(1, () => this.life.act(() => this.owner?.reconsider()));
   }
 
-  /** What the skills of a thread run in and reach out by. */
+  /** Gives a thread simulated sandbox hosts and an HTTP client. */
   #equip(system: ActorSystem, life: SimulatedLife, random: Random): void {
     const { time, hear } = this.#world;
     const hosts = simulatedProcesses({
@@ -555,7 +560,7 @@ export class SimulatedNode {
     });
     if (streams) {
       const { timers, random, log, node, thread } = system;
-      // Nobody dials by the host's name in a simulation; each thread listens on a port of its own.
+      // The simulation does not resolve host names, so each listener only needs a unique one.
       const host = `${node}-${thread}-${++this.#listeners}`;
       const own = streams.join(this.id, life);
       void DirectLinks.start({ sessions, streams: own, timers, random, log, host });
@@ -593,6 +598,6 @@ const joinedBy = (sessions: PeerSessions): Joined => ({
 });
 
 const unused = (): never => {
-  throw new Error('nothing in the simulation asks for this');
+  throw new Error('the simulator does not implement this');
 };
 const NO_STREAMS = { hostId: () => '', socketFolder: unused, listen: unused, dial: unused };

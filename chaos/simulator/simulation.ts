@@ -231,7 +231,7 @@ class Simulation {
       disk: this.#disk(id),
       brokenServices: this.#brokenServices(id),
       hasRuns: hasActors(this.#options.workload),
-      mayNap: this.#schedule.every(({ fault }) => fault !== 'clock-jump'),
+      maySleep: this.#schedule.every(({ fault }) => fault !== 'clock-jump'),
       hasCluster: hasCluster(this.#options.workload),
       cluster: this.#cluster.terms,
       hear: (fact) => this.#hear(fact),

@@ -1,6 +1,6 @@
 /**
- * A client on a simulated node that has steps done wherever each is to be done, by other nodes too; and the node refuses work of others
- * now and then.
+ * The delegation workload of one node. It starts runs whose steps may execute on other nodes, and
+ * occasionally drains its node so that offers are refused.
  */
 import { contractOf, type delegatorActor } from '../../actors/index.ts';
 import {
@@ -22,13 +22,13 @@ import {
 } from './delegated-skills.ts';
 
 export interface DelegationWorld {
-  /** `n-1#2`: the node and which of its lives. */
+  /** The node's incarnation, such as `n-1#2`. */
   readonly name: string;
   readonly node: SkeinNode;
   readonly ports: Ports;
   readonly life: SimulatedLife;
   readonly hear: (fact: Fact) => void;
-  /** While it is, runs are begun, and the node refuses work now and then. */
+  /** Random runs and drains continue while this returns true. */
   readonly isTroubled: () => boolean;
 }
 
@@ -39,7 +39,7 @@ interface Wish {
   readonly attempts: number;
 }
 
-/** More than a node does for others at once. */
+/** More than a node's limit of concurrent delegated tasks. */
 const CROWD = 8;
 const EVERY_MS = 2_000;
 const AT_ONCE_MAX = 3;
@@ -49,7 +49,7 @@ const FULL_EVERY_MS = 4_000;
 const FULL_FOR_MS = 800;
 const TWICE_SHARE = 0.15;
 const AGAIN_MS = 400;
-/** Beside those that the plan names, for a lost thread. */
+/** Attempts allowed beyond the plan's, for lost threads. */
 const FREE_ATTEMPTS = 2;
 const RETRY = { minMs: 50, maxMs: 500 } as const;
 
@@ -67,18 +67,21 @@ export class SimulatedDelegation {
     this.#refuseNowAndThen();
   }
 
-  /** A run with one step that another node has to do now. @returns why it did not */
+  /** Delegates one step to any other node. Returns the error if it fails. */
   async probe(): Promise<string | undefined> {
     const place = { elsewhere: true };
     return this.#run({ skill: 'far-sum', place, workMs: 1, attempts: 1 });
   }
 
-  /** One short step for `node`. @returns why it was not done */
+  /** Delegates one short step to `node`. Returns the error if it fails. */
   give(node: NodeId): Promise<string | undefined> {
     return this.#run({ skill: 'far-sum', place: { labels: { node } }, workMs: 1, attempts: 1 });
   }
 
-  /** One step after the other, all done by `node`: more of them than it has room for at once. @returns why one was not done */
+  /**
+   * Delegates more consecutive steps to `node` than it has slots, which exposes a leaked slot.
+   * Returns the first error.
+   */
   async crowd(node: NodeId): Promise<string | undefined> {
     for (let step = 0; step < CROWD; step++) {
       const wish = {
@@ -93,7 +96,10 @@ export class SimulatedDelegation {
     return undefined;
   }
 
-  /** Long work that is given to `node`, and some to whoever takes it; resolves when it has ended, whatever its end. */
+  /**
+   * Delegates long steps to `node` and one to any other node. Resolves when they have finished,
+   * successfully or not.
+   */
   async burden(node: NodeId): Promise<void> {
     const held = new Set(this.#world.node.skills().map(({ manifest }) => manifest.name));
     const skills = (['far-pay', 'far-book'] as const).filter((skill) => held.has(skill));
@@ -104,7 +110,7 @@ export class SimulatedDelegation {
     ]);
   }
 
-  /** Begins nothing more; resolves when what is under way has ended. */
+  /** Starts no more work and waits for the work in progress. */
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#active > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
@@ -136,12 +142,12 @@ export class SimulatedDelegation {
     return { skill, place, workMs: Math.floor(workMs), attempts: 3 };
   }
 
-  /** @returns why it did not succeed */
+  /** Executes one task. Returns the error if it fails. */
   async #run({ skill, place, workMs, attempts }: Wish): Promise<string | undefined> {
     const length = skill === 'far-keep' ? 2 : 1;
     const task = this.#begin(skill, length * (attempts + FREE_ATTEMPTS));
     const input: DelegatedInput = { task, value: this.#count, workMs };
-    // What the first step kept the second finds, wherever each is done.
+    // The second step must read what the first stored, whichever nodes execute them.
     const steps = Array.from({ length }, (_, at) => ({
       id: `s${at}`,
       skill,
@@ -157,7 +163,7 @@ export class SimulatedDelegation {
     return outcome.ok ? undefined : `${outcome.error.code}: ${outcome.error.message}`;
   }
 
-  /** One call that comes twice to the same node, as after a doubt. */
+  /** Sends the same call to one node twice, like a retry after an unknown outcome. */
   async #twice(): Promise<void> {
     const { node: self, ports } = this.#world;
     const { random, timers, clock } = ports;
@@ -216,7 +222,7 @@ export class SimulatedDelegation {
     if (--this.#active === 0) this.#onIdle?.();
   }
 
-  /** As an operator who drains a node and thinks better of it. */
+  /** Drains the node at random times and resumes it shortly afterwards. */
   #refuseNowAndThen(): void {
     const { name, ports, node, isTroubled, hear } = this.#world;
     const { random, timers } = ports;
@@ -224,7 +230,7 @@ export class SimulatedDelegation {
       if (this.#isClosed || !isTroubled()) return;
       void node.drain({ timeoutMs: FULL_FOR_MS }).then(({ ok }) => {
         const { work, members } = node.facts();
-        // Alone it keeps what it has.
+        // A node without other members has nowhere to hand its actors over to.
         if (ok && work === 'drained' && members.length > 1)
           hear({ kind: 'node drained', node: name });
       });

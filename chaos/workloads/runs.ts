@@ -26,7 +26,7 @@ export interface RunWorkloadOptions {
   readonly life: SimulatedLife;
   readonly hear: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
-  readonly mayNap: boolean;
+  readonly maySleep: boolean;
 }
 
 const EVERY_MS = 1_200;
@@ -117,7 +117,7 @@ export class RunWorkload {
     if (roll < 0.55) return { skill: 'draw', input: null, verify };
     if (roll < 0.65) return { skill: 'count', input: `counter-${Math.floor(roll * 1_000) % 3}` };
     const times = 1 + (Math.floor(roll * 100) % 8);
-    const naps = random.next() < 0.4 && this.#options.mayNap;
+    const naps = random.next() < 0.4 && this.#options.maySleep;
     if (roll < 0.85) return { skill: 'pay', input: null, wanted: 200, verify, times, naps };
     const [skill] = (['tire', 'wait', 'fault'] as const).slice(Math.floor(random.next() * 3));
     return { skill: skill ?? 'wait', input: null };
